@@ -12,12 +12,13 @@ import {
   rmSync,
   writeFileSync,
 } from "node:fs";
-import { connect, createServer } from "node:net";
+import { connect } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { performance } from "node:perf_hooks";
 import { fileURLToPath } from "node:url";
 import { referenceServer } from "../../scripts/reference.mjs";
+import { freePorts } from "../../dist/src/server/node/free-ports.js";
 
 /**
  * @typedef {{ name: "frond" | "nats-server" | "before", command: string, args: string[], version: string,
@@ -116,25 +117,10 @@ export function natsSide() {
   return { name: "nats-server", command, args: [], version, overridden: false, root: "" };
 }
 
-/**
- * Below the ports that outgoing connections get: one that is dialled before anybody listens there could be taken by the
- * dialler itself.
- * @returns {Promise<number>} a port nobody listens on now.
- */
+/** @returns {Promise<number>} a port nobody listens on now. */
 export async function freePort() {
-  for (;;) {
-    const port = 10_000 + Math.floor(Math.random() * 22_000);
-    if (await isFree(port)) return port;
-  }
-}
-
-/** @param {number} port @returns {Promise<boolean>} */
-function isFree(port) {
-  return new Promise((resolve) => {
-    const probe = createServer();
-    probe.on("error", () => resolve(false));
-    probe.listen(port, "127.0.0.1", () => probe.close(() => resolve(true)));
-  });
+  const [port = 0] = await freePorts(1);
+  return port;
 }
 
 /**

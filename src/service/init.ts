@@ -11,7 +11,6 @@ import {
   rmSync,
   writeFileSync,
 } from "node:fs";
-import { createServer } from "node:net";
 import { dirname, join, resolve } from "node:path";
 import { createSecureContext } from "node:tls";
 import {
@@ -28,6 +27,7 @@ import { FILES, hostInUrl } from "./folder.ts";
 import { serviceConfText } from "./init-config.ts";
 import { readPlans } from "./options.ts";
 import { DEFAULT_PLANS, type Plan } from "./plan.ts";
+import { freePorts } from "../server/node/free-ports.ts";
 
 export interface InitOptions {
   readonly name: string;
@@ -108,22 +108,10 @@ async function choosePorts({ host, nats, leafnodes, http }: InitOptions): Promis
   }
   const given = [nats, leafnodes, http].filter((port) => port !== -1);
   if (new Set(given).size < given.length) throw new Error("each port can be used only once");
-  const servers = await Promise.all([nats, leafnodes, http].map((port) => reserve(host, port)));
-  const [a = nats, b = leafnodes, c = http] = await Promise.all(servers.map((one) => one()));
-  return { nats: a, leafnodes: b, http: c };
-}
-
-/** Holds a free port until the others are found as well. */
-async function reserve(host: string, port: number): Promise<() => Promise<number>> {
-  if (port !== -1) return () => Promise.resolve(port);
-  const server = createServer();
-  await new Promise<void>((done, failed) => {
-    server.once("error", failed);
-    server.listen(0, host, done);
-  });
-  const address = server.address();
-  const found = typeof address === "object" && address !== null ? address.port : port;
-  return () => new Promise((done) => server.close(() => done(found)));
+  if (given.length === 3) return { nats, leafnodes, http };
+  const free = (await freePorts(3, host)).filter((port) => !given.includes(port));
+  const chosen = (port: number): number => (port === -1 ? (free.pop() ?? port) : port);
+  return { nats: chosen(nats), leafnodes: chosen(leafnodes), http: chosen(http) };
 }
 
 function writeFolder(

@@ -2,10 +2,10 @@
 import type { TestContext } from "node:test";
 import type { ChildProcess } from "node:child_process";
 import { spawn, spawnSync } from "node:child_process";
-import { createServer } from "node:net";
 import { delimiter, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { directory } from "../../src/testing/directory.ts";
+import { freePorts } from "../../src/server/node/free-ports.ts";
 
 const FROND = fileURLToPath(new URL("../../bin/frond.js", import.meta.url));
 
@@ -49,7 +49,7 @@ export class Desk {
 
   /** Starts the reference server with these extra arguments; its URL. */
   async server(binary: string, args: readonly string[] = []): Promise<string> {
-    const port = await freePort();
+    const [port = 0] = await freePorts(1);
     const child = spawn(binary, ["-a", "127.0.0.1", "-p", String(port), ...args], {
       cwd: this.home,
     });
@@ -114,18 +114,4 @@ export function referenceServer(t: TestContext): string | undefined {
     throw new Error("nats-server is not on the PATH");
   t.skip("nats-server is not on the PATH");
   return undefined;
-}
-
-function freePort(): Promise<number> {
-  return new Promise((resolve, reject) => {
-    const probe = createServer();
-    probe.on("error", reject);
-    probe.listen(0, "127.0.0.1", () => {
-      const address = probe.address();
-      probe.close(() => {
-        if (address !== null && typeof address === "object") resolve(address.port);
-        else reject(new Error("no port"));
-      });
-    });
-  });
 }

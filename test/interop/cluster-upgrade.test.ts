@@ -5,7 +5,6 @@ import { join } from "node:path";
 import { test, type TestContext } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { connect } from "@nats-io/transport-node";
-import { freePorts } from "./cluster.ts";
 import {
   frondServer,
   natsServer,
@@ -15,6 +14,7 @@ import {
   skipWithout,
 } from "./servers.ts";
 import { directory } from "../../src/testing/directory.ts";
+import { freePorts } from "../../src/server/node/free-ports.ts";
 
 const SIZE = 3;
 

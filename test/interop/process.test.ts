@@ -8,6 +8,7 @@ import { connect } from "@nats-io/transport-node";
 import { makeCertificates, skipReason } from "../transports/certificates.ts";
 import { frondServer, Running, ServerUnderTest, until } from "./servers.ts";
 import { directory } from "../../src/testing/directory.ts";
+import { freePorts } from "../../src/server/node/free-ports.ts";
 
 async function clientOf(t: TestContext, options: ConnectionOptions): Promise<NatsConnection> {
   const client = await connect(options);
@@ -32,9 +33,10 @@ const saw = (seen: readonly Status[], type: Status["type"]): Promise<Status> =>
 
 test("a client reconnects to the restarted server, and its subscriptions are there again", async (t) => {
   const dir = directory();
-  writeFileSync(join(dir, "server.conf"), `listen: "127.0.0.1:-1"`);
+  const [port = 0] = await freePorts(1);
+  writeFileSync(join(dir, "server.conf"), `listen: "127.0.0.1:${port}"`);
   const first = new ServerUnderTest(t, [...frondServer.command, "-c", "server.conf"], dir);
-  const port = await first.clientPort();
+  await first.said(/Server is ready/);
   const client = await clientOf(t, {
     port,
     reconnectTimeWait: 20,
@@ -52,7 +54,6 @@ test("a client reconnects to the restarted server, and its subscriptions are the
   first.child.kill("SIGKILL");
   await first.ended();
   await saw(seen, "disconnect");
-  writeFileSync(join(dir, "server.conf"), `listen: "127.0.0.1:${port}"`);
   const second = new Running(t, [...frondServer.command, "-c", "server.conf"], dir);
   await second.said(/Server is ready/);
   await saw(seen, "reconnect");

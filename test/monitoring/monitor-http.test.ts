@@ -17,6 +17,7 @@ import { Slices } from "../../src/server/slices.ts";
 import { StartError } from "../../src/server/start-error.ts";
 import { Fixture } from "./fixtures.ts";
 import { directory } from "../../src/testing/directory.ts";
+import { freePorts } from "../../src/server/node/free-ports.ts";
 
 interface Started extends Monitor {
   readonly lines: string[];
@@ -155,7 +156,8 @@ test("a failing healthz is logged", async (t) => {
 });
 
 test("closing ends idle connections and frees the port", async (t) => {
-  const monitor = await start(t);
+  const [port = 0] = await freePorts(1);
+  const monitor = await start(t, { port });
   const socket = connect(monitor.port, "127.0.0.1");
   await new Promise((resolve) => socket.once("connect", resolve));
   const ended = new Promise((resolve) => socket.once("close", resolve));

@@ -11,6 +11,7 @@ import { NodeCrypto } from "../../src/server/node/crypto.ts";
 import { newKey, type NewKey } from "../../src/service/init.ts";
 import { accountJwt } from "./book.ts";
 import { Person, TestService } from "./rig.ts";
+import { freePorts } from "../../src/server/node/free-ports.ts";
 
 const KILLS = Number(process.env["FROND_KILLS"] ?? 2);
 /** Services side by side, each with a folder and accounts of its own: one waits while others work. */
@@ -56,9 +57,9 @@ class Victim {
     this.#dir = dir;
   }
 
-  static async make(t: TestContext): Promise<Victim> {
+  static async make(t: TestContext, [nats, leafnodes, http]: number[]): Promise<Victim> {
     const person = new Person();
-    await person.frond("service init ngs --nats -1 --leafnodes -1 --http -1");
+    await person.frond(`service init ngs --nats ${nats} --leafnodes ${leafnodes} --http ${http}`);
     return new Victim(t, join(person.home, "ngs"));
   }
 
@@ -107,7 +108,10 @@ class Victim {
 }
 
 test(`a push that was answered survives kill -9 (${KILLS} times)`, async (t) => {
-  const victims = await Promise.all(Array.from({ length: SERVICES }, () => Victim.make(t)));
+  const ports = await freePorts(3 * SERVICES);
+  const victims = await Promise.all(
+    Array.from({ length: SERVICES }, () => Victim.make(t, ports.splice(0, 3))),
+  );
   const pushes = (): number => victims.reduce((sum, victim) => sum + victim.pushes, 0);
   let kills = 0;
   await Promise.all(

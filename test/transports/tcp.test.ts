@@ -155,15 +155,8 @@ test("many wires share one read buffer without mixing their bytes", async (t) =>
 });
 
 test("dialling a closed port fails with the reference's text", async () => {
-  const listener = await listenTcp({ host: "127.0.0.1", port: 0 }, () => {});
-  await listener.close();
-  const dial = dialTcp(
-    { host: "127.0.0.1", port: listener.port, timeoutMs: 120_000 },
-    new Recorder(),
-  );
-  await assert.rejects(dial, {
-    message: `dial tcp 127.0.0.1:${listener.port}: connect: connection refused`,
-  });
+  const dial = dialTcp({ host: "127.0.0.1", port: 1, timeoutMs: 120_000 }, new Recorder());
+  await assert.rejects(dial, { message: "dial tcp 127.0.0.1:1: connect: connection refused" });
 });
 
 test("a host is resolved and one of its addresses is dialled", async (t) => {

@@ -14,6 +14,7 @@ import type { NatsConnection } from "@nats-io/nats-core";
 import { connect } from "@nats-io/transport-node";
 import { frondServer, natsServer, type Program, Running, skipWithout, until } from "../servers.ts";
 import { directory } from "../../../src/testing/directory.ts";
+import { freePorts } from "../../../src/server/node/free-ports.ts";
 
 const SECONDS = Number(process.env["SOAK_SECONDS"] ?? 20);
 const MESSAGES = 200;
@@ -46,17 +47,14 @@ class Member {
   }
 
   async start(): Promise<this> {
+    if (this.#running === null) {
+      const [client = 0, route = 0, leaf = 0] = await freePorts(3);
+      this.ports = { client, route, leaf };
+    }
     const dir = directory();
     writeFileSync(join(dir, "server.conf"), this.#config(this.ports));
     const running = new Running(this.#t, [...this.#kind.command, "-c", "server.conf"], dir);
     await running.said(/Server is ready/);
-    const port = async (what: string): Promise<number> =>
-      Number((await running.said(new RegExp(`Listening for ${what} connections on .*:(\\d+)`)))[1]);
-    this.ports = {
-      client: await port("client"),
-      route: await port("route"),
-      leaf: await port("leafnode"),
-    };
     this.#running = running;
     return this;
   }

@@ -1,9 +1,9 @@
 /** What a program may give `startServer`, and what it hears when that is wrong. */
 import { deepEqual, equal, match, rejects, throws } from "node:assert/strict";
-import { createServer } from "node:net";
 import { test } from "node:test";
 import { ConfigError, startServer, type StartOptions } from "../../../src/server/index.ts";
 import { describeOptions, SHAPES } from "../../../src/config/index.ts";
+import { freePorts } from "../../../src/server/node/free-ports.ts";
 
 /** Wrong values of every kind, and the line a program gets. */
 const WRONG: readonly [unknown, string][] = [
@@ -110,10 +110,7 @@ test("port: null opens no port for clients, and the server serves this process",
 });
 
 test("a log function that throws fails the start and leaves no port open", async () => {
-  const taken = createServer().listen(0, "127.0.0.1");
-  await new Promise((resolve) => taken.once("listening", resolve));
-  const { port } = taken.address() as { port: number };
-  await new Promise((resolve) => taken.close(resolve));
+  const [port = 0] = await freePorts(1);
   const log = (): never => {
     throw new Error("no disk");
   };

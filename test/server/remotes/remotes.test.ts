@@ -5,6 +5,7 @@ import { type TestContext, test } from "node:test";
 import { startServer, type Server, type StartOptions } from "../../../src/server/index.ts";
 import { logged, start, until } from "../peers.ts";
 import { directory } from "../../../src/testing/directory.ts";
+import { freePorts } from "../../../src/server/node/free-ports.ts";
 
 /** A server that ends with the test. */
 async function server(t: TestContext, options: StartOptions = {}): Promise<Server> {
@@ -115,9 +116,7 @@ test("rotated credentials are used at once, and kept by a reload that names the 
 });
 
 test("linkz, healthz and explain tell of a remote that is down, and when it is up", async (t) => {
-  const hub = await server(t, { ...hubOptions });
-  const port = new URL(hub.leafUrl).port;
-  await hub.stop();
+  const [port = 0] = await freePorts(1);
   const folder = directory();
   const file = join(folder, "leaf.conf");
   writeFileSync(
@@ -158,7 +157,7 @@ leafnodes {
 
   const again = await server(t, {
     ...hubOptions,
-    leafnodes: { host: "127.0.0.1", port: Number(port) },
+    leafnodes: { host: "127.0.0.1", port },
   });
   const client = await again.connect();
   client.subscribe(">");

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { dialPlain, logged, until } from "../peers.ts";
 import { isMesh, member, neighbours } from "./members.ts";
+import { freePorts } from "../../../src/server/node/free-ports.ts";
 
 for (const poolSize of [-1, 1, 3]) {
   test(`three servers that know one seed form a mesh (pool_size ${poolSize})`, async (t) => {
@@ -24,20 +25,19 @@ test("a chain of seeds becomes a mesh, and stays one when its middle is lost", a
 });
 
 test("a member that comes back at its old address is dialled again", async (t) => {
-  const a = await member(t, "a", []);
+  const [port = 0] = await freePorts(1);
+  const a = await member(t, "a", [], { cluster: { port } });
   const b = await member(t, "b", [a]);
   await isMesh(a, b);
-  const port = Number(a.route.split(":").at(-1));
   await a.server.stop();
   const again = await member(t, "a", [], { cluster: { port } });
   await isMesh(again, b);
 });
 
 test("a server that is told to dial itself does so once", async (t) => {
-  const probe = await member(t, "probe", []);
-  const port = Number(probe.route.split(":").at(-1));
-  await probe.server.stop();
-  const a = await member(t, "a", [probe], { cluster: { port } });
+  const [port = 0] = await freePorts(1);
+  const routes = [`nats-route://127.0.0.1:${port}`];
+  const a = await member(t, "a", [], { cluster: { port, routes } });
   await logged(a.log, /Detected route to self/);
   assert.deepEqual(neighbours(a), []);
 });
