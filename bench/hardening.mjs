@@ -67,7 +67,7 @@ async function measure(side, attack) {
   const ports = { leaf: await freePort(), websocket: await freePort(), monitor: await freePort() };
   const server = await startServer(
     side,
-    `authorization { user: u, password: p }
+    `${attack.accounts ?? "authorization { user: u, password: p }"}
 http: "127.0.0.1:${ports.monitor}"
 leafnodes { host: 127.0.0.1, port: ${ports.leaf}, compression: s2_fast, authorization { user: u, password: p } }
 websocket { host: 127.0.0.1, port: ${ports.websocket}, no_tls: true, compression: true }`,

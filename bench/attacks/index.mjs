@@ -13,7 +13,9 @@ import { deflateRawSync } from "node:zlib";
  *   send: () => Buffer,
  *   reads?: boolean,
  *   times?: number,
- * }} Attack `reads: false`: answers are never taken; `times`: so many connections, one after the other
+ *   accounts?: string,
+ * }} Attack `reads: false`: answers are never taken; `times`: so many connections, one after the other;
+ *   `accounts`: configuration that has the user `u`
  */
 
 const CONNECT = 'CONNECT {"verbose":false,"user":"u","pass":"p"}\r\nPING\r\n';
@@ -285,6 +287,17 @@ export const ATTACKS = [
         many(20_000, (i) => `PUB nobody.${i} _INBOX.${i} 0\r\n\r\n`),
         many(400, (i) => `SUB > w${i}\r\nUNSUB w${i}\r\n`),
       ]),
+  },
+  {
+    name: "a wildcard that comes and goes beside 2,000 stream imports",
+    port: "client",
+    accounts: `accounts {
+      S { exports: [{ stream: ">" }] }
+      A { users: [{ user: u, password: p }]
+          imports: [${many(2000, (i) => `{ stream: { account: S, subject: "s${i}.>" } }\n`).toString()}] } }`,
+    opening: CONNECT,
+    send: () => many(100, (i) => `SUB > ${i}\r\nUNSUB ${i}\r\n`),
+    times: 5,
   },
   {
     name: "subscriptions of one subject, removed in reverse order",

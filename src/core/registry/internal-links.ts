@@ -55,7 +55,8 @@ export class InternalLinks {
     const sub = new Subscription(
       id,
       this.of(account),
-      { ...names, sid: utf8ToLatin1(String(id)) },
+      // Spelled out, as one `SUB` may make thousands of shadows: a spread takes longer than all the rest.
+      { subject: names.subject, queue: names.queue, sid: String(id) as Latin1 },
       null,
       receiver,
     );

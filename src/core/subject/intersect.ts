@@ -6,6 +6,7 @@ import type { Latin1 } from "../bytes/ascii.ts";
 export function intersect(x: readonly string[], y: readonly string[]): Latin1 | null {
   // Most have nothing in common from the start.
   if (x[0] !== y[0] && isLiteral(x[0]) && isLiteral(y[0])) return null;
+  if (x[0] === ">") return y.join(".") as Latin1;
   const common: string[] = [];
   for (let i = 0; ; i++) {
     const s = x[i];
