@@ -87,6 +87,8 @@ export interface Options {
   readonly maxPending: number;
   /** Of all caches together. */
   readonly maxCacheSize: number;
+  /** Of all subscriptions together; 0: a third of the heap. */
+  readonly maxSubscriptionMemory: number;
   readonly maxClosedClients: number;
   /** 0: no limit. */
   readonly maxUnauthenticated: number;

@@ -36,6 +36,7 @@ export function* linkz(state: MonitorState, options: LinkzOptions = {}): Work<Js
   const accepted = yield* gather(links, (link) =>
     link.leaf?.solicited === true ? undefined : acceptedEntry(state, link),
   );
+  const { limit, used } = engine.output.subscriptionMemory;
   return {
     server_id: engine.options.serverId,
     server_name: engine.options.serverName,
@@ -43,6 +44,7 @@ export function* linkz(state: MonitorState, options: LinkzOptions = {}): Work<Js
     up: remotes.filter((remote) => remote.state === "up").length,
     down: remotes.filter(isDown).length,
     caches,
+    subscription_memory: { max_bytes: Number.isFinite(limit) ? limit : undefined, bytes: used },
     bounds,
     held_back: held,
     remotes: remotes.map((remote) => remoteEntry(state, remote)),

@@ -38,6 +38,7 @@ export function engineOptions(serverId: string, options: Options, bound: Bound):
     maxConnections: options.maxConnections,
     maxSubscriptions: options.maxSubscriptions,
     maxSubTokens: options.maxSubTokens,
+    maxSubscriptionMemory: options.maxSubscriptionMemory,
     maxCacheSize: options.maxCacheSize,
     maxUnauthenticatedPending: options.maxUnauthenticatedPending,
     // As in nats-server, 0 is no interval but stands for the default.

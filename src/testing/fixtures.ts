@@ -43,6 +43,7 @@ export function engineOptions(input: EngineOptionsInput = {}): EngineOptions {
     maxConnections: 65_536,
     maxSubscriptions: 0,
     maxSubTokens: 0,
+    maxSubscriptionMemory: 0,
     maxCacheSize: 64 * 1024 * 1024,
     maxUnauthenticatedPending: 64 * 1024 * 1024,
     pingInterval: 120_000,

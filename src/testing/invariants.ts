@@ -315,6 +315,9 @@ function checkAccount(
     ({ subject }) =>
       !standing.has(subject) && (stage === "links gone" || !subject.startsWith("$LDS.")),
   );
+  const weighed = [...account.sublist].reduce((sum, { bytes }) => sum + bytes, 0);
+  if (account.subscriptionBytes !== weighed)
+    faults.push(`${where}: ${account.subscriptionBytes - weighed} bytes of subscriptions are left`);
   for (const sub of left) faults.push(`${where}: a subscription to "${sub.subject}" is left`);
   for (const entry of account.interest.entries()) {
     if (standing.has(entry.subject)) continue;

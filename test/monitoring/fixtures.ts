@@ -81,6 +81,7 @@ function engineOptions(changes: Partial<EngineOptions> = {}): EngineOptions {
     maxConnections: 65_536,
     maxSubscriptions: 0,
     maxSubTokens: 0,
+    maxSubscriptionMemory: 0,
     maxCacheSize: 64 * 1024 * 1024,
     maxUnauthenticatedPending: 64 * 1024 * 1024,
     pingInterval: 120_000,

@@ -120,6 +120,11 @@ const BOUNDS: readonly Promised[] = [
     test: ["core/subject/caches.test.ts", "the longest subjects do not pass the bound"],
   },
   {
+    what: "memory of all subscriptions",
+    number: ["src/core/output/subscription-memory.ts", "HEAP_PART = 1 / 3;", "1/3 of heap"],
+    test: ["core/model/held-memory.test.ts", "the bound of subscriptions holds for"],
+  },
+  {
     what: "closed connections that monitoring remembers",
     number: schema("max_closed_clients", "10_000", "10,000"),
     test: ["monitoring/connz.test.ts", "the ring keeps the latest closed connections"],

@@ -45,6 +45,10 @@ const BOUNDS: Readonly<Record<string, Bound>> = {
     low: { maxCacheSize: 7 },
     inForce: ({ engine }) => engine.accounts.caches.limit,
   },
+  max_subscription_memory: {
+    low: { maxSubscriptionMemory: 7 },
+    inForce: ({ engine }) => engine.output.subscriptionMemory.limit,
+  },
   max_closed_clients: {
     low: { maxClosedClients: 7 },
     inForce: (server) => (server.monitorState().closed as ClosedRing).max,

@@ -398,6 +398,12 @@ export const OPTIONS = defineSchema<Options, "httpHost">({
       "hot",
       "Bytes for all caches together (who gets a subject, closed connections, …); half at most for one account. Only Frond.",
     ),
+    max_subscription_memory: row(
+      size,
+      0,
+      "hot",
+      "Bytes for all subscriptions together; those who hold most are refused first. 0 is a third of the JavaScript heap. Only Frond.",
+    ),
     max_closed_clients: row(
       unlessZero(integer),
       10_000,

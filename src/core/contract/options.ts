@@ -52,6 +52,8 @@ export interface EngineOptions {
   noStall: boolean;
   /** Bytes of answers that are kept since they may be asked for again; an account gets half at most. */
   maxCacheSize: number;
+  /** Bytes that all subscriptions may weigh; 0 = a third of the heap. */
+  maxSubscriptionMemory: number;
   /** Bytes that all clients together may send before the verdict on them; one gets a 64th. */
   maxUnauthenticatedPending: number;
   /** How long one slow receiver may hold back producers that others read from too. */

@@ -6,6 +6,8 @@
  * Rule: between two `yield`s no more than `STEP` things are looked at. A loop whose body is work itself yields once for
  * each item; all other loops over what peers can make long go through `each` and `gather`.
  */
+import { effort, MUCH_EFFORT } from "./effort.ts";
+
 export type Work<T = void> = Generator<void, T, void>;
 
 /** How many things one step looks at. */
@@ -31,8 +33,11 @@ export function* atOnce<T>(make: () => T): Work<T> {
 export function* some<T>(items: Iterable<T>, test: (item: T) => boolean): Work<boolean> {
   let left = STEP;
   for (const item of items) {
+    const before = effort.steps;
     if (test(item)) return true;
-    if (--left > 0) continue;
+    // One subscription may have thousands of shadows, or of tokens.
+    left -= 1 + Math.floor((Math.max(0, effort.steps - before) * STEP) / MUCH_EFFORT);
+    if (left > 0) continue;
     left = STEP;
     yield;
   }

@@ -67,6 +67,11 @@ export abstract class BaseProtocol {
       refuse(engine, link, "invalidSubscription");
       return;
     }
+    if (!engine.output.subscriptionMemory.admits(link, account)) {
+      // A member of the cluster would end the route at an error, for all accounts.
+      if (link.route === null) refuse(engine, link, "maxSubscriptions");
+      return;
+    }
     const sub = newSubscription(engine, link, names);
     sub.weight = weight;
     link.subs.add(names.sid, sub);

@@ -62,6 +62,8 @@ export class Account {
   readonly lds: Latin1;
   /** What it may keep of answers that can be worked out again. */
   readonly caches: CacheShare;
+  /** What its subscriptions weigh, with their shadows in other accounts. */
+  subscriptionBytes = 0;
   limits: AccountLimits = NO_LIMITS;
   /** Links of this account at other servers, which count for its limits. */
   elsewhere: { readonly clients: number; readonly leaves: number } = { clients: 0, leaves: 0 };

@@ -80,6 +80,8 @@ export class Subscription {
   weight: number;
   /** The weight with which it is in the account's interest now. */
   counted = 0;
+  /** The memory that it is counted for now. */
+  bytes = 0;
   /** Auto-unsubscribe limit, counted since SUB; 0 = none. */
   max = 0;
   delivered = 0;
@@ -193,6 +195,8 @@ export class Link {
   hasEnded = false;
   /** The peer sent its last before it was known who it is: it ends after the verdict. */
   endsOnceKnown = false;
+  /** What its subscriptions weigh. */
+  subscriptionBytes = 0;
   /** Who else waits while it is paused. */
   readonly share = new Share();
   /** Reading is paused since a receiver is slower. */

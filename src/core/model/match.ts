@@ -8,7 +8,7 @@ import type { Link, Subscription } from "./link.ts";
 import type { Latin1 } from "../bytes/ascii.ts";
 import type { BufferPool } from "../bytes/pool.ts";
 import { Batch } from "./outbox.ts";
-import { effort } from "../subject/effort.ts";
+import { effort } from "../contract/effort.ts";
 import type { MatchCache, Weighed } from "../subject/match-cache.ts";
 
 /** Subscriptions of different links whose frames are byte-equal: same subject, same sid. */

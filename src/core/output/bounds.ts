@@ -15,6 +15,7 @@ const TOLD_EVERY: Millis = 600_000;
 const CONSEQUENCES = {
   json_levels: "what is nested more deeply is refused",
   max_cache_size: "what was not asked for lately is forgotten",
+  max_subscription_memory: "those who hold much get no more subscriptions",
   max_unauthenticated_pending:
     "clients that sent too much before they knew whether they may are closed",
   max_waiting_logins: "logins with a password are refused",

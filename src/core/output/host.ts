@@ -3,7 +3,7 @@ import type { LinkId, LogLevel, Millis, Outlet, World } from "../contract/contra
 import type { ClosedState } from "../contract/closed-state.ts";
 import type { Registry } from "../contract/registry.ts";
 import type { EngineOptions } from "../contract/options.ts";
-import type { Link } from "../model/link.ts";
+import type { Link, Subscription } from "../model/link.ts";
 import type { Members } from "../model/members.ts";
 import type { EngineObserver } from "../model/observer.ts";
 import type { Batch } from "../model/outbox.ts";
@@ -26,6 +26,7 @@ export interface SharedOutput {
   readonly heldPongs: PongKeeper;
   readonly stalls: BackPressure;
   readonly chores: ChoreKeeper;
+  readonly subscriptionMemory: SubscriptionScale;
   /** Input that waits. */
   readonly turns: Turns;
   readonly dirtyLinks: Link[];
@@ -46,7 +47,10 @@ export interface SharedOutput {
 
 interface BoundsTold {
   /** A bound took effect that nothing else is said about. */
-  tell(bound: "max_cache_size" | "max_unauthenticated_pending", account: string): void;
+  tell(
+    bound: "max_cache_size" | "max_subscription_memory" | "max_unauthenticated_pending",
+    account: string,
+  ): void;
   count(bound: string, account: string): void;
   closed(link: Link, reason: ClosedState): void;
 }
@@ -68,6 +72,12 @@ interface ChoreKeeper {
   add(work: Work): boolean;
   /** What a link caused: nothing more is taken from it before the work is done. */
   addFor(link: Link, work: Work): void;
+}
+
+interface SubscriptionScale {
+  weigh(sub: Subscription, bytes: number): void;
+  admits(link: Link, account: Account): boolean;
+  admitsShadows(account: Account): boolean;
 }
 
 interface PongKeeper {

@@ -16,6 +16,7 @@ import { HeldPongs } from "./held-pongs.ts";
 import type { OutputHost, SharedOutput } from "./host.ts";
 import { Stalls } from "./stalls.ts";
 import { Turns } from "./turns.ts";
+import { SubscriptionMemory } from "./subscription-memory.ts";
 
 /** Fits a read chunk of 256 KiB with the sids that are added to it. */
 const POOL_BUFFER = 384 * 1024;
@@ -31,6 +32,7 @@ export class Output implements SharedOutput {
   readonly stalls: Stalls;
   readonly turns = new Turns();
   readonly chores: Chores;
+  readonly subscriptionMemory: SubscriptionMemory;
   readonly dirtyLinks: Link[] = [];
   readonly batches: Batch[] = [];
   readonly members = new Members();
@@ -51,6 +53,7 @@ export class Output implements SharedOutput {
     this.bounds = new Bounds(host);
     this.announcer = new Announcer(host);
     this.chores = new Chores(host);
+    this.subscriptionMemory = new SubscriptionMemory(host);
     this.heldPongs = new HeldPongs(host);
     this.stalls = new Stalls(host);
   }

@@ -7,7 +7,7 @@
  * never throws.
  */
 import type { BufferPool, Slab } from "../bytes/pool.ts";
-import { effort, MUCH_EFFORT } from "../subject/effort.ts";
+import { effort, MUCH_EFFORT } from "../contract/effort.ts";
 import type { HashKey } from "../subject/hash.ts";
 import { type Frame, sameBytes, scanMessageLine } from "./message.ts";
 import type { LinkState } from "../contract/link-state.ts";

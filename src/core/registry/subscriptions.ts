@@ -4,6 +4,8 @@ import type { Account } from "../model/account.ts";
 import { type Link, Subscription, type SubscriptionNames } from "../model/link.ts";
 import type { OutputHost } from "../output/host.ts";
 import { traceRemoval } from "../output/trace.ts";
+import { bytesOf } from "../output/subscription-memory.ts";
+import type { Work } from "../contract/work.ts";
 
 /** Binds a link to an account; limits are the caller's care. */
 export function bind(engine: OutputHost, link: Link, account: Account): void {
@@ -14,10 +16,17 @@ export function bind(engine: OutputHost, link: Link, account: Account): void {
 }
 
 export function unbind(engine: OutputHost, link: Link): void {
+  const work = unbound(engine, link);
+  if (work !== null) engine.output.chores.add(work);
+}
+
+/** Takes a link out of its account. What is returned, to be begun at once, forgets what a leaf node was told. */
+export function unbound(engine: OutputHost, link: Link): Work | null {
   const { account, kind } = link;
-  if (kind.listedIn === null || !account[kind.listedIn].delete(link.id) || !kind.isServer) return;
-  engine.output.chores.add(account.interest.close(link));
+  if (kind.listedIn === null || !account[kind.listedIn].delete(link.id) || !kind.isServer)
+    return null;
   engine.output.announcer.changed(account);
+  return account.interest.close(link);
 }
 
 export function newSubscription(
@@ -30,6 +39,7 @@ export function newSubscription(
 
 export function addSubscription(engine: OutputHost, sub: Subscription): void {
   const { account } = sub;
+  engine.output.subscriptionMemory.weigh(sub, bytesOf(sub));
   account.insert(sub);
   account.interest.count(sub, sub.weight);
   engine.output.announcer.changed(account);
@@ -47,6 +57,7 @@ export function removeSubscription(engine: OutputHost, sub: Subscription): void 
 
 /** Takes a subscription that is closed out of the tables of its account. */
 export function withdraw(engine: OutputHost, sub: Subscription): void {
+  engine.output.subscriptionMemory.weigh(sub, 0);
   if (engine.options.trace) traceRemoval(engine, sub);
   const { account } = sub;
   account.remove(sub);

@@ -15,7 +15,7 @@ import { type Batch, copyBytes } from "../model/outbox.ts";
 import { traceDelivery } from "../output/trace.ts";
 import type { LeafState } from "../model/leaf-state.ts";
 import type { Message } from "../model/message.ts";
-import { effort } from "../subject/effort.ts";
+import { effort } from "../contract/effort.ts";
 import { isEcho } from "./crossing.ts";
 import { filtered } from "./crossing-filter.ts";
 import { enterForPeer } from "./leaf-identity.ts";

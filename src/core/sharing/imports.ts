@@ -7,7 +7,7 @@
 import type { SharingHost } from "./host.ts";
 import { KIND_INTERNAL } from "../model/kinds.ts";
 import type { Subscription } from "../model/link.ts";
-import { effort } from "../subject/effort.ts";
+import { effort } from "../contract/effort.ts";
 import { hasWildcard } from "../subject/subject.ts";
 import { type Account, type SubscriptionObserver } from "../model/account.ts";
 import { type AccountSpec, emptySpec } from "../model/account-spec.ts";
@@ -17,6 +17,7 @@ import { setMappings } from "./mappings.ts";
 import { awaitedOf } from "./responses.ts";
 import { ServiceImport } from "./service-import.ts";
 import { Shadow, StreamImport } from "./stream-import.ts";
+import { bytesOf } from "../output/subscription-memory.ts";
 
 class AccountImports implements SubscriptionObserver {
   readonly #engine: SharingHost;
@@ -83,7 +84,7 @@ class AccountImports implements SubscriptionObserver {
     yield* some(account.sublist, (sub) => {
       if (this.#isReplaced) return true;
       this.#before?.dropShadows(sub);
-      this.added(sub);
+      if (this.#engine.output.subscriptionMemory.admitsShadows(account)) this.added(sub);
       return false;
     });
     if (this.#isReplaced) return;
@@ -99,6 +100,7 @@ class AccountImports implements SubscriptionObserver {
     // Loop detection is an account's own.
     if (sub.subject.startsWith("$LDS.")) return;
     let shadows: Shadow[] | null = null;
+    let { bytes } = sub;
     const tokens = sub.subject.split(".");
     effort.steps += this.#streams.length;
     for (const stream of this.#streams) {
@@ -106,8 +108,11 @@ class AccountImports implements SubscriptionObserver {
       if (subject === null) continue;
       shadows ??= [];
       shadows.push(new Shadow(this.#engine, stream, sub, subject));
+      bytes += bytesOf({ subject, queue: sub.queue, sid: "" });
     }
-    if (shadows !== null) this.#shadows.set(sub, shadows);
+    if (shadows === null) return;
+    this.#shadows.set(sub, shadows);
+    this.#engine.output.subscriptionMemory.weigh(sub, bytes);
   }
 
   removed(sub: Subscription): void {
@@ -126,6 +131,7 @@ class AccountImports implements SubscriptionObserver {
     const shadows = this.#shadows.get(sub);
     if (shadows === undefined) return;
     this.#shadows.delete(sub);
+    if (!sub.closed) this.#engine.output.subscriptionMemory.weigh(sub, bytesOf(sub));
     for (const shadow of shadows) shadow.remove();
   }
 }

@@ -16,7 +16,7 @@ import { deliverTraced } from "../routing/deliver-traced.ts";
 import type { OwedCopy } from "../routing/owed.ts";
 import { permitsQueue } from "../routing/permits.ts";
 import { KEEP_REPLY } from "../routing/rewrite.ts";
-import { effort } from "../subject/effort.ts";
+import { effort } from "../contract/effort.ts";
 import { intersect } from "../subject/intersect.ts";
 import { RewriteCache } from "../routing/rewrite-cache.ts";
 import {

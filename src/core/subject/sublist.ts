@@ -13,7 +13,7 @@
  * checked. Bench: `bench/` rows with many subjects.
  */
 import type { Latin1 } from "../bytes/ascii.ts";
-import { effort } from "./effort.ts";
+import { effort } from "../contract/effort.ts";
 import { hasEmptyToken, hasWildcard } from "./subject.ts";
 import { TextMap } from "./text-map.ts";
 
@@ -213,6 +213,7 @@ export class Sublist<T> {
     else {
       const tokens = literal === undefined ? subject.split(".") : [];
       const path = literal === undefined ? this.#path(tokens) : [];
+      effort.steps += tokens.length;
       const values = literal ?? path.at(-1);
       if (!(values instanceof Values) || !values.delete(value)) return false;
       values.changed(++this.#lastStamp);

@@ -23,6 +23,8 @@ export function nodeWorld(log: (level: LogLevel, label: string, text: string) =>
     allocate: (length) => Buffer.allocUnsafeSlow(length),
     date,
     isTurnOver: turns(now),
+    // Loading the module takes 5 ms, which a start is spared.
+    heapLimit: () => process.getBuiltinModule("node:v8").getHeapStatistics().heap_size_limit,
     log,
   };
 }

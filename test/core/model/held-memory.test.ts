@@ -118,3 +118,37 @@ test("subscriptions that get no message take 400 bytes each, not 650", () => {
   assert.ok(each < 500, `${each.toFixed()} bytes each`);
   assert.equal(rig.engine.account("A").sublist.count, COUNT);
 });
+
+/** What a client or a leaf node sends for its Nth subscription, and how many of them would take 16 MB or more. */
+const SUBSCRIPTIONS: Readonly<Record<string, readonly [line: string, count: number]>> = {
+  "short subjects": ["SUB a.N N", 50_000],
+  "subjects that have had a message": ["SUB a.N N\r\nPUB a.N 0\r\n", 30_000],
+  "long names of queue groups": [`SUB a ${LONG}N N`, 4000],
+  "patterns of many tokens": [`SUB N${".ab.*".repeat(700)} N`, 200],
+  "patterns that many imports take": ["SUB in.*.N N", 500],
+  "the interest of a leaf node": ["LS+ a.N q 1", 30_000],
+  "a leaf node's patterns of many tokens": [`LS+ N${".ab.*".repeat(700)}`, 200],
+};
+
+for (const [what, [line, count]] of Object.entries(SUBSCRIPTIONS)) {
+  test(`the bound of subscriptions holds for ${what}`, () => {
+    const rig = new Rig({ maxSubscriptionMemory: LIMIT, maxCacheSize: MB });
+    const imports = Array.from({ length: 100 }, (_, i) => {
+      const subject = `in.${i}.>`;
+      return { kind: "stream", account: "S", subject, to: subject, allowTrace: false } as const;
+    });
+    defineAccounts(rig.engine, [{ ...emptySpec("$G"), imports }]);
+    const link = rig.engine.open(line.startsWith("LS+") ? "leaf" : "client", PLACE, rig.now);
+    rig.send(link, 'CONNECT {"verbose":false,"cluster":"far"}\r\n');
+    const before = held();
+    let wasRefused = false;
+    for (let i = 0; i < count; i++) {
+      rig.send(link, `${line.replaceAll("N", String(i))}\r\n`);
+      wasRefused ||= rig.textOf(link.id).includes("-ERR 'maximum subscriptions exceeded'");
+      rig.written.clear();
+    }
+    const grown = held() - before;
+    assert.ok(grown < 2 * LIMIT, `${(grown / MB).toFixed(1)} MB are held`);
+    assert.ok(wasRefused);
+  });
+}

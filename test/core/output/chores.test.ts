@@ -10,6 +10,7 @@ import {
 } from "../../../src/core/index.ts";
 import { looksOf } from "../../../src/testing/index.ts";
 import { type Member, Mesh } from "../links/route/mesh.ts";
+import { Rig } from "../rig.ts";
 
 const MANY = 40_000;
 /** A thousand things of a turn, each of which a few loops look at. */
@@ -75,7 +76,12 @@ test("whoever joins, leaves or is defined anew, no call looks at all subscriptio
   const define = (spec: AccountSpec) => (): void =>
     engine.at(mesh.now, () => defineAccounts(engine, [spec]));
   let leaf: Link | null = null;
+  const wants = Array.from({ length: MANY }, (_, i) => `LS+ far.${i}\r\n`).join("");
+  const big = here.leaf("B", wants);
+  crowd.during(() => {});
   const steps: Record<string, () => void> = {
+    "a leaf becomes one of another cluster": () =>
+      here.send(big, 'CONNECT {"cluster":"other"}\r\n'),
     "a member joins": () => mesh.dial(here, there),
     "the member leaves": () => mesh.cut(there, here),
     "a leaf joins": () => (leaf = here.leaf("L", "LS+ wanted\r\n")),
@@ -94,4 +100,18 @@ test("whoever joins, leaves or is defined anew, no call looks at all subscriptio
     assert.ok(most < allowed, `${what}: ${most} looks in one call`);
   }
   assert.equal(engine.global.sublist.count, 0);
+  assert.deepEqual([big.state, big.leaf?.remoteCluster], ["active", "other"]);
+});
+
+test("few subscriptions with many shadows go in as many turns as many subscriptions", () => {
+  const rig = new Rig();
+  const exporters = Array.from({ length: 200 }, () => "S");
+  defineAccounts(rig.engine, [imports("$G", ...exporters)]);
+  const client = rig.client(Array.from({ length: 50 }, (_, i) => `SUB > ${i}\r\n`).join(""));
+  const { sublist } = rig.engine.account("S");
+  assert.equal(sublist.count, 10_000);
+  rig.engine.closed(client.id, "Client Closed", rig.now);
+  assert.ok(sublist.count >= 8000, `${sublist.count} are left after the first turn`);
+  rig.takeTurns();
+  assert.equal(sublist.count, 0);
 });

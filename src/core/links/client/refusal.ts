@@ -45,5 +45,6 @@ export function refusalOf(engine: LinksHost, link: Link, asked: Asked): string |
     engine.log("error", link, WIRE_ERRORS.maxSubscriptions.text);
     return WIRE_ERRORS.maxSubscriptions.text;
   }
-  return null;
+  const hasRoom = engine.output.subscriptionMemory.admits(link, link.account);
+  return hasRoom ? null : WIRE_ERRORS.maxSubscriptions.text;
 }

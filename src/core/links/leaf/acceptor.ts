@@ -14,7 +14,7 @@ import { hashedEntries } from "../../subject/account-hash.ts";
 import { readFields } from "../fields.ts";
 import { makeNonce } from "../nonce.ts";
 import { needsCompression, S2_MODES, selectCompression } from "./compression.ts";
-import { finish } from "../../contract/work.ts";
+import type { Work } from "../../contract/work.ts";
 import { credentialsOf } from "../../model/credentials.ts";
 import { expireWithUser, schedule } from "../../output/deadlines.ts";
 import {
@@ -26,6 +26,7 @@ import {
   register,
   refuseHandshake,
 } from "./handshake-common.ts";
+import type { LeafState } from "../../model/leaf-state.ts";
 import { isBeyond } from "../../model/limit.ts";
 import { isOpen, type Link } from "../../model/link.ts";
 import { applyLimits } from "../../registry/link-limits.ts";
@@ -33,7 +34,7 @@ import { describeConnect } from "../../output/peer-text.ts";
 import { traceOperation } from "../../output/trace.ts";
 import { sendUtf8, sendError, fail, refuse } from "../../output/send.ts";
 import { flushNow } from "../../output/flush.ts";
-import { bind, unbind } from "../../registry/subscriptions.ts";
+import { bind, unbound } from "../../registry/subscriptions.ts";
 import { takenBack } from "../../registry/drop.ts";
 
 export class LeafAcceptor {
@@ -77,12 +78,20 @@ export class LeafAcceptor {
       endHandshake(engine, link, fields);
       return;
     }
-    if (link.connected) {
-      // At once: they were counted for what the peer said of itself.
-      finish(takenBack(engine, link));
-      unbind(engine, link);
-      leaf.registered = false;
-    }
+    if (link.connected) engine.output.chores.addFor(link, this.#connectAgain(link, leaf, fields));
+    else this.#authenticate(link, leaf, fields);
+  }
+
+  /** Its subscriptions go first: they are counted for what the peer said of itself before. */
+  *#connectAgain(link: Link, leaf: LeafState, fields: Fields): Work {
+    yield* takenBack(this.#engine, link);
+    leaf.registered = false;
+    yield* unbound(this.#engine, link) ?? [];
+    if (isOpen(link)) this.#authenticate(link, leaf, fields);
+  }
+
+  #authenticate(link: Link, leaf: LeafState, fields: Fields): void {
+    const engine = this.#engine;
     link.connected = true;
     link.authAt = 0;
     leaf.pendingInfo = fields;

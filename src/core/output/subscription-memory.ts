@@ -1,0 +1,75 @@
+/**
+ * What subscriptions weigh, and who may have more. A count does not bound that: a pattern has a node for each token, and
+ * a subscription has a shadow for each stream import that it takes. A full heap would end the process.
+ *
+ * The less is free, the less one may hold. So nobody takes all: one link stops at four fifths of what others leave, one
+ * account at eight ninths, and whoever holds little still finds room.
+ */
+import type { Account } from "../model/account.ts";
+import type { Link, Subscription, SubscriptionNames } from "../model/link.ts";
+import { hasWildcard } from "../subject/subject.ts";
+import type { OutputHost } from "./host.ts";
+
+/** Measured on V8 with 64-bit pointers; `held-memory.test.ts` compares them with the heap. */
+const SUBSCRIPTION_BYTES = 640;
+const NODE_BYTES = 128;
+/** A link and its account together may hold so many times what is free. */
+const TIMES_FREE = 8;
+/** Without `max_subscription_memory`. */
+const HEAP_PART = 1 / 3;
+/** Every heap has room for so much: most servers never have to ask for its size. */
+const LITTLE = 1024 * 1024;
+
+/** Bytes that a subscription takes in all tables, without its shadows. */
+export function bytesOf({ subject, queue, sid, origin = "" }: SubscriptionNames): number {
+  let bytes = SUBSCRIPTION_BYTES + 2 * (subject.length + queue.length + sid.length + origin.length);
+  if (!hasWildcard(subject)) return bytes;
+  for (let at = 0; at >= 0; at = subject.indexOf(".", at + 1)) bytes += NODE_BYTES;
+  return bytes;
+}
+
+export class SubscriptionMemory {
+  used = 0;
+  readonly #engine: OutputHost;
+  #heapPart: number | null = null;
+
+  constructor(engine: OutputHost) {
+    this.#engine = engine;
+  }
+
+  /** In bytes; infinite where neither the options nor the world name one. */
+  get limit(): number {
+    const { options, world } = this.#engine;
+    if (options.maxSubscriptionMemory > 0) return options.maxSubscriptionMemory;
+    return (this.#heapPart ??= Math.floor((world.heapLimit?.() ?? Infinity) * HEAP_PART));
+  }
+
+  /** A subscription weighs `bytes` from now on, shadows included; 0 once it has gone. Said twice it counts once. */
+  weigh(sub: Subscription, bytes: number): void {
+    const more = bytes - sub.bytes;
+    sub.bytes = bytes;
+    sub.link.subscriptionBytes += more;
+    sub.account.subscriptionBytes += more;
+    this.used += more;
+  }
+
+  /** Whether a link may have one more in this account. If not, the log and `/linkz` tell of it. */
+  admits(link: Link, account: Account): boolean {
+    // A route speaks for many clients of many accounts.
+    const own = link.route === null ? link.subscriptionBytes : 0;
+    return this.#hasRoom(account, (own + account.subscriptionBytes) / TIMES_FREE);
+  }
+
+  /** The same for subscriptions that are there when imports change. They get more room: they work, and are to go on. */
+  admitsShadows(account: Account): boolean {
+    return this.#hasRoom(account, account.subscriptionBytes / TIMES_FREE ** 2);
+  }
+
+  #hasRoom(account: Account, spare: number): boolean {
+    const { options, output } = this.#engine;
+    if (this.used < LITTLE && options.maxSubscriptionMemory <= 0) return true;
+    if (this.used + spare < this.limit) return true;
+    output.bounds.tell("max_subscription_memory", account.name);
+    return false;
+  }
+}
