@@ -38,7 +38,7 @@ import { refuse, sendUtf8 } from "./output/send.ts";
 import { mayLog } from "./output/violations.ts";
 import type { WireErrorName } from "./protocol/errors.ts";
 import { Accounts, GLOBAL } from "./registry/accounts.ts";
-import { closeLink, closeOnceSent } from "./registry/close.ts";
+import { closeLink, closeOnceSent, cutOff } from "./registry/close.ts";
 import { InternalLinks } from "./registry/internal-links.ts";
 import { applyLimits, endOverfull } from "./registry/link-limits.ts";
 import { labelOf, type LinkPlace, originOf } from "./registry/place.ts";
@@ -138,15 +138,14 @@ export class Engine implements LinksHost {
     if (this.output.announcer.isPending) this.flush();
   }
 
-  /** The transport is gone. */
+  /** The transport is gone. What was read of it is still taken, in turns as ever. */
   closed(id: LinkId, reason: ClosedState, now: Millis): void {
     const link = this.links.get(id);
     if (link === undefined) return;
     this.now = now;
-    this.output.gone = link;
-    this.#takeLast(link);
-    this.close(link, link.hasEnded ? "Client Closed" : reason, false);
-    this.output.gone = null;
+    link.gone ??= link.hasEnded || link.endsLater ? "Client Closed" : reason;
+    if (this.output.turns.hasInput(link)) cutOff(this, link);
+    else this.close(link, link.gone);
     this.flush();
   }
 
@@ -156,11 +155,9 @@ export class Engine implements LinksHost {
     if (link === undefined) return;
     this.now = now;
     // Nobody waits any more for who only said PING; who said more may have sent a message.
-    link.endsOnceKnown = link.held !== null && link.held.length > "PING\r\n".length;
-    if (link.endsOnceKnown) return;
-    this.#takeLast(link);
-    // Answers to its last input among them.
-    this.flush();
+    const saidMore = link.held !== null && link.held.length > "PING\r\n".length;
+    link.endsLater = saidMore || this.output.turns.hasInput(link);
+    if (link.endsLater) return;
     closeOnceSent(this, link);
     this.flush();
   }
@@ -195,9 +192,11 @@ export class Engine implements LinksHost {
     if (turn === null) return;
     const [link, rest] = turn;
     if (rest.length > 0) this.#take(link, rest, true);
+    if (!isOpen(link) || this.#input.isWaiting(link)) return;
+    if (link.gone !== null) this.closed(link.id, link.gone, now);
+    else if (link.endsLater) this.ended(link.id, now);
     // Also in the middle of a handshake; a verdict lets its link go on itself.
-    const isRead = isOpen(link) && link.state !== "authenticating";
-    if (isRead && !link.stalled && !this.#input.isWaiting(link)) this.outlet.resume(link.id);
+    else if (link.state !== "authenticating" && !link.stalled) this.outlet.resume(link.id);
   }
 
   /** Work of the driver's own on the engine: at this time, guarded, and with what it produced sent. */
@@ -236,7 +235,7 @@ export class Engine implements LinksHost {
     if (isOpen(link)) this.outlet.resume(link.id);
     if (held !== null) this.#input.feed(link, held, true);
     this.flush();
-    if (link.endsOnceKnown) this.ended(link.id, this.now);
+    if (link.endsLater) this.ended(link.id, this.now);
   }
 
   /** Asks the authenticator again about a live client, after a reload. */
@@ -263,7 +262,7 @@ export class Engine implements LinksHost {
 
   /** Ends a link; what is queued goes out first where `flush`. Never throws. */
   close(link: Link, reason: ClosedState, flush = true): void {
-    closeLink(this, link, reason, flush && link !== this.output.gone);
+    closeLink(this, link, reason, flush && link.gone === null);
     this.#input.forget(link);
   }
 
@@ -298,16 +297,6 @@ export class Engine implements LinksHost {
 
   #protocolOf(link: Link): LinkProtocol {
     return protocolOf(this.protocols, link);
-  }
-
-  /** What a peer sent before it ended: one chunk at most. */
-  #takeLast(link: Link): void {
-    const { chores } = this.output;
-    chores.finishFor(link);
-    for (let rest = this.#input.last(link); rest !== null; rest = this.#input.last(link)) {
-      this.#input.feed(link, rest, true);
-      chores.finishFor(link);
-    }
   }
 
   /** Feeds input and sends out what it produced; who sent it waits for receivers that are slow. */

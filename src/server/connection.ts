@@ -167,6 +167,6 @@ export class ConnectionHub implements Outlet {
   }
 
   #find(id: LinkId): Connection | null {
-    return this.#connections.get(id) ?? this.#opening;
+    return this.#connections.get(id) ?? (this.engine.opening?.id === id ? this.#opening : null);
   }
 }

@@ -39,11 +39,6 @@ export class Input {
     return this.#turns.next();
   }
 
-  /** What waits of a link that has no other turn. */
-  last(link: Link): Uint8Array | null {
-    return this.#turns.take(link);
-  }
-
   /** What came before it was known who sent it. */
   release(link: Link): Uint8Array | null {
     return this.#held.release(link);

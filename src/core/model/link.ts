@@ -193,8 +193,10 @@ export class Link {
   closedReason: ClosedState | null = null;
   /** The peer sends no more: the link closes once its transport has taken what waits. */
   hasEnded = false;
-  /** The peer sent its last before it was known who it is: it ends after the verdict. */
-  endsOnceKnown = false;
+  /** The peer sent its last, which waits for a verdict or a turn: it ends after that. */
+  endsLater = false;
+  /** Why its transport is gone, while its last input waits for a turn. Nothing may be written to it. */
+  gone: ClosedState | null = null;
   /** What its subscriptions weigh. */
   subscriptionBytes = 0;
   /** Who else waits while it is paused. */

@@ -39,12 +39,6 @@ export class Chores {
     this.#engine.outlet.pause(link.id);
   }
 
-  /** Does all at once that this link caused, which is about to leave. */
-  finishFor(link: Link): void {
-    for (const [work, cause] of this.#causes)
-      if (cause === link) while (this.#causes.has(work)) this.#step(work);
-  }
-
   get isEmpty(): boolean {
     return this.#waiting.length === 0;
   }

@@ -60,7 +60,7 @@ function flushLinks(
   for (let i = from; i < to && i < links.length; i++) {
     const link = links[i] as Link;
     link.dirty = false;
-    if (isOpen(link) && link !== engine.output.gone) flushSafely(engine, link);
+    if (isOpen(link)) flushSafely(engine, link);
     if (link === source) continue;
     receivers++;
     if (link.queued === 0) hearer = link;
@@ -98,6 +98,7 @@ export function flushInTurns(engine: OutputHost, source: Link, links: readonly L
 
 /** One link's output goes to its transport now; before a change of framing. */
 export function flushNow(engine: OutputHost, link: Link): void {
+  if (link.gone !== null) return;
   if (link.paced !== null) handOverAll(engine, link, link.paced);
   else if (link.out.bytes > 0) link.queued = link.out.flush(engine.outlet, link.id);
   if (link.queued > 0 && link.writeAt === 0) writeBegan(engine, link);
@@ -124,9 +125,17 @@ export function endIfSent(engine: OutputHost, link: Link): void {
   if (waitingFor(link) === 0) engine.close(link, "Client Closed");
 }
 
+/** What is left unsent is given back. */
+export function discardOutput(engine: OutputHost, link: Link): void {
+  link.out.clear();
+  link.paced?.lane?.clear();
+  engine.output.stalls.releaseAll(link);
+}
+
 function flushSafely(engine: OutputHost, link: Link): void {
   try {
-    flushLink(engine, link);
+    if (link.gone === null) flushLink(engine, link);
+    else discardOutput(engine, link);
   } catch (error) {
     failed(engine, link, "flush", error);
   }

@@ -37,8 +37,6 @@ export interface SharedOutput {
   readonly lameDuck: boolean;
   /** The link whose chunk is being parsed. */
   current: Link | null;
-  /** Its transport is gone, while its last input is taken: nothing may be written to it. */
-  gone: Link | null;
   markDirty(link: Link): void;
   openBatch(batch: Batch): void;
   nextLinkId(): LinkId;

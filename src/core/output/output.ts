@@ -39,7 +39,6 @@ export class Output implements SharedOutput {
   lameDuck = false;
   /** The link whose chunk is being parsed. */
   current: Link | null = null;
-  gone: Link | null = null;
 
   readonly #host: OutputHost;
   #linkId = 0;

@@ -79,7 +79,7 @@ export class Stalls {
     const behind = this.#behind;
     source?.share.sent(source.inMsgs, source.inBytes);
     if (behind.length === 0) return;
-    if (source !== null && !this.#engine.options.noStall) {
+    if (source?.gone === null && !this.#engine.options.noStall) {
       const isShared = receivers > behind.length - (behind.includes(source) ? 1 : 0);
       let time = 0;
       // A client may be a slow reader of its own messages.

@@ -24,13 +24,19 @@ export class Turns {
     return this.#rests.has(link) || this.#held.has(link);
   }
 
+  /** Something that it sent is not taken yet. */
+  hasInput(link: Link): boolean {
+    return (this.#rests.get(link) ?? this.#held.get(link) ?? NOTHING).length > 0;
+  }
+
   hold(link: Link, by: object): void {
     const holders = this.#holders.get(link);
     if (holders !== undefined) {
       holders.add(by);
       return;
     }
-    this.#held.set(link, this.take(link) ?? NOTHING);
+    this.#held.set(link, this.#rests.get(link) ?? NOTHING);
+    this.#rests.delete(link);
     this.#holders.set(link, new Set([by]));
     // What is left of the chunk that is being parsed.
     link.parse.rests = true;
@@ -67,13 +73,6 @@ export class Turns {
       return turn;
     }
     return null;
-  }
-
-  /** What waits of this link, whose turn it is out of order. */
-  take(link: Link): Uint8Array | null {
-    const rest = this.#rests.get(link) ?? this.#held.get(link) ?? NOTHING;
-    this.forget(link);
-    return rest.length === 0 ? null : rest;
   }
 
   forget(link: Link): void {

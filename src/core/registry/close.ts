@@ -7,8 +7,8 @@ import type { ClosedState } from "../contract/closed-state.ts";
 import { logFailure } from "../output/failure.ts";
 import { KIND_CLIENT } from "../model/kinds.ts";
 import { isOpen, type Link } from "../model/link.ts";
-import { endIfSent, flushNow } from "../output/flush.ts";
-import { dropSubscriptions } from "./drop.ts";
+import { discardOutput, endIfSent, flushNow } from "../output/flush.ts";
+import { dropSubscriptions, takenBack } from "./drop.ts";
 import { unbind } from "./subscriptions.ts";
 
 type Step = (engine: RegistryHost, link: Link, reason: ClosedState, flush: boolean) => void;
@@ -71,11 +71,12 @@ export function closeOnceSent(engine: RegistryHost, link: Link): void {
   endIfSent(engine, link);
 }
 
-/** What is left unsent is given back. */
-function discardOutput(engine: RegistryHost, link: Link): void {
-  link.out.clear();
-  link.paced?.lane?.clear();
-  engine.output.stalls.releaseAll(link);
+/** Its transport is gone, and its last input is still to be taken: it gets nothing more, and waits for nobody. */
+export function cutOff(engine: RegistryHost, link: Link): void {
+  engine.output.stalls.forget(link);
+  discardOutput(engine, link);
+  link.queued = link.writeAt = 0;
+  engine.output.chores.addFor(link, takenBack(engine, link));
 }
 
 function countTotals({ output }: RegistryHost, link: Link): void {

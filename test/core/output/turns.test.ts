@@ -166,7 +166,7 @@ test("those whose turn was over go on one after the other, in order, with what c
   assert.ok(second < first, "neither waits for the end of the other");
 });
 
-test("a link that closes takes what waits with it", () => {
+test("a link that is gone leaves none of the subscriptions that waited", () => {
   const rig = new Turns();
   const link = rig.client();
   rig.send(
@@ -174,7 +174,7 @@ test("a link that closes takes what waits with it", () => {
     many((i) => `SUB a.${i} ${i}\r\n`),
   );
   rig.engine.closed(link.id, "Client Closed", rig.now);
-  assert.equal(rig.settle(), 0);
+  rig.settle();
   assert.equal(rig.engine.global.sublist.count, 0);
 });
 
@@ -227,17 +227,42 @@ test("of many that send much at once one has a long turn, the others a short one
   assert.ok(turn() > 5);
 });
 
-test("who is gone has its last turn at once: what it sent is delivered", () => {
+const ENDS: Readonly<Record<string, (rig: Rig, link: Link) => void>> = {
+  "is gone": ({ engine, now }, { id }) => engine.closed(id, "Read Error", now),
+  "sends no more": ({ engine, now }, { id }) => engine.ended(id, now),
+  "sends no more, and then is gone": ({ engine, now }, { id }) => {
+    engine.ended(id, now);
+    engine.closed(id, "Read Error", now);
+  },
+};
+
+for (const [how, end] of Object.entries(ENDS))
+  for (const [name, kind, make] of COSTLY) {
+    test(`others have their turn after a ${kind} sent ${name} and ${how}`, () => {
+      const rig = new Turns();
+      const receiver = rig.client("SUB b.* 1\r\nSUB q g 2\r\n");
+      const busy = kind === "leaf" ? rig.leaf() : rig.client();
+      rig.send(busy, `${many(make)}PING\r\n`);
+      end(rig, busy);
+      assert.ok(rig.settle() > 10);
+      const got = rig.textOf(receiver.id).match(/MSG/g)?.length ?? 0;
+      assert.equal(got, make(0).includes("1\r\nx") ? COUNT : 0, "nothing is lost");
+      assert.equal(rig.textOf(busy.id).includes("PONG"), how === "sends no more");
+      assert.equal(busy.closedReason, how === "is gone" ? "Read Error" : "Client Closed");
+      assert.equal(rig.engine.global.sublist.count, 2);
+    });
+  }
+
+test("a member of a queue group that is gone is not chosen while its last input waits", () => {
   const rig = new Turns();
-  const receiver = rig.client("SUB b.* 1\r\n");
-  const busy = rig.client();
+  const [stays, goes] = [rig.client("SUB q g 1\r\n"), rig.client("SUB q g 1\r\n")];
   rig.send(
-    busy,
-    many((i) => `PUB b.${i} 1\r\nx\r\n`),
+    goes,
+    many(() => "PUB q 0\r\n\r\n"),
   );
-  rig.engine.closed(busy.id, "Client Closed", rig.now);
-  assert.equal(rig.textOf(receiver.id).split("MSG b.").length - 1, COUNT);
+  rig.engine.closed(goes.id, "Read Error", rig.now);
   rig.settle();
+  assert.equal((rig.textOf(stays.id) + rig.textOf(goes.id)).match(/MSG/g)?.length, COUNT);
 });
 
 test("who is gone is sent nothing for a last turn that ends in an error", () => {
@@ -246,6 +271,7 @@ test("who is gone is sent nothing for a last turn that ends in an error", () => 
   rig.send(busy, `${many((i) => `PUB b.${i} 1\r\nx\r\n`)}NONSENSE\r\n`);
   const before = rig.textOf(busy.id);
   rig.engine.closed(busy.id, "Client Closed", rig.now);
+  rig.settle();
   assert.equal(rig.textOf(busy.id), before);
 });
 
