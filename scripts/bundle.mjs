@@ -122,8 +122,10 @@ writeFileSync(
 );
 
 // TypeScript, too, wants to know what a file is: declarations beside `require`'s own files are CommonJS.
+// Modules may import those, so the package holds them once.
 for (const name of Object.keys(LIBRARY)) {
   copyFileSync(`${root}/api/${name}.d.ts`, `${root}/dist/cjs/${name}.d.ts`);
+  writeFileSync(`${root}/dist/esm/${name}.d.ts`, `export * from "../cjs/${name}.js";\n`);
 }
 
 rmSync(`${root}/dist/bin`, { recursive: true, force: true });

@@ -44,7 +44,7 @@ test("the package holds what runs, its declarations and the documents of the roo
   deepEqual(atRoot, ["CHANGELOG.md", "LICENSE", "README.md", "package.json"]);
   const folders = new Set(files.filter((file) => file.includes("/")).map((file) => dirname(file)));
   const tops = [...folders].map((folder) => folder.split("/").slice(0, 2).join("/"));
-  deepEqual([...new Set(tops)].toSorted(), ["api", "dist/bin", "dist/cjs", "dist/esm"]);
+  deepEqual([...new Set(tops)].toSorted(), ["dist/bin", "dist/cjs", "dist/esm"]);
   ok(packed.unpackedSize < 2_800_000, `${packed.unpackedSize} bytes`);
 });
 
