@@ -7,6 +7,7 @@ import { createServer as createSecureServer, type Server as SecureServer } from 
 import type { ServiceLog } from "./account-store.ts";
 import { originOf, plainAddress } from "./origin.ts";
 import { Refusal } from "./refusal.ts";
+import { boundRequests } from "../transports/node/http-input.ts";
 
 export interface HttpRequest {
   readonly method: string;
@@ -75,6 +76,7 @@ export class HttpServer {
             { ...limits, handshakeTimeout: HEADERS_WITHIN, ...certificate },
             handle,
           );
+    boundRequests(server, certificate === null ? "connection" : "secureConnection");
     const port = await new Promise<number>((resolve, reject) => {
       server.once("error", reject);
       server.listen(Math.max(options.port, 0), host, () => {

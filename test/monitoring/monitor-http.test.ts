@@ -263,3 +263,9 @@ test("who sends ever more requests ahead is closed", async (t) => {
   await closed;
   assert.ok((monitor.state.requests.get("/varz") ?? 0) < 1000);
 });
+
+test("the answer to what is no request is not to be sniffed either", async (t) => {
+  const socket = connect((await start(t)).port, "127.0.0.1");
+  socket.write("NONSENSE\r\n\r\n");
+  assert.match((await socket.toArray()).join(""), /^HTTP\/1.1 400 .*nosniff/s);
+});

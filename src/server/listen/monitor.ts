@@ -11,8 +11,10 @@ import {
   type OutgoingHttpHeaders,
   type Server,
   type ServerResponse,
+  STATUS_CODES,
 } from "node:http";
 import { createServer as createTcpServer, type Server as TcpServer, type Socket } from "node:net";
+import type { Duplex } from "node:stream";
 import type { LogLevel, Millis, Work } from "../../core/index.ts";
 import { answer, countRequest, normalBasePath, type MonitorState } from "../../monitoring/index.ts";
 import {
@@ -26,6 +28,7 @@ import { listenErrorText } from "../node/os-error.ts";
 import { encoded, Latest, type Slices } from "../slices.ts";
 import { StartError } from "../start-error.ts";
 import { clearTimeout, performanceNow, setImmediate, setTimeout } from "../../transports/timers.ts";
+import { boundRequests } from "../../transports/node/http-input.ts";
 
 const HEADERS_TIMEOUT = 5000;
 /** Node copies a header that is not whole yet for each piece that comes of it. */
@@ -33,8 +36,6 @@ const MAX_HEADER_BYTES = 64 * 1024;
 const HANDSHAKE_TIMEOUT = 5000;
 /** A peer that takes nothing of its answer for so long is gone. */
 const STALLED_MS = 10_000;
-/** Requests that a peer may have sent ahead. */
-const WAITING_MOST = 64;
 /** What a request holds while it waits, besides its URL. */
 const REQUEST_BYTES = 1024;
 const NO_SNIFF = { "X-Content-Type-Options": "nosniff" };
@@ -70,6 +71,8 @@ export async function startMonitor(options: MonitorOptions): Promise<Monitor> {
     inTurn((request, response, came, others) => handle(options, request, response, came, others)),
   );
   server.setTimeout(STALLED_MS);
+  boundRequests(server, "connection");
+  server.on("clientError", refuseUnread);
   const { tls } = options;
   const listener = tls === null ? server : tlsFront(server, tls, options);
   const sockets = new Set<Socket>();
@@ -97,6 +100,20 @@ export async function startMonitor(options: MonitorOptions): Promise<Monitor> {
   };
 }
 
+const UNREAD: Readonly<Record<string, number>> = {
+  HPE_HEADER_OVERFLOW: 431,
+  ERR_HTTP_REQUEST_TIMEOUT: 408,
+};
+
+/** What Node answers to a request that it cannot read, with the header that all errors have here. */
+function refuseUnread({ code = "" }: NodeJS.ErrnoException, socket: Duplex): void {
+  const status = UNREAD[code] ?? 400;
+  const headers = "Connection: close\r\nX-Content-Type-Options: nosniff";
+  if (socket.writable)
+    socket.write(`HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\n${headers}\r\n\r\n`);
+  socket.destroy();
+}
+
 /** What a connection has sent ahead. */
 class SentAhead {
   readonly waiting: (() => void)[] = [];
@@ -114,8 +131,7 @@ type Handler = (
 
 /**
  * Requests may be sent ahead of their answers. Each is looked at once the peer has taken the answer before it, in a
- * turn of its own: one answer is all that a connection holds in memory, and others are served in between. Who sends ever
- * more requests and does not take the answers is closed.
+ * turn of its own: one answer is all that a connection holds in memory, and others are served in between.
  */
 function inTurn(handler: Handler): (request: IncomingMessage, response: ServerResponse) => void {
   const sent = new WeakMap<Socket, SentAhead>();
@@ -136,8 +152,7 @@ function inTurn(handler: Handler): (request: IncomingMessage, response: ServerRe
     if (before === undefined) {
       sent.set(socket, others);
       run();
-    } else if (before.waiting.length >= WAITING_MOST) socket.destroy();
-    else before.waiting.push(run);
+    } else before.waiting.push(run);
   };
 }
 

@@ -4,7 +4,7 @@
  * nats-server's configuration check.
  */
 import { readFileSync } from "node:fs";
-import { createPrivateKey, X509Certificate } from "node:crypto";
+import { constants, createPrivateKey, X509Certificate } from "node:crypto";
 import { createSecureContext, type SecureContext, type SecureContextOptions } from "node:tls";
 
 /** The part of a `tls {}` block that matters here; the configuration's `TlsOptions` has this shape. */
@@ -57,7 +57,7 @@ export function buildServerTls(settings: TlsSettings): ServerTls {
   if (first === undefined) throw new Error("missing 'cert_file' in TLS configuration");
   return {
     // Without `ca` node would put its own roots there.
-    plain: withCurves({ ...common, ca: [] }),
+    plain: makeContext({ ...common, ca: [] }),
     identities: [first, ...rest],
     verify: settings.verifyAndMap || settings.verify,
     pinnedCerts: new Set(settings.pinnedCerts),
@@ -67,12 +67,12 @@ export function buildServerTls(settings: TlsSettings): ServerTls {
 /** Loads a dialler's certificates; null settings stand for the defaults (system roots, TLS 1.2 and up). */
 export function buildClientTls(settings: TlsSettings | null): ClientTls {
   if (settings === null) {
-    const context = createSecureContext({ minVersion: "TLSv1.2" });
+    const context = makeContext({ minVersion: "TLSv1.2" });
     return { context, insecure: false, pinnedCerts: new Set() };
   }
   const pairs = loadPairs(settings);
   const common = commonOptions(settings);
-  const context = withCurves({
+  const context = makeContext({
     ...common,
     ...(pairs.length === 0
       ? {}
@@ -140,7 +140,7 @@ function identity(pair: CertificatePair, common: SecureContextOptions): TlsIdent
     throw pairError("tls: failed to find any PEM data in key input");
   }
   if (!matches) throw pairError("tls: private key does not match public key");
-  return { certificate, context: withCurves({ ...common, cert: pair.cert, key: pair.key }) };
+  return { certificate, context: makeContext({ ...common, cert: pair.cert, key: pair.key }) };
 }
 
 function parseCertificate(pem: Buffer): X509Certificate {
@@ -180,7 +180,9 @@ function loadRoots(file: string): Buffer {
 }
 
 /** Older OpenSSLs lack the post-quantum groups; the classical ones that were asked for remain. */
-function withCurves(options: SecureContextOptions): SecureContext {
+function makeContext(given: SecureContextOptions): SecureContext {
+  // As Go: a peer may not ask for one costly handshake after the other.
+  const options = { ...given, secureOptions: constants.SSL_OP_NO_RENEGOTIATION };
   try {
     return createSecureContext(options);
   } catch (error) {

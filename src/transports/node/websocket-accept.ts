@@ -15,6 +15,7 @@ import { isIP } from "node:net";
 import type { SocketWire } from "./socket-wire.ts";
 import { WebSocketWire } from "./websocket.ts";
 import { clearTimeout, setTimeout } from "../timers.ts";
+import { parseOneRequest } from "./http-input.ts";
 
 /** RFC 6455's constant that is hashed with the key. */
 const ACCEPT_GUID = "258EAFA5-E914-47DA-95CA-C5AB0DC85B11";
@@ -85,9 +86,10 @@ export class WebSocketAcceptor {
     this.#http.on("upgrade", (request, socket, head) => {
       this.#pending.get(socket)?.upgraded(request, head);
     });
-    this.#http.on("request", (request) => {
-      this.#pending.get(request.socket)?.upgraded(request, new Uint8Array(0));
-    });
+    for (const event of ["request", "checkExpectation"])
+      this.#http.on(event, (request: IncomingMessage) => {
+        this.#pending.get(request.socket)?.upgraded(request, new Uint8Array(0));
+      });
     this.#http.on("clientError", (_error, socket) => {
       this.#pending.get(socket)?.refused(new WebSocketHandshakeError(400, "", false));
     });
@@ -110,6 +112,7 @@ export class WebSocketAcceptor {
       const onClose = (): void => refuse(new WebSocketHandshakeError(0, "EOF", false));
       const finish = (): void => {
         clearTimeout(timer);
+        stopParsing();
         socket.removeListener("close", onClose);
         this.#pending.delete(socket);
         wire.giveBack(socket);
@@ -127,6 +130,7 @@ export class WebSocketAcceptor {
       });
       socket.on("close", onClose);
       this.#http.emit("connection", socket);
+      const stopParsing = parseOneRequest(socket);
       socket.resume();
     });
   }

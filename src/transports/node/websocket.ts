@@ -65,6 +65,8 @@ export class WebSocketWire implements Wire, FrameSink, Unpacking {
   #farewell: Uint8Array | null = null;
   /** Answers the latest PING; it waits until the socket has taken everything before it. */
   #pong: Uint8Array | null = null;
+  /** A PING of the chunk at hand was answered: others wait for its end. */
+  #hasAnswered = false;
 
   /** Takes the place of the socket wire's handler, which it reports to from now on. */
   constructor(inner: SocketWire, options: WebSocketWireOptions) {
@@ -182,7 +184,7 @@ export class WebSocketWire implements Wire, FrameSink, Unpacking {
   payload(bytes: Uint8Array): void {
     this.#unpacker.spend(bytes.length);
     // It came first, and so does its answer.
-    if (this.#pong !== null) this.#answerPing();
+    if (this.#pong !== null && !this.#hasAnswered) this.#answerPing();
     if (!this.#isOver) this.handler.data(bytes);
   }
 
@@ -198,6 +200,7 @@ export class WebSocketWire implements Wire, FrameSink, Unpacking {
 
   unpack(chunk: Uint8Array): number {
     if (this.#isOver) return chunk.length;
+    this.#hasAnswered = false;
     const error = this.#reader.read(chunk, this);
     if (this.#isOver) return chunk.length;
     if (error === null) {
@@ -218,6 +221,7 @@ export class WebSocketWire implements Wire, FrameSink, Unpacking {
 
   /** PINGs that came together are answered together: each answer costs a system call. */
   #answerPing(): void {
+    this.#hasAnswered = true;
     if (this.inner.queued === 0) this.#sendPong();
   }
 

@@ -111,8 +111,9 @@ test("requests sent ahead to the monitor are answered one after the other", asyn
   const request = "GET /varz HTTP/1.1\r\nHost: x\r\n\r\n";
   const stuck = dial(t, Number(new URL(url).port));
   stuck.pause();
-  stuck.write(request.repeat(20_000));
+  stuck.write(request.repeat(50));
   await until("an answer for it", () => answers() > 0);
+  stuck.write(request.repeat(20_000));
   const reader = dial(t, Number(new URL(url).port));
   let text = "";
   reader.on("data", (chunk) => (text += String(chunk)));

@@ -1,0 +1,70 @@
+/**
+ * What Node's HTTP parser gets to see. It makes objects for all requests in a chunk before anybody can stop it, also on a
+ * socket that was destroyed at the first one: 64 KB of them take megabytes. So each chunk is looked at before it does.
+ */
+import type { Server } from "node:http";
+import type { Socket } from "node:net";
+
+/** Requests that may wait behind another one: of a connection, and of all of a server. */
+const AHEAD_MOST = 64;
+const ALL_AHEAD_MOST = 4096;
+const HEAD_END = /[^\r\n]\r\n\r\n/g;
+
+/** For a socket that an HTTP server has just taken: no chunk brings it a second request. Returns what ends all parsing. */
+export function parseOneRequest(socket: Socket): () => void {
+  return screen(socket, (chunk) => {
+    const [end = chunk.length] = headEnds(chunk, 1);
+    // One byte more shows that something follows.
+    return chunk.subarray(0, end + 1);
+  });
+}
+
+/** Closes connections that send too many requests ahead of their answers. `event`: that with which the server takes them. */
+export function boundRequests(server: Server, event: "connection" | "secureConnection"): void {
+  const open = new Map<Socket, number>();
+  let allAhead = 0;
+  const count = (socket: Socket, more: number): void => {
+    const before = open.get(socket);
+    if (before === undefined) return;
+    open.set(socket, before + more);
+    allAhead += Math.max(1, before + more) - Math.max(1, before);
+  };
+  server.prependListener("request", ({ socket }, response) => {
+    count(socket, 1);
+    response.once("finish", () => count(socket, -1));
+  });
+  server.on(event, (socket: Socket) => {
+    open.set(socket, 0);
+    socket.once("close", () => {
+      count(socket, -(open.get(socket) ?? 0));
+      open.delete(socket);
+    });
+    screen(socket, (chunk) => {
+      const ahead = (open.get(socket) ?? 0) + headEnds(chunk, AHEAD_MOST + 2).length - 1;
+      // The next request may come before the answer to the last one is known to have left.
+      if (ahead > (allAhead < ALL_AHEAD_MOST ? AHEAD_MOST : 1)) socket.destroy();
+      return chunk;
+    });
+  });
+}
+
+/** Steps in front of the parser, which reads through the `data` event as soon as somebody else listens to that. */
+function screen(socket: Socket, pass: (chunk: Buffer) => Buffer): () => void {
+  const [parse] = socket.listeners("data") as ((chunk: Buffer) => void)[];
+  // Other runtimes have parsers of their own.
+  if (parse === undefined) return () => {};
+  const look = (chunk: Buffer): void => {
+    const passed = pass(chunk);
+    if (!socket.destroyed) parse(passed);
+  };
+  socket.on("data", look).removeListener("data", parse);
+  return () => void socket.removeListener("data", look);
+}
+
+/** Where the first heads of requests end, or what looks like them. */
+function headEnds(chunk: Buffer, most: number): number[] {
+  const ends: number[] = [];
+  for (const found of chunk.toString("latin1").matchAll(HEAD_END))
+    if (ends.push(found.index + found[0].length) === most) break;
+  return ends;
+}
