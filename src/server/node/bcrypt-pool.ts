@@ -1,6 +1,6 @@
 /**
  * Comparing passwords with bcrypt hashes, which takes a tenth of a second each, without holding up anybody else: in
- * worker threads, address by address in turn, and first for addresses from which a right password came before. Then comes
+ * worker threads, address by address in turn, mostly first for addresses from which a right password came before. Then comes
  * who is new here, the latest first: behind a crowd of strangers everybody would wait until their time is over.
  *
  * Who has gone is not served any more, and a right password that comes again is known, also where all the world comes from
@@ -35,6 +35,8 @@ interface BusyWorker {
   job: Waiting | null;
 }
 
+/** Who goes first, turn after turn: an attacker may be in any round, and keeps none of the others waiting for ever. */
+const TURNS = ["known", "fresh", "known", "tried"] as const;
 const KNOWN_MOST = 4096;
 /** After a failure the main thread hashes for this long, before another worker is tried. */
 const WITHOUT_WORKERS = 60_000;
@@ -59,6 +61,7 @@ export class BcryptPool {
   readonly #right = new Set<string>();
   readonly #key = randomBytes(32);
   #waiting = 0;
+  #turns = 0;
   #lastId = 0;
   #isClosed = false;
   #workersAgainAt = 0;
@@ -110,7 +113,8 @@ export class BcryptPool {
   /** The oldest job of the address whose turn it is. */
   #next(): Waiting | null {
     const { known, fresh, tried } = this.#rounds;
-    const round = known.size > 0 ? known : fresh.size > 0 ? fresh : tried;
+    const due = this.#rounds[TURNS[this.#turns++ % TURNS.length] ?? "known"];
+    const round = [due, known, fresh].find(({ size }) => size > 0) ?? tried;
     const [first] = round === fresh ? [...fresh].slice(-1) : round;
     if (first === undefined) return null;
     const [from, own] = first;

@@ -133,3 +133,17 @@ for (const [how, hire] of [
     assert.match(told[0] ?? "", /main thread.*no threads here/);
   });
 }
+
+test("no kind of address is kept waiting for ever by another kind", async (t) => {
+  const pool = new BcryptPool({ workersMax: 1, waitingMax: 4096 });
+  t.after(() => pool.close());
+  await login(pool, "right", "insider");
+  await login(pool, "typo", "tried before");
+  let failed = 0;
+  const flood = (from: (i: number) => string): Promise<unknown>[] =>
+    Array.from({ length: 30 }, (_, i) => login(pool, "wrong", from(i)).then(() => failed++));
+  const wrong = [...flood(() => "insider"), ...flood((i) => `stranger ${i}`)];
+  await Promise.all(["tried before", "new"].map((from) => login(pool, "also right", from, OTHER)));
+  assert.ok(failed <= 4, `${failed} wrong logins went first`);
+  await Promise.all(wrong);
+});
