@@ -258,8 +258,8 @@ describe("a configured server", () => {
       const verdict = await s.ask(login(JOE));
       assert.ok(!verdict.ok && "eventReason" in verdict);
       assert.equal(verdict.error, "Authorization Violation");
-      assert.match(String(verdict.eventReason), reason);
-      assert.ok(s.lines.includes(`warn ${String(verdict.eventReason)}`));
+      assert.match(verdict.eventReason, reason);
+      assert.ok(s.lines.includes(`warn ${verdict.eventReason}`));
     });
   }
 

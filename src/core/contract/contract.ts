@@ -191,6 +191,9 @@ export interface RefusedUser {
   readonly reason: ClosedState;
   /** What follows `authentication error` in the log: ` - User "bob"`, or "". */
   readonly who: string;
+  /** After an auth callout: the account that hears of it, and the reason that it is given ("" after a timeout). */
+  readonly eventAccount?: string;
+  readonly eventReason?: string;
 }
 
 export type AuthVerdict = AcceptedUser | RefusedUser;

@@ -114,7 +114,14 @@ export class SystemEvents {
     this.#refused.add(link);
     const body = (): JsonObject => this.#farewell(link, verdict.reason);
     this.#bus.publish(`$SYS.SERVER.${this.#id}.CLIENT.AUTH.ERR`, body);
-    this.#bus.publish("$SYS.ACCOUNT.CLIENT.AUTH.ERR", body, link.account);
+    const { eventAccount = link.account.name, eventReason = verdict.reason } = verdict;
+    const account = this.#bus.engine.accounts.get(eventAccount);
+    if (account === undefined) return;
+    this.#bus.publish(
+      "$SYS.ACCOUNT.CLIENT.AUTH.ERR",
+      () => this.#farewell(link, eventReason),
+      account,
+    );
   }
 
   closed(link: Link, reason: ClosedState): void {
@@ -150,7 +157,7 @@ export class SystemEvents {
     bus.publishLater(`$SYS.ACCOUNT.${account.name}.SERVER.CONNS`, body);
   }
 
-  #farewell(link: Link, reason: ClosedState): JsonObject {
+  #farewell(link: Link, reason: string): JsonObject {
     const state = this.#bus.state();
     return {
       ...this.#bus.head(state, DISCONNECT),

@@ -168,3 +168,16 @@ test("a reload keeps whom the service let in, unless it could decide otherwise n
   await alice.end();
   assert.doesNotMatch(alice.received, /-ERR/);
 });
+
+test("the callout account hears why its service refused somebody", async (t) => {
+  const service = new Service();
+  const { server } = await start(t, service.options(false));
+  await service.join(t, server);
+  const watcher = dialPlain(t, server.inner.clientPort);
+  watcher.send(
+    'CONNECT {"user":"auth","pass":"auth"}\r\nSUB $SYS.ACCOUNT.CLIENT.AUTH.ERR 1\r\nPING\r\n',
+  );
+  await watcher.until(/PONG/);
+  await login(t, server, "mallory");
+  await watcher.until(/"reason":"[^"]*not you"/);
+});
