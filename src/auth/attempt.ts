@@ -55,6 +55,7 @@ export function newAttempt(request: AuthRequest, credentials: Credentials): Atte
   };
 }
 
+const NAME_MOST = 4096;
 const NO_LIMITS = { maxPayload: -1, maxSubscriptions: -1 } as const;
 
 /** Lets the user in; `details` overrides the plain answer of configured users. */
@@ -113,17 +114,22 @@ function userLabel(credentials: Credentials, publicKey: string): string {
 }
 
 function describeUser(credentials: Credentials, publicKey: string): string {
-  if (credentials.nkey !== "") return `Nkey ${quoteText(credentials.nkey)}`;
-  if (shownUser(credentials) !== "") return `User ${quoteText(credentials.user)}`;
-  if (credentials.jwt !== "") return `JWT User ${quoteText(publicKey)}`;
+  if (credentials.nkey !== "") return `Nkey ${quoteName(credentials.nkey)}`;
+  if (shownUser(credentials) !== "") return `User ${quoteName(credentials.user)}`;
+  if (credentials.jwt !== "") return `JWT User ${quoteName(publicKey)}`;
   return 'Token "[REDACTED]"';
+}
+
+/** A stranger chooses it: a few packed bytes are not to become a line of 200 KB. */
+function quoteName(name: string): string {
+  return quoteText(name.length > NAME_MOST ? `${name.slice(0, NAME_MOST)}...` : name);
 }
 
 /** The warning about a user named in CONNECT where the certificate names it. */
 export function warnOfConnectUser(attempt: Attempt, log: AuthLog): void {
   const { user } = attempt.credentials;
   if (user === "") return;
-  log("warn", null, `User ${quoteText(user)} found in connect proto, but user required from cert`);
+  log("warn", null, `User ${quoteName(user)} found in connect proto, but user required from cert`);
 }
 
 /** What trusted proxies say about a connection. */

@@ -105,6 +105,10 @@ const OVERRIDES: readonly (readonly [readonly string[], object])[] = [
       },
     },
   ],
+  [
+    ["--routes", "nats://u:a,b@h:1,nats://u:p@i:2"],
+    { cluster: { routes: ["nats://u:a,b@h:1", "nats://u:p@i:2"] } },
+  ],
   [["--no_advertise", "--routes", ""], { cluster: { noAdvertise: true, routes: [] } }],
   [
     ["--cluster", "nats://u:p@h:1"],

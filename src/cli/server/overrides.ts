@@ -81,9 +81,10 @@ function clusterOf(flags: CommandLine["flags"]): Readonly<Record<string, InputVa
   return { ...members, host, port: isAny ? -1 : url.port, authorization };
 }
 
+/** A comma in a password ends no URL: its first half would be logged as a port. */
 const listOf = (text: string): readonly string[] =>
   text
-    .split(",")
+    .split(/,(?!(?:(?!:\/\/).)*@)/)
     .map((one) => one.trim())
     .filter(Boolean);
 
