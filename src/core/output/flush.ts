@@ -30,7 +30,8 @@ const WRITE_MOST = 1024 * 1024;
 /** More links than these have their output in turns. */
 const LINKS_AT_ONCE = 256;
 const LINKS_IN_STEP = 32;
-const PONG = frame("PONG\r\n");
+const PONG_BYTES = 6;
+const PONGS = frame("PONG\r\n".repeat(1024));
 const PING = frame("PING\r\n");
 
 /** Sends what this call produced; `source`: the link whose input it was. */
@@ -234,9 +235,11 @@ function handOverSome(engine: OutputHost, link: Link, output: PacedOutput, room:
 
 /** Behind what the transport holds they would be no sooner there: they wait for it here, as a number. */
 function sendPongs(engine: OutputHost, link: Link, output: PacedOutput): void {
-  for (; output.pongs > 0 && link.queued === 0; output.pongs--) {
-    output.window.sent(PONG.length);
-    link.queued = engine.outlet.write(link.id, PONG);
+  while (output.pongs > 0 && link.queued === 0) {
+    const pongs = PONGS.subarray(0, output.pongs * PONG_BYTES);
+    output.pongs -= pongs.length / PONG_BYTES;
+    output.window.sent(pongs.length);
+    link.queued = engine.outlet.write(link.id, pongs);
   }
 }
 

@@ -18,6 +18,8 @@ const PROOF_TIME: Millis = 2500;
 const HELD_UP_TIME: Millis = 5000;
 /** What one chunk of input can add to a backlog, besides the payload that it ends. */
 const CHUNK_BYTES = 512 * 1024;
+/** What a PONG that is owed counts for: more than its bytes, as all of them may have to be sent in one turn. */
+const OWED_PONG_BYTES = 64;
 /** Lines about dropping come no more often. */
 const REPORT_TIME = 60_000;
 const RESTART_TIME = 10_000;
@@ -100,7 +102,8 @@ export function checkPending(engine: OutputHost, link: Link): void {
   const isOver = policy === "close" && waiting > most;
   // A peer that leaves even what it must be told unread is no better than a dead one.
   const mostControl = Math.max(limit, engine.options.maxPending);
-  if (!isOver && output.waitingControl(link) <= mostControl) return;
+  if (!isOver && output.waitingControl(link) + output.pongs * OWED_PONG_BYTES <= mostControl)
+    return;
   engine.output.counters.slowConsumers[link.kind.countedAs]++;
   engine.observer.slow?.(link);
   engine.log("notice", link, `Slow Consumer Detected: MaxPending of ${limit} Exceeded`);

@@ -38,6 +38,11 @@ test("PINGs of a leaf that reads nothing do not pile up PONGs in the transport",
   stuck = false;
   const all = writes;
   engine.drained(leaf.id, 0, rig.now);
-  assert.ok(writes > all);
+  assert.ok(writes > all && writes < all + 100, `${writes - all} writes for 20,000 PONGs`);
   assert.equal(leaf.paced?.pongs, 0);
+  // Nor are they owed without a bound.
+  stuck = true;
+  engine.options.maxPending = engine.options.leaf.maxPending = 100_000;
+  for (let i = 0; i < 20; i++) rig.send(leaf, "PING\r\n".repeat(1000));
+  assert.equal(leaf.closedReason, "Slow Consumer (Pending Bytes)");
 });
