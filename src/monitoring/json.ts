@@ -36,6 +36,8 @@ function isLong(value: Json): boolean {
 
 /** How many items the lists in a value have; counted no further than a bit above `most`. */
 function itemsOf(value: Json | undefined, most: number): number {
+  // A long text takes as long as many short ones.
+  if (typeof value === "string") return value.length >> 7;
   if (typeof value !== "object" || value === null) return 0;
   let count = 0;
   if (isList(value)) {
@@ -48,7 +50,7 @@ function itemsOf(value: Json | undefined, most: number): number {
 
 /** What `encodeJson` makes, in pieces that each take little time. `depth`: how deep the value stands in another one. */
 export function* jsonPieces(value: Json, indent: number, depth = 0): Generator<string> {
-  if (!isLong(value)) {
+  if (typeof value === "string" || !isLong(value)) {
     yield encodeAt(value, indent, depth);
     return;
   }

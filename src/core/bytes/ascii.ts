@@ -5,6 +5,7 @@
  */
 
 import type { Latin1 } from "../contract/latin1.ts";
+import { effort } from "../contract/effort.ts";
 
 export type { Latin1 };
 
@@ -77,29 +78,52 @@ export function latin1Bytes(text: string): Uint8Array {
   return bytes;
 }
 
+/** A text that is made character by character. With `+=` each of them would stay an object of 32 bytes. */
+class TextBuilder {
+  #text = "";
+  readonly #codes: number[] = [];
+
+  /** One UTF-16 code unit. */
+  add(code: number): this {
+    if (this.#codes.push(code) === 4096) this.text();
+    return this;
+  }
+
+  addText(text: string): void {
+    for (let i = 0; i < text.length; i++) this.add(text.charCodeAt(i));
+  }
+
+  addCodePoint(code: number): void {
+    if (code < 0x10000) this.add(code);
+    else this.add(0xd7c0 + (code >> 10)).add(0xdc00 | (code & 1023));
+  }
+
+  text(): string {
+    this.#text += String.fromCharCode.apply(null, this.#codes);
+    effort.steps += this.#codes.length >> 3;
+    this.#codes.length = 0;
+    return this.#text;
+  }
+}
+
 /** UTF-8 text as a latin1 string of its encoded bytes. */
 export function utf8ToLatin1(text: string): Latin1 {
   let plain = true;
   for (let i = 0; i < text.length && plain; i++) plain = text.charCodeAt(i) < 128;
   if (plain) return text as Latin1;
-  let out = "";
-  for (const character of text) {
-    const c = character.codePointAt(0) ?? 0;
-    if (c < 0x80) out += String.fromCharCode(c);
-    else if (c < 0x800) out += String.fromCharCode(0xc0 | (c >> 6), 0x80 | (c & 63));
-    else if (c < 0x10000) {
-      out += String.fromCharCode(0xe0 | (c >> 12), 0x80 | ((c >> 6) & 63), 0x80 | (c & 63));
-    } else {
-      out += String.fromCharCode(
-        0xf0 | (c >> 18),
-        0x80 | ((c >> 12) & 63),
-        0x80 | ((c >> 6) & 63),
-        0x80 | (c & 63),
-      );
-    }
+  const out = new TextBuilder();
+  for (let i = 0; i < text.length; i++) {
+    const c = text.codePointAt(i) ?? 0;
+    const more = c < 0x80 ? 0 : c < 0x800 ? 1 : c < 0x10000 ? 2 : 3;
+    out.add((FIRST_BITS[more] as number) | (c >> (6 * more)));
+    for (let k = more - 1; k >= 0; k--) out.add(0x80 | ((c >> (6 * k)) & 63));
+    if (more === 3) i++;
   }
-  return out as Latin1;
+  return out.text() as Latin1;
 }
+
+/** Of a UTF-8 sequence, by the number of bytes that follow. */
+const FIRST_BITS = [0, 0xc0, 0xe0, 0xf0];
 
 /** A latin1 string of UTF-8 bytes as text; malformed sequences become U+FFFD, as Go's decoder does. */
 export function latin1ToUtf8(text: Latin1): string {
@@ -111,31 +135,28 @@ export function decodeUtf8(text: Latin1, malformed: string): string {
   let plain = true;
   for (let i = 0; i < text.length && plain; i++) plain = text.charCodeAt(i) < 128;
   if (plain) return text;
-  let out = "";
+  const out = new TextBuilder();
   for (let i = 0; i < text.length;) {
     const first = text.charCodeAt(i);
-    const length =
-      first < 0x80
-        ? 1
-        : first < 0xc2
-          ? 0
-          : first < 0xe0
-            ? 2
-            : first < 0xf0
-              ? 3
-              : first < 0xf5
-                ? 4
-                : 0;
-    const code = length === 0 ? -1 : decodeOne(text, i, length, first);
-    out += code < 0 ? malformed : String.fromCodePoint(code);
+    const length = sequenceLength(first);
+    const code = decodeOne(text, i, length, first);
+    if (code < 0) out.addText(malformed);
+    else out.addCodePoint(code);
     i += code < 0 ? 1 : length;
   }
-  return out;
+  return out.text();
+}
+
+/** 0: no character begins with this byte. */
+function sequenceLength(first: number): number {
+  if (first < 0x80) return 1;
+  if (first < 0xc2 || first >= 0xf5) return 0;
+  return first < 0xe0 ? 2 : first < 0xf0 ? 3 : 4;
 }
 
 function decodeOne(text: string, at: number, length: number, first: number): number {
   if (length === 1) return first;
-  if (at + length > text.length) return -1;
+  if (length === 0 || at + length > text.length) return -1;
   let code = first & (0xff >> (length + 1));
   for (let k = 1; k < length; k++) {
     const next = text.charCodeAt(at + k);
@@ -155,23 +176,34 @@ export function utf8Bytes(text: string): Uint8Array {
 /** A latin1 string (UTF-8 bytes) quoted as Go's `%q` does: `\"`, `\\`, `\t`, `\x01`, printable Unicode kept. */
 export function goQuote(latin1Text: Latin1): string {
   if (/^[ !#-[\]-~]*$/.test(latin1Text)) return `"${latin1Text}"`;
-  let out = '"';
-  // Whole UTF-8 sequences, or single bytes.
-  const parts = latin1Text.matchAll(
-    /[\xc2-\xdf][\x80-\xbf]|[\xe0-\xef][\x80-\xbf]{2}|[\xf0-\xf4][\x80-\xbf]{3}|[^]/g,
-  );
-  for (const [character] of parts) {
-    const c = character.charCodeAt(0);
-    if (character.length > 1) out += latin1ToUtf8(character as Latin1);
-    else if (character === '"' || character === "\\") out += `\\${character}`;
-    else if (c === 9) out += "\\t";
-    else if (c === 10) out += "\\n";
-    else if (c === 13) out += "\\r";
-    else if (c < 32 || c >= 127) out += `\\x${c.toString(16).padStart(2, "0")}`;
-    else out += character;
+  const out = new TextBuilder();
+  for (let i = 0; i < latin1Text.length;) {
+    const first = latin1Text.charCodeAt(i);
+    const length = sequenceLength(first);
+    const code = decodeOne(latin1Text, i, length, first);
+    const letter = ESCAPES.get(code);
+    if (letter !== undefined) out.add(BACKSLASH).addText(letter);
+    else if (code >= 32 && code !== 127) out.addCodePoint(code);
+    else
+      out
+        .add(BACKSLASH)
+        .add(LOWER_X)
+        .add(HEX.charCodeAt(first >> 4))
+        .add(HEX.charCodeAt(first & 15));
+    i += code < 0 ? 1 : length;
   }
-  return `${out}"`;
+  return `"${out.text()}"`;
 }
+
+const [BACKSLASH, LOWER_X] = [92, 120];
+const HEX = "0123456789abcdef";
+const ESCAPES = new Map([
+  [9, "t"],
+  [10, "n"],
+  [13, "r"],
+  [34, '"'],
+  [BACKSLASH, "\\"],
+]);
 
 /** The same for Unicode text. */
 export function quoteText(text: string): string {
