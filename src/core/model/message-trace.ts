@@ -68,6 +68,8 @@ interface TraceEgress {
 }
 
 export interface TraceRequest {
+  /** Bytes of the header block. */
+  readonly headerSize: number;
   readonly destination: Latin1;
   /** Nobody gets the message, other servers only to trace it there. */
   readonly only: boolean;

@@ -1,16 +1,20 @@
 /** Header blocks as latin1 strings: reading them as leniently as nats-server does, and setting one header. */
-import { type Latin1, latin1Bytes } from "../bytes/ascii.ts";
+import type { Latin1 } from "../bytes/ascii.ts";
+
+const [LF, CR] = [10, 13];
 
 export const VERSION_LINE = "NATS/1.0\r\n";
+/** So many headers of a message are read where the server itself has a use for them. All are delivered. */
+export const HEADERS_MOST = 1024;
 
 /**
  * Names and values in their order, empty ones left out; null if this is no header block. A name is all there is
- * up to the next colon, and what follows a line without its end is not read.
+ * up to the next colon, and what follows a line without its end is not read. Nor is what follows the first one too many.
  */
 export function headerEntries(block: Latin1): readonly (readonly [Latin1, Latin1])[] | null {
   if (!block.startsWith(VERSION_LINE)) return null;
   const entries: (readonly [Latin1, Latin1])[] = [];
-  for (let at = VERSION_LINE.length; at < block.length;) {
+  for (let at = VERSION_LINE.length; at < block.length && entries.length <= HEADERS_MOST;) {
     const colon = block.indexOf(":", at);
     if (colon < 0) break;
     let start = colon + 1;
@@ -35,13 +39,30 @@ export function linesOf(name: string): RegExp {
 
 /** The block with `added`, whole lines, in place of what `lines` finds; "" for a message that has no block. */
 export function replaceLines(block: Latin1, lines: RegExp, added: string): Uint8Array {
-  // Nor may an empty line, as any of them sees it, hide what is added.
-  const kept = block
-    .replace(lines, "")
-    .replace(/[\r\n]{2,}/g, "\r\n")
-    // Line ends alone: the last byte of a character may look like a blank.
-    .replace(/[\r\n]+$/, "");
-  return latin1Bytes(`${kept === "" ? VERSION_LINE : `${kept}\r\n`}${added}\r\n`);
+  const kept = block.replace(lines, "");
+  const bytes = new Uint8Array(kept.length + VERSION_LINE.length + added.length + 2);
+  let length = copyLines(kept, bytes);
+  const rest = `${length === 0 ? VERSION_LINE : "\r\n"}${added}\r\n`;
+  for (let at = 0; at < rest.length; at++) bytes[length++] = rest.charCodeAt(at);
+  return bytes.subarray(0, length);
+}
+
+/** Leaves out the last line end and empty lines, as any library sees them: they would hide what is added. Returns the length. */
+function copyLines(text: string, bytes: Uint8Array): number {
+  let length = 0;
+  let ends = 0;
+  for (let at = 0; at < text.length; at++) {
+    const byte = text.charCodeAt(at);
+    if (byte === CR || byte === LF) {
+      ends++;
+      continue;
+    }
+    if (ends > 1) bytes[length++] = CR;
+    if (ends > 0) bytes[length++] = ends > 1 ? LF : text.charCodeAt(at - 1);
+    bytes[length++] = byte;
+    ends = 0;
+  }
+  return length;
 }
 
 export function withHeader(block: Latin1, name: string, value: string): Uint8Array {

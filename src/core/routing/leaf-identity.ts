@@ -3,7 +3,7 @@
  * told us so; and what comes in over a link speaks for the link's account alone.
  */
 import { latin1, type Latin1, latin1Bytes, latin1ToUtf8, utf8ToLatin1 } from "../bytes/ascii.ts";
-import { parseJson } from "../bytes/json.ts";
+import { any, readStruct } from "../bytes/json-struct.ts";
 import type { RoutingHost } from "./host.ts";
 import type { Link } from "../model/link.ts";
 import type { Message } from "../model/message.ts";
@@ -22,6 +22,9 @@ export function enterForPeer(engine: RoutingHost, m: Message): Message | null {
 const HEADER = "Nats-Request-Info";
 const NAME = HEADER.toLowerCase();
 const LINES = linesOf(HEADER);
+/** Servers write one such line, with a user's token at most. What is beyond is not read, and goes. */
+const LINES_MOST = 2;
+const INFO_MOST = 32 * 1024;
 const [TAB, LF, CR, BLANK] = [9, 10, 13, 32];
 
 /** Binds what a leaf link says of a requester to the link's account; null: there is nothing to change. */
@@ -29,7 +32,10 @@ export function enterAsAccount(engine: RoutingHost, link: Link, m: Message): Mes
   if (!hasInfo(m)) return null;
   const header = latin1(m.bytes, m.payloadStart, m.payloadStart + m.headerLength);
   const name = utf8ToLatin1(link.account.name);
-  const bound = header.replace(LINES, (line, value: string) => boundLine(line, value, name));
+  let lines = 0;
+  const bound = header.replace(LINES, (line, value: string) =>
+    ++lines > LINES_MOST || value.length > INFO_MOST ? "" : boundLine(line, value, name),
+  );
   if (bound === header) return null;
   return engine.router.rewriter.enter(m, sameSubject(m), KEEP_REPLY, latin1Bytes(bound));
 }
@@ -53,7 +59,7 @@ const lowerCase = (c: number = 0): number => (c >= 65 && c <= 90 ? c + 32 : c);
 
 /** What cannot be read says nothing that others could believe, and goes. */
 function boundLine(line: string, value: string, account: string): string {
-  const parsed = parseJson(value);
+  const parsed = readStruct(value, any);
   const info = parsed.ok ? parsed.value : null;
   if (typeof info !== "object" || info === null) return "";
   // Readers in Go take member names in any case.

@@ -6,7 +6,7 @@ import { goQuote, latin1, type Latin1, latin1Bytes, utf8ToLatin1 } from "../byte
 import type { RoutingHost } from "./host.ts";
 import { KIND_CLIENT } from "../model/kinds.ts";
 import type { Link } from "../model/link.ts";
-import { headerEntries, VERSION_LINE, withHeader } from "../protocol/header-block.ts";
+import { headerEntries, HEADERS_MOST, VERSION_LINE, withHeader } from "../protocol/header-block.ts";
 import type { Message } from "../model/message.ts";
 import { isValidLiteral } from "../subject/subject.ts";
 import { MessageTrace, TRACE_DEST, TRACE_DISABLED, TRACE_HOP } from "../model/message-trace.ts";
@@ -15,6 +15,7 @@ import { isReserved, refusePublish } from "./publish.ts";
 import { KEEP_REPLY, sameSubject } from "./rewrite.ts";
 
 const TRACE_ONLY = "Nats-Trace-Only";
+const ONLY_LINE = /\nNats-Trace-Only:[ \t]*(1|true|on)[ \t]*\r/i;
 const ORIGIN_ACCOUNT = "Nats-Trace-Origin-Account";
 const TOO_LARGE = "maximum payload exceeded";
 
@@ -111,7 +112,10 @@ function decide(
   m: Message,
   given: { readonly block: Latin1; readonly error: string },
 ): Decision {
-  const asked = readAsked(given.block);
+  const entries = headerEntries(given.block) ?? [];
+  // Other servers must not trace to a destination that was not checked here.
+  if (entries.length > HEADERS_MOST) return ONLY_LINE.test(given.block) ? "drop" : "disable";
+  const asked = readAsked(entries);
   if (asked === null) return "ignore";
   const { headers, isExternal } = asked;
   const first = (name: string): Latin1 => headers.get(utf8ToLatin1(name))?.[0] ?? "";
@@ -131,6 +135,8 @@ function decide(
     if (link.kind === KIND_CLIENT && !isSampled(engine, msgTrace.sampling)) return "disable";
     destination = utf8ToLatin1(msgTrace.destination);
   }
+  // No client could publish there, and a server that got such a line would end its link.
+  if (destination.length > engine.options.maxControlLine) return only ? "drop" : "disable";
   if (!isValidLiteral(destination)) {
     const quoted = goQuote(destination);
     engine.log("error", link, `Destination ${quoted} is not valid, won't be able to trace events`);
@@ -141,19 +147,27 @@ function decide(
     return "drop";
   }
   const hop = link.kind === KIND_CLIENT ? "" : first(TRACE_HOP);
-  const request = { destination, only, hop, headers, size: m.size, at: engine.now };
+  const request = {
+    destination,
+    only,
+    hop,
+    headers,
+    headerSize: given.block.length,
+    size: m.size,
+    at: engine.now,
+  };
   const subject = latin1(m.bytes, m.subjectStart, m.subjectEnd);
   return new MessageTrace(request, link, subject, given.error);
 }
 
 /** What a header block asks for; `isExternal`: by `traceparent` alone. Null: no trace. */
 function readAsked(
-  block: Latin1,
+  entries: readonly (readonly [Latin1, Latin1])[],
 ): { readonly headers: Map<Latin1, Latin1[]>; readonly isExternal: boolean } | null {
   const headers = new Map<Latin1, Latin1[]>();
   let hasDestination = false;
   let hasParent = false;
-  for (const [name, value] of headerEntries(block) ?? []) {
+  for (const [name, value] of entries) {
     if (!hasParent && /^traceparent$/i.test(name)) hasParent = isSampledParent(value);
     else if (!hasDestination && name === TRACE_DEST) {
       if (value === TRACE_DISABLED) return null;
@@ -169,7 +183,7 @@ function readAsked(
 
 /** W3C trace context: four parts, the last one flags with the lowest bit set. As Go's eight-bit numbers: up to 7f. */
 function isSampledParent(value: string): boolean {
-  const parts = value.split("-");
+  const parts = value.split("-", 5);
   return parts.length === 4 && /^[0-7+][13579bdf]$/i.test(parts[3] ?? "");
 }
 

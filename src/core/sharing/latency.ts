@@ -20,6 +20,7 @@ import type { ServerMessage } from "../model/server-message.ts";
 import type { Account } from "../model/account.ts";
 import type { LatencySpec } from "../model/exports.ts";
 import { clientInfoJson, type InfoDetail } from "./request-info.ts";
+import { HEADERS_MOST } from "../protocol/header-block.ts";
 
 const TYPE = "io.nats.server.metric.v1.service_latency";
 
@@ -145,14 +146,17 @@ export function sampled(engine: SharingHost, spec: LatencySpec, m: Message): str
   return engine.world.random() * 100 < spec.sampling ? "" : null;
 }
 
+/** None of the headers below has a longer name. */
+const NAME_MOST = 64;
+
 /** Headers of Jaeger, Zipkin and the W3C, if one of them says that the request is traced. */
 function tracingHeaders(m: Message): string | null {
   if (m.headerEnd === 0) return null;
   const text = latin1(m.bytes, m.payloadStart, m.payloadStart + m.headerLength);
   const headers = new Map<string, string>();
-  for (const line of text.split("\r\n").slice(1)) {
+  for (const line of text.split("\r\n", HEADERS_MOST + 1).slice(1)) {
     const colon = line.indexOf(":");
-    if (colon > 0)
+    if (colon > 0 && colon < NAME_MOST)
       headers.set(
         canonical(trimBlanks(line.slice(0, colon) as Latin1)),
         trimBlanks(line.slice(colon + 1) as Latin1),

@@ -257,10 +257,8 @@ type Encoding = "snappy" | "gzip" | "identity";
 /** Null without the header. */
 function acceptedEncoding(header: Uint8Array | null): Encoding | null {
   if (header === null) return null;
-  const lines = latin1(header, 0, header.length).split("\r\n");
-  const line = lines.find((one) => one.toLowerCase().startsWith("accept-encoding:"));
-  if (line === undefined) return null;
-  return encodingOf(line.slice(line.indexOf(":") + 1));
+  const [, accepted] = /\r\naccept-encoding:(.*)/i.exec(latin1(header, 0, header.length)) ?? [];
+  return accepted === undefined ? null : encodingOf(accepted);
 }
 
 function encodingOf(accepted: string): Encoding {

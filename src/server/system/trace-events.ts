@@ -18,7 +18,12 @@ const STEP_BYTES = 100;
 export function publishTrace(bus: SystemBus, trace: MessageTrace): void {
   const { destination, headers } = trace.request;
   const accepted = headers.get(utf8ToLatin1(ACCEPT_ENCODING))?.[0] ?? "";
-  const waits = { accepted, bytes: trace.steps.length * STEP_BYTES };
+  // Names and values keep the whole block in memory.
+  const things = [...headers.values()].reduce(
+    (sum, { length }) => sum + length,
+    trace.steps.length,
+  );
+  const waits = { accepted, bytes: things * STEP_BYTES + trace.request.headerSize };
   bus.publishEncoded(trace.account, destination, waits, () => traceJson(bus, trace));
 }
 
