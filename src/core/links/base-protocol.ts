@@ -9,6 +9,7 @@ import { addSubscription, newSubscription, setWeight } from "../registry/subscri
 import { hasWildcard, isValidInterest } from "../subject/subject.ts";
 import { TextMap } from "../subject/text-map.ts";
 import type { LinksHost } from "./host.ts";
+import { HASHED_MOST } from "../subject/long-text-map.ts";
 
 export abstract class BaseProtocol {
   readonly hashKey: HashKey;
@@ -62,7 +63,7 @@ export abstract class BaseProtocol {
       setWeight(engine, known, weight);
       return;
     }
-    if (!isValidInterest(subject)) {
+    if (!isValidInterest(subject) || names.queue.length > HASHED_MOST) {
       engine.log("error", link, "Could not insert subscription: sublist: invalid subject");
       refuse(engine, link, "invalidSubscription");
       return;

@@ -133,7 +133,7 @@ export class Account {
     this.#cache.forget(sub.subject);
     // Results for a pattern are put right when they are looked up next. Until then they hold what has gone.
     if (this.#cache.count === 0 || !hasWildcard(sub.subject)) return;
-    this.#cache.grow(GONE_BYTES);
+    this.#cache.grow(GONE_BYTES + sub.link.filterBytes);
     if (++this.#gone % GONE_MOST === 0) this.caches.shrank(this.#cache, this.#cache.age());
   }
 
@@ -212,6 +212,11 @@ export interface OwedAnswers {
   readonly size: number;
   /** Whether a message on this subject would be an answer. */
   awaits(subject: string): boolean;
+  /**
+   * Whether it only looks like an answer to this server. Other servers cannot tell, and let it past the rights of its sender:
+   * nobody gets it here.
+   */
+  isStray(m: Message): boolean;
   /** The answers that have not come yet, oldest first. */
   owed(): IterableIterator<OwedAnswer>;
 }

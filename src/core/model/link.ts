@@ -31,6 +31,7 @@ import { Outbox } from "./outbox.ts";
 import { Share } from "./share.ts";
 import { PacedOutput } from "./paced-output.ts";
 import type { TrackedReplies } from "./tracked-replies.ts";
+import type { Asker } from "./requesters.ts";
 
 /** Called for each message that reaches an internal subscription. */
 export type InternalHandler = (message: InternalMessage) => void;
@@ -199,6 +200,10 @@ export class Link {
   gone: ClosedState | null = null;
   /** What its subscriptions weigh. */
   subscriptionBytes = 0;
+  /** What its rules are counted for among the subscriptions of its account. */
+  weighedRules = 0;
+  /** Who it is to those that hold its open requests; made with the first of them. */
+  asker: Asker | null = null;
   /** Who else waits while it is paused. */
   readonly share = new Share();
   /** Reading is paused since a receiver is slower. */
@@ -269,6 +274,11 @@ export class Link {
     return this.leaf ?? this.route;
   }
 
+  /** What its filters take in memory. */
+  get filterBytes(): number {
+    return (this.permissions?.bytes ?? 0) + (this.leaf?.sendFilter?.bytes ?? 0);
+  }
+
   /** What the other end calls itself, or "". */
   get name(): string {
     return this.server?.remoteName || (this.peer?.name ?? "");
@@ -309,4 +319,12 @@ export interface LinkOrigin {
   readonly deflate: boolean;
   readonly maxPayload: number;
   readonly maxSubscriptions: number;
+}
+
+const SERVER: Asker = { user: "" };
+
+/** `link`: null for the server itself. */
+export function askerOf(link: Link | null): Asker {
+  if (link === null) return SERVER;
+  return (link.asker ??= { user: `${link.host} ${link.user?.label ?? ""}` });
 }

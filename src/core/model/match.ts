@@ -132,10 +132,10 @@ export class Match implements Weighed {
   readonly result: MatchResult;
   /** Where it stands for one subject; null if for many: then no answer of a filter is kept. */
   readonly #cache: MatchCache<Match> | null;
-  /** The filter that asked last, and its answer: one publisher's case without a look into the map. */
-  lastFilter: SubjectFilter | null = null;
+  /** The key of the filter that asked last, and its answer: one publisher's case without a look into the map. */
+  lastFilter: object | null = null;
   lastAllowed = true;
-  #answers: Map<SubjectFilter, boolean> | null = null;
+  #answers: Map<object, boolean> | null = null;
 
   constructor(result: MatchResult, cache: MatchCache<Match> | null) {
     this.result = result;
@@ -158,18 +158,18 @@ export class Match implements Weighed {
 
   /** What `filter` says of this subject; `subject` is made only when nobody asked before. */
   allows(filter: SubjectFilter, subject: () => Latin1): boolean {
-    if (filter === this.lastFilter) return this.lastAllowed;
+    if (filter.key === this.lastFilter) return this.lastAllowed;
     if (this.#cache === null) return filter.allows(subject());
-    let answer = this.#answers?.get(filter);
+    let answer = this.#answers?.get(filter.key);
     if (answer === undefined) {
       answer = filter.allows(subject());
       this.#answers ??= new Map();
       // A bound: a subject asked for by thousands of users keeps no more than this.
       if (this.#answers.size >= 1024) this.#answers.clear();
-      this.#answers.set(filter, answer);
+      this.#answers.set(filter.key, answer);
       this.#cache.grow(ANSWER_BYTES);
     }
-    this.lastFilter = filter;
+    this.lastFilter = filter.key;
     this.lastAllowed = answer;
     return answer;
   }
@@ -187,6 +187,18 @@ function isFiltered({ link }: Subscription): boolean {
 export interface MatchPart {
   readonly plain: readonly Subscription[];
   readonly groups: readonly QueueGroup[];
+  /** Made when `plainOf` first asks. */
+  byLink?: Map<Link, Subscription>;
+}
+
+/** The first plain subscription of a link among them. */
+export function plainOf(part: MatchPart, link: Link): Subscription | undefined {
+  if (part.byLink === undefined) {
+    part.byLink = new Map();
+    for (const sub of part.plain)
+      if (!sub.closed && !part.byLink.has(sub.link)) part.byLink.set(sub.link, sub);
+  }
+  return part.byLink.get(link);
 }
 
 export function partOf(subs: Iterable<Subscription>): MatchPart {

@@ -2,14 +2,15 @@
  * Compiled permissions of a user or a leaf link: allow and deny lists as tries, with nats-server's rules for
  * queue groups and for "the entry is matched as if the subscription's subject were a literal".
  *
- * `SubjectFilter` objects are compared by identity in the match cache, which remembers a filter's answer for
+ * `SubjectFilter` objects are known by their `key` in the match cache, which remembers a filter's answer for
  * each subject; a change of permissions therefore makes new filters and never alters old ones.
  */
 import { type Latin1, trimBlanks, utf8ToLatin1 } from "../bytes/ascii.ts";
 import type { Permissions, SubjectRules } from "../contract/contract.ts";
 import { permittedAs } from "../subject/gateway.ts";
-import { Sublist } from "../subject/sublist.ts";
+import { nodeBytes, Sublist } from "../subject/sublist.ts";
 import { collide, hasWildcard, isSubset } from "../subject/subject.ts";
+import { LongTextMap } from "../subject/long-text-map.ts";
 
 /** One entry of a list, in the core's form. */
 interface Rule {
@@ -22,6 +23,10 @@ interface Rule {
 export class SubjectFilter {
   /** As they were given, to be shown. */
   readonly rules: SubjectRules;
+  /** Stands for it where its answers are kept, which must not keep its tries. */
+  readonly key: object = {};
+  /** What it takes in memory. */
+  readonly bytes: number;
   readonly #allow: Sublist<Rule> | null;
   readonly #deny: Sublist<Rule> | null;
   /** Those for queue groups alone say nothing about a link. */
@@ -39,6 +44,7 @@ export class SubjectFilter {
     // An empty allow list restricts nothing, as in nats-server.
     const allowed = (rules.allow ?? []).map(parseRule);
     const denied = rules.deny.map(parseRule);
+    this.bytes = [...allowed, ...denied].reduce((sum, rule) => sum + ruleBytes(rule), 0);
     this.#allow = compile(allowed);
     this.#deny = compile(denied);
     this.#allowed = allowed.filter(isPlain);
@@ -104,6 +110,12 @@ export class SubjectFilter {
   }
 }
 
+const RULE_BYTES = 150;
+
+function ruleBytes({ subject, queue }: Rule): number {
+  return RULE_BYTES + 3 * (subject.length + queue.length) + nodeBytes(subject);
+}
+
 function isPlain(rule: Rule): boolean {
   return rule.queue === "";
 }
@@ -145,10 +157,14 @@ export class LinkPermissions {
     this.publish = new SubjectFilter(source.publish, source.responses !== null && lists === null);
     this.subscribe = new SubjectFilter(source.subscribe);
   }
+
+  get bytes(): number {
+    return this.publish.bytes + this.subscribe.bytes;
+  }
 }
 
 const USERS_KEPT = 4096;
-const TEXT_KEPT = 4 * 1024 * 1024;
+const BYTES_KEPT = 4 * 1024 * 1024;
 
 /**
  * The filters of users, which all connections with the same permissions share: what the match cache keeps of their
@@ -157,8 +173,8 @@ const TEXT_KEPT = 4 * 1024 * 1024;
 export class PermissionsOfUsers {
   readonly #known = new WeakMap<Permissions, LinkPermissions>();
   /** By content, since a token makes new permissions at each login. */
-  readonly #byText = new Map<string, LinkPermissions>();
-  #textLength = 0;
+  readonly #byText = new LongTextMap<LinkPermissions>();
+  #bytes = 0;
 
   of(source: Permissions): LinkPermissions {
     const known = this.#known.get(source);
@@ -166,12 +182,12 @@ export class PermissionsOfUsers {
     const text = JSON.stringify(source);
     let made = this.#byText.get(text);
     if (made === undefined) {
-      if (this.#byText.size >= USERS_KEPT || this.#textLength > TEXT_KEPT) {
+      if (this.#byText.size >= USERS_KEPT || this.#bytes > BYTES_KEPT) {
         this.#byText.clear();
-        this.#textLength = 0;
+        this.#bytes = 0;
       }
       this.#byText.set(text, (made = new LinkPermissions(source)));
-      this.#textLength += text.length;
+      this.#bytes += made.bytes;
     }
     this.#known.set(source, made);
     return made;

@@ -2,20 +2,25 @@
  * Open requests by who made them. Where there is no room for all, whoever holds more than others gives up its own oldest
  * ones, a bounded number at a time: everybody waits for it.
  */
-import type { LinkId } from "../contract/contract.ts";
 import { type Place, Queue } from "./queue.ts";
 
 /** The part that gives way in one go, and how many requests at most. */
 const STEP = 1 / 16;
 const STEP_MOST = 512;
 
+/** One login of a link. */
+export interface Asker {
+  /** The same for all links of one user at one address; null once it has gone. */
+  user: string | null;
+}
+
 class Requester<T> {
-  readonly id: LinkId;
+  readonly asker: Asker;
   readonly requests = new Queue<T>();
   weight = 0;
 
-  constructor(id: LinkId) {
-    this.id = id;
+  constructor(asker: Asker) {
+    this.asker = asker;
   }
 }
 
@@ -29,10 +34,10 @@ export interface Claim<T> {
 export class Requesters<T> {
   /** Bytes of all requests. */
   weight = 0;
-  readonly #all = new Map<LinkId, Requester<T>>();
+  readonly #all = new Map<Asker, Requester<T>>();
 
   /** Returns what `remove` takes, once. */
-  add(from: LinkId, request: T, weight: number): Claim<T> {
+  add(from: Asker, request: T, weight: number): Claim<T> {
     let by = this.#all.get(from);
     if (by === undefined) this.#all.set(from, (by = new Requester(from)));
     const claim = { by, place: by.requests.add(request), weight: 0 };
@@ -51,7 +56,7 @@ export class Requesters<T> {
     const { by, place } = claim;
     this.grew(claim, -claim.weight);
     by.requests.remove(place);
-    if (by.requests.isEmpty) this.#all.delete(by.id);
+    if (by.requests.isEmpty) this.#all.delete(by.asker);
   }
 
   clear(): void {
@@ -62,13 +67,22 @@ export class Requesters<T> {
   /**
    * Whoever has a full share, as some requester always does, loses the older half of it, until enough has gone. Each is
    * looked at once: looking for one to lose a single request costs as much. `giveUp` removes the request here too.
+   *
+   * Shares are those of users first, and then of a user's links: connecting again gains nothing. All who have gone are one user.
    */
   makeRoom(giveUp: (request: T) => void): void {
-    const share = this.weight / this.#all.size;
+    const users = new Map<string | null, { weight: number; links: number }>();
+    for (const [{ user }, { weight }] of this.#all) {
+      const sum = users.get(user) ?? { weight: 0, links: 0 };
+      users.set(user, { weight: sum.weight + weight, links: sum.links + 1 });
+    }
+    const share = this.weight / users.size;
     const most = this.weight * (1 - STEP);
     let left = STEP_MOST;
     for (const own of this.#all.values()) {
-      if (own.weight < share) continue;
+      const user = users.get(own.asker.user);
+      if (user === undefined || user.weight < share || own.weight < user.weight / user.links)
+        continue;
       const half = own.weight / 2;
       while (own.weight > half) {
         const { oldest } = own.requests;

@@ -57,7 +57,7 @@ export class SharedResults implements Ageing {
 }
 
 /** Of patterns with many subscriptions, as long as these stay the same: they are looked at once, not for each subject. */
-function summaryOf(bucket: Bucket<Subscription>): MatchPart {
+export function summaryOf(bucket: Bucket<Subscription>): MatchPart {
   if (bucket.size < MANY) return partOf(bucket.values);
   return (bucket.summary ??= partOf(bucket.values)) as MatchPart;
 }

@@ -4,9 +4,10 @@
  * request, never somebody else's.
  */
 import type { Latin1 } from "../bytes/ascii.ts";
-import type { LinkId, Millis } from "../contract/contract.ts";
+import type { Millis } from "../contract/contract.ts";
 import type { Ageing, CacheShare } from "../subject/cache-budget.ts";
-import { type Claim, Requesters } from "./requesters.ts";
+import { type Asker, type Claim, Requesters } from "./requesters.ts";
+import { LongTextMap } from "../subject/long-text-map.ts";
 
 /** A reply without its subject. */
 const REPLY_BYTES = 250;
@@ -14,14 +15,12 @@ const REPLY_BYTES = 250;
 export interface TrackedReply {
   count: number;
   readonly at: Millis;
-  /** Who asked; 0 for the server itself. */
-  readonly from: LinkId;
   readonly claim: Claim<Latin1>;
 }
 
 export class TrackedReplies implements Ageing {
   readonly #share: CacheShare;
-  readonly #replies = new Map<Latin1, TrackedReply>();
+  readonly #replies = new LongTextMap<TrackedReply>();
   readonly #requesters = new Requesters<Latin1>();
 
   constructor(share: CacheShare) {
@@ -44,11 +43,11 @@ export class TrackedReplies implements Ageing {
     return this.#replies.get(reply);
   }
 
-  add(reply: Latin1, from: LinkId, now: Millis): void {
+  add(reply: Latin1, from: Asker, now: Millis): void {
     this.delete(reply);
     const weight = REPLY_BYTES + reply.length;
     const claim = this.#requesters.add(from, reply, weight);
-    this.#replies.set(reply, { count: 0, at: now, from, claim });
+    this.#replies.set(reply, { count: 0, at: now, claim });
     this.#share.grew(this, weight);
   }
 
@@ -63,7 +62,7 @@ export class TrackedReplies implements Ageing {
     return before - this.weight;
   }
 
-  /** The link has closed. */
+  /** The link has closed, or is another user now. */
   clear(): void {
     const { weight } = this;
     this.#replies.clear();

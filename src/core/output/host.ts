@@ -74,6 +74,7 @@ interface ChoreKeeper {
 
 interface SubscriptionScale {
   weigh(sub: Subscription, bytes: number): void;
+  weighRules(link: Link, bytes: number): void;
   admits(link: Link, account: Account): boolean;
   admitsShadows(account: Account): boolean;
 }

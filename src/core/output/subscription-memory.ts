@@ -7,12 +7,11 @@
  */
 import type { Account } from "../model/account.ts";
 import type { Link, Subscription, SubscriptionNames } from "../model/link.ts";
-import { hasWildcard } from "../subject/subject.ts";
+import { nodeBytes } from "../subject/sublist.ts";
 import type { OutputHost } from "./host.ts";
 
-/** Measured on V8 with 64-bit pointers; `held-memory.test.ts` compares them with the heap. */
+/** Measured on V8 with 64-bit pointers; `held-memory.test.ts` compares it with the heap. */
 const SUBSCRIPTION_BYTES = 640;
-const NODE_BYTES = 128;
 /** A link and its account together may hold so many times what is free. */
 const TIMES_FREE = 8;
 /** Without `max_subscription_memory`. */
@@ -22,10 +21,8 @@ const LITTLE = 1024 * 1024;
 
 /** Bytes that a subscription takes in all tables, without its shadows. */
 export function bytesOf({ subject, queue, sid, origin = "" }: SubscriptionNames): number {
-  let bytes = SUBSCRIPTION_BYTES + 2 * (subject.length + queue.length + sid.length + origin.length);
-  if (!hasWildcard(subject)) return bytes;
-  for (let at = 0; at >= 0; at = subject.indexOf(".", at + 1)) bytes += NODE_BYTES;
-  return bytes;
+  const names = subject.length + queue.length + sid.length + origin.length;
+  return SUBSCRIPTION_BYTES + 2 * names + nodeBytes(subject);
 }
 
 export class SubscriptionMemory {
@@ -50,6 +47,14 @@ export class SubscriptionMemory {
     sub.bytes = bytes;
     sub.link.subscriptionBytes += more;
     sub.account.subscriptionBytes += more;
+    this.used += more;
+  }
+
+  /** A leaf node's rules, which it may choose itself, weigh `bytes` as long as it is in its account. */
+  weighRules(link: Link, bytes: number): void {
+    const more = bytes - link.weighedRules;
+    link.weighedRules = bytes;
+    link.account.subscriptionBytes += more;
     this.used += more;
   }
 

@@ -30,7 +30,6 @@ const STEPS: readonly Step[] = [
     link.parse.carry = null;
     engine.output.timers.remove(link);
   },
-  (_, link) => link.replies?.clear(),
   countTotals,
   (engine, link, reason) => engine.output.bounds.closed(link, reason),
   (engine, link, reason, flush) => engine.outlet.close(link.id, flush, reason),

@@ -22,6 +22,11 @@ export function unbind(engine: OutputHost, link: Link): void {
 
 /** Takes a link out of its account. What is returned, to be begun at once, forgets what a leaf node was told. */
 export function unbound(engine: OutputHost, link: Link): Work | null {
+  // What it had as that user in that account.
+  link.replies?.clear();
+  if (link.asker !== null) link.asker.user = null;
+  link.replies = link.asker = null;
+  engine.output.subscriptionMemory.weighRules(link, 0);
   const { account, kind } = link;
   if (kind.listedIn === null || !account[kind.listedIn].delete(link.id) || !kind.isServer)
     return null;

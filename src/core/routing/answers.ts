@@ -1,6 +1,6 @@
 /** Which replies a link was given and may answer to: through gateways, and by `allow_responses`. */
 import { latin1, type Latin1 } from "../bytes/ascii.ts";
-import type { Link } from "../model/link.ts";
+import { askerOf, type Link } from "../model/link.ts";
 import type { Message } from "../model/message.ts";
 import { TrackedReplies } from "../model/tracked-replies.ts";
 import { permittedAs } from "../subject/gateway.ts";
@@ -14,20 +14,21 @@ export function trackReply(engine: RoutingHost, link: Link, reply: Latin1): void
   // Whoever asks chooses the reply: an answer may not be a request to JetStream.
   if (isJetStreamRequest(reply)) return;
   link.replies ??= new TrackedReplies(link.account.caches);
-  link.replies.add(reply, engine.output.current?.id ?? 0, engine.now);
+  link.replies.add(reply, askerOf(engine.output.current), engine.now);
 }
 
 /**
  * HOT PATH. A message of another server: clients here may answer where its reply leads, through a gateway as well. Returns
  * whether it leads through one.
  */
-export function trackGatewayReply(engine: RoutingHost, { account, id }: Link, m: Message): boolean {
+export function trackGatewayReply(engine: RoutingHost, link: Link, m: Message): boolean {
   const { bytes, replyStart, replyEnd } = m;
   if (bytes[replyStart] !== UNDERSCORE || bytes[replyStart + 1] !== UPPER_G) return false;
   const reply = latin1(bytes, replyStart, replyEnd);
   if (permittedAs(reply) === reply) return false;
+  const { account } = link;
   account.gatewayReplies ??= new TrackedReplies(account.caches);
-  account.gatewayReplies.add(reply, id, engine.now);
+  account.gatewayReplies.add(reply, askerOf(link), engine.now);
   return true;
 }
 

@@ -7,9 +7,9 @@
  * if nobody got it.
  */
 import { goQuote, latin1, type Latin1 } from "../bytes/ascii.ts";
-import type { Match } from "../model/match.ts";
+import { type Match, plainOf } from "../model/match.ts";
 import type { RoutingHost } from "./host.ts";
-import type { Link } from "../model/link.ts";
+import type { Link, Subscription } from "../model/link.ts";
 import type { MessageTrace } from "../model/message-trace.ts";
 
 import { logViolation } from "../output/violations.ts";
@@ -19,6 +19,7 @@ import { JETSTREAM_PREFIX } from "../subject/jetstream.ts";
 import { mayAnswer } from "./answers.ts";
 import { deliver } from "./deliver.ts";
 import { send, sendError, sendOk } from "../output/send.ts";
+import { summaryOf } from "../model/shared-results.ts";
 
 const UNDERSCORE = 95;
 const DOLLAR = 36;
@@ -40,7 +41,9 @@ export function admit(engine: RoutingHost, link: Link, m: Message): void {
   const match = filter === null ? account.resolve(m) : account.resolveForFilters(m);
   if (
     filter !== null &&
-    !(filter === match.lastFilter ? match.lastAllowed : match.allows(filter, () => subjectText(m)))
+    !(filter.key === match.lastFilter
+      ? match.lastAllowed
+      : match.allows(filter, () => subjectText(m)))
   ) {
     answer(engine, link, m, match);
     return;
@@ -91,13 +94,20 @@ function sendNoResponders(engine: RoutingHost, link: Link, m: Message): void {
 
 function noRespondersFor(engine: RoutingHost, link: Link, reply: Latin1, subject: Latin1): void {
   if (!link.headers || link.subs === null) return;
-  const matching = link.account.sublist.match(reply, []);
-  const sub = matching.find((candidate) => candidate.link === link && candidate.queue === "");
+  const sub = listenerOf(link, reply);
   if (sub === undefined) return;
   const header = `NATS/1.0 503\r\nNats-Subject: ${subject}\r\n\r\n`;
   send(engine, link, `HMSG ${reply} ${sub.sid} ${header.length} ${header.length}\r\n${header}\r\n`);
   link.outMsgs++;
   link.outBytes += header.length;
+}
+
+function listenerOf(link: Link, reply: Latin1): Subscription | undefined {
+  for (const bucket of link.account.sublist.buckets(reply)) {
+    const own = plainOf(summaryOf(bucket), link);
+    if (own !== undefined) return own;
+  }
+  return undefined;
 }
 
 function subjectText(m: Message): Latin1 {

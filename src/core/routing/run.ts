@@ -116,7 +116,7 @@ export class Run {
       source.account.mappings === null &&
       (source.leaf === null ||
         (source.leaf.receiveFilter === null && source.leaf.filter === null)) &&
-      (filter === null || (match.lastFilter === filter && match.lastAllowed))
+      (filter === null || (match.lastFilter === filter.key && match.lastAllowed))
     );
   }
 

@@ -7,7 +7,8 @@ import { rfc3339 } from "../bytes/time.ts";
 import type { SharingHost } from "./host.ts";
 import { linesOf, replaceLines, VERSION_LINE } from "../protocol/header-block.ts";
 import { KIND_LEAF } from "../model/kinds.ts";
-import type { Link } from "../model/link.ts";
+import { askerOf, type Link } from "../model/link.ts";
+import type { Asker } from "../model/requesters.ts";
 import type { Message } from "../model/message.ts";
 
 const HEADER = "Nats-Request-Info";
@@ -60,12 +61,12 @@ export function clientInfoJson(engine: SharingHost, link: Link, detail: InfoDeta
   return `{${parts.join(",")}}`;
 }
 
-/** The header blocks of one import, remembered per link until its round-trip time changes. */
+/** The header blocks of one import, remembered per login until its round-trip time changes. */
 export class RequestInfo {
   readonly #engine: SharingHost;
   readonly #detail: InfoDetail;
-  #known: WeakMap<Link, { readonly rtt: number; readonly block: Uint8Array }> | null = null;
-  #link: Link | null = null;
+  #known: WeakMap<Asker, { readonly rtt: number; readonly block: Uint8Array }> | null = null;
+  #asker: Asker | null = null;
   #rtt = 0;
   #block: Uint8Array = new Uint8Array(0);
 
@@ -83,15 +84,16 @@ export class RequestInfo {
   }
 
   #blockOf(link: Link): Uint8Array {
-    if (link === this.#link && link.rtt === this.#rtt) return this.#block;
+    const asker = askerOf(link);
+    if (asker === this.#asker && link.rtt === this.#rtt) return this.#block;
     this.#known ??= new WeakMap();
-    let known = this.#known.get(link);
+    let known = this.#known.get(asker);
     if (known === undefined || known.rtt !== link.rtt) {
       const json = clientInfoJson(this.#engine, link, this.#detail);
       known = { rtt: link.rtt, block: utf8Bytes(`${VERSION_LINE}${HEADER}: ${json}\r\n\r\n`) };
-      this.#known.set(link, known);
+      this.#known.set(asker, known);
     }
-    this.#link = link;
+    this.#asker = asker;
     this.#rtt = known.rtt;
     return (this.#block = known.block);
   }

@@ -8,15 +8,15 @@
  */
 import type { Alarmed } from "../contract/alarms.ts";
 import { copyOf, latin1, type Latin1, latin1Bytes, utf8ToLatin1 } from "../bytes/ascii.ts";
-import type { LinkId, Millis } from "../contract/contract.ts";
+import type { Millis } from "../contract/contract.ts";
 import { each } from "../contract/work.ts";
 import type { SharingHost } from "./host.ts";
-import type { Link, Receiver, Subscription } from "../model/link.ts";
+import { askerOf, type Link, type Receiver, type Subscription } from "../model/link.ts";
 import { deliverFromPeer } from "../routing/stored-subject.ts";
 import { IMPORTED_AS_ANSWER, type Message } from "../model/message.ts";
 import type { MessageTrace } from "../model/message-trace.ts";
 import { type Place, Queue } from "../model/queue.ts";
-import { type Claim, Requesters } from "../model/requesters.ts";
+import { type Asker, type Claim, Requesters } from "../model/requesters.ts";
 import { KEEP_REPLY } from "../routing/rewrite.ts";
 import type { Ageing } from "../subject/cache-budget.ts";
 import { hashBytes } from "../subject/hash.ts";
@@ -25,6 +25,7 @@ import type { ServiceExportSpec } from "../model/exports.ts";
 import type { Measurement } from "./latency.ts";
 import { mappingsOf } from "./mappings.ts";
 import { type ExpectedTraces, TraceCrossing } from "./trace-crossing.ts";
+import { LongTextMap } from "../subject/long-text-map.ts";
 
 const DIGITS = "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";
 const BLOCK = 6;
@@ -35,6 +36,9 @@ const KEY_BYTES = 6;
 const LOOKED_AT_ONCE = 64;
 const LOOKED_AT_LATER = 512;
 const NEXT_TURN: Millis = 2;
+const SLOW_TURN: Millis = 250;
+/** Each request pays for so many looks. Beyond, turns are slow: a lost wildcard costs its owner twenty bytes. */
+const LOOKS_A_REQUEST = 2;
 const SWEEP_LEAST = 50;
 /** Requests that expire in one turn. */
 const EXPIRE_AT_ONCE = 512;
@@ -54,8 +58,7 @@ export class Response {
   readonly bytes: Uint8Array;
   readonly hash: number;
   readonly offer: ServiceExportSpec;
-  /** Who asked; 0 for the server itself. */
-  readonly from: LinkId;
+  readonly from: Asker;
   lastActivity: Millis;
   readonly measurement: Measurement | null;
   /** Among all that wait equally long, and among all of its requester; null once it is not awaited any more. */
@@ -71,7 +74,7 @@ export class Response {
       readonly importer: Account;
       readonly bytes: Uint8Array;
       readonly hash: number;
-      readonly from: LinkId;
+      readonly from: Asker;
       readonly measurement: Measurement | null;
     },
     offer: ServiceExportSpec,
@@ -135,6 +138,16 @@ export class Responses implements Receiver, Alarmed, OwedAnswers {
     return latin1(bytes, 0, bytes.length) === subject;
   }
 
+  /** HOT PATH (messages of other servers). */
+  isStray({ bytes, subjectStart, subjectEnd }: Message): boolean {
+    const prefix = this.#prefix;
+    const at = subjectStart + prefix.length;
+    if (at > subjectEnd) return false;
+    for (let i = 0; i < prefix.length; i++) if (bytes[subjectStart + i] !== prefix[i]) return false;
+    if (subjectEnd === at + BLOCK) return !this.#entries.has(keyAt(bytes, at, subjectEnd));
+    return !this.awaits(latin1(bytes, subjectStart, subjectEnd));
+  }
+
   owed(): IterableIterator<Response> {
     return this.#entries.values();
   }
@@ -161,7 +174,7 @@ export class Responses implements Receiver, Alarmed, OwedAnswers {
     let key = randomKey(engine);
     while (this.#entries.has(key)) key = randomKey(engine);
     const hash = hashBytes(engine.accounts.hashKey, bytes, 0, bytes.length);
-    const to = { importer, bytes, hash, from: engine.output.current?.id ?? 0, measurement };
+    const to = { importer, bytes, hash, from: askerOf(engine.output.current), measurement };
     const response = new Response(this, key, to, offer, engine.now);
     this.#entries.set(key, response);
     this.#wait(response);
@@ -371,11 +384,12 @@ export class Awaited implements Alarmed, Ageing {
   #isAgeing = false;
   readonly #account: Account;
   /** Mostly there is one response a reply. */
-  readonly #responses = new Map<Latin1, Response | Set<Response>>();
+  readonly #responses = new LongTextMap<Response | Set<Response>>();
   readonly #requesters = new Requesters<Response>();
   /** Goes round the replies, `#left` of which may have lost their last listener. */
-  #round: Iterator<Latin1> | null = null;
+  #round: Iterator<Response | Set<Response>> | null = null;
   #left = 0;
+  #paidFor = 0;
   #engine: SharingHost | null = null;
 
   constructor(account: Account) {
@@ -415,6 +429,7 @@ export class Awaited implements Alarmed, Ageing {
     if (known === undefined) this.#responses.set(reply, response);
     else if (known instanceof Set) known.add(response);
     else this.#responses.set(reply, new Set([known, response]));
+    this.#paidFor = Math.min(this.#paidFor + LOOKS_A_REQUEST, this.size * LOOKS_A_REQUEST);
     const { weight } = response;
     response.claim = this.#requesters.add(response.from, response, weight);
     this.#weigh(weight);
@@ -429,7 +444,7 @@ export class Awaited implements Alarmed, Ageing {
 
   remove(reply: Latin1, response: Response): void {
     const known = this.#responses.get(reply);
-    if (known instanceof Set ? !known.delete(response) : known !== response) return;
+    if (known instanceof Set) known.delete(response);
     if (known === response || (known instanceof Set && known.size === 0))
       this.#responses.delete(reply);
     const { claim } = response;
@@ -455,7 +470,8 @@ export class Awaited implements Alarmed, Ageing {
     }
     this.#engine = engine;
     this.#left = this.size;
-    this.#look(LOOKED_AT_ONCE);
+    // A round that is under way goes on in its own time.
+    if (this.alarmAt === 0) this.#look(LOOKED_AT_ONCE);
   }
 
   alarm(): void {
@@ -466,20 +482,26 @@ export class Awaited implements Alarmed, Ageing {
     const engine = this.#engine;
     if (engine === null) return;
     for (let i = 0; i < most && this.#left > 0 && this.size > 0; i++) {
-      let next = (this.#round ??= this.#responses.keys()).next();
-      if (next.done === true) next = (this.#round = this.#responses.keys()).next();
+      let next = (this.#round ??= this.#responses.values()).next();
+      if (next.done === true) next = (this.#round = this.#responses.values()).next();
       this.#left--;
-      if (next.done !== true) this.#check(engine, next.value);
+      this.#paidFor = Math.max(0, this.#paidFor - 1);
+      if (next.done === true) continue;
+      const [one] = next.value instanceof Set ? next.value : [next.value];
+      if (one !== undefined) this.#check(engine, latin1(one.bytes, 0, one.bytes.length));
     }
     if (this.#left === 0 || this.size === 0) return;
-    if (this.alarmAt === 0) engine.output.alarms.set(this, engine.now + NEXT_TURN);
+    if (this.alarmAt === 0)
+      engine.output.alarms.set(this, engine.now + (this.#paidFor > 0 ? NEXT_TURN : SLOW_TURN));
   }
 
   #check(engine: SharingHost, reply: Latin1): void {
-    if (!this.#responses.has(reply)) return;
-    if (this.#account.sublist.buckets(reply).length > 0) return;
-    // Many requests may have the same reply.
-    engine.output.chores.add(each(this.on(reply), (response) => response.owner.abandon(response)));
+    const known = this.#responses.get(reply);
+    if (known === undefined || this.#account.sublist.buckets(reply).length > 0) return;
+    // Many requests may have the same reply: they are given up in turns, and only once.
+    this.#responses.delete(reply);
+    const all = known instanceof Set ? known : [known];
+    engine.output.chores.add(each(all, (response) => response.owner.abandon(response)));
   }
 }
 

@@ -20,6 +20,17 @@ import { TextMap } from "./text-map.ts";
 /** From this many values on a node finds them by hash, so that they may leave in any order. */
 const MANY = 16;
 
+/** Measured on V8 with 64-bit pointers. */
+const NODE_BYTES = 128;
+
+/** What the nodes of a subject take at most: a pattern has one for each token. */
+export function nodeBytes(subject: Latin1): number {
+  let bytes = 0;
+  if (hasWildcard(subject))
+    for (let at = 0; at >= 0; at = subject.indexOf(".", at + 1)) bytes += NODE_BYTES;
+  return bytes;
+}
+
 /** The values of one pattern. */
 export interface Bucket<T> {
   readonly values: Iterable<T>;

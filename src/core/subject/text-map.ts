@@ -6,6 +6,7 @@
  * (Node 26: 0.9 us each, and a table of 12 MB for a million).
  */
 import { hashText } from "../bytes/ascii.ts";
+import { LongTextMap } from "./long-text-map.ts";
 
 /** So few are looked at one by one, without an index. */
 const FEW = 16;
@@ -31,7 +32,7 @@ export class TextMap<V> implements Iterable<[string, V]> {
   /** Rows from this one on are not in the index yet: what nobody asks for needs no place there. */
   #unseen = 0;
   /** The rows of texts that found no slot in reach. */
-  #crowded: Map<string, number> | null = null;
+  #crowded: LongTextMap<number> | null = null;
 
   get(text: string): V | undefined {
     const row = this.#row(text);
@@ -146,7 +147,7 @@ export class TextMap<V> implements Iterable<[string, V]> {
       index[slot] = (hash & ~mask) | (row + 1);
       return;
     }
-    this.#crowded ??= new Map();
+    this.#crowded ??= new LongTextMap();
     this.#crowded.set(this.#texts[row] as string, row);
   }
 

@@ -6,6 +6,7 @@ import { runInNewContext } from "node:vm";
 import { defineAccounts, emptySpec, type Link } from "../../../src/core/index.ts";
 import type { LatencySpec } from "../../../src/core/model/exports.ts";
 import { PLACE, Rig } from "../rig.ts";
+import { goQuote, type Latin1, latin1ToUtf8, utf8ToLatin1 } from "../../../src/core/bytes/ascii.ts";
 
 const MB = 1024 * 1024;
 const LONG = "n".repeat(3800);
@@ -152,3 +153,35 @@ for (const [what, [line, count]] of Object.entries(SUBSCRIPTIONS)) {
     assert.ok(wasRefused);
   });
 }
+
+for (const stays of [false, true]) {
+  test(`the bounds hold for large deny lists of leaf nodes that ${stays ? "stay" : "come and go"}`, () => {
+    const rig = new Rig({ maxSubscriptionMemory: LIMIT, maxCacheSize: LIMIT });
+    const publisher = rig.client();
+    const before = held();
+    for (let i = 0; i < 40; i++) {
+      const link = rig.engine.open("leaf", PLACE, rig.now);
+      const denied = [1, 2, 3].map((k) => `d${k}${".*".repeat(2000)}`);
+      rig.send(link, `CONNECT ${JSON.stringify({ deny_pub: denied })}\r\nLS+ a.${i}.*\r\n`);
+      rig.send(publisher, `PUB a.${i}.x 0\r\n\r\n`);
+      assert.ok(stays || rig.textOf(link.id).includes("LMSG"));
+      if (!stays) rig.engine.closed(link.id, "Client Closed", rig.now);
+    }
+    const grown = held() - before;
+    assert.ok(grown < 2 * LIMIT, `${(grown / MB).toFixed(1)} MB are held`);
+    assert.equal(rig.engine.global.subscriptionBytes > 0, stays);
+  });
+}
+
+test("text that was converted takes about as much memory as it has characters", () => {
+  const before = held();
+  const texts = Array.from({ length: 300 }, (_, i) => {
+    const bytes = (): Latin1 => utf8ToLatin1(`ü${LONG}${i}`);
+    return [bytes(), latin1ToUtf8(bytes()), goQuote(bytes())];
+  });
+  const grown = held() - before;
+  assert.ok(
+    grown < 4 * LONG.length * texts.flat().length,
+    `${(grown / MB).toFixed(1)} MB are held`,
+  );
+});

@@ -10,8 +10,14 @@ import {
 } from "../../../src/core/index.ts";
 import { CacheBudget } from "../../../src/core/subject/cache-budget.ts";
 import { TrackedReplies } from "../../../src/core/model/tracked-replies.ts";
+import type { Asker } from "../../../src/core/model/requesters.ts";
 import { awaitedOf } from "../../../src/core/sharing/responses.ts";
 import { Rig } from "../rig.ts";
+import { looksOf } from "../../../src/testing/index.ts";
+
+/** Links of one user. */
+const ASKERS = Array.from({ length: 501 }, () => ({ user: "u" }));
+const asker = (i: number): Asker => ASKERS[i] as Asker;
 
 const IMPORT: ImportSpec = {
   kind: "service",
@@ -47,11 +53,11 @@ test("whoever asks most loses its own oldest request, and an honest requester ke
     () => {},
   );
   const replies = new TrackedReplies(budget.share("A"));
-  replies.add(utf8ToLatin1("honest"), 1, 0);
-  for (let i = 0; i < 100_000; i++) replies.add(utf8ToLatin1(`flood.${i}`), 2 + (i % 3), 0);
+  replies.add(utf8ToLatin1("honest"), asker(1), 0);
+  for (let i = 0; i < 100_000; i++) replies.add(utf8ToLatin1(`flood.${i}`), asker(2 + (i % 3)), 0);
   assert.ok(replies.size > 1000 && budget.used <= 2 * 1024 * 1024);
   assert.equal(replies.weight, budget.used);
-  assert.equal(replies.get(utf8ToLatin1("honest"))?.from, 1);
+  assert.equal(replies.get(utf8ToLatin1("honest"))?.claim.by.asker, asker(1));
   assert.ok(replies.get(utf8ToLatin1("flood.99999")) !== undefined);
   for (let i = 0; i < 100_000; i++) replies.delete(utf8ToLatin1(`flood.${i}`));
   assert.equal(replies.size, 1);
@@ -65,13 +71,13 @@ test("making room takes as many steps as there are requesters, not one round for
     () => {},
   );
   const replies = new TrackedReplies(budget.share("A"));
-  for (let i = 0; i < 500; i++) replies.add(utf8ToLatin1(`one.${i}`), i, 0);
+  for (let i = 0; i < 500; i++) replies.add(utf8ToLatin1(`one.${i}`), asker(i), 0);
   const values = t.mock.method(Map.prototype, "values");
-  for (let i = 0; i < 50_000; i++) replies.add(utf8ToLatin1(`flood.${i}`), 500, 0);
+  for (let i = 0; i < 50_000; i++) replies.add(utf8ToLatin1(`flood.${i}`), asker(500), 0);
   const rounds = values.mock.callCount();
   assert.ok(rounds > 0 && rounds < 1000, `${rounds} rounds`);
   assert.ok(replies.size < 10_000);
-  assert.equal(replies.get(utf8ToLatin1("one.0"))?.from, 0);
+  assert.equal(replies.get(utf8ToLatin1("one.0"))?.claim.by.asker, asker(0));
 });
 
 test("answers that are awaited have a bound, and a flood of requests takes none from an honest requester", () => {
@@ -194,4 +200,40 @@ test("a denied publisher is logged once a subject and minute, and how much was l
   flood();
   assert.match(told()[2] ?? "", /998 lines/);
   assert.equal(told().length, 5);
+});
+
+for (const user of ["another", null]) {
+  test(`many small requesters that ${user === null ? "have gone" : "are one user"} take nothing from a larger one`, () => {
+    const replies = new TrackedReplies(
+      new CacheBudget(
+        () => 1024 * 1024,
+        () => {},
+      ).share("A"),
+    );
+    for (let i = 0; i < 100; i++) replies.add(utf8ToLatin1(`honest.${i}`), asker(0), 0);
+    for (let i = 0; i < 10_000; i++) replies.add(utf8ToLatin1(`flood.${i}`), { user }, 0);
+    assert.ok(replies.size < 3000);
+    assert.ok(replies.get(utf8ToLatin1("honest.0")) !== undefined);
+  });
+}
+
+test("wildcards that come and go do not have all open requests looked at each time", () => {
+  const { rig } = unanswered((i) => `PUB ask box.${i} 0\r\n\r\n`);
+  const { sublist } = rig.engine.global;
+  const [other, before] = [rig.client(), sublist.matches];
+  for (let round = 0; round < 50; round++) {
+    rig.send(other, "SUB x.* 1\r\nUNSUB 1\r\n");
+    for (let i = 0; i < 20; i++) rig.engine.advance((rig.now += 2));
+  }
+  assert.ok(sublist.matches - before < 4 * 5000, `${sublist.matches - before} look-ups`);
+});
+
+test("a reply that many requests share is given up once, however often its listener goes", () => {
+  const { rig, link } = unanswered(() => "PUB ask box 0\r\n\r\n");
+  const looks = looksOf(() => {
+    rig.send(link, "SUB box 1\r\nUNSUB 1\r\n".repeat(100));
+    rig.takeTurns();
+  });
+  assert.ok(looks < 10 * 5000, `${looks} looks`);
+  assert.equal(awaitedOf(rig.engine.global).weight, 0);
 });

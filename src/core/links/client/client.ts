@@ -33,6 +33,7 @@ import {
   addSubscription,
   removeSubscription,
 } from "../../registry/subscriptions.ts";
+import { HASHED_MOST } from "../../subject/long-text-map.ts";
 
 export class ClientProtocol extends BaseProtocol implements Protocol {
   readonly verbs = CLIENT_VERBS;
@@ -239,7 +240,7 @@ export class ClientProtocol extends BaseProtocol implements Protocol {
     link.subs ??= new TextMap();
     // A SID in use keeps its subscription, whatever the new subject.
     if (!link.subs.has(sid)) {
-      if (!isValidInterest(subject)) {
+      if (!isValidInterest(subject) || Math.max(queue.length, sid.length) > HASHED_MOST) {
         refuse(engine, link, "invalidSubject");
         return;
       }

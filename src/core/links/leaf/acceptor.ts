@@ -37,6 +37,9 @@ import { flushNow } from "../../output/flush.ts";
 import { bind, unbound } from "../../registry/subscriptions.ts";
 import { takenBack } from "../../registry/drop.ts";
 
+/** Bytes of filters that any link may have. One CONNECT can make them take megabytes. */
+const FEW_RULES = 64 * 1024;
+
 export class LeafAcceptor {
   readonly #engine: LinksHost;
 
@@ -157,9 +160,16 @@ export class LeafAcceptor {
     }
     this.#learnPeer(link, fields);
     this.#hubPermissions(link, fields);
+    const { subscriptionMemory } = engine.output;
+    const rules = link.filterBytes > FEW_RULES ? link.filterBytes : 0;
+    if (rules > 0 && !subscriptionMemory.admits(link, account)) {
+      fail(engine, link, WIRE_ERRORS.maxSubscriptions.text, "Maximum Subscriptions Exceeded");
+      return;
+    }
     this.#dropDuplicate(link, account.name);
     link.enter("accept");
     bind(engine, link, account);
+    subscriptionMemory.weighRules(link, rules);
     applyLimits(engine, link);
     jetStreamDenies(engine, link);
     this.#sendInfo(link, { connectInfo: account.name });

@@ -1,0 +1,31 @@
+/** V8 hashes long texts by their length alone. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { HASHED_MOST, LongTextMap } from "../../../src/core/subject/long-text-map.ts";
+import { Random } from "../../../src/testing/random.ts";
+import { PLACE, Rig } from "../rig.ts";
+
+test("it answers as a Map does, also for texts that begin with each other", () => {
+  const random = new Random(1);
+  const pieces = ["", "1", "a".repeat(16_000), "b".repeat(16_000)];
+  const [ours, theirs] = [new LongTextMap<number>(), new Map<string, number>()];
+  for (let i = 0; i < 1000; i++) {
+    const text = random.pick(pieces) + random.pick(pieces) + random.pick(pieces);
+    assert.equal(ours.get(text), theirs.get(text));
+    if (random.chance(0.5)) for (const map of [ours, theirs]) map.set(text, i);
+    else for (const map of [ours, theirs]) map.delete(text);
+    assert.deepEqual([...ours.values()], [...theirs.values()]);
+  }
+});
+
+test("no long name of a peer becomes the key of a Map", (t) => {
+  const rig = new Rig();
+  const leaf = rig.engine.open("leaf", PLACE, rig.now);
+  const long = "a".repeat(HASHED_MOST + 1);
+  const { mock } = t.mock.method(Map.prototype, "set");
+  rig.send(leaf, `CONNECT {}\r\nLS+ ${long}\r\nLS+ a ${long} 1\r\nLMSG a _GR_.${long} 0\r\n\r\n`);
+  mock.restore();
+  assert.equal(rig.engine.global.gatewayReplies?.size, 1);
+  const keys = mock.calls.map((call): unknown => call.arguments[0]);
+  assert.ok(!keys.some((key) => typeof key === "string" && key.length > HASHED_MOST));
+});
