@@ -82,6 +82,21 @@ const BOUNDS: readonly Promised[] = [
     test: ["monitoring/monitor-http.test.ts", "headers that are too long are refused"],
   },
   {
+    what: "HTTP requests sent ahead on one connection",
+    number: ["src/transports/node/http-input.ts", " AHEAD_MOST = 64;", "64"],
+    test: ["server/listen/pipelined.test.ts", "few of the requests with"],
+  },
+  {
+    what: "headers of a message that is to be traced",
+    number: ["src/core/protocol/header-block.ts", "HEADERS_MOST = 1024;", "1,024"],
+    test: ["core/routing/large-headers.test.ts", "behind too many headers"],
+  },
+  {
+    what: "the name of a queue group",
+    number: ["src/core/subject/long-text-map.ts", "HASHED_MOST = 16_383;", "16,383 bytes"],
+    test: ["core/subject/long-text-map.test.ts", "no long name of a peer"],
+  },
+  {
     what: "a protocol line",
     number: schema("max_control_line", "4096", "4,096 bytes"),
     test: [
@@ -170,7 +185,7 @@ const PROMISES: readonly Promised[] = [
     test: ["interop/json-names.test.ts", "both servers read the same rules out of the same JSON"],
   },
   {
-    what: "No message circles",
+    what: "No import joins two hubs",
     test: ["sim/import-echo.test.ts", "between accounts with links to one hub ends"],
   },
   {
