@@ -48,6 +48,9 @@ export async function logged(log: readonly string[], pattern: RegExp): Promise<s
   return find() ?? "";
 }
 
+/** Random capitals, which now and then spell `PONG`. */
+const INFO_KEYS = /(?<="(?:server_id|server_name|xkey)":")[A-Z2-7]{56}/g;
+
 /** A text protocol's client end, over whatever carries it. */
 export class Peer {
   received = "";
@@ -61,7 +64,8 @@ export class Peer {
   }
 
   async until(pattern: RegExp): Promise<string> {
-    const done = (): boolean => pattern.test(this.received) || this.closed;
+    const done = (): boolean =>
+      pattern.test(this.received.replaceAll(INFO_KEYS, "")) || this.closed;
     await until(`${String(pattern)} in ${JSON.stringify(this.received)}`, done);
     assert.match(this.received, pattern);
     return this.received;

@@ -38,7 +38,7 @@ test("tokens decide who gets in, and accounts are apart", async (t) => {
   other.received = "";
   other.send("PING\r\n");
   await other.until(/PONG/);
-  assert.doesNotMatch(other.received, /MSG/);
+  assert.doesNotMatch(other.received, /MSG /);
 
   const key = new Key("user");
   const stranger = userToken(new Key("account"), key.public);

@@ -22,7 +22,7 @@ async function listen(t: TestContext, http: HttpServer = createServer()): Promis
 async function pong(t: TestContext, url: string): Promise<void> {
   const peer = dialWebSocket(t, url, { rejectUnauthorized: false });
   peer.send(PING);
-  match(await peer.until(/PONG|ERR/), /PONG/);
+  match(await peer.until(/PONG|-ERR /), /PONG/);
 }
 
 async function statusOf(url: string): Promise<string> {

@@ -39,7 +39,7 @@ test("64 questions at a time, the others in turn, and none about those who have 
   await until("the next question", () => asked.length === 65);
   equal(asked.at(-1), "patient");
   for (const answer of answers) answer(true);
-  match(await patient.until(/PONG|ERR/), /PONG/);
+  match(await patient.until(/PONG|-ERR /), /PONG/);
 });
 
 test("a question without an answer refuses the connection in time, and its place is free again", async (t) => {
@@ -54,7 +54,7 @@ test("a question without an answer refuses the connection in time, and its place
   // Who is known has all the time that a busy machine needs.
   await server.reload({ authorization: { timeout: 120_000 }, authenticate });
   const known = login(t, server.clientUrl, "known");
-  match(await known.until(/PONG|ERR/), /PONG/);
+  match(await known.until(/PONG|-ERR /), /PONG/);
 });
 
 test("only an identity or true lets somebody in; all else is refused, and said in the log", async (t) => {
@@ -74,7 +74,7 @@ test("only an identity or true lets somebody in; all else is refused, and said i
   });
   const isIn: Record<string, boolean> = {};
   for (const user of Object.keys(answers)) {
-    isIn[user] = /PONG/.test(await login(t, server.clientUrl, user).until(/PONG|ERR/));
+    isIn[user] = /PONG\r/.test(await login(t, server.clientUrl, user).until(/PONG|-ERR /));
   }
   const welcome = Object.keys(isIn).filter((user) => isIn[user]);
   deepEqual(welcome, ["yes", "somebody"]);
@@ -148,6 +148,6 @@ test("whom the program let in stays through a reload", async (t) => {
   await server.reload({ port: -1, authorization: { users: [{ user: "b", password: "b" }] } });
   peer.received = "";
   peer.send("PING\r\n");
-  match(await peer.until(/PONG|ERR/), /PONG/);
+  match(await peer.until(/PONG|-ERR /), /PONG/);
   ok(!peer.closed);
 });
