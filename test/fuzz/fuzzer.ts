@@ -268,6 +268,8 @@ class Batch {
     const { engine, random } = this;
     this.#pass(random.pick([0.1, 1, 10_000]));
     if (isOpen(link)) engine.closed(link.id, "Client Closed", this.#now);
+    // What it had sent may still wait for its turn.
+    for (let turns = 0; turns < 100 && isOpen(link); turns++) this.#pass(1);
     this.#verdicts.length = 0;
     const wire = this.#wires.get(link.id);
     this.#wires.delete(link.id);

@@ -212,11 +212,6 @@ export interface OwedAnswers {
   readonly size: number;
   /** Whether a message on this subject would be an answer. */
   awaits(subject: string): boolean;
-  /**
-   * Whether it only looks like an answer to this server. Other servers cannot tell, and let it past the rights of its sender:
-   * nobody gets it here.
-   */
-  isStray(m: Message): boolean;
   /** The answers that have not come yet, oldest first. */
   owed(): IterableIterator<OwedAnswer>;
 }

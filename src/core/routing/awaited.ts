@@ -23,7 +23,7 @@ export function isAwaitedHere(link: Link, subject: Latin1): boolean {
 }
 
 /**
- * The interest of servers that announced the answer's block as a whole: they know their requests, and drop what is none.
+ * The interest of servers that announced the answer's block as a whole: they know their requests, and pass on only answers.
  * Anybody may announce a block, so that nobody else gets what passes for an answer to it.
  */
 export function awaitedBy(link: Link, full: Latin1): readonly Subscription[] {

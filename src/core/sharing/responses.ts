@@ -138,16 +138,6 @@ export class Responses implements Receiver, Alarmed, OwedAnswers {
     return latin1(bytes, 0, bytes.length) === subject;
   }
 
-  /** HOT PATH (messages of other servers). */
-  isStray({ bytes, subjectStart, subjectEnd }: Message): boolean {
-    const prefix = this.#prefix;
-    const at = subjectStart + prefix.length;
-    if (at > subjectEnd) return false;
-    for (let i = 0; i < prefix.length; i++) if (bytes[subjectStart + i] !== prefix[i]) return false;
-    if (subjectEnd === at + BLOCK) return !this.#entries.has(keyAt(bytes, at, subjectEnd));
-    return !this.awaits(latin1(bytes, subjectStart, subjectEnd));
-  }
-
   owed(): IterableIterator<Response> {
     return this.#entries.values();
   }

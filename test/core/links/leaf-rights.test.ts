@@ -1,7 +1,7 @@
 /** Subjects that look as if servers use them have no rights of their own on a leaf link: only awaited answers do. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { defineAccounts, emptySpec, type Link, utf8ToLatin1 } from "../../../src/core/index.ts";
+import { defineAccounts, emptySpec, type Link } from "../../../src/core/index.ts";
 import { routeOptions, type TestUser } from "../../../src/testing/fixtures.ts";
 import { PLACE, Rig } from "../rig.ts";
 
@@ -220,26 +220,4 @@ test("a right to a queue group is no right to messages", () => {
   rig.client("PUB foo 1\r\nx\r\nPUB ok 1\r\ny\r\n");
   assert.match(rig.textOf(link.id), /LMSG ok /);
   assert.doesNotMatch(rig.textOf(link.id), /LMSG foo/);
-});
-
-test("what only looks like an answer to this server reaches nobody: a hub has let it past all rights", () => {
-  const rig = new Rig();
-  const imports = [
-    { kind: "service", account: "S", subject: "svc", to: "svc", share: false },
-  ] as const;
-  defineAccounts(rig.engine, [{ ...emptySpec("$G"), imports }]);
-  const link = rig.remote({ account: "S" });
-  rig.send(link, `${HUB_INFO}${ANSWER}LS+ svc\r\n`);
-  const seen: string[] = [];
-  rig.engine.subscribeInternal(
-    link.account,
-    utf8ToLatin1("_R_.>"),
-    "",
-    ({ subject }) => void seen.push(subject),
-  );
-  rig.client("SUB box 1\r\nPUB svc box 0\r\n\r\n");
-  const reply = /MSG svc (_R_\S+) /.exec(rig.textOf(link.id))?.[1] ?? "none";
-  for (const subject of [`${reply.slice(0, -6)}nobody`, `${reply}.more`, reply, reply])
-    rig.send(link, `LMSG ${subject} 0\r\n\r\n`);
-  assert.deepEqual(seen, [reply]);
 });

@@ -146,7 +146,6 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
   #deliver(link: Link, m: Message, match: Match): void {
     const engine = this.#engine;
     const { account } = link;
-    if (account.responses?.isStray(m) === true) return;
     if (m.replyEnd !== 0 && trackGatewayReply(engine, link, m)) this.#awaitsAnswers(link);
     if (account.mappings?.take(link, m) === true) return;
     if (m.replyEnd !== 0 && m.bytes[m.replyStart] === DOLLAR && storedAt(m) >= 0) {

@@ -132,7 +132,6 @@ export class RouteProtocol extends BaseProtocol implements Protocol {
     link.inBytes += m.size;
     link.lastActivity = engine.now;
     if (engine.options.trace) traceMessage(engine, link, m, this.#namesOf(link, m));
-    if (link.account.responses?.isStray(m) === true) return;
     const match = link.account.resolve(m);
     if (m.replyEnd !== 0) trackGatewayReply(engine, link, m);
     if (m.replyEnd !== 0 && m.bytes[m.replyStart] === DOLLAR && storedAt(m) >= 0) {
