@@ -131,6 +131,9 @@ async function upgrade(
   authenticate: AttachOptions["authenticate"],
 ): Promise<void> {
   const { program } = server.authentication;
+  // For a request with a body newer versions of Node give a stream that is no socket.
+  const { "content-length": length, "transfer-encoding": coding } = request.headers;
+  if (Number(length) > 0 || coding !== undefined) return refuse(socket, "400 Bad Request");
   const onError = (): void => void socket.destroy();
   socket.on("error", onError);
   socket.setTimeout(0);

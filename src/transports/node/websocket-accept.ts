@@ -84,7 +84,11 @@ export class WebSocketAcceptor {
     // Never listens: it is a parser for sockets handed to it, with the time limit kept here.
     this.#http = createServer({ requireHostHeader: false, insecureHTTPParser: false });
     this.#http.on("upgrade", (request, socket, head) => {
-      this.#pending.get(socket)?.upgraded(request, head);
+      const pending = this.#pending.get(request.socket);
+      if (socket === request.socket) return pending?.upgraded(request, head);
+      // For a request with a body newer versions of Node give a stream of their own, whose errors would end the process.
+      socket.on("error", () => {});
+      return pending?.refused(new WebSocketHandshakeError(400, "request must have no body"));
     });
     for (const event of ["request", "checkExpectation"])
       this.#http.on(event, (request: IncomingMessage) => {

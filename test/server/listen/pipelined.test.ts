@@ -1,7 +1,9 @@
-/** No HTTP port lets a stranger have thousands of requests parsed at once. */
+/** No HTTP port lets a stranger have thousands of requests parsed at once, or end the process. */
 import assert from "node:assert/strict";
 import { subscribe, unsubscribe } from "node:diagnostics_channel";
-import { connect } from "node:net";
+import { once } from "node:events";
+import { createServer } from "node:http";
+import { type AddressInfo, connect } from "node:net";
 import { test } from "node:test";
 import { start } from "../peers.ts";
 
@@ -23,3 +25,21 @@ for (const port of ["monitoringUrl", "websocketUrl"] as const)
       assert.ok(parsed <= 65, `${parsed} requests`);
     });
   }
+
+for (const body of ["Content-Length: 5", "Transfer-Encoding: chunked"]) {
+  test(`an upgrade with "${body}" is refused, on our own port and on a program's`, async (t) => {
+    const { server } = await start(t, { websocket: { host: "127.0.0.1", port: -1, noTls: true } });
+    const web = createServer().listen(0, "127.0.0.1");
+    t.after(() => web.close());
+    await once(web, "listening");
+    server.attach(web);
+    for (const port of [server.inner.websocketPort, (web.address() as AddressInfo).port]) {
+      const socket = connect({ port, host: "127.0.0.1", allowHalfOpen: true });
+      socket.write(
+        `GET /nats HTTP/1.1\r\nHost: x\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n${body}\r\n\r\n`,
+      );
+      assert.match(String(await once(socket, "data")), /^HTTP\/1.1 400/);
+      socket.resetAndDestroy();
+    }
+  });
+}
