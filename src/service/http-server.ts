@@ -8,6 +8,7 @@ import type { ServiceLog } from "./account-store.ts";
 import { originOf, plainAddress } from "./origin.ts";
 import { Refusal } from "./refusal.ts";
 import { boundRequests } from "../transports/node/http-input.ts";
+import { Gathered } from "../core/index.ts";
 
 export interface HttpRequest {
   readonly method: string;
@@ -45,6 +46,9 @@ export interface HttpOptions {
 }
 
 const BODY_MOST = 1024 * 1024;
+/** Memory of all bodies that are still coming. Beyond it only small ones are taken, as nearly all tokens are. */
+const BODIES_MOST = 32 * BODY_MOST;
+const SMALL_BODY = 16 * 1024;
 /** What is read, and thrown away, of a body after its answer. */
 const REST_MOST = 16 * BODY_MOST;
 const REQUEST_WITHIN = 15_000;
@@ -65,8 +69,9 @@ export class HttpServer {
       headersTimeout: HEADERS_WITHIN,
       connectionsCheckingInterval: 1000,
     };
+    const bodies = { memory: 0 };
     const handle = (request: IncomingMessage, response: ServerResponse): void => {
-      void serve(options, request, response);
+      void serve(options, bodies, request, response);
     };
     const { certificate, host } = options;
     const server =
@@ -105,15 +110,23 @@ export class HttpServer {
   }
 }
 
+interface Bodies {
+  memory: number;
+}
+
 async function serve(
   options: HttpOptions,
+  bodies: Bodies,
   request: IncomingMessage,
   response: ServerResponse,
 ): Promise<void> {
   let answer: HttpAnswer;
   try {
-    const read = await readRequest(request, options.trustedProxies());
-    answer = read === null ? TOO_LARGE : await options.answer(read);
+    const body = await readBody(request, bodies);
+    answer =
+      typeof body === "string"
+        ? await options.answer(requestOf(request, body, options.trustedProxies()))
+        : body;
   } catch (error) {
     // Nobody waits any more, or it is our fault: the log says which, the client does not need to know.
     if (!request.complete) return void response.destroy();
@@ -148,34 +161,38 @@ const text = (status: number, body: string): HttpAnswer => ({
   body,
 });
 const TOO_LARGE = text(413, "the request is larger than 1 MiB\n");
+const BUSY = text(503, "too many large requests are under way: try again in a moment\n");
 const FAILED = text(500, "the service has failed: its log says why\n");
 
-/** Null: larger than anything that the service takes. Rejects if the rest never comes. */
-function readBody(request: IncomingMessage): Promise<string | null> {
-  return new Promise((resolve, reject) => {
-    if (Number(request.headers["content-length"] ?? 0) > BODY_MOST) return resolve(null);
-    const chunks: Buffer[] = [];
-    let length = 0;
-    const take = (chunk: Buffer): void => {
-      length += chunk.length;
-      if (length <= BODY_MOST) return void chunks.push(chunk);
-      request.off("data", take);
-      resolve(null);
-    };
-    request.on("data", take);
-    request.once("end", () => resolve(Buffer.concat(chunks).toString()));
-    request.once("error", reject);
-    return undefined;
-  });
+/** The text, or the answer that refuses it. Rejects if the rest never comes. */
+async function readBody(request: IncomingMessage, all: Bodies): Promise<string | HttpAnswer> {
+  if (Number(request.headers["content-length"] ?? 0) > BODY_MOST) return TOO_LARGE;
+  const body = new Gathered();
+  try {
+    return await new Promise((resolve, reject) => {
+      const take = (chunk: Buffer): void => {
+        all.memory -= body.memory;
+        body.add(chunk);
+        all.memory += body.memory;
+        if (body.length <= (all.memory > BODIES_MOST ? SMALL_BODY : BODY_MOST)) return;
+        request.off("data", take);
+        resolve(body.length > BODY_MOST ? TOO_LARGE : BUSY);
+      };
+      request.on("data", take);
+      request.once("end", () => resolve(Buffer.from(body.bytes).toString()));
+      request.once("error", reject);
+    });
+  } finally {
+    all.memory -= body.memory;
+    body.take();
+  }
 }
 
-/** Null: larger than anything that the service takes. */
-async function readRequest(
+function requestOf(
   request: IncomingMessage,
+  body: string,
   proxies: readonly string[],
-): Promise<HttpRequest | null> {
-  const body = await readBody(request);
-  if (body === null) return null;
+): HttpRequest {
   const url = request.url ?? "/";
   const at = url.indexOf("?");
   const peer = plainAddress(request.socket.remoteAddress ?? "");

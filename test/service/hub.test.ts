@@ -105,3 +105,31 @@ test(
     await Promise.all(ends);
   },
 );
+
+test("bodies that never end share a bound, and a small request is answered beside them", async (t) => {
+  const http = await HttpServer.listen({
+    host: "127.0.0.1",
+    port: -1,
+    certificate: null,
+    log: () => undefined,
+    trustedProxies: () => [],
+    answer: () => Promise.resolve({ status: 200, type: "text/plain", body: "" }),
+  });
+  t.after(() => http.close());
+  const post = async (bytes: number): Promise<number> =>
+    (await fetch(`http://127.0.0.1:${http.port}`, { method: "POST", body: "x".repeat(bytes) }))
+      .status;
+  const unfinished = Buffer.from(
+    `POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 1000001\r\n\r\n${"x".repeat(1e6)}`,
+  );
+  const sockets = Array.from({ length: 40 }, () => connectPlain(http.port, "127.0.0.1"));
+  for (const socket of sockets) socket.on("error", () => {}).write(unfinished);
+  match(String(await Promise.race(sockets.map((one) => once(one, "data")))), /^HTTP\/1.1 503/);
+  equal(await post(2000), 200);
+  for (const socket of sockets) socket.destroy();
+  // More than fit at once: what has ended, well or not, gives its memory back.
+  for (let [taken, tried] = [0, 0]; taken < 40; tried++) {
+    equal(tried < 400, true);
+    if ((await post(1e6)) === 200) taken++;
+  }
+});
