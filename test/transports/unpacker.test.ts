@@ -100,6 +100,19 @@ for (const [kind, { pack, reader }] of Object.entries(KINDS)) {
     assert.equal(saw.text, Buffer.concat(blocks).toString());
   });
 
+  test(`${kind} that wait are all unpacked before the end of the stream is told`, async (t) => {
+    const pair = await socketPair(t);
+    const saw = new Picky();
+    const atEnd = new Promise((resolve) => {
+      pair.server.handler = Object.assign(saw, { ended: () => resolve(saw.bytes) });
+    });
+    reader(pair.server).resume();
+    // More than a turn unpacks, and then the end at once, as a TLS socket tells it.
+    pair.server.received(pack(Array.from({ length: 50 }, () => letters("a", 50_000))));
+    pair.server.ended();
+    assert.equal(await atEnd, 2_500_000);
+  });
+
   test(`${kind} that are larger than the link takes end it unseen`, async (t) => {
     const pair = await socketPair(t);
     const saw = new Picky();

@@ -364,7 +364,9 @@ export class SocketWire implements Wire, SendQueue {
   ended(): void {
     if (this.#state === "closed" || this.#state === "ending") return;
     this.#hasEnded = true;
-    if (this.#state === "open" && this.handler.ended !== undefined) this.handler.ended();
+    const unpacker = this.#reader?.unpacker;
+    if (unpacker?.isHolding === true) unpacker.afterRest(() => this.ended());
+    else if (this.#state === "open" && this.handler.ended !== undefined) this.handler.ended();
     else this.end(FLUSH_AFTER_EOF_MS);
   }
 

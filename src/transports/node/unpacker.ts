@@ -26,6 +26,7 @@ export class Unpacker {
   #rest: Uint8Array | null = null;
   #left = 0;
   #isScheduled = false;
+  #afterRest: (() => void) | null = null;
 
   constructor(host: Unpacking) {
     this.#host = host;
@@ -58,6 +59,12 @@ export class Unpacker {
     setImmediate(runRest, this);
   }
 
+  /** Calls `then` once nothing waits. Under TLS the end of a stream comes also while its socket is paused. */
+  afterRest(then: () => void): void {
+    this.#afterRest = this.isHolding ? then : null;
+    if (!this.isHolding) then();
+  }
+
   /** @internal */
   runRest(): void {
     this.#isScheduled = false;
@@ -66,6 +73,7 @@ export class Unpacker {
     this.#rest = null;
     this.#run(rest, true);
     this.#host.flow();
+    if (this.#afterRest !== null) this.afterRest(this.#afterRest);
   }
 
   #run(chunk: Uint8Array, isOurs: boolean): void {

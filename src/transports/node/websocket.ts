@@ -84,7 +84,7 @@ export class WebSocketWire implements Wire, FrameSink, Unpacking {
       drained: (queued) => {
         if (queued > 0 || !this.#sendPong()) this.handler.drained(queued);
       },
-      ended: () => this.#ended(),
+      ended: () => this.#unpacker.afterRest(() => this.#ended()),
       closed: (error) => this.handler.closed(this.#error ?? error),
     };
   }
