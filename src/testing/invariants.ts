@@ -197,7 +197,7 @@ function announcedTo(account: Account, link: Link): Announced {
   const slot = link.leaf?.slot ?? -1;
   const told: Announced = new Map();
   for (const entry of account.interest.entries()) {
-    const n = entry.announced[slot] ?? 0;
+    const n = entry.announcedTo(slot);
     if (n > 0) told.set(entry.key, n);
   }
   return told;

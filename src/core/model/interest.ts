@@ -18,9 +18,7 @@ import { Slab } from "../bytes/pool.ts";
 import { hasWildcard } from "../subject/subject.ts";
 import { TextMap } from "../subject/text-map.ts";
 import { Sums } from "./sums.ts";
-
-/** Of a hundred thousand keys that nobody was told of. */
-const NOTHING: number[] = [];
+import { type Told, toldTo, withTold } from "./told.ts";
 
 /** Interest in one key, split by where it comes from. */
 export class InterestEntry {
@@ -43,7 +41,7 @@ export class InterestEntry {
   /** Sums of the links with a cluster name. */
   clusters: Sums<string> | null = null;
   /** By slot of the link: what was announced (plain: 1). */
-  announced: number[] = NOTHING;
+  announced: Told | null = null;
   dirty = false;
   /** `LS+ subject CRLF`, made when first needed: a snapshot for a thousand links needs it a thousand times. */
   line: Slab | null = null;
@@ -53,6 +51,11 @@ export class InterestEntry {
     this.subject = subject;
     this.queue = queue;
     this.isLds = queue === "" && subject.startsWith("$LDS.") && !hasWildcard(subject);
+  }
+
+  /** The weight that the link with this slot knows of; 0 = none. */
+  announcedTo(slot: number): number {
+    return toldTo(this.announced, slot);
   }
 }
 
@@ -241,7 +244,7 @@ export class InterestTable {
     }
     this.#unclean.add(slot);
     yield* each(this.#entries.values(), (entry) => {
-      if (slot < entry.announced.length) entry.announced[slot] = 0;
+      entry.announced = withTold(entry.announced, slot, 0);
     });
     this.#unclean.delete(slot);
   }
@@ -309,12 +312,10 @@ export class InterestTable {
   }
 
   #tell(link: Link, slot: number, entry: InterestEntry, announce: Announce): void {
-    const had = entry.announced[slot] ?? 0;
+    const had = entry.announcedTo(slot);
     const want = this.wanted(link, entry);
     if (had === want) return;
-    if (entry.announced === NOTHING) entry.announced = [];
-    while (entry.announced.length < slot) entry.announced.push(0);
-    entry.announced[slot] = want;
+    entry.announced = withTold(entry.announced, slot, want);
     if (link.leaf !== null) link.leaf.announced += Number(want > 0) - Number(had > 0);
     announce(link, entry, want);
   }

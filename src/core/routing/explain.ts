@@ -92,7 +92,7 @@ function* explainIn(link: Link, subject: Latin1, entries: readonly InterestEntry
   let isAnnounced = false;
   let own: InterestEntry | undefined;
   yield* each(entries, (entry) => {
-    isAnnounced ||= (entry.announced[slot] ?? 0) > 0;
+    isAnnounced ||= entry.announcedTo(slot) > 0;
     if (entry.local > 0) own ??= entry;
   });
   if (isAnnounced) return stopped(reasons);

@@ -90,7 +90,7 @@ test("a hub with very much interest tells it in turns, and all of it before the 
   rig.send(client, `CONNECT {"user":"a","verbose":false}\r\n${subjects}`);
   const told = (leaf: Link): number => {
     const slot = leaf.leaf?.slot ?? -1;
-    return [...account.interest.entries()].filter((entry) => entry.announced[slot] === 1).length;
+    return [...account.interest.entries()].filter((entry) => entry.announcedTo(slot) === 1).length;
   };
   const account = rig.engine.account("A");
   const first = accepted(rig);
@@ -135,7 +135,7 @@ test("a link that ends while it is accepted leaves nothing behind", () => {
   assert.equal(link.leaf?.slot, -1);
   assert.equal(link.leaf?.registered, false);
   assert.deepEqual(
-    [...interest.entries()].filter((entry) => entry.announced.some((n) => n > 0)),
+    [...interest.entries()].filter((entry) => entry.announced !== null),
     [],
   );
 });

@@ -1,0 +1,51 @@
+/**
+ * The weight that each leaf link of an account was told for one key. Nearly all are told the same, so this is a short
+ * list of weights, each with a bit for every link's slot. Null: nobody was told anything.
+ */
+
+/** So many fit a small integer of V8. */
+const BITS = 30;
+
+export interface Told {
+  readonly weight: number;
+  /** How many bits are set. */
+  links: number;
+  readonly bits: number[];
+  next: Told | null;
+}
+
+/** 0: nothing. */
+export function toldTo(list: Told | null, slot: number): number {
+  for (let told = list; told !== null; told = told.next) if (has(told, slot)) return told.weight;
+  return 0;
+}
+
+/** Notes what a link knows from now on; returns what stands in place of `list`. */
+export function withTold(list: Told | null, slot: number, weight: number): Told | null {
+  let first = list;
+  let before: Told | null = null;
+  let same: Told | null = null;
+  for (let told = list; told !== null; told = told.next) {
+    if (has(told, slot)) flip(told, slot, -1);
+    if (told.weight === weight) same = told;
+    if (told.links > 0 || told === same) before = told;
+    else if (before === null) first = told.next;
+    else before.next = told.next;
+  }
+  if (weight === 0) return first;
+  if (same === null) first = same = { weight, links: 0, bits: [0], next: first };
+  flip(same, slot, 1);
+  return first;
+}
+
+function has({ bits }: Told, slot: number): boolean {
+  return (((bits[Math.floor(slot / BITS)] ?? 0) >> (slot % BITS)) & 1) === 1;
+}
+
+function flip(told: Told, slot: number, links: 1 | -1): void {
+  const { bits } = told;
+  const word = Math.floor(slot / BITS);
+  while (bits.length <= word) bits.push(0);
+  bits[word] = (bits[word] as number) ^ (1 << (slot % BITS));
+  told.links += links;
+}
