@@ -19,6 +19,9 @@ import { hasWildcard } from "../subject/subject.ts";
 import { TextMap } from "../subject/text-map.ts";
 import { Sums } from "./sums.ts";
 import { type Told, toldTo, withTold } from "./told.ts";
+import { effort } from "../contract/effort.ts";
+
+const STEPS_A_KEY = 32;
 
 /** Interest in one key, split by where it comes from. */
 export class InterestEntry {
@@ -221,7 +224,9 @@ export class InterestTable {
     const { leaf } = link;
     if (leaf === null || leaf.untold === null) return;
     const { untold, slot } = leaf;
-    for (let told = 0; told < most; told++) {
+    // Long lists of permissions make a key cost more.
+    const enough = effort.steps + most * STEPS_A_KEY;
+    for (let told = 0; told < most && effort.steps < enough; told++) {
       const next = untold.next();
       if (next.done === true) {
         leaf.untold = null;

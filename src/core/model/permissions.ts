@@ -9,7 +9,7 @@ import { type Latin1, trimBlanks, utf8ToLatin1 } from "../bytes/ascii.ts";
 import type { Permissions, SubjectRules } from "../contract/contract.ts";
 import { permittedAs } from "../subject/gateway.ts";
 import { nodeBytes, Sublist } from "../subject/sublist.ts";
-import { collide, hasWildcard, isSubset } from "../subject/subject.ts";
+import { isSubset } from "../subject/subject.ts";
 import { LongTextMap } from "../subject/long-text-map.ts";
 
 /** One entry of a list, in the core's form. */
@@ -31,7 +31,8 @@ export class SubjectFilter {
   readonly #deny: Sublist<Rule> | null;
   /** Those for queue groups alone say nothing about a link. */
   readonly #allowed: readonly Rule[];
-  readonly #denied: readonly Rule[];
+  /** The same, each as a pattern; made when the first link is told of interest. */
+  #announceable: Sublist<Rule> | null = null;
   readonly #nothing: boolean;
   /** A second filter that must allow as well. */
   readonly #also: SubjectFilter | null;
@@ -44,11 +45,12 @@ export class SubjectFilter {
     // An empty allow list restricts nothing, as in nats-server.
     const allowed = (rules.allow ?? []).map(parseRule);
     const denied = rules.deny.map(parseRule);
-    this.bytes = [...allowed, ...denied].reduce((sum, rule) => sum + ruleBytes(rule), 0);
+    this.bytes =
+      [...allowed, ...denied].reduce((sum, rule) => sum + ruleBytes(rule), 0) +
+      allowed.reduce((sum, { subject }) => sum + nodeBytes(asPattern(subject)), 0);
     this.#allow = compile(allowed);
     this.#deny = compile(denied);
     this.#allowed = allowed.filter(isPlain);
-    this.#denied = denied.filter(isPlain);
   }
 
   get hasDeny(): boolean {
@@ -98,15 +100,17 @@ export class SubjectFilter {
     if (this.coversDenied(subject)) return false;
     if (this.#nothing) return false;
     if (this.#allow === null) return true;
-    return this.#allowed.some(
-      (rule) =>
-        isSubset(subject, rule.subject) || (hasWildcard(subject) && collide(rule.subject, subject)),
+    this.#announceable ??= compile(
+      this.#allowed.map((rule) => ({ ...rule, subject: asPattern(rule.subject) })),
     );
+    return this.#announceable?.collides(asPattern(subject)) === true;
   }
 
   /** Whether one deny entry covers everything that `subject` stands for. */
   coversDenied(subject: Latin1): boolean {
-    return this.#denied.some((rule) => isSubset(subject, rule.subject));
+    // The trie takes a `>` for a token like any other, which `*` does not cover.
+    const covers = (rule: Rule): boolean => isPlain(rule) && isSubset(subject, rule.subject);
+    return this.#deny?.match(subject, []).some(covers) === true;
   }
 }
 
@@ -114,6 +118,11 @@ const RULE_BYTES = 150;
 
 function ruleBytes({ subject, queue }: Rule): number {
   return RULE_BYTES + 3 * (subject.length + queue.length) + nodeBytes(subject);
+}
+
+/** With a wildcard in front a literal subject, too, is kept token by token. */
+function asPattern(subject: Latin1): Latin1 {
+  return `*.${subject}` as Latin1;
 }
 
 function isPlain(rule: Rule): boolean {

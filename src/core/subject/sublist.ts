@@ -324,6 +324,26 @@ export class Sublist<T> {
     }
   }
 
+  /** Whether one of the patterns has subjects in common with this one. Literal subjects are not looked at. */
+  collides(pattern: Latin1): boolean {
+    let nodes = [this.#root];
+    for (const token of pattern.split(".")) {
+      const next: TrieNode<T>[] = [];
+      for (const node of nodes) {
+        if (node.full !== null) return true;
+        if (node.partial !== null) next.push(node.partial);
+        const same = node.literal(token);
+        if (same !== null) next.push(same);
+        else if (token === "*" || token === ">")
+          for (const [, child] of node.literals) next.push(child);
+      }
+      effort.steps += next.length;
+      if (token === ">" || next.length === 0) return next.length > 0;
+      nodes = next;
+    }
+    return nodes.some(({ size }) => size > 0);
+  }
+
   *[Symbol.iterator](): IterableIterator<T> {
     for (const [, value] of this.#entries()) yield value;
   }

@@ -263,7 +263,8 @@ export class LeafSolicitor {
     this.#spokePermissions(link, fields, leaf.remote);
     if (leaf.receiveFilter === before && leaf.sendFilter === wasSent) return;
     account.forgetResults();
-    this.#engine.output.announcer.tellAgain(link);
+    if (JSON.stringify(leaf.receiveFilter?.rules) !== JSON.stringify(before?.rules))
+      this.#engine.output.announcer.tellAgain(link);
   }
 
   /** `export`/`import` replace everything, less the local denies and allow-lists. */

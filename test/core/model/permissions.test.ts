@@ -1,0 +1,32 @@
+/** Which interest a link's rules let be announced. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { utf8ToLatin1 } from "../../../src/core/bytes/ascii.ts";
+import { SubjectFilter } from "../../../src/core/model/permissions.ts";
+import { isTextSubset, textsCollide } from "../../../src/core/subject/subject.ts";
+import { looksOf, Random } from "../../../src/testing/index.ts";
+
+test("interest is announced if an allow entry shares a subject with it, and no deny entry covers it", () => {
+  const random = new Random(1);
+  const some = <T>(most: number, make: () => T): T[] =>
+    Array.from({ length: random.below(most + 1) }, make);
+  const pattern = (): string =>
+    [...some(2, () => random.pick(["a", "ü", "*"])), random.pick(["a", "ü", "*", ">"])].join(".");
+  for (let i = 0; i < 5000; i++) {
+    const [allow, deny, subject] = [[pattern(), ...some(3, pattern)], some(2, pattern), pattern()];
+    assert.equal(
+      new SubjectFilter({ allow, deny }).allowsAnnouncement(utf8ToLatin1(subject)),
+      allow.some((one) => textsCollide(one, subject)) &&
+        !deny.some((one) => isTextSubset(subject, one)),
+      JSON.stringify({ allow, deny, subject }),
+    );
+  }
+});
+
+test("entries that have nothing to do with it are not looked at", () => {
+  const list = Array.from({ length: 3000 }, (_, i) => `_INBOX.${i}.x`);
+  const filter = new SubjectFilter({ allow: list, deny: list });
+  const ask = (): boolean => filter.allowsAnnouncement(utf8ToLatin1("_INBOX.mine.*"));
+  assert.equal(ask(), false);
+  assert.ok(looksOf(ask) < 100);
+});
