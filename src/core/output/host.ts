@@ -73,6 +73,7 @@ interface ChoreKeeper {
 }
 
 interface SubscriptionScale {
+  leaving: number;
   weigh(sub: Subscription, bytes: number): void;
   weighRules(link: Link, bytes: number): void;
   admits(link: Link, account: Account): boolean;

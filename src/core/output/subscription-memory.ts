@@ -5,8 +5,9 @@
  * The less is free, the less one may hold. So nobody takes all: one link stops at four fifths of what others leave, one
  * account at eight ninths, and whoever holds little still finds room.
  */
+import type { Work } from "../contract/work.ts";
 import type { Account } from "../model/account.ts";
-import type { Link, Subscription, SubscriptionNames } from "../model/link.ts";
+import { isOpen, type Link, type Subscription, type SubscriptionNames } from "../model/link.ts";
 import { nodeBytes } from "../subject/sublist.ts";
 import type { OutputHost } from "./host.ts";
 
@@ -27,6 +28,8 @@ export function bytesOf({ subject, queue, sid, origin = "" }: SubscriptionNames)
 
 export class SubscriptionMemory {
   used = 0;
+  /** Links whose subscriptions are being taken back. */
+  leaving = 0;
   readonly #engine: OutputHost;
   #heapPart: number | null = null;
 
@@ -60,21 +63,36 @@ export class SubscriptionMemory {
 
   /** Whether a link may have one more in this account. If not, the log and `/linkz` tell of it. */
   admits(link: Link, account: Account): boolean {
-    // A route speaks for many clients of many accounts.
-    const own = link.route === null ? link.subscriptionBytes : 0;
-    return this.#hasRoom(account, (own + account.subscriptionBytes) / TIMES_FREE);
+    if (this.#hasShare(link, account)) return true;
+    if (this.leaving === 0) return this.#refuse(account);
+    // Who reconnects must not be refused for what its last link held: it gets this one, and waits.
+    if (!this.admitsShadows(account)) return false;
+    this.#engine.output.chores.addFor(link, this.#wait(link, account));
+    return true;
   }
 
   /** The same for subscriptions that are there when imports change. They get more room: they work, and are to go on. */
   admitsShadows(account: Account): boolean {
-    return this.#hasRoom(account, account.subscriptionBytes / TIMES_FREE ** 2);
+    return this.#hasRoom(account.subscriptionBytes / TIMES_FREE ** 2) || this.#refuse(account);
   }
 
-  #hasRoom(account: Account, spare: number): boolean {
-    const { options, output } = this.#engine;
-    if (this.used < LITTLE && options.maxSubscriptionMemory <= 0) return true;
-    if (this.used + spare < this.limit) return true;
-    output.bounds.tell("max_subscription_memory", account.name);
+  *#wait(link: Link, account: Account): Work {
+    while (this.leaving > 0 && isOpen(link) && !this.#hasShare(link, account)) yield;
+  }
+
+  #hasShare(link: Link, account: Account): boolean {
+    // A route speaks for many clients of many accounts.
+    const own = link.route === null ? link.subscriptionBytes : 0;
+    return this.#hasRoom((own + account.subscriptionBytes) / TIMES_FREE);
+  }
+
+  #hasRoom(spare: number): boolean {
+    if (this.used < LITTLE && this.#engine.options.maxSubscriptionMemory <= 0) return true;
+    return this.used + spare < this.limit;
+  }
+
+  #refuse({ name }: Account): false {
+    this.#engine.output.bounds.tell("max_subscription_memory", name);
     return false;
   }
 }

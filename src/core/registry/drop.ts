@@ -32,6 +32,7 @@ function* takeBack(
   wasWhole: boolean,
 ): Work {
   let isWhole = wasWhole;
+  engine.output.subscriptionMemory.leaving++;
   yield* each(subs.values(), (sub) => {
     try {
       withdraw(engine, sub);
@@ -40,6 +41,7 @@ function* takeBack(
       logFailure(engine, link, "removeSubscription", error);
     }
   });
+  engine.output.subscriptionMemory.leaving--;
   if (isWhole) return;
   const accounts = new Set([...subs.values()].map(({ account }) => account));
   for (const account of accounts) account.purge(link);

@@ -87,3 +87,12 @@ test("a member of the cluster that tells of too much keeps its routes", () => {
   assert.ok(used > MB / 2 && used < MB, `${used} bytes`);
   assert.equal(small.engine.links.size, routes);
 });
+
+test("who comes back is not refused for what its last link is still giving back", () => {
+  const rig = new Rig({ maxSubscriptionMemory: 10 * MB }, {}, USERS);
+  for (let times = 0; times < 3; times++) {
+    const link = client(rig, "a", subs(12_000));
+    assert.equal(link.subs?.size, 12_000);
+    rig.engine.closed(link.id, "Client Closed", rig.now);
+  }
+});
