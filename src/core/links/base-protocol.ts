@@ -54,6 +54,7 @@ export abstract class BaseProtocol {
   /** Another server tells of interest, or of another weight; `names.sid` is what it will take it back by. */
   protected interested(link: Link, names: SubscriptionNames, weight: number): void {
     const engine = this.#engine;
+    if (link.gone !== null) return;
     link.subs ??= new TextMap();
     const { subject, account = link.account } = names;
     // Of a hundred thousand subjects that nobody here wants yet, none is looked for among those of the link.

@@ -258,7 +258,7 @@ test("a member of a queue group that is gone is not chosen while its last input 
   const [stays, goes] = [rig.client("SUB q g 1\r\n"), rig.client("SUB q g 1\r\n")];
   rig.send(
     goes,
-    many(() => "PUB q 0\r\n\r\n"),
+    many((i) => `SUB q g ${i}\r\nPUB q 0\r\n\r\n`),
   );
   rig.engine.closed(goes.id, "Read Error", rig.now);
   rig.settle();

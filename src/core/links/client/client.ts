@@ -232,6 +232,8 @@ export class ClientProtocol extends BaseProtocol implements Protocol {
     const subject = token(0);
     const queue = count === 3 ? token(1) : "";
     const sid = token(count - 1);
+    // It would take messages away from the other members of its queue group.
+    if (link.gone !== null) return;
     const refusal = refusalOf(engine, link, { subject, queue, sid });
     if (refusal !== null) {
       sendError(engine, link, refusal);

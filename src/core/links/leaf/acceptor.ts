@@ -248,7 +248,7 @@ export class LeafAcceptor {
     if (leaf === null || leaf.remoteName === "" || leaf.remoteAccount === "") return;
     for (const other of engine.accounts.of(account).leaves) {
       const o = other.leaf;
-      if (o === null || other === link || o.solicited) continue;
+      if (o === null || other === link || other.gone !== null || o.solicited) continue;
       if (o.remoteName !== leaf.remoteName || o.remoteCluster !== leaf.remoteCluster) continue;
       if (o.remoteAccount !== leaf.remoteAccount) continue;
       engine.log("warn", link, "Replacing connection from same server");
