@@ -216,9 +216,9 @@ export class Publisher {
     });
   }
 
-  /** Asks every reader whether it is there. */
-  ask(): void {
-    this.#socket.write(`PUB ${this.#subject} 8\r\n-0000001\r\n`);
+  /** Asks every reader whether it is there, in a message of this size. */
+  ask(size = 8): void {
+    this.#socket.write(`PUB ${this.#subject} ${size}\r\n${"-0000001".padEnd(size, "x")}\r\n`);
   }
 
   async send(count: number, size: number): Promise<void> {
@@ -233,6 +233,8 @@ export class Publisher {
         block.write(String(n + i).padStart(8, "0"), i * one.length + head.length, "latin1");
       }
       if (!this.#socket.write(block)) await this.#room();
+      // The readers are in this thread too: a socket that takes all at once would never let them read.
+      await new Promise((resolve) => setImmediate(resolve));
     }
   }
 }

@@ -8,7 +8,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { Random } from "../../src/testing/index.js";
 import { makeCertificates, skipReason } from "../transports/certificates.js";
 import { openReader, Publisher, type Reader, startSystem } from "./burst-system.ts";
-import { frondServer } from "./servers.ts";
+import { frondServer, until } from "./servers.ts";
 
 const COUNT = Number(process.env["FROND_BURSTS"] ?? 3);
 const FIRST = Number(process.env["FROND_BURSTS_FIRST"] ?? 1);
@@ -58,6 +58,15 @@ for (let seed = FIRST; seed < FIRST + COUNT; seed++) {
           publisher.ask();
           await sleep(20);
         }
+      }
+      // Who was never seen to read holds others back for 400 ms only, and a busy machine stops this process for longer.
+      for (let megabytes = 0; megabytes < 10; megabytes++) {
+        for (const reader of readers) reader.isReady = false;
+        bursts[0]?.publisher.ask(1024 * 1024);
+        await until(
+          () => `the readers of ${text}`,
+          () => readers.every(({ isReady }) => isReady),
+        );
       }
       for (const { publisher, count, size } of bursts) void publisher.send(count, size);
       const isDone = (): boolean =>
