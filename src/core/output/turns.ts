@@ -52,6 +52,10 @@ export class Turns {
     this.#rests.set(link, rest);
   }
 
+  releaseAll(by: object): void {
+    for (const link of this.#holders.keys()) this.release(link, by);
+  }
+
   /** Puts by what is left of a chunk, behind what the link sent before. */
   add(link: Link, rest: Uint8Array, isOwned: boolean): void {
     const map = this.#held.has(link) ? this.#held : this.#rests;

@@ -24,7 +24,10 @@ class Turns extends Rig {
   leaf(): Link {
     const place = { host: "127.0.0.1", port: 6000, connectionType: "LEAFNODE" } as const;
     const link = this.engine.open("leaf", place, this.now);
-    this.send(link, 'CONNECT {"version":"2.15.3","name":"l","headers":true}\r\n');
+    this.send(
+      link,
+      'CONNECT {"version":"2.15.3","name":"l","remote_account":"A","headers":true}\r\n',
+    );
     return link;
   }
 
@@ -290,4 +293,21 @@ test("what comes in two pieces is not lost, whatever others have cost in between
     rig.settle();
   }
   assert.equal(rig.textOf(receiver.id).match(/hello/g)?.length, message.length - 1);
+});
+
+test("a leaf that is back does not overtake what it sent before it was gone", () => {
+  const rig = new Turns();
+  const receiver = rig.client("SUB b.* 1\r\n");
+  const sent: string[] = [];
+  for (const count of [COUNT, 0, COUNT, 50, 1]) {
+    const link = rig.leaf();
+    const subjects = Array.from({ length: count }, (_, i) => `b.${sent.length + i}`);
+    sent.push(...subjects);
+    rig.send(link, subjects.map((subject) => `LMSG ${subject} 0\r\n\r\n`).join(""));
+    if (count !== 1) rig.engine.closed(link.id, "Read Error", rig.now);
+  }
+  rig.settle();
+  assert.deepEqual(rig.textOf(receiver.id).match(/b\.\d+/g), sent);
+  const isRead = [...rig.engine.global.leaves].map(({ id }) => !rig.paused.has(id));
+  assert.deepEqual(isRead, [true]);
 });

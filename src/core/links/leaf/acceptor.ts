@@ -241,19 +241,23 @@ export class LeafAcceptor {
     expireWithUser(this.#engine, link);
   }
 
-  /** A link from the same server and account replaces its half-open predecessor. */
+  /** A link from the same server and account replaces its half-open predecessor, and waits for the last turns of one that is gone. */
   #dropDuplicate(link: Link, account: string): void {
     const engine = this.#engine;
     const leaf = link.leaf;
     if (leaf === null || leaf.remoteName === "" || leaf.remoteAccount === "") return;
+    let gone: Link | null = null;
     for (const other of engine.accounts.of(account).leaves) {
       const o = other.leaf;
-      if (o === null || other === link || other.gone !== null || o.solicited) continue;
+      if (o === null || other === link || o.solicited) continue;
       if (o.remoteName !== leaf.remoteName || o.remoteCluster !== leaf.remoteCluster) continue;
       if (o.remoteAccount !== leaf.remoteAccount) continue;
-      engine.log("warn", link, "Replacing connection from same server");
-      refuse(engine, other, "duplicateLeaf");
+      if (other.gone === null) {
+        engine.log("warn", link, "Replacing connection from same server");
+        refuse(engine, other, "duplicateLeaf");
+      } else gone = other;
     }
+    if (gone !== null) engine.output.turns.hold(link, gone);
   }
 
   /** The negotiation INFO, and what a solicitor with a leaf listener gossips. */
