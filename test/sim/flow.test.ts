@@ -31,6 +31,24 @@ test("a link outlives the write deadline while its peer waits for slow readers o
   for (const seed of [575, 1921, 1969]) runFlow({ seed });
 });
 
+test("a publisher waits for all that it sent, also if a piece comes after it was paused", () => {
+  runFlow({ seed: 6780 });
+});
+
+for (const size of [1000, 1_000_000])
+  test(`a long fast line loses no messages of ${size} bytes to a small max_pending`, () => {
+    const rule = { leaf: { maxPending: 256 * 1024, pendingPolicy: "drop" as const } };
+    const line = { latency: 50, bytesPerSecond: 100e6, bufferBytes: 16e6, splitChance: 0 };
+    const { sim, hub, leaf } = linkPair({ hub: rule, leaf: rule, remote: { line } });
+    const sub = sim.client(hub).subscribe("feed");
+    const publisher = sim.client(leaf);
+    sim.run(2000);
+    const count = 20_000_000 / size;
+    publisher.send(`PUB feed ${size}\r\n${"x".repeat(size)}\r\n`.repeat(count));
+    sim.run(30_000);
+    assert.equal(sub.received.length, count);
+  });
+
 test("a slow reader behind a link does not make its line look slow, however large the messages", () => {
   const size = 100_000;
   const rule = { maxPending: 1024 * 1024, leaf: { maxPending: 1024 * 1024, maxLag: 5000 } };

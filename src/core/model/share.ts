@@ -7,7 +7,7 @@ const HEARD_TIME: Millis = 10_000;
 const FRAME_BYTES = 16;
 
 export class Share {
-  /** Bytes of the last chunk of input. */
+  /** Bytes of the last chunk of input, with what still came once the producer was paused for it. */
   chunk = 0;
   #total = 0;
   /** The last receiver that kept up, and when another one did. */
@@ -16,10 +16,10 @@ export class Share {
   #other: LinkId = -1;
   #otherAt: Millis = Number.NEGATIVE_INFINITY;
 
-  /** A chunk was taken; both are counts since the link was opened. */
-  sent(msgs: number, bytes: number): void {
+  /** A chunk was taken; `msgs` and `bytes` count since the link was opened. */
+  sent(msgs: number, bytes: number, isPaused: boolean): void {
     const total = bytes + msgs * FRAME_BYTES;
-    this.chunk = total - this.#total;
+    this.chunk = (isPaused ? this.chunk : 0) + total - this.#total;
     this.#total = total;
   }
 

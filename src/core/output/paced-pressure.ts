@@ -55,10 +55,11 @@ export function waitingFor(link: Link): number {
   return link.queued + (link.paced?.waiting(link) ?? link.out.bytes);
 }
 
-/** Bytes that may wait for a line before producers do: what it takes within moments. */
-export function pacedMark(output: PacedOutput): number {
+/** Bytes that may wait for a line before producers do: what it takes within moments, and well below its `limit`. */
+export function pacedMark(output: PacedOutput, limit = Number.POSITIVE_INFINITY): number {
   // The next large message is read while the last one is being sent.
-  return Math.max(LEAST_WAITING, output.window.bytes) + 2 * output.largeFrame;
+  const wanted = Math.max(LEAST_WAITING, output.window.bytes) + 2 * output.largeFrame;
+  return Math.max(LEAST_WAITING, Math.min(wanted, limit / 2));
 }
 
 /** Whether producers wait for this receiver: not for a line that is too slow for them. */

@@ -77,7 +77,7 @@ export class Stalls {
   /** All output of a call was flushed: `source`, whose input it was, waits for the slow ones of its `receivers`. */
   settle(source: Link | null, receivers: number): void {
     const behind = this.#behind;
-    source?.share.sent(source.inMsgs, source.inBytes);
+    source?.share.sent(source.inMsgs, source.inBytes, source.stalled);
     if (behind.length === 0) return;
     if (source?.gone === null && !this.#engine.options.noStall) {
       const isShared = receivers > behind.length - (behind.includes(source) ? 1 : 0);
@@ -206,7 +206,7 @@ export class Stalls {
 
   /** Bytes that may wait for a receiver before its producers do. */
   #mark(link: Link, isShared: boolean): number {
-    if (link.paced !== null) return pacedMark(link.paced);
+    if (link.paced !== null) return pacedMark(link.paced, pendingLimit(this.#engine, link));
     const { maxPending } = this.#engine.options;
     const most = Math.max(maxPending / 4, Math.min(maxPending * SHARED_PART, maxPending - ROOM));
     return isShared ? most : Math.min(ALONE_BYTES, most / 2);
