@@ -49,20 +49,24 @@ for (const size of [1000, 1_000_000])
     assert.equal(sub.received.length, count);
   });
 
-test("a slow reader behind a link does not make its line look slow, however large the messages", () => {
-  const size = 100_000;
-  const rule = { maxPending: 1024 * 1024, leaf: { maxPending: 1024 * 1024, maxLag: 5000 } };
-  const { sim, hub, leaf } = linkPair({ hub: rule, leaf: rule });
-  const bytesPerSecond = 10_000;
-  const line = { latency: 1, bytesPerSecond, bufferBytes: bytesPerSecond / 4, splitChance: 0 };
-  const sub = sim.client(leaf, { line }).subscribe("feed");
-  const publisher = sim.client(hub);
-  sim.run(2000);
-  const count = 50;
-  publisher.send(`PUB feed ${size}\r\n${"x".repeat(size)}\r\n`.repeat(count));
-  sim.run((count * size * 1100) / bytesPerSecond);
-  assert.equal(sub.received.length, count);
-});
+// The leaf waits for the first reader in long pauses, for the second in many short ones.
+for (const [bytesPerSecond, size] of [
+  [10_000, 100_000],
+  [100_000, 2000],
+] as const)
+  test(`a reader of ${bytesPerSecond} B/s behind a link does not make its line look slow`, () => {
+    const rule = { maxPending: 1024 * 1024, leaf: { maxPending: 1024 * 1024, maxLag: 5000 } };
+    const { sim, hub, leaf } = linkPair({ hub: rule, leaf: rule });
+    const line = { latency: 1, bytesPerSecond, bufferBytes: bytesPerSecond / 4, splitChance: 0 };
+    const sub = sim.client(leaf, { line }).subscribe("feed");
+    const publisher = sim.client(hub);
+    sim.run(2000);
+    const message = (bytes: number): string => `PUB feed ${bytes}\r\n${"x".repeat(bytes)}\r\n`;
+    const count = 3_000_000 / size;
+    publisher.send((message(size).repeat(count) + message(1_000_000)).repeat(3));
+    sim.run((12_000_000 * 1200) / bytesPerSecond);
+    assert.equal(sub.received.length, 3 * (count + 1));
+  });
 
 test("servers that lose messages under pressure are found out", () => {
   const found = [1, 2, 3, 4, 5, 6, 7, 8].filter((seed) => {

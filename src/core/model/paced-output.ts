@@ -27,7 +27,9 @@ export class PacedOutput {
   isTooSlow = false;
   /** When the peer last said that it does not read since receivers of its own are slow: that says nothing of the line. */
   heldUpAt: Millis = Number.NEGATIVE_INFINITY;
-  /** Since when it has seemed to be. */
+  /** For how long we did not read the peer, in pauses that are over, since it was last told. */
+  pausedFor: Millis = 0;
+  /** Since when the line has seemed too slow. */
   slowSince: Millis = Number.POSITIVE_INFINITY;
   /** Bytes that the outbox has handed over in all, and of them the end of its last control line. */
   handedOver = 0;

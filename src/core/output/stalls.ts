@@ -166,10 +166,13 @@ export class Stalls {
    */
   #signOfLife(source: Link): void {
     const { now } = this.#engine;
-    if (source.paced === null || now - Math.max(source.pingSent, source.stalledAt) < SIGN_TIME)
-      return;
+    const { paced } = source;
+    if (paced === null) return;
+    // Many short pauses look the same from there as a long one.
+    if (paced.pausedFor + now - Math.max(source.pingSent, source.stalledAt) < SIGN_TIME) return;
+    paced.pausedFor = 0;
     source.pingSent = now;
-    source.paced.pingWanted = source.paced.window.mayPing;
+    paced.pingWanted = paced.window.mayPing;
     send(this.#engine, source, "+OK\r\n");
   }
 
@@ -179,7 +182,10 @@ export class Stalls {
     this.#waited(source);
     this.forget(source);
     if (!isOpen(source)) return;
-    source.paced?.window.excuse(engine.now - source.stalledAt);
+    if (source.paced !== null) {
+      source.paced.window.excuse(engine.now - source.stalledAt);
+      source.paced.pausedFor += engine.now - source.stalledAt;
+    }
     engine.outlet.resume(source.id);
   }
 
@@ -331,6 +337,7 @@ export class Stalls {
     if (source.stalled) return;
     source.stalled = true;
     source.stalledAt = engine.now;
+    this.#signOfLife(source);
     // What was read of it already waits too.
     const { turns } = engine.output;
     if (turns.has(source)) turns.hold(source, this);
