@@ -5,6 +5,7 @@
  *   --count N       how many (25)
  *   --first N       the first seed (1)
  *   --bursts        fast publishers and slower receivers, in place of faults
+ *   --large         with --bursts: messages up to 1 MB, long fast lines, any max_pending
  *   --replay JSON   one history as a failure printed it, with the servers' logs
  */
 import { parseArgs } from "node:util";
@@ -16,6 +17,7 @@ const { values } = parseArgs({
     count: { type: "string", default: "25" },
     first: { type: "string", default: "1" },
     bursts: { type: "boolean", default: false },
+    large: { type: "boolean", default: false },
     replay: { type: "string" },
   },
 });
@@ -34,7 +36,7 @@ const failed = [];
 let certain = 0;
 const play = (/** @type {number} */ seed) =>
   values.bursts
-    ? runFlow({ seed }).messages
+    ? runFlow({ seed, large: values.large }).messages
     : runSwarm({ seed, shape: SHAPES[seed % SHAPES.length] ?? "tree" }).certain;
 for (let seed = first; seed < first + count; seed++) {
   try {

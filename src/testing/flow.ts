@@ -12,6 +12,8 @@ import { Simulation } from "./simulation.ts";
 
 export interface FlowInput {
   readonly seed: number;
+  /** Messages up to 1 MB, more publishers, long fast lines, and any `max_pending` and policy of links. */
+  readonly large?: boolean;
   /** Producers are never paused: the run must fail. */
   readonly noStall?: boolean;
   readonly canary?: CanaryName;
@@ -26,9 +28,8 @@ export interface FlowReport {
   readonly time: number;
 }
 
-const MAX_PENDING = 512 * 1024;
+const KB = 1024;
 const STEP = 100;
-const SIZE_MOST = 100_000;
 /** Nothing arrived for so long: nothing will. */
 const STILL_TIME = 60_000;
 const HICCUP_MOST = 1500;
@@ -41,6 +42,54 @@ interface Burst {
   readonly size: number;
 }
 
+/** What a system is drawn from: sizes in bytes, rates in bytes a second, times in milliseconds. */
+interface Scale {
+  readonly maxPending: number;
+  readonly leaf: { maxPending: number; pendingPolicy: "drop" | "pause" | "close"; maxLag: number };
+  readonly linkRates: readonly number[];
+  readonly readerRates: readonly number[];
+  readonly latencies: readonly number[];
+  readonly buffers: readonly number[];
+  readonly publishers: readonly number[];
+  readonly sizes: readonly number[];
+  readonly burst: readonly [least: number, most: number];
+}
+
+function small(random: Random): Scale {
+  // A line that is slow itself may drop, unless `max_lag` has no end.
+  const isFast = random.chance(0.5);
+  return {
+    maxPending: 512 * KB,
+    leaf: { maxPending: 512 * KB, pendingPolicy: "drop", maxLag: isFast ? 5000 : FOR_EVER },
+    linkRates: isFast ? [1e6, 4e6] : [100_000, 2e6],
+    readerRates: isFast ? [1e6, 4e6] : [50_000, 400_000],
+    latencies: [0.1, 1, 10],
+    buffers: [16 * KB, 256 * KB],
+    publishers: [1, 2, 3],
+    sizes: [100, 1000, 20_000, 100_000],
+    burst: [200_000, 1_500_000],
+  };
+}
+
+function large(random: Random): Scale {
+  return {
+    // Others of its publisher get an 80th of this a second in any case: a reader that is slower is closed in the end.
+    maxPending: random.pick([1024, 2048, 3072]) * KB,
+    leaf: {
+      maxPending: random.pick([64, 256, 1024, 8192]) * KB,
+      pendingPolicy: random.pick(["drop", "pause", "close"] as const),
+      maxLag: 5000,
+    },
+    linkRates: [2e6, 10e6, 50e6],
+    readerRates: [50_000, 100_000, 200_000, 400_000],
+    latencies: [0.1, 1, 10, 50],
+    buffers: [256 * KB, 4e6],
+    publishers: [1, 2, 3, 8],
+    sizes: [2000, 20_000, 100_000, 1e6],
+    burst: [1e6, 6e6],
+  };
+}
+
 export function runFlow(input: FlowInput): FlowReport {
   return new Flow(input).run();
 }
@@ -48,6 +97,7 @@ export function runFlow(input: FlowInput): FlowReport {
 class Flow {
   readonly #input: FlowInput;
   readonly #random: Random;
+  readonly #scale: Scale;
   readonly #sim: Simulation;
   readonly #servers: SimServer[] = [];
   readonly #subs: SimSubscription[] = [];
@@ -59,6 +109,7 @@ class Flow {
   constructor(input: FlowInput) {
     this.#input = input;
     this.#random = new Random(input.seed ^ 0xf10);
+    this.#scale = (input.large === true ? large : small)(this.#random);
     this.#sim = new Simulation(input);
     this.#build();
   }
@@ -74,7 +125,7 @@ class Flow {
         this.#requester.publish("service", String(this.#requests++), "answers");
       this.#hiccup();
       sim.run(STEP);
-      sim.checkMemory();
+      sim.checkMemory(Math.max(...this.#scale.sizes));
       if (this.#hasMoved()) movedAt = sim.clock.now;
     }
     const time = sim.clock.now - began;
@@ -93,33 +144,27 @@ class Flow {
   #build(): void {
     const random = this.#random;
     const noStall = this.#input.noStall === true;
-    // Where readers are slow a line behind them seems so, too.
-    const isFast = random.chance(0.5);
-    const maxLag = isFast ? 5000 : FOR_EVER;
-    const rates = isFast ? [1_000_000, 4_000_000] : [50_000, 400_000];
-    const leaf = { maxPending: MAX_PENDING, pendingPolicy: "drop" as const, maxLag };
-    const rules = { maxPending: MAX_PENDING, maxStall: FOR_EVER, leaf, noStall };
+    const { maxPending, leaf, linkRates, readerRates, publishers, sizes, burst } = this.#scale;
+    const rules = { maxPending, maxStall: FOR_EVER, leaf, noStall };
     for (let i = random.between(1, 4); i > 0; i--)
       this.#servers.push(this.#sim.server(`s${i}`, rules));
     // A chain, a star, or something between them.
     for (const [i, server] of this.#servers.entries()) {
       const above = this.#servers[random.chance(0.5) ? i - 1 : random.below(Math.max(1, i))];
       if (i > 0 && above !== undefined)
-        this.#sim.remote(server, above, {
-          line: this.#line(isFast ? rates : [100_000, 2_000_000]),
-        });
+        this.#sim.remote(server, above, { line: this.#line(linkRates) });
     }
     const subjects = ["a", "b"];
     for (let i = random.between(1, 4); i > 0; i--) {
       const queue = random.chance(0.2) ? "q" : "";
-      this.#subs.push(this.#client(rates).subscribe(random.pick(subjects), queue));
+      this.#subs.push(this.#client(readerRates).subscribe(random.pick(subjects), queue));
     }
-    for (let i = random.between(1, 3); i > 0; i--) {
-      const size = random.pick([100, 1000, 20_000, SIZE_MOST]);
+    for (let i = random.pick(publishers); i > 0; i--) {
+      const size = random.pick(sizes);
       this.#bursts.push({
         publisher: this.#client([]),
         subject: random.pick(subjects),
-        count: Math.ceil(random.between(200_000, 1_500_000) / (size + 100)),
+        count: Math.ceil(random.between(...burst) / (size + 100)),
         size,
       });
     }
@@ -134,10 +179,10 @@ class Flow {
     const random = this.#random;
     const bytesPerSecond = random.pick([...rates, Number.POSITIVE_INFINITY]);
     return {
-      latency: random.pick([0.1, 1, 10]),
+      latency: random.pick(this.#scale.latencies),
       bytesPerSecond,
       // Kernels size their buffers by the rate: a reader takes something several times a second.
-      bufferBytes: Math.min(random.pick([16_384, 262_144]), Math.ceil(bytesPerSecond / 3)),
+      bufferBytes: Math.min(random.pick(this.#scale.buffers), Math.ceil(bytesPerSecond / 3)),
       splitChance: random.pick([0, 0.3]),
     };
   }

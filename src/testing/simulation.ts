@@ -155,8 +155,8 @@ export class Simulation {
   }
 
   /** No receiver's backlog is larger than it may be. Call at any time. */
-  checkMemory(): void {
-    for (const fault of checkMemory(this)) this.fault(fault);
+  checkMemory(payload?: number): void {
+    for (const fault of checkMemory(this, payload)) this.fault(fault);
   }
 
   /** Interest is the same on both ends of every link, and what a fresh link would be told. Call when quiet. */

@@ -35,6 +35,10 @@ test("a publisher waits for all that it sent, also if a piece comes after it was
   runFlow({ seed: 6780 });
 });
 
+test("the time in which a link is not read does not prove its line slow", () => {
+  runFlow({ seed: 381, large: true });
+});
+
 for (const size of [1000, 1_000_000])
   test(`a long fast line loses no messages of ${size} bytes to a small max_pending`, () => {
     const rule = { leaf: { maxPending: 256 * 1024, pendingPolicy: "drop" as const } };

@@ -37,6 +37,13 @@ export class PacedOutput {
   /** Bytes of control lines in the outbox, until the last of them has left. */
   #controlBytes = 0;
 
+  /** We did not read the peer for so long: that time proves nothing about the line. */
+  wasPaused(time: Millis): void {
+    this.window.excuse(time);
+    this.slowSince += time;
+    this.pausedFor += time;
+  }
+
   /** Where the next control line goes. */
   controlBox(link: Link, pool: BufferPool): Outbox {
     if (!this.isHeld || this.lastControl > this.handedOver) return link.out;

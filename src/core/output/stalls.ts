@@ -182,10 +182,7 @@ export class Stalls {
     this.#waited(source);
     this.forget(source);
     if (!isOpen(source)) return;
-    if (source.paced !== null) {
-      source.paced.window.excuse(engine.now - source.stalledAt);
-      source.paced.pausedFor += engine.now - source.stalledAt;
-    }
+    source.paced?.wasPaused(engine.now - source.stalledAt);
     engine.outlet.resume(source.id);
   }
 
