@@ -221,3 +221,14 @@ test("a right to a queue group is no right to messages", () => {
   assert.match(rig.textOf(link.id), /LMSG ok /);
   assert.doesNotMatch(rig.textOf(link.id), /LMSG foo/);
 });
+
+test("nothing crosses JetStream's border, at any stage of the handshake", () => {
+  for (const before of ["", HUB_INFO, HUB_INFO + ANSWER]) {
+    const rig = new Rig();
+    const inside = rig.client("SUB *.in 1\r\n");
+    const link = rig.remote({ denyImports: ["secret.>"] });
+    rig.send(link, `${before}LS+ >\r\nLMSG $KV.in 0\r\n\r\nLMSG secret.in 0\r\n\r\n`);
+    rig.send(inside, "PUB $KV.out 0\r\n\r\n");
+    assert.doesNotMatch(rig.textOf(inside.id) + rig.textOf(link.id), /MSG /, `after ${before}`);
+  }
+});

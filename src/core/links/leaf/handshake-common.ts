@@ -4,6 +4,7 @@ import type { LinksHost } from "../host.ts";
 import type { Fields } from "../../protocol/connect.ts";
 import type { ClosedState } from "../../contract/closed-state.ts";
 import { firstPing } from "../../output/deadlines.ts";
+import type { LeafState } from "../../model/leaf-state.ts";
 import { isOpen, type Link } from "../../model/link.ts";
 import { fail, refuse } from "../../output/send.ts";
 import { WIRE_ERRORS, type WireErrorName } from "../../protocol/errors.ts";
@@ -58,6 +59,7 @@ export function register(engine: LinksHost, link: Link): void {
   // What was written on the way may have ended the link.
   if (leaf === null || !isOpen(link)) return;
   leaf.registered = true;
+  logDomains(engine, link, leaf);
   engine.output.announcer.announceNow();
   engine.output.announcer.open(link);
   // What could not be told of interest has ended it, and nobody waits for a link that is gone.
@@ -67,21 +69,23 @@ export function register(engine: LinksHost, link: Link): void {
 }
 
 /** JetStream's API stays on its side of a link between domains; this server has no JetStream of its own. */
-export function jetStreamDenies(engine: LinksHost, link: Link): void {
-  const leaf = link.leaf;
+export function jetStreamDenies({ options }: LinksHost, { leaf, account }: Link): void {
   if (leaf === null) return;
-  const { systemAccount, defaultJsDomain, domain } = engine.options;
-  const account = link.account.name;
   const deny = ["$JS.API.>", "$KV.>", "$OBJ.>"];
-  if (account === systemAccount) {
-    deny.push("$JSC.>", "$NRG.>");
+  if (account.name === options.systemAccount) deny.push("$JSC.>", "$NRG.>");
+  else if (options.defaultJsDomain.get(account.name) === "") return;
+  leaf.quietSend = leaf.quietReceive = new SubjectFilter({ allow: null, deny });
+}
+
+/** What nats-server logs of that border. */
+function logDomains(engine: LinksHost, link: Link, leaf: LeafState): void {
+  const { systemAccount, domain } = engine.options;
+  if (link.account.name === systemAccount) {
     const cluster = leaf.remoteCluster === "" ? "" : `/${leaf.remoteCluster}`;
     engine.log("notice", link, `System account connected from ${leaf.remoteName}${cluster}`);
     engine.log("notice", link, "JetStream not extended, domains differ");
-  } else {
-    if (defaultJsDomain.get(account) === "") return;
+  } else if (leaf.quietSend !== null) {
     const domains = `local "${domain}", remote "${leaf.remoteDomain}"`;
     engine.log("notice", link, `JetStream using domains: ${domains}`);
   }
-  leaf.quietSend = leaf.quietReceive = new SubjectFilter({ allow: null, deny });
 }

@@ -49,6 +49,7 @@ export class LeafSolicitor {
     link.verbose = link.pedantic = false;
     link.echo = false;
     link.enter("dial");
+    jetStreamDenies(engine, link);
     leaf.isolated = remote.isolated || engine.options.leaf.isolated;
     leaf.handshakeBy = engine.now + remote.firstInfoTimeout;
     schedule(engine, link);
@@ -250,7 +251,6 @@ export class LeafSolicitor {
     }
     if (endsSecondLink(engine, link)) return;
     bind(engine, link, account);
-    jetStreamDenies(engine, link);
     register(engine, link);
   }
 
