@@ -8,11 +8,12 @@
  *        /   \     \
  *       *     >    "bar"       values are at the node of their last token
  *
- * Invariants: a node without values and children is removed; order among values is insertion order. Nothing here
+ * Invariants: a node without values and children is removed, and none keeps anything of a pattern that has gone;
+ * order among values is insertion order. Nothing here
  * recurses: how many tokens a subject has is up to a peer. Subjects are latin1 strings that the caller has
  * checked. Bench: `bench/` rows with many subjects.
  */
-import type { Latin1 } from "../bytes/ascii.ts";
+import { latin1, type Latin1, latin1Bytes } from "../bytes/ascii.ts";
 import { effort } from "../contract/effort.ts";
 import { hasEmptyToken, hasWildcard } from "./subject.ts";
 import { TextMap } from "./text-map.ts";
@@ -23,12 +24,20 @@ const MANY = 16;
 /** Measured on V8 with 64-bit pointers. */
 const NODE_BYTES = 128;
 
-/** What the nodes of a subject take at most: a pattern has one for each token. */
+/** From this length on, V8 makes a part of a string a view that keeps all of it. */
+const VIEW_LEAST = 13;
+
+/** What the nodes of a subject take at most: a pattern has one for each token, with its text. */
 export function nodeBytes(subject: Latin1): number {
-  let bytes = 0;
-  if (hasWildcard(subject))
-    for (let at = 0; at >= 0; at = subject.indexOf(".", at + 1)) bytes += NODE_BYTES;
+  if (!hasWildcard(subject)) return 0;
+  let bytes = subject.length;
+  for (let at = 0; at >= 0; at = subject.indexOf(".", at + 1)) bytes += NODE_BYTES;
   return bytes;
+}
+
+/** A node may outlive the pattern that it was made for. */
+function detached(token: string): string {
+  return token.length < VIEW_LEAST ? token : latin1(latin1Bytes(token), 0, token.length);
 }
 
 /** The values of one pattern. */
@@ -69,6 +78,7 @@ class Values<T> implements Bucket<T> {
   changed(stamp: number): void {
     this.stamp = stamp;
     this.summary = null;
+    if (this.size === 0) this.several = null;
   }
 
   add(value: T): void {
@@ -108,7 +118,7 @@ class TrieNode<T> extends Values<T> {
       this.partial === null &&
       this.full === null &&
       this.only === null &&
-      (this.next === null || this.next.size === 0)
+      this.next === null
     );
   }
 
@@ -140,18 +150,21 @@ class TrieNode<T> extends Values<T> {
     const child = new TrieNode<T>();
     if (this.only !== null) {
       this.next = new TextMap<TrieNode<T>>().set(this.token, this.only);
-      this.only = null;
+      [this.token, this.only] = ["", null];
     }
-    if (this.next !== null) this.next.set(token, child);
-    else [this.token, this.only] = [token, child];
+    if (this.next !== null) this.next.set(detached(token), child);
+    else [this.token, this.only] = [detached(token), child];
     return child;
   }
 
   prune(token: string): void {
     if (token === "*") this.partial = null;
     else if (token === ">") this.full = null;
-    else if (this.only !== null) this.only = null;
-    else this.next?.delete(token);
+    else if (this.next === null) [this.token, this.only] = ["", null];
+    else if (this.next.delete(token) && this.next.size === 1) {
+      for (const last of this.next) [this.token, this.only] = last;
+      this.next = null;
+    }
   }
 }
 
