@@ -2,6 +2,7 @@
 import {
   ConfigAuthenticator,
   CurveKey,
+  grantOf,
   loadSealing,
   type AuthLog,
   type CalloutBase,
@@ -147,6 +148,13 @@ class OnTime implements Authenticator {
   }
 
   authenticate(request: AuthRequest, later: (verdict: AuthVerdict) => void): AuthVerdict | null {
-    return this.#inner.authenticate(request, onEngine(this.#host, later));
+    const came = (verdict: AuthVerdict): void => {
+      const { authenticator } = this.#host.engine;
+      // A reload came in between. What a callout service said does not depend on it.
+      const isStale = authenticator !== this && verdict.ok && grantOf(verdict)?.byCallout !== true;
+      const fresh = isStale ? authenticator.authenticate(request, later) : verdict;
+      if (fresh !== null) later(fresh);
+    };
+    return this.#inner.authenticate(request, onEngine(this.#host, came));
   }
 }

@@ -4,6 +4,7 @@ import { test } from "node:test";
 import type { NatsConnection } from "@nats-io/nats-core";
 import type { StartOptions } from "../../../src/server/index.ts";
 import { connect } from "@nats-io/transport-node";
+import { hashSync } from "bcryptjs";
 import { dialPlain, start, until } from "../peers.ts";
 
 const ALICE = { user: "alice", password: "pw" };
@@ -140,3 +141,30 @@ for (const [which, [before, after, stays]] of Object.entries(LEAVES)) {
     await peer.until(stays ? /PONG/ : /-ERR 'Authorization Violation'/);
   });
 }
+
+const HASHED = { user: "alice", password: hashSync("pw", 4) };
+
+for (const kind of ["client", "leaf", "route"] as const)
+  for (const stays of [true, false])
+    test(`the login of a ${kind} that waits during a reload is judged anew: ${stays ? "let in" : "refused"}`, async (t) => {
+      const options = (user: typeof BOB): StartOptions => ({
+        port: -1,
+        authorization: { ...user, timeout: 600_000 },
+        leafnodes: { listen: "127.0.0.1:-1" },
+        cluster: {
+          name: "C",
+          listen: "127.0.0.1:-1",
+          authorization: { ...user, timeout: 600_000 },
+        },
+      });
+      const { server } = await start(t, options(HASHED));
+      const compare = t.mock.method(server.inner.crypto.passwords, "compare", () => {});
+      const url = { client: server.clientUrl, leaf: server.leafUrl, route: server.routeUrl }[kind];
+      const peer = dialPlain(t, Number(new URL(url).port));
+      const cluster = kind === "route" ? "C" : "";
+      peer.send(`CONNECT ${JSON.stringify({ ...named, name: "low", cluster })}\r\nPING\r\n`);
+      await until("the hash is asked for", () => compare.mock.callCount() > 0);
+      await server.reload(options(stays ? ALICE : BOB));
+      compare.mock.calls[0]?.arguments[3]?.(true);
+      await peer.until(stays ? /PONG/ : /-ERR 'Authorization Violation'/);
+    });

@@ -18,7 +18,7 @@ import {
   type MemberInfo,
   type RouteSpec,
 } from "../../contract/route-spec.ts";
-import type { RouteOptions } from "../../contract/options.ts";
+import type { RouteCredentials, RouteOptions } from "../../contract/options.ts";
 import type { LinksHost } from "../host.ts";
 import { isOpen, type Link } from "../../model/link.ts";
 import type { RouteState } from "../../model/route-state.ts";
@@ -125,13 +125,21 @@ export class RouteHandshake {
       isWaiting: () => isOpen(link),
     };
     route.asked = engine.options.route?.isRotating === true ? null : asked;
-    const authorize = engine.options.route?.authorize ?? null;
-    const allowed =
-      authorize === null
-        ? true
-        : authorize(asked, (later) => engine.authenticated(link, later ? LET_IN : TURNED_AWAY));
+    const allowed = this.#authorize(link, asked);
     if (allowed === null) link.enter("wait");
     else this.decided(link, allowed);
+  }
+
+  /** Null: the verdict comes later. It is that of the options as they are then. */
+  #authorize(link: Link, asked: RouteCredentials): boolean | null {
+    const engine = this.#engine;
+    const authorize = engine.options.route?.authorize ?? null;
+    if (authorize === null) return true;
+    return authorize(asked, (late) => {
+      const isStale = late && engine.options.route?.authorize !== authorize;
+      const allowed = isStale ? this.#authorize(link, asked) : late;
+      if (allowed !== null) engine.authenticated(link, allowed ? LET_IN : TURNED_AWAY);
+    });
   }
 
   decided(link: Link, isAllowed: boolean): void {
