@@ -201,7 +201,7 @@ export class Engine implements LinksHost {
 
   /** Work of the driver's own on the engine: at this time, guarded, and with what it produced sent. */
   at(now: Millis, work: () => void): void {
-    this.now = now;
+    this.#setTime(now);
     work();
     this.flush();
   }
@@ -218,7 +218,7 @@ export class Engine implements LinksHost {
 
   /** Publishes on behalf of the server; delivered at the end of the current call, or with `flush` at once. */
   publish(message: ServerMessage, now: Millis): void {
-    this.now = now;
+    this.#setTime(now);
     this.router.queue.add(message);
     if (this.output.current === null) this.flush();
   }
@@ -293,6 +293,11 @@ export class Engine implements LinksHost {
 
   log(level: LogLevel, link: Link | null, text: string): void {
     if (link === null || mayLog(this, link, level)) this.world.log(level, link?.label ?? "", text);
+  }
+
+  /** For calls that a handler may make in the middle of a link's turn, which is measured from `now`. */
+  #setTime(now: Millis): void {
+    if (this.output.current === null) this.now = now;
   }
 
   #protocolOf(link: Link): LinkProtocol {

@@ -1,7 +1,7 @@
 /** What one link sends keeps the others waiting no longer than a turn, whatever the work is. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { defineAccounts, emptySpec, type Link } from "../../../src/core/index.ts";
+import { defineAccounts, emptySpec, type Link, utf8ToLatin1 } from "../../../src/core/index.ts";
 import { turns } from "../../../src/server/node/world.ts";
 import { Rig } from "../rig.ts";
 
@@ -310,4 +310,36 @@ test("a leaf that is back does not overtake what it sent before it was gone", ()
   assert.deepEqual(rig.textOf(receiver.id).match(/b\.\d+/g), sent);
   const isRead = [...rig.engine.global.leaves].map(({ id }) => !rig.paused.has(id));
   assert.deepEqual(isRead, [true]);
+});
+
+test("a CONNECT in the last turns of a leaf neither replaces the next link nor waits for it", () => {
+  for (const isNextGone of [false, true]) {
+    const rig = new Turns();
+    const first = rig.leaf();
+    const again = 'CONNECT {"name":"l","remote_account":"A"}\r\nPING\r\n';
+    rig.send(first, many((i) => `LMSG b.${i} 0\r\n\r\n`) + again);
+    rig.engine.closed(first.id, "Read Error", rig.now);
+    const next = rig.leaf();
+    rig.send(next, "PING\r\n");
+    if (isNextGone) rig.engine.closed(next.id, "Read Error", rig.now);
+    rig.settle();
+    assert.deepEqual([first.state, next.state], ["closed", isNextGone ? "closed" : "active"]);
+  }
+});
+
+test("a turn does not begin anew when the server answers a request", () => {
+  const rig = new Turns();
+  const { engine } = rig;
+  let clock = rig.now;
+  engine.world.isTurnOver = (began): boolean => clock - began > 5;
+  engine.subscribeInternal(engine.global, utf8ToLatin1("ask"), "", ({ account, reply }) => {
+    const rest = { reply: "", header: null, source: null, queues: null } as const;
+    engine.publish({ account, subject: reply, payload: new Uint8Array(0), ...rest }, ++clock);
+  });
+  const busy = rig.client();
+  rig.send(
+    busy,
+    many((i) => `PUB ask box.${i} 0\r\n\r\n`),
+  );
+  assert.ok(rig.paused.has(busy.id));
 });

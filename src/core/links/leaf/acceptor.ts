@@ -246,6 +246,8 @@ export class LeafAcceptor {
     const engine = this.#engine;
     const leaf = link.leaf;
     if (leaf === null || leaf.remoteName === "" || leaf.remoteAccount === "") return;
+    // Its last turn may hold another CONNECT: two that are gone must not wait for each other.
+    if (link.gone !== null) return;
     let gone: Link | null = null;
     for (const other of engine.accounts.of(account).leaves) {
       const o = other.leaf;
