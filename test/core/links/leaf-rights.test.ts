@@ -232,3 +232,12 @@ test("nothing crosses JetStream's border, at any stage of the handshake", () => 
     assert.doesNotMatch(rig.textOf(inside.id) + rig.textOf(link.id), /MSG /, `after ${before}`);
   }
 });
+
+test("no password is taken from the addresses that a hub tells of", () => {
+  const rig = new Rig();
+  const told: string[] = [];
+  rig.engine.observer.gossip = (_, urls, more): void => void told.push(...urls, ...more);
+  const info = { leafnode_urls: ["a:se@cret@one:1"], ws_connect_urls: ["token@two:2"] };
+  rig.send(spoke(rig, {}), `INFO ${JSON.stringify(info)}\r\n`);
+  assert.deepEqual(told, ["one:1", "two:2"]);
+});

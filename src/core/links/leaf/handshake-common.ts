@@ -47,8 +47,10 @@ export function endHandshake(engine: LinksHost, link: Link, text: string): void 
 }
 
 export function gossip(engine: LinksHost, link: Link, fields: Fields): void {
-  const urls = fields.strings("leafnode_urls") ?? [];
-  const websocket = fields.strings("ws_connect_urls") ?? [];
+  // A remote logs in with its own credentials, and shows the addresses that it knows.
+  const address = (url: string): string => url.slice(url.lastIndexOf("@") + 1);
+  const urls = fields.strings("leafnode_urls")?.map(address) ?? [];
+  const websocket = fields.strings("ws_connect_urls")?.map(address) ?? [];
   if (link.leaf !== null && urls.length > 0) link.leaf.hubUrls = urls;
   if (urls.length > 0 || websocket.length > 0) engine.observer.gossip?.(link, urls, websocket);
 }
