@@ -97,6 +97,11 @@ const BOUNDS: readonly Promised[] = [
     test: ["core/subject/long-text-map.test.ts", "no long name of a peer"],
   },
   {
+    what: "queue groups that a message names to another server",
+    number: ["src/core/model/kinds.ts", "controlLines: 16,", "16 lines"],
+    test: ["core/routing/long-deliveries.test.ts", "bytes do not end a link"],
+  },
+  {
     what: "a protocol line",
     number: schema("max_control_line", "4096", "4,096 bytes"),
     test: [

@@ -51,6 +51,8 @@ export interface InternalMessage {
 export interface Receiver {
   /** Every member of a cluster has the same one: others are not told of it. */
   readonly isLocal?: boolean;
+  /** The one subscription that it passes messages on to, if it stands for one. */
+  readonly target?: Subscription;
   /** Takes a message; returns how many it was delivered to. */
   receive(source: Link | null, m: Message, queue: Latin1): number;
 }

@@ -3,7 +3,7 @@
  * who gets a frame of its own, who shares one, which leaf links, which queue groups.
  */
 import type { SubjectFilter } from "./permissions.ts";
-import { KIND_CLIENT, KIND_INTERNAL } from "./kinds.ts";
+import { KIND_CLIENT } from "./kinds.ts";
 import type { Link, Subscription } from "./link.ts";
 import type { Latin1 } from "../bytes/ascii.ts";
 import type { BufferPool } from "../bytes/pool.ts";
@@ -63,7 +63,6 @@ const ANSWER_BYTES = 48;
 export const FRAMES_AT_ONCE = 4096;
 
 export class MatchResult {
-  /** Where there are more than are served at once, those of the server itself stand in front. */
   readonly singles: readonly Subscription[];
   readonly fans: readonly Fan[];
   /** Leaf links with plain interest, each once; the subscription is the first that matched. */
@@ -266,17 +265,12 @@ export function buildResult(parts: readonly MatchPart[], pool: BufferPool): Matc
   });
   const targets = [...leaves.values()];
   return new MatchResult(
-    singles.length > FRAMES_AT_ONCE ? ownFirst(singles) : singles,
+    singles,
     fans,
     targets,
     targets.length > 1 ? new Batch(pool) : null,
     queues,
   );
-}
-
-function ownFirst(subs: readonly Subscription[]): Subscription[] {
-  const own = subs.filter(({ link }) => link.kind === KIND_INTERNAL);
-  return own.concat(subs.filter(({ link }) => link.kind !== KIND_INTERNAL));
 }
 
 function shareable(sub: Subscription): boolean {

@@ -19,6 +19,7 @@ const CONSEQUENCES = {
   max_unauthenticated_pending:
     "clients that sent too much before they knew whether they may are closed",
   max_waiting_logins: "logins with a password are refused",
+  queue_names: "a message names no more groups to another server than fit into a line",
   request_options: "requests to this server with more of them are refused",
   waiting_requests: "requests to this server are refused",
 } as const;

@@ -46,7 +46,11 @@ export interface SharedOutput {
 interface BoundsTold {
   /** A bound took effect that nothing else is said about. */
   tell(
-    bound: "max_cache_size" | "max_subscription_memory" | "max_unauthenticated_pending",
+    bound:
+      | "max_cache_size"
+      | "max_subscription_memory"
+      | "max_unauthenticated_pending"
+      | "queue_names",
     account: string,
   ): void;
   count(bound: string, account: string): void;

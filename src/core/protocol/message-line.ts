@@ -31,7 +31,7 @@ export function readMessageLine(
   const { first, headers } = line;
   const { starts, ends, count } = tokens;
   const numbers = headers ? 2 : 1;
-  if (count < first + 1 + numbers || count > tokens.max) return "Parse Error";
+  if (count < first + 1 + numbers) return "Parse Error";
   m.matchedIn = null;
   m.subjectStart = starts[first] as number;
   m.subjectEnd = ends[first] as number;

@@ -180,20 +180,13 @@ export function scanMessageLine(
   return i + 2;
 }
 
-/** Token offsets of a control line's arguments: `starts[k]`, `ends[k]`; at most `max` are recorded. */
+/** Token offsets of a control line's arguments: `starts[k]`, `ends[k]`. As many as the line has. */
 export class Tokens {
-  readonly starts: Int32Array;
-  readonly ends: Int32Array;
-  readonly max: number;
+  readonly starts: number[] = [];
+  readonly ends: number[] = [];
   count = 0;
 
-  constructor(max: number) {
-    this.max = max;
-    this.starts = new Int32Array(max);
-    this.ends = new Int32Array(max);
-  }
-
-  /** Splits at runs of blanks. `count` may exceed `max`: the tokens beyond are not recorded. */
+  /** Splits at runs of blanks. */
   split(bytes: Uint8Array, start: number, end: number): number {
     let count = 0;
     let i = start;
@@ -202,10 +195,8 @@ export class Tokens {
       if (i >= end) break;
       const from = i;
       while (i < end && !isBlank(bytes[i] as number)) i++;
-      if (count < this.max) {
-        this.starts[count] = from;
-        this.ends[count] = i;
-      }
+      this.starts[count] = from;
+      this.ends[count] = i;
       count++;
     }
     return (this.count = count);

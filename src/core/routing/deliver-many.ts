@@ -3,12 +3,15 @@
  * and nothing more is taken from who sent it until all of them have it: its messages keep their order.
  */
 import type { Work } from "../contract/work.ts";
-import { KIND_INTERNAL } from "../model/kinds.ts";
+import { KIND_CLIENT } from "../model/kinds.ts";
 import type { Link, Subscription } from "../model/link.ts";
 import { Message } from "../model/message.ts";
 import { flushInTurns } from "../output/flush.ts";
 import { deliverToSub } from "./deliver-one.ts";
 import type { RoutingHost } from "./host.ts";
+import { FRAMES_AT_ONCE, type QueueGroup } from "../model/match.ts";
+import { sendOwed } from "./owed.ts";
+import { chooseMember } from "./queue-group.ts";
 
 const STEP = 256;
 /** Each of these is a system call once the turn ends. */
@@ -22,34 +25,69 @@ export function deliverInTurns(
   subs: readonly Subscription[],
 ): number {
   let delivered = 0;
-  let at = 0;
-  // What other accounts import is delivered there now: they stand in front.
-  for (; subs[at]?.link.kind === KIND_INTERNAL; at++)
-    delivered += deliverToSub(engine, source, m, subs[at] as Subscription, "");
-  if (subs.some((sub) => !sub.closed && (sub.link !== source || source.echo)))
-    delivered += subs.length - at;
-  engine.output.chores.addFor(source, copies(engine, source, copyOf(m, engine), subs.slice(at)));
+  const later: Subscription[] = [];
+  for (const sub of subs) {
+    if (mayWait(sub)) later.push(sub);
+    else delivered += deliverToSub(engine, source, m, sub, "");
+  }
+  if (later.some((sub) => !sub.closed && (sub.link !== source || source.echo)))
+    delivered += later.length;
+  engine.output.chores.addFor(source, copies(engine, source, copyOf(m, engine), later));
   return delivered;
+}
+
+/** Of many queue groups: those that get the message now, and how many get it in turns. */
+export function manyGroups(
+  engine: RoutingHost,
+  source: Link | null,
+  m: Message,
+  all: readonly QueueGroup[],
+): { groups: readonly QueueGroup[]; delivered: number } {
+  const names = m.queues === null ? null : new Set(m.queues);
+  const named = names === null ? all : all.filter(({ name }) => names.has(name));
+  const isInput = source !== null && source === engine.output.current;
+  if (named.length <= FRAMES_AT_ONCE || !isInput || m.trace !== null)
+    return { groups: named, delivered: 0 };
+  const groups: QueueGroup[] = [];
+  const later: QueueGroup[] = [];
+  for (const group of named) (group.subs.every(mayWait) ? later : groups).push(group);
+  engine.output.chores.addFor(source, copies(engine, source, copyOf(m, engine), later));
+  return { groups, delivered: later.length };
+}
+
+/** Who gets the message in the end, in this account or in one that imports it. */
+function receiverOf(sub: Subscription): Link {
+  return (sub.receiver?.target ?? sub).link;
+}
+
+/** Another server gets one copy for all behind it, and a service must know who is asking: both get theirs at once. */
+function mayWait(sub: Subscription): boolean {
+  return receiverOf(sub).kind === KIND_CLIENT;
 }
 
 function* copies(
   engine: RoutingHost,
   source: Link,
   m: Message,
-  subs: readonly Subscription[],
+  takers: readonly (Subscription | QueueGroup)[],
 ): Work {
   const links = new Set<Link>();
   const { dirtyLinks } = engine.output;
+  const { owed } = engine.router;
   let most = dirtyLinks.length + LINKS_IN_STEP;
   try {
-    for (const [i, sub] of subs.entries()) {
-      deliverToSub(engine, source, m, sub, "");
-      links.add(sub.link);
+    for (const [i, taker] of takers.entries()) {
+      const sub = "subs" in taker ? chooseMember(engine, source, m, taker) : taker;
+      if (sub === taker) deliverToSub(engine, source, m, sub, "");
+      if (sub !== null) links.add(receiverOf(sub));
       if (i % STEP > 0 && dirtyLinks.length < most) continue;
+      sendOwed(owed, source, m);
       yield;
       most = dirtyLinks.length + LINKS_IN_STEP;
     }
   } finally {
+    sendOwed(owed, source, m);
+    m.wire?.release();
     m.release();
   }
   // Turns are nobody's input: without this the source would not wait for slow receivers.
@@ -57,8 +95,9 @@ function* copies(
 }
 
 /** What is parsed next overwrites the message at hand. */
-function copyOf(m: Message, { output }: RoutingHost): Message {
+function copyOf(m: Message, engine: RoutingHost): Message {
   const copy = Object.assign(new Message(), m, { slab: null });
-  copy.own(output.pool);
+  copy.own(engine.output.pool);
+  if (m.wire !== null) copy.wire = copyOf(m.wire, engine);
   return copy;
 }

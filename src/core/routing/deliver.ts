@@ -35,10 +35,10 @@ import {
   writeRest,
 } from "./deliver-one.ts";
 import { deliverPlainTraced, deliverTracedToServer } from "./deliver-traced.ts";
-import { deliverInTurns } from "./deliver-many.ts";
+import { deliverInTurns, manyGroups } from "./deliver-many.ts";
 import { frameToRoute } from "./deliver-route.ts";
 import { chooseMember } from "./queue-group.ts";
-import { writeArguments } from "./server-frame.ts";
+import { fitting, writeArguments } from "./server-frame.ts";
 
 const UPPER_L = 76;
 /** `LMSG `, which a frame has besides its subject and the rest. */
@@ -52,6 +52,8 @@ const RANGES_MAX = 64;
 
 /** So many copies of one message are worth a look at the clock. */
 const MANY = 256;
+/** So many queue groups are looked for one by one among the names that a message has. */
+const FEW_GROUPS = 16;
 
 /** Delivers `m` to everyone in `match`. Returns how many got it (a leaf link counts once). */
 export function deliver(
@@ -143,14 +145,18 @@ function deliverToQueues(
   m: Message,
   match: Match,
 ): number {
-  const groups = match.result.queues;
-  // Each group is looked for among the names.
-  if (m.queues !== null) effort.steps += groups.length * m.queues.length;
+  let groups = match.result.queues;
+  let names = m.queues;
   let delivered = 0;
+  effort.steps += groups.length * (1 + (names?.length ?? 0));
+  if (groups.length > FEW_GROUPS) {
+    ({ groups, delivered } = manyGroups(engine, source, m, groups));
+    names = null;
+  }
   let behindLeaves: Map<Link, QueueGroup[]> | null = null;
   for (let i = 0; i < groups.length; i++) {
     const group = groups[i] as QueueGroup;
-    if (m.queues !== null && !m.queues.includes(group.name)) continue;
+    if (names !== null && !names.includes(group.name)) continue;
     const sub = chooseMember(engine, source, m, group);
     if (sub === null) continue;
     if (!sub.link.kind.isServer) {
@@ -255,6 +261,7 @@ function deliverToServer(
   link: Link,
   groups: readonly QueueGroup[] | null,
 ): number {
+  if (groups !== null && groups.length > 1) groups = fitting(engine, m, link, groups);
   const leaf = link.leaf;
   if (leaf === null) return deliverToRoute(engine, source, m, match, link, groups);
   if (leaf.filter !== null) return sendFiltered(engine, m, match, link, groups);

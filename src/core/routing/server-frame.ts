@@ -4,6 +4,8 @@ import type { QueueGroup } from "../model/match.ts";
 import type { Message } from "../model/message.ts";
 import { copyBytes } from "../model/outbox.ts";
 import { writeRest, writeSizes } from "./deliver-one.ts";
+import type { RoutingHost } from "./host.ts";
+import type { Link } from "../model/link.ts";
 
 /** `subject [reply ]size` or, with groups, `subject | q1 size` / `subject + reply q1 size`; then the payload up to `end`. */
 export function writeArguments(
@@ -31,4 +33,30 @@ export function writeArguments(
     out[at++] = 32;
   }
   return writeSizes(target, at, m, end);
+}
+
+/** A peer does not tell its `max_control_line`: it is taken to have ours, or the default. */
+const USUAL_LINE = 4096;
+/** For verb and sizes, and the names of account and origin on a route. */
+const HEAD_ROOM = 512;
+
+/**
+ * The groups whose names fit into a line, the shortest first. For a longer line the peer would close the link, and all would
+ * lose their messages.
+ */
+export function fitting(
+  engine: RoutingHost,
+  m: Message,
+  link: Link,
+  groups: readonly QueueGroup[],
+): readonly QueueGroup[] {
+  const most = Math.max(USUAL_LINE, engine.options.maxControlLine) * link.kind.controlLines;
+  let room = most - HEAD_ROOM - (m.subjectEnd - m.subjectStart) - (m.replyEnd - m.replyStart);
+  let needed = 0;
+  for (const { name } of groups) needed += name.length + 1;
+  if (needed <= room) return groups;
+  engine.output.bounds.tell("queue_names", (groups[0]?.subs[0] ?? link).account.name);
+  return groups
+    .toSorted((a, b) => a.name.length - b.name.length)
+    .filter(({ name }, i) => (room -= name.length + 1) >= 0 || i === 0);
 }

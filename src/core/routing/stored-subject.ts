@@ -3,7 +3,7 @@
  * `@`, since the wire's subject is the consumer's. Local receivers get the one and an acknowledgement subject
  * without it; other servers, and imports on the way to them, get the message as it came.
  */
-import { Match, MatchResult, type QueueGroup, queueGroup } from "../model/match.ts";
+import { type Match, MatchResult, type QueueGroup, queueGroup } from "../model/match.ts";
 import { copyOf, latin1 } from "../bytes/ascii.ts";
 import type { RoutingHost } from "./host.ts";
 import type { Message } from "../model/message.ts";
@@ -34,15 +34,15 @@ export function deliverFromPeer(
 ): number {
   const names = storedNames(engine, source, m);
   if (names === null) return deliver(engine, source, m, match);
-  const { local, wire } = separate(match.result);
+  const { local, wire } = partsOf(match.result);
   let delivered = 0;
   const view = engine.router.rewriter.enter(m, names.subject, names.reply, null);
   if (view !== null) {
     view.wire = m;
-    delivered = deliver(engine, source, view, new Match(local, null));
+    delivered = deliver(engine, source, view, local.shared);
     engine.router.rewriter.leave();
   }
-  return delivered + deliver(engine, source, m, new Match(wire, null));
+  return delivered + deliver(engine, source, m, wire.shared);
 }
 
 /** Null: the message goes out under its own subject. */
@@ -72,14 +72,30 @@ export function storedAt(m: Message): number {
   return -1;
 }
 
+interface Parts {
+  readonly local: MatchResult;
+  readonly wire: MatchResult;
+}
+
+/** Results from this weight on are taken apart once. Their parts share most of their memory, and go with them. */
+const HEAVY_BYTES = 4096;
+const known = new WeakMap<MatchResult, Parts>();
+
+function partsOf(result: MatchResult): Parts {
+  if (result.weight < HEAVY_BYTES) return separate(result);
+  const parts = known.get(result) ?? separate(result);
+  known.set(result, parts);
+  return parts;
+}
+
 /** Receivers here, and receivers behind leaf links. A queue group with members here stays here. */
-function separate(result: MatchResult): { local: MatchResult; wire: MatchResult } {
+function separate(result: MatchResult): Parts {
   const here: QueueGroup[] = [];
   const away: QueueGroup[] = [];
   for (const group of result.queues) {
     const subs = group.subs.filter((sub) => !sub.link.kind.isServer);
     if (subs.length === 0) away.push(group);
-    else here.push(queueGroup(group.name, subs));
+    else here.push(group.remote ? queueGroup(group.name, subs) : group);
   }
   return {
     local: new MatchResult(result.singles, result.fans, [], null, here),

@@ -7,11 +7,11 @@ import { type Latin1, utf8ToLatin1 } from "../bytes/ascii.ts";
 import type { SharingHost } from "./host.ts";
 import { KIND_LEAF } from "../model/kinds.ts";
 import type { Link, Receiver, Subscription } from "../model/link.ts";
-import { storedNames } from "../routing/stored-subject.ts";
-import { IMPORTED_AS_STREAM, type Message } from "../model/message.ts";
+import { type StoredNames, storedNames } from "../routing/stored-subject.ts";
+import { IMPORTED_AS_STREAM, Message } from "../model/message.ts";
 import { isEcho } from "../routing/crossing.ts";
 import { deliverToLeaf, subjectOf } from "../routing/deliver.ts";
-import { deliverToSub } from "../routing/deliver-one.ts";
+import { deliverToSub, SLICE_MIN } from "../routing/deliver-one.ts";
 import { deliverTraced } from "../routing/deliver-traced.ts";
 import type { OwedCopy } from "../routing/owed.ts";
 import { permitsQueue } from "../routing/permits.ts";
@@ -33,26 +33,45 @@ import type { StreamImportSpec } from "../model/account-spec.ts";
 /** What it costs to make a shadow, or to take it back. */
 const SHADOW_STEPS = 32;
 
-/** The one copy that a leaf link gets of a message, for all its subscriptions that take it. */
-class LeafCopy implements OwedCopy {
+/** What all subscriptions share that take one message through one import. */
+class Passage implements OwedCopy {
   readonly m: Message;
-  readonly from: StreamImport;
-  readonly link: Link;
-  readonly groups: QueueGroup[] = [];
+  /** Where it stands among what is owed. */
+  readonly at: number;
+  /** That of the message in whose delivery this one began. */
+  readonly outer: Passage | null;
+  /** Each leaf link gets one copy, which names the queue groups that chose a member behind it. */
+  readonly leaves = new Map<Link, QueueGroup[]>();
+  /** A large message is laid out once: under the local subject, and under the one that it was stored with. */
+  renamed: Message | null = null;
+  stored: Message | null = null;
+  readonly #from: StreamImport;
   readonly #engine: SharingHost;
 
-  constructor(engine: SharingHost, m: Message, from: StreamImport, link: Link) {
+  constructor(engine: SharingHost, m: Message, from: StreamImport, outer: Passage | null) {
     this.#engine = engine;
+    this.#from = from;
     this.m = m;
-    this.from = from;
-    this.link = link;
+    this.outer = outer;
+    this.at = engine.router.owed.push(this) - 1;
   }
 
   send(source: Link | null): number {
-    const sent = this.from.passToLeaf(this.#engine, source, this);
-    // A queue group's choice was counted when it was made.
-    return this.groups.length === 0 ? sent : 0;
+    return this.#from.finish(this.#engine, source, this);
   }
+}
+
+/** A large view that was just entered, as a message that stays until it is released. */
+function kept({ router }: SharingHost, view: Message | null): Message | null {
+  if (view === null) return null;
+  const copy = Object.assign(new Message(), view);
+  copy.slab?.hold();
+  router.rewriter.leave();
+  return copy;
+}
+
+function leave({ router }: SharingHost, m: Message, view: Message): void {
+  if (view !== m && m.size < SLICE_MIN) router.rewriter.leave();
 }
 
 export class StreamImport {
@@ -63,6 +82,7 @@ export class StreamImport {
   readonly #allowTrace: boolean;
   readonly #transform: SubjectTransform | null;
   readonly #rewrite: RewriteCache | null;
+  #passage: Passage | null = null;
 
   constructor(engine: SharingHost, exporter: Account, spec: StreamImportSpec) {
     this.exporter = exporter;
@@ -103,37 +123,48 @@ export class StreamImport {
   ): number {
     const { target } = shadow;
     if (target.link.kind === KIND_LEAF) return this.#owe(engine, source, m, target);
-    let view: Message | null;
     const stored = storedNames(engine, source, m);
-    if (stored !== null) view = engine.router.rewriter.enter(m, stored.subject, stored.reply, null);
-    else view = this.#enter(engine, m);
+    const view = stored === null ? this.#enter(engine, m) : this.#enterStored(engine, m, stored);
     if (view === null) return 0;
     const delivered =
       view.trace !== null
         ? this.#passTraced(engine, source, view, shadow, queue)
         : deliverToSub(engine, source, view, target, queue);
-    if (view !== m) engine.router.rewriter.leave();
+    leave(engine, m, view);
     return delivered;
   }
 
-  /** `m` under the local subject; to be left if it is another one. */
-  #enter(engine: SharingHost, m: Message): Message | null {
+  /** `m` under the local subject. Must be followed by `leave`. */
+  #enter(engine: SharingHost, m: Message, known: Passage | null = null): Message | null {
     if (this.#rewrite === null) return m;
-    return engine.router.rewriter.enter(m, this.#rewrite.of(m), KEEP_REPLY, null);
+    const passage = m.size < SLICE_MIN ? null : (known ?? this.#passageOf(engine, m));
+    if (passage !== null && passage.renamed !== null) return passage.renamed;
+    const view = engine.router.rewriter.enter(m, this.#rewrite.of(m), KEEP_REPLY, null);
+    return passage === null ? view : (passage.renamed = kept(engine, view));
+  }
+
+  #enterStored(engine: SharingHost, m: Message, { subject, reply }: StoredNames): Message | null {
+    const enter = (): Message | null => engine.router.rewriter.enter(m, subject, reply, null);
+    if (m.size < SLICE_MIN) return enter();
+    return (this.#passageOf(engine, m).stored ??= kept(engine, enter()));
+  }
+
+  #passageOf(engine: SharingHost, m: Message): Passage {
+    const last = this.#passage;
+    // After an error nothing is owed any more.
+    const open = last !== null && engine.router.owed[last.at] === last ? last : null;
+    return open?.m === m ? open : (this.#passage = new Passage(engine, m, this, open));
   }
 
   /** A leaf link gets its copy when all queue groups have chosen. 1 if it is such a choice and holds. */
   #owe(engine: SharingHost, source: Link | null, m: Message, target: Subscription): number {
     const { link, queue } = target;
     if (queue !== "" && !this.#mayCross(engine, source, m, target)) return 0;
-    const { owed } = engine.router;
-    let copy = owed.find(
-      (one): one is LeafCopy =>
-        one instanceof LeafCopy && one.m === m && one.from === this && one.link === link,
-    );
-    if (copy === undefined) owed.push((copy = new LeafCopy(engine, m, this, link)));
+    const { leaves } = this.#passageOf(engine, m);
+    const groups = leaves.get(link) ?? [];
+    leaves.set(link, groups);
     if (queue === "") return 0;
-    copy.groups.push(queueGroup(queue, [target]));
+    groups.push(queueGroup(queue, [target]));
     return 1;
   }
 
@@ -146,20 +177,34 @@ export class StreamImport {
     view.imported = IMPORTED_AS_STREAM;
     const may = !isEcho(source, view, link) && permitsQueue(engine, link, view, target);
     view.imported = imported;
-    if (view !== m) engine.router.rewriter.leave();
+    leave(engine, m, view);
     return may;
   }
 
-  passToLeaf(engine: SharingHost, source: Link | null, { m, link, groups }: LeafCopy): number {
-    const view = this.#enter(engine, m);
+  /** All receivers are known. Returns how many leaf links got the message that are not counted yet. */
+  finish(engine: SharingHost, source: Link | null, passage: Passage): number {
+    this.#passage = passage.outer;
+    const delivered = passage.leaves.size === 0 ? 0 : this.#passToLeaves(engine, source, passage);
+    passage.renamed?.release();
+    passage.stored?.release();
+    return delivered;
+  }
+
+  #passToLeaves(engine: SharingHost, source: Link | null, passage: Passage): number {
+    const { m, leaves } = passage;
+    const view = this.#enter(engine, m, passage);
     if (view === null) return 0;
     const { imported } = view;
-    const match = link.account.resolve(view);
     view.imported = IMPORTED_AS_STREAM;
-    const named = groups.length === 0 ? null : groups;
-    const delivered = deliverToLeaf(engine, source, view, match, link, named);
+    let delivered = 0;
+    for (const [link, groups] of leaves) {
+      const named = groups.length === 0 ? null : groups;
+      const sent = deliverToLeaf(engine, source, view, link.account.resolve(view), link, named);
+      // A queue group's choice was counted when it was made.
+      if (named === null) delivered += sent;
+    }
     view.imported = imported;
-    if (view !== m) engine.router.rewriter.leave();
+    leave(engine, m, view);
     return delivered;
   }
 

@@ -1,8 +1,9 @@
 /** A message to thousands of subscriptions of one client: the others have their turns, and every order holds. */
 import assert from "node:assert/strict";
 import test from "node:test";
-import type { Link } from "../../../src/core/index.ts";
-import { Rig } from "../rig.ts";
+import { defineAccounts, emptySpec, type Link } from "../../../src/core/index.ts";
+import { linkPair } from "../../../src/testing/link-pair.ts";
+import { PLACE, Rig } from "../rig.ts";
 
 const MANY = 20_000;
 
@@ -164,3 +165,103 @@ test("thousands of clients that share no frame are written to a few hundred at a
   assert.equal(all, 5000);
   assert.ok(most <= 300, `${most} at a time`);
 });
+
+const lines = (count: number, line: string): string =>
+  Array.from({ length: count }, (_, i) => `${line.replaceAll("#", String(i))}\r\n`).join("");
+
+/** Account B has `a.*` of account A as `in.*`. */
+class Importing extends Rig {
+  constructor() {
+    super({}, {}, { a: { account: "A" }, b: { account: "B" } });
+    const names = { account: "A", subject: "a.*", to: "in.*" };
+    const imports = [{ kind: "stream", ...names, allowTrace: false }] as const;
+    defineAccounts(this.engine, [emptySpec("A"), { ...emptySpec("B"), imports }]);
+  }
+
+  join(kind: "client" | "leaf", user: string, text = ""): Link {
+    const link = this.engine.open(kind, PLACE, this.now);
+    this.send(link, `CONNECT {"user":"${user}","verbose":false}\r\n${text}`);
+    return link;
+  }
+}
+
+const STORED = "$JS.ACK.s.c.1.1.1.1.0@stored";
+
+for (const [what, user, sub, verb] of [
+  ["queue groups", "a", "SUB a.b q# #", "PUB a.b"],
+  ["subscriptions of an import", "b", "SUB in.b #", "PUB a.b"],
+  ["queue groups of an import", "b", "SUB in.b q# #", "PUB a.b"],
+  [
+    "subscriptions of an import, under its stored subject,",
+    "b",
+    "SUB in.b #",
+    `LMSG a.b ${STORED}`,
+  ],
+] as const) {
+  const kind = verb.startsWith("PUB") ? "client" : "leaf";
+
+  test(`a message to thousands of ${what} leaves in turns, and in order`, () => {
+    const rig = new Importing();
+    const many = rig.join("client", user, lines(6000, sub));
+    const [publisher, other] = [rig.join(kind, "a"), rig.join("client", "a")];
+    rig.send(publisher, `${verb} 5\r\nfirst\r\n${verb} 6\r\nsecond\r\n`);
+    assert.ok(copies(rig.textOf(many.id)) < 3000);
+    rig.send(other, "PUB elsewhere 5\r\nother\r\n");
+    rig.takeTurns();
+    const text = rig.textOf(many.id);
+    assert.equal(copies(text), 6000);
+    assert.equal(text.match(/second/g)?.length, 6000);
+    assert.ok(text.lastIndexOf("first") < text.indexOf("second"));
+  });
+
+  test(`a large message to many ${what} is renamed once at most`, (t) => {
+    const rig = new Importing();
+    const many = rig.join("client", user, lines(50, sub));
+    const publisher = rig.join(kind, "a");
+    const { mock } = t.mock.method(rig.engine.router.rewriter, "enter");
+    for (const fill of "xy") rig.send(publisher, `${verb} 100000\r\n${fill.repeat(100_000)}\r\n`);
+    // Two messages, in each of two accounts.
+    assert.ok(mock.callCount() <= 4, `${mock.callCount()} copies`);
+    const got = rig
+      .textOf(many.id)
+      .match(/(?<=\n)[xy]/g)
+      ?.join("");
+    assert.equal(got, "x".repeat(50) + "y".repeat(50));
+  });
+}
+
+test("a stored subject does not have all queue groups taken apart for each message", () => {
+  const rig = new Importing();
+  const many = rig.join("client", "a", lines(100, "SUB a.b q# #"));
+  const leaf = rig.join("leaf", "a");
+  let looks = 0;
+  const unnamed = many.subs?.get("7");
+  Object.defineProperty(unnamed, "link", {
+    get: () => {
+      looks++;
+      return many;
+    },
+  });
+  rig.send(leaf, lines(100, `LMSG a.b + ${STORED} q1 5\r\nfirst`));
+  assert.equal(copies(rig.textOf(many.id)), 100);
+  assert.ok(looks < 20, `${looks} looks`);
+});
+
+for (const [count, name, served] of [
+  [4200, "q", 4200],
+  [20, "n".repeat(3900), 16],
+] as const)
+  test(`${count} queue groups with names of ${name.length} bytes do not end a link`, () => {
+    const { sim, hub, leaf } = linkPair();
+    const many = sim.client(leaf);
+    const subs = Array.from({ length: count }, (_, i) => many.subscribe("x", name + i));
+    const honest = sim.client(leaf).subscribe("x", "honest");
+    const publisher = sim.client(hub);
+    sim.run(2000);
+    publisher.publish("x", "hello");
+    sim.run(2000);
+    assert.equal(honest.received.length, 1);
+    assert.equal(subs.filter(({ received }) => received.length === 1).length, served);
+    const bounds = [...hub.engine.output.bounds.reached].map(({ bound }) => bound);
+    assert.deepEqual(bounds, served < count ? ["queue_names"] : []);
+  });

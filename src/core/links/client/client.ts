@@ -39,7 +39,7 @@ export class ClientProtocol extends BaseProtocol implements Protocol {
   readonly verbs = CLIENT_VERBS;
   readonly fastVerb = new Uint8Array([80, 85, 66, 32]); // "PUB "
   readonly #engine: LinksHost;
-  readonly #tokens = new Tokens(5);
+  readonly #tokens = new Tokens();
   readonly #greetings = new InfoLines();
   readonly #connectInfos = new InfoLines();
   readonly #login: ClientLogin;

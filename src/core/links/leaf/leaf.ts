@@ -52,7 +52,7 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
   readonly fastVerb = new Uint8Array([76, 77, 83, 71, 32]); // "LMSG "
   readonly handshake: LeafHandshake;
   readonly #engine: LinksHost;
-  readonly #tokens = new Tokens(4096);
+  readonly #tokens = new Tokens();
 
   constructor(engine: LinksHost) {
     super(engine);

@@ -51,7 +51,7 @@ export class RouteProtocol extends BaseProtocol implements Protocol {
   readonly fastVerb = latin1Bytes("R\n");
   readonly #engine: LinksHost;
   readonly #handshake: RouteHandshake;
-  readonly #tokens = new Tokens(4096);
+  readonly #tokens = new Tokens();
   /** Whom the last line told of interest for. */
   #named: Account | null = null;
 
