@@ -128,9 +128,9 @@ const SUBSCRIPTIONS: Readonly<Record<string, readonly [line: string, count: numb
   "patterns of many tokens": [`SUB N${".ab.*".repeat(700)} N`, 200],
   "patterns that many imports take": ["SUB in.*.N N", 500],
   "the interest of a leaf node": ["LS+ a.N q 1", 30_000],
-  "patterns below which a long one was": [`SUB N.* N\r\nSUB N.*.${LONG} t\r\nUNSUB t`, 8000],
+  "patterns below which a long one was": [`SUB N.* N\r\nSUB N.*.${LONG} t\r\nunsub t`, 8000],
   "patterns that shared a token with a long one": [
-    `SUB a-long-first-token-N.${LONG}.* t\r\nSUB a-long-first-token-N.* N\r\nUNSUB t`,
+    `SUB a-long-first-token-N.${LONG}.* t\r\nSUB a-long-first-token-N.* N\r\nunsub t`,
     8000,
   ],
   "a leaf node's patterns of many tokens": [`LS+ N${".ab.*".repeat(700)}`, 200],
@@ -156,6 +156,8 @@ for (const [what, [line, count]] of Object.entries(SUBSCRIPTIONS)) {
     const grown = held() - before;
     assert.ok(grown < 2 * LIMIT, `${(grown / MB).toFixed(1)} MB are held`);
     assert.ok(wasRefused);
+    // Used after the measurement, or the collector may take the whole server before it.
+    assert.ok(rig.engine.output.subscriptionMemory.used <= LIMIT);
   });
 }
 
