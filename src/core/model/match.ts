@@ -253,9 +253,22 @@ export function buildResult(parts: readonly MatchPart[], pool: BufferPool): Matc
       else fans.push({ batch: new Batch(pool), headers: first.link.headers, subs });
     }
   }
+  const targets = [...leaves.values()];
+  return new MatchResult(
+    singles,
+    fans,
+    targets,
+    targets.length > 1 ? new Batch(pool) : null,
+    groupsOf(parts),
+  );
+}
+
+function groupsOf(parts: readonly MatchPart[]): readonly QueueGroup[] {
+  const [first, second] = parts.filter(({ groups }) => groups.length > 0);
+  if (second === undefined) return first?.groups ?? [];
   const named = new Map<Latin1, QueueGroup[]>();
   for (const group of parts.flatMap(({ groups }) => groups)) addTo(named, group.name, group);
-  const queues = [...named].map(([name, groups]) => {
+  return [...named].map(([name, groups]) => {
     const [only] = groups;
     if (only !== undefined && groups.length === 1) return only;
     return queueGroup(
@@ -263,14 +276,6 @@ export function buildResult(parts: readonly MatchPart[], pool: BufferPool): Matc
       groups.flatMap(({ subs }) => subs),
     );
   });
-  const targets = [...leaves.values()];
-  return new MatchResult(
-    singles,
-    fans,
-    targets,
-    targets.length > 1 ? new Batch(pool) : null,
-    queues,
-  );
 }
 
 function shareable(sub: Subscription): boolean {
