@@ -2,7 +2,6 @@
 import {
   ConfigAuthenticator,
   CurveKey,
-  grantOf,
   loadSealing,
   type AuthLog,
   type CalloutBase,
@@ -150,8 +149,8 @@ class OnTime implements Authenticator {
   authenticate(request: AuthRequest, later: (verdict: AuthVerdict) => void): AuthVerdict | null {
     const came = (verdict: AuthVerdict): void => {
       const { authenticator } = this.#host.engine;
-      // A reload came in between. What a callout service said does not depend on it.
-      const isStale = authenticator !== this && verdict.ok && grantOf(verdict)?.byCallout !== true;
+      // A reload came in between.
+      const isStale = authenticator !== this && verdict.ok;
       const fresh = isStale ? authenticator.authenticate(request, later) : verdict;
       if (fresh !== null) later(fresh);
     };

@@ -20,6 +20,8 @@ class Service {
   readonly questions: Question[] = [];
   sealed = false;
   silent = false;
+  /** Questions wait. */
+  isBusy = false;
 
   options(xkey: boolean, timeout = 50_000): StartOptions {
     return {
@@ -36,12 +38,13 @@ class Service {
     };
   }
 
-  async join(t: TestContext, server: Server): Promise<void> {
+  async join(t: TestContext, server: Server): Promise<Peer> {
     const peer = dialPlain(t, server.inner.clientPort);
     const connect = { verbose: false, headers: true, user: "auth", pass: "auth" };
     peer.send(`CONNECT ${JSON.stringify(connect)}\r\nSUB $SYS.REQ.USER.AUTH 1\r\nPING\r\n`);
     await peer.until(/PONG/);
     this.#serve(peer);
+    return peer;
   }
 
   /** Answers whatever request comes in whole. */
@@ -53,7 +56,7 @@ class Service {
       const start = (found?.index ?? 0) + (found?.[0].length ?? 0);
       const size = Number(found?.[3] ?? 0);
       if (peer.closed) clearInterval(look);
-      if (found === null || text.length < start + size + 2) return;
+      if (this.isBusy || found === null || text.length < start + size + 2) return;
       taken += start + size + 2;
       const header = Number(found[2] ?? 0);
       const xkey = /Nats-Server-Xkey: (\S+)/.exec(text.slice(start, start + header))?.[1] ?? "";
@@ -180,4 +183,18 @@ test("the callout account hears why its service refused somebody", async (t) => 
   await watcher.until(/PONG/);
   await login(t, server, "mallory");
   await watcher.until(/"reason":"[^"]*not you"/);
+});
+
+test("an answer to a question from before a reload lets nobody in: the service is asked again", async (t) => {
+  const service = new Service();
+  const { server } = await start(t, service.options(false));
+  const asked = await service.join(t, server);
+  service.isBusy = true;
+  const peer = dialPlain(t, server.inner.clientPort);
+  peer.send('CONNECT {"user":"alice","verbose":false}\r\nPING\r\n');
+  await asked.until(/MSG \$SYS/);
+  await server.reload(service.options(false));
+  service.isBusy = false;
+  await peer.until(/PONG/);
+  assert.equal(service.questions.length, 2);
 });
