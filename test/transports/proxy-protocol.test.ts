@@ -18,6 +18,11 @@ const rows: [string, Uint8Array, ProxyHeader][] = [
     ascii("PROXY TCP6 fe80::1 ::1 65535 4222\r\n"),
     { kind: "proxied", bytes: 35, host: "fe80::1", port: 65535 },
   ],
+  [
+    "v1 with an IPv4 address spelled as IPv6",
+    ascii("PROXY TCP6 ::ffff:102:304 ::1 1 2\r\n"),
+    { kind: "proxied", bytes: 35, host: "1.2.3.4", port: 1 },
+  ],
   ["v1 unknown", ascii("PROXY UNKNOWN anything\r\n"), { kind: "local", bytes: 24 }],
   [
     "v2 over IPv4 with a TLV",
@@ -67,6 +72,11 @@ const bad: [string, Uint8Array, string][] = [
     "an unknown family",
     ascii("PROXY UDP4 1.1.1.1 1.1.1.1 1 2\r\n"),
     "unsupported PROXY protocol feature",
+  ],
+  [
+    "a destination that is no address",
+    ascii("PROXY TCP4 1.1.1.1 junk 1 2\r\n"),
+    "invalid PROXY protocol header: invalid v1 format",
   ],
   ["another version", v2("11 11 0000"), "invalid PROXY protocol header"],
   ["datagrams", v2("21 12 000c 0a000001 0a000002 1388 107e"), "unsupported PROXY protocol feature"],

@@ -3,7 +3,7 @@
  * before anything else, TLS included; bytes that are no header are left for the client protocol.
  */
 
-import { isIPv4, isIPv6 } from "node:net";
+import { isIP, isIPv4, isIPv6, SocketAddress } from "node:net";
 
 /** Version 1 lines are at most this long, CRLF included. */
 const MAX_V1_BYTES = 107;
@@ -65,17 +65,23 @@ function parseV1(bytes: Uint8Array): ProxyHeader | null {
   if (end === bytes.length) return null;
   if (!line.endsWith("\r")) return malformed(PROXY_PROTOCOL_ERRORS.invalidV1);
   const fields = line.slice(0, -1).split(" ");
-  const [, family, source, , sourcePort] = fields;
+  const [, family, source, destination = "", sourcePort] = fields;
   if (family === "UNKNOWN") return { kind: "local", bytes: end + 1 };
   if (family !== "TCP4" && family !== "TCP6") return malformed(PROXY_PROTOCOL_ERRORS.unsupported);
   const port = Number(sourcePort);
   const valid =
     fields.length === 6 &&
     source !== undefined &&
+    isIP(destination) !== 0 &&
     (family === "TCP4" ? isIPv4(source) : isIPv6(source) && !source.includes("%")) &&
     [sourcePort, fields[5]].every((text) => /^\d{1,5}$/.test(text ?? "") && Number(text) <= 65535);
   if (!valid) return malformed(PROXY_PROTOCOL_ERRORS.invalidV1);
-  return { kind: "proxied", bytes: end + 1, host: source, port };
+  // One spelling for each address: shares and rules go by it.
+  const { address } = new SocketAddress({
+    address: source,
+    family: family === "TCP4" ? "ipv4" : "ipv6",
+  });
+  return { kind: "proxied", bytes: end + 1, host: address.replace(/^::ffff:(?=.*\.)/, ""), port };
 }
 
 const AF_UNSPEC = 0;
