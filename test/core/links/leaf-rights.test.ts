@@ -241,3 +241,18 @@ test("no password is taken from the addresses that a hub tells of", () => {
   rig.send(spoke(rig, {}), `INFO ${JSON.stringify(info)}\r\n`);
   assert.deepEqual(told, ["one:1", "two:2"]);
 });
+
+test("a line that would be too long for a route ends the leaf's link instead", () => {
+  for (const line of ["LS+ #", "LMSG # 0\r\n", "LMSG a # 0\r\n"])
+    for (const length of [60_000, 65_400]) {
+      const rig = new Rig({ clusterName: "C", route: routeOptions() });
+      const link = rig.engine.open("leaf", PLACE, rig.now);
+      const long = line.replace("#", "x".repeat(length));
+      rig.send(link, `CONNECT {"cluster":"${"c".repeat(200)}"}\r\n${long}\r\n`);
+      assert.equal(
+        link.closedReason,
+        length > 65_000 ? "Maximum Control Line Exceeded" : null,
+        line,
+      );
+    }
+});

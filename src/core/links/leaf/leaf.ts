@@ -23,7 +23,7 @@ import { LEAF_VERBS, type Verb } from "../../protocol/verbs.ts";
 import { GATEWAY_ANSWERS, isOfGateways, permittedAs } from "../../subject/gateway.ts";
 import { hasWildcard } from "../../subject/subject.ts";
 import { filtered } from "../../routing/crossing-filter.ts";
-import { mayBeReserved } from "../../routing/deliver-one.ts";
+import { LINE_ROOM, mayBeReserved } from "../../routing/deliver-one.ts";
 import { enterAsAccount } from "../../routing/leaf-identity.ts";
 import { deliverOrAnswer } from "../../routing/publish.ts";
 import { mayAnswer, trackGatewayReply } from "../../routing/answers.ts";
@@ -79,6 +79,17 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
     if ((firstByte === 73 || firstByte === 105) && this.handshake.awaitsNegotiation(link))
       return true;
     return this.refuseFirst(link);
+  }
+
+  /** What a leaf sends goes on to other members behind two more names. A line too long for them ends this link, not a route. */
+  override maxControlLine(link: Link): number {
+    const most = super.maxControlLine(link);
+    if (this.#engine.options.route === null || link.leaf?.registered !== true) return most;
+    // A character takes three bytes at most.
+    return Math.max(
+      1,
+      most - LINE_ROOM - 3 * link.leaf.remoteCluster.length - link.account.wireName.length,
+    );
   }
 
   checkSize(link: Link, size: number): boolean {
