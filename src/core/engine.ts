@@ -38,7 +38,7 @@ import { refuse, sendUtf8 } from "./output/send.ts";
 import { mayLog } from "./output/violations.ts";
 import type { WireErrorName } from "./protocol/errors.ts";
 import { Accounts, GLOBAL } from "./registry/accounts.ts";
-import { closeLink, closeOnceSent, cutOff } from "./registry/close.ts";
+import { closeLink, closeOnceSent, cutOff, isUnfinished } from "./registry/close.ts";
 import { InternalLinks } from "./registry/internal-links.ts";
 import { applyLimits, endOverfull } from "./registry/link-limits.ts";
 import { labelOf, type LinkPlace, originOf } from "./registry/place.ts";
@@ -144,7 +144,7 @@ export class Engine implements LinksHost {
     if (link === undefined) return;
     this.now = now;
     link.gone ??= link.hasEnded || link.endsLater ? "Client Closed" : reason;
-    if (this.output.turns.hasInput(link)) cutOff(this, link);
+    if (isUnfinished(this, link)) cutOff(this, link);
     else this.close(link, link.gone);
     this.flush();
   }
@@ -156,7 +156,7 @@ export class Engine implements LinksHost {
     this.now = now;
     // Nobody waits any more for who only said PING; who said more may have sent a message.
     const saidMore = link.held !== null && link.held.length > "PING\r\n".length;
-    link.endsLater = saidMore || this.output.turns.hasInput(link);
+    link.endsLater = saidMore || isUnfinished(this, link);
     if (link.endsLater) return;
     closeOnceSent(this, link);
     this.flush();

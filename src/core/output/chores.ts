@@ -39,6 +39,12 @@ export class Chores {
     this.#engine.outlet.pause(link.id);
   }
 
+  /** Some of what this link caused is not done yet. */
+  hasFor(link: Link): boolean {
+    for (const cause of this.#causes.values()) if (cause === link) return true;
+    return false;
+  }
+
   get isEmpty(): boolean {
     return this.#waiting.length === 0;
   }

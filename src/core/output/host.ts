@@ -74,6 +74,7 @@ interface ChoreKeeper {
   add(work: Work): boolean;
   /** What a link caused: nothing more is taken from it before the work is done. */
   addFor(link: Link, work: Work): void;
+  hasFor(link: Link): boolean;
 }
 
 interface SubscriptionScale {

@@ -70,6 +70,11 @@ export function closeOnceSent(engine: RegistryHost, link: Link): void {
   endIfSent(engine, link);
 }
 
+/** Something that it sent is not taken yet; of a leaf node, whose next link must not overtake it, also: not delivered to all. */
+export function isUnfinished({ output }: RegistryHost, link: Link): boolean {
+  return output.turns.hasInput(link) || (link.leaf !== null && output.chores.hasFor(link));
+}
+
 /** Its transport is gone, and its last input is still to be taken: it gets nothing more, and waits for nobody. */
 export function cutOff(engine: RegistryHost, link: Link): void {
   engine.output.stalls.forget(link);

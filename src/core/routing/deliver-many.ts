@@ -9,9 +9,7 @@ import { Message } from "../model/message.ts";
 import { flushInTurns } from "../output/flush.ts";
 import { deliverToSub } from "./deliver-one.ts";
 import type { RoutingHost } from "./host.ts";
-import { FRAMES_AT_ONCE, type QueueGroup } from "../model/match.ts";
 import { sendOwed } from "./owed.ts";
-import { chooseMember } from "./queue-group.ts";
 
 const STEP = 256;
 /** Each of these is a system call once the turn ends. */
@@ -27,32 +25,14 @@ export function deliverInTurns(
   let delivered = 0;
   const later: Subscription[] = [];
   for (const sub of subs) {
-    if (mayWait(sub)) later.push(sub);
-    else delivered += deliverToSub(engine, source, m, sub, "");
+    if (!mayWait(sub)) delivered += deliverToSub(engine, source, m, sub, "");
+    // What came in through a service import is no part of a stream.
+    else if (sub.receiver === null || !m.isOfService) later.push(sub);
   }
   if (later.some((sub) => !sub.closed && (sub.link !== source || source.echo)))
     delivered += later.length;
   engine.output.chores.addFor(source, copies(engine, source, copyOf(m, engine), later));
   return delivered;
-}
-
-/** Of many queue groups: those that get the message now, and how many get it in turns. */
-export function manyGroups(
-  engine: RoutingHost,
-  source: Link | null,
-  m: Message,
-  all: readonly QueueGroup[],
-): { groups: readonly QueueGroup[]; delivered: number } {
-  const names = m.queues === null ? null : new Set(m.queues);
-  const named = names === null ? all : all.filter(({ name }) => names.has(name));
-  const isInput = source !== null && source === engine.output.current;
-  if (named.length <= FRAMES_AT_ONCE || !isInput || m.trace !== null)
-    return { groups: named, delivered: 0 };
-  const groups: QueueGroup[] = [];
-  const later: QueueGroup[] = [];
-  for (const group of named) (group.subs.every(mayWait) ? later : groups).push(group);
-  engine.output.chores.addFor(source, copies(engine, source, copyOf(m, engine), later));
-  return { groups, delivered: later.length };
 }
 
 /** Who gets the message in the end, in this account or in one that imports it. */
@@ -69,17 +49,16 @@ function* copies(
   engine: RoutingHost,
   source: Link,
   m: Message,
-  takers: readonly (Subscription | QueueGroup)[],
+  subs: readonly Subscription[],
 ): Work {
   const links = new Set<Link>();
   const { dirtyLinks } = engine.output;
   const { owed } = engine.router;
   let most = dirtyLinks.length + LINKS_IN_STEP;
   try {
-    for (const [i, taker] of takers.entries()) {
-      const sub = "subs" in taker ? chooseMember(engine, source, m, taker) : taker;
-      if (sub === taker) deliverToSub(engine, source, m, sub, "");
-      if (sub !== null) links.add(receiverOf(sub));
+    for (const [i, sub] of subs.entries()) {
+      deliverToSub(engine, source, m, sub, "");
+      links.add(receiverOf(sub));
       if (i % STEP > 0 && dirtyLinks.length < most) continue;
       sendOwed(owed, source, m);
       yield;

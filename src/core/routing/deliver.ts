@@ -35,7 +35,7 @@ import {
   writeRest,
 } from "./deliver-one.ts";
 import { deliverPlainTraced, deliverTracedToServer } from "./deliver-traced.ts";
-import { deliverInTurns, manyGroups } from "./deliver-many.ts";
+import { deliverInTurns } from "./deliver-many.ts";
 import { frameToRoute } from "./deliver-route.ts";
 import { chooseMember } from "./queue-group.ts";
 import { fitting, writeArguments } from "./server-frame.ts";
@@ -52,8 +52,8 @@ const RANGES_MAX = 64;
 
 /** So many copies of one message are worth a look at the clock. */
 const MANY = 256;
-/** So many queue groups are looked for one by one among the names that a message has. */
-const FEW_GROUPS = 16;
+/** Among so many names of queue groups each is looked for one by one. */
+const FEW_NAMES = 16;
 
 /** Delivers `m` to everyone in `match`. Returns how many got it (a leaf link counts once). */
 export function deliver(
@@ -145,18 +145,15 @@ function deliverToQueues(
   m: Message,
   match: Match,
 ): number {
-  let groups = match.result.queues;
-  let names = m.queues;
-  let delivered = 0;
+  const groups = match.result.queues;
+  const names = m.queues;
+  const many = names !== null && names.length > FEW_NAMES ? new Set(names) : null;
   effort.steps += groups.length * (1 + (names?.length ?? 0));
-  if (groups.length > FEW_GROUPS) {
-    ({ groups, delivered } = manyGroups(engine, source, m, groups));
-    names = null;
-  }
+  let delivered = 0;
   let behindLeaves: Map<Link, QueueGroup[]> | null = null;
   for (let i = 0; i < groups.length; i++) {
     const group = groups[i] as QueueGroup;
-    if (names !== null && !names.includes(group.name)) continue;
+    if (names !== null && !(many?.has(group.name) ?? names.includes(group.name))) continue;
     const sub = chooseMember(engine, source, m, group);
     if (sub === null) continue;
     if (!sub.link.kind.isServer) {

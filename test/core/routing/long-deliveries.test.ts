@@ -169,18 +169,23 @@ test("thousands of clients that share no frame are written to a few hundred at a
 const lines = (count: number, line: string): string =>
   Array.from({ length: count }, (_, i) => `${line.replaceAll("#", String(i))}\r\n`).join("");
 
+const MORE = '"headers":true,"no_responders":true,"name":"l","remote_account":"X"';
+
 /** Account B has `a.*` of account A as `in.*`. */
 class Importing extends Rig {
   constructor() {
     super({}, {}, { a: { account: "A" }, b: { account: "B" } });
     const names = { account: "A", subject: "a.*", to: "in.*" };
-    const imports = [{ kind: "stream", ...names, allowTrace: false }] as const;
+    const imports = [
+      { kind: "stream", ...names, allowTrace: false },
+      { kind: "service", account: "A", subject: "a.svc", to: "svc", share: false },
+    ] as const;
     defineAccounts(this.engine, [emptySpec("A"), { ...emptySpec("B"), imports }]);
   }
 
   join(kind: "client" | "leaf", user: string, text = ""): Link {
     const link = this.engine.open(kind, PLACE, this.now);
-    this.send(link, `CONNECT {"user":"${user}","verbose":false}\r\n${text}`);
+    this.send(link, `CONNECT {"user":"${user}","verbose":false,${MORE}}\r\n${text}`);
     return link;
   }
 }
@@ -188,7 +193,6 @@ class Importing extends Rig {
 const STORED = "$JS.ACK.s.c.1.1.1.1.0@stored";
 
 for (const [what, user, sub, verb] of [
-  ["queue groups", "a", "SUB a.b q# #", "PUB a.b"],
   ["subscriptions of an import", "b", "SUB in.b #", "PUB a.b"],
   ["queue groups of an import", "b", "SUB in.b q# #", "PUB a.b"],
   [
@@ -200,19 +204,21 @@ for (const [what, user, sub, verb] of [
 ] as const) {
   const kind = verb.startsWith("PUB") ? "client" : "leaf";
 
-  test(`a message to thousands of ${what} leaves in turns, and in order`, () => {
-    const rig = new Importing();
-    const many = rig.join("client", user, lines(6000, sub));
-    const [publisher, other] = [rig.join(kind, "a"), rig.join("client", "a")];
-    rig.send(publisher, `${verb} 5\r\nfirst\r\n${verb} 6\r\nsecond\r\n`);
-    assert.ok(copies(rig.textOf(many.id)) < 3000);
-    rig.send(other, "PUB elsewhere 5\r\nother\r\n");
-    rig.takeTurns();
-    const text = rig.textOf(many.id);
-    assert.equal(copies(text), 6000);
-    assert.equal(text.match(/second/g)?.length, 6000);
-    assert.ok(text.lastIndexOf("first") < text.indexOf("second"));
-  });
+  // Groups choose at once: by a later turn their members may be others.
+  if (!what.startsWith("queue"))
+    test(`a message to thousands of ${what} leaves in turns, and in order`, () => {
+      const rig = new Importing();
+      const many = rig.join("client", user, lines(6000, sub));
+      const [publisher, other] = [rig.join(kind, "a"), rig.join("client", "a")];
+      rig.send(publisher, `${verb} 5\r\nfirst\r\n${verb} 6\r\nsecond\r\n`);
+      assert.ok(copies(rig.textOf(many.id)) < 3000);
+      rig.send(other, "PUB elsewhere 5\r\nother\r\n");
+      rig.takeTurns();
+      const text = rig.textOf(many.id);
+      assert.equal(copies(text), 6000);
+      assert.equal(text.match(/second/g)?.length, 6000);
+      assert.ok(text.lastIndexOf("first") < text.indexOf("second"));
+    });
 
   test(`a large message to many ${what} is renamed once at most`, (t) => {
     const rig = new Importing();
@@ -265,3 +271,43 @@ for (const [count, name, served] of [
     const bounds = [...hub.engine.output.bounds.reached].map(({ bound }) => bound);
     assert.deepEqual(bounds, served < count ? ["queue_names"] : []);
   });
+
+test("one of thousands of queue groups loses nothing when its member hands over", () => {
+  const rig = new Rig();
+  rig.client(lines(6000, "SUB a q# #"));
+  const worker = rig.client("SUB a work old\r\n");
+  rig.client("PUB a 5\r\nfirst\r\n");
+  rig.send(worker, "SUB a work new\r\nUNSUB old\r\n");
+  rig.takeTurns();
+  assert.equal(copies(rig.textOf(worker.id)), 1);
+});
+
+test("thousands that import a stream are no responders of a service", () => {
+  const rig = new Importing();
+  rig.join("client", "b", lines(6000, "SUB in.* #"));
+  const asking = rig.join("client", "b", "SUB box 1\r\nPUB svc box 0\r\n\r\n");
+  rig.takeTurns();
+  assert.match(rig.textOf(asking.id), /NATS\/1\.0 503/);
+});
+
+for (const end of ["closed", "ended", "seems to be there"])
+  for (const count of [1, 3])
+    test(`a leaf that is back waits for ${count} messages of its link that ${end}`, () => {
+      const rig = new Importing();
+      rig.join("client", "b", lines(20_000, "SUB in.b #"));
+      const last = rig.join("client", "b", "SUB in.b 1\r\nSUB in.c 2\r\n");
+      const old = rig.join("leaf", "a", lines(count, "LMSG a.b 0\r\n"));
+      if (end === "closed") rig.engine.closed(old.id, "Read Error", rig.now);
+      if (end === "ended") rig.engine.ended(old.id, rig.now);
+      rig.join("leaf", "a", "LMSG a.c 0\r\n\r\n");
+      rig.takeTurns();
+      assert.equal(
+        rig
+          .textOf(last.id)
+          .match(/(?<=MSG in\.)./g)
+          ?.join(""),
+        `${"b".repeat(count)}c`,
+      );
+      assert.equal(old.state, "closed");
+      assert.equal(rig.textOf(old.id).includes("-ERR 'Duplicate"), end !== "closed");
+    });

@@ -36,6 +36,7 @@ import { sendUtf8, sendError, fail, refuse } from "../../output/send.ts";
 import { flushNow } from "../../output/flush.ts";
 import { bind, unbound } from "../../registry/subscriptions.ts";
 import { takenBack } from "../../registry/drop.ts";
+import { cutOff, isUnfinished } from "../../registry/close.ts";
 
 /** Bytes of filters that any link may have. One CONNECT can make them take megabytes. */
 const FEW_RULES = 64 * 1024;
@@ -254,12 +255,24 @@ export class LeafAcceptor {
       if (o === null || other === link || o.solicited) continue;
       if (o.remoteName !== leaf.remoteName || o.remoteCluster !== leaf.remoteCluster) continue;
       if (o.remoteAccount !== leaf.remoteAccount) continue;
-      if (other.gone === null) {
-        engine.log("warn", link, "Replacing connection from same server");
-        refuse(engine, other, "duplicateLeaf");
-      } else gone = other;
+      if (other.gone === null) this.#replace(other, link);
+      if (isOpen(other)) gone = other;
     }
     if (gone !== null) engine.output.turns.hold(link, gone);
+  }
+
+  /** What was read of the old link is still delivered. */
+  #replace(old: Link, by: Link): void {
+    const engine = this.#engine;
+    engine.log("warn", by, "Replacing connection from same server");
+    if (!isUnfinished(engine, old)) {
+      refuse(engine, old, "duplicateLeaf");
+      return;
+    }
+    sendError(engine, old, WIRE_ERRORS.duplicateLeaf.text);
+    flushNow(engine, old);
+    old.gone = "Duplicate Remote LeafNode Connection";
+    cutOff(engine, old);
   }
 
   /** The negotiation INFO, and what a solicitor with a leaf listener gossips. */
