@@ -25,6 +25,10 @@ test(`${SEEDS.length} random systems deliver what they must, and let nobody see 
   if (SEEDS.length > 1) assert.ok(wereDue > 0);
 });
 
+test("a new link does not overtake the last turns of the old one, at the hub or at the spoke", () => {
+  for (const seed of [17, 206, 980]) assert.deepEqual(runDeliveries({ seed }).faults, []);
+});
+
 test("the same seed gives the same run", () => {
   assert.deepEqual(runDeliveries({ seed: 5 }), runDeliveries({ seed: 5 }));
 });

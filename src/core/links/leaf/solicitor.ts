@@ -250,6 +250,12 @@ export class LeafSolicitor {
       return;
     }
     if (endsSecondLink(engine, link)) return;
+    // However soon a driver dials again, nothing overtakes the last turns of the link before.
+    for (const other of account.leaves) {
+      const isBefore = other.id < link.id && other.leaf?.remote?.id === remote.id;
+      if (isBefore && (other.gone !== null || other.endsLater))
+        engine.output.turns.hold(link, other);
+    }
     bind(engine, link, account);
     register(engine, link);
   }
