@@ -68,7 +68,7 @@ for (const [bytesPerSecond, size] of [
     const message = (bytes: number): string => `PUB feed ${bytes}\r\n${"x".repeat(bytes)}\r\n`;
     const count = 3_000_000 / size;
     publisher.send((message(size).repeat(count) + message(1_000_000)).repeat(3));
-    sim.run((12_000_000 * 1200) / bytesPerSecond);
+    sim.run((12_000_000 * 1100) / bytesPerSecond);
     assert.equal(sub.received.length, 3 * (count + 1));
   });
 
