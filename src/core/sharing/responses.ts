@@ -26,12 +26,8 @@ import type { Measurement } from "./latency.ts";
 import { mappingsOf } from "./mappings.ts";
 import { type ExpectedTraces, TraceCrossing } from "./trace-crossing.ts";
 import { LongTextMap } from "../subject/long-text-map.ts";
+import { BLOCK, DIGITS, digits, keyAt, randomKey } from "./reply-key.ts";
 
-const DIGITS = "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";
-const BLOCK = 6;
-const KEYS = 62 ** BLOCK;
-/** As many as a number holds exactly. */
-const KEY_BYTES = 6;
 /** Replies looked at for a lost wildcard: within the call that loses it, and in each turn after that. */
 const LOOKED_AT_ONCE = 64;
 const LOOKED_AT_LATER = 512;
@@ -46,9 +42,6 @@ const EXPIRE_AT_ONCE = 512;
 const RESPONSE_BYTES = 600;
 /** What is remembered of a trace that came through it. */
 const TRACE_BYTES = 600;
-/** Values of base-62 digits by character code; -1 for other characters. */
-const VALUES = new Int8Array(256).fill(-1);
-for (let i = 0; i < DIGITS.length; i++) VALUES[DIGITS.charCodeAt(i)] = i;
 
 export class Response {
   readonly owner: Responses;
@@ -331,38 +324,10 @@ export function responsesOf(engine: SharingHost, account: Account): Responses {
   return (account.responses = new Responses(engine, account));
 }
 
-/** The key that stands at `start` in a subject that ends at `end`, or -1. */
-function keyAt(bytes: Uint8Array, start: number, end: number): number {
-  if (end < start + BLOCK) return -1;
-  let key = 0;
-  for (let i = start; i < start + BLOCK; i++) {
-    const value = VALUES[bytes[i] as number] as number;
-    if (value < 0) return -1;
-    key = key * 62 + value;
-  }
-  return key;
-}
-
 /** `$JS.ACK.…`: acknowledged where it came from, whatever accounts it crosses. */
 export function isAck(m: Message): boolean {
   if (m.replyEnd - m.replyStart < 8 || m.bytes[m.replyStart] !== 36) return false;
   return latin1(m.bytes, m.replyStart, m.replyStart + 8) === "$JS.ACK.";
-}
-
-function randomKey(engine: SharingHost): number {
-  // Unpredictable: whoever guesses one can answer in another's name.
-  let key = 0;
-  for (const byte of engine.world.randomBytes(KEY_BYTES)) key = key * 256 + byte;
-  return key % KEYS;
-}
-
-function digits(key: number): string {
-  let text = "";
-  for (let i = 0; i < BLOCK; i++) {
-    text = DIGITS.charAt(key % 62) + text;
-    key = Math.floor(key / 62);
-  }
-  return text;
 }
 
 /**

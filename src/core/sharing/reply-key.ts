@@ -1,0 +1,39 @@
+/** The random parts of `_R_.<block>.<key>`: numbers, written as six digits of base 62. */
+import type { SharingHost } from "./host.ts";
+
+export const DIGITS = "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";
+export const BLOCK = 6;
+const KEYS = 62 ** BLOCK;
+/** As many as a number holds exactly. */
+const KEY_BYTES = 6;
+/** Values of base-62 digits by character code; -1 for other characters. */
+const VALUES = new Int8Array(256).fill(-1);
+for (let i = 0; i < DIGITS.length; i++) VALUES[DIGITS.charCodeAt(i)] = i;
+
+/** The key that stands at `start` in a subject that ends at `end`, or -1. */
+export function keyAt(bytes: Uint8Array, start: number, end: number): number {
+  if (end < start + BLOCK) return -1;
+  let key = 0;
+  for (let i = start; i < start + BLOCK; i++) {
+    const value = VALUES[bytes[i] as number] as number;
+    if (value < 0) return -1;
+    key = key * 62 + value;
+  }
+  return key;
+}
+
+export function randomKey(engine: SharingHost): number {
+  // Unpredictable: whoever guesses one can answer in another's name.
+  let key = 0;
+  for (const byte of engine.world.randomBytes(KEY_BYTES)) key = key * 256 + byte;
+  return key % KEYS;
+}
+
+export function digits(key: number): string {
+  let text = "";
+  for (let i = 0; i < BLOCK; i++) {
+    text = DIGITS.charAt(key % 62) + text;
+    key = Math.floor(key / 62);
+  }
+  return text;
+}
