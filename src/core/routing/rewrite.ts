@@ -91,6 +91,11 @@ export class Rewriter {
     return false;
   }
 
+  /** The message that `leave` would end. */
+  get innermost(): Message | undefined {
+    return this.#views[this.depth - 1]?.message;
+  }
+
   /** The message that was entered last is delivered. */
   leave(): void {
     if (this.depth === 0) throw new Error("no rewritten message is being delivered");

@@ -32,6 +32,8 @@ import type { StreamImportSpec } from "../model/account-spec.ts";
 
 /** What it costs to make a shadow, or to take it back. */
 const SHADOW_STEPS = 32;
+/** So many imports may keep their copy of a large message until all receivers have it. */
+const KEPT_MOST = 16;
 
 /** What all subscriptions share that take one message through one import. */
 class Passage implements OwedCopy {
@@ -56,22 +58,22 @@ class Passage implements OwedCopy {
     this.at = engine.router.owed.push(this) - 1;
   }
 
+  /** A view that was just entered stays until this is sent, if it has a buffer of its own and there is room. */
+  keep(as: "renamed" | "stored", view: Message | null): Message | null {
+    if (view === null || view.slab === null || this.at >= KEPT_MOST) return view;
+    view.slab.hold();
+    this[as] = Object.assign(new Message(), view);
+    this.#engine.router.rewriter.leave();
+    return this[as];
+  }
+
   send(source: Link | null): number {
     return this.#from.finish(this.#engine, source, this);
   }
 }
 
-/** A large view that was just entered, as a message that stays until it is released. */
-function kept({ router }: SharingHost, view: Message | null): Message | null {
-  if (view === null) return null;
-  const copy = Object.assign(new Message(), view);
-  copy.slab?.hold();
-  router.rewriter.leave();
-  return copy;
-}
-
 function leave({ router }: SharingHost, m: Message, view: Message): void {
-  if (view !== m && m.size < SLICE_MIN) router.rewriter.leave();
+  if (view !== m && view === router.rewriter.innermost) router.rewriter.leave();
 }
 
 export class StreamImport {
@@ -140,13 +142,14 @@ export class StreamImport {
     const passage = m.size < SLICE_MIN ? null : (known ?? this.#passageOf(engine, m));
     if (passage !== null && passage.renamed !== null) return passage.renamed;
     const view = engine.router.rewriter.enter(m, this.#rewrite.of(m), KEEP_REPLY, null);
-    return passage === null ? view : (passage.renamed = kept(engine, view));
+    return passage === null ? view : passage.keep("renamed", view);
   }
 
   #enterStored(engine: SharingHost, m: Message, { subject, reply }: StoredNames): Message | null {
     const enter = (): Message | null => engine.router.rewriter.enter(m, subject, reply, null);
     if (m.size < SLICE_MIN) return enter();
-    return (this.#passageOf(engine, m).stored ??= kept(engine, enter()));
+    const passage = this.#passageOf(engine, m);
+    return passage.stored ?? passage.keep("stored", enter());
   }
 
   #passageOf(engine: SharingHost, m: Message): Passage {

@@ -110,3 +110,21 @@ test("a definition that comes as the last subscription of the one before was see
     assert.ok(rig.engine.global.observer !== null, `${sublist.count} subscriptions`);
   }
 });
+
+test("a large message that nobody may have is not kept once for each of many imports", () => {
+  const rig = new Rig({}, {}, { a: { account: "A" } });
+  const imports = Array.from(
+    { length: 300 },
+    (_, i) =>
+      ({ kind: "stream", account: "A", subject: "ev", to: `in.${i}`, allowTrace: false }) as const,
+  );
+  defineAccounts(rig.engine, [emptySpec("A"), { ...emptySpec("B"), imports }]);
+  const hub = rig.remote({ account: "B", denyExports: ["in.*"] });
+  const info = 'INFO {"server_id":"H","client_id":1,"leafnode_urls":[],"info_on_connect":true}';
+  rig.send(hub, `${info}\r\nINFO {"connect_info":true}\r\nLS+ > q 1\r\n`);
+  const client = rig.engine.open("client", PLACE, rig.now);
+  rig.takeTurns();
+  assert.equal(rig.engine.account("A").sublist.count, imports.length);
+  rig.send(client, `CONNECT {"user":"a"}\r\nPUB ev 1000000\r\n${"x".repeat(1e6)}\r\n`);
+  assert.ok(rig.allocated < 30e6, `${rig.allocated} bytes`);
+});
