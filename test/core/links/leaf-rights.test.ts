@@ -256,3 +256,10 @@ test("a line that would be too long for a route ends the leaf's link instead", (
       );
     }
 });
+
+test("a leaf whose cluster's name fills a route's line announces nothing", () => {
+  const rig = new Rig({ clusterName: "C", route: routeOptions() });
+  const link = rig.engine.open("leaf", PLACE, rig.now);
+  rig.send(link, `CONNECT {"cluster":"${"\xff".repeat(30_000)}"}\r\nLS+ a\r\n`);
+  assert.equal(link.closedReason, "Maximum Control Line Exceeded");
+});

@@ -84,10 +84,10 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
   /** What a leaf sends goes on to other members behind two more names. A line too long for them ends this link, not a route. */
   override maxControlLine(link: Link): number {
     const most = super.maxControlLine(link);
-    if (this.#engine.options.route === null || link.leaf?.registered !== true) return most;
+    if (this.#engine.options.route === null || link.leaf === null || !link.connected) return most;
     // A character takes three bytes at most.
     return Math.max(
-      1,
+      0,
       most - LINE_ROOM - 3 * link.leaf.remoteCluster.length - link.account.wireName.length,
     );
   }
