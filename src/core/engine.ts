@@ -38,7 +38,7 @@ import { refuse, sendUtf8 } from "./output/send.ts";
 import { mayLog } from "./output/violations.ts";
 import type { WireErrorName } from "./protocol/errors.ts";
 import { Accounts, GLOBAL } from "./registry/accounts.ts";
-import { closeLink, closeOnceSent, cutOff, isUnfinished } from "./registry/close.ts";
+import { closeLink, closeOnceSent, cutOff, getsLastTurns, isUnfinished } from "./registry/close.ts";
 import { InternalLinks } from "./registry/internal-links.ts";
 import { applyLimits, endOverfull } from "./registry/link-limits.ts";
 import { labelOf, type LinkPlace, originOf } from "./registry/place.ts";
@@ -144,7 +144,7 @@ export class Engine implements LinksHost {
     if (link === undefined) return;
     this.now = now;
     link.gone ??= link.hasEnded || link.endsLater ? "Client Closed" : reason;
-    if (isUnfinished(this, link)) cutOff(this, link);
+    if (getsLastTurns(this, link)) cutOff(this, link);
     else this.close(link, link.gone);
     this.flush();
   }

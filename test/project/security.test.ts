@@ -102,6 +102,11 @@ const BOUNDS: readonly Promised[] = [
     test: ["core/routing/long-deliveries.test.ts", "bytes do not end a link"],
   },
   {
+    what: "input that waits, of all connections that were reset",
+    number: ["src/core/output/turns.ts", "LAST_INPUT_MOST = 64 \\* 1024 \\* 1024;", "64 MiB"],
+    test: ["core/output/turns.test.ts", "what waits of connections that are gone has a bound"],
+  },
+  {
     what: "a protocol line",
     number: schema("max_control_line", "4096", "4,096 bytes"),
     test: [

@@ -46,9 +46,7 @@ export class Input {
 
   forget(link: Link): void {
     this.#held.release(link);
-    this.#turns.forget(link);
-    // Its peer may be back, and wait behind what it sent before.
-    if (link.leaf !== null) this.#turns.releaseAll(link);
+    this.#turns.closed(link);
   }
 
   /** With `owned`, the chunk's bytes stay as they are after the call. */

@@ -14,6 +14,7 @@ const TOLD_EVERY: Millis = 600_000;
 /** Options whose bound has a line of its own, with what happens then. */
 const CONSEQUENCES = {
   json_levels: "what is nested more deeply is refused",
+  last_input: "what waited of connections that were reset is dropped",
   max_cache_size: "what was not asked for lately is forgotten",
   max_subscription_memory: "those who hold much get no more subscriptions",
   max_unauthenticated_pending:

@@ -7,12 +7,17 @@
 import type { Link } from "../model/link.ts";
 
 const NOTHING = new Uint8Array(0);
+/** What all links may hold whose transport is gone, and what each counts for besides its input. No socket bounds their number. */
+const LAST_INPUT_MOST = 64 * 1024 * 1024;
+const LINK_BYTES = 8 * 1024;
 
 export class Turns {
   /** What they sent and is not taken yet, in memory of our own; who has waited longest comes first. */
   readonly #rests = new Map<Link, Uint8Array>();
   readonly #held = new Map<Link, Uint8Array>();
   readonly #holders = new Map<Link, Set<object>>();
+  readonly #last = new Map<Link, number>();
+  #lastBytes = 0;
 
   /** Nobody waits for a turn. */
   get isEmpty(): boolean {
@@ -46,14 +51,29 @@ export class Turns {
     const holders = this.#holders.get(link);
     if (holders?.delete(by) !== true || holders.size > 0) return;
     const rest = this.#held.get(link) ?? NOTHING;
-    this.forget(link);
+    this.#forget(link);
     link.parse.rests = false;
     // Also if nothing has come: it may not have been read since it was last its turn.
     this.#rests.set(link, rest);
   }
 
-  releaseAll(by: object): void {
-    for (const link of this.#holders.keys()) this.release(link, by);
+  /** Makes room for the last turns of a link without a transport. False: there is none. */
+  keepLast(link: Link): boolean {
+    if (this.#last.has(link)) return true;
+    const rest = this.#rests.get(link) ?? this.#held.get(link) ?? NOTHING;
+    const bytes = LINK_BYTES + rest.buffer.byteLength;
+    if (this.#lastBytes + bytes > LAST_INPUT_MOST) return false;
+    this.#last.set(link, bytes);
+    this.#lastBytes += bytes;
+    return true;
+  }
+
+  closed(link: Link): void {
+    this.#forget(link);
+    this.#lastBytes -= this.#last.get(link) ?? 0;
+    this.#last.delete(link);
+    // Its peer may be back, and wait behind what it sent before.
+    if (link.leaf !== null) for (const next of this.#holders.keys()) this.release(next, link);
   }
 
   /** Puts by what is left of a chunk, behind what the link sent before. */
@@ -79,7 +99,7 @@ export class Turns {
     return null;
   }
 
-  forget(link: Link): void {
+  #forget(link: Link): void {
     this.#rests.delete(link);
     this.#held.delete(link);
     this.#holders.delete(link);

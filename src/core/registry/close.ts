@@ -75,6 +75,14 @@ export function isUnfinished({ output }: RegistryHost, link: Link): boolean {
   return output.turns.hasInput(link) || (link.leaf !== null && output.chores.hasFor(link));
 }
 
+/** Whether a link that loses its transport needs last turns, and there is room for what it holds until then. */
+export function getsLastTurns(engine: RegistryHost, link: Link): boolean {
+  if (!isUnfinished(engine, link)) return false;
+  if (engine.output.turns.keepLast(link)) return true;
+  engine.output.bounds.tell("last_input", link.account.name);
+  return false;
+}
+
 /** Its transport is gone, and its last input is still to be taken: it gets nothing more, and waits for nobody. */
 export function cutOff(engine: RegistryHost, link: Link): void {
   engine.output.stalls.forget(link);

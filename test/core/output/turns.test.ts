@@ -343,3 +343,23 @@ test("a turn does not begin anew when the server answers a request", () => {
   );
   assert.ok(rig.paused.has(busy.id));
 });
+
+for (const kind of ["client", "leaf"] as const)
+  test(`what waits of connections that are gone has a bound: ${kind}`, () => {
+    const rig = new Turns();
+    const input =
+      many((i) => `${kind === "leaf" ? "LS+" : "SUB a"} b.${i}\r\n`) + "?".repeat(2 ** 20);
+    // Twice: the room is given back.
+    for (let round = 0; round < 2; round++) {
+      for (let i = 0; i < 100; i++) {
+        const link = rig[kind]();
+        rig.send(link, input);
+        // A leaf is replaced by the next one.
+        if (kind === "client") rig.engine.closed(link.id, "Read Error", rig.now);
+      }
+      const { size } = rig.engine.links;
+      assert.ok(size > 50 && size <= 65, `${size} links wait`);
+      rig.settle();
+    }
+    assert.match(rig.log.join("\n"), /reached last_input/);
+  });

@@ -36,7 +36,7 @@ import { sendUtf8, sendError, fail, refuse } from "../../output/send.ts";
 import { flushNow } from "../../output/flush.ts";
 import { bind, unbound } from "../../registry/subscriptions.ts";
 import { takenBack } from "../../registry/drop.ts";
-import { cutOff, isUnfinished } from "../../registry/close.ts";
+import { cutOff, getsLastTurns } from "../../registry/close.ts";
 
 /** Bytes of filters that any link may have. One CONNECT can make them take megabytes. */
 const FEW_RULES = 64 * 1024;
@@ -265,7 +265,7 @@ export class LeafAcceptor {
   #replace(old: Link, by: Link): void {
     const engine = this.#engine;
     engine.log("warn", by, "Replacing connection from same server");
-    if (!isUnfinished(engine, old)) {
+    if (!getsLastTurns(engine, old)) {
       refuse(engine, old, "duplicateLeaf");
       return;
     }
