@@ -31,22 +31,25 @@ export interface QueueGroup {
   readonly remote: boolean;
 }
 
-export function queueGroup(name: Latin1, members: Iterable<Subscription>): QueueGroup {
-  const near: Subscription[] = [];
-  const far: Subscription[] = [];
-  let [weight, nearWeight] = [0, 0];
+/** `members` must not change afterwards. */
+export function queueGroup(name: Latin1, members: readonly Subscription[]): QueueGroup {
+  let weight = 0;
+  let near = 0;
+  let nearWeight = 0;
   let remote = false;
   for (const sub of members) {
     weight += sub.weight;
     remote ||= sub.link.kind.isServer;
-    if (isNear(sub)) {
-      near.push(sub);
-      nearWeight += sub.weight;
-    } else far.push(sub);
+    if (!isNear(sub)) continue;
+    near++;
+    nearWeight += sub.weight;
   }
-  const subs = far.length === 0 ? near : [...near, ...far];
-  return { name, subs, weight, near: near.length, nearWeight, remote };
+  const isMixed = near > 0 && near < members.length;
+  const subs = isMixed ? [...members.filter(isNear), ...members.filter(isFar)] : members;
+  return { name, subs, weight, near, nearWeight, remote };
 }
+
+const isFar = (sub: Subscription): boolean => !isNear(sub);
 
 function isNear({ link, origin }: Subscription): boolean {
   return link.leaf === null && origin === "";
@@ -208,7 +211,9 @@ export function partOf(subs: Iterable<Subscription>): MatchPart {
     if (sub.queue === "") plain.push(sub);
     else addTo(queues, sub.queue, sub);
   }
-  return { plain, groups: [...queues].map(([name, members]) => queueGroup(name, members)) };
+  const groups: QueueGroup[] = [];
+  for (const [name, members] of queues) groups.push(queueGroup(name, members));
+  return { plain, groups };
 }
 
 /**

@@ -2,7 +2,7 @@
  * A message that is traced: what was asked for, and what was done with the message here. It lives as long as the
  * message is routed (`Message.trace`); then the layer above makes it the message that is sent to `destination`.
  *
- * There is one time for all, since all of it is one call.
+ * There is one time for all steps: that at which the message came.
  */
 import type { Latin1 } from "../bytes/ascii.ts";
 import type { Account } from "./account.ts";
@@ -89,6 +89,8 @@ export class MessageTrace {
   /** Where a server that gets the message now sends its trace: `destination`, or the way back through an import. */
   via: Latin1;
   readonly #steps: TraceStep[];
+  /** Deliveries that have not ended: the first one, and those that go on in turns. */
+  #open = 1;
 
   constructor(request: TraceRequest, link: Link, subject: Latin1, error: string) {
     this.request = request;
@@ -99,6 +101,16 @@ export class MessageTrace {
 
   get steps(): readonly TraceStep[] {
     return this.#steps;
+  }
+
+  /** Some receivers get the message in later turns. Must be followed by `end`. */
+  goOn(): void {
+    this.#open++;
+  }
+
+  /** One delivery is over. Returns whether the trace is complete. */
+  end(): boolean {
+    return --this.#open === 0;
   }
 
   /** Permissions refused the message. */

@@ -7,13 +7,29 @@ import { KIND_CLIENT } from "../model/kinds.ts";
 import type { Link, Subscription } from "../model/link.ts";
 import { Message } from "../model/message.ts";
 import { flushInTurns } from "../output/flush.ts";
-import { deliverToSub } from "./deliver-one.ts";
+import { deliverTraced } from "./deliver-traced.ts";
 import type { RoutingHost } from "./host.ts";
 import { sendOwed } from "./owed.ts";
+import { FRAMES_AT_ONCE, type MatchResult } from "../model/match.ts";
 
 const STEP = 256;
 /** Each of these is a system call once the turn ends. */
 const LINKS_IN_STEP = 32;
+
+/** The plain subscriptions of clients and of the server itself. A traced message shares no frames. */
+export function deliverPlainTraced(
+  engine: RoutingHost,
+  source: Link | null,
+  m: Message,
+  { singles, fans }: MatchResult,
+): number {
+  const subs = singles.concat(...fans.map((fan) => fan.subs));
+  if (subs.length > FRAMES_AT_ONCE && source === engine.output.current && source !== null)
+    return deliverInTurns(engine, source, m, subs);
+  let delivered = 0;
+  for (const sub of subs) delivered += deliverTraced(engine, source, m, sub, "");
+  return delivered;
+}
 
 /** Returns how many get it, about. */
 export function deliverInTurns(
@@ -25,12 +41,13 @@ export function deliverInTurns(
   let delivered = 0;
   const later: Subscription[] = [];
   for (const sub of subs) {
-    if (!mayWait(sub)) delivered += deliverToSub(engine, source, m, sub, "");
+    if (!mayWait(sub)) delivered += deliverTraced(engine, source, m, sub, "");
     // What came in through a service import is no part of a stream.
     else if (sub.receiver === null || !m.isOfService) later.push(sub);
   }
   if (later.some((sub) => !sub.closed && (sub.link !== source || source.echo)))
     delivered += later.length;
+  m.trace?.goOn();
   engine.output.chores.addFor(source, copies(engine, source, copyOf(m, engine), later));
   return delivered;
 }
@@ -57,7 +74,7 @@ function* copies(
   let most = dirtyLinks.length + LINKS_IN_STEP;
   try {
     for (const [i, sub] of subs.entries()) {
-      deliverToSub(engine, source, m, sub, "");
+      deliverTraced(engine, source, m, sub, "");
       links.add(receiverOf(sub));
       if (i % STEP > 0 && dirtyLinks.length < most) continue;
       sendOwed(owed, source, m);
@@ -69,6 +86,7 @@ function* copies(
     m.wire?.release();
     m.release();
   }
+  if (m.trace?.end() === true) engine.observer.traced?.(m.trace);
   // Turns are nobody's input: without this the source would not wait for slow receivers.
   if (engine.output.current === null) flushInTurns(engine, source, [...links]);
 }

@@ -3,7 +3,6 @@
  * `m.trace` is null for all other messages.
  */
 import { latin1, type Latin1 } from "../bytes/ascii.ts";
-import type { MatchResult } from "../model/match.ts";
 import type { RoutingHost } from "./host.ts";
 import { KIND_INTERNAL } from "../model/kinds.ts";
 import { isOpen, type Link, type Subscription } from "../model/link.ts";
@@ -16,21 +15,6 @@ import { KEEP_REPLY, sameSubject } from "./rewrite.ts";
 
 /** Peers from this level of the protocol between servers on trace what they get. */
 const TRACING_PROTO = 3;
-
-/** The plain subscriptions of clients and of the server itself. */
-export function deliverPlainTraced(
-  engine: RoutingHost,
-  source: Link | null,
-  m: Message,
-  result: MatchResult,
-): number {
-  let delivered = 0;
-  for (const sub of result.singles) delivered += deliverTraced(engine, source, m, sub, "");
-  for (const { subs } of result.fans) {
-    for (const sub of subs) delivered += deliverTraced(engine, source, m, sub, "");
-  }
-  return delivered;
-}
 
 /** One subscription of a client or the server itself; 1 if it got the message, or would have. */
 export function deliverTraced(

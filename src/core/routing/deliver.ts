@@ -34,8 +34,8 @@ import {
   writeHead,
   writeRest,
 } from "./deliver-one.ts";
-import { deliverPlainTraced, deliverTracedToServer } from "./deliver-traced.ts";
-import { deliverInTurns } from "./deliver-many.ts";
+import { deliverTracedToServer } from "./deliver-traced.ts";
+import { deliverInTurns, deliverPlainTraced } from "./deliver-many.ts";
 import { frameToRoute } from "./deliver-route.ts";
 import { chooseMember } from "./queue-group.ts";
 import { fitting, writeArguments } from "./server-frame.ts";

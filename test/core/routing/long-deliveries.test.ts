@@ -311,3 +311,20 @@ for (const end of ["closed", "ended", "seems to be there"])
       assert.equal(old.state, "closed");
       assert.equal(rig.textOf(old.id).includes("-ERR 'Duplicate"), end !== "closed");
     });
+
+for (const [user, subject] of [
+  ["a", "a.b"],
+  ["b", "in.b"],
+] as const)
+  test(`a traced message goes to thousands on ${subject} in turns, and its one trace names them all`, () => {
+    const rig = new Importing();
+    const steps: number[] = [];
+    rig.engine.observer.traced = (trace) => void steps.push(trace.steps.length);
+    const many = rig.join("client", user, lines(MANY, `SUB ${subject} #`));
+    const header = "NATS/1.0\r\nNats-Trace-Dest: t\r\n\r\n";
+    rig.join("client", "a", `HPUB a.b ${header.length} ${header.length + 5}\r\n${header}first\r\n`);
+    assert.ok(copies(rig.textOf(many.id)) < MANY / 2);
+    rig.takeTurns();
+    assert.equal(copies(rig.textOf(many.id)), MANY);
+    assert.deepEqual(steps, [1 + MANY]);
+  });
