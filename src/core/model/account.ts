@@ -84,6 +84,8 @@ export class Account {
   awaited: { readonly size: number } | null = null;
   /** Replies of requests that came through a gateway: only they lead back there, and clients here may answer to them. */
   gatewayReplies: TrackedReplies | null = null;
+  /** Replies of other servers' imports that went to a leaf link whose rules would stop the answer. */
+  passedReplies: TrackedReplies | null = null;
   /** Told of every subscription of a client or leaf, for stream imports; null = none. */
   observer: SubscriptionObserver | null = null;
   readonly #cache: MatchCache<Match>;
@@ -212,6 +214,8 @@ export interface OwedAnswers {
   readonly size: number;
   /** Whether a message on this subject would be an answer. */
   awaits(subject: string): boolean;
+  /** Whether the subject is in the block that its replies are made of. */
+  owns(subject: string): boolean;
   /** The answers that have not come yet, oldest first. */
   owed(): IterableIterator<OwedAnswer>;
 }

@@ -39,6 +39,7 @@ import { deliverInTurns, deliverPlainTraced } from "./deliver-many.ts";
 import { frameToRoute } from "./deliver-route.ts";
 import { chooseMember } from "./queue-group.ts";
 import { fitting, writeArguments } from "./server-frame.ts";
+import { mayAwaitAnswer, passedOn } from "./awaited.ts";
 
 const UPPER_L = 76;
 /** `LMSG `, which a frame has besides its subject and the rest. */
@@ -229,6 +230,7 @@ function canShare(source: Link | null, m: Message, leaves: readonly Subscription
     if (leaf === null || !link.headers || link.checksDelivery || leaf.untold !== null) return false;
     if (link !== source && isEcho(source, m, link)) return false;
     if (named && leaf.solicited) return false;
+    if (leaf.receiveFilter !== null && mayAwaitAnswer(m)) return false;
   }
   return true;
 }
@@ -342,6 +344,7 @@ function frameToLeaf(
     if (kept === null) return 0;
     named = kept.length === 0 ? null : kept;
   }
+  if (leaf.receiveFilter !== null) passedOn(engine, link, m);
   const out = link.out;
   // Dropped, it counts as delivered: the receiver exists, and a 503 would say that it does not.
   if (

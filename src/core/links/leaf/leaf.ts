@@ -32,7 +32,7 @@ import { gotPong } from "../../output/deadlines.ts";
 import { logPeerError } from "../../output/peer-text.ts";
 import { deliverFromPeer, storedAt } from "../../routing/stored-subject.ts";
 import { LeafHandshake } from "./handshake.ts";
-import { awaitedBy, isAnswer, isAwaitedHere } from "../../routing/awaited.ts";
+import { awaitedBy, expectAnswers, isAnswer, isAwaitedHere } from "../../routing/awaited.ts";
 import { loopText, reactToError } from "./errors.ts";
 import { hasAllSubscriptions } from "../../registry/link-limits.ts";
 import { LeafState } from "../../model/leaf-state.ts";
@@ -247,6 +247,7 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
     const text = latin1(m.bytes, m.subjectStart, m.subjectEnd);
     if (isAwaitedHere(link, text)) return match;
     const servers = awaitedBy(link, text);
+    for (const server of servers) expectAnswers(engine, server.link, link, text);
     if (servers.length > 0)
       return new Match(buildResult([partOf(servers)], engine.output.pool), null);
     if (!leaf.isSpoke && mayAnswer(engine, link, text)) return match;

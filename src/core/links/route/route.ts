@@ -37,6 +37,7 @@ import { deliverFromPeer, storedAt } from "../../routing/stored-subject.ts";
 import { RouteHandshake } from "./handshake.ts";
 import { removeSubscription } from "../../registry/subscriptions.ts";
 import { refuse, send } from "../../output/send.ts";
+import { isStrayAnswer } from "../../routing/awaited.ts";
 
 /** The largest `max_payload` that a member can have, and headers that it adds. */
 const PAYLOAD_MOST = 65 * 1024 * 1024;
@@ -132,6 +133,7 @@ export class RouteProtocol extends BaseProtocol implements Protocol {
     link.inBytes += m.size;
     link.lastActivity = engine.now;
     if (engine.options.trace) traceMessage(engine, link, m, this.#namesOf(link, m));
+    if (isStrayAnswer(link, m)) return;
     const match = link.account.resolve(m);
     if (m.replyEnd !== 0) trackGatewayReply(engine, link, m);
     if (m.replyEnd !== 0 && m.bytes[m.replyStart] === DOLLAR && storedAt(m) >= 0) {
