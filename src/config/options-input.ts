@@ -158,6 +158,14 @@ export interface OptionsInput {
   readonly maxUnauthenticatedPending?: number | undefined;
   /** Logins that wait for bcrypt; beyond, they are refused. One address gets a quarter. Only Frond. Default: `4096`. */
   readonly maxWaitingLogins?: number | undefined;
+  /** Bytes that one account's waiting requests to the server itself may hold; each counts 1 KiB more. Only Frond. Default: `1048576`. */
+  readonly maxWaitingRequests?: number | undefined;
+  /** Bytes in the body of a request to the server itself; the system account gets eight times as many. Only Frond. Default: `8192`. */
+  readonly maxRequestOptions?: number | undefined;
+  /** Bytes of input that still wait for their turn, of all connections that were reset. Only Frond. Default: `67108864`. */
+  readonly maxClosingPending?: number | undefined;
+  /** Lines a minute that are logged about one connection; further ones are counted. Only Frond. Default: `128`. */
+  readonly maxLogLines?: number | undefined;
   /** How often idle clients are pinged. Default: `2m0s`. */
   readonly pingInterval?: number | string | undefined;
   /** Unanswered pings after which a connection is stale. Default: `2`. */

@@ -93,6 +93,10 @@ export interface Options {
   /** 0: no limit. */
   readonly maxUnauthenticated: number;
   readonly maxUnauthenticatedPending: number;
+  readonly maxLogLines: number;
+  readonly maxClosingPending: number;
+  readonly maxRequestOptions: number;
+  readonly maxWaitingRequests: number;
   readonly maxWaitingLogins: number;
   readonly pingInterval: Millis;
   readonly pingMax: number;

@@ -41,6 +41,10 @@ export function engineOptions(serverId: string, options: Options, bound: Bound):
     maxSubscriptionMemory: options.maxSubscriptionMemory,
     maxCacheSize: options.maxCacheSize,
     maxUnauthenticatedPending: options.maxUnauthenticatedPending,
+    maxLogLines: options.maxLogLines,
+    maxClosingPending: options.maxClosingPending,
+    maxRequestOptions: options.maxRequestOptions,
+    maxWaitingRequests: options.maxWaitingRequests,
     // As in nats-server, 0 is no interval but stands for the default.
     pingInterval: options.pingInterval > 0 ? options.pingInterval : DEFAULT_PING_INTERVAL,
     pingMax: options.pingMax,

@@ -69,7 +69,8 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
   readonly sharedTokens: string | null;
   readonly hub = new ConnectionHub();
   /** All long work of this server. */
-  readonly slices = new Slices(
+  readonly slices: Slices = new Slices(
+    () => this.engine.options.maxWaitingRequests,
     (error) => logInternal(this.log.bind(this), "long work", error),
     (turn) => this.drive(turn),
   );

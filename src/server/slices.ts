@@ -32,8 +32,6 @@ export function* encoded(pieces: Iterable<string>): Work<Uint8Array> {
 const TURN_MS = 1;
 /** Steps between two turns that need not wait for one: most answers are short. */
 const AT_ONCE = 32;
-/** What questions of one asker may hold while they wait. */
-const WAITING_BYTES = 1024 * 1024;
 
 export interface Question<A> {
   /** Whose budget it is on. */
@@ -80,6 +78,8 @@ export class Latest {
 }
 
 export class Slices {
+  /** Bytes that questions of one asker may hold while they wait. */
+  readonly waitingMost: () => number;
   /** Whose turn is next comes first. */
   readonly #queues = new Map<object, Queue>();
   readonly #failed: (error: unknown) => void;
@@ -90,9 +90,11 @@ export class Slices {
 
   /** Each turn runs inside of `within`; work that throws is dropped, and what waits behind it goes on. */
   constructor(
+    waitingMost: () => number,
     failed: (error: unknown) => void,
     within: (turn: () => void) => void = (turn) => turn(),
   ) {
+    this.waitingMost = waitingMost;
     this.#failed = failed;
     this.#within = within;
   }
@@ -109,7 +111,7 @@ export class Slices {
   ask<A>(question: Question<A>): boolean {
     const { who, bytes } = question;
     const queue = this.#queues.get(who);
-    if (queue !== undefined && bytes > 0 && queue.bytes + bytes > WAITING_BYTES) return false;
+    if (queue !== undefined && bytes > 0 && queue.bytes + bytes > this.waitingMost()) return false;
     const work = this.#answer(question, performanceNow());
     if (queue !== undefined || !this.#doAtOnce(work)) this.#add(who, { work, bytes });
     return true;

@@ -32,7 +32,10 @@ async function start(t: TestContext, changes: Partial<MonitorOptions> = {}): Pro
     port: -1,
     tls: null,
     basePath: "",
-    slices: new Slices((error) => lines.push(`error ${String(error)}`)),
+    slices: new Slices(
+      () => 1024 * 1024,
+      (error) => lines.push(`error ${String(error)}`),
+    ),
     requests: state.requests,
     state: () => state,
     log: (level: LogLevel, text: string) => {

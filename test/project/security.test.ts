@@ -68,12 +68,12 @@ const BOUNDS: readonly Promised[] = [
   },
   {
     what: "requests to the server itself that wait, of one account",
-    number: ["src/server/slices.ts", "WAITING_BYTES = 1024 \\* 1024;", "1 MiB"],
+    number: schema("max_waiting_requests", "1_048_576", "1 MiB"),
     test: ["server/slices.test.ts", "questions of one asker wait up to a bound"],
   },
   {
     what: "the options of a request to the server itself",
-    number: ["src/server/system/request.ts", "BODY_BYTES = 8 \\* 1024;", "8 KiB"],
+    number: schema("max_request_options", "8192", "8 KiB"),
     test: ["server/accounts/accounts.test.ts", "every user may ask about himself"],
   },
   {
@@ -103,7 +103,7 @@ const BOUNDS: readonly Promised[] = [
   },
   {
     what: "input that waits, of all connections that were reset",
-    number: ["src/core/output/turns.ts", "LAST_INPUT_MOST = 64 \\* 1024 \\* 1024;", "64 MiB"],
+    number: schema("max_closing_pending", "67_108_864", "64 MiB"),
     test: ["core/output/turns.test.ts", "what waits of connections that are gone has a bound"],
   },
   {
@@ -161,7 +161,7 @@ const BOUNDS: readonly Promised[] = [
   },
   {
     what: "log lines about one connection",
-    number: ["src/core/output/violations.ts", "MOST_LINES = 128;", "128 a minute"],
+    number: schema("max_log_lines", "128", "128 a minute"),
     test: ["core/output/log-lines.test.ts", "whatever a peer repeats, the log hears"],
   },
 ];

@@ -30,6 +30,18 @@ const BOUNDS: Readonly<Record<string, Bound>> = {
     low: { maxUnauthenticatedPending: 7 },
     inForce: ({ engine }) => engine.options.maxUnauthenticatedPending,
   },
+  max_waiting_requests: {
+    low: { maxWaitingRequests: 7 },
+    inForce: ({ slices }) => slices.waitingMost(),
+  },
+  max_request_options: {
+    low: { maxRequestOptions: 7 },
+    inForce: ({ engine }) => engine.options.maxRequestOptions,
+  },
+  max_closing_pending: {
+    low: { maxClosingPending: 7 },
+    inForce: ({ engine }) => engine.options.maxClosingPending,
+  },
   max_control_line: {
     low: { maxControlLine: 7 },
     inForce: ({ engine }) => engine.options.maxControlLine,
@@ -57,6 +69,7 @@ const BOUNDS: Readonly<Record<string, Bound>> = {
     low: { maxWaitingLogins: 7 },
     inForce: ({ crypto }) => crypto.passwords.options.waitingMax,
   },
+  max_log_lines: { low: { maxLogLines: 7 }, inForce: ({ engine }) => engine.options.maxLogLines },
 };
 
 test("the table has every option that SECURITY.md names", () => {

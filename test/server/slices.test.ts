@@ -21,7 +21,7 @@ function ask(slices: Slices, who: object, count: number, text: string | null = n
 }
 
 test("a short answer comes at once, a long one in turns", async () => {
-  const slices = new Slices(fail);
+  const slices = new Slices(() => 1024 * 1024, fail);
   const answers: number[] = [];
   const question = { who: {}, text: null, bytes: 1 };
   for (const count of [3, 10_000]) {
@@ -34,7 +34,7 @@ test("a short answer comes at once, a long one in turns", async () => {
 });
 
 test("who asks for much holds up nobody else's answers", async () => {
-  const slices = new Slices(fail);
+  const slices = new Slices(() => 1024 * 1024, fail);
   const [greedy, modest] = [{}, {}];
   const answers: number[] = [];
   function* endless(): Work<number> {
@@ -53,7 +53,7 @@ test("who asks for much holds up nobody else's answers", async () => {
 });
 
 test("the same question is answered once for all who asked before work on it began", async () => {
-  const slices = new Slices(fail);
+  const slices = new Slices(() => 1024 * 1024, fail);
   let times = 0;
   const who = {};
   const askOnce = (text: string): Promise<number> =>
@@ -70,7 +70,7 @@ test("the same question is answered once for all who asked before work on it beg
 });
 
 test("questions of one asker wait up to a bound, which leaves room for others", async () => {
-  const slices = new Slices(fail);
+  const slices = new Slices(() => 1024 * 1024, fail);
   const waits = (who: object): boolean =>
     slices.ask({ who, text: null, bytes: 1024, work: () => steps(100), answer: () => {} });
   const who = {};
@@ -85,7 +85,10 @@ test("questions of one asker wait up to a bound, which leaves room for others", 
 
 test("work that fails is told of, and what waits behind it goes on", async () => {
   const failures: unknown[] = [];
-  const slices = new Slices((error) => failures.push(error));
+  const slices = new Slices(
+    () => 1024 * 1024,
+    (error) => failures.push(error),
+  );
   const who = {};
   function* broken(): Work<number> {
     yield* steps(100);

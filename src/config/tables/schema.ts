@@ -428,6 +428,30 @@ export const OPTIONS = defineSchema<Options, "httpHost">({
       "hot",
       "Logins that wait for bcrypt; beyond, they are refused. One address gets a quarter. Only Frond.",
     ),
+    max_waiting_requests: row(
+      unlessZero(size),
+      1_048_576,
+      "hot",
+      "Bytes that one account's waiting requests to the server itself may hold; each counts 1 KiB more. Only Frond.",
+    ),
+    max_request_options: row(
+      unlessZero(size),
+      8192,
+      "hot",
+      "Bytes in the body of a request to the server itself; the system account gets eight times as many. Only Frond.",
+    ),
+    max_closing_pending: row(
+      unlessZero(size),
+      67_108_864,
+      "hot",
+      "Bytes of input that still wait for their turn, of all connections that were reset. Only Frond.",
+    ),
+    max_log_lines: row(
+      unlessZero(integer),
+      128,
+      "hot",
+      "Lines a minute that are logged about one connection; further ones are counted. Only Frond.",
+    ),
     ping_interval: row(
       unlessZero(duration("ping_interval")),
       120_000,

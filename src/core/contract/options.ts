@@ -56,6 +56,14 @@ export interface EngineOptions {
   maxSubscriptionMemory: number;
   /** Bytes that all clients together may send before the verdict on them; one gets a 64th. */
   maxUnauthenticatedPending: number;
+  /** Lines a minute that are logged about one connection; further ones are counted. */
+  maxLogLines: number;
+  /** Bytes of input that still wait for their turn, of all connections that were reset. */
+  maxClosingPending: number;
+  /** Bytes in the body of a request to the server itself; the system account gets eight times as many. */
+  maxRequestOptions: number;
+  /** Bytes that one account's waiting requests to the server itself may hold; each counts 1 KiB more. */
+  maxWaitingRequests: number;
   /** How long one slow receiver may hold back producers that others read from too. */
   maxStall: Millis;
 }

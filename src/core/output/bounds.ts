@@ -14,15 +14,15 @@ const TOLD_EVERY: Millis = 600_000;
 /** Options whose bound has a line of its own, with what happens then. */
 const CONSEQUENCES = {
   json_levels: "what is nested more deeply is refused",
-  last_input: "what waited of connections that were reset is dropped",
+  max_closing_pending: "what waited of connections that were reset is dropped",
   max_cache_size: "what was not asked for lately is forgotten",
   max_subscription_memory: "those who hold much get no more subscriptions",
   max_unauthenticated_pending:
     "clients that sent too much before they knew whether they may are closed",
   max_waiting_logins: "logins with a password are refused",
   queue_names: "a message names no more groups to another server than fit into a line",
-  request_options: "requests to this server with more of them are refused",
-  waiting_requests: "requests to this server are refused",
+  max_request_options: "requests to this server with more of them are refused",
+  max_waiting_requests: "requests to this server are refused",
 } as const;
 
 /** Options whose bound ends a connection, which is logged with the connection. */

@@ -47,7 +47,7 @@ interface BoundsTold {
   /** A bound took effect that nothing else is said about. */
   tell(
     bound:
-      | "last_input"
+      | "max_closing_pending"
       | "max_cache_size"
       | "max_subscription_memory"
       | "max_unauthenticated_pending"

@@ -7,8 +7,7 @@
 import type { Link } from "../model/link.ts";
 
 const NOTHING = new Uint8Array(0);
-/** What all links may hold whose transport is gone, and what each counts for besides its input. No socket bounds their number. */
-const LAST_INPUT_MOST = 64 * 1024 * 1024;
+/** What a link whose transport is gone counts for besides its input. No socket bounds their number. */
 const LINK_BYTES = 8 * 1024;
 
 export class Turns {
@@ -57,12 +56,12 @@ export class Turns {
     this.#rests.set(link, rest);
   }
 
-  /** Makes room for the last turns of a link without a transport. False: there is none. */
-  keepLast(link: Link): boolean {
+  /** Makes room for the last turns of a link without a transport. False: all would hold more than `most` bytes. */
+  keepLast(link: Link, most: number): boolean {
     if (this.#last.has(link)) return true;
     const rest = this.#rests.get(link) ?? this.#held.get(link) ?? NOTHING;
     const bytes = LINK_BYTES + rest.buffer.byteLength;
-    if (this.#lastBytes + bytes > LAST_INPUT_MOST) return false;
+    if (this.#lastBytes + bytes > most) return false;
     this.#last.set(link, bytes);
     this.#lastBytes += bytes;
     return true;

@@ -8,7 +8,6 @@ import { isOpen, type Link, type LogLines } from "../model/link.ts";
 import type { OutputHost } from "./host.ts";
 
 const MINUTE: Millis = 60_000;
-const MOST_LINES = 128;
 /** Asked for by the operator, who wants all of them; and what ends a connection comes once. */
 const UNBOUNDED: ReadonlySet<LogLevel> = new Set(["debug", "trace"]);
 
@@ -16,7 +15,7 @@ const UNBOUNDED: ReadonlySet<LogLevel> = new Set(["debug", "trace"]);
 export function mayLog(engine: OutputHost, link: Link, level: LogLevel): boolean {
   if (UNBOUNDED.has(level) || !isOpen(link)) return true;
   const lines = linesOf(engine, link);
-  if (++lines.written <= MOST_LINES) return true;
+  if (++lines.written <= engine.options.maxLogLines) return true;
   hide(engine, link, lines);
   return false;
 }
@@ -28,7 +27,7 @@ export function logViolation(engine: OutputHost, link: Link, text: string): void
     hide(engine, link, lines);
     return;
   }
-  if (lines.written < MOST_LINES) lines.violations.add(hash);
+  if (lines.written < engine.options.maxLogLines) lines.violations.add(hash);
   engine.log("error", link, text);
 }
 

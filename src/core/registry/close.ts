@@ -78,8 +78,8 @@ export function isUnfinished({ output }: RegistryHost, link: Link): boolean {
 /** Whether a link that loses its transport needs last turns, and there is room for what it holds until then. */
 export function getsLastTurns(engine: RegistryHost, link: Link): boolean {
   if (!isUnfinished(engine, link)) return false;
-  if (engine.output.turns.keepLast(link)) return true;
-  engine.output.bounds.tell("last_input", link.account.name);
+  if (engine.output.turns.keepLast(link, engine.options.maxClosingPending)) return true;
+  engine.output.bounds.tell("max_closing_pending", link.account.name);
   return false;
 }
 

@@ -164,7 +164,7 @@ export class SystemBus {
       answer: (made) => this.#sendMade(account, reply, made),
     });
     if (isTaken) return;
-    this.engine.output.bounds.tell("waiting_requests", who.name);
+    this.engine.output.bounds.tell("max_waiting_requests", who.name);
     const error = { code: 503, description: "too many requests of this account wait" };
     const body = encodeJson({ server: this.info(), error }, 0);
     this.#send(account, reply, null, utf8Bytes(body));
@@ -191,7 +191,7 @@ export class SystemBus {
       work: () => this.#payloadOf(work, accepted === "" ? null : encodingOf(accepted)),
       answer: (made) => this.#sendMade(account, subject, made),
     });
-    if (!isTaken) this.engine.output.bounds.tell("waiting_requests", account.name);
+    if (!isTaken) this.engine.output.bounds.tell("max_waiting_requests", account.name);
   }
 
   /** As `publish`, for a body that grows with the number of connections. */

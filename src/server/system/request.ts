@@ -57,19 +57,19 @@ export type Members = ValueOf<typeof REQUEST>;
 export interface BadBody {
   readonly fault: string;
   /** What it reached, if that is why. */
-  readonly bound: "json_levels" | "request_options" | null;
+  readonly bound: "json_levels" | "max_request_options" | null;
 }
 
-/** It is read in one go, for which all others wait. Operators may list many accounts. */
-const BODY_BYTES = 8 * 1024;
-const BODY_BYTES_OF_OPERATORS = 64 * 1024;
+/** Operators may list many accounts. */
+const OPERATORS_TIMES = 8;
 
-/** The members of the body; an empty body has none. */
-export function readBody(request: InternalMessage): Members | BadBody {
+/** The members of the body; an empty body has none. It is read in one go, so it may have `bytes` at most. */
+export function readBody(request: InternalMessage, bytes: number): Members | BadBody {
   const { payload, source, account } = request;
   const isOperator = source === null || source.account === account;
-  const most = isOperator ? BODY_BYTES_OF_OPERATORS : BODY_BYTES;
-  if (payload.length > most) return { fault: `more than ${most} bytes`, bound: "request_options" };
+  const most = isOperator ? OPERATORS_TIMES * bytes : bytes;
+  if (payload.length > most)
+    return { fault: `more than ${most} bytes`, bound: "max_request_options" };
   const text = latin1ToUtf8(latin1(payload, 0, payload.length));
   if (text.trim() === "") return {};
   const read = readStruct(text, REQUEST);

@@ -120,7 +120,7 @@ export class SystemServices {
   }
 
   #read(request: InternalMessage): Members | BadBody {
-    const body = readBody(request);
+    const body = readBody(request, this.#bus.engine.options.maxRequestOptions);
     const { account } = request.source ?? request;
     if (isBad(body) && body.bound !== null)
       this.#bus.engine.output.bounds.tell(body.bound, account.name);

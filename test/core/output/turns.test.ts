@@ -361,5 +361,5 @@ for (const kind of ["client", "leaf"] as const)
       assert.ok(size > 50 && size <= 65, `${size} links wait`);
       rig.settle();
     }
-    assert.match(rig.log.join("\n"), /reached last_input/);
+    assert.match(rig.log.join("\n"), /reached max_closing_pending/);
   });

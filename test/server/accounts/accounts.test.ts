@@ -150,7 +150,7 @@ test("every user may ask about himself, his account's connections and their traf
   assert.deepEqual(
     bounds.map(({ bound, account, times }) => [bound, account, times]),
     [
-      ["request_options", "A", 1],
+      ["max_request_options", "A", 1],
       ["json_levels", "A", 1],
     ],
   );
