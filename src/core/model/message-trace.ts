@@ -84,6 +84,8 @@ export interface TraceRequest {
 export class MessageTrace {
   readonly request: TraceRequest;
   readonly account: Account;
+  /** The message came from a hub. */
+  readonly isOfHub: boolean;
   /** Servers that the message was forwarded to. */
   hops = 0;
   /** Where a server that gets the message now sends its trace: `destination`, or the way back through an import. */
@@ -95,6 +97,7 @@ export class MessageTrace {
   constructor(request: TraceRequest, link: Link, subject: Latin1, error: string) {
     this.request = request;
     this.account = link.account;
+    this.isOfHub = link.leaf?.isSpoke === true;
     this.via = request.destination;
     this.#steps = [{ type: "in", link, account: link.account.name, subject, error }];
   }

@@ -19,6 +19,7 @@ export interface ServerMessage {
   /** How what `source` sent came into this account; not imported by default. */
   readonly imported?: Imported;
   readonly isMetric?: boolean;
+  readonly isOfHub?: boolean;
   /** Told how many got it. */
   readonly done?: (delivered: number) => void;
 }

@@ -12,7 +12,7 @@ const UPPER_G = 71;
 
 export function trackReply(engine: RoutingHost, link: Link, reply: Latin1): void {
   // Whoever asks chooses the reply: an answer may not be a request to JetStream.
-  if (isJetStreamRequest(reply)) return;
+  if (isJetStreamRequest(permittedAs(reply))) return;
   link.replies ??= new TrackedReplies(link.account.caches);
   link.replies.add(reply, askerOf(engine.output.current), engine.now);
 }

@@ -24,7 +24,7 @@ export function isAwaited(link: Link, subject: Latin1): boolean {
 }
 
 export function isAwaitedHere(link: Link, subject: Latin1): boolean {
-  return link.account.responses?.awaits(permittedAs(subject)) === true;
+  return link.account.responses?.awaits(subject) === true;
 }
 
 /**
@@ -76,6 +76,6 @@ export function isStrayAnswer({ account }: Link, m: Message): boolean {
   const { responses } = account;
   if (responses === null || m.bytes[m.subjectStart] !== UNDERSCORE) return false;
   if (m.bytes[m.subjectStart + 1] === UPPER_I) return false;
-  const subject = permittedAs(latin1(m.bytes, m.subjectStart, m.subjectEnd));
-  return responses.owns(subject) && !responses.awaits(subject);
+  const subject = latin1(m.bytes, m.subjectStart, m.subjectEnd);
+  return responses.owns(permittedAs(subject)) && !responses.awaits(subject);
 }

@@ -39,8 +39,8 @@ function areOfOne(one: LeafState, other: LeafState): boolean {
  * awaited here goes on to whoever asked.
  */
 function staysHere(source: Link | null, m: Message, to: Link): boolean {
-  if (source === null) return false;
   const { leaf } = to;
+  if (source === null) return m.isOfHub && m.imported !== IMPORTED_NOT && leaf?.isSpoke === true;
   if (leaf === null) {
     if (source.route !== null) return !m.isOfService;
     // The hub has sent a request to each member, whose accounts import the same services.

@@ -65,7 +65,9 @@ function boundLine(line: string, value: string, account: string): string {
   // Readers in Go take member names in any case.
   const members = Object.entries(info).filter(([name]) => name.toLowerCase() !== "acc");
   const said = Object.entries(info).filter(([name]) => name.toLowerCase() === "acc");
-  if (said.length === 1 && said[0]?.[0] === "acc" && said[0][1] === account) return line;
+  // Of a member that comes twice, however it is spelt, some readers take the first.
+  const isOnce = value.split('"acc"').length === 2 && !/\\u00[46][13]/.test(value);
+  if (isOnce && said.length === 1 && said[0]?.[0] === "acc" && said[0][1] === account) return line;
   // Escapes may have stood for characters that are no bytes: they stay escapes.
   const json = JSON.stringify({ acc: account, ...Object.fromEntries(members) }).replace(
     /[\u0100-\uffff]/g,

@@ -59,6 +59,7 @@ export class PublishQueue {
     frame(engine, m, message);
     m.imported = message.imported ?? IMPORTED_NOT;
     m.isMetric = message.isMetric === true;
+    m.isOfHub = message.isOfHub === true;
     const match = message.account.resolve(m);
     const delivered = deliver(engine, message.source, m, match);
     m.release();

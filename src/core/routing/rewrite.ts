@@ -9,7 +9,7 @@ import { copyOf } from "../bytes/ascii.ts";
 import { type BufferPool, Slab } from "../bytes/pool.ts";
 import { copyBytes } from "../model/outbox.ts";
 import type { ServiceExportSpec } from "../model/exports.ts";
-import { IMPORTED_AS_REQUEST, Message } from "../model/message.ts";
+import { IMPORTED_AS_ANSWER, IMPORTED_AS_REQUEST, Message } from "../model/message.ts";
 
 /** Chains of imports are refused by configuration long before; this is the last line of defence. */
 const DEPTH_MAX = 32;
@@ -50,6 +50,7 @@ class View {
 export class Rewriter {
   readonly #pool: BufferPool;
   readonly #views: View[] = [];
+  #first: Message | null = null;
   /** How many rewritten messages are being delivered, one inside the other. */
   depth = 0;
 
@@ -69,6 +70,7 @@ export class Rewriter {
     offer: ServiceExportSpec | null = null,
   ): Message | null {
     if (this.depth >= DEPTH_MAX) return null;
+    if (this.depth === 0) this.#first = m;
     let view = this.#views[this.depth];
     if (view === undefined) this.#views.push((view = new View()));
     this.depth++;
@@ -78,6 +80,7 @@ export class Rewriter {
     out.imported = offer === null ? m.imported : IMPORTED_AS_REQUEST;
     out.trace = m.trace;
     out.isMetric = m.isMetric;
+    out.isOfHub = m.isOfHub;
     out.wire = null;
     return out;
   }
@@ -89,6 +92,18 @@ export class Rewriter {
   cameThrough(offer: ServiceExportSpec): boolean {
     for (let i = 0; i < this.depth; i++) if (this.#views[i]?.offer === offer) return true;
     return false;
+  }
+
+  /** The message at hand as its sender wrote it, before all mappings and imports. */
+  asSent(m: Message): Message {
+    return this.depth === 0 ? m : (this.#first ?? m);
+  }
+
+  /** Whether the message at hand was the answer of a service somewhere on its way. */
+  get wasAnswer(): boolean {
+    return this.#views.some(
+      ({ message }, i) => i < this.depth && message.imported === IMPORTED_AS_ANSWER,
+    );
   }
 
   /** The message that `leave` would end. */

@@ -11,6 +11,7 @@ import { deliver } from "./deliver.ts";
 import type { SubjectBytes } from "./rewrite.ts";
 import { hashBytes } from "../subject/hash.ts";
 import type { Link } from "../model/link.ts";
+import { deliverOrAnswer } from "./publish.ts";
 
 const PREFIX = "$JS.ACK.";
 const DOLLAR = 36;
@@ -23,6 +24,14 @@ const DOTS_BEFORE = 8;
 export interface StoredNames {
   readonly subject: SubjectBytes;
   readonly reply: Uint8Array;
+}
+
+/** HOT PATH. The last step for whatever another server sends. Interest that changed is announced before `m` can overtake it. */
+export function takeFromPeer(engine: RoutingHost, link: Link, m: Message, match: Match): void {
+  if (m.replyEnd !== 0 && m.bytes[m.replyStart] === DOLLAR) {
+    engine.output.announcer.announceNow();
+    deliverFromPeer(engine, link, m, match);
+  } else deliverOrAnswer(engine, link, m, match);
 }
 
 /** Delivers `m`, which `source` may have sent with the subject that it was stored under. */
@@ -59,7 +68,7 @@ export function storedNames(
 }
 
 /** Where the `@` stands before the stored subject, or -1. */
-export function storedAt(m: Message): number {
+function storedAt(m: Message): number {
   const { bytes, replyStart, replyEnd } = m;
   if (replyEnd === 0 || bytes[replyStart] !== DOLLAR) return -1;
   if (latin1(bytes, replyStart, Math.min(replyEnd, replyStart + PREFIX.length)) !== PREFIX)

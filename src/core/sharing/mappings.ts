@@ -11,7 +11,7 @@ import { KIND_CLIENT } from "../model/kinds.ts";
 import type { Link } from "../model/link.ts";
 import type { Message } from "../model/message.ts";
 import type { MessageTrace } from "../model/message-trace.ts";
-import { admit, deliverOrAnswer } from "../routing/publish.ts";
+import { admit } from "../routing/publish.ts";
 import { KEEP_REPLY } from "../routing/rewrite.ts";
 import type { CacheShare } from "../subject/cache-budget.ts";
 import { MatchCache, type SubjectBytes, type Weighed } from "../subject/match-cache.ts";
@@ -22,6 +22,7 @@ import { compileTransform, type SubjectTransform } from "../subject/transform.ts
 import type { Account, Mappings } from "../model/account.ts";
 import type { MappingSpec } from "../model/account-spec.ts";
 import { traceOperation } from "../output/trace.ts";
+import { takeFromPeer } from "../routing/stored-subject.ts";
 
 const MAPPED_BYTES = 100;
 
@@ -99,7 +100,7 @@ export class AccountMappings implements Mappings {
     // A leaf that named no queue group could not know those of the new subject.
     if (mapped.queues !== null && mapped.queues.length === 0) mapped.queues = null;
     if (link.kind === KIND_CLIENT) admit(engine, link, mapped);
-    else deliverOrAnswer(engine, link, mapped, link.account.resolve(mapped));
+    else takeFromPeer(engine, link, mapped, link.account.resolve(mapped));
     engine.router.rewriter.leave();
     return true;
   }

@@ -23,6 +23,7 @@ import { mappingsOf } from "./mappings.ts";
 import { isAck, type Response, responsesOf } from "./responses.ts";
 import { TraceCrossing } from "./trace-crossing.ts";
 import { removeSubscription } from "../registry/subscriptions.ts";
+import { permittedAs } from "../subject/gateway.ts";
 
 export class ServiceImport implements Receiver {
   /** The local subjects that are imported. */
@@ -82,7 +83,7 @@ export class ServiceImport implements Receiver {
     const exporter = this.#exporter;
     let subject = this.#target ?? (this.#targets as RewriteCache).of(m);
     subject = mappingsOf(exporter)?.choose(subject) ?? subject;
-    if (isJetStreamAction(subject.text) && isInAnothersName(source, m)) return 0;
+    if (isJetStreamAction(subject.text) && isInAnothersName(engine, source, m)) return 0;
     const { latency } = this.#offer;
     const traced = latency === null || m.isMetric ? null : sampled(engine, latency, m);
     const measurement =
@@ -157,14 +158,19 @@ export class ServiceImport implements Receiver {
  * Whether a message reaches JetStream under a local name by no will of its sender: an answer goes where the
  * requester said, and a delivery where its consumer's maker said.
  */
-function isInAnothersName(source: Link | null, m: Message): boolean {
+function isInAnothersName({ router }: SharingHost, source: Link | null, view: Message): boolean {
+  if (router.rewriter.wasAnswer) return true;
+  const m = router.rewriter.asSent(view);
   const subject = latin1(m.bytes, m.subjectStart, m.subjectEnd);
   // JetStream's own names are refused as replies and destinations before they come here.
   if (isJetStreamAction(subject)) return false;
   if (source?.isAnswering === true || subject.startsWith("_R_.")) return true;
   if (source?.kind === KIND_CLIENT) return false;
   // What JetStream on another server delivers has no reply, or one that acknowledges it.
-  return m.replyEnd === 0 || latin1(m.bytes, m.replyStart, m.replyEnd).startsWith(JETSTREAM_PREFIX);
+  return (
+    m.replyEnd === 0 ||
+    permittedAs(latin1(m.bytes, m.replyStart, m.replyEnd)).startsWith(JETSTREAM_PREFIX)
+  );
 }
 
 /** From the local subject of a request to the exporter's; the import's transform read backwards. */

@@ -55,7 +55,9 @@ export function hashedEntries(
   accounts: HashedAccounts,
 ): readonly string[] {
   return entries.map((entry) => {
-    const resolved = withAccountHashes(entry, accounts);
-    return typeof resolved === "string" ? resolved : entry;
+    // A queue group may follow the subject, and a function may hold blanks.
+    const end = /\}\}[ \t]/.exec(entry)?.index ?? entry.length;
+    const resolved = withAccountHashes(entry.slice(0, end + 2), accounts);
+    return typeof resolved === "string" ? resolved + entry.slice(end + 2) : entry;
   });
 }

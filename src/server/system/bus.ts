@@ -17,6 +17,7 @@ import {
   type InternalMessage,
   type Latin1,
   type LogLevel,
+  type MessageTrace,
   type Subscription,
   type Work,
 } from "../../core/index.ts";
@@ -62,6 +63,7 @@ export class SystemBus {
   readonly engine: Engine;
   readonly #host: SystemBusHost;
   readonly #own = new Set<Subscription>();
+  #refused: { readonly at: number; readonly body: Uint8Array } | null = null;
   #seq = 0;
   #lastSid = 0;
 
@@ -117,7 +119,7 @@ export class SystemBus {
     const to = utf8ToLatin1(subject);
     if (account === null) return;
     if (!this.#isHeard(account, to)) return;
-    this.#send(account, to, null, utf8Bytes(encodeJson(make(), 0)), reply);
+    this.#send(account, to, null, utf8Bytes(encodeJson(make(), 0)), { reply });
   }
 
   #isHeard(account: Account, subject: Latin1): boolean {
@@ -165,9 +167,16 @@ export class SystemBus {
     });
     if (isTaken) return;
     this.engine.output.bounds.tell("max_waiting_requests", who.name);
+    this.#send(account, reply, null, this.#refusal());
+  }
+
+  /** Made once for all that are refused in one call of the engine: a flood of requests costs little. */
+  #refusal(): Uint8Array {
+    const at = this.engine.now;
+    if (this.#refused?.at === at) return this.#refused.body;
     const error = { code: 503, description: "too many requests of this account wait" };
-    const body = encodeJson({ server: this.info(), error }, 0);
-    this.#send(account, reply, null, utf8Bytes(body));
+    this.#refused = { at, body: utf8Bytes(encodeJson({ server: this.info(), error }, 0)) };
+    return this.#refused.body;
   }
 
   /**
@@ -175,7 +184,7 @@ export class SystemBus {
    * asks for. `bytes`: what waits for it in memory.
    */
   publishEncoded(
-    account: Account,
+    { account, isOfHub }: MessageTrace,
     subject: Latin1,
     { accepted, bytes }: { readonly accepted: string; readonly bytes: number },
     make: () => Work<Json>,
@@ -189,7 +198,7 @@ export class SystemBus {
       text: null,
       bytes: QUESTION_BYTES + bytes,
       work: () => this.#payloadOf(work, accepted === "" ? null : encodingOf(accepted)),
-      answer: (made) => this.#sendMade(account, subject, made),
+      answer: (made) => this.#sendMade(account, subject, made, isOfHub),
     });
     if (!isTaken) this.engine.output.bounds.tell("max_waiting_requests", account.name);
   }
@@ -208,8 +217,8 @@ export class SystemBus {
     });
   }
 
-  #sendMade(account: Account, subject: Latin1, made: Payload | null): void {
-    if (made !== null) this.#send(account, subject, made.header, made.bytes);
+  #sendMade(account: Account, subject: Latin1, made: Payload | null, isOfHub = false): void {
+    if (made !== null) this.#send(account, subject, made.header, made.bytes, { isOfHub });
   }
 
   *#payloadOf(make: () => Work<Answer | null>, encoding: Encoding | null): Work<Payload | null> {
@@ -229,12 +238,12 @@ export class SystemBus {
     subject: Latin1,
     header: Uint8Array | null,
     payload: Uint8Array,
-    reply: Latin1 = "",
+    { reply = "", isOfHub = false }: { readonly reply?: Latin1; readonly isOfHub?: boolean } = {},
   ): void {
     this.#trace(() => `[PUB ${latin1ToUtf8(subject)}  ${payload.length}]`);
     this.#trace(() => `MSG_PAYLOAD: [${this.#shown(payload)}]`);
     this.engine.publish(
-      { account, subject, reply, header, payload, source: null, queues: null },
+      { account, subject, reply, header, payload, source: null, queues: null, isOfHub },
       now(),
     );
   }

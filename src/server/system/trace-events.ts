@@ -24,7 +24,7 @@ export function publishTrace(bus: SystemBus, trace: MessageTrace): void {
     trace.steps.length,
   );
   const waits = { accepted, bytes: things * STEP_BYTES + trace.request.headerSize };
-  bus.publishEncoded(trace.account, destination, waits, () => traceJson(bus, trace));
+  bus.publishEncoded(trace, destination, waits, () => traceJson(bus, trace));
 }
 
 function* traceJson(bus: SystemBus, trace: MessageTrace): Work<JsonObject> {

@@ -195,6 +195,8 @@ test("a subject that begins like an awaited answer is none", () => {
   const reply = /[LH]MSG svc (_R_\S+) /.exec(rig.textOf(link.id))?.[1] ?? "none";
   rig.send(link, `LMSG ${reply}.x 1\r\nx\r\nLMSG ${reply}x 1\r\nx\r\n`);
   assert.doesNotMatch(rig.textOf(requester.id), /MSG box/);
+  rig.send(link, `LMSG _GR_.abcdef.ghijkl.${reply} 0\r\n\r\n`);
+  assert.equal(link.leaf?.refusedIn, 3);
   rig.send(link, `LMSG ${reply} 1\r\nr\r\n`);
   assert.match(rig.textOf(requester.id), /MSG box 1 1\r\nr/);
 });

@@ -25,12 +25,11 @@ import { hasWildcard } from "../../subject/subject.ts";
 import { filtered } from "../../routing/crossing-filter.ts";
 import { LINE_ROOM, mayBeReserved } from "../../routing/deliver-one.ts";
 import { enterAsAccount } from "../../routing/leaf-identity.ts";
-import { deliverOrAnswer } from "../../routing/publish.ts";
 import { mayAnswer, trackGatewayReply } from "../../routing/answers.ts";
 import { mayAskForTrace, acceptTraced } from "../../routing/trace-request.ts";
 import { gotPong } from "../../output/deadlines.ts";
 import { logPeerError } from "../../output/peer-text.ts";
-import { deliverFromPeer, storedAt } from "../../routing/stored-subject.ts";
+import { takeFromPeer } from "../../routing/stored-subject.ts";
 import { LeafHandshake } from "./handshake.ts";
 import { awaitedBy, expectAnswers, isAnswer, isAwaitedHere } from "../../routing/awaited.ts";
 import { loopText, reactToError } from "./errors.ts";
@@ -44,7 +43,6 @@ import { send, fail, refuse } from "../../output/send.ts";
 import { removeSubscription } from "../../registry/subscriptions.ts";
 
 const LOOP_DELAY = 30_000;
-const DOLLAR = 36;
 const PONG_BYTES = 6;
 
 export class LeafProtocol extends BaseProtocol implements Protocol {
@@ -159,12 +157,7 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
     const { account } = link;
     if (m.replyEnd !== 0 && trackGatewayReply(engine, link, m)) this.#awaitsAnswers(link);
     if (account.mappings?.take(link, m) === true) return;
-    if (m.replyEnd !== 0 && m.bytes[m.replyStart] === DOLLAR && storedAt(m) >= 0) {
-      engine.output.announcer.announceNow();
-      deliverFromPeer(engine, link, m, match);
-      return;
-    }
-    deliverOrAnswer(engine, link, m, match);
+    takeFromPeer(engine, link, m, match);
   }
 
   /** Who passes on what came through a gateway wants the answers, also where permissions kept it from saying so. */

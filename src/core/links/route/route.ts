@@ -31,9 +31,8 @@ import type { Protocol } from "../../protocol/parser.ts";
 import { describeFault, NO_QUEUES, readMessageLine } from "../../protocol/message-line.ts";
 import { ROUTE_VERBS, type Verb } from "../../protocol/verbs.ts";
 import { trackGatewayReply } from "../../routing/answers.ts";
-import { deliverOrAnswer } from "../../routing/publish.ts";
 import { acceptTraced, mayAskForTrace } from "../../routing/trace-request.ts";
-import { deliverFromPeer, storedAt } from "../../routing/stored-subject.ts";
+import { takeFromPeer } from "../../routing/stored-subject.ts";
 import { RouteHandshake } from "./handshake.ts";
 import { removeSubscription } from "../../registry/subscriptions.ts";
 import { refuse, send } from "../../output/send.ts";
@@ -43,7 +42,6 @@ import { isStrayAnswer } from "../../routing/awaited.ts";
 const PAYLOAD_MOST = 65 * 1024 * 1024;
 const CAPITAL_C = 67;
 const SMALL_C = 99;
-const DOLLAR = 36;
 const IRREGULAR_BLANKS = /[\t\r]| {2}/;
 
 export class RouteProtocol extends BaseProtocol implements Protocol {
@@ -136,10 +134,7 @@ export class RouteProtocol extends BaseProtocol implements Protocol {
     if (isStrayAnswer(link, m)) return;
     const match = link.account.resolve(m);
     if (m.replyEnd !== 0) trackGatewayReply(engine, link, m);
-    if (m.replyEnd !== 0 && m.bytes[m.replyStart] === DOLLAR && storedAt(m) >= 0) {
-      engine.output.announcer.announceNow();
-      deliverFromPeer(engine, link, m, match);
-    } else deliverOrAnswer(engine, link, m, match);
+    takeFromPeer(engine, link, m, match);
   }
 
   /** What stood on the line before the subject. */

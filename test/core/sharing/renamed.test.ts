@@ -1,0 +1,85 @@
+/** A rule about a message holds under every name that mappings and imports give it on its way. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { defineAccounts, emptySpec, type Link } from "../../../src/core/index.ts";
+import { hashedEntries } from "../../../src/core/subject/account-hash.ts";
+import { PLACE, Rig } from "../rig.ts";
+
+const service = (account: string, subject: string, to: string) =>
+  ({ kind: "service", account, subject, to, share: false }) as const;
+const mapping = (source: string, subject: string) => ({
+  source,
+  destinations: [{ subject, weight: 100, cluster: "" }],
+});
+
+/** JetStream is in account A. B has it as `JSA.>`, and C has that as `K.>`. */
+class Aliases extends Rig {
+  constructor() {
+    super({}, {}, { a: { account: "A" }, b: { account: "B" }, c: { account: "C" } });
+    const help = service("A", "help", "help");
+    const imports = ["JSA.>", "$JS.x.API.>"].map((to) => service("A", "$JS.API.>", to));
+    const mappings = [mapping("m.>", "$JS.x.API.>"), mapping("deliver", "local")];
+    defineAccounts(this.engine, [
+      emptySpec("A"),
+      { ...emptySpec("B"), imports: [help, ...imports], mappings },
+      { ...emptySpec("C"), imports: [help, service("B", "JSA.>", "K.>")] },
+    ]);
+  }
+
+  join(kind: "client" | "leaf", user: string, text: string): Link {
+    const link = this.engine.open(kind, PLACE, this.now);
+    this.send(link, `CONNECT {"user":"${user}","name":"n","headers":true}\r\n${text}`);
+    return link;
+  }
+}
+
+for (const [user, subject] of [
+  ["b", "JSA.X"],
+  ["b", "m.X"],
+  ["c", "K.X"],
+] as const) {
+  test(`an answer to ${subject} is no request to JetStream`, () => {
+    const rig = new Aliases();
+    const a = rig.join("client", "a", "SUB help 1\r\nSUB $JS.> 2\r\n");
+    const asking = rig.join("client", user, `PUB help ${subject} 0\r\n\r\n`);
+    const [reply] = /_R_\S+/.exec(rig.textOf(a.id)) ?? assert.fail("no request");
+    rig.send(a, `PUB ${reply} 0\r\n\r\n`);
+    assert.doesNotMatch(rig.textOf(a.id), /\$JS\.API\.X/);
+    rig.send(asking, `PUB ${subject} 0\r\n\r\n`);
+    assert.match(rig.textOf(a.id), /\$JS\.API\.X/);
+  });
+
+  test(`a delivery to ${subject} is no request to JetStream`, () => {
+    const rig = new Aliases();
+    const a = rig.join("client", "a", "SUB $JS.> 1\r\n");
+    const leaf = rig.join("leaf", user, "");
+    for (const reply of ["", "$JS.FC.a ", "_GR_.aaaaaa.bbbbbb.$JS.ACK.a "])
+      rig.send(leaf, `LMSG ${subject} ${reply}0\r\n\r\n`);
+    assert.doesNotMatch(rig.textOf(a.id), /\$JS\.API\.X/);
+    rig.send(leaf, `LMSG ${subject} inbox 0\r\n\r\n`);
+    assert.match(rig.textOf(a.id), /\$JS\.API\.X/);
+  });
+}
+
+test("a delivery that is mapped keeps its stored subject, and can be acknowledged", () => {
+  const rig = new Aliases();
+  const b = rig.join("client", "b", "SUB local 1\r\n");
+  rig.join("leaf", "b", "LMSG deliver $JS.ACK.S.C.1.1.1.1.0@o.x 0\r\n\r\n");
+  assert.ok(rig.textOf(b.id).includes("MSG o.x 1 $JS.ACK.S.C.1.1.1.1.0 0\r\n"));
+});
+
+test("a requester's account that is named twice is named once", () => {
+  for (const name of ["acc", "a\\u0063c"]) {
+    const rig = new Aliases();
+    const b = rig.join("client", "b", "SUB x 1\r\n");
+    const header = `NATS/1.0\r\nNats-Request-Info: {"${name}":"SYS","acc":"B"}\r\n\r\n`;
+    rig.join("leaf", "b", `HMSG x r ${header.length} ${header.length}\r\n${header}\r\n`);
+    assert.match(rig.textOf(b.id), /Info: \{"acc":"B"\}/);
+  }
+});
+
+test("an account's hash holds in an entry for a queue group", () => {
+  const entries = ["a.{{account-hash()}}", "a.{{ account-hash() }} q"];
+  const [plain, queue] = hashedEntries(entries, { account: "A" });
+  assert.equal(queue, `${plain} q`);
+});
