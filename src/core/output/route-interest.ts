@@ -84,8 +84,8 @@ export function tellDifference(
   const { members } = account.interest;
   if (members === null) return;
   for (const [entry, origin, weight] of known(link, members)) {
-    const was = before?.allowsAnnouncement(entry.subject) !== false;
-    const is = link.route?.importFilter?.allowsAnnouncement(entry.subject) !== false;
+    const was = before?.allowsSubscription(entry.subject, "") !== false;
+    const is = link.route?.importFilter?.allowsSubscription(entry.subject, "") !== false;
     if (was !== is) write(engine, link, account, entry, origin, is ? weight : 0);
   }
 }
@@ -151,7 +151,7 @@ function tell(
   origin: Latin1,
   weight: number,
 ): void {
-  if (link.route?.importFilter?.allowsAnnouncement(entry.subject) === false) return;
+  if (link.route?.importFilter?.allowsSubscription(entry.subject, "") === false) return;
   write(engine, link, account, entry, origin, weight);
 }
 

@@ -5,7 +5,7 @@
  *
  * A connection of one account names none.
  */
-import { latin1, type Latin1, utf8ToLatin1 } from "../bytes/ascii.ts";
+import { latin1, type Latin1 } from "../bytes/ascii.ts";
 import type { RoutingHost } from "./host.ts";
 import type { Account } from "../model/account.ts";
 import type { Link } from "../model/link.ts";
@@ -14,7 +14,8 @@ import { IMPORTED_NOT, type Message } from "../model/message.ts";
 import { copyBytes } from "../model/outbox.ts";
 import { traceDelivery } from "../output/trace.ts";
 import { appendPayload, countOut, LINE_ROOM, MSG_AND_BLANK, SLICE_MIN } from "./deliver-one.ts";
-import { writeArguments } from "./server-frame.ts";
+import { originOf, writeArguments } from "./server-frame.ts";
+import { isExported } from "./permits.ts";
 
 const UPPER_H = 72;
 const UPPER_R = 82;
@@ -28,7 +29,7 @@ export function frameToRoute(
   groups: readonly QueueGroup[] | null,
 ): number {
   const { route, out } = link;
-  if (route === null) return 0;
+  if (route === null || !isExported(link, m, "")) return 0;
   const origin = m.imported === IMPORTED_NOT && route.knowsOrigins ? originOf(source) : "";
   if (origin !== "" || (m.headerEnd !== 0 && !link.headers)) {
     writeSlowly(engine, link, m, account, origin, groups);
@@ -58,13 +59,6 @@ export function frameToRoute(
     traceDelivery(engine, link, m, null, groups, names.join(" "));
   }
   return 1;
-}
-
-function originOf(source: Link | null): Latin1 {
-  if (source === null) return "";
-  return source.leaf === null
-    ? (source.route?.origin ?? "")
-    : utf8ToLatin1(source.leaf.remoteCluster);
 }
 
 /** LMSG, which always says how long the header is, and messages for a peer that knows no headers. */

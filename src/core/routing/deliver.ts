@@ -260,7 +260,7 @@ function deliverToServer(
   link: Link,
   groups: readonly QueueGroup[] | null,
 ): number {
-  if (groups !== null && groups.length > 1) groups = fitting(engine, m, link, groups);
+  if (groups !== null && groups.length > 1) groups = fitting(engine, source, m, link, groups);
   const leaf = link.leaf;
   if (leaf === null) return deliverToRoute(engine, source, m, match, link, groups);
   if (leaf.filter !== null) return sendFiltered(engine, m, match, link, groups);

@@ -38,6 +38,9 @@ export function* explainMember(
 }
 
 function* explainOut(account: Account, subject: Latin1, member: Member, link: Link): Work<Verdict> {
+  if (link.route?.exportFilter?.allows(subject) === false) {
+    return stopped("export", `cluster { permissions { export } } forbids ${goQuote(subject)}`);
+  }
   const there: Subscription[] = [];
   for (const { values } of account.sublist.buckets(subject)) {
     yield* each(values, (sub) => {
@@ -45,9 +48,6 @@ function* explainOut(account: Account, subject: Latin1, member: Member, link: Li
     });
   }
   if (there.length === 0) {
-    if (link.route?.exportFilter?.allows(subject) === false) {
-      return stopped("export", `cluster { permissions { export } } forbids ${goQuote(subject)}`);
-    }
     const what = `no client or leaf node there has asked for ${goQuote(subject)}`;
     return stopped("no-interest", `${quoteText(member.name)}: ${what}`);
   }
@@ -70,7 +70,7 @@ function* explainIn(account: Account, subject: Latin1, member: Member, link: Lin
     isSubset(subject, entry.subject) ? entry : undefined,
   );
   const filter = link.route?.importFilter ?? null;
-  if (told.some((entry) => filter?.allowsAnnouncement(entry.subject) !== false)) {
+  if (told.some((entry) => filter?.allowsSubscription(entry.subject, "") !== false)) {
     return { crosses: true, reasons: [], note: "" };
   }
   if (told.length > 0) {

@@ -1,4 +1,4 @@
-/** What the permissions of a leaf link let out to its peer. */
+/** What the permissions of a leaf link or a route let out to its peer. */
 import { goQuote, latin1, type Latin1 } from "../bytes/ascii.ts";
 import type { Link, Subscription } from "../model/link.ts";
 import type { Match, QueueGroup } from "../model/match.ts";
@@ -55,6 +55,14 @@ export function permitsQueue(
     return false;
   }
   return true;
+}
+
+/** HOT PATH. What `cluster { permissions { export } }` says: interest in a wildcard may stand for subjects that it denies. */
+export function isExported({ route }: Link, m: Message, queue: Latin1): boolean {
+  const filter = route === null ? null : route.exportFilter;
+  if (filter === null) return true;
+  const subject = latin1(m.bytes, m.subjectStart, m.subjectEnd);
+  return filter.allows(subject) && (queue === "" || !filter.denies(subject, queue));
 }
 
 function hasPlain(match: Match, link: Link): boolean {

@@ -9,7 +9,7 @@ import type { QueueGroup } from "../model/match.ts";
 import type { RoutingHost } from "./host.ts";
 import type { Link, Subscription } from "../model/link.ts";
 import type { Message } from "../model/message.ts";
-import { permitsQueue } from "./permits.ts";
+import { isExported, permitsQueue } from "./permits.ts";
 import { isEcho } from "./crossing.ts";
 import { deliverToSub, mayBeReserved } from "./deliver-one.ts";
 import { deliverTraced } from "./deliver-traced.ts";
@@ -116,7 +116,7 @@ function mayCross(
   sub: Subscription,
 ): boolean {
   const { link } = sub;
-  if (link.state !== "active" || sub.closed) return false;
+  if (link.state !== "active" || sub.closed || !isExported(link, m, sub.queue)) return false;
   if (link.leaf === null) return sub.origin === "" || sub.origin !== clusterOf(source);
   return !(link.checksDelivery || mayBeReserved(m)) || permitsQueue(engine, link, m, sub);
 }

@@ -13,6 +13,7 @@ import { Slab } from "../bytes/pool.ts";
 import { type Batch, copyBytes, type Outbox } from "../model/outbox.ts";
 import type { Message } from "../model/message.ts";
 import { SLICE_MIN } from "./deliver-one.ts";
+import { isExported } from "./permits.ts";
 
 const DOLLAR = 36;
 const UNDERSCORE = 95;
@@ -48,6 +49,7 @@ export class Run {
     const isRouted = single !== null && single.link.route !== null;
     // A leaf node's cluster is named to other members, and what one of them says goes to no other.
     if (isRouted && source.kind.isServer) return;
+    if (isRouted && !isExported(single.link, m, "")) return;
     this.#subs = fan !== null ? fan.subs : isRouted ? result.leaves : result.singles;
     if (!this.#subs.every((sub) => takes(sub, source))) return;
     if (this.#engine.options.noStall && this.#subs.some((sub) => sub.link.full)) return;

@@ -3,9 +3,10 @@ import type { Slab } from "../bytes/pool.ts";
 import type { QueueGroup } from "../model/match.ts";
 import type { Message } from "../model/message.ts";
 import { copyBytes } from "../model/outbox.ts";
-import { writeRest, writeSizes } from "./deliver-one.ts";
+import { LINE_ROOM, writeRest, writeSizes } from "./deliver-one.ts";
 import type { RoutingHost } from "./host.ts";
 import type { Link } from "../model/link.ts";
+import { type Latin1, utf8ToLatin1 } from "../bytes/ascii.ts";
 
 /** `subject [reply ]size` or, with groups, `subject | q1 size` / `subject + reply q1 size`; then the payload up to `end`. */
 export function writeArguments(
@@ -37,8 +38,6 @@ export function writeArguments(
 
 /** A peer does not tell its `max_control_line`: it is taken to have ours, or the default. */
 const USUAL_LINE = 4096;
-/** For verb and sizes, and the names of account and origin on a route. */
-const HEAD_ROOM = 512;
 
 /**
  * The groups whose names fit into a line, the shortest first. For a longer line the peer would close the link, and all would
@@ -46,17 +45,29 @@ const HEAD_ROOM = 512;
  */
 export function fitting(
   engine: RoutingHost,
+  source: Link | null,
   m: Message,
   link: Link,
   groups: readonly QueueGroup[],
 ): readonly QueueGroup[] {
   const most = Math.max(USUAL_LINE, engine.options.maxControlLine) * link.kind.controlLines;
-  let room = most - HEAD_ROOM - (m.subjectEnd - m.subjectStart) - (m.replyEnd - m.replyStart);
+  const { account } = groups[0]?.subs[0] ?? link;
+  const names = link.route === null ? 0 : account.wireName.length + originOf(source).length;
+  let room =
+    most - LINE_ROOM - names - (m.subjectEnd - m.subjectStart) - (m.replyEnd - m.replyStart);
   let needed = 0;
   for (const { name } of groups) needed += name.length + 1;
   if (needed <= room) return groups;
-  engine.output.bounds.tell("queue_names", (groups[0]?.subs[0] ?? link).account.name);
+  engine.output.bounds.tell("queue_names", account.name);
   return groups
     .toSorted((a, b) => a.name.length - b.name.length)
     .filter(({ name }, i) => (room -= name.length + 1) >= 0 || i === 0);
+}
+
+/** The cluster of the leaf node that a message came from, as routes name it. */
+export function originOf(source: Link | null): Latin1 {
+  if (source === null) return "";
+  return source.leaf === null
+    ? (source.route?.origin ?? "")
+    : utf8ToLatin1(source.leaf.remoteCluster);
 }

@@ -87,7 +87,8 @@ function changePermissions(
   for (const account of accountsOn(engine, link)) tellDifference(engine, link, account, before);
   const { exportFilter } = route;
   for (const sub of link.subs?.values() ?? [])
-    if (exportFilter?.allowsAnnouncement(sub.subject) === false) removeSubscription(engine, sub);
+    if (exportFilter?.allowsSubscription(sub.subject, "") === false)
+      removeSubscription(engine, sub);
 }
 
 export function setPermissions(route: RouteState, permissions: RouteOptions["permissions"]): void {

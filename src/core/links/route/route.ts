@@ -244,7 +244,7 @@ export class RouteProtocol extends BaseProtocol implements Protocol {
     }
     link.lastActivity = engine.now;
     const subject = this.#token(bytes, first);
-    if (route.exportFilter?.allowsAnnouncement(subject) === false) {
+    if (route.exportFilter?.allowsSubscription(subject, "") === false) {
       const quoted = goQuote(subject);
       engine.log("debug", link, `Can not export ${quoted}, ignoring remote subscription request`);
       return;

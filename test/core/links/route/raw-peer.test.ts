@@ -150,6 +150,21 @@ test("permissions say what members are told, and what is taken from them", () =>
   equal(route.subs?.size, 0);
 });
 
+test("no wildcard gets past the permissions of a cluster", () => {
+  const rules = { allow: ["*.1"], deny: ["no.>"] };
+  const member = new Mesh().member("S1", {
+    route: { permissions: { import: rules, export: rules } },
+  });
+  const route = accept(member);
+  member.feed(route, `${HELLO}RS+ $G >\r\nRS+ $G *.1\r\n`);
+  const thrice = (subject: string): string => `PUB ${subject} 0\r\n\r\n`.repeat(3);
+  member.client(["ok.1", "no.1", "ok.2"].map(thrice).join(""));
+  equal(member.taken(route), "RMSG $G ok.1 0\r\n\r\n".repeat(3));
+  member.feed(route, "RS+ $G *.1 q 1000\r\n");
+  const here = member.client(`SUB > q 1\r\n${thrice("no.1")}`);
+  deepEqual([member.taken(route), member.taken(here)], ["", "MSG no.1 1 0\r\n\r\n".repeat(3)]);
+});
+
 test("an account gets a connection of its own once every member has agreed", () => {
   const member = new Mesh().member("S1", { route: { poolSize: 1 } });
   const route = accept(member);
