@@ -14,7 +14,7 @@ export {
 } from "./operator-accounts.ts";
 export * from "./auth-callout.ts";
 export * from "./base64.ts";
-export { CALLOUT_SUBJECT, withDefaults } from "./callout-denials.ts";
+export { CALLOUT_SUBJECT, withDefaults, withhold } from "./callout-denials.ts";
 export { CurveKey, loadSealing } from "./curve-key.ts";
 export * from "./claims-service.ts";
 export * from "./creds.ts";

@@ -6,6 +6,7 @@ import {
   evictionBy,
   grantOf,
   withDefaults,
+  withhold,
   type AccountClaimsView,
   type OperatorAccounts,
 } from "../../auth/index.ts";
@@ -86,7 +87,19 @@ function judgement(
     if (permissions && user !== null && grant?.defaulted === true) {
       engine.updateUser(link, withDefaults(user, defaults));
     }
+    keepFromCallout(engine, link, after.claims.authorization.authUsers);
   };
+}
+
+/** Whoever was there before an auth callout began, or is its service no more, must not read the passwords in its questions. */
+function keepFromCallout(engine: Engine, link: Link, authUsers: readonly string[]): void {
+  const { user } = link;
+  const grant = user === null ? null : grantOf(user);
+  if (user === null || grant === null || grant.withheld === "user" || !isOpen(link)) return;
+  if (authUsers.length === 0 || authUsers.includes(grant.publicKey)) return;
+  // A leaf link keeps the permissions that it came with.
+  if (link.leaf === null) engine.updateUser(link, withhold(user, "user"));
+  else evict(engine, link, "authorization");
 }
 
 function evict(engine: Engine, link: Link, error: WireErrorName): void {

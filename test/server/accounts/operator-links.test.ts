@@ -6,7 +6,7 @@ import { utf8ToLatin1 } from "../../../src/core/index.ts";
 import type { Server, StartOptions } from "../../../src/server/index.ts";
 import { Key } from "../../auth/fixtures.ts";
 import { userToken } from "../../auth/tokens.ts";
-import { Operator, credsFile, present, push, user } from "../operators.ts";
+import { Operator, credsFile, present, push, request, user } from "../operators.ts";
 import { logged, until } from "../peers.ts";
 import { directory } from "../../../src/testing/directory.ts";
 
@@ -85,6 +85,29 @@ test("leaf nodes are connections of their account: they use them up, and go with
   await allow(0);
   await client.until(/maximum account active connections exceeded/);
   await logged(log, /Leafnode Error 'maximum account active connections exceeded'/);
+});
+
+test("whoever was there before an auth callout began reads none of its questions", async (t) => {
+  const [above, below] = [new Operator(), new Operator()];
+  const there = above.account();
+  const { server } = await above.start(t, { leafnodes });
+  const lower = await below.start(
+    t,
+    remote(server.inner.leafPort, below.account(), credsFile(there).path),
+  );
+  await lower.server.ready({ links: true });
+  const [admin, old] = [await user(t, server, above.system), await user(t, server, there)];
+  old.send("SUB > 1\r\nPING\r\n");
+  await old.until(/PONG/);
+  const key = new Key("user");
+  const token = above.token(there, { authorization: { auth_users: [key.public] } });
+  await request(admin, `$SYS.REQ.ACCOUNT.${there.public}.CLAIMS.UPDATE`, token);
+  await logged(lower.log, /Authorization Violation/);
+  const service = await present(t, server.inner.clientPort, userToken(there, key.public), key);
+  service.send("SUB $SYS.REQ.USER.AUTH 1\r\n");
+  await service.until(/MSG \$SYS\.REQ\.USER\.AUTH/);
+  service.send("PUB last 0\r\n\r\n");
+  assert.doesNotMatch(await old.until(/MSG last/), /USER\.AUTH/);
 });
 
 test("full resolvers share tokens over a leaf link of their system account", async (t) => {
