@@ -243,3 +243,33 @@ test("both ends of a leaf link send their trace, joined by the hop", async (t) =
   assert.deepEqual([by, from, acc, subj], [4, "leaf", "$G", "foo"]);
   await Promise.all([below.close(), above.close()]);
 });
+
+test("no import takes the trace that one hub asked for to another hub", async (t) => {
+  const leafnodes = { host: "127.0.0.1", port: -1 };
+  const [one, two] = [await start(t, { leafnodes }), await start(t, { leafnodes })];
+  const remote = ({ server }: typeof one, account: string) => ({
+    url: `nats://127.0.0.1:${server.inner.leafPort}`,
+    account,
+  });
+  const { server } = await start(t, {
+    accounts: {
+      A: { users: [{ user: "a", password: "a" }], exports: [{ stream: "s.>" }] },
+      B: { imports: [{ stream: { account: "A", subject: "s.>" } }] },
+    },
+    leafnodes: { remotes: [remote(one, "A"), remote(two, "B")] },
+  });
+  const here = await server.connect({ user: "a", pass: "a" });
+  const [asking, other] = [await one.server.connect(), await two.server.connect()];
+  const [local, far] = [await hear(here, "s.*"), await hear(other, "s.*")];
+  await until("interest", () => {
+    here.publish("s.first");
+    return far.length > 0;
+  });
+  await one.server.ready({ interest: "s.x" });
+  publish(asking, "s.x", { "Nats-Trace-Dest": "s.trace" });
+  await until("both traces", () => local.filter((m) => m.subject === "s.trace").length === 2);
+  here.publish("s.last");
+  await until("the last one", () => far.at(-1)?.subject === "s.last");
+  assert.deepEqual([...new Set(far.map(bySubject))], ["s.first", "s.last"]);
+  await Promise.all([here, asking, other].map((connection) => connection.close()));
+});
