@@ -26,7 +26,7 @@ const BLOCKS: readonly [tls: object, faults: string[]][] = [
 ];
 
 for (const [tls, faults] of BLOCKS) {
-  for (const where of ["tls", "leafnodes", "websocket", "cluster"]) {
+  for (const where of ["tls", "leafnodes", "websocket", "cluster", "gateway", "mqtt"]) {
     test(`${where} names the missing files of ${Object.keys(tls).join(", ")}`, () => {
       const input = where === "tls" ? { tls } : { [where]: { tls } };
       assert.throws(

@@ -199,6 +199,20 @@ describe("tls", { skip: skipReason }, () => {
     }
   });
 
+  test("of several pairs the side that dials presents the first", async (t) => {
+    const pair = await socketPair(t);
+    const certs = [
+      { certFile: certificates.clientCert, keyFile: certificates.clientKey },
+      { certFile: certificates.otherCert, keyFile: certificates.otherKey },
+    ];
+    await handshakes(pair, serverSettings({ verify: true }), clientSettings({ certs }));
+    const { raw } = new X509Certificate(readFileSync(certificates.clientCert));
+    assert.equal(
+      pair.server.tls?.peerCertificates[0]?.certSha256,
+      createHash("sha256").update(raw).digest("hex"),
+    );
+  });
+
   test("a peer gets no second handshake on one connection", async (t) => {
     const server = await listenTcp({ host: "127.0.0.1", port: 0 }, (socket) => {
       const wire = wireFromSocket(socket, new Recorder());

@@ -26,7 +26,8 @@ import { ANY_HOST, LEAFNODES, listenDirective, writeTimeout } from "./leafnodes.
 import { cluster } from "./cluster.ts";
 import { keyList, operators, preload, resolver, trustedKeys } from "./resolver.ts";
 import { tlsRow } from "./tls.ts";
-import { gateway, jetstream, mqtt, onlyOff } from "./unsupported.ts";
+import { gateway, mqtt } from "./unsupported-listeners.ts";
+import { jetstream, onlyOff } from "./unsupported.ts";
 import { WEBSOCKET } from "./websocket.ts";
 import { type ConfigNode, quote, typeName } from "../language/value.ts";
 

@@ -1,7 +1,6 @@
 /** Options that are known but not built yet: refused by name, but for the forms that ask for nothing. */
-import type { GatewayOptions } from "../options.ts";
 import type { Kind, Reading } from "./rows.ts";
-import { type ConfigNode, typeName } from "../language/value.ts";
+import type { ConfigNode } from "../language/value.ts";
 
 export const refuse = (key: string, node: ConfigNode, reading: Reading): undefined =>
   reading.error(node, `${key} is not supported yet`);
@@ -49,28 +48,3 @@ export const jetstream: Kind<boolean> = {
     return asked !== undefined && isOff(asked) ? false : refuse("jetstream", node, reading);
   },
 };
-
-/** A block whose listener is off without a port, whatever else it says. */
-function listenerOnly<T>(key: string, off: T, others: readonly string[] = []): Kind<T> {
-  const active = ["port", "listen", ...others];
-  return {
-    label: "block without a port",
-    read(node, reading) {
-      const { value } = node;
-      if (value.kind !== "map") {
-        return reading.error(node, `Expected ${key} to be a map, got ${typeName(node)}`);
-      }
-      const isOn = [...value.entries].some(
-        ([name, child]) => active.includes(name.toLowerCase()) && !isOff(child),
-      );
-      return isOn ? refuse(key, node, reading) : off;
-    },
-  };
-}
-
-export const mqtt: Kind<null> = listenerOnly("mqtt", null);
-
-export const gateway: Kind<GatewayOptions> = listenerOnly("gateway", { name: null }, [
-  "name",
-  "gateways",
-]);

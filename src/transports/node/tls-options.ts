@@ -70,14 +70,9 @@ export function buildClientTls(settings: TlsSettings | null): ClientTls {
     const context = makeContext({ minVersion: "TLSv1.2" });
     return { context, insecure: false, pinnedCerts: new Set() };
   }
-  const pairs = loadPairs(settings);
-  const common = commonOptions(settings);
-  const context = makeContext({
-    ...common,
-    ...(pairs.length === 0
-      ? {}
-      : { cert: pairs.map((pair) => pair.cert), key: pairs.map((pair) => pair.key) }),
-  });
+  // Node lets the side that dials choose no certificate by what its peer accepts.
+  const [first] = loadPairs(settings);
+  const context = makeContext({ ...commonOptions(settings), ...first });
   return { context, insecure: settings.insecure, pinnedCerts: new Set(settings.pinnedCerts) };
 }
 

@@ -1,0 +1,40 @@
+/** Listeners that are not built yet. Their blocks are accepted as long as they open no port. */
+import { typeName } from "../language/value.ts";
+import type { GatewayOptions } from "../options.ts";
+import type { Kind } from "./rows.ts";
+import { TLS_BETWEEN_SERVERS, tlsBlock, tlsBlockOf } from "./tls.ts";
+import { isOff, refuse } from "./unsupported.ts";
+
+/** A block whose listener is off without a port, whatever else it says. Its certificates must be there all the same. */
+function listenerOnly<T>(
+  key: string,
+  off: T,
+  tls: Kind<unknown>,
+  others: readonly string[] = [],
+): Kind<T> {
+  const active = ["port", "listen", ...others];
+  return {
+    label: "block without a port",
+    read(node, reading) {
+      const { value } = node;
+      if (value.kind !== "map") {
+        return reading.error(node, `Expected ${key} to be a map, got ${typeName(node)}`);
+      }
+      const isOn = [...value.entries].some(
+        ([name, child]) => active.includes(name.toLowerCase()) && !isOff(child),
+      );
+      for (const [name, child] of value.entries)
+        if (!isOn && name.toLowerCase() === "tls" && !isOff(child)) tls.read(child, reading, name);
+      return isOn ? refuse(key, node, reading) : off;
+    },
+  };
+}
+
+export const mqtt: Kind<null> = listenerOnly("mqtt", null, tlsBlock);
+
+export const gateway: Kind<GatewayOptions> = listenerOnly(
+  "gateway",
+  { name: null },
+  tlsBlockOf(TLS_BETWEEN_SERVERS),
+  ["name", "gateways"],
+);
