@@ -316,7 +316,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
   }
 
   evicted(count: number): void {
-    this.engine.output.bounds.count("max_unauthenticated", "$G", count);
+    this.engine.output.bounds.tell("max_unauthenticated", "$G", count);
     const limit = `max_unauthenticated is ${this.options.maxUnauthenticated}`;
     this.log("warn", "", `Closed ${count} connections that had not authenticated: ${limit}`);
   }

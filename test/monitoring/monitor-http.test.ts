@@ -111,7 +111,7 @@ test("a host in the request line is left out, and parameters that are none count
 });
 
 test("headers that are too long are refused", async (t) => {
-  const { port } = await start(t);
+  const { port, state } = await start(t);
   const answer = (length: number): Promise<string> =>
     new Promise((resolve, reject) => {
       const socket = connect(port, "127.0.0.1");
@@ -124,6 +124,18 @@ test("headers that are too long are refused", async (t) => {
     });
   assert.equal(await answer(60 * 1024), "HTTP/1.1 200");
   assert.equal(await answer(64 * 1024), "HTTP/1.1 431");
+  assert.deepEqual(
+    [...state.engine.output.bounds.reached].map(({ bound }) => bound),
+    ["http_headers"],
+  );
+});
+
+test("errors that Node answers by itself say nosniff too", async (t) => {
+  const { port } = await start(t);
+  for (const headers of ["", "Host: x\r\nExpect: more\r\n"]) {
+    const socket = connect(port, "127.0.0.1").end(`GET / HTTP/1.1\r\n${headers}\r\n`);
+    assert.match((await socket.toArray()).join(""), /^HTTP\/1.1 4.*nosniff/s);
+  }
 });
 
 test("with a base path, everything stands under it and nothing beside it", async (t) => {

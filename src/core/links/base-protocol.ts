@@ -6,7 +6,7 @@ import { refuse } from "../output/send.ts";
 import { describeUnknown } from "../output/peer-text.ts";
 import type { Repeats } from "../protocol/parser.ts";
 import { addSubscription, newSubscription, setWeight } from "../registry/subscriptions.ts";
-import { hasWildcard, isValidInterest } from "../subject/subject.ts";
+import { hasWildcard, isValidInterest, MAX_TOKENS } from "../subject/subject.ts";
 import { TextMap } from "../subject/text-map.ts";
 import type { LinksHost } from "./host.ts";
 import { HASHED_MOST } from "../subject/long-text-map.ts";
@@ -65,6 +65,10 @@ export abstract class BaseProtocol {
       return;
     }
     if (!isValidInterest(subject) || names.queue.length > HASHED_MOST) {
+      const { bounds } = engine.output;
+      if (names.queue.length > HASHED_MOST) bounds.tell("queue_name_length", account.name);
+      else if (subject.split(".", MAX_TOKENS + 1).length > MAX_TOKENS)
+        bounds.tell("max_sub_tokens", account.name);
       engine.log("error", link, "Could not insert subscription: sublist: invalid subject");
       refuse(engine, link, "invalidSubscription");
       return;

@@ -13,6 +13,6 @@ export function readFields(
   type: JsonStruct,
 ): Fields | string {
   const fields = parseFields(json, type);
-  if (fields === TOO_DEEP) engine.output.bounds.count("json_levels", link.account.name);
+  if (fields === TOO_DEEP) engine.output.bounds.tell("json_levels", link.account.name);
   return fields;
 }

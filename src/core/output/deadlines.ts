@@ -53,7 +53,7 @@ function fire(engine: OutputHost, link: Link): void {
       return;
     }
     link.authAt = 0;
-    engine.output.bounds.count("authorization.timeout", link.account.name);
+    engine.output.bounds.tell("authorization.timeout", link.account.name);
     refuse(engine, link, "authTimeout");
     return;
   }

@@ -14,6 +14,7 @@ import type { Alarms } from "../contract/alarms.ts";
 import type { Account } from "../model/account.ts";
 import type { Counters } from "../model/counters.ts";
 import type { TimerQueue } from "../model/timers.ts";
+import type { Bound } from "../contract/bounds.ts";
 
 /** What the files of this folder, and those above, ask of each other. */
 export interface SharedOutput {
@@ -44,17 +45,8 @@ export interface SharedOutput {
 }
 
 interface BoundsTold {
-  /** A bound took effect that nothing else is said about. */
-  tell(
-    bound:
-      | "max_closing_pending"
-      | "max_cache_size"
-      | "max_subscription_memory"
-      | "max_unauthenticated_pending"
-      | "queue_names",
-    account: string,
-  ): void;
-  count(bound: string, account: string): void;
+  /** A bound took effect. */
+  tell(bound: Bound, account: string): void;
   closed(link: Link, reason: ClosedState): void;
 }
 

@@ -33,7 +33,7 @@ export function logViolation(engine: OutputHost, link: Link, text: string): void
 
 function hide(engine: OutputHost, link: Link, lines: LogLines): void {
   lines.hidden++;
-  engine.output.bounds.count("log lines", link.account.name);
+  engine.output.bounds.tell("max_log_lines", link.account.name);
 }
 
 /** Those of the minute that runs. */
@@ -42,7 +42,12 @@ function linesOf(engine: OutputHost, link: Link): LogLines {
   const last = link.logLines;
   if (last !== null && now - last.since < MINUTE) return last;
   link.logLines = { since: now, written: 0, violations: new Set(), hidden: 0 };
-  if (last !== null && last.hidden > 0)
-    engine.log("error", link, `${last.hidden} lines like those before were not logged`);
+  logHidden(engine, link, last);
   return link.logLines;
+}
+
+/** Says how many lines were left out: when the next minute begins, and when the link ends. */
+export function logHidden(engine: OutputHost, link: Link, lines: LogLines | null): void {
+  if (lines !== null && lines.hidden > 0)
+    engine.log("error", link, `${lines.hidden} lines like those before were not logged`);
 }

@@ -10,6 +10,7 @@ import { isOpen, type Link } from "../model/link.ts";
 import { discardOutput, endIfSent, flushNow } from "../output/flush.ts";
 import { dropSubscriptions, takenBack } from "./drop.ts";
 import { unbind } from "./subscriptions.ts";
+import { logHidden } from "../output/violations.ts";
 
 type Step = (engine: RegistryHost, link: Link, reason: ClosedState, flush: boolean) => void;
 
@@ -31,6 +32,7 @@ const STEPS: readonly Step[] = [
     engine.output.timers.remove(link);
   },
   countTotals,
+  (engine, link) => logHidden(engine, link, link.logLines),
   (engine, link, reason) => engine.output.bounds.closed(link, reason),
   (engine, link, reason, flush) => engine.outlet.close(link.id, flush, reason),
   (engine, link, reason) => engine.observer.closed?.(link, reason),

@@ -114,7 +114,10 @@ function decide(
 ): Decision {
   const entries = headerEntries(given.block) ?? [];
   // Other servers must not trace to a destination that was not checked here.
-  if (entries.length > HEADERS_MOST) return ONLY_LINE.test(given.block) ? "drop" : "disable";
+  if (entries.length > HEADERS_MOST) {
+    engine.output.bounds.tell("traced_headers", link.account.name);
+    return ONLY_LINE.test(given.block) ? "drop" : "disable";
+  }
   const asked = readAsked(entries);
   if (asked === null) return "ignore";
   const { headers, isExternal } = asked;

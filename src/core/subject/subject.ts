@@ -5,7 +5,7 @@
 import { type Latin1, utf8ToLatin1 } from "../bytes/ascii.ts";
 
 /** More than the control line of a client has room for; a leaf link's has room for more. */
-const MAX_TOKENS = 2048;
+export const MAX_TOKENS = 2048;
 
 const WHITE = /[ \t\n\r\f]/;
 

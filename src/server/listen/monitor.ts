@@ -10,7 +10,7 @@ import {
   type IncomingMessage,
   type OutgoingHttpHeaders,
   type Server,
-  type ServerResponse,
+  ServerResponse,
   STATUS_CODES,
 } from "node:http";
 import { createServer as createTcpServer, type Server as TcpServer, type Socket } from "node:net";
@@ -29,6 +29,7 @@ import { encoded, Latest, type Slices } from "../slices.ts";
 import { StartError } from "../start-error.ts";
 import { clearTimeout, performanceNow, setImmediate, setTimeout } from "../../transports/timers.ts";
 import { boundRequests } from "../../transports/node/http-input.ts";
+import type { Bound } from "../../core/contract/bounds.ts";
 
 const HEADERS_TIMEOUT = 5000;
 /** Node copies a header that is not whole yet for each piece that comes of it. */
@@ -38,7 +39,6 @@ const HANDSHAKE_TIMEOUT = 5000;
 const STALLED_MS = 10_000;
 /** What a request holds while it waits, besides its URL. */
 const REQUEST_BYTES = 1024;
-const NO_SNIFF = { "X-Content-Type-Options": "nosniff" };
 
 export interface MonitorOptions {
   readonly host: string;
@@ -64,6 +64,7 @@ export interface Monitor extends BoundAddress {
 export async function startMonitor(options: MonitorOptions): Promise<Monitor> {
   const server = createServer(
     {
+      ServerResponse: Answer as typeof ServerResponse,
       maxHeaderSize: MAX_HEADER_BYTES,
       headersTimeout: HEADERS_TIMEOUT,
       connectionsCheckingInterval: 1000,
@@ -71,8 +72,11 @@ export async function startMonitor(options: MonitorOptions): Promise<Monitor> {
     inTurn((request, response, came, others) => handle(options, request, response, came, others)),
   );
   server.setTimeout(STALLED_MS);
-  boundRequests(server, "connection");
-  server.on("clientError", refuseUnread);
+  boundRequests(server, "connection", () => tell(options, "http_requests_ahead"));
+  server.on("clientError", (error: NodeJS.ErrnoException, socket) => {
+    if (error.code === "HPE_HEADER_OVERFLOW") tell(options, "http_headers");
+    refuseUnread(error, socket);
+  });
   const { tls } = options;
   const listener = tls === null ? server : tlsFront(server, tls, options);
   const sockets = new Set<Socket>();
@@ -98,6 +102,20 @@ export async function startMonitor(options: MonitorOptions): Promise<Monitor> {
         for (const socket of sockets) socket.destroy();
       }),
   };
+}
+
+/** The monitor has no account of its own. */
+function tell(options: MonitorOptions, bound: Bound): void {
+  const { engine } = options.state();
+  engine.output.bounds.tell(bound, engine.options.systemAccount || "$G");
+}
+
+/** Also the errors that Node writes by itself, such as that of a missing `Host`, say `nosniff`. */
+class Answer extends ServerResponse {
+  override writeHead(status: number, ...rest: unknown[]): this {
+    if (status >= 400) this.setHeader("X-Content-Type-Options", "nosniff");
+    return super.writeHead(status, ...(rest as [string, OutgoingHttpHeaders]));
+  }
 }
 
 const UNREAD: Readonly<Record<string, number>> = {
@@ -250,7 +268,9 @@ function handle(
       send(page);
     },
   });
-  if (!isTaken) response.writeHead(503, NO_SNIFF).end("too many requests wait\n");
+  if (isTaken) return;
+  tell(options, "max_waiting_requests");
+  response.writeHead(503).end("too many requests wait\n");
 }
 
 function* pageOf(options: MonitorOptions, path: string, search: string): Work<Page> {
@@ -263,7 +283,7 @@ function* pageOf(options: MonitorOptions, path: string, search: string): Work<Pa
   } catch (error) {
     const text = error instanceof Error ? (error.stack ?? error.message) : String(error);
     options.log("error", `monitoring: ${path}: ${text}`);
-    return { status: 500, headers: NO_SNIFF, body: new Uint8Array(0), madeAt };
+    return { status: 500, headers: {}, body: new Uint8Array(0), madeAt };
   }
 }
 

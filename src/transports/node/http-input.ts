@@ -20,7 +20,11 @@ export function parseOneRequest(socket: Socket): () => void {
 }
 
 /** Closes connections that send too many requests ahead of their answers. `event`: that with which the server takes them. */
-export function boundRequests(server: Server, event: "connection" | "secureConnection"): void {
+export function boundRequests(
+  server: Server,
+  event: "connection" | "secureConnection",
+  closed?: () => void,
+): void {
   const open = new Map<Socket, number>();
   let allAhead = 0;
   const count = (socket: Socket, more: number): void => {
@@ -42,7 +46,10 @@ export function boundRequests(server: Server, event: "connection" | "secureConne
     screen(socket, (chunk) => {
       const ahead = (open.get(socket) ?? 0) + headEnds(chunk, AHEAD_MOST + 2).length - 1;
       // The next request may come before the answer to the last one is known to have left.
-      if (ahead > (allAhead < ALL_AHEAD_MOST ? AHEAD_MOST : 1)) socket.destroy();
+      if (ahead > (allAhead < ALL_AHEAD_MOST ? AHEAD_MOST : 1)) {
+        socket.destroy();
+        closed?.();
+      }
       return chunk;
     });
   });

@@ -38,7 +38,8 @@ for (const kind of ["client", "leaf"] as const) {
     test(`whatever a peer repeats, the log hears a bounded number of lines: ${JSON.stringify(text.slice(0, 60))}`, () => {
       const rig = new Rig({ maxSubscriptions: 2, maxSubTokens: 20 });
       const link = opened(rig, kind);
-      const loud = (): number => rig.log.filter((line) => !/^(debug|trace) /.test(line)).length;
+      const loud = (): number =>
+        rig.log.filter((line) => !/^(debug|trace|notice Account) /.test(line)).length;
       const before = loud();
       for (let i = 0; i < TIMES; i++) rig.send(link, text);
       assert.equal(link.state, "active");
@@ -68,3 +69,31 @@ test("nothing is kept of the subjects that a client was refused", () => {
   assert.equal(kept.length, 100);
   assert.ok(JSON.stringify(kept).length < 100 * 16);
 });
+
+test("the lines that were left out are counted when the link ends", () => {
+  const rig = new Rig({ maxLogLines: 3 });
+  const link = rig.client(headed("Nats-Trace-Dest: a b").repeat(10));
+  rig.engine.closed(link.id, "Client Closed", rig.now);
+  assert.ok(rig.log.includes("error 7 lines like those before were not logged"));
+});
+
+for (const [bound, kind, text] of [
+  ["max_sub_tokens", "leaf", `LS+ ${"a.".repeat(3000)}a\r\n`],
+  ["queue_name_length", "leaf", `LS+ a ${"q".repeat(17_000)} 1\r\n`],
+  ["max_subscriptions", "leaf", "LS+ a\r\nLS+ b\r\n"],
+  ["max_subscriptions", "client", "SUB a 3\r\nSUB b 4\r\n"],
+  ["max_payload", "client", "PUB a 99999999\r\n"],
+  ["max_control_line", "client", `PUB ${"a".repeat(5000)} 0\r\n`],
+  ["traced_headers", "client", headed(`${"a: b\r\n".repeat(1100)}Nats-Trace-Dest: t`)],
+] as const)
+  test(`one line and one counter name the account and the bound: ${bound} of a ${kind}`, () => {
+    const rig = new Rig({ maxSubscriptions: 3 });
+    for (let i = 0; i < 2; i++) rig.send(opened(rig, kind), text);
+    assert.equal(rig.log.filter((line) => line.includes(`"$G" reached ${bound}:`)).length, 1);
+    const counted = [...rig.engine.output.bounds.reached].map((one) => [
+      one.bound,
+      one.account,
+      one.times,
+    ]);
+    assert.deepEqual(counted, [[bound, "$G", 2]]);
+  });

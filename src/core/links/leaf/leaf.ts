@@ -305,6 +305,7 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
     }
     if (!this.#mayAnnounce(link, subject)) return;
     if (hasAllSubscriptions(link) && link.subs?.has(key) !== true) {
+      engine.output.bounds.tell("max_subscriptions", link.account.name);
       refuse(engine, link, "maxSubscriptions");
       return;
     }

@@ -1,0 +1,30 @@
+/** The bounds that operators hear of, mostly by their option, and what happens when one is reached. */
+export const CONSEQUENCES = {
+  "authorization.timeout": "connections that have not said who they are by then are closed",
+  "connections of the account": "further ones are refused",
+  http_headers: "monitoring requests with longer ones are refused",
+  http_requests_ahead: "connections that send more ahead to the monitor are closed",
+  json_levels: "what is nested more deeply is refused",
+  max_cache_size: "what was not asked for lately is forgotten",
+  max_closing_pending: "what waited of connections that were reset is dropped",
+  max_connections: "further ones are refused",
+  max_control_line: "connections that send a longer line are closed",
+  max_log_lines: "what a connection repeats is counted, not logged",
+  max_payload: "connections that send a larger message are closed",
+  max_pending: "connections for which more waits are closed",
+  max_request_options: "requests to this server with more of them are refused",
+  max_sub_tokens: "subscriptions with more tokens are refused",
+  max_subscription_memory: "those who hold much get no more subscriptions",
+  max_subscriptions: "further ones are refused",
+  max_unauthenticated: "the oldest connections that have not logged in are closed",
+  max_unauthenticated_pending:
+    "clients that sent too much before they knew whether they may are closed",
+  max_waiting_logins: "logins with a password are refused",
+  max_waiting_requests: "requests to this server are refused",
+  queue_name_length: "subscriptions with a longer one are refused",
+  queue_names: "a message names no more groups to another server than fit into a line",
+  traced_headers: "messages with more headers are not traced",
+  write_deadline: "connections that take nothing for so long are closed",
+} as const;
+
+export type Bound = keyof typeof CONSEQUENCES;
