@@ -754,6 +754,8 @@ interface OptionsInput {
     readonly maxClosingPending?: number | undefined;
     /** Lines a minute that are logged about one connection; further ones are counted. Only Frond. Default: `128`. */
     readonly maxLogLines?: number | undefined;
+    /** Bytes of a trace, or of an answer to a request to the server itself, before it is compressed. Only Frond. Default: `67108864`. */
+    readonly maxAnswer?: number | undefined;
     /** How often idle clients are pinged. Default: `2m0s`. */
     readonly pingInterval?: number | string | undefined;
     /** Unanswered pings after which a connection is stale. Default: `2`. */

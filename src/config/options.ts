@@ -93,6 +93,7 @@ export interface Options {
   /** 0: no limit. */
   readonly maxUnauthenticated: number;
   readonly maxUnauthenticatedPending: number;
+  readonly maxAnswer: number;
   readonly maxLogLines: number;
   readonly maxClosingPending: number;
   readonly maxRequestOptions: number;

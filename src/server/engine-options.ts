@@ -41,6 +41,7 @@ export function engineOptions(serverId: string, options: Options, bound: Bound):
     maxSubscriptionMemory: options.maxSubscriptionMemory,
     maxCacheSize: options.maxCacheSize,
     maxUnauthenticatedPending: options.maxUnauthenticatedPending,
+    maxAnswer: options.maxAnswer,
     maxLogLines: options.maxLogLines,
     maxClosingPending: options.maxClosingPending,
     maxRequestOptions: options.maxRequestOptions,

@@ -8,14 +8,15 @@ import { performanceNow, setImmediate } from "../transports/timers.ts";
 
 const ENCODER = new TextEncoder();
 
-/** Text that is made piece by piece, as bytes. */
-export function* encoded(pieces: Iterable<string>): Work<Uint8Array> {
+/** Text that is made piece by piece, as bytes; none if there would be more than `most`. */
+export function* encoded(pieces: Iterable<string>, most = Infinity): Work<Uint8Array> {
   const parts: Uint8Array[] = [];
   let length = 0;
   for (const piece of pieces) {
     const part = ENCODER.encode(piece);
     parts.push(part);
     length += part.length;
+    if (length > most) return new Uint8Array(0);
     yield;
   }
   if (parts.length === 1) return parts[0] as Uint8Array;

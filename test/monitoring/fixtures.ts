@@ -84,6 +84,7 @@ function engineOptions(changes: Partial<EngineOptions> = {}): EngineOptions {
     maxSubscriptionMemory: 0,
     maxCacheSize: 64 * 1024 * 1024,
     maxUnauthenticatedPending: 64 * 1024 * 1024,
+    maxAnswer: 67_108_864,
     maxLogLines: 128,
     maxClosingPending: 67_108_864,
     maxRequestOptions: 8192,

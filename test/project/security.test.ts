@@ -77,6 +77,11 @@ const BOUNDS: readonly Promised[] = [
     test: ["server/accounts/accounts.test.ts", "every user may ask about himself"],
   },
   {
+    what: "an answer of the server itself, or a trace",
+    number: schema("max_answer", "67_108_864", "64 MiB"),
+    test: ["server/system/trace-events.test.ts", "an error is sent in place of"],
+  },
+  {
     what: "the headers of a monitoring request",
     number: ["src/server/listen/monitor.ts", "MAX_HEADER_BYTES = 64 \\* 1024;", "64 KiB"],
     test: ["monitoring/monitor-http.test.ts", "headers that are too long are refused"],

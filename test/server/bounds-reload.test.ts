@@ -38,6 +38,7 @@ const BOUNDS: Readonly<Record<string, Bound>> = {
     low: { maxRequestOptions: 7 },
     inForce: ({ engine }) => engine.options.maxRequestOptions,
   },
+  max_answer: { low: { maxAnswer: 7 }, inForce: ({ engine }) => engine.options.maxAnswer },
   max_closing_pending: {
     low: { maxClosingPending: 7 },
     inForce: ({ engine }) => engine.options.maxClosingPending,

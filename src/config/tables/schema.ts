@@ -453,6 +453,12 @@ export const OPTIONS = defineSchema<Options, "httpHost">({
       "hot",
       "Lines a minute that are logged about one connection; further ones are counted. Only Frond.",
     ),
+    max_answer: row(
+      unlessZero(size),
+      67_108_864,
+      "hot",
+      "Bytes of a trace, or of an answer to a request to the server itself, before it is compressed. Only Frond.",
+    ),
     ping_interval: row(
       unlessZero(duration("ping_interval")),
       120_000,

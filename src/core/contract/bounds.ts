@@ -5,6 +5,7 @@ export const CONSEQUENCES = {
   http_headers: "monitoring requests with longer ones are refused",
   http_requests_ahead: "connections that send more ahead to the monitor are closed",
   json_levels: "what is nested more deeply is refused",
+  max_answer: "an error is sent in place of a larger answer or trace",
   max_cache_size: "what was not asked for lately is forgotten",
   max_closing_pending: "what waited of connections that were reset is dropped",
   max_connections: "further ones are refused",

@@ -56,6 +56,8 @@ export interface EngineOptions {
   maxSubscriptionMemory: number;
   /** Bytes that all clients together may send before the verdict on them; one gets a 64th. */
   maxUnauthenticatedPending: number;
+  /** Bytes of a trace, or of an answer to a request to the server itself, before it is compressed. */
+  maxAnswer: number;
   /** Lines a minute that are logged about one connection; further ones are counted. */
   maxLogLines: number;
   /** Bytes of input that still wait for their turn, of all connections that were reset. */

@@ -12,6 +12,7 @@ export function readFields(
   json: string,
   type: JsonStruct,
 ): Fields | string {
+  link.saidBytes = Math.max(link.saidBytes, json.length);
   const fields = parseFields(json, type);
   if (fields === TOO_DEEP) engine.output.bounds.tell("json_levels", link.account.name);
   return fields;

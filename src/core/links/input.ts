@@ -16,12 +16,13 @@ interface InputHost extends LinksHost {
 
 export class Input {
   readonly #engine: InputHost;
-  readonly #held: HeldInput;
+  /** What came before it was known who sent it. */
+  readonly held: HeldInput;
   readonly #turns: Turns;
 
   constructor(engine: InputHost) {
     this.#engine = engine;
-    this.#held = new HeldInput(engine);
+    this.held = new HeldInput(engine);
     this.#turns = engine.output.turns;
   }
 
@@ -39,13 +40,8 @@ export class Input {
     return this.#turns.next();
   }
 
-  /** What came before it was known who sent it. */
-  release(link: Link): Uint8Array | null {
-    return this.#held.release(link);
-  }
-
   forget(link: Link): void {
-    this.#held.release(link);
+    this.held.release(link);
     this.#turns.closed(link);
   }
 
@@ -57,7 +53,7 @@ export class Input {
     const taken = waits || link.state === "authenticating" ? 0 : this.#parse(link, chunk, owned);
     if (taken === chunk.length || !isOpen(link)) return;
     const rest = chunk.subarray(taken);
-    if (link.state === "authenticating") this.#held.hold(link, rest);
+    if (link.state === "authenticating") this.held.hold(link, rest);
     else if (waits || link.parse.rests) {
       this.#turns.add(link, rest, owned);
       this.#engine.outlet.pause(link.id);

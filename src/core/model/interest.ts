@@ -18,7 +18,7 @@ import { Slab } from "../bytes/pool.ts";
 import { hasWildcard } from "../subject/subject.ts";
 import { TextMap } from "../subject/text-map.ts";
 import { Sums } from "./sums.ts";
-import { type Told, toldTo, withTold } from "./told.ts";
+import { maskOf, type Told, toldTo, withoutAll, withTold } from "./told.ts";
 import { effort } from "../contract/effort.ts";
 
 const STEPS_A_KEY = 32;
@@ -92,6 +92,7 @@ export class InterestTable {
   readonly #slots: (Link | null)[] = [];
   /** Freed, but entries still have what was announced there. */
   readonly #unclean = new Set<number>();
+  #isSweeping = false;
   /**
    * What other members tell is for leaf links to hear: it is counted from the first of them on. What was told before is
    * counted little by little; null once all is.
@@ -236,10 +237,10 @@ export class InterestTable {
     }
   }
 
-  /** Takes away a link at once, and what the entries know of it little by little. */
-  *close(link: Link): Work {
+  /** Takes away a link at once. What is returned makes the entries forget it; null if such work is under way, or not needed. */
+  close(link: Link): Work | null {
     const slot = link.leaf?.slot ?? -1;
-    if (slot < 0 || this.#slots[slot] !== link) return;
+    if (slot < 0 || this.#slots[slot] !== link) return null;
     this.#slots[slot] = null;
     while (this.#slots.length > 0 && this.#slots.at(-1) === null) this.#slots.pop();
     if (link.leaf !== null) {
@@ -248,10 +249,25 @@ export class InterestTable {
       link.leaf.untold = null;
     }
     this.#unclean.add(slot);
-    yield* each(this.#entries.values(), (entry) => {
-      entry.announced = withTold(entry.announced, slot, 0);
-    });
-    this.#unclean.delete(slot);
+    if (this.#isSweeping) return null;
+    this.#isSweeping = true;
+    return this.#sweep();
+  }
+
+  /** One walk serves all links that left before it began, however fast they come and go. */
+  *#sweep(): Work {
+    try {
+      while (this.#unclean.size > 0) {
+        const slots = [...this.#unclean];
+        const mask = maskOf(slots);
+        yield* each(this.#entries.values(), (entry) => {
+          entry.announced = withoutAll(entry.announced, mask);
+        });
+        for (const slot of slots) this.#unclean.delete(slot);
+      }
+    } finally {
+      this.#isSweeping = false;
+    }
   }
 
   /** Tells every link what changed since the last call; a link that cannot be told keeps nothing from the others. */

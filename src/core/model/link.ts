@@ -221,6 +221,8 @@ export class Link {
   backlog: Backlog | null = null;
   /** What arrived while `authenticating`; bounded. */
   held: Gathered | null = null;
+  /** The length of its longest CONNECT or INFO, which its names are kept from. */
+  saidBytes = 0;
   /** Deadlines by kind, in engine time; 0 = none. The engine's timer queue checks them. */
   pingAt: Millis = 0;
   /** The earliest slot in the timer queue; 0 = none. */

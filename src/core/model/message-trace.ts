@@ -86,6 +86,8 @@ export class MessageTrace {
   readonly account: Account;
   /** The message came from a hub. */
   readonly isOfHub: boolean;
+  /** What the links in its steps said of themselves: it keeps them, also once they are closed. */
+  linkBytes: number;
   /** Servers that the message was forwarded to. */
   hops = 0;
   /** Where a server that gets the message now sends its trace: `destination`, or the way back through an import. */
@@ -98,6 +100,7 @@ export class MessageTrace {
     this.request = request;
     this.account = link.account;
     this.isOfHub = link.leaf?.isSpoke === true;
+    this.linkBytes = link.saidBytes;
     this.via = request.destination;
     this.#steps = [{ type: "in", link, account: link.account.name, subject, error }];
   }
@@ -135,6 +138,7 @@ export class MessageTrace {
     to: { readonly subject: Latin1; readonly queue: Latin1; readonly hop: string },
     error: TraceError | "",
   ): void {
+    this.linkBytes += link.saidBytes;
     // A route speaks for all accounts.
     const isSame = link.account === this.account || link.route !== null;
     const account = isSame ? "" : link.account.name;

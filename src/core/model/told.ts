@@ -38,6 +38,31 @@ export function withTold(list: Told | null, slot: number, weight: number): Told 
   return first;
 }
 
+/** These slots, for `withoutAll`. */
+export function maskOf(slots: readonly number[]): readonly number[] {
+  const all: Told = { weight: 0, links: 0, bits: [], next: null };
+  for (const slot of slots) flip(all, slot, 1);
+  return all.bits;
+}
+
+/** Forgets what many links were told; returns what stands in place of `list`. */
+export function withoutAll(list: Told | null, mask: readonly number[]): Told | null {
+  let first = list;
+  let before: Told | null = null;
+  for (let told = list; told !== null; told = told.next) {
+    const { bits } = told;
+    for (let word = Math.min(bits.length, mask.length) - 1; word >= 0; word--) {
+      let gone = (bits[word] as number) & (mask[word] as number);
+      bits[word] = (bits[word] as number) ^ gone;
+      for (; gone !== 0; gone &= gone - 1) told.links--;
+    }
+    if (told.links > 0) before = told;
+    else if (before === null) first = told.next;
+    else before.next = told.next;
+  }
+  return first;
+}
+
 function has({ bits }: Told, slot: number): boolean {
   return (((bits[Math.floor(slot / BITS)] ?? 0) >> (slot % BITS)) & 1) === 1;
 }

@@ -9,24 +9,39 @@ const SHARES = 64;
 /** A link that holds more is not read any further. */
 const READ_ON_BELOW = 4096;
 
+/** A CONNECT up to this length is a part of any connection's cost. A longer one takes so many bytes for each of its own, once parsed. */
+const USUAL_CONNECT = 4096;
+const PARSED_TIMES = 8;
+
 export class HeldInput {
   /** Memory, not payload: small pieces cost no more than large ones. */
   #total = 0;
+  readonly #connects = new Map<Link, number>();
   readonly #host: OutputHost;
 
   constructor(host: OutputHost) {
     this.#host = host;
   }
 
+  /** A link begins to wait. Long CONNECTs may take half of the room: they keep no usual login out. */
+  begin(link: Link): void {
+    link.enter("wait");
+    if (link.saidBytes <= USUAL_CONNECT) return;
+    const bytes = PARSED_TIMES * link.saidBytes;
+    this.#connects.set(link, bytes);
+    this.#total += bytes;
+    if (this.#total > this.#host.options.maxUnauthenticatedPending / 2) this.#refuse(link);
+  }
+
   /** Keeps a copy of `rest`, or ends a link that sends too much. */
   hold(link: Link, rest: Uint8Array): void {
-    const { outlet, output } = this.#host;
-    if (this.#keep(link, rest)) {
-      // As long as a link is read, we notice when its peer leaves.
-      if ((link.held?.length ?? 0) > READ_ON_BELOW) outlet.pause(link.id);
-      return;
-    }
-    output.bounds.tell("max_unauthenticated_pending", link.account.name);
+    if (!this.#keep(link, rest)) this.#refuse(link);
+    // As long as a link is read, we notice when its peer leaves.
+    else if ((link.held?.length ?? 0) > READ_ON_BELOW) this.#host.outlet.pause(link.id);
+  }
+
+  #refuse(link: Link): void {
+    this.#host.output.bounds.tell("max_unauthenticated_pending", link.account.name);
     this.#host.close(link, "Slow Consumer (Pending Bytes)", false);
   }
 
@@ -42,6 +57,8 @@ export class HeldInput {
 
   /** Hands over what was kept and forgets it. */
   release(link: Link): Uint8Array | null {
+    this.#total -= this.#connects.get(link) ?? 0;
+    this.#connects.delete(link);
     const { held } = link;
     if (held === null) return null;
     link.held = null;

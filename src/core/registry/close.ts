@@ -11,6 +11,9 @@ import { discardOutput, endIfSent, flushNow } from "../output/flush.ts";
 import { dropSubscriptions, takenBack } from "./drop.ts";
 import { unbind } from "./subscriptions.ts";
 import { logHidden } from "../output/violations.ts";
+import { SubjectFilter } from "../model/permissions.ts";
+
+const NO_RULES = { allow: null, deny: [] };
 
 type Step = (engine: RegistryHost, link: Link, reason: ClosedState, flush: boolean) => void;
 
@@ -41,6 +44,7 @@ const STEPS: readonly Step[] = [
     const isLast = engine.output.members.remove(link);
     if (link.route.registered) engine.observer.routeDown?.(link, isLast);
   },
+  (_, link) => lighten(link),
 ];
 
 /** Ends a link; what is queued goes out first where `flush`. Never throws. */
@@ -99,4 +103,15 @@ function countTotals({ output }: RegistryHost, link: Link): void {
   totals.inBytes += link.inBytes;
   totals.outMsgs += link.outMsgs;
   totals.outBytes += link.outBytes;
+}
+
+/** Work under way may keep a closed link for a while. It must not keep what no bound counts any more. */
+function lighten(link: Link): void {
+  const { leaf, route } = link;
+  link.permissions = null;
+  link.publishFilter &&= new SubjectFilter(NO_RULES, true);
+  if (route !== null) route.pendingConnect = null;
+  if (leaf === null) return;
+  leaf.pendingInfo = null;
+  leaf.sendFilter = leaf.receiveFilter = new SubjectFilter(NO_RULES, true);
 }

@@ -5,7 +5,6 @@ import { type Link, Subscription, type SubscriptionNames } from "../model/link.t
 import type { OutputHost } from "../output/host.ts";
 import { traceRemoval } from "../output/trace.ts";
 import { bytesOf } from "../output/subscription-memory.ts";
-import type { Work } from "../contract/work.ts";
 
 /** Binds a link to an account; limits are the caller's care. */
 export function bind(engine: OutputHost, link: Link, account: Account): void {
@@ -15,23 +14,18 @@ export function bind(engine: OutputHost, link: Link, account: Account): void {
   if (listedIn !== null) account[listedIn].set(link.id, link);
 }
 
+/** Takes a link out of its account. */
 export function unbind(engine: OutputHost, link: Link): void {
-  const work = unbound(engine, link);
-  if (work !== null) engine.output.chores.add(work);
-}
-
-/** Takes a link out of its account. What is returned, to be begun at once, forgets what a leaf node was told. */
-export function unbound(engine: OutputHost, link: Link): Work | null {
   // What it had as that user in that account.
   link.replies?.clear();
   if (link.asker !== null) link.asker.user = null;
   link.replies = link.asker = null;
   engine.output.subscriptionMemory.weighRules(link, 0);
   const { account, kind } = link;
-  if (kind.listedIn === null || !account[kind.listedIn].delete(link.id) || !kind.isServer)
-    return null;
+  if (kind.listedIn === null || !account[kind.listedIn].delete(link.id) || !kind.isServer) return;
   engine.output.announcer.changed(account);
-  return account.interest.close(link);
+  const work = account.interest.close(link);
+  if (work !== null) engine.output.chores.add(work);
 }
 
 export function newSubscription(

@@ -47,8 +47,6 @@ export class Measurement {
   readonly #at: Millis;
   /** The tracing headers that had it measured, as JSON; "" = none. */
   readonly #header: string;
-  /** The leaf link that the request came over. */
-  readonly #leaf: Link | null;
 
   constructor(
     engine: SharingHost,
@@ -62,7 +60,6 @@ export class Measurement {
     this.#requestorRtt = by.link?.rtt ?? 0;
     this.#at = engine.now;
     this.#header = by.header;
-    this.#leaf = by.link?.kind === KIND_LEAF ? by.link : null;
   }
 
   /** The texts that it keeps until the answer comes. */
@@ -81,8 +78,8 @@ export class Measurement {
    * There is no reply to answer to. Metrics have none themselves: where they are requests in their turn, such a metric
    * must not go where the request came from, or the two would call each other for ever.
    */
-  badRequest(engine: SharingHost): void {
-    this.#publish(engine, BAD_REQUEST, "", 0, 0, this.#leaf);
+  badRequest(engine: SharingHost, from: Link | null): void {
+    this.#publish(engine, BAD_REQUEST, "", 0, 0, from?.kind === KIND_LEAF ? from : null);
   }
 
   /** The requester went away. */

@@ -90,7 +90,7 @@ export class ServiceImport implements Receiver {
       traced === null || latency === null ? null : this.#measure(latency, source, traced);
     let reply: Uint8Array | null = null;
     let response: Response | null = null;
-    if (m.replyEnd === 0) measurement?.badRequest(engine);
+    if (m.replyEnd === 0) measurement?.badRequest(engine, source);
     else if (isAck(m)) reply = KEEP_REPLY;
     else {
       response = responsesOf(engine, exporter).open(this.#importer, m, this.#offer, measurement);

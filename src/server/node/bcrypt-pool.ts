@@ -37,6 +37,7 @@ interface BusyWorker {
 
 /** Who goes first, turn after turn: an attacker may be in any round, and keeps none of the others waiting for ever. */
 const TURNS = ["known", "fresh", "known", "tried"] as const;
+const SWEEP_EVERY = 64;
 const KNOWN_MOST = 4096;
 /** After a failure the main thread hashes for this long, before another worker is tried. */
 const WITHOUT_WORKERS = 60_000;
@@ -61,6 +62,7 @@ export class BcryptPool {
   readonly #right = new Set<string>();
   readonly #key = randomBytes(32);
   #waiting = 0;
+  #asked = 0;
   #turns = 0;
   #lastId = 0;
   #isClosed = false;
@@ -82,6 +84,7 @@ export class BcryptPool {
       queueMicrotask(() => done(true));
       return;
     }
+    if (++this.#asked % SWEEP_EVERY === 0) this.#sweep();
     const { waitingMax } = this.options;
     const from = networkOf(address);
     const round = this.#roundOf(from);
@@ -102,6 +105,20 @@ export class BcryptPool {
     this.#isClosed = true;
     for (let job = this.#next(); job !== null; job = this.#next()) job.done(false);
     await Promise.all(this.#workers.map((slot) => slot.worker.terminate()));
+  }
+
+  /** Logins whose connection is gone give up their place, and the memory of all that they said. */
+  #sweep(): void {
+    for (const round of Object.values(this.#rounds)) {
+      for (const [from, own] of round) {
+        const live = own.filter((job) => job.isWaiting());
+        if (live.length === own.length) continue;
+        for (const job of own) if (!job.isWaiting()) queueMicrotask(() => job.done(false));
+        this.#waiting -= own.length - live.length;
+        if (live.length === 0) round.delete(from);
+        else round.set(from, live);
+      }
+    }
   }
 
   #roundOf(from: string): Map<string, Waiting[]> {

@@ -161,8 +161,8 @@ export class SystemBus {
     const isTaken = this.#host.slices.ask({
       who,
       text,
-      bytes: QUESTION_BYTES + (text?.length ?? 0),
-      work: () => this.#payloadOf(make, acceptedEncoding(header)),
+      bytes: Math.max(QUESTION_BYTES, source?.saidBytes ?? 0) + reply.length + (text?.length ?? 0),
+      work: () => this.#payloadOf(who, make, acceptedEncoding(header)),
       answer: (made) => this.#sendMade(account, reply, made),
     });
     if (isTaken) return;
@@ -174,9 +174,12 @@ export class SystemBus {
   #refusal(): Uint8Array {
     const at = this.engine.now;
     if (this.#refused?.at === at) return this.#refused.body;
-    const error = { code: 503, description: "too many requests of this account wait" };
-    this.#refused = { at, body: utf8Bytes(encodeJson({ server: this.info(), error }, 0)) };
+    this.#refused = { at, body: this.#error(503, "too many requests of this account wait") };
     return this.#refused.body;
+  }
+
+  #error(code: number, description: string): Uint8Array {
+    return utf8Bytes(encodeJson({ server: this.info(), error: { code, description } }, 0));
   }
 
   /**
@@ -197,7 +200,7 @@ export class SystemBus {
       who: account,
       text: null,
       bytes: QUESTION_BYTES + bytes,
-      work: () => this.#payloadOf(work, accepted === "" ? null : encodingOf(accepted)),
+      work: () => this.#payloadOf(account, work, accepted === "" ? null : encodingOf(accepted)),
       answer: (made) => this.#sendMade(account, subject, made, isOfHub),
     });
     if (!isTaken) this.engine.output.bounds.tell("max_waiting_requests", account.name);
@@ -221,11 +224,20 @@ export class SystemBus {
     if (made !== null) this.#send(account, subject, made.header, made.bytes, { isOfHub });
   }
 
-  *#payloadOf(make: () => Work<Answer | null>, encoding: Encoding | null): Work<Payload | null> {
+  *#payloadOf(
+    who: Account,
+    make: () => Work<Answer | null>,
+    encoding: Encoding | null,
+  ): Work<Payload | null> {
     const answer = yield* make();
     if (answer === null) return null;
     const { body, isEncoded } = answer;
-    const bytes = yield* encoded(typeof body === "string" ? [body] : jsonPieces(body, 0));
+    const most = this.engine.options.maxAnswer;
+    const bytes = yield* encoded(typeof body === "string" ? [body] : jsonPieces(body, 0), most);
+    if (bytes.length === 0 && body !== "") {
+      this.engine.output.bounds.tell("max_answer", who.name);
+      return { header: null, bytes: this.#error(500, `the answer has more than ${most} bytes`) };
+    }
     if (encoding === null || !isEncoded) return { header: null, bytes };
     const header = utf8Bytes(`NATS/1.0\r\nContent-Encoding: ${encoding}\r\n\r\n`);
     if (encoding === "identity") return { header, bytes };

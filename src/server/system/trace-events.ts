@@ -23,7 +23,10 @@ export function publishTrace(bus: SystemBus, trace: MessageTrace): void {
     (sum, { length }) => sum + length,
     trace.steps.length,
   );
-  const waits = { accepted, bytes: things * STEP_BYTES + trace.request.headerSize };
+  const waits = {
+    accepted,
+    bytes: things * STEP_BYTES + trace.request.headerSize + trace.linkBytes,
+  };
   bus.publishEncoded(trace, destination, waits, () => traceJson(bus, trace));
 }
 

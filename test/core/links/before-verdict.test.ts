@@ -47,6 +47,24 @@ test("all links together keep 64 megabytes", () => {
   assert.equal(links.at(-1)?.state, "closed");
 });
 
+test("long CONNECTs that wait count too, and keep no usual login out", () => {
+  const rig = new Rig({ maxUnauthenticatedPending: 4_000_000 }, {}, USERS);
+  rig.engine.authenticator = Object.assign(new TableAuthenticator(USERS, false), {
+    authenticate: () => null,
+  });
+  const login = (length: number): string => {
+    const link = rig.engine.open("leaf", PLACE, rig.now);
+    rig.send(link, `CONNECT {"user":"u","name":"${"n".repeat(length)}"}\r\nPING\r\n`);
+    return link.state;
+  };
+  for (let round = 0; round < 2; round++) {
+    const states = Array.from({ length: 100 }, () => login(60_000));
+    assert.equal(states.filter((state) => state === "authenticating").length, 4);
+    assert.equal(login(10), "authenticating");
+    for (const { id } of rig.engine.links.values()) rig.engine.closed(id, "Read Error", rig.now);
+  }
+});
+
 test("who leaves before the verdict has said what it said, and hears the answers", () => {
   const users = { "": { account: "$G" }, ...USERS };
   const rig = new Rig({}, {}, users);

@@ -96,6 +96,38 @@ for (const [what, flood] of Object.entries(FLOODS)) {
   });
 }
 
+test("whoever keeps a closed link does not keep its rules", () => {
+  const rig = new Rig();
+  const rules = JSON.stringify(Array.from({ length: 5000 }, (_, i) => `${i}.*`));
+  const before = held();
+  const kept = Array.from({ length: 20 }, () => {
+    const link = rig.engine.open("leaf", PLACE, rig.now);
+    rig.send(link, `CONNECT {"name":"l","deny_pub":${rules}}\r\n`);
+    assert.equal(link.state, "active");
+    rig.engine.closed(link.id, "Read Error", rig.now);
+    return link;
+  });
+  const each = (held() - before) / kept.length;
+  assert.ok(each < 200_000, `${each} bytes for each of ${kept.length}`);
+});
+
+test("leaf nodes that come and go leave no more work behind than two of them", () => {
+  const turnsAfter = (count: number): number => {
+    const rig = new Rig();
+    rig.client(Array.from({ length: 20_000 }, (_, i) => `SUB s.${i} ${i}\r\n`).join(""));
+    for (let i = 0; i < count; i++) {
+      const link = rig.engine.open("leaf", PLACE, rig.now);
+      rig.send(link, 'CONNECT {"name":"l"}\r\n');
+      rig.engine.closed(link.id, "Read Error", rig.now);
+    }
+    let turns = 0;
+    for (; rig.engine.nextDeadline() === rig.now; turns++) rig.engine.advance(rig.now);
+    for (const entry of rig.engine.global.interest.entries()) assert.equal(entry.announced, null);
+    return turns;
+  };
+  assert.ok(turnsAfter(70) <= turnsAfter(2));
+});
+
 test("clients that come and go with an inbox of their own reach no bound", () => {
   const rig = new Rig({ maxCacheSize: 64 * MB }, {}, { a: { account: "A" } });
   for (let i = 0; i < 10_000; i++) {

@@ -273,3 +273,13 @@ test("no import takes the trace that one hub asked for to another hub", async (t
   assert.deepEqual([...new Set(far.map(bySubject))], ["s.first", "s.last"]);
   await Promise.all([here, asking, other].map((connection) => connection.close()));
 });
+
+test("an error is sent in place of an answer or a trace that is too large", async (t) => {
+  const { server, log } = await start(t, { maxAnswer: 2000 });
+  const client = await server.connect({ name: "n".repeat(2000) });
+  const traces = await hear(client, "tr");
+  publish(client, "foo", { "Nats-Trace-Dest": "tr" });
+  assert.match(JSON.stringify(await first(traces)), /the answer has more than 2000 bytes/);
+  assert.ok(log.some((line) => line.includes('"$G" reached max_answer')));
+  await client.close();
+});

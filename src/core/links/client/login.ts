@@ -222,7 +222,7 @@ export class ClientLogin {
       : anyone(link.credentials);
     if (verdict !== null) this.decided(link, verdict);
     else {
-      link.enter("wait");
+      this.#engine.awaitVerdict(link);
       this.#relabel(link);
     }
   }

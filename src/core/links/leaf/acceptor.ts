@@ -34,7 +34,7 @@ import { describeConnect } from "../../output/peer-text.ts";
 import { traceOperation } from "../../output/trace.ts";
 import { sendUtf8, sendError, fail, refuse } from "../../output/send.ts";
 import { flushNow } from "../../output/flush.ts";
-import { bind, unbound } from "../../registry/subscriptions.ts";
+import { bind, unbind } from "../../registry/subscriptions.ts";
 import { takenBack } from "../../registry/drop.ts";
 import { cutOff, getsLastTurns } from "../../registry/close.ts";
 
@@ -90,7 +90,7 @@ export class LeafAcceptor {
   *#connectAgain(link: Link, leaf: LeafState, fields: Fields): Work {
     yield* takenBack(this.#engine, link);
     leaf.registered = false;
-    yield* unbound(this.#engine, link) ?? [];
+    unbind(this.#engine, link);
     if (isOpen(link)) this.#authenticate(link, leaf, fields);
   }
 
@@ -123,7 +123,7 @@ export class LeafAcceptor {
       },
       (later) => engine.authenticated(link, later),
     );
-    if (verdict === null) link.enter("wait");
+    if (verdict === null) engine.awaitVerdict(link);
     else this.decided(link, verdict);
   }
 
