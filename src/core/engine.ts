@@ -223,14 +223,10 @@ export class Engine implements LinksHost {
     if (this.output.current === null) this.flush();
   }
 
-  awaitVerdict(link: Link): void {
-    this.#input.held.begin(link);
-  }
-
   /** Gives a paused authentication its verdict. */
   authenticated(link: Link, verdict: AuthVerdict): void {
     if (link.state !== "authenticating") return;
-    const held = this.#input.held.release(link);
+    const held = this.output.heldInput.release(link);
     try {
       this.#protocolOf(link).decided(link, verdict);
     } catch (error) {

@@ -112,7 +112,10 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
     this.serverId = encodePublicKey("server", this.crypto.publicKey(seed));
     const auth = authenticationHost(this);
     this.authentication = new Authentication(auth, operator, encodeSeed("server", seed));
-    const world = nodeWorld((level, label, text) => this.log(level, label, text));
+    const world = nodeWorld(
+      (level, label, text) => this.log(level, label, text),
+      () => this.logger.debugEnabled,
+    );
     this.engine = new Engine(this.#engineOptions(), world, this.hub, this.authentication.make(), {
       ready: (link) => this.#ready(link),
       denied: (link, what, subject) => this.events.denied(link, what, subject),

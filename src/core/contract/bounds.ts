@@ -23,7 +23,8 @@ export const CONSEQUENCES = {
   max_waiting_logins: "logins with a password are refused",
   max_waiting_requests: "requests to this server are refused",
   queue_name_length: "subscriptions with a longer one are refused",
-  queue_names: "a message names no more groups to another server than fit into a line",
+  server_line:
+    "messages and queue groups whose names do not fit into one line do not go to other servers",
   traced_headers: "messages with more headers are not traced",
   write_deadline: "connections that take nothing for so long are closed",
 } as const;

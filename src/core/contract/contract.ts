@@ -33,6 +33,8 @@ export interface World {
    * waiting. Asked now and then while input is taken; without it, all that was received is taken at once.
    */
   isTurnOver?(began: Millis): boolean;
+  /** False: debug lines go nowhere. Asked where one would be made for each receiver of a message. */
+  wantsDebug?(): boolean;
   /** Bytes that the heap may grow to, where that is known. Asked once at most. */
   heapLimit?(): number;
   /** One line; `label` is the link's prefix (`127.0.0.1:4222 - cid:5`), or "" for the server's own lines. */

@@ -5,8 +5,6 @@ import type { SharingHost } from "../sharing/host.ts";
 
 export interface LinksHost extends SharingHost {
   readonly authenticator: Authenticator;
-  /** The verdict on a link's CONNECT comes later. The link is closed if there is no room to keep what it said. */
-  awaitVerdict(link: Link): void;
   /** A verdict that had to wait is there. */
   authenticated(link: Link, verdict: AuthVerdict): void;
   /** Sends out what was produced outside a call of the driver's. */

@@ -4,7 +4,6 @@
  */
 import { isOpen, type Link } from "../model/link.ts";
 import { failed } from "../output/failure.ts";
-import { HeldInput } from "../output/held-input.ts";
 import type { Turns } from "../output/turns.ts";
 import { parseChunk } from "../protocol/parser.ts";
 import type { LinksHost } from "./host.ts";
@@ -16,13 +15,10 @@ interface InputHost extends LinksHost {
 
 export class Input {
   readonly #engine: InputHost;
-  /** What came before it was known who sent it. */
-  readonly held: HeldInput;
   readonly #turns: Turns;
 
   constructor(engine: InputHost) {
     this.#engine = engine;
-    this.held = new HeldInput(engine);
     this.#turns = engine.output.turns;
   }
 
@@ -41,7 +37,7 @@ export class Input {
   }
 
   forget(link: Link): void {
-    this.held.release(link);
+    this.#engine.output.heldInput.release(link);
     this.#turns.closed(link);
   }
 
@@ -53,7 +49,7 @@ export class Input {
     const taken = waits || link.state === "authenticating" ? 0 : this.#parse(link, chunk, owned);
     if (taken === chunk.length || !isOpen(link)) return;
     const rest = chunk.subarray(taken);
-    if (link.state === "authenticating") this.held.hold(link, rest);
+    if (link.state === "authenticating") this.#engine.output.heldInput.hold(link, rest);
     else if (waits || link.parse.rests) {
       this.#turns.add(link, rest, owned);
       this.#engine.outlet.pause(link.id);

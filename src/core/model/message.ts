@@ -5,6 +5,7 @@
 import { Frame } from "../protocol/message.ts";
 import type { Match } from "./match.ts";
 import type { MessageTrace } from "./message-trace.ts";
+import { latin1, type Latin1 } from "../bytes/ascii.ts";
 
 /** How a message came into the account that it is delivered in. */
 export const IMPORTED_NOT = 0;
@@ -30,6 +31,9 @@ export class Message extends Frame {
   /** The message as a peer sent it, where this one has the subject that JetStream stored it under. */
   wire: Message | null = null;
 
+  /** Its subject while it goes to so many that each must not make a text of it again. */
+  subjectText: Latin1 | null = null;
+
   /** Whether it came through a service import, in either direction. */
   get isOfService(): boolean {
     return this.imported >= IMPORTED_AS_REQUEST;
@@ -39,7 +43,12 @@ export class Message extends Frame {
   begin(owned: boolean): void {
     this.owned = owned;
     this.imported = IMPORTED_NOT;
-    this.trace = null;
+    this.trace = this.subjectText = null;
     this.isMetric = false;
   }
+}
+
+/** The subject of a message as a latin1 string; off the hot path only. */
+export function subjectOf(m: Message): Latin1 {
+  return m.subjectText ?? latin1(m.bytes, m.subjectStart, m.subjectEnd);
 }

@@ -204,7 +204,9 @@ export class Outbox {
     let pinned = 0;
     for (let i = first; i < pieces.length; i++) {
       bytes += (pieces[i] as Uint8Array).length;
-      pinned += this.#slabs[i]?.bytes.length ?? 0;
+      const slab = this.#slabs[i];
+      // Lines and large payloads alternate: the buffer of the lines counts once.
+      if (i < first + 2 || slab !== this.#slabs[i - 2]) pinned += slab?.bytes.length ?? 0;
     }
     if (bytes * PINNED_MOST >= pinned) {
       this.#settled = pieces.length;

@@ -11,12 +11,51 @@ import { permittedAs } from "../subject/gateway.ts";
 import { nodeBytes, Sublist } from "../subject/sublist.ts";
 import { isSubset } from "../subject/subject.ts";
 import { LongTextMap } from "../subject/long-text-map.ts";
+import { effort } from "../contract/effort.ts";
 
 /** One entry of a list, in the core's form. */
 interface Rule {
   readonly subject: Latin1;
   /** "" for a plain entry. */
   readonly queue: Latin1;
+}
+
+/** What the deny entries say that match one subject. */
+class Denial {
+  readonly isWhole: boolean;
+  readonly #rules: readonly Rule[];
+  #queues: Sublist<Rule> | null = null;
+
+  constructor(rules: readonly Rule[]) {
+    this.isWhole = rules.some(isPlain);
+    this.#rules = this.isWhole ? [] : rules;
+    effort.steps += rules.length;
+  }
+
+  covers(queue: Latin1): boolean {
+    if (this.isWhole || queue === "" || this.#rules.length === 0) return this.isWhole;
+    if (this.#queues === null) {
+      this.#queues = new Sublist();
+      for (const rule of this.#rules) this.#queues.insert(asSubject(rule.queue, true), rule);
+    }
+    return this.#queues
+      .match(asSubject(queue, false), [])
+      .some((rule) => queueMatches(rule.queue, queue));
+  }
+}
+
+/** A queue group's name may have empty tokens, and go on behind `>`. A trie takes neither. */
+function asSubject(queue: Latin1, isPattern: boolean): Latin1 {
+  const tokens = queue.split(".").map((token) => token || " ");
+  const end = isPattern ? tokens.indexOf(">") + 1 : 0;
+  return tokens.slice(0, end || tokens.length).join(".") as Latin1;
+}
+
+/** All that one filter says of one subject. */
+interface Judged {
+  readonly subject: Latin1;
+  readonly isAllowed: boolean;
+  readonly denial: Denial;
 }
 
 /** One direction's rules. */
@@ -36,6 +75,8 @@ export class SubjectFilter {
   readonly #nothing: boolean;
   /** A second filter that must allow as well. */
   readonly #also: SubjectFilter | null;
+  /** One message asks once for each of its receivers and queue groups. */
+  #last: Judged | null = null;
 
   /** `nothing`: no subject passes at all (allow_responses without a list of its own). */
   constructor(rules: SubjectRules, nothing = false, also: SubjectFilter | null = null) {
@@ -62,11 +103,7 @@ export class SubjectFilter {
    * of subscriptions, and lets no message over a link. A gateway's prefix gives no rights, and may be denied by name.
    */
   allows(full: Latin1): boolean {
-    const subject = permittedAs(full);
-    if (this.#nothing || (subject !== full && this.#denies(full, ""))) return false;
-    if (this.#allow !== null && !this.#allow.match(subject, []).some(isPlain)) return false;
-    if (this.#deny?.match(subject, []).some(isPlain) === true) return false;
-    return this.#also === null || this.#also.allows(subject);
+    return this.#judge(full).isAllowed;
   }
 
   /** Whether a subscription to `subject`, with queue group `queue` ("" = plain), is permitted. */
@@ -80,15 +117,22 @@ export class SubjectFilter {
 
   /** Whether a delivery on `subject` for `queue` ("" = plain) is held back by the deny list. */
   denies(full: Latin1, queue: Latin1): boolean {
-    const subject = permittedAs(full);
-    return this.#denies(subject, queue) || (subject !== full && this.#denies(full, queue));
+    return this.#deny !== null && this.#judge(full).denial.covers(queue);
   }
 
-  #denies(subject: Latin1, queue: Latin1): boolean {
-    if (this.#deny === null) return false;
-    return this.#deny
-      .match(subject, [])
-      .some((rule) => rule.queue === "" || (queue !== "" && queueMatches(rule.queue, queue)));
+  #judge(full: Latin1): Judged {
+    if (this.#last?.subject === full) return this.#last;
+    const subject = permittedAs(full);
+    const denying = this.#deny?.match(subject, []) ?? [];
+    const denial = new Denial(
+      subject === full ? denying : denying.concat(this.#deny?.match(full, []) ?? []),
+    );
+    const isAllowed =
+      !this.#nothing &&
+      !denial.isWhole &&
+      this.#allow?.match(subject, []).some(isPlain) !== false &&
+      this.#also?.allows(subject) !== false;
+    return (this.#last = { subject: full, isAllowed, denial });
   }
 
   /**
@@ -117,7 +161,12 @@ export class SubjectFilter {
 const RULE_BYTES = 150;
 
 function ruleBytes({ subject, queue }: Rule): number {
-  return RULE_BYTES + 3 * (subject.length + queue.length) + nodeBytes(subject);
+  return (
+    RULE_BYTES +
+    3 * (subject.length + queue.length) +
+    nodeBytes(subject) +
+    (queue === "" ? 0 : RULE_BYTES + nodeBytes(queue))
+  );
 }
 
 /** With a wildcard in front a literal subject, too, is kept token by token. */

@@ -24,6 +24,7 @@ export interface SharedOutput {
   readonly counters: Counters;
   readonly bounds: BoundsTold;
   readonly announcer: InterestAnnouncer;
+  readonly heldInput: InputHeld;
   readonly heldPongs: PongKeeper;
   readonly stalls: BackPressure;
   readonly chores: ChoreKeeper;
@@ -42,6 +43,14 @@ export interface SharedOutput {
   openBatch(batch: Batch): void;
   nextLinkId(): LinkId;
   nextSubId(): number;
+}
+
+/** What links say before the verdict on them. */
+interface InputHeld {
+  /** The verdict comes later. The link is closed if there is no room to keep its CONNECT. */
+  begin(link: Link): void;
+  hold(link: Link, rest: Uint8Array): void;
+  release(link: Link): Uint8Array | null;
 }
 
 interface BoundsTold {

@@ -17,6 +17,7 @@ import type { OutputHost, SharedOutput } from "./host.ts";
 import { Stalls } from "./stalls.ts";
 import { Turns } from "./turns.ts";
 import { SubscriptionMemory } from "./subscription-memory.ts";
+import { HeldInput } from "./held-input.ts";
 
 /** Fits a read chunk of 256 KiB with the sids that are added to it. */
 const POOL_BUFFER = 384 * 1024;
@@ -28,6 +29,7 @@ export class Output implements SharedOutput {
   readonly alarms: Alarms;
   readonly bounds: Bounds;
   readonly announcer: Announcer;
+  readonly heldInput: HeldInput;
   readonly heldPongs: HeldPongs;
   readonly stalls: Stalls;
   readonly turns = new Turns();
@@ -53,6 +55,7 @@ export class Output implements SharedOutput {
     this.announcer = new Announcer(host);
     this.chores = new Chores(host);
     this.subscriptionMemory = new SubscriptionMemory(host);
+    this.heldInput = new HeldInput(host);
     this.heldPongs = new HeldPongs(host);
     this.stalls = new Stalls(host);
   }

@@ -8,7 +8,7 @@ import type { QueueGroup } from "../model/match.ts";
 import type { RoutingHost } from "./host.ts";
 import type { Link, Subscription } from "../model/link.ts";
 import type { Outbox } from "../model/outbox.ts";
-import type { Message } from "../model/message.ts";
+import { type Message, subjectOf } from "../model/message.ts";
 import { copyBytes } from "../model/outbox.ts";
 
 /** A receiver's own rules: false holds the message back; a reply that it may answer to is remembered. */
@@ -32,9 +32,10 @@ export function deliverChecked(
 export function holdsBack(engine: RoutingHost, link: Link, m: Message, queue: Latin1): boolean {
   const rules = link.permissions?.subscribe;
   if (rules?.hasDeny !== true) return false;
-  const subject = latin1(m.bytes, m.subjectStart, m.subjectEnd);
+  const subject = subjectOf(m);
   if (!rules.denies(subject, queue)) return false;
-  engine.log("debug", link, `Not permitted to deliver to ${goQuote(subject)}`);
+  if (engine.world.wantsDebug?.() !== false)
+    engine.log("debug", link, `Not permitted to deliver to ${goQuote(subject)}`);
   return true;
 }
 
@@ -51,7 +52,7 @@ export function deliverInternal(
   if (handler === null) return 0;
   const headerEnd = m.payloadStart + m.headerLength;
   handler({
-    subject: latin1(m.bytes, m.subjectStart, m.subjectEnd),
+    subject: subjectOf(m),
     reply: m.replyEnd === 0 ? "" : latin1(m.bytes, m.replyStart, m.replyEnd),
     header: m.headerEnd === 0 ? null : copyOf(m.bytes, m.payloadStart, headerEnd),
     payload: copyOf(m.bytes, headerEnd, m.payloadStart + m.size),
@@ -68,7 +69,7 @@ export function stripped(
   sidPart: Uint8Array | null,
   groups: readonly QueueGroup[] | null = null,
 ): void {
-  let line = `${sidPart === null ? "LMSG" : "MSG"} ${latin1(m.bytes, m.subjectStart, m.subjectEnd)}`;
+  let line = `${sidPart === null ? "LMSG" : "MSG"} ${subjectOf(m)}`;
   const reply = m.replyEnd === 0 ? "" : latin1(m.bytes, m.replyStart, m.replyEnd);
   if (sidPart !== null) line += latin1(sidPart, 0, sidPart.length - 1);
   if (groups !== null) line += reply === "" ? " |" : " +";

@@ -5,7 +5,6 @@
  * Order of work: plain subscribers, then queue groups (one member each, local ones first), then leaf links,
  * each with at most one copy, whatever the number of subscriptions behind it.
  */
-import { latin1, type Latin1 } from "../bytes/ascii.ts";
 import { type Fan, FRAMES_AT_ONCE, type Match, type QueueGroup } from "../model/match.ts";
 import type { RoutingHost } from "./host.ts";
 import { admits } from "../output/paced-pressure.ts";
@@ -14,7 +13,7 @@ import type { Slab } from "../bytes/pool.ts";
 import { type Batch, copyBytes } from "../model/outbox.ts";
 import { traceDelivery } from "../output/trace.ts";
 import type { LeafState } from "../model/leaf-state.ts";
-import type { Message } from "../model/message.ts";
+import { type Message, subjectOf } from "../model/message.ts";
 import { effort } from "../contract/effort.ts";
 import { isEcho } from "./crossing.ts";
 import { filtered } from "./crossing-filter.ts";
@@ -38,7 +37,7 @@ import { deliverTracedToServer } from "./deliver-traced.ts";
 import { deliverInTurns, deliverPlainTraced } from "./deliver-many.ts";
 import { frameToRoute } from "./deliver-route.ts";
 import { chooseMember } from "./queue-group.ts";
-import { fitting, writeArguments } from "./server-frame.ts";
+import { fitting, hasLongLine, writeArguments } from "./server-frame.ts";
 import { mayAwaitAnswer, passedOn } from "./awaited.ts";
 
 const UPPER_L = 76;
@@ -51,7 +50,7 @@ const LMSG_ROOM = 5;
  */
 const RANGES_MAX = 64;
 
-/** So many copies of one message are worth a look at the clock. */
+/** So many receivers of one message are worth a look at the clock, also if none may have it. */
 const MANY = 256;
 /** Among so many names of queue groups each is looked for one by one. */
 const FEW_NAMES = 16;
@@ -64,6 +63,8 @@ export function deliver(
   match: Match,
 ): number {
   const result = match.result;
+  const isWide = result.singles.length + result.queues.length + result.leaves.length > MANY;
+  if (isWide) m.subjectText = subjectOf(m);
   let delivered = 0;
   if (m.trace === null) {
     const { singles, fans } = result;
@@ -78,7 +79,8 @@ export function deliver(
   } else delivered = deliverPlainTraced(engine, source, m, result);
   if (result.queues.length > 0) delivered += deliverToQueues(engine, source, m, match);
   else if (result.leaves.length > 0) delivered += deliverToLeaves(engine, source, m, match);
-  if (delivered > MANY && source !== null) lookAtTurn(engine, source);
+  if (isWide) m.subjectText = null;
+  if ((isWide || delivered > MANY) && source !== null) lookAtTurn(engine, source);
   const { owed } = engine.router;
   return owed.length === 0 ? delivered : delivered + sendOwed(owed, source, m);
 }
@@ -221,7 +223,7 @@ function deliverToLeaves(
 
 /** All of them take the same bytes: headers, no filters, no cluster or state that sets one apart. */
 function canShare(source: Link | null, m: Message, leaves: readonly Subscription[]): boolean {
-  if (mayBeReserved(m)) return false;
+  if (mayBeReserved(m) || hasLongLine(m)) return false;
   // A request's header may name the requester, whose account has another name behind each hub.
   const named = m.headerEnd !== 0 && m.replyEnd !== 0;
   for (let i = 0; i < leaves.length; i++) {
@@ -260,7 +262,11 @@ function deliverToServer(
   link: Link,
   groups: readonly QueueGroup[] | null,
 ): number {
-  if (groups !== null && groups.length > 1) groups = fitting(engine, source, m, link, groups);
+  if (groups !== null || hasLongLine(m)) {
+    const kept = fitting(engine, source, m, link, groups ?? []);
+    if (kept === null) return 0;
+    groups = kept.length === 0 ? null : kept;
+  }
   const leaf = link.leaf;
   if (leaf === null) return deliverToRoute(engine, source, m, match, link, groups);
   if (leaf.filter !== null) return sendFiltered(engine, m, match, link, groups);
@@ -383,9 +389,4 @@ function writeLmsg(
   target.bytes[at] = m.headerEnd === 0 ? UPPER_L : UPPER_H;
   target.view.setInt32(at + 1, MSG_AND_BLANK, true);
   return writeArguments(target, at + 5, m, groups, end);
-}
-
-/** The subject of a message as a latin1 string; off the hot path only. */
-export function subjectOf(m: Message): Latin1 {
-  return latin1(m.bytes, m.subjectStart, m.subjectEnd);
 }

@@ -2,7 +2,7 @@
 import { goQuote, latin1, type Latin1 } from "../bytes/ascii.ts";
 import type { Link, Subscription } from "../model/link.ts";
 import type { Match, QueueGroup } from "../model/match.ts";
-import type { Message } from "../model/message.ts";
+import { type Message, subjectOf } from "../model/message.ts";
 import { trackReply } from "./answers.ts";
 import type { RoutingHost } from "./host.ts";
 
@@ -16,10 +16,11 @@ export function permits(
 ): readonly QueueGroup[] | null {
   const leaf = link.leaf;
   if (leaf === null) return null;
-  const subject = (): Latin1 => latin1(m.bytes, m.subjectStart, m.subjectEnd);
+  const subject = (): Latin1 => subjectOf(m);
   for (const filter of [leaf.sendFilter, leaf.quietSend]) {
     if (filter === null || match.allows(filter, subject)) continue;
-    engine.log("debug", link, `Not permitted to deliver to ${goQuote(subject())}`);
+    if (engine.world.wantsDebug?.() !== false)
+      engine.log("debug", link, `Not permitted to deliver to ${goQuote(subject())}`);
     leaf.refusedOut++;
     if (filter === leaf.quietSend) engine.router.refusals.noteBorder(link, "out", subject());
     else engine.router.refusals.note(link, "out", subject());
@@ -34,7 +35,9 @@ export function permits(
   }
   if (groups === null) return [];
   const filter = leaf.sendFilter;
-  const kept = groups.filter((group) => filter === null || !filter.denies(subject(), group.name));
+  if (filter === null) return groups;
+  const text = subject();
+  const kept = groups.filter((group) => !filter.denies(text, group.name));
   return kept.length === 0 && !hasPlain(match, link) ? null : kept;
 }
 
@@ -46,7 +49,7 @@ export function permitsQueue(
 ): boolean {
   const leaf = link.leaf;
   if (leaf === null) return false;
-  const subject = latin1(m.bytes, m.subjectStart, m.subjectEnd);
+  const subject = subjectOf(m);
   for (const filter of [leaf.sendFilter, leaf.quietSend]) {
     if (filter === null) continue;
     if (filter.allows(subject) && !filter.denies(subject, sub.queue)) continue;
@@ -61,7 +64,7 @@ export function permitsQueue(
 export function isExported({ route }: Link, m: Message, queue: Latin1): boolean {
   const filter = route === null ? null : route.exportFilter;
   if (filter === null) return true;
-  const subject = latin1(m.bytes, m.subjectStart, m.subjectEnd);
+  const subject = subjectOf(m);
   return filter.allows(subject) && (queue === "" || !filter.denies(subject, queue));
 }
 

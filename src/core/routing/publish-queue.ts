@@ -81,7 +81,7 @@ function frame(engine: RoutingHost, m: Message, message: ServerMessage): void {
   buffer[line.length + size] = 13;
   buffer[line.length + size + 1] = 10;
   m.use(buffer);
-  m.matchedIn = null;
+  m.matchedIn = m.subjectText = null;
   m.owned = true;
   m.subjectStart = 0;
   m.subjectEnd = message.subject.length;

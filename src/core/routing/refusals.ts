@@ -13,6 +13,8 @@ import type { Link } from "../model/link.ts";
 
 const SUBJECTS_TOLD = 64;
 const PEERS_KEPT = 1024;
+/** So much of their names tells peers apart. */
+const NAME_MOST = 128;
 /** After this time subjects are told anew. */
 const TOLD_FOR: Millis = 3_600_000;
 
@@ -33,6 +35,8 @@ const DENIED = { out: "deliver", in: "publish", interest: "subscribe" } as const
 export class Refusals {
   readonly #engine: RoutingHost;
   readonly #told = new Map<number, Told>();
+  /** One message may be refused for thousands of links and queue groups. */
+  #last = { subject: "", hash: 0 };
 
   constructor(engine: RoutingHost) {
     this.#engine = engine;
@@ -42,7 +46,8 @@ export class Refusals {
   note(link: Link, what: keyof typeof WORDS, subject: Latin1): void {
     this.#engine.observer.denied?.(link, DENIED[what], subject);
     const told = this.#of(link, what);
-    const hash = this.#hash(subject);
+    if (subject !== this.#last.subject) this.#last = { subject, hash: this.#hash(subject) };
+    const { hash } = this.#last;
     if (told.subjects.size > SUBJECTS_TOLD || told.subjects.has(hash)) return;
     const reason = what === "in" ? receiveRule(link, subject) : sendRule(link, subject);
     told.subjects.add(hash);
@@ -79,7 +84,7 @@ export class Refusals {
   }
 
   #of(link: Link, what: string): Told {
-    const name = `${what} ${link.account.name} ${link.name}`;
+    const name = `${what} ${link.account.name} ${link.name.slice(0, NAME_MOST)}`;
     const key = this.#hash(utf8ToLatin1(name));
     const { now } = this.#engine;
     let told = this.#told.get(key);

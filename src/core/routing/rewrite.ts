@@ -81,7 +81,7 @@ export class Rewriter {
     out.trace = m.trace;
     out.isMetric = m.isMetric;
     out.isOfHub = m.isOfHub;
-    out.wire = null;
+    out.wire = out.subjectText = null;
     return out;
   }
 

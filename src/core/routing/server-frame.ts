@@ -39,9 +39,13 @@ export function writeArguments(
 /** A peer does not tell its `max_control_line`: it is taken to have ours, or the default. */
 const USUAL_LINE = 4096;
 
+export function hasLongLine(m: Message): boolean {
+  return m.payloadStart - m.subjectStart > USUAL_LINE;
+}
+
 /**
  * The groups whose names fit into a line, the shortest first. For a longer line the peer would close the link, and all would
- * lose their messages.
+ * lose their messages. Null: subject and reply alone are too long, as imports and mappings can make them.
  */
 export function fitting(
   engine: RoutingHost,
@@ -49,19 +53,20 @@ export function fitting(
   m: Message,
   link: Link,
   groups: readonly QueueGroup[],
-): readonly QueueGroup[] {
+): readonly QueueGroup[] | null {
   const most = Math.max(USUAL_LINE, engine.options.maxControlLine) * link.kind.controlLines;
-  const { account } = groups[0]?.subs[0] ?? link;
+  const { account } = groups[0]?.subs[0] ?? source ?? link;
   const names = link.route === null ? 0 : account.wireName.length + originOf(source).length;
   let room =
     most - LINE_ROOM - names - (m.subjectEnd - m.subjectStart) - (m.replyEnd - m.replyStart);
   let needed = 0;
   for (const { name } of groups) needed += name.length + 1;
   if (needed <= room) return groups;
-  engine.output.bounds.tell("queue_names", account.name);
+  engine.output.bounds.tell("server_line", account.name);
+  if (room < 0) return null;
   return groups
     .toSorted((a, b) => a.name.length - b.name.length)
-    .filter(({ name }, i) => (room -= name.length + 1) >= 0 || i === 0);
+    .filter(({ name }) => (room -= name.length + 1) >= 0);
 }
 
 /** The cluster of the leaf node that a message came from, as routes name it. */

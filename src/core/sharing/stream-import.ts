@@ -8,9 +8,9 @@ import type { SharingHost } from "./host.ts";
 import { KIND_LEAF } from "../model/kinds.ts";
 import type { Link, Receiver, Subscription } from "../model/link.ts";
 import { type StoredNames, storedNames } from "../routing/stored-subject.ts";
-import { IMPORTED_AS_STREAM, Message } from "../model/message.ts";
+import { IMPORTED_AS_STREAM, Message, subjectOf } from "../model/message.ts";
 import { isEcho } from "../routing/crossing.ts";
-import { deliverToLeaf, subjectOf } from "../routing/deliver.ts";
+import { deliverToLeaf } from "../routing/deliver.ts";
 import { deliverToSub, SLICE_MIN } from "../routing/deliver-one.ts";
 import { deliverTraced } from "../routing/deliver-traced.ts";
 import type { OwedCopy } from "../routing/owed.ts";
@@ -34,6 +34,8 @@ import type { StreamImportSpec } from "../model/account-spec.ts";
 const SHADOW_STEPS = 32;
 /** So many imports may keep their copy of a large message until all receivers have it. */
 const KEPT_MOST = 16;
+/** Any other keeps it once it has made so many. */
+const COPIES_MOST = 4;
 
 /** What all subscriptions share that take one message through one import. */
 class Passage implements OwedCopy {
@@ -47,6 +49,7 @@ class Passage implements OwedCopy {
   /** A large message is laid out once: under the local subject, and under the one that it was stored with. */
   renamed: Message | null = null;
   stored: Message | null = null;
+  #copies = 0;
   readonly #from: StreamImport;
   readonly #engine: SharingHost;
 
@@ -60,7 +63,8 @@ class Passage implements OwedCopy {
 
   /** A view that was just entered stays until this is sent, if it has a buffer of its own and there is room. */
   keep(as: "renamed" | "stored", view: Message | null): Message | null {
-    if (view === null || view.slab === null || this.at >= KEPT_MOST) return view;
+    if (view === null || view.slab === null) return view;
+    if (this.at >= KEPT_MOST && ++this.#copies < COPIES_MOST) return view;
     view.slab.hold();
     this[as] = Object.assign(new Message(), view);
     this.#engine.router.rewriter.leave();

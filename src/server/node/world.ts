@@ -15,7 +15,10 @@ const RANDOM_MOST = 64;
 const randomPool = new Uint8Array(RANDOM_POOL_BYTES);
 let randomUsed = RANDOM_POOL_BYTES;
 
-export function nodeWorld(log: (level: LogLevel, label: string, text: string) => void): World {
+export function nodeWorld(
+  log: (level: LogLevel, label: string, text: string) => void,
+  wantsDebug: () => boolean,
+): World {
   return {
     random: () => Math.random(),
     randomBytes: unpredictable,
@@ -26,6 +29,7 @@ export function nodeWorld(log: (level: LogLevel, label: string, text: string) =>
     // Loading the module takes 5 ms, which a start is spared.
     heapLimit: () => process.getBuiltinModule("node:v8").getHeapStatistics().heap_size_limit,
     log,
+    wantsDebug,
   };
 }
 

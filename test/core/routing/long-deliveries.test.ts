@@ -269,7 +269,7 @@ for (const [count, name, served] of [
     assert.equal(honest.received.length, 1);
     assert.equal(subs.filter(({ received }) => received.length === 1).length, served);
     const bounds = [...hub.engine.output.bounds.reached].map(({ bound }) => bound);
-    assert.deepEqual(bounds, served < count ? ["queue_names"] : []);
+    assert.deepEqual(bounds, served < count ? ["server_line"] : []);
   });
 
 test("one of thousands of queue groups loses nothing when its member hands over", () => {

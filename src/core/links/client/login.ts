@@ -222,7 +222,7 @@ export class ClientLogin {
       : anyone(link.credentials);
     if (verdict !== null) this.decided(link, verdict);
     else {
-      this.#engine.awaitVerdict(link);
+      this.#engine.output.heldInput.begin(link);
       this.#relabel(link);
     }
   }

@@ -123,7 +123,7 @@ export class LeafAcceptor {
       },
       (later) => engine.authenticated(link, later),
     );
-    if (verdict === null) engine.awaitVerdict(link);
+    if (verdict === null) engine.output.heldInput.begin(link);
     else this.decided(link, verdict);
   }
 

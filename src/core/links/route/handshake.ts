@@ -126,7 +126,7 @@ export class RouteHandshake {
     };
     route.asked = engine.options.route?.isRotating === true ? null : asked;
     const allowed = this.#authorize(link, asked);
-    if (allowed === null) engine.awaitVerdict(link);
+    if (allowed === null) engine.output.heldInput.begin(link);
     else this.decided(link, allowed);
   }
 
