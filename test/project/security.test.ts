@@ -57,6 +57,11 @@ const BOUNDS: readonly Promised[] = [
     test: ["transports/unpacker.test.ts", "leave the thread to others in between"],
   },
   {
+    what: "output that is compressed before others have a turn",
+    number: ["src/transports/node/packing.ts", "ROUND_BYTES = 8 \\* 1024 \\* 1024;", "8 MiB"],
+    test: ["transports/packing.test.ts", "beyond the budget of a round"],
+  },
+  {
     what: "time that one connection's input takes before others have a turn",
     number: ["src/server/node/world.ts", "TURN_MS = 5;", "5 ms"],
     test: ["core/output/turns.test.ts", "others have their turn while a"],

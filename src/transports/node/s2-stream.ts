@@ -8,24 +8,27 @@ import { S2Encoder } from "../../core/bytes/s2-encode.ts";
 import type { CompressionMode } from "../../core/index.ts";
 import { Unpacker, type Unpacking } from "./unpacker.ts";
 import type { WireHandler } from "../wire.ts";
+import { mayPack } from "./packing.ts";
 
 const workspace = new S2Workspace();
 
 export class S2Writer {
+  /** The level may change with the round-trip time; readers need not be told. */
+  mode: CompressionMode;
   readonly #encoder: S2Encoder;
 
   constructor(mode: CompressionMode) {
+    this.mode = mode;
     this.#encoder = new S2Encoder(mode, workspace);
-  }
-
-  /** The level changed (another round-trip time); readers need not be told. */
-  set mode(mode: CompressionMode) {
-    this.#encoder.mode = mode;
   }
 
   /** What is sent for these frames. */
   pack(frames: readonly Uint8Array[]): Uint8Array[] {
     const pieces: Uint8Array[] = [];
+    let length = 0;
+    for (const frame of frames) length += frame.length;
+    const packs = this.mode !== "s2_uncompressed" && mayPack("s2", length);
+    this.#encoder.mode = packs ? this.mode : "s2_uncompressed";
     this.#encoder.encode(frames, pieces);
     return pieces;
   }

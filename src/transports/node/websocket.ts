@@ -23,6 +23,7 @@ import {
 } from "./websocket-frames.ts";
 import { Unpacker, type Unpacking } from "./unpacker.ts";
 import type { Wire, WireHandler } from "../wire.ts";
+import { mayPack } from "./packing.ts";
 
 /** Up to here header and payload are copied together; beyond, two buffers in one system call are cheaper. */
 const COPY_MAX_BYTES = 4096;
@@ -123,7 +124,7 @@ export class WebSocketWire implements Wire, FrameSink, Unpacking {
     let length = 0;
     for (const frame of frames) length += frame.length;
     if (length === 0) return this.inner.queued;
-    if (this.compression && length > COMPRESS_MIN_BYTES) {
+    if (this.compression && length > COMPRESS_MIN_BYTES && mayPack("deflate", length)) {
       const message = deflateMessage(frames);
       return this.#frame(OP_BINARY | FRAME_FINAL | FRAME_COMPRESSED, [message], message.length);
     }
