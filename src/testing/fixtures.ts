@@ -23,6 +23,18 @@ export interface EngineOptionsInput extends Partial<Omit<EngineOptions, "leaf">>
   readonly leaf?: Partial<LeafOptions>;
 }
 
+/** Those that nats-server does not have. */
+const OWN_BOUNDS = {
+  maxSubscriptionMemory: 0,
+  maxCacheSize: 64 * 1024 * 1024,
+  maxUnauthenticatedPending: 64 * 1024 * 1024,
+  maxAnswer: 67_108_864,
+  maxLogLines: 128,
+  maxClosingPending: 67_108_864,
+  maxRequestOptions: 8192,
+  maxWaitingRequests: 1_048_576,
+};
+
 export function engineOptions(input: EngineOptionsInput = {}): EngineOptions {
   const { leaf, ...rest } = input;
   const serverId = input.serverId ?? "NTESTSERVER";
@@ -43,14 +55,7 @@ export function engineOptions(input: EngineOptionsInput = {}): EngineOptions {
     maxConnections: 65_536,
     maxSubscriptions: 0,
     maxSubTokens: 0,
-    maxSubscriptionMemory: 0,
-    maxCacheSize: 64 * 1024 * 1024,
-    maxUnauthenticatedPending: 64 * 1024 * 1024,
-    maxAnswer: 67_108_864,
-    maxLogLines: 128,
-    maxClosingPending: 67_108_864,
-    maxRequestOptions: 8192,
-    maxWaitingRequests: 1_048_576,
+    ...OWN_BOUNDS,
     pingInterval: 120_000,
     pingMax: 2,
     authTimeout: 2000,

@@ -30,6 +30,9 @@ const WRITE_MOST = 1024 * 1024;
 /** More links than these have their output in turns. */
 const LINKS_AT_ONCE = 256;
 const LINKS_IN_STEP = 32;
+/** So do fewer links, one in each step, if their transports would have to copy more than this. */
+const BYTES_AT_ONCE = 32 * 1024 * 1024;
+const FEW_LINKS = 16;
 const PONG_BYTES = 6;
 const PONGS = frame("PONG\r\n".repeat(1024));
 const PING = frame("PING\r\n");
@@ -38,7 +41,7 @@ const PING = frame("PING\r\n");
 export function flushAll(engine: OutputHost, source: Link | null): void {
   const { output } = engine;
   const links = output.dirtyLinks;
-  if (links.length > LINKS_AT_ONCE && source !== null)
+  if (source !== null && (links.length > LINKS_AT_ONCE || isHeavy(links)))
     flushInTurns(engine, source, links.splice(0));
   const receivers = flushLinks(engine, source, links, 0, Infinity);
   links.length = 0;
@@ -46,6 +49,14 @@ export function flushAll(engine: OutputHost, source: Link | null): void {
   const { batches } = output;
   for (let i = 0; i < batches.length; i++) (batches[i] as Batch).reset();
   batches.length = 0;
+}
+
+function isHeavy(links: readonly Link[]): boolean {
+  if (links.length <= FEW_LINKS) return false;
+  let bytes = 0;
+  for (const { queued, out } of links)
+    if (queued === 0 && out.bytes > WRITE_MOST / 4) bytes += out.bytes;
+  return bytes > BYTES_AT_ONCE;
 }
 
 /** Sends to `links[from, to)`, and to those that this adds. Returns how many others than `source` there were. */
@@ -75,12 +86,13 @@ export function flushInTurns(engine: OutputHost, source: Link, links: readonly L
   const { chores, stalls } = engine.output;
   // Its own answers are few.
   flushLinks(engine, source, [source], 0, 1);
+  const step = isHeavy(links) ? 1 : LINKS_IN_STEP;
   let at = 0;
   let receivers = 0;
   function* work(): Work {
-    for (; at < links.length; at += LINKS_IN_STEP) {
+    for (; at < links.length; at += step) {
       if (at > 0) yield;
-      receivers += flushLinks(engine, source, links, at, at + LINKS_IN_STEP);
+      receivers += flushLinks(engine, source, links, at, at + step);
       stalls.settle(null, 0);
     }
     if (!isOpen(source)) return;

@@ -166,6 +166,18 @@ test("thousands of clients that share no frame are written to a few hundred at a
   assert.ok(most <= 300, `${most} at a time`);
 });
 
+test("a large message is written to a hundred clients a few at a time", () => {
+  const written = new Set<number>();
+  const count = (link: number): number => (written.add(link), 0);
+  const rig = new Rig({}, { write: count, writev: count });
+  const clients = Array.from({ length: 100 }, () => rig.client("SUB a 1\r\n"));
+  written.clear();
+  rig.client(`PUB a 1000000\r\n${"x".repeat(1e6)}\r\n`);
+  assert.ok(written.size < 16, `${written.size} at once`);
+  rig.takeTurns();
+  assert.ok(clients.every(({ id }) => written.has(id)));
+});
+
 const lines = (count: number, line: string): string =>
   Array.from({ length: count }, (_, i) => `${line.replaceAll("#", String(i))}\r\n`).join("");
 
