@@ -87,6 +87,6 @@ for (const [what, interest, named] of [
       (length) => `LMSG ev.${"x".repeat(length)}${named} 0\r\n\r\n`,
     );
     join(rig, "leaf", { user: "a", name: "first" }, sent.join(""));
-    assert.ok(next.outMsgs > 0);
+    assert.equal(next.outMsgs, 2);
     for (const line of rig.textOf(next.id).split("\n")) assert.ok(line.length < 65_536);
   });
