@@ -84,8 +84,6 @@ export class Account {
   awaited: { readonly size: number } | null = null;
   /** Replies of requests that came through a gateway: only they lead back there, and clients here may answer to them. */
   gatewayReplies: TrackedReplies | null = null;
-  /** Replies of other servers' imports that went to a leaf link whose rules would stop the answer. */
-  passedReplies: TrackedReplies | null = null;
   /** Told of every subscription of a client or leaf, for stream imports; null = none. */
   observer: SubscriptionObserver | null = null;
   readonly #cache: MatchCache<Match>;

@@ -3,10 +3,8 @@
  * (`_R_.<account's block>.<request>`). Looking like one gives no rights: only an answer that is awaited has them.
  */
 import { latin1, type Latin1 } from "../bytes/ascii.ts";
-import { askerOf, type Link, type Subscription } from "../model/link.ts";
+import type { Link, Subscription } from "../model/link.ts";
 import type { Message } from "../model/message.ts";
-import { TrackedReplies } from "../model/tracked-replies.ts";
-import type { RoutingHost } from "./host.ts";
 import { permittedAs } from "../subject/gateway.ts";
 
 const UNDERSCORE = 95;
@@ -28,50 +26,19 @@ export function isAwaitedHere(link: Link, subject: Latin1): boolean {
 }
 
 /**
- * The interest of the servers that wait for this answer: nobody else gets it. A member of a cluster cannot know their requests,
- * which may have gone through another member, and takes the word of those that announced the answer's block.
+ * The interest of servers that announced the answer's block as a whole: they know their requests, and pass on only answers.
+ * Anybody may announce a block, so that nobody else gets what passes for an answer to it.
  */
 export function awaitedBy(link: Link, full: Latin1): readonly Subscription[] {
   const subject = permittedAs(full);
   const block = BLOCK.exec(subject)?.[1];
   if (block === undefined) return [];
-  const { sublist, passedReplies, interest } = link.account;
-  return sublist
+  return link.account.sublist
     .match(subject, [])
-    .filter((sub) => sub.link.kind.isServer && sub.link !== link && sub.subject === `${block}>`)
-    .filter(
-      (sub) =>
-        interest.members !== null || passedReplies?.get(keyOf(sub.link, subject)) !== undefined,
-    );
+    .filter((sub) => sub.link.kind.isServer && sub.link !== link && sub.subject === `${block}>`);
 }
 
-/** HOT PATH. Whether the reply of `m` may be that of a service import, also behind a gateway's prefix. */
-export function mayAwaitAnswer({ bytes, replyStart, replyEnd }: Message): boolean {
-  return replyEnd !== 0 && bytes[replyStart] === UNDERSCORE && bytes[replyStart + 1] !== UPPER_I;
-}
-
-/** A message leaves over a link with rules for what comes back: its answers and traces are awaited by who sent it. */
-export function passedOn(engine: RoutingHost, to: Link, m: Message): void {
-  const from = engine.output.current;
-  if (from === null || from.leaf === null) return;
-  if (mayAwaitAnswer(m)) expectAnswers(engine, from, to, latin1(m.bytes, m.replyStart, m.replyEnd));
-  if (m.trace !== null) expectAnswers(engine, from, to, m.trace.via);
-}
-
-/** `from` waits for answers of `to` on `reply`, or still does: the oldest requests are forgotten first. */
-export function expectAnswers(engine: RoutingHost, from: Link, to: Link, reply: Latin1): void {
-  const { account } = to;
-  if (from.account !== account || account.interest.members !== null || !isAnswer(reply)) return;
-  if (to.leaf?.receiveFilter?.allows(reply) !== false) return;
-  account.passedReplies ??= new TrackedReplies(account.caches);
-  account.passedReplies.add(keyOf(from, permittedAs(reply)), askerOf(from), engine.now);
-}
-
-function keyOf(asking: Link, reply: Latin1): Latin1 {
-  return `${asking.id} ${reply}` as Latin1;
-}
-
-/** HOT PATH. Whether `m` is for this server's own requests and answers none: another member may have taken it for an answer. */
+/** HOT PATH. Whether `m` is for this server's own requests and answers none: another server may have taken it for an answer. */
 export function isStrayAnswer({ account }: Link, m: Message): boolean {
   const { responses } = account;
   if (responses === null || m.bytes[m.subjectStart] !== UNDERSCORE) return false;

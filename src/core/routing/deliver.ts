@@ -38,7 +38,6 @@ import { deliverInTurns, deliverPlainTraced } from "./deliver-many.ts";
 import { frameToRoute } from "./deliver-route.ts";
 import { chooseMember } from "./queue-group.ts";
 import { fitting, hasLongLine, writeArguments } from "./server-frame.ts";
-import { mayAwaitAnswer, passedOn } from "./awaited.ts";
 
 const UPPER_L = 76;
 /** `LMSG `, which a frame has besides its subject and the rest. */
@@ -232,7 +231,6 @@ function canShare(source: Link | null, m: Message, leaves: readonly Subscription
     if (leaf === null || !link.headers || link.checksDelivery || leaf.untold !== null) return false;
     if (link !== source && isEcho(source, m, link)) return false;
     if (named && leaf.solicited) return false;
-    if (leaf.receiveFilter !== null && mayAwaitAnswer(m)) return false;
   }
   return true;
 }
@@ -350,7 +348,6 @@ function frameToLeaf(
     if (kept === null) return 0;
     named = kept.length === 0 ? null : kept;
   }
-  if (leaf.receiveFilter !== null) passedOn(engine, link, m);
   const out = link.out;
   // Dropped, it counts as delivered: the receiver exists, and a 503 would say that it does not.
   if (
