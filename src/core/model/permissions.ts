@@ -11,7 +11,6 @@ import { permittedAs } from "../subject/gateway.ts";
 import { nodeBytes, Sublist } from "../subject/sublist.ts";
 import { isSubset } from "../subject/subject.ts";
 import { LongTextMap } from "../subject/long-text-map.ts";
-import { effort } from "../contract/effort.ts";
 
 /** One entry of a list, in the core's form. */
 interface Rule {
@@ -20,35 +19,24 @@ interface Rule {
   readonly queue: Latin1;
 }
 
-/** What the deny entries say that match one subject. */
-class Denial {
-  readonly isWhole: boolean;
-  readonly #rules: readonly Rule[];
-  #queues: Sublist<Rule> | null = null;
-
-  constructor(rules: readonly Rule[]) {
-    this.isWhole = rules.some(isPlain);
-    this.#rules = this.isWhole ? [] : rules;
-    effort.steps += rules.length;
-  }
-
-  covers(queue: Latin1): boolean {
-    if (this.isWhole || queue === "" || this.#rules.length === 0) return this.isWhole;
-    if (this.#queues === null) {
-      this.#queues = new Sublist();
-      for (const rule of this.#rules) this.#queues.insert(asSubject(rule.queue, true), rule);
-    }
-    return this.#queues
-      .match(asSubject(queue, false), [])
-      .some((rule) => queueMatches(rule.queue, queue));
-  }
-}
-
 /** A queue group's name may have empty tokens, and go on behind `>`. A trie takes neither. */
 function asSubject(queue: Latin1, isPattern: boolean): Latin1 {
   const tokens = queue.split(".").map((token) => token || " ");
   const end = isPattern ? tokens.indexOf(">") + 1 : 0;
   return tokens.slice(0, end || tokens.length).join(".") as Latin1;
+}
+
+/** What the deny entries say that match one subject. */
+interface Denial {
+  readonly isDenied: boolean;
+  /** Their subjects, if all of them are for queue groups alone. */
+  readonly subjects: ReadonlySet<Latin1> | null;
+}
+
+function denialOf(rules: readonly Rule[]): Denial {
+  const isDenied = rules.some(isPlain);
+  const isDecided = isDenied || rules.length === 0;
+  return { isDenied, subjects: isDecided ? null : new Set(rules.map(({ subject }) => subject)) };
 }
 
 /** All that one filter says of one subject. */
@@ -67,7 +55,10 @@ export class SubjectFilter {
   /** What it takes in memory. */
   readonly bytes: number;
   readonly #allow: Sublist<Rule> | null;
+  /** One entry for each subject, a plain one if there is one. */
   readonly #deny: Sublist<Rule> | null;
+  /** The entries for queue groups, by their group. */
+  #deniedQueues: Sublist<Rule> | null = null;
   /** Those for queue groups alone say nothing about a link. */
   readonly #allowed: readonly Rule[];
   /** The same, each as a pattern; made when the first link is told of interest. */
@@ -90,7 +81,13 @@ export class SubjectFilter {
       [...allowed, ...denied].reduce((sum, rule) => sum + ruleBytes(rule), 0) +
       allowed.reduce((sum, { subject }) => sum + nodeBytes(asPattern(subject)), 0);
     this.#allow = compile(allowed);
-    this.#deny = compile(denied);
+    const bySubject = new Map<Latin1, Rule>();
+    for (const rule of denied) {
+      if (isPlain(rule) || !bySubject.has(rule.subject)) bySubject.set(rule.subject, rule);
+      if (!isPlain(rule))
+        (this.#deniedQueues ??= new Sublist()).insert(asSubject(rule.queue, true), rule);
+    }
+    this.#deny = compile([...bySubject.values()]);
     this.#allowed = allowed.filter(isPlain);
   }
 
@@ -110,26 +107,30 @@ export class SubjectFilter {
   allowsSubscription(subject: Latin1, queue: Latin1): boolean {
     if (this.#allow !== null && !queueAllowed(this.#allow.match(subject, []), queue)) return false;
     if (this.#deny === null) return true;
-    return !this.#deny
-      .match(subject, [])
-      .some((rule) => rule.queue === "" || (queue !== "" && queueMatches(rule.queue, queue)));
+    return !this.#covers(denialOf(this.#deny.match(subject, [])), queue);
   }
 
   /** Whether a delivery on `subject` for `queue` ("" = plain) is held back by the deny list. */
   denies(full: Latin1, queue: Latin1): boolean {
-    return this.#deny !== null && this.#judge(full).denial.covers(queue);
+    return this.#deny !== null && this.#covers(this.#judge(full).denial, queue);
+  }
+
+  #covers({ isDenied, subjects }: Denial, queue: Latin1): boolean {
+    if (subjects === null || queue === "") return isDenied;
+    const rules = this.#deniedQueues?.match(asSubject(queue, false), []) ?? [];
+    return rules.some((rule) => subjects.has(rule.subject) && queueMatches(rule.queue, queue));
   }
 
   #judge(full: Latin1): Judged {
     if (this.#last?.subject === full) return this.#last;
     const subject = permittedAs(full);
     const denying = this.#deny?.match(subject, []) ?? [];
-    const denial = new Denial(
+    const denial = denialOf(
       subject === full ? denying : denying.concat(this.#deny?.match(full, []) ?? []),
     );
     const isAllowed =
       !this.#nothing &&
-      !denial.isWhole &&
+      !denial.isDenied &&
       this.#allow?.match(subject, []).some(isPlain) !== false &&
       this.#also?.allows(subject) !== false;
     return (this.#last = { subject: full, isAllowed, denial });

@@ -29,6 +29,14 @@ for (const [what, connect] of Object.entries({
     assert.ok(effort.steps - before < 100_000, `${effort.steps - before} steps`);
   });
 
+test("subjects that alternate do not have all rules for queue groups looked at", () => {
+  const rig = new Rig();
+  join(rig, "leaf", { deny_pub: times(2000, "x.* other#") }, "LS+ x.* q 1\r\n");
+  const before = effort.steps;
+  rig.client("PUB x.a 0\r\n\r\nPUB x.b 0\r\n\r\n".repeat(100));
+  assert.ok(effort.steps - before < 20_000, `${effort.steps - before} steps`);
+});
+
 test("a rule for a queue group holds for its names, however odd they are", () => {
   const names = [
     "a",
