@@ -27,6 +27,7 @@ import { mappingsOf } from "./mappings.ts";
 import { type ExpectedTraces, TraceCrossing } from "./trace-crossing.ts";
 import { LongTextMap } from "../subject/long-text-map.ts";
 import { BLOCK, DIGITS, digits, keyAt, randomKey } from "./reply-key.ts";
+import { isJetStreamRequest } from "../subject/jetstream.ts";
 
 /** Replies looked at for a lost wildcard: within the call that loses it, and in each turn after that. */
 const LOOKED_AT_ONCE = 64;
@@ -245,8 +246,12 @@ export class Responses implements Receiver, Alarmed, OwedAnswers {
     const { bytes, hash } = response;
     const asked = { bytes, subjectStart: 0, subjectEnd: bytes.length, hash };
     // The requester's mappings hold for answers as for all that comes into its account.
-    const subject = mappingsOf(importer)?.choose(asked) ?? response;
-    const inner = engine.router.rewriter.enter(m, subject, reply, header, offer);
+    const mapped = mappingsOf(importer)?.choose(asked) ?? null;
+    // The requester chose the reply, and may have no right to ask JetStream.
+    const isRequest = mapped !== null && isJetStreamRequest(mapped.text);
+    const inner = isRequest
+      ? null
+      : engine.router.rewriter.enter(m, mapped ?? response, reply, header, offer);
     if (inner === null) {
       crossing?.leave();
       return;

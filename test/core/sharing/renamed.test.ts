@@ -61,6 +61,15 @@ for (const [user, subject] of [
   });
 }
 
+test("no mapping makes an answer a request to JetStream", () => {
+  const rig = new Aliases();
+  const a = rig.join("client", "a", "SUB help 1\r\n");
+  const b = rig.join("client", "b", "SUB $JS.> 1\r\nPUB help m.X 0\r\n\r\n");
+  const [reply] = /_R_\S+/.exec(rig.textOf(a.id)) ?? assert.fail("no request");
+  rig.send(a, `PUB ${reply} 0\r\n\r\n`);
+  assert.doesNotMatch(rig.textOf(b.id), /MSG/);
+});
+
 test("a delivery that is mapped keeps its stored subject, and can be acknowledged", () => {
   const rig = new Aliases();
   const b = rig.join("client", "b", "SUB local 1\r\n");
