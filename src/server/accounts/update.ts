@@ -95,10 +95,12 @@ function judgement(
 function keepFromCallout(engine: Engine, link: Link, authUsers: readonly string[]): void {
   const { user } = link;
   const grant = user === null ? null : grantOf(user);
-  if (user === null || grant === null || grant.withheld === "user" || !isOpen(link)) return;
-  if (authUsers.length === 0 || authUsers.includes(grant.publicKey)) return;
-  // A leaf link keeps the permissions that it came with.
-  if (link.leaf === null) engine.updateUser(link, withhold(user, "user"));
+  if (user === null || grant === null || authUsers.length === 0 || !isOpen(link)) return;
+  const isService = !grant.byCallout && authUsers.includes(grant.publicKey);
+  if (isService !== (grant.withheld === "user")) return;
+  // A service gets its rights back by a new login, and a leaf link keeps those that it came with.
+  if (isService) engine.close(link, "Client Closed");
+  else if (link.leaf === null) engine.updateUser(link, withhold(user, "user"));
   else evict(engine, link, "authorization");
 }
 

@@ -108,6 +108,13 @@ test("whoever was there before an auth callout began reads none of its questions
   await service.until(/MSG \$SYS\.REQ\.USER\.AUTH/);
   service.send("PUB last 0\r\n\r\n");
   assert.doesNotMatch(await old.until(/MSG last/), /USER\.AUTH/);
+  for (const one of [new Key("user"), key]) {
+    const next = above.token(there, { authorization: { auth_users: [one.public] } });
+    await request(admin, `$SYS.REQ.ACCOUNT.${there.public}.CLAIMS.UPDATE`, next);
+    await service.until(/Permissions Violation/);
+  }
+  const { clients } = server.inner.engine.account(there.public);
+  await until("the service must log in again to hear", () => clients.size === 1);
 });
 
 test("full resolvers share tokens over a leaf link of their system account", async (t) => {
