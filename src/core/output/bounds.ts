@@ -55,6 +55,8 @@ export class Bounds {
 
   closed(link: Link, reason: ClosedState): void {
     const bound = CLOSINGS[reason];
+    // What waited for a verdict was its input, which has a bound of its own.
+    if (bound === "max_pending" && link.user === null && link.server?.registered !== true) return;
     // A leaf node that is one too many is not in its account yet.
     if (bound !== undefined) this.tell(bound, link.user?.account ?? link.account.name);
   }

@@ -9,7 +9,7 @@ const SHARES = 64;
 /** A link that holds more is not read any further. */
 const READ_ON_BELOW = 4096;
 
-/** A CONNECT up to this length is a part of any connection's cost. A longer one takes so many bytes for each of its own, once parsed. */
+/** A CONNECT up to this length is a part of any connection's cost. Each byte more takes so many, once parsed. */
 const USUAL_CONNECT = 4096;
 const PARSED_TIMES = 8;
 
@@ -23,14 +23,18 @@ export class HeldInput {
     this.#host = host;
   }
 
-  /** A link begins to wait. Long CONNECTs may take half of the room: they keep no usual login out. */
+  /** A link begins to wait. Long CONNECTs may take half of the room; beyond, the longest goes. */
   begin(link: Link): void {
     link.enter("wait");
     if (link.saidBytes <= USUAL_CONNECT) return;
-    const bytes = PARSED_TIMES * link.saidBytes;
+    const bytes = PARSED_TIMES * (link.saidBytes - USUAL_CONNECT);
     this.#connects.set(link, bytes);
     this.#total += bytes;
-    if (this.#total > this.#host.options.maxUnauthenticatedPending / 2) this.#refuse(link);
+    if (this.#total <= this.#host.options.maxUnauthenticatedPending / 2) return;
+    let longest = link;
+    for (const other of this.#connects.keys())
+      if (other.saidBytes > longest.saidBytes) longest = other;
+    this.#refuse(longest);
   }
 
   /** Keeps a copy of `rest`, or ends a link that sends too much. */

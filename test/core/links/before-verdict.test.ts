@@ -60,7 +60,11 @@ test("long CONNECTs that wait count too, and keep no usual login out", () => {
   for (let round = 0; round < 2; round++) {
     const states = Array.from({ length: 100 }, () => login(60_000));
     assert.equal(states.filter((state) => state === "authenticating").length, 4);
-    assert.equal(login(10), "authenticating");
+    for (const length of [10, 20_000, 20_000, 5000]) assert.equal(login(length), "authenticating");
+    assert.deepEqual(
+      [...rig.engine.output.bounds.reached].map(({ bound }) => bound),
+      ["max_unauthenticated_pending"],
+    );
     for (const { id } of rig.engine.links.values()) rig.engine.closed(id, "Read Error", rig.now);
   }
 });
