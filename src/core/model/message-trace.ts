@@ -29,13 +29,16 @@ export const TRACE_ERRORS = {
 
 export type TraceError = (typeof TRACE_ERRORS)[keyof typeof TRACE_ERRORS];
 
+/** What a trace says of a link. It may wait for its turn, and must not keep links that are closed by then. */
+export type TracedLink = Pick<Link, "id" | "kind" | "name">;
+
 /** One thing that happened to the message; what does not apply is "". */
 export type TraceStep = TraceIngress | TraceMapping | TraceImport | TraceEgress;
 
 /** How it came in; always the first step, and the only one of a refused message. */
 interface TraceIngress {
   readonly type: "in";
-  readonly link: Link;
+  readonly link: TracedLink;
   readonly account: string;
   readonly subject: Latin1;
   readonly error: string;
@@ -57,7 +60,7 @@ interface TraceImport {
 /** A receiver. */
 interface TraceEgress {
   readonly type: "eg";
-  readonly link: Link;
+  readonly link: TracedLink;
   /** The place on the path of the server behind a leaf link. */
   readonly hop: string;
   /** The receiver's account, where it is another one than the message came in. */
@@ -86,8 +89,9 @@ export class MessageTrace {
   readonly account: Account;
   /** The message came from a hub. */
   readonly isOfHub: boolean;
-  /** What the links in its steps said of themselves: it keeps them, also once they are closed. */
-  linkBytes: number;
+  /** What the names of the links in its steps take. */
+  linkBytes = 0;
+  readonly #links = new Map<number, TracedLink>();
   /** Servers that the message was forwarded to. */
   hops = 0;
   /** Where a server that gets the message now sends its trace: `destination`, or the way back through an import. */
@@ -100,9 +104,10 @@ export class MessageTrace {
     this.request = request;
     this.account = link.account;
     this.isOfHub = link.leaf?.isSpoke === true;
-    this.linkBytes = link.saidBytes;
     this.via = request.destination;
-    this.#steps = [{ type: "in", link, account: link.account.name, subject, error }];
+    this.#steps = [
+      { type: "in", link: this.#named(link), account: link.account.name, subject, error },
+    ];
   }
 
   get steps(): readonly TraceStep[] {
@@ -138,12 +143,20 @@ export class MessageTrace {
     to: { readonly subject: Latin1; readonly queue: Latin1; readonly hop: string },
     error: TraceError | "",
   ): void {
-    this.linkBytes += link.saidBytes;
     // A route speaks for all accounts.
     const isSame = link.account === this.account || link.route !== null;
     const account = isSame ? "" : link.account.name;
     const { subject, queue, hop } = to;
-    this.#steps.push({ type: "eg", link, hop, account, subject, queue, error });
+    this.#steps.push({ type: "eg", link: this.#named(link), hop, account, subject, queue, error });
+  }
+
+  #named({ id, kind, name }: Link): TracedLink {
+    let known = this.#links.get(id);
+    if (known === undefined) {
+      this.#links.set(id, (known = { id, kind, name }));
+      this.linkBytes += name.length;
+    }
+    return known;
   }
 
   /** The place on the path of the next server that the message goes to. */

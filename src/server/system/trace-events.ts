@@ -4,11 +4,11 @@ import {
   latin1ToUtf8,
   rfc3339,
   utf8ToLatin1,
-  type Link,
   type MessageTrace,
   type TraceStep,
   type Work,
 } from "../../core/index.ts";
+import type { TracedLink } from "../../core/model/message-trace.ts";
 import { omit, sortedObject, type Json, type JsonObject } from "../../monitoring/index.ts";
 import type { SystemBus } from "./bus.ts";
 
@@ -83,7 +83,7 @@ function receiverJson(step: TraceStep & { readonly type: "eg" }): JsonObject {
   };
 }
 
-function connectionJson(link: Link): JsonObject {
+function connectionJson(link: TracedLink): JsonObject {
   return {
     kind: link.kind.id,
     cid: link.id,
