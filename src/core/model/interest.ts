@@ -217,7 +217,9 @@ export class InterestTable {
 
   /** `tellSome` tells the link what it should know now, or takes back what it should not. */
   reconsider({ leaf }: Link): void {
-    if (leaf !== null && leaf.slot >= 0) leaf.untold = this.#all();
+    if (leaf === null || leaf.slot < 0) return;
+    leaf.isToldAgain ||= leaf.untold === null;
+    leaf.untold = this.#all();
   }
 
   /** Tells a link of `most` more keys. What changes in the meantime is told with all other changes. */

@@ -41,6 +41,8 @@ export class LeafState extends ServerState {
   gotInfo = false;
   /** Keys of interest that the peer has not been told of yet, as there are many; no message goes there before. */
   untold: Iterator<InterestEntry | null> | null = null;
+  /** It has heard of all once, and only its permissions changed since: messages need not wait. */
+  isToldAgain = false;
   /** Keys of interest that stand announced to the peer. */
   announced = 0;
   /** Interest held from the peer: the text of LS+ less the weight -> the subscription's key in `link.subs`. */

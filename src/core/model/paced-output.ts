@@ -6,6 +6,8 @@ import type { Link } from "./link.ts";
 import { Outbox } from "./outbox.ts";
 
 export class PacedOutput {
+  /** Bytes of control lines that were handed to the transport while it still held others. */
+  forcedControl = 0;
   readonly window = new SendWindow();
   /** Output waits, for the window or for the transport. */
   isHeld = false;

@@ -124,6 +124,7 @@ export function drained(engine: OutputHost, link: Link, queued: number): void {
   if (queued === 0) {
     link.out.returned();
     link.paced?.lane?.returned();
+    if (link.paced !== null) link.paced.forcedControl = 0;
     if (link.writeAt > 0 && link.paced === null) writeEnded(engine, link);
   } else if (link.writeAt === 0) writeBegan(engine, link);
   if (queued === 0 && (link.out.bytes > 0 || link.paced !== null)) flushSafely(engine, link);
@@ -206,6 +207,7 @@ function flushPaced(engine: OutputHost, link: Link, output: PacedOutput): void {
 /** Hands over everything, whatever the window says: before a change of framing, and at the end. */
 function handOverAll(engine: OutputHost, link: Link, output: PacedOutput): void {
   const { lane, window } = output;
+  if (link.queued > 0) output.forcedControl += output.waitingControl(link);
   if (lane !== null && lane.bytes > 0) {
     window.sent(lane.bytes);
     link.queued = lane.flush(engine.outlet, link.id);

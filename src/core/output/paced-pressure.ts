@@ -103,8 +103,8 @@ export function checkPending(engine: OutputHost, link: Link): void {
   const isOver = policy === "close" && waiting > most;
   // A peer that leaves even what it must be told unread is no better than a dead one.
   const mostControl = Math.max(limit, engine.options.maxPending);
-  if (!isOver && output.waitingControl(link) + output.pongs * OWED_PONG_BYTES <= mostControl)
-    return;
+  const control = output.waitingControl(link) + Math.min(output.forcedControl, link.queued);
+  if (!isOver && control + output.pongs * OWED_PONG_BYTES <= mostControl) return;
   engine.output.counters.slowConsumers[link.kind.countedAs]++;
   engine.observer.slow?.(link);
   engine.log("notice", link, `Slow Consumer Detected: MaxPending of ${limit} Exceeded`);

@@ -63,7 +63,7 @@ export function deliver(
 ): number {
   const result = match.result;
   const isWide = result.singles.length + result.queues.length + result.leaves.length > MANY;
-  if (isWide) m.subjectText = subjectOf(m);
+  if (isWide || hasLongLine(m)) m.subjectText = subjectOf(m);
   let delivered = 0;
   if (m.trace === null) {
     const { singles, fans } = result;
@@ -78,7 +78,7 @@ export function deliver(
   } else delivered = deliverPlainTraced(engine, source, m, result);
   if (result.queues.length > 0) delivered += deliverToQueues(engine, source, m, match);
   else if (result.leaves.length > 0) delivered += deliverToLeaves(engine, source, m, match);
-  if (isWide) m.subjectText = null;
+  m.subjectText = null;
   if ((isWide || delivered > MANY) && source !== null) lookAtTurn(engine, source);
   const { owed } = engine.router;
   return owed.length === 0 ? delivered : delivered + sendOwed(owed, source, m);
@@ -341,7 +341,7 @@ function frameToLeaf(
   groups: readonly QueueGroup[] | null,
 ): number {
   const leaf = link.leaf as LeafState;
-  if (leaf.untold !== null) engine.output.announcer.finish(link);
+  if (leaf.untold !== null && !leaf.isToldAgain) engine.output.announcer.finish(link);
   let named = groups;
   if (link.checksDelivery || mayBeReserved(m)) {
     const kept = permits(engine, link, m, match, groups);

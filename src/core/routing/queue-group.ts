@@ -8,11 +8,14 @@
 import type { QueueGroup } from "../model/match.ts";
 import type { RoutingHost } from "./host.ts";
 import type { Link, Subscription } from "../model/link.ts";
-import type { Message } from "../model/message.ts";
+import { type Message, subjectOf } from "../model/message.ts";
 import { isExported, permitsQueue } from "./permits.ts";
 import { isEcho } from "./crossing.ts";
 import { deliverToSub, mayBeReserved } from "./deliver-one.ts";
 import { deliverTraced } from "./deliver-traced.ts";
+import { effort } from "../contract/effort.ts";
+
+const FEW_TRIES = 4;
 
 /**
  * Delivers to a local member and returns it, or returns the member behind another server that must get it (not
@@ -70,6 +73,7 @@ function tryMembers(
   }
   for (let i = 0; i < count; i++) {
     const sub = subs[from + ((start + i) % count)] as Subscription;
+    if (i === FEW_TRIES) expectMany(m, count);
     if (sub.link.full !== full) continue;
     if (sub.link.kind.isServer) {
       if (!isEcho(source, m, sub.link) && mayCross(engine, source, m, sub)) return sub;
@@ -82,6 +86,12 @@ function tryMembers(
     if (took === 1) return sub;
   }
   return null;
+}
+
+/** The first members did not take it, and none of the others may. */
+function expectMany(m: Message, count: number): void {
+  m.subjectText = subjectOf(m);
+  effort.steps += count;
 }
 
 /**

@@ -28,10 +28,13 @@ import { type ExpectedTraces, TraceCrossing } from "./trace-crossing.ts";
 import { LongTextMap } from "../subject/long-text-map.ts";
 import { BLOCK, DIGITS, digits, keyAt, randomKey } from "./reply-key.ts";
 import { isJetStreamRequest } from "../subject/jetstream.ts";
+import { effort } from "../contract/effort.ts";
 
 /** Replies looked at for a lost wildcard: within the call that loses it, and in each turn after that. */
 const LOOKED_AT_ONCE = 64;
 const LOOKED_AT_LATER = 512;
+/** Many patterns make a look cost more than this: then there are fewer. */
+const STEPS_A_LOOK = 64;
 const NEXT_TURN: Millis = 2;
 const SLOW_TURN: Millis = 250;
 /** Each request pays for so many looks. Beyond, turns are slow: a lost wildcard costs its owner twenty bytes. */
@@ -445,7 +448,8 @@ export class Awaited implements Alarmed, Ageing {
   #look(most: number): void {
     const engine = this.#engine;
     if (engine === null) return;
-    for (let i = 0; i < most && this.#left > 0 && this.size > 0; i++) {
+    const enough = effort.steps + most * STEPS_A_LOOK;
+    for (let i = 0; i < most && this.#left > 0 && this.size > 0 && effort.steps < enough; i++) {
       let next = (this.#round ??= this.#responses.values()).next();
       if (next.done === true) next = (this.#round = this.#responses.values()).next();
       this.#left--;
@@ -454,6 +458,7 @@ export class Awaited implements Alarmed, Ageing {
       const [one] = next.value instanceof Set ? next.value : [next.value];
       if (one !== undefined) this.#check(engine, latin1(one.bytes, 0, one.bytes.length));
     }
+    if (effort.steps >= enough) this.#paidFor = 0;
     if (this.#left === 0 || this.size === 0) return;
     if (this.alarmAt === 0)
       engine.output.alarms.set(this, engine.now + (this.#paidFor > 0 ? NEXT_TURN : SLOW_TURN));

@@ -145,7 +145,9 @@ export class StreamImport {
     if (this.#rewrite === null) return m;
     const passage = m.size < SLICE_MIN ? null : (known ?? this.#passageOf(engine, m));
     if (passage !== null && passage.renamed !== null) return passage.renamed;
-    const view = engine.router.rewriter.enter(m, this.#rewrite.of(m), KEEP_REPLY, null);
+    const local = this.#rewrite.of(m);
+    const view = engine.router.rewriter.enter(m, local, KEEP_REPLY, null);
+    if (view !== null) view.subjectText = local.text;
     return passage === null ? view : passage.keep("renamed", view);
   }
 

@@ -23,10 +23,11 @@ function accountHash(name: string): string {
   return Array.from(bytes, (byte) => DIGITS.charAt(byte % DIGITS.length)).join("");
 }
 
-/** The subject with hashes in place of these functions; other functions stay. */
+/** The subject with hashes in place of these functions; other functions stay. `hashes`: those made so far, by name. */
 export function withAccountHashes(
   subject: string,
   accounts: HashedAccounts,
+  hashes = new Map<string, string>(),
 ): string | TransformFault {
   if (!subject.includes("{{")) return subject;
   const tokens = subject.split(".");
@@ -44,7 +45,8 @@ export function withAccountHashes(
     if (name === undefined || name === "") {
       return fault("function is not available in this context");
     }
-    tokens[i] = accountHash(name);
+    tokens[i] = hashes.get(name) ?? accountHash(name);
+    hashes.set(name, tokens[i]);
   }
   return tokens.join(".");
 }
@@ -54,10 +56,11 @@ export function hashedEntries(
   entries: readonly string[],
   accounts: HashedAccounts,
 ): readonly string[] {
+  const hashes = new Map<string, string>();
   return entries.map((entry) => {
     // A queue group may follow the subject, and a function may hold blanks.
     const end = /\}\}[ \t]/.exec(entry)?.index ?? entry.length;
-    const resolved = withAccountHashes(entry.slice(0, end + 2), accounts);
+    const resolved = withAccountHashes(entry.slice(0, end + 2), accounts, hashes);
     return typeof resolved === "string" ? resolved + entry.slice(end + 2) : entry;
   });
 }

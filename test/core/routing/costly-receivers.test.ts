@@ -6,6 +6,7 @@ import { defineAccounts, emptySpec, type Link, utf8ToLatin1 } from "../../../src
 import { SubjectFilter } from "../../../src/core/model/permissions.ts";
 import { isSubset } from "../../../src/core/subject/subject.ts";
 import { PLACE, Rig } from "../rig.ts";
+import { Sublist } from "../../../src/core/subject/sublist.ts";
 
 const times = (count: number, text: string): string[] =>
   Array.from({ length: count }, (_, i) => text.replaceAll("#", String(i)));
@@ -24,17 +25,16 @@ for (const [what, connect] of Object.entries({
   test(`a thousand queue groups of a leaf node with ${what} cost a few steps each`, () => {
     const rig = new Rig();
     join(rig, "leaf", connect, times(1000, "LS+ * q# 1\r\n").join(""));
-    const before = effort.steps;
     rig.client("PUB x 0\r\n\r\n");
-    assert.ok(effort.steps - before < 100_000, `${effort.steps - before} steps`);
+    assert.ok(effort.steps < 100_000, `${effort.steps} steps`);
   });
 
-test("subjects that alternate do not have all rules for queue groups looked at", () => {
+test("subjects that alternate do not have the rules for queue groups compiled again", (t) => {
   const rig = new Rig();
-  join(rig, "leaf", { deny_pub: times(2000, "x.* other#") }, "LS+ x.* q 1\r\n");
-  const before = effort.steps;
-  rig.client("PUB x.a 0\r\n\r\nPUB x.b 0\r\n\r\n".repeat(100));
-  assert.ok(effort.steps - before < 20_000, `${effort.steps - before} steps`);
+  const leaf = join(rig, "leaf", { deny_pub: times(100, "x.* other#") }, "LS+ x.* q 1\r\n");
+  const { mock } = t.mock.method(Sublist.prototype, "insert");
+  rig.client("PUB x.a 0\r\n\r\nPUB x.b 0\r\n\r\n".repeat(5));
+  assert.deepEqual([leaf.outMsgs, mock.callCount()], [10, 0]);
 });
 
 test("a rule for a queue group holds for its names, however odd they are", () => {
@@ -60,6 +60,74 @@ test("a rule for a queue group holds for its names, however odd they are", () =>
       assert.equal(filter.denies(utf8ToLatin1("x"), name), expected, `${rule} for ${name}`);
     }
   }
+});
+
+test("a long name of an account is hashed once for all rules", () => {
+  const connect = {
+    remote_account: "ü".repeat(2000),
+    deny_pub: times(200, "{{account-hash()}}.#"),
+  };
+  join(new Rig(), "leaf", connect, "");
+  assert.ok(effort.steps < 10_000, `${effort.steps} steps`);
+});
+
+test("the members of a queue group that may not have a message do not each read its subject", (t) => {
+  const rules = { allow: null, deny: ["x.*"] };
+  const low = { account: "$G", permissions: { publish: rules, subscribe: rules, responses: null } };
+  const rig = new Rig({}, {}, { low, a: { account: "$G" } });
+  rig.engine.world.wantsDebug = () => false;
+  const many = join(rig, "client", { user: "low" }, times(1000, "SUB > q #\r\n").join(""));
+  const { mock } = t.mock.method(String, "fromCharCode");
+  join(rig, "client", { user: "a" }, "PUB x.y 0\r\n\r\nPUB y.y 0\r\n\r\n");
+  assert.ok(mock.callCount() < 100, `${mock.callCount()} texts`);
+  assert.equal(many.outMsgs, 1);
+});
+
+test("a lost wildcard does not have many open requests matched against many patterns at once", () => {
+  const rig = new Rig({}, {}, { a: { account: "A" }, b: { account: "B" } });
+  const imports = [{ kind: "service", account: "A", subject: "s", to: "s", share: false }] as const;
+  defineAccounts(rig.engine, [emptySpec("A"), { ...emptySpec("B"), imports }]);
+  join(rig, "client", { user: "a" }, "SUB s 1\r\n");
+  const subs = Array.from({ length: 256 }, (_, i) => {
+    const head = i.toString(2).padStart(8, "0").replaceAll("0", "a.").replaceAll("1", "*.");
+    return `SUB ${head}${"a.".repeat(20)}z.z ${i}\r\n`;
+  });
+  const asked = times(200, `PUB s ${"a.".repeat(28)}# 0\r\n\r\n`);
+  join(
+    rig,
+    "client",
+    { user: "b" },
+    [...subs, "SUB a.> k\r\n", ...asked, "SUB w.* w\r\nUNSUB w\r\n"].join(""),
+  );
+  const before = effort.steps;
+  rig.engine.advance((rig.now += 300));
+  assert.ok(effort.steps - before < 100_000, `${effort.steps - before} steps`);
+});
+
+test("a message does not have all interest told at once after a hub's new permissions", () => {
+  const rig = new Rig();
+  const hub = rig.remote();
+  const info = 'INFO {"server_id":"H","client_id":1,"leafnode_urls":[],"info_on_connect":true}';
+  rig.send(hub, `${info}\r\nINFO {"connect_info":true}\r\nLS+ t\r\n`);
+  const client = rig.client(times(5000, "SUB s.# #\r\n").join(""));
+  rig.send(hub, 'INFO {"import":{"deny":["s.>"]}}\r\n');
+  rig.send(client, "PUB t 0\r\n\r\n");
+  assert.equal(hub.outMsgs, 1);
+  assert.ok((hub.leaf?.announced ?? 0) > 2500);
+  for (let i = 0; i < 20; i++) rig.engine.advance(++rig.now);
+  assert.equal(hub.leaf?.announced, 1);
+});
+
+test("a leaf node that has its interest told again and again, and reads none, is a slow consumer", () => {
+  let held = 0;
+  const take = (link: number, frames: readonly Uint8Array[]): number =>
+    rig.engine.links.get(link)?.leaf == null ? 0 : (held += Buffer.concat(frames).length);
+  const limits = { maxPending: 1e6, leaf: { maxPending: 1e6, pendingPolicy: "drop" } } as const;
+  const rig: Rig = new Rig(limits, { writev: take, write: (link, frame) => take(link, [frame]) });
+  rig.client(times(100, `SUB ${"x".repeat(1000)}# #\r\n`).join(""));
+  const leaf = join(rig, "leaf", {}, "CONNECT {}\r\n".repeat(100));
+  assert.equal(leaf.closedReason, "Slow Consumer (Pending Bytes)");
+  assert.ok(held < 2e6, `${held} bytes`);
 });
 
 function importing(imports: number, to: string): Rig {

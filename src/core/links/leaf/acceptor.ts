@@ -91,6 +91,7 @@ export class LeafAcceptor {
     yield* takenBack(this.#engine, link);
     leaf.registered = false;
     unbind(this.#engine, link);
+    this.#engine.output.stalls.check(link);
     if (isOpen(link)) this.#authenticate(link, leaf, fields);
   }
 
