@@ -26,17 +26,55 @@ function asSubject(queue: Latin1, isPattern: boolean): Latin1 {
   return tokens.slice(0, end || tokens.length).join(".") as Latin1;
 }
 
-/** What the deny entries say that match one subject. */
-interface Denial {
-  readonly isDenied: boolean;
-  /** Their subjects, if all of them are for queue groups alone. */
-  readonly subjects: ReadonlySet<Latin1> | null;
+/** All deny entries for one queue group, or one pattern of groups. */
+interface DeniedQueue {
+  readonly queue: Latin1;
+  readonly subjects: Set<Latin1>;
 }
 
-function denialOf(rules: readonly Rule[]): Denial {
-  const isDenied = rules.some(isPlain);
-  const isDecided = isDenied || rules.length === 0;
-  return { isDenied, subjects: isDecided ? null : new Set(rules.map(({ subject }) => subject)) };
+function byQueue(rules: readonly Rule[]): Sublist<DeniedQueue> | null {
+  if (rules.length === 0) return null;
+  const named = new Map<Latin1, Set<Latin1>>();
+  for (const { queue, subject } of rules)
+    named.set(queue, (named.get(queue) ?? new Set<Latin1>()).add(subject));
+  const list = new Sublist<DeniedQueue>();
+  for (const [queue, subjects] of named) list.insert(asSubject(queue, true), { queue, subjects });
+  return list;
+}
+
+/** What the deny entries say that match one subject. */
+class Denial {
+  /** For all receivers, whatever their queue group. */
+  readonly isDenied: boolean;
+  readonly #rules: readonly Rule[];
+  #subjects: ReadonlySet<Latin1> | null = null;
+  #known: Map<DeniedQueue, boolean> | null = null;
+
+  constructor(rules: readonly Rule[]) {
+    this.isDenied = rules.some(isPlain);
+    this.#rules = this.isDenied ? [] : rules;
+  }
+
+  covers(queue: Latin1, queues: Sublist<DeniedQueue> | null): boolean {
+    if (queues === null || queue === "" || this.#rules.length === 0) return this.isDenied;
+    return queues
+      .match(asSubject(queue, false), [])
+      .some((one) => this.#meets(one) && queueMatches(one.queue, queue));
+  }
+
+  #meets(one: DeniedQueue): boolean {
+    const known = (this.#known ??= new Map<DeniedQueue, boolean>());
+    if (!known.has(one)) {
+      const ours = (this.#subjects ??= new Set(this.#rules.map(({ subject }) => subject)));
+      const [few, many] =
+        ours.size < one.subjects.size ? [ours, one.subjects] : [one.subjects, ours];
+      known.set(
+        one,
+        [...few].some((subject) => many.has(subject)),
+      );
+    }
+    return known.get(one) === true;
+  }
 }
 
 /** All that one filter says of one subject. */
@@ -58,7 +96,7 @@ export class SubjectFilter {
   /** One entry for each subject, a plain one if there is one. */
   readonly #deny: Sublist<Rule> | null;
   /** The entries for queue groups, by their group. */
-  #deniedQueues: Sublist<Rule> | null = null;
+  readonly #deniedQueues: Sublist<DeniedQueue> | null;
   /** Those for queue groups alone say nothing about a link. */
   readonly #allowed: readonly Rule[];
   /** The same, each as a pattern; made when the first link is told of interest. */
@@ -84,9 +122,8 @@ export class SubjectFilter {
     const bySubject = new Map<Latin1, Rule>();
     for (const rule of denied) {
       if (isPlain(rule) || !bySubject.has(rule.subject)) bySubject.set(rule.subject, rule);
-      if (!isPlain(rule))
-        (this.#deniedQueues ??= new Sublist()).insert(asSubject(rule.queue, true), rule);
     }
+    this.#deniedQueues = byQueue(denied.filter((rule) => !isPlain(rule)));
     this.#deny = compile([...bySubject.values()]);
     this.#allowed = allowed.filter(isPlain);
   }
@@ -107,25 +144,19 @@ export class SubjectFilter {
   allowsSubscription(subject: Latin1, queue: Latin1): boolean {
     if (this.#allow !== null && !queueAllowed(this.#allow.match(subject, []), queue)) return false;
     if (this.#deny === null) return true;
-    return !this.#covers(denialOf(this.#deny.match(subject, [])), queue);
+    return !new Denial(this.#deny.match(subject, [])).covers(queue, this.#deniedQueues);
   }
 
   /** Whether a delivery on `subject` for `queue` ("" = plain) is held back by the deny list. */
   denies(full: Latin1, queue: Latin1): boolean {
-    return this.#deny !== null && this.#covers(this.#judge(full).denial, queue);
-  }
-
-  #covers({ isDenied, subjects }: Denial, queue: Latin1): boolean {
-    if (subjects === null || queue === "") return isDenied;
-    const rules = this.#deniedQueues?.match(asSubject(queue, false), []) ?? [];
-    return rules.some((rule) => subjects.has(rule.subject) && queueMatches(rule.queue, queue));
+    return this.#deny !== null && this.#judge(full).denial.covers(queue, this.#deniedQueues);
   }
 
   #judge(full: Latin1): Judged {
     if (this.#last?.subject === full) return this.#last;
     const subject = permittedAs(full);
     const denying = this.#deny?.match(subject, []) ?? [];
-    const denial = denialOf(
+    const denial = new Denial(
       subject === full ? denying : denying.concat(this.#deny?.match(full, []) ?? []),
     );
     const isAllowed =
@@ -166,7 +197,7 @@ function ruleBytes({ subject, queue }: Rule): number {
     RULE_BYTES +
     3 * (subject.length + queue.length) +
     nodeBytes(subject) +
-    (queue === "" ? 0 : RULE_BYTES + nodeBytes(queue))
+    (queue === "" ? 0 : 3 * RULE_BYTES + nodeBytes(queue))
   );
 }
 

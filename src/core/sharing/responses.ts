@@ -27,7 +27,7 @@ import { mappingsOf } from "./mappings.ts";
 import { type ExpectedTraces, TraceCrossing } from "./trace-crossing.ts";
 import { LongTextMap } from "../subject/long-text-map.ts";
 import { BLOCK, DIGITS, digits, keyAt, randomKey } from "./reply-key.ts";
-import { isJetStreamRequest } from "../subject/jetstream.ts";
+import { isJetStreamAction } from "../subject/jetstream.ts";
 import { effort } from "../contract/effort.ts";
 
 /** Replies looked at for a lost wildcard: within the call that loses it, and in each turn after that. */
@@ -251,7 +251,7 @@ export class Responses implements Receiver, Alarmed, OwedAnswers {
     // The requester's mappings hold for answers as for all that comes into its account.
     const mapped = mappingsOf(importer)?.choose(asked) ?? null;
     // The requester chose the reply, and may have no right to ask JetStream.
-    const isRequest = mapped !== null && isJetStreamRequest(mapped.text);
+    const isRequest = mapped !== null && isJetStreamAction(mapped.text);
     const inner = isRequest
       ? null
       : engine.router.rewriter.enter(m, mapped ?? response, reply, header, offer);

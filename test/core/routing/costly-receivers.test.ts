@@ -37,6 +37,19 @@ test("subjects that alternate do not have the rules for queue groups compiled ag
   assert.deepEqual([leaf.outMsgs, mock.callCount()], [10, 0]);
 });
 
+test("a queue group is not looked for in the rules of all other subjects", (t) => {
+  const filter = new SubjectFilter({ allow: null, deny: ["x other", ...times(1000, "# *")] });
+  const { mock } = t.mock.method(Sublist.prototype, "match");
+  const denied = ["x", "999"].map((subject) =>
+    filter.denies(utf8ToLatin1(subject), utf8ToLatin1("q")),
+  );
+  assert.deepEqual(denied, [false, true]);
+  assert.deepEqual(
+    mock.calls.map(({ result }) => result?.length),
+    [1, 1, 1, 1],
+  );
+});
+
 test("a rule for a queue group holds for its names, however odd they are", () => {
   const names = [
     "a",
