@@ -212,8 +212,6 @@ export interface OwedAnswers {
   readonly size: number;
   /** Whether a message on this subject would be an answer. */
   awaits(subject: string): boolean;
-  /** Whether the subject is in the block that its replies are made of. */
-  owns(subject: string): boolean;
   /** The answers that have not come yet, oldest first. */
   owed(): IterableIterator<OwedAnswer>;
 }

@@ -2,13 +2,10 @@
  * Subjects of servers on leaf links: the prefix that gateways put before a reply, and the replies of service imports
  * (`_R_.<account's block>.<request>`). Looking like one gives no rights: only an answer that is awaited has them.
  */
-import { latin1, type Latin1 } from "../bytes/ascii.ts";
+import type { Latin1 } from "../bytes/ascii.ts";
 import type { Link, Subscription } from "../model/link.ts";
-import type { Message } from "../model/message.ts";
 import { permittedAs } from "../subject/gateway.ts";
 
-const UNDERSCORE = 95;
-const UPPER_I = 73;
 const BLOCK = /^(_R_\.[0-9A-Za-z]{6}\.)[0-9A-Za-z]{6}/;
 
 /** An answer to a request through a service import, which may come when nobody awaits it any more. */
@@ -36,13 +33,4 @@ export function awaitedBy(link: Link, full: Latin1): readonly Subscription[] {
   return link.account.sublist
     .match(subject, [])
     .filter((sub) => sub.link.kind.isServer && sub.link !== link && sub.subject === `${block}>`);
-}
-
-/** HOT PATH. Whether `m` is for this server's own requests and answers none: another server may have taken it for an answer. */
-export function isStrayAnswer({ account }: Link, m: Message): boolean {
-  const { responses } = account;
-  if (responses === null || m.bytes[m.subjectStart] !== UNDERSCORE) return false;
-  if (m.bytes[m.subjectStart + 1] === UPPER_I) return false;
-  const subject = latin1(m.bytes, m.subjectStart, m.subjectEnd);
-  return responses.owns(permittedAs(subject)) && !responses.awaits(subject);
 }

@@ -125,14 +125,10 @@ export class Responses implements Receiver, Alarmed, OwedAnswers {
     return this.#entries.size;
   }
 
-  owns(subject: string): boolean {
-    return subject.startsWith(latin1(this.#prefix, 0, this.#prefix.length));
-  }
-
   /** Whether a message on this subject would be an answer. */
   awaits(subject: string): boolean {
     const at = this.#prefix.length;
-    if (!this.owns(subject)) return false;
+    if (subject.slice(0, at) !== latin1(this.#prefix, 0, at)) return false;
     const response = this.#entries.get(keyAt(latin1Bytes(subject), at, subject.length));
     if (response === undefined) return false;
     const bytes = response.subject;

@@ -140,24 +140,6 @@ function memberOf(rig: Rig): Link {
   return member;
 }
 
-test("what another server took for an answer reaches nobody unless it is one", () => {
-  const users = { g: { account: "$G" }, b: { account: "B" } };
-  const rig = new Rig({ clusterName: "C", route: routeOptions() }, {}, users);
-  const imports = [
-    { kind: "service", account: "$G", subject: "svc", to: "svc", share: false },
-  ] as const;
-  defineAccounts(rig.engine, [emptySpec("$G"), { ...emptySpec("B"), imports }]);
-  const listener = rig.engine.open("client", PLACE, rig.now);
-  rig.send(listener, `CONNECT {"user":"g"}\r\nSUB > 1\r\n`);
-  const requester = rig.engine.open("client", PLACE, rig.now);
-  rig.send(requester, `CONNECT {"user":"b"}\r\nSUB box 1\r\nPUB svc box 0\r\n\r\n`);
-  const reply = /_R_\S+/.exec(rig.textOf(listener.id))?.[0] ?? "none";
-  rig.send(spoke(rig, {}), `LMSG ${reply}.y 6\r\nforged\r\n`);
-  rig.send(memberOf(rig), `RMSG $G ${reply}.x 6\r\nforged\r\nRMSG $G ${reply} 6\r\nhonest\r\n`);
-  for (const { id } of [listener, requester])
-    assert.deepEqual(rig.textOf(id).match(/forged|honest/g), ["honest"]);
-});
-
 test("answers to requests at another member of the cluster pass the rights of the responder's link", () => {
   const options = { clusterName: "C", route: routeOptions() };
   const rig = new Rig(options, {}, { "": { account: "$G" }, low: restricted(["ok.>"]) });

@@ -31,7 +31,7 @@ import { gotPong } from "../../output/deadlines.ts";
 import { logPeerError } from "../../output/peer-text.ts";
 import { takeFromPeer } from "../../routing/stored-subject.ts";
 import { LeafHandshake } from "./handshake.ts";
-import { awaitedBy, isAnswer, isAwaitedHere, isStrayAnswer } from "../../routing/awaited.ts";
+import { awaitedBy, isAnswer, isAwaitedHere } from "../../routing/awaited.ts";
 import { loopText, reactToError } from "./errors.ts";
 import { hasAllSubscriptions } from "../../registry/link-limits.ts";
 import { LeafState } from "../../model/leaf-state.ts";
@@ -140,7 +140,7 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
       leaf.receiveFilter !== null || (leaf.quietReceive !== null && mayBeReserved(m));
     const found = isFiltered ? account.resolveForFilters(m) : account.resolve(m);
     const match = isFiltered ? this.#receivers(link, m, found) : found;
-    if (match === null || isStrayAnswer(link, m)) return;
+    if (match === null) return;
     if (leaf.filter === null) this.#deliver(link, m, match);
     else this.#deliverFiltered(link, m, match);
   }

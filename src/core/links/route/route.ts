@@ -36,7 +36,6 @@ import { takeFromPeer } from "../../routing/stored-subject.ts";
 import { RouteHandshake } from "./handshake.ts";
 import { removeSubscription } from "../../registry/subscriptions.ts";
 import { refuse, send } from "../../output/send.ts";
-import { isStrayAnswer } from "../../routing/awaited.ts";
 
 /** The largest `max_payload` that a member can have, and headers that it adds. */
 const PAYLOAD_MOST = 65 * 1024 * 1024;
@@ -131,7 +130,6 @@ export class RouteProtocol extends BaseProtocol implements Protocol {
     link.inBytes += m.size;
     link.lastActivity = engine.now;
     if (engine.options.trace) traceMessage(engine, link, m, this.#namesOf(link, m));
-    if (isStrayAnswer(link, m)) return;
     const match = link.account.resolve(m);
     if (m.replyEnd !== 0) trackGatewayReply(engine, link, m);
     takeFromPeer(engine, link, m, match);
