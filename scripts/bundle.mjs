@@ -71,6 +71,8 @@ async function bundle(entries, external, output) {
     ),
     platform: "node",
     logLevel: "warn",
+    // No file of ours is imported for its effects alone: a module need not load one that it takes nothing from.
+    treeshake: output.format === "cjs" || { moduleSideEffects: false },
     checks: { ineffectiveDynamicImport: false },
     plugins: [output.format === "cjs" ? whenUsed : withoutPaths],
     external: (id) => id.startsWith("node:") || external.some((name) => id.startsWith(name)),
