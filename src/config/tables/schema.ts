@@ -17,8 +17,8 @@ import {
 } from "./kinds.ts";
 import { formatDuration } from "../../core/index.ts";
 import { mappings } from "./mappings.ts";
-import type { Options, ProxiesOptions } from "../options.ts";
-import { isPublicNkey } from "../checks/nkey-format.ts";
+import type { Options } from "../options.ts";
+import { PROXIES } from "./proxies.ts";
 import { type Directive, type Kind, type Row, block, defaultsOf, defineSchema } from "./rows.ts";
 import { accounts } from "./accounts.ts";
 import { AUTHORIZATION } from "./authorization.ts";
@@ -122,51 +122,6 @@ const featureFlag: Kind<boolean> = {
 
 const unsupportedType = (what: string) => (node: ConfigNode) =>
   `error parsing ${what}: unsupported type ${typeName(node)}`;
-
-const trustedProxies: Kind<readonly string[]> = {
-  label: "list of `{key}`",
-  read(node, reading) {
-    if (node.value.kind !== "array") {
-      const expected = "expected proxies' trusted field to be an array";
-      return reading.error(node, `${expected}, got ${typeName(node)}`);
-    }
-    const keys: string[] = [];
-    for (const item of node.value.items) {
-      if (item.value.kind === "string" && item.path !== null) keys.push(item.value.text);
-      else if (item.value.kind !== "map") {
-        const expected = "expected proxies' trusted entry to be a map/struct";
-        reading.error(item, `${expected}, got ${typeName(item)}`);
-      } else {
-        for (const [name, child] of item.value.entries) {
-          if (!["key", "public_key", "publickey"].includes(name.toLowerCase())) {
-            if (!child.usedVariable) reading.error(child, `unknown field ${quote(name)}`);
-            continue;
-          }
-          const key = text.read(child, reading, name);
-          if (key === undefined) continue;
-          if (isPublicNkey(key)) keys.push(key);
-          else reading.error(child, `invalid proxy key ${quote(key)}`);
-        }
-      }
-    }
-    return keys;
-  },
-};
-
-const PROXIES = defineSchema<ProxiesOptions>({
-  name: "proxies",
-  computed: {},
-  notMap: (node) => `expected proxies to be a map/struct, got ${typeName(node)}`,
-  rows: {
-    trusted: {
-      aliases: [],
-      kind: trustedProxies,
-      fallback: [],
-      reload: "hot",
-      doc: "Public keys of the proxies whose signatures are believed.",
-    },
-  },
-});
 
 function row<T>(
   kind: Kind<T>,
