@@ -45,6 +45,8 @@ for (const kind of ["client", "leaf"] as const) {
       assert.equal(link.state, "active");
       assert.ok(loud() > before, "it is worth a line");
       assert.ok(loud() - before <= 128, `${loud() - before} lines`);
+      const ofAccount = rig.log.filter((line) => line.startsWith("notice Account "));
+      assert.equal(ofAccount.length, [...rig.engine.output.bounds.reached].length, "one a bound");
       rig.engine.advance((rig.now += 61_000));
       rig.send(link, text);
       assert.match(rig.log.join("\n"), /lines like those before were not logged/);
