@@ -24,7 +24,7 @@ export interface EngineOptionsInput extends Partial<Omit<EngineOptions, "leaf">>
 }
 
 /** Those that nats-server does not have. */
-const OWN_BOUNDS = {
+export const OWN_BOUNDS = {
   maxSubscriptionMemory: 0,
   maxCacheSize: 64 * 1024 * 1024,
   maxUnauthenticatedPending: 64 * 1024 * 1024,

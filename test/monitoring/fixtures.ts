@@ -23,6 +23,7 @@ import {
   type RemoteView,
 } from "../../src/monitoring/index.ts";
 import { ClosedRing } from "../../src/server/monitor/closed-ring.ts";
+import { OWN_BOUNDS } from "../../src/testing/fixtures.ts";
 
 export const START: Millis = Date.UTC(2026, 0, 2, 3, 4, 5);
 
@@ -81,14 +82,7 @@ function engineOptions(changes: Partial<EngineOptions> = {}): EngineOptions {
     maxConnections: 65_536,
     maxSubscriptions: 0,
     maxSubTokens: 0,
-    maxSubscriptionMemory: 0,
-    maxCacheSize: 64 * 1024 * 1024,
-    maxUnauthenticatedPending: 64 * 1024 * 1024,
-    maxAnswer: 67_108_864,
-    maxLogLines: 128,
-    maxClosingPending: 67_108_864,
-    maxRequestOptions: 8192,
-    maxWaitingRequests: 1_048_576,
+    ...OWN_BOUNDS,
     pingInterval: 120_000,
     pingMax: 2,
     authTimeout: 2000,
