@@ -2,12 +2,14 @@ import assert from "node:assert/strict";
 import { createHash, X509Certificate } from "node:crypto";
 import { once } from "node:events";
 import { readFileSync, writeFileSync } from "node:fs";
+import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { before, describe, test } from "node:test";
-import { connect as connectTls, type TLSSocket } from "node:tls";
+import { connect as connectTls, createServer, type TLSSocket } from "node:tls";
 import {
   buildClientTls,
   buildServerTls,
+  clientSocket,
   listenTcp,
   peekForTls,
   upgradeClientTls,
@@ -27,6 +29,10 @@ import { Recorder, socketPair, type WirePair } from "./wires.ts";
 const HANDSHAKE_MS = 120_000;
 
 const encode = (text: string): Uint8Array => new TextEncoder().encode(text);
+
+/** What a peer without roots knows of the issuer is what came with the certificate. */
+const sentIssuer = (socket: TLSSocket): boolean =>
+  (socket.getPeerCertificate(true).issuerCertificate as unknown) !== undefined;
 
 describe("tls", { skip: skipReason }, () => {
   let certificates: TestCertificates;
@@ -171,13 +177,41 @@ describe("tls", { skip: skipReason }, () => {
     assert.equal(ip.status, "fulfilled");
   });
 
+  for (const maxVersion of ["TLSv1.2", "TLSv1.3"] as const) {
+    test(`who dials sends the configured chain alone, and trusts ca_file alone each time (${maxVersion})`, async (t) => {
+      const { clientCert, clientKey: keyFile, serverCert, serverKey, ca } = certificates;
+      const withAuthority = join(certificates.folder, "client-chain.pem");
+      writeFileSync(withAuthority, Buffer.concat([readFileSync(clientCert), readFileSync(ca)]));
+      const own = { cert: readFileSync(serverCert), key: readFileSync(serverKey) };
+      const options = { ...own, maxVersion, requestCert: true, rejectUnauthorized: false };
+      const server = createServer(options).listen(0, "127.0.0.1");
+      t.after(() => server.close());
+      await once(server, "listening");
+      const to = { host: "127.0.0.1", port: (server.address() as AddressInfo).port };
+      for (const certFile of [clientCert, withAuthority]) {
+        const tls = buildClientTls(clientSettings({ certFile, keyFile }));
+        for (const time of ["first", "second"]) {
+          const socket = clientSocket(tls, to);
+          const [[peer]] = await Promise.all([
+            once(server, "secureConnection") as Promise<[TLSSocket]>,
+            once(socket, "secureConnect"),
+          ]);
+          const isSent = sentIssuer(peer.on("error", () => {}));
+          socket.destroy();
+          assert.equal(isSent, certFile === withAuthority, `the ${time} time`);
+        }
+      }
+      const foreign = clientSettings({ certFile: clientCert, keyFile, caFile: clientCert });
+      await assert.rejects(once(clientSocket(buildClientTls(foreign), to), "secureConnect"), {
+        code: "UNABLE_TO_VERIFY_LEAF_SIGNATURE",
+      });
+    });
+  }
+
   test("a server sends the chain that is configured, and nothing more", async (t) => {
     const withAuthority = join(certificates.folder, "chain.pem");
     const files = [certificates.serverCert, certificates.ca].map((file) => readFileSync(file));
     writeFileSync(withAuthority, Buffer.concat(files));
-    // What a peer without roots knows of the issuer is what came with the certificate.
-    const sentIssuer = (socket: TLSSocket): boolean =>
-      (socket.getPeerCertificate(true).issuerCertificate as unknown) !== undefined;
     for (const [certFile, expected] of [
       [certificates.serverCert, false],
       [withAuthority, true],

@@ -1,17 +1,20 @@
 /** `GET` of account tokens from an HTTP server, for the URL resolver. Reasons are in nats-server's words. */
 import { get as httpGet, type IncomingMessage } from "node:http";
-import { get as httpsGet } from "node:https";
+import { Agent, get as httpsGet } from "node:https";
+import type { ConnectionOptions } from "node:tls";
 import type { HttpGet } from "../../auth/index.ts";
 import { redactedUrl } from "../../core/index.ts";
-import type { ClientTls } from "../../transports/node/index.ts";
+import { clientSocket, type ClientTls } from "../../transports/node/index.ts";
 import { osErrorText } from "./os-error.ts";
 import { clearTimeout, setImmediate, setTimeout } from "../../transports/timers.ts";
 
 const TIMEOUT_MS = 1900;
+const IDLE_MS = 5000;
 const BODY_MAX = 1024 * 1024;
 
 /** `tls` holds the `resolver_tls` block; null: the system's roots. */
 export function accountGet(tls: ClientTls | null): HttpGet {
+  const agent = tls === null ? undefined : agentOf(tls);
   return (url, done) => {
     let over = false;
     const finish = (answer: { readonly body: string } | { readonly reason: string }): void => {
@@ -36,15 +39,17 @@ export function accountGet(tls: ClientTls | null): HttpGet {
     }
     const receive = (response: IncomingMessage): void => collect(response, finish, failed);
     const request = secure
-      ? httpsGet(parsed, { ...tlsOptions(tls), signal: abort.signal }, receive)
+      ? httpsGet(parsed, { agent, signal: abort.signal }, receive)
       : httpGet(parsed, { signal: abort.signal }, receive);
     request.on("error", (error) => failed(dialText(error)));
   };
 }
 
-function tlsOptions(tls: ClientTls | null): object {
-  if (tls === null) return {};
-  return { secureContext: tls.context, rejectUnauthorized: !tls.insecure };
+/** The process's own agent would lend us connections that others made, with other roots and certificates. */
+function agentOf(tls: ClientTls): Agent {
+  return Object.assign(new Agent({ keepAlive: true, timeout: IDLE_MS }), {
+    createConnection: (to: ConnectionOptions) => clientSocket(tls, to),
+  });
 }
 
 function collect(

@@ -6,6 +6,7 @@ export { plainAddress, SocketWire, wireFromSocket } from "./socket-wire.ts";
 export type { Wire, WireHandler } from "../wire.ts";
 export { peek } from "./peek.ts";
 export {
+  clientSocket,
   peekForTls,
   serverSocket,
   TlsHandshakeError,

@@ -44,7 +44,13 @@ export interface ServerTls {
 }
 
 export interface ClientTls {
+  /** Shared by all connections, and never changed. */
   readonly context: SecureContext;
+  /**
+   * Makes an equal context for one connection, which may change it. Only where OpenSSL could complete our certificate's
+   * chain from `ca_file`.
+   */
+  readonly ownContext: (() => SecureContext) | null;
   /** Neither chain nor host name is checked. */
   readonly insecure: boolean;
   readonly pinnedCerts: ReadonlySet<string>;
@@ -68,12 +74,18 @@ export function buildServerTls(settings: TlsSettings): ServerTls {
 export function buildClientTls(settings: TlsSettings | null): ClientTls {
   if (settings === null) {
     const context = makeContext({ minVersion: "TLSv1.2" });
-    return { context, insecure: false, pinnedCerts: new Set() };
+    return { context, ownContext: null, insecure: false, pinnedCerts: new Set() };
   }
   // Node lets the side that dials choose no certificate by what its peer accepts.
   const [first] = loadPairs(settings);
-  const context = makeContext({ ...commonOptions(settings), ...first });
-  return { context, insecure: settings.insecure, pinnedCerts: new Set(settings.pinnedCerts) };
+  const options = { ...commonOptions(settings), ...first };
+  const make = (): SecureContext => makeContext(options);
+  return {
+    context: make(),
+    ownContext: first === undefined || settings.caFile === null ? null : make,
+    insecure: settings.insecure,
+    pinnedCerts: new Set(settings.pinnedCerts),
+  };
 }
 
 interface CertificatePair {

@@ -5,7 +5,7 @@
  */
 import { X509Certificate } from "node:crypto";
 import { isIP, type Socket } from "node:net";
-import { connect, TLSSocket, type SecureContext } from "node:tls";
+import { connect, TLSSocket, type ConnectionOptions, type SecureContext } from "node:tls";
 import type { PeerCertificate, TlsState } from "../../core/index.ts";
 import { describeCertificate, tlsStateOf } from "./certificates.ts";
 import { peek } from "./peek.ts";
@@ -95,16 +95,33 @@ export function upgradeClientTls(
   options: ClientUpgradeOptions,
 ): Promise<TlsState> {
   const isAddress = isIP(options.serverName) !== 0;
-  const socket = connect({
+  const socket = clientSocket(tls, {
     socket: wire.lend(),
-    secureContext: tls.context,
     host: options.serverName,
     ...(isAddress ? {} : { servername: options.serverName }),
-    rejectUnauthorized: !tls.insecure,
   });
   return handshake(wire, socket, options.timeoutMs, "secureConnect", () =>
     checkPinned(socket, tls.pinnedCerts),
   );
+}
+
+/**
+ * A TLS socket that dials, and presents the configured chain and nothing more.
+ *
+ * OpenSSL completes that chain from the roots that it verifies with, and node's `setKeyCert` does nothing on this side. But
+ * OpenSSL reports the server's OCSP answer, or that there is none, after it has verified the server and before it sends our
+ * certificate. At that moment the roots of `ca_file` give way to the system's.
+ */
+export function clientSocket(tls: ClientTls, to: ConnectionOptions): TLSSocket {
+  const own = tls.ownContext?.();
+  const options = {
+    ...to,
+    secureContext: own ?? tls.context,
+    rejectUnauthorized: !tls.insecure,
+    requestOCSP: own !== undefined,
+  };
+  const native = own?.context as { addRootCerts?: () => void } | undefined;
+  return connect(options).once("OCSPResponse", () => native?.addRootCerts?.());
 }
 
 function contextFor(tls: ServerTls, name: string): SecureContext {
