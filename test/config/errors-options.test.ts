@@ -306,3 +306,18 @@ testErrors([
   },
   { config: "logfile: 5", error: "2:1: interface conversion: interface {} is int64, not string" },
 ]);
+
+testErrors(
+  [
+    "max_answer",
+    "max_cache_size",
+    "max_closing_pending",
+    "max_log_lines",
+    "max_request_options",
+    "max_subscription_memory",
+    "max_unauthenticated",
+    "max_unauthenticated_pending",
+    "max_waiting_logins",
+    "max_waiting_requests",
+  ].map((bound) => ({ config: `${bound}: -1`, error: `2:1: ${bound} value can not be negative` })),
+);

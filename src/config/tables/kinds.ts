@@ -38,6 +38,15 @@ export const unlessZero = (kind: Kind<number>): Kind<number> => ({
   },
 });
 
+/** A bound of Frond's own: below zero it would refuse everything. */
+export const notNegative = (kind: Kind<number>): Kind<number> => ({
+  ...kind,
+  read(node, reading, key) {
+    const value = kind.read(node, reading, key);
+    return (value ?? 0) < 0 ? reading.error(node, `${key} value can not be negative`) : value;
+  },
+});
+
 /** An integer, usually written with a unit. */
 export const size: Kind<number> = { ...integer, label: "size" };
 
