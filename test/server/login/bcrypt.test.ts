@@ -147,3 +147,24 @@ test("no kind of address is kept waiting for ever by another kind", async (t) =>
   assert.ok(failed <= 4, `${failed} wrong logins went first`);
   await Promise.all(wrong);
 });
+
+test("logins whose connections are gone give up their places in the queue", async (t) => {
+  const pool = new BcryptPool({ workersMax: 1, waitingMax: 400 });
+  t.after(() => pool.close());
+  let refused = 0;
+  pool.full = (): void => void refused++;
+  // All in one turn: no hash is finished meanwhile, and one address has room for 100.
+  for (let i = 0; i < 1000; i++) {
+    let isThere = true;
+    pool.compare(
+      "wrong",
+      HASH,
+      "proxy",
+      () => {},
+      () => isThere,
+    );
+    isThere = false;
+  }
+  assert.equal(await login(pool, "right", "proxy"), true);
+  assert.equal(refused, 0);
+});
