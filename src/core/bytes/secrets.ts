@@ -68,11 +68,13 @@ export function loggableLines(text: string): string {
  */
 export function redactedUrl(text: string): string {
   return text
-    .split(/,(?=\s*[a-z][a-z0-9+.-]*:\/\/)/i)
+    .split(NEXT_URL)
     .map((url, at) => redactOne(at === 0 ? url.trimEnd() : url.trim()))
     .join(",");
 }
 
+/** A comma before any other scheme may be a part of a password. */
+const NEXT_URL = /,(?=\s*(?:nats(?:-[a-z]+)?|tls|wss?|https?):\/\/)/i;
 const QUERY = /\?[^\s"'()[\]<>,]+/;
 
 function redactOne(url: string): string {

@@ -14,6 +14,7 @@ const URLS: readonly [url: string, shown: string][] = [
   ["p@ss://hub", "xxxxx"],
   ["wss://u:p@hub/path?token=s", "wss://u:xxxxx@hub/path?xxxxx"],
   ["https://hub/jwt?key=a&b=c", "https://hub/jwt?xxxxx"],
+  ["nats://u:p,a://w@hub", "nats://u:xxxxx@hub"],
   ["nats://a:b@x, nats://c:d,e@y", "nats://a:xxxxx@x,nats://c:xxxxx@y"],
 ];
 
