@@ -20,7 +20,7 @@ import type { TrackedReplies } from "./tracked-replies.ts";
 import { SharedResults } from "./shared-results.ts";
 
 const DOLLAR = 36;
-/** A subscription that has gone, with what may hang on it: its link, what that said in CONNECT, its user. */
+/** A subscription that has gone, with its link and its user, less the texts whose length is up to a peer. */
 const GONE_BYTES = 4096;
 /** After so many of them what was not looked up since is forgotten: clients that come and go reach no bound. */
 const GONE_MOST = 2048;
@@ -133,7 +133,7 @@ export class Account {
     this.#cache.forget(sub.subject);
     // Results for a pattern are put right when they are looked up next. Until then they hold what has gone.
     if (this.#cache.count === 0 || !hasWildcard(sub.subject)) return;
-    this.#cache.grow(GONE_BYTES + sub.link.filterBytes);
+    this.#cache.grow(keptBy(sub.receiver?.target ?? sub));
     if (++this.#gone % GONE_MOST === 0) this.caches.shrank(this.#cache, this.#cache.age());
   }
 
@@ -195,6 +195,12 @@ export class Account {
   #resultOf(m: Message): MatchResult {
     return this.#results.of(this.sublist.buckets(latin1(m.bytes, m.subjectStart, m.subjectEnd)));
   }
+}
+
+/** What stays in memory for as long as a result holds this subscription. */
+function keptBy({ subject, queue, sid, origin, link }: Subscription): number {
+  const names = subject.length + queue.length + sid.length + origin.length;
+  return GONE_BYTES + 2 * (names + link.saidBytes) + link.filterBytes;
 }
 
 function remember(m: Message, match: Match, cache: MatchCache<Match>): Match {

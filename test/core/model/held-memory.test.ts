@@ -66,6 +66,22 @@ const FLOODS: Readonly<Record<string, (rig: Rig) => void>> = {
       for (const link of others) rig.engine.closed(link.id, "Client Closed", rig.now);
     }
   },
+  "interest with a long key that a leaf took back": (rig) => {
+    const link = rig.engine.open("leaf", PLACE, rig.now);
+    rig.send(link, 'CONNECT {"user":"a"}\r\n');
+    const key = `w.*${" ".repeat(60_000)}q`;
+    for (let i = 0; i < 400; i++)
+      rig.send(link, `LS+ ${key} 1\r\nLMSG w.${i} 0\r\n\r\nLS- ${key}\r\n`);
+  },
+  "leaf nodes with a long CONNECT that wanted a pattern and left": (rig) => {
+    const connect = `CONNECT {"user":"a","domain":"${"d".repeat(60_000)}"}\r\n`;
+    for (let i = 0; i < 400; i++) {
+      const link = rig.engine.open("leaf", PLACE, rig.now);
+      rig.send(link, `${connect}LS+ w.*\r\nLMSG w.${i} 0\r\n\r\n`);
+      rig.engine.closed(link.id, "Client Closed", rig.now);
+      rig.log.length = 0;
+    }
+  },
   "subjects that were forgotten, beside results that were not": (rig) => {
     const subs = Array.from({ length: 12 }, (_, i) => `SUB one.${i} ${i}\r\n`);
     const link = client(rig, "a", "", subs.join(""));
