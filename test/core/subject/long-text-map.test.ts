@@ -29,3 +29,33 @@ test("no long name of a peer becomes the key of a Map", (t) => {
   const keys = mock.calls.map((call): unknown => call.arguments[0]);
   assert.ok(!keys.some((key) => typeof key === "string" && key.length > HASHED_MOST));
 });
+
+test("it answers as a Map does while it grows and shrinks", () => {
+  const random = new Random(2);
+  const [ours, theirs] = [new LongTextMap<number>(), new Map<string, number>()];
+  for (let i = 0; i < 40_000; i++) {
+    const text = `tür.${Math.floor(random.next() * 1000)}`;
+    assert.equal(ours.get(text), theirs.get(text));
+    const grows = i % 10_000 < 5000;
+    if (random.chance(grows ? 0.8 : 0.02)) for (const map of [ours, theirs]) map.set(text, i);
+    else for (const map of [ours, theirs]) map.delete(text);
+    assert.equal(ours.size, theirs.size);
+    if (i % 500 === 0) assert.deepEqual(new Set(ours.values()), new Set(theirs.values()));
+  }
+});
+
+test("a text that comes and goes beside thousands leaves no trail of deleted entries", (t) => {
+  const map = new LongTextMap<number>();
+  for (let i = 0; i < 5000; i++) map.set(`reply.${i}`, i);
+  const { mock } = t.mock.method(Map.prototype, "delete");
+  for (let i = 0; i < 5000; i++) {
+    map.set("again", i);
+    map.delete("again");
+  }
+  const deleted = (): number => mock.calls.filter(({ result }) => result === true).length;
+  const trail = deleted();
+  for (let i = 0; i < 5000; i++) map.delete(`reply.${i}`);
+  assert.ok(trail < 20, `${trail} deleted entries`);
+  // What was only emptied goes in the end.
+  assert.ok(deleted() - trail >= 5000);
+});
