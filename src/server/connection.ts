@@ -39,8 +39,8 @@ export class Connection implements WireHandler {
     if (link !== null) this.#hub.received(link.id, chunk);
   }
 
-  room(): number {
-    return this.link === null ? 0 : roomFor(this.#hub.engine, this.link);
+  room(unpacked: number): number {
+    return this.link === null ? 0 : roomFor(this.#hub.engine, this.link, unpacked);
   }
 
   drained(queued: number): void {

@@ -40,10 +40,10 @@ export interface WireHandler {
   /** The chunk is borrowed for the call: its memory is read into again afterwards. */
   data(chunk: Uint8Array): void;
   /**
-   * The most that a compressed block or message may unpack to now. 0: nothing is unpacked before the next `resume`,
-   * which is also what holds where this is missing.
+   * The most that a compressed block or message may unpack to now, after `unpacked` bytes so far. 0: nothing is unpacked
+   * before the next `resume`, which is also what holds where this is missing.
    */
-  room?(): number;
+  room?(unpacked: number): number;
   /**
    * `queued` bytes are held here: a write was taken late, or the wire answered its peer by itself. Called at least when
    * it reaches 0.

@@ -31,7 +31,7 @@ function read(
   const seen: Seen = { text: "", controls: [], error: null };
   const sink = {
     room: () => Infinity,
-    inflates: () => {},
+    worked: () => {},
     payload: (bytes: Uint8Array): void => {
       seen.text += Buffer.from(bytes).toString("latin1");
     },

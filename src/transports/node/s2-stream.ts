@@ -37,7 +37,7 @@ export class S2Writer {
 /** The wire whose input an `S2Reader` unpacks. */
 export interface S2Host {
   readonly handler: WireHandler;
-  readerRoom(): number;
+  readerRoom(unpacked: number): number;
   flow(): void;
   /** The stream is no S2, or no longer. */
   broken(error: string): void;
@@ -68,8 +68,8 @@ export class S2Reader implements S2Sink, Unpacking {
     return this.unpacker.room();
   }
 
-  readerRoom(): number {
-    return this.#wire.readerRoom();
+  readerRoom(unpacked: number): number {
+    return this.#wire.readerRoom(unpacked);
   }
 
   flow(): void {

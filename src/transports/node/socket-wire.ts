@@ -324,8 +324,8 @@ export class SocketWire implements Wire, SendQueue {
   }
 
   /** @internal */
-  readerRoom(): number {
-    return this.#state === "open" && !this.#paused ? (this.handler.room?.() ?? 0) : 0;
+  readerRoom(unpacked: number): number {
+    return this.#state === "open" && !this.#paused ? (this.handler.room?.(unpacked) ?? 0) : 0;
   }
 
   /** @internal What was read is delivered or waits to be unpacked: reads on, or not. */

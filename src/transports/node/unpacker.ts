@@ -14,8 +14,8 @@ const UNIT_BYTES = 1024;
 export interface Unpacking {
   /** Decodes `chunk` as long as there is room; returns how much of it is done with. */
   unpack(chunk: Uint8Array): number;
-  /** The most that a block may unpack to now; 0 while nobody reads. */
-  readerRoom(): number;
+  /** The most that a block may unpack to now, after `unpacked` bytes so far; 0 while nobody reads. */
+  readerRoom(unpacked: number): number;
   /** Reads on from the source, or not while `isHolding`. */
   flow(): void;
 }
@@ -25,6 +25,7 @@ export class Unpacker {
   /** Packed bytes that wait, in memory of our own. */
   #rest: Uint8Array | null = null;
   #left = 0;
+  #unpacked = 0;
   #isScheduled = false;
   #afterRest: (() => void) | null = null;
 
@@ -38,12 +39,13 @@ export class Unpacker {
 
   /** What the next block or frame may unpack to; 0: it must wait. */
   room(): number {
-    return this.#left > 0 ? this.#host.readerRoom() : 0;
+    return this.#left > 0 ? this.#host.readerRoom(this.#unpacked) : 0;
   }
 
-  /** A block or frame of so many bytes was unpacked. */
-  spend(bytes: number): void {
-    this.#left -= bytes + UNIT_BYTES;
+  /** A block or frame of so many bytes was unpacked; `more`: what it cost besides, in bytes of a turn. */
+  spend(bytes: number, more = 0): void {
+    this.#unpacked += bytes;
+    this.#left -= bytes + more + UNIT_BYTES;
   }
 
   /** Takes a borrowed chunk. */
@@ -69,7 +71,7 @@ export class Unpacker {
   runRest(): void {
     this.#isScheduled = false;
     const rest = this.#rest;
-    if (rest === null || this.#host.readerRoom() === 0) return;
+    if (rest === null || this.#host.readerRoom(this.#unpacked) === 0) return;
     this.#rest = null;
     this.#run(rest, true);
     this.#host.flow();

@@ -42,8 +42,8 @@ export interface FrameError {
 export interface FrameSink {
   /** The most bytes that a compressed message may inflate to now; 0: the next frame must wait, packed. */
   room(): number;
-  /** A compressed message ended, which costs time even if nothing is in it. */
-  inflates(): void;
+  /** A frame gave no payload yet, or a compressed message ended: both cost time even if nothing is in them. */
+  worked(inflated: boolean): void;
   /** A piece of a message; borrowed for the call. */
   payload(bytes: Uint8Array): void;
   /** A whole control frame; the bytes are a copy. */
@@ -71,6 +71,7 @@ export class FrameReader {
   maxInflated: number;
   readonly #options: FrameReaderOptions;
   readonly #header = new Uint8Array(MAX_HEADER_BYTES);
+  readonly #view = new DataView(this.#header.buffer);
   #headerBytes = 0;
   #headerNeeds = 2;
   #left = 0;
@@ -107,7 +108,7 @@ export class FrameReader {
         if (!this.#inPayload || this.#left > 0) continue;
       }
       const take = Math.min(this.#left, chunk.length - at);
-      const piece = chunk.subarray(at, at + take);
+      const piece = take === 0 ? NOTHING : chunk.subarray(at, at + take);
       if (this.#mask !== 0) this.#mask = applyMask(piece, this.#mask);
       at += take;
       this.#left -= take;
@@ -132,7 +133,7 @@ export class FrameReader {
       this.#headerNeeds = 2 + lengthBytes + (masked ? 4 : 0);
       if (this.#headerNeeds > 2) return null;
     }
-    const view = new DataView(header.buffer);
+    const view = this.#view;
     if (lengthBytes === 8) {
       const high = view.getUint32(2);
       if (high > MAX_FRAME_HIGH_WORD) return protocolError("invalid 64-bit payload length");
@@ -191,19 +192,22 @@ export class FrameReader {
     if (ends && this.#final) this.#inMessage = false;
     if (!this.#compressed) {
       if (piece.length > 0) sink.payload(piece);
+      else sink.worked(false);
       return null;
     }
     const limit = Math.min(this.maxInflated, sink.room(), MAX_COMPRESSED_BYTES);
     const most = Math.min(COMPRESSED_FACTOR * limit, MAX_COMPRESSED_BYTES);
     if (this.#collected.length + piece.length > most) return tooLarge;
     this.#collected.add(piece);
-    return ends && this.#final ? this.#inflate(sink, limit) : null;
+    if (ends && this.#final) return this.#inflate(sink, limit);
+    sink.worked(false);
+    return null;
   }
 
   #controlPiece(piece: Uint8Array, ends: boolean, sink: FrameSink): FrameError | null {
-    this.#control.add(piece);
+    if (piece.length > 0) this.#control.add(piece);
     if (!ends) return null;
-    const body = this.#control.take();
+    const body = this.#control.length === 0 ? NOTHING : this.#control.take();
     if (this.#opcode === OP_CLOSE) {
       const error = checkClose(body);
       if (error !== null) return error;
@@ -215,7 +219,7 @@ export class FrameReader {
   #inflate(sink: FrameSink, limit: number): FrameError | null {
     this.#collected.add(DEFLATE_TAIL);
     const input = this.#collected.take();
-    sink.inflates();
+    sink.worked(true);
     let output: Uint8Array;
     try {
       const chunkSize = Math.min(INFLATE_BUFFER, INFLATE_FACTOR * input.length);

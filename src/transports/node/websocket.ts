@@ -81,7 +81,7 @@ export class WebSocketWire implements Wire, FrameSink, Unpacking {
     this.#reader = new FrameReader({ masked, compression }, options.maxPayload || Infinity);
     inner.handler = {
       data: (chunk) => this.#unpacker.feed(chunk),
-      room: () => (this.#unpacker.isHolding ? 0 : this.readerRoom()),
+      room: (unpacked) => (this.#unpacker.isHolding ? 0 : this.readerRoom(unpacked)),
       drained: (queued) => {
         if (queued > 0 || !this.#sendPong()) this.handler.drained(queued);
       },
@@ -148,16 +148,16 @@ export class WebSocketWire implements Wire, FrameSink, Unpacking {
     else this.inner.resume();
   }
 
-  readerRoom(): number {
-    return this.#paused || this.#closing ? 0 : (this.handler.room?.() ?? 0);
+  readerRoom(unpacked: number): number {
+    return this.#paused || this.#closing ? 0 : (this.handler.room?.(unpacked) ?? 0);
   }
 
   room(): number {
     return this.#unpacker.room();
   }
 
-  inflates(): void {
-    this.#unpacker.spend(INFLATE_BYTES);
+  worked(inflated: boolean): void {
+    this.#unpacker.spend(0, inflated ? INFLATE_BYTES : 0);
   }
 
   end(timeoutMs: number, reason: ClosedState = "Client Closed"): void {

@@ -4,6 +4,7 @@ import { once } from "node:events";
 import { connect as connectTcp, type Socket } from "node:net";
 import { type TestContext, test } from "node:test";
 import { deflateRawSync } from "node:zlib";
+import { S2Writer } from "../../../src/transports/node/s2-stream.ts";
 import { logged, start, until } from "../peers.ts";
 
 const authorization = { user: "a", password: "b" };
@@ -29,10 +30,10 @@ function dial(t: TestContext, port: number): Socket {
   return socket;
 }
 
-async function upgraded(t: TestContext, port: number, extension = ""): Promise<Socket> {
+async function upgraded(t: TestContext, port: number, extension = "", path = "/"): Promise<Socket> {
   const socket = dial(t, port);
   socket.write(
-    "GET / HTTP/1.1\r\nHost: x\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n" +
+    `GET ${path} HTTP/1.1\r\nHost: x\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n` +
       `Sec-WebSocket-Key: ${Buffer.alloc(16).toString("base64")}\r\n${extension}` +
       "Sec-WebSocket-Version: 13\r\n\r\n",
   );
@@ -75,6 +76,21 @@ test("a WebSocket that has not authenticated has no large message inflated", asy
   socket.resume();
   await once(socket, "close");
   await logged(log, /Client connection closed: Read Error/);
+});
+
+test("before authentication little is unpacked in all, also where it never ends a line", async (t) => {
+  const websocket = { host: "127.0.0.1", port: -1, noTls: true };
+  const patient = { ...authorization, timeout: 600_000 };
+  const leafnodes = { host: "127.0.0.1", port: -1, authorization: patient };
+  const { server, log } = await start(t, { leafnodes, websocket });
+  const socket = await upgraded(t, server.inner.websocketPort, "", "/leafnode");
+  socket.resume().write(frame(0x82, Buffer.from('INFO {"compression":"s2_fast"}\r\n')));
+  const [link] = server.inner.engine.links.values();
+  await until("compression", () => link?.leaf?.negotiated === true);
+  const emptyFrames = Buffer.alloc(6000, frame(0x82, Buffer.alloc(0)));
+  const writer = new S2Writer("s2_fast");
+  for (let i = 0; i < 100; i++) socket.write(Buffer.concat(writer.pack([emptyFrames])));
+  await logged(log, /Leafnode connection closed: Read Error/);
 });
 
 test("PINGs of a WebSocket that never reads: one answer waits, and the write deadline ends it", async (t) => {
