@@ -6,6 +6,7 @@ import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { before, describe, test } from "node:test";
 import { connect as connectTls, createServer, type TLSSocket } from "node:tls";
+import type { TlsState } from "../../src/core/index.ts";
 import {
   buildClientTls,
   buildServerTls,
@@ -207,6 +208,48 @@ describe("tls", { skip: skipReason }, () => {
       });
     });
   }
+
+  for (const maxVersion of ["TLSv1.2", "TLSv1.3"] as const) {
+    test(`a client that offers its last session gets in, and proves itself again (${maxVersion})`, async (t) => {
+      const tls = buildServerTls(serverSettings({ verify: true }));
+      const names: (string | undefined)[] = [];
+      const server = await listenTcp({ host: "127.0.0.1", port: 0 }, (socket) => {
+        const wire = wireFromSocket(socket, new Recorder());
+        t.after(() => wire.destroy());
+        const greet = ({ peerCertificates }: TlsState): void => {
+          names.push(peerCertificates[0]?.emails[0]);
+          wire.write(encode("in"));
+        };
+        upgradeServerTls(wire, tls, HANDSHAKE_MS).then(greet, () => {});
+      });
+      t.after(() => server.close());
+      const { clientCert, clientKey, ca } = certificates;
+      const own = { cert: readFileSync(clientCert), key: readFileSync(clientKey) };
+      const to = { ...own, ca: readFileSync(ca), host: "127.0.0.1", port: server.port, maxVersion };
+      let session: Buffer | undefined;
+      for (let time = 0; time < 2; time++) {
+        const socket = connectTls({ ...to, session }).on(
+          "session",
+          (next: Buffer) => (session = next),
+        );
+        await once(socket, "data");
+        assert.ok(!socket.isSessionReused());
+        socket.destroy();
+      }
+      assert.deepEqual(names, ["bob@acme.test", "bob@acme.test"]);
+    });
+  }
+
+  test("without a certificate a listener is made, and its handshakes fail", async (t) => {
+    const [server] = await handshakes(await socketPair(t), tlsSettings({}), clientSettings());
+    assert.match(server.status === "rejected" ? String(server.reason) : "", /no certificates/);
+  });
+
+  test("a key that does not match is named with its pair's number", () => {
+    const { serverCert: certFile, serverKey, clientKey } = certificates;
+    const certs = [serverKey, clientKey].map((keyFile) => ({ certFile, keyFile }));
+    assert.throws(() => buildServerTls(tlsSettings({ certs })), /pair 2\/2: tls: private key/);
+  });
 
   test("a server sends the chain that is configured, and nothing more", async (t) => {
     const withAuthority = join(certificates.folder, "chain.pem");

@@ -36,8 +36,8 @@ export interface ServerTls {
    * that it sends from the roots a socket was made with, where Go sends what is configured and nothing more.
    */
   readonly plain: SecureContext;
-  /** At least one; the first is the default, others are picked by server name. */
-  readonly identities: readonly [TlsIdentity, ...TlsIdentity[]];
+  /** The first is the default, others are picked by server name. With none every handshake fails, as in nats-server. */
+  readonly identities: readonly TlsIdentity[];
   /** Client certificates are required and verified; `optional`: verified where there is one. */
   readonly verify: boolean | "optional";
   readonly pinnedCerts: ReadonlySet<string>;
@@ -59,13 +59,22 @@ export interface ClientTls {
 /** Loads a listener's certificates; throws an Error with the reference's text. */
 export function buildServerTls(settings: TlsSettings): ServerTls {
   const common = commonOptions(settings);
-  const [first, ...rest] = loadPairs(settings).map((pair) => identity(pair, common));
-  if (first === undefined) throw new Error("missing 'cert_file' in TLS configuration");
+  const identities = loadPairs(settings).map((pair, i) => {
+    try {
+      return identity(pair, common);
+    } catch (error) {
+      throw error instanceof PairFault ? pairError(error.message, numberOf(settings, i)) : error;
+    }
+  });
+  const verify = settings.verifyAndMap || settings.verify;
+  // Where certificates are verified no session is resumed. OpenSSL would end such a handshake with an alert; and if it did
+  // not, node would call a resumed session verified that never had a certificate, such as one of the monitoring port.
+  const secureOptions = verify === false ? 0 : constants.SSL_OP_NO_TICKET;
   return {
     // Without `ca` node would put its own roots there.
-    plain: makeContext({ ...common, ca: [] }),
-    identities: [first, ...rest],
-    verify: settings.verifyAndMap || settings.verify,
+    plain: makeContext({ ...common, secureOptions, ca: [] }),
+    identities,
+    verify,
     pinnedCerts: new Set(settings.pinnedCerts),
   };
 }
@@ -119,10 +128,7 @@ export function unreadableFiles(settings: TlsSettings): readonly string[] {
   const faults = pairs.flatMap(({ certFile, keyFile }, i) =>
     [certFile, keyFile].flatMap((file) => {
       const fault = file === null ? null : readFault(file);
-      const { length } = settings.certs;
-      return fault === null
-        ? []
-        : [pairError(fault, length > 0 ? `${i + 1}/${length}` : "").message];
+      return fault === null ? [] : [pairError(fault, numberOf(settings, i)).message];
     }),
   );
   const authority = settings.caFile === null ? null : readFault(settings.caFile);
@@ -138,27 +144,33 @@ function readFault(path: string): string | null {
   }
 }
 
+class PairFault extends Error {}
+
 function identity(pair: CertificatePair, common: SecureContextOptions): TlsIdentity {
   const certificate = parseCertificate(pair.cert);
   let matches: boolean;
   try {
     matches = certificate.checkPrivateKey(createPrivateKey(pair.key));
   } catch {
-    throw pairError("tls: failed to find any PEM data in key input");
+    throw new PairFault("tls: failed to find any PEM data in key input");
   }
-  if (!matches) throw pairError("tls: private key does not match public key");
+  if (!matches) throw new PairFault("tls: private key does not match public key");
   return { certificate, context: makeContext({ ...common, cert: pair.cert, key: pair.key }) };
 }
 
 function parseCertificate(pem: Buffer): X509Certificate {
   if (!pem.includes("-----BEGIN")) {
-    throw pairError("tls: failed to find any PEM data in certificate input");
+    throw new PairFault("tls: failed to find any PEM data in certificate input");
   }
   try {
     return new X509Certificate(pem);
   } catch (error) {
-    throw pairError(messageOf(error));
+    throw new PairFault(messageOf(error));
   }
+}
+
+function numberOf({ certs }: TlsSettings, at: number): string {
+  return certs.length > 0 ? `${at + 1}/${certs.length}` : "";
 }
 
 function pairError(text: string, number = ""): Error {
@@ -189,7 +201,10 @@ function loadRoots(file: string): Buffer {
 /** Older OpenSSLs lack the post-quantum groups; the classical ones that were asked for remain. */
 function makeContext(given: SecureContextOptions): SecureContext {
   // As Go: a peer may not ask for one costly handshake after the other.
-  const options = { ...given, secureOptions: constants.SSL_OP_NO_RENEGOTIATION };
+  const options = {
+    ...given,
+    secureOptions: (given.secureOptions ?? 0) | constants.SSL_OP_NO_RENEGOTIATION,
+  };
   try {
     return createSecureContext(options);
   } catch (error) {

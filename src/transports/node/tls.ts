@@ -55,6 +55,10 @@ export function upgradeServerTls(
   tls: ServerTls,
   timeoutMs: number,
 ): Promise<TlsState> {
+  if (tls.identities.length === 0) {
+    wire.destroy();
+    return Promise.reject(new TlsHandshakeError("tls: no certificates configured", {}));
+  }
   const socket = serverSocket(wire.lend(), tls, tls.verify);
   return handshake(wire, socket, timeoutMs, "secure", () => {
     // A server-side TLSSocket does not judge the chain itself; `tls.Server` does it with this same call.
@@ -78,7 +82,8 @@ export function serverSocket(
     rejectUnauthorized: verify === true,
     SNICallback: (name, done) => done(null, contextFor(tls, name)),
   });
-  secure.setKeyCert(tls.identities[0].context);
+  const [first] = tls.identities;
+  if (first !== undefined) secure.setKeyCert(first.context);
   return secure;
 }
 
@@ -124,11 +129,11 @@ export function clientSocket(tls: ClientTls, to: ConnectionOptions): TLSSocket {
   return connect(options).once("OCSPResponse", () => native?.addRootCerts?.());
 }
 
-function contextFor(tls: ServerTls, name: string): SecureContext {
+function contextFor(tls: ServerTls, name: string): SecureContext | undefined {
   const [first, ...others] = tls.identities;
-  if (others.length === 0) return first.context;
+  if (others.length === 0) return first?.context;
   const match = tls.identities.find((one) => one.certificate.checkHost(name) !== undefined);
-  return (match ?? first).context;
+  return (match ?? first)?.context;
 }
 
 function hasCertificate(socket: TLSSocket): boolean {
