@@ -4,6 +4,7 @@
  * The same tree is made of plain JavaScript objects, whose nodes know the path of the option instead.
  * Errors name types as nats-server does.
  */
+import { redactedUrl } from "../../core/index.ts";
 
 export type ConfigValue =
   | { readonly kind: "string"; readonly text: string }
@@ -48,7 +49,8 @@ export function display(node: ConfigNode): string {
   if (value.kind === "map")
     return `map[${[...value.entries.keys()].map((k) => `${k}:…`).join(" ")}]`;
   if (value.kind === "foreign") return value.what;
-  return "text" in value ? value.text : String(value.value);
+  if (!("text" in value)) return String(value.value);
+  return value.text.includes("://") ? redactedUrl(value.text) : value.text;
 }
 
 const ESCAPES: Readonly<Record<string, string>> = {

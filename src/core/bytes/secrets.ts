@@ -31,13 +31,18 @@ const QUOTED_MEMBER = new RegExp(
   "gi",
 );
 const WORD = /[^\s"]+/g;
+/** Where a secret may begin: at a word's start, or behind an escape such as the `\n` or `\x02` of a quoted payload. */
+const START = String.raw`(?:\b|(?<=\\[a-z]|\\x..|\\u....))`;
 /** Seeds of nkeys. */
-const KEY = /\bS[ACNOPUX][A-Z2-7]{40,}/g;
+const KEY = new RegExp(`${START}S[ACNOPUX][A-Z2-7]{40,}`, "g");
 /**
  * JWTs, cut or whole: some let in whoever has them, and a callout's request holds the password. Each word is looked at from its
  * start alone, and once: strangers make long ones.
  */
-const TOKEN = /(?<![\w-])(?=([\w-]*?)\b(eyJ[\w-]+))\1\2\.eyJ[\w-]*(?:\.[\w-]+)?/g;
+const TOKEN = new RegExp(
+  String.raw`(?<![\w-])(?=([\w-]*?)${START}(eyJ[\w-]+))\1\2\.eyJ[\w-]*(?:\.[\w-]+)?`,
+  "g",
+);
 
 /**
  * A line of a log, which others wrote parts of: it is one line, and shows no password in a URL and no secret of a CONNECT,

@@ -38,6 +38,10 @@ const LINES: readonly [line: string, shown: string][] = [
     'no seed: "SUAMHKCRQGTPXLPPLQWLP2FB5GGRS5UVLRRVNBQSAXZ4OVJ3MNPYZJ2B7Q", SERVER',
     'no seed: "[REDACTED]", SERVER',
   ],
+  [
+    String.raw`"--\neyJ0.eyJ1.c2\r\nSUAMHKCRQGTPXLPPLQWLP2FB5GGRS5UVLRRVNBQSAXZ4OVJ3MNPYZJ2B7Q\x02eyJ3.eyJ4"`,
+    String.raw`"--\n[REDACTED]\r\n[REDACTED]\x02[REDACTED]"`,
+  ],
   ["user eyJ0eXAi.eyJqdGk-_.c2ln_- left", "user [REDACTED] left"],
   [
     "-eyJ1-eyJ2.eyJ3.4 of a.eyJ5.eyJ6.7, no heyJ8.eyJ9",

@@ -99,3 +99,11 @@ for (const [bound, kind, text] of [
     ]);
     assert.deepEqual(counted, [[bound, "$G", 2]]);
   });
+
+test("a long name is cut in the lines about its client, and shows no half of a password", () => {
+  const rig = new Rig();
+  const name = `${"n".repeat(230)} nats://u:${"secret".repeat(500)}@hub`;
+  const { label } = rig.client(`CONNECT {"name":"${name}"}\r\n`);
+  assert.ok(label.length < 300, label);
+  assert.match(label, /nats:\/\/u:xxxxx@hub/);
+});

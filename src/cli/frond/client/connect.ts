@@ -196,7 +196,8 @@ export function serverList(servers: string): URL[] {
       try {
         return new URL(server.includes("://") ? server : `nats://${server}`);
       } catch {
-        const shown = redactedUrl(server);
+        // The comma may have been a part of a password.
+        const shown = redactedUrl(servers.includes("@") ? servers : server);
         throw new CliError(`nats: invalid server URL "${shown}", expected nats://HOST:PORT`);
       }
     });

@@ -1,5 +1,6 @@
 /** Who a client is: what CONNECT says, the verdict on it, and what becomes of the client when its user changes. */
 import { goQuote, quoteText } from "../../bytes/ascii.ts";
+import { loggable } from "../../bytes/secrets.ts";
 import type { AcceptedUser, AuthRequest, AuthVerdict } from "../../contract/contract.ts";
 import type { Registry } from "../../contract/registry.ts";
 import type { LinksHost } from "../host.ts";
@@ -26,6 +27,7 @@ import {
 import { dropSubscriptions } from "../../registry/drop.ts";
 
 const FIRST_PING_MOST = 2000;
+const LABEL_MOST = 256;
 
 export class ClientLogin {
   readonly #engine: LinksHost;
@@ -255,10 +257,15 @@ export class ClientLogin {
       if (name) client += client === "" ? name : `:${name}`;
     const who =
       user !== null && user.label !== ""
-        ? ` - ${quoteText(`${link.account.label}/${user.label}`)}`
+        ? ` - ${quoteText(`${link.account.label}/${cut(user.label)}`)}`
         : "";
-    link.label = `${base}${client === "" ? "" : ` - ${quoteText(client)}`}${who}`;
+    link.label = `${base}${client === "" ? "" : ` - ${quoteText(cut(client))}`}${who}`;
   }
+}
+
+/** What a client calls itself stands in each line about it. Secrets go first: half of one is not known for what it is. */
+function cut(name: string): string {
+  return name.length > LABEL_MOST ? `${loggable(name).slice(0, LABEL_MOST)}...` : name;
 }
 
 function countOthers(links: Registry<Link>, self: Link): number {
