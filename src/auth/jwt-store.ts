@@ -41,6 +41,7 @@ export interface JwtStoreEvents {
 interface Row {
   /** A character a byte: as arrays, those of a hundred thousand tokens take 30 MB more. */
   readonly hash: string;
+  /** A date, from the token. With a `ttl` a time of the clock that nobody sets. */
   goesAt: Millis;
 }
 
@@ -168,7 +169,7 @@ export class JwtStore {
 
   /** Drops what has gone out of date; the driver calls it now and then. */
   expire(): void {
-    const now = this.#crypto.now();
+    const now = this.options.ttl === 0 ? this.#crypto.now() : this.#crypto.elapsed();
     for (const [account, row] of this.#rows) if (row.goesAt <= now) this.#forget(account);
   }
 
@@ -201,7 +202,7 @@ export class JwtStore {
   }
 
   #touch(account: string, row: Row): void {
-    if (this.options.ttl !== 0) row.goesAt = this.#crypto.now() + this.options.ttl;
+    if (this.options.ttl !== 0) row.goesAt = this.#crypto.elapsed() + this.options.ttl;
     this.#rows.delete(account);
     this.#rows.set(account, row);
   }

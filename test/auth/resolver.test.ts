@@ -147,6 +147,15 @@ describe("the store of tokens", () => {
     assert.deepEqual(cache.files.list(), [a[0]]);
   });
 
+  test("setting the machine's clock uses up no ttl", () => {
+    const cache = store({ ttl: 1000, evict: true });
+    cache.crypto.elapsed = (): number => 0;
+    cache.jwts.save(...account());
+    cache.crypto.time += 86_400_000;
+    cache.jwts.expire();
+    assert.equal(cache.jwts.size, 1);
+  });
+
   test("equal stores have equal hashes, and merging makes them equal", () => {
     const [one, two] = [store().jwts, store().jwts];
     const [a, b] = [account(), account()];
