@@ -185,6 +185,7 @@ const RELOADS: readonly [name: string, next: string, code: number, err: RegExp][
     /^nats-server: unable to add account "A" to the list of dedicated routes: account missing\n$/,
   ],
   ["the new file is wrong", "port: 1\nwibble: 1", 1, /^nats-server: next\.conf:2:1: unknown field/],
+  ["a reload would fail", 'port: 1\nclient_advertise: "a:b:c"', 1, /invalid ClientAdvertise value/],
   ["no server would start with it", "max_pending: 1", 1, /cannot be higher than max_pending/],
 ];
 
@@ -196,6 +197,16 @@ for (const [name, next, code, err] of RELOADS) {
     const outcome = run(["-t", "-c", "now.conf", "--test_reload", "next.conf"], dir);
     assert.match(outcome.err, err);
     assert.equal(outcome.code, code);
+  });
+}
+
+for (const config of ['client_advertise: "a:b:c"', "https_port: 1"]) {
+  test(`-t passes ${config} as nats-server does, and warns that it will not start`, () => {
+    const dir = directory();
+    writeFileSync(join(dir, "now.conf"), config);
+    const outcome = run(["-t", "-c", "now.conf"], dir);
+    assert.match(outcome.err, /is valid.*\n.*warning: a server will not start with it: \w/);
+    assert.equal(outcome.code, 0);
   });
 }
 

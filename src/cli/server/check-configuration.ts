@@ -1,12 +1,14 @@
 /** `-t`: would a server start with this configuration, and could a running one take over another? */
 import {
   type LoadedOptions,
+  type Options,
   type PlainOptions,
   diffOptions,
   formatProblem,
   keepPorts,
   validateOptions,
 } from "../../config/index.ts";
+import { checkAdvertised, checkReloadedAdvertise } from "../../server/listen/advertise.ts";
 import { NodeCrypto } from "../../server/node/crypto.ts";
 import { nodeHost } from "../../server/node/host.ts";
 import { operatorSettings } from "../../server/accounts/operator-settings.ts";
@@ -26,6 +28,7 @@ export function checkConfiguration(file: string, flags: PlainOptions, next: stri
     loaded = loadChecked(file, flags);
     if (loaded.warnings.length > 0) return complain(loaded.warnings.map(formatProblem).join("\n"));
     reloaded = next === null ? null : loadChecked(next, flags);
+    if (reloaded !== null) checkReloadedAdvertise(reloaded.options);
   } catch (error) {
     return complain(messageOf(error));
   }
@@ -37,8 +40,20 @@ export function checkConfiguration(file: string, flags: PlainOptions, next: stri
     return refusal.startsWith("config reload not supported") ? NEEDS_RESTART : code;
   }
   say(`nats-server: configuration file ${file} is valid (${loaded.origin.digest})`);
+  const fault = faultOfListeners(options);
+  if (fault !== undefined) say(`nats-server: warning: a server will not start with it: ${fault}`);
   if (next !== null) say(`nats-server: configuration file ${next} can be reloaded`);
   return 0;
+}
+
+/** What nats-server finds only as it opens its ports. Its `-t` passes such a file, so ours does too, with a warning. */
+function faultOfListeners(options: Options): string | undefined {
+  try {
+    checkAdvertised(options);
+  } catch (error) {
+    return messageOf(error);
+  }
+  return validateOptions(options)[0];
 }
 
 /** The options, if a server would start with them; throws what it would say otherwise. */
