@@ -90,6 +90,17 @@ const DEFLATED = deflateRawSync(Buffer.alloc(1_000_000, "C"), { finishFlush: 2 }
 
 const TINY = deflateRawSync("+OK\r\n", { finishFlush: 2 }).subarray(0, -4);
 
+/** Requests to `ask` pass through another account, and come back as `work`. */
+const OWN_SERVICE = `accounts {
+  S { exports: [{ service: ask }], imports: [{ service: { account: A, subject: work }, to: ask }] }
+  A { users: [{ user: u, password: p }]
+      exports: [{ service: work }], imports: [{ service: { account: S, subject: ask } }] } }`;
+
+function openRequests() {
+  const requests = many(20_000, (i) => `PUB ask _INBOX.${i} 0\r\n\r\n`);
+  return Buffer.concat([Buffer.from("SUB work work\r\nSUB _INBOX.* box\r\n"), requests]);
+}
+
 /** @type {Attack[]} */
 export const ATTACKS = [
   {
@@ -281,12 +292,23 @@ export const ATTACKS = [
   {
     name: "a wildcard that comes and goes beside many open requests",
     port: "client",
+    accounts: OWN_SERVICE,
+    opening: CONNECT,
+    send: () =>
+      Buffer.concat([openRequests(), many(20_000, (i) => `SUB > w${i}\r\nUNSUB w${i}\r\n`)]),
+    times: 3,
+  },
+  {
+    name: "a reply that comes and goes beside many open requests",
+    port: "client",
+    accounts: OWN_SERVICE,
     opening: CONNECT,
     send: () =>
       Buffer.concat([
-        many(20_000, (i) => `PUB nobody.${i} _INBOX.${i} 0\r\n\r\n`),
-        many(400, (i) => `SUB > w${i}\r\nUNSUB w${i}\r\n`),
+        openRequests(),
+        many(20_000, () => "SUB r r\r\nPUB ask r 0\r\n\r\nUNSUB r\r\n"),
       ]),
+    times: 3,
   },
   {
     name: "a wildcard that comes and goes beside 2,000 stream imports",
