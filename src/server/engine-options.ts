@@ -17,7 +17,7 @@ export interface Bound {
 
 const AUTH_TIMEOUT = 2000;
 const DEFAULT_PING_INTERVAL = 120_000;
-const TLS_TIMEOUT = 2000;
+export const TLS_TIMEOUT = 2000;
 
 export function engineOptions(serverId: string, options: Options, bound: Bound): EngineOptions {
   const advertised = splitAdvertise(options.clientAdvertise, options.host, bound.clientPort);

@@ -302,6 +302,10 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
     this.authentication.program.upgraded(link.id, headers);
   }
 
+  handshakeTimedOut(): void {
+    this.drive(() => this.engine.output.bounds.tell("handshake_timeout", "$G"));
+  }
+
   throttle(link: Link): void {
     this.drive(() => this.engine.refuse(link, "throttled"));
   }

@@ -39,6 +39,19 @@ const BOUNDS: readonly Promised[] = [
     test: ["core/links/before-verdict.test.ts", "who does not authenticate in time"],
   },
   {
+    what: "time for a TLS handshake",
+    number: ["src/server/engine-options.ts", "TLS_TIMEOUT = 2000;", "2 s"],
+    test: ["transports/tls.test.ts", "a silent peer times out"],
+  },
+  {
+    what: "time for a WebSocket handshake",
+    number: ["src/transports/node/websocket-accept.ts", "HANDSHAKE_MS = 10_000;", "10 s"],
+    test: [
+      "server/listen/before-authentication.test.ts",
+      "a WebSocket handshake that takes too long",
+    ],
+  },
+  {
     what: "time for a PROXY header",
     number: ["src/transports/node/proxy-protocol.ts", "PROXY_PROTOCOL_TIMEOUT_MS = 5000;", "5 s"],
     test: [

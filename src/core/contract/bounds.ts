@@ -2,6 +2,8 @@
 export const CONSEQUENCES = {
   "authorization.timeout": "connections that have not said who they are by then are closed",
   "connections of the account": "further ones are refused",
+  handshake_timeout:
+    "connections that have not finished a TLS or WebSocket handshake by then are closed",
   http_headers: "monitoring requests with longer ones are refused",
   http_requests_ahead: "connections that send more ahead to the monitor are closed",
   json_levels: "what is nested more deeply is refused",

@@ -20,6 +20,7 @@ import {
   PROXY_PROTOCOL_TIMEOUT_MS,
   TlsHandshakeError,
   upgradeServerTls,
+  WebSocketHandshakeError,
 } from "../../transports/node/index.ts";
 import type { ProxyHeader, ServerTls, SocketWire } from "../../transports/node/index.ts";
 import { inBackground } from "../background.ts";
@@ -48,6 +49,8 @@ export interface AcceptHost {
   tlsEstablished(link: Link, tls: TlsState): void;
   /** A handshake failed; `link` is null if none was opened yet. */
   tlsFailed(kind: WireKind, link: Link | null, where: string, error: unknown): void;
+  /** A TLS or WebSocket handshake took too long. */
+  handshakeTimedOut(): void;
   /** A PROXY header told whom a client's connection comes from. */
   readdress(link: Link, host: string, port: number): void;
   transportFailed(link: Link, reason: ClosedState): void;
@@ -108,6 +111,7 @@ async function acceptSlowly(
     }
     if (isOpen(link)) wire.resume();
   } catch (error) {
+    noteTimeout(host, error);
     host.tlsFailed(rules.kind, link, addressOf(wire), error);
     wire.destroy();
   }
@@ -167,6 +171,12 @@ function open(
     tlsOptional: false,
     addressPending: rules.proxyProtocol && tls === null,
   });
+}
+
+/** Such a connection is worth no line of its own, but operators hear of the bound. */
+export function noteTimeout(host: AcceptHost, error: unknown): void {
+  const isOurs = error instanceof TlsHandshakeError || error instanceof WebSocketHandshakeError;
+  if (isOurs && error.timedOut) host.handshakeTimedOut();
 }
 
 export function isQuiet(error: unknown): boolean {

@@ -17,7 +17,7 @@ import {
 import { accept, type AcceptHost, type AcceptRules } from "./accept.ts";
 import { checkAdvertised } from "./advertise.ts";
 import { inBackground, logInternal } from "../background.ts";
-import { type Bound } from "../engine-options.ts";
+import { type Bound, TLS_TIMEOUT } from "../engine-options.ts";
 import { listenErrorText } from "../node/os-error.ts";
 import { RateLimit } from "./rate-limit.ts";
 import { StartError } from "../start-error.ts";
@@ -25,7 +25,6 @@ import { reachableAddress, urlsOf } from "./urls.ts";
 import { acceptWebSocket, type WebSocketRules } from "./websocket-listener.ts";
 
 const DEAF: WireHandler = { data: () => {}, drained: () => {}, closed: () => {} };
-const TLS_TIMEOUT = 2000;
 const NOT_FIRST: HandshakeFirst = { enabled: false, fallback: null };
 
 export interface ListenersHost extends AcceptHost {

@@ -15,8 +15,7 @@ import type {
 import { joinHostPort } from "../../transports/address.ts";
 import type { ServerTls } from "../../transports/node/index.ts";
 import { claimsOf } from "../accounts/operator-facts.ts";
-
-const TLS_TIMEOUT = 2000;
+import { TLS_TIMEOUT } from "../engine-options.ts";
 
 /** What the listeners that are up add to the configuration. */
 export interface BoundFacts {
@@ -113,5 +112,6 @@ function websocketFacts(ws: WebSocketOptions, bound: BoundFacts): WebSocketFacts
 }
 
 function expiry(tls: ServerTls | null): WallTime | null {
-  return tls === null ? null : wallTime(Date.parse(tls.identities[0].certificate.validTo));
+  const first = tls?.identities[0];
+  return first === undefined ? null : wallTime(Date.parse(first.certificate.validTo));
 }

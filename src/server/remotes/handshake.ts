@@ -15,8 +15,8 @@ import {
   type WireHandler,
 } from "../../transports/node/index.ts";
 import type { RemoteHost } from "./host.ts";
+import { TLS_TIMEOUT } from "../engine-options.ts";
 
-const TLS_TIMEOUT = 2000;
 /** The upgrade gives up this much before the engine would miss INFO, so that the log names the right one. */
 const EARLIER_MS = 20;
 const DEAF: WireHandler = { data: () => {}, drained: () => {}, closed: () => {} };

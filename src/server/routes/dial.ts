@@ -16,9 +16,9 @@ import { clearTimeout, setTimeout, type Timer } from "../../transports/timers.ts
 import { inBackground } from "../background.ts";
 import { now } from "../clock.ts";
 import type { Routes } from "./routes.ts";
+import { TLS_TIMEOUT } from "../engine-options.ts";
 
 const DIAL_TIMEOUT = 1000;
-const TLS_TIMEOUT = 2000;
 const DELAY = 1000;
 const DELAY_MOST = 30_000;
 const DOUBLINGS_MOST = 5;

@@ -4,9 +4,9 @@ import type { RouteOptions } from "../../core/index.ts";
 import { joinHostPort } from "../../transports/address.ts";
 import { parseAdvertise } from "../listen/advertise.ts";
 import type { Urls } from "./urls.ts";
+import { TLS_TIMEOUT } from "../engine-options.ts";
 
 const AUTH_TIMEOUT = 2000;
-const TLS_TIMEOUT = 2000;
 const PING_INTERVAL_MOST = 30_000;
 
 /** What a `cluster` block does not say. */

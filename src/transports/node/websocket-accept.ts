@@ -23,6 +23,7 @@ const DEFLATE_RESPONSE =
   "permessage-deflate; server_no_context_takeover; client_no_context_takeover";
 /** How long the HTTP request may take where nothing is configured. */
 const HANDSHAKE_MS = 10_000;
+const TOO_LATE = "i/o timeout";
 /** How long a refusal may take to leave. */
 const REFUSAL_FLUSH_MS = 1000;
 
@@ -65,6 +66,10 @@ export class WebSocketHandshakeError extends Error {
     this.name = "WebSocketHandshakeError";
     this.status = status;
     this.logged = logged;
+  }
+
+  get timedOut(): boolean {
+    return this.message === TOO_LATE;
   }
 }
 
@@ -121,7 +126,7 @@ export class WebSocketAcceptor {
         this.#pending.delete(socket);
         wire.giveBack(socket);
       };
-      const late = new WebSocketHandshakeError(0, "i/o timeout", false);
+      const late = new WebSocketHandshakeError(0, TOO_LATE, false);
       const timer = setTimeout(() => refuse(late), settings.handshakeTimeout || HANDSHAKE_MS);
       this.#pending.set(socket, {
         refused: refuse,

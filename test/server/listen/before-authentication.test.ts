@@ -38,6 +38,18 @@ test("without a PROXY header a client is itself; a malformed one ends it", async
   );
 });
 
+test("a WebSocket handshake that takes too long is closed, logged and counted", async (t) => {
+  const websocket = { host: "127.0.0.1", port: -1, noTls: true, handshakeTimeout: 20 };
+  const { server, log } = await start(t, { websocket });
+  await dialPlain(t, server.inner.websocketPort).end();
+  await logged(log, /Account "\$G" reached handshake_timeout/);
+  const reached = [...server.inner.engine.output.bounds.reached];
+  assert.deepEqual(
+    reached.map(({ bound, times }) => [bound, times]),
+    [["handshake_timeout", 1]],
+  );
+});
+
 test("beyond max_unauthenticated the oldest goes, and who authenticated stays", async (t) => {
   const { server, log } = await start(t, { authorization, maxUnauthenticated: 2 });
   const { clientPort } = server.inner;
