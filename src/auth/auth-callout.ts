@@ -191,7 +191,7 @@ export class CalloutAuthenticator implements Authenticator {
     }
     // Administrators get in while the service is down; nats-server asks about them too.
     if (verdict.ok && allowedAccounts.length === 0 && bound === this.#world.systemAccount) {
-      return verdict;
+      return isIn(verdict, account) ? withhold(verdict, "user") : verdict;
     }
     if (!this.#world.hasAccount(account)) {
       const text = `No valid account "${account}" for auth callout request: account missing`;

@@ -113,6 +113,13 @@ describe("a configured server", () => {
     });
   }
 
+  test("an administrator who is not asked about reads no questions in its own account", async () => {
+    const s = new Server(config({ account: "SYS" }), () => null);
+    const verdict = await s.ask(login({ user: "admin", pass: "p" }));
+    const denied = verdict.ok && verdict.permissions?.subscribe.deny;
+    assert.deepEqual(denied, ["$SYS.REQ.USER.AUTH", "$SYS._INBOX.>"]);
+  });
+
   test("an auth user keeps the verdict, and may not ask questions itself", async () => {
     const s = new Server(config(), () => null);
     const verdict = await s.ask(login({ user: "auth", pass: "p" }));
