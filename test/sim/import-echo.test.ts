@@ -331,3 +331,41 @@ test("a hub's request reaches a service of a leaf cluster once, whichever member
   );
   sim.check();
 });
+
+test("a hub shares between two sites whose clusters merely have the same name", () => {
+  const sim = new Simulation();
+  const hub = sim.server("hub", { users: USERS });
+  define(hub, { A: {}, B: { imports: [stream("A", "s.>")] } });
+  const [from, to] = ["a", "b"].map((user) => {
+    const site = sim.server(`site-${user}`, { clusterName: "nats" });
+    sim.remote(site, hub, { user });
+    return site;
+  }) as [SimServer, SimServer];
+  sim.settle();
+  const news = sim.client(to).subscribe("s.>");
+  const publisher = sim.client(from);
+  sim.run(500);
+  publisher.publish("s.1", "x");
+  sim.run(500);
+  assert.equal(news.received.length, 1);
+});
+
+test("a leaf cluster whose account has links to two accounts of a hub sends nothing round", () => {
+  const sim = new Simulation();
+  const hub = sim.server("hub", { users: USERS });
+  define(hub, { A: { imports: [stream("B", "s.>")] }, B: {} });
+  const members = sim.cluster(["l1", "l2"], { clusterName: "lower" });
+  for (const member of members)
+    for (const user of ["a", "b"]) sim.remote(member, hub, { id: user, user });
+  sim.settle();
+  const clients = members.map((member) => sim.client(member));
+  const subs = clients.map((client) => client.subscribe("s.>"));
+  sim.client(hub, { user: "b" }).subscribe("s.>");
+  sim.run(500);
+  clients[0]?.publish("s.1", "x");
+  sim.run(1000);
+  assert.deepEqual(
+    subs.map(({ received }) => received.length),
+    [1, 1],
+  );
+});

@@ -18,19 +18,28 @@ export function isEcho(source: Link | null, m: Message, to: Link): boolean {
   if (to === source && (to.route === null || !m.isOfService)) return true;
   const from = source === null ? null : source.leaf;
   const leaf = to.leaf;
-  if (from === null || leaf === null) return staysHere(source, m, to);
-  if (m.imported !== IMPORTED_NOT) return (from.isSpoke && leaf.isSpoke) || areOfOne(from, leaf);
+  if (source === null || from === null || leaf === null) return staysHere(source, m, to);
+  if (m.imported !== IMPORTED_NOT)
+    return (from.isSpoke && leaf.isSpoke) || areOfOne(source, from, leaf);
   if (from.remoteCluster !== "") return from.remoteCluster === leaf.remoteCluster;
   // Two accounts of one hub: a message would be passed between them here, and come back through an import there.
   return from.isSpoke && leaf.isSpoke && from.remoteId === leaf.remoteId;
 }
 
-/** Two links from the same account below: it has had the message, and would send it round through its other link. */
-function areOfOne(one: LeafState, other: LeafState): boolean {
+/**
+ * Two links from the same account below: it has had the message, and would send it round through its other link. Names prove
+ * nothing, as many sites call their cluster `nats`: the very server behind `other` must have a link where the message came in.
+ */
+function areOfOne({ account }: Link, one: LeafState, other: LeafState): boolean {
   if (one.isSpoke || one.remoteAccount === "" || one.remoteAccount !== other.remoteAccount)
     return false;
-  if (one.remoteCluster !== "") return one.remoteCluster === other.remoteCluster;
-  return one.remoteId !== "" && one.remoteId === other.remoteId;
+  if (one.remoteId !== "" && one.remoteId === other.remoteId) return true;
+  if (one.remoteCluster === "" || one.remoteCluster !== other.remoteCluster) return false;
+  for (const { leaf } of account.leaves) {
+    if (leaf?.remoteId === other.remoteId && leaf.remoteAccount === other.remoteAccount)
+      return true;
+  }
+  return false;
 }
 
 /**
