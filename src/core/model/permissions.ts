@@ -128,6 +128,10 @@ export class SubjectFilter {
     this.#allowed = allowed.filter(isPlain);
   }
 
+  get hasAllow(): boolean {
+    return this.#allow !== null || this.#also?.hasAllow === true;
+  }
+
   get hasDeny(): boolean {
     return this.#deny !== null || this.#also?.hasDeny === true;
   }

@@ -4,7 +4,7 @@
  */
 import type { Latin1 } from "../bytes/ascii.ts";
 import type { Link, Subscription } from "../model/link.ts";
-import { permittedAs } from "../subject/gateway.ts";
+import { isOfGateways, permittedAs } from "../subject/gateway.ts";
 
 const BLOCK = /^(_R_\.[0-9A-Za-z]{6}\.)[0-9A-Za-z]{6}/;
 
@@ -33,4 +33,11 @@ export function awaitedBy(link: Link, full: Latin1): readonly Subscription[] {
   return link.account.sublist
     .match(subject, [])
     .filter((sub) => sub.link.kind.isServer && sub.link !== link && sub.subject === `${block}>`);
+}
+
+/** The interest of servers that take answers with this prefix towards a gateway. */
+export function gatewaysOf(link: Link, subject: Latin1): readonly Subscription[] {
+  return link.account.sublist
+    .match(subject, [])
+    .filter((sub) => sub.link.kind.isServer && isOfGateways(sub.subject));
 }

@@ -163,6 +163,15 @@ test("a gateway's prefix does not hide an answer from the rights to its subject"
   assert.match(rig.textOf(up.id), /LMSG _GR_\.abcdef\.ghijkl\.ok\.1 1\r\nr/);
 });
 
+test("a gateway's prefix before an allowed subject reaches nobody but gateways", () => {
+  const rig = new Rig({}, {}, { "": { account: "$G" }, low: restricted(["ok.>"]) });
+  const listener = rig.client("SUB *.secret.> 1\r\nSUB > q 2\r\n");
+  const low = acceptedLeaf(rig, "low");
+  rig.send(low, "LMSG _GR_.secret.ghijkl.ok.1 0\r\n\r\nLMSG _GR_.secret.a.b.c.xok.1 | q 0\r\n\r\n");
+  assert.doesNotMatch(rig.textOf(listener.id), /MSG/);
+  assert.equal(low.state, "active");
+});
+
 test("a subject that begins like an awaited answer is none", () => {
   const rig = new Rig({}, {}, { b: { account: "B" }, low: restricted(["ok.>"]) });
   const names = { account: "$G", subject: "svc", to: "svc" };

@@ -31,13 +31,13 @@ import { gotPong } from "../../output/deadlines.ts";
 import { logPeerError } from "../../output/peer-text.ts";
 import { takeFromPeer } from "../../routing/stored-subject.ts";
 import { LeafHandshake } from "./handshake.ts";
-import { awaitedBy, isAnswer, isAwaitedHere } from "../../routing/awaited.ts";
+import { awaitedBy, gatewaysOf, isAnswer, isAwaitedHere } from "../../routing/awaited.ts";
 import { loopText, reactToError } from "./errors.ts";
 import { hasAllSubscriptions } from "../../registry/link-limits.ts";
 import { LeafState } from "../../model/leaf-state.ts";
 import type { LinkPlace } from "../../registry/place.ts";
 import { isBeyond } from "../../model/limit.ts";
-import type { Link } from "../../model/link.ts";
+import type { Link, Subscription } from "../../model/link.ts";
 import { traceMessage, traceText, traceOperation } from "../../output/trace.ts";
 import { send, fail, refuse } from "../../output/send.ts";
 import { removeSubscription } from "../../registry/subscriptions.ts";
@@ -236,12 +236,17 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
     const refused =
       (filter !== null && !match.allows(filter, subject)) ||
       (quiet !== null && !match.allows(quiet, subject));
-    if (!refused) return match;
+    if (!refused) {
+      const isPrefixed = mayBeReserved(m) && permittedAs(subject()) !== subject();
+      // What is allowed behind a gateway's prefix is for gateways. Here the prefix would be a subject of the peer's choice.
+      return isPrefixed && filter?.hasAllow === true
+        ? this.#only(gatewaysOf(link, subject()))
+        : match;
+    }
     const text = latin1(m.bytes, m.subjectStart, m.subjectEnd);
     if (isAwaitedHere(link, text)) return match;
     const servers = awaitedBy(link, text);
-    if (servers.length > 0)
-      return new Match(buildResult([partOf(servers)], engine.output.pool), null);
+    if (servers.length > 0) return this.#only(servers);
     if (!leaf.isSpoke && mayAnswer(engine, link, text)) return match;
     leaf.refusedIn++;
     if (filter === null || filter.allows(subject()))
@@ -254,6 +259,10 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
     if (leaf.solicited) leaf.connectDelay = LOOP_DELAY;
     fail(engine, link, `Permissions Violation for Publish to ${quoted}`, "Protocol Violation");
     return null;
+  }
+
+  #only(subs: readonly Subscription[]): Match {
+    return new Match(buildResult([partOf(subs)], this.#engine.output.pool), null);
   }
 
   #lmsg(link: Link, bytes: Uint8Array, start: number, end: number, headers: boolean): boolean {
