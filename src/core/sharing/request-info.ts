@@ -2,7 +2,7 @@
  * Who asks: the JSON that a service import puts into the request's `Nats-Request-Info` header, and that
  * latency metrics and advisories name a connection with.
  */
-import { latin1, utf8Bytes } from "../bytes/ascii.ts";
+import { latin1, latin1ToUtf8, utf8Bytes } from "../bytes/ascii.ts";
 import { rfc3339 } from "../bytes/time.ts";
 import type { SharingHost } from "./host.ts";
 import { linesOf, replaceLines, VERSION_LINE } from "../protocol/header-block.ts";
@@ -13,6 +13,8 @@ import type { Message } from "../model/message.ts";
 
 const HEADER = "Nats-Request-Info";
 const LINES = linesOf(HEADER);
+const FAST_BATCH = ".$FI";
+const DOLLAR = 36;
 
 /** How much of a requester the exporter is shown. */
 export interface InfoDetail {
@@ -77,10 +79,18 @@ export class RequestInfo {
 
   /** The message's header block with the info of `link` in it, in place of what may stand there. */
   header(link: Link, m: Message): Uint8Array {
-    const block = this.#blockOf(link);
+    const sent = this.#engine.router.rewriter.asSent(m);
+    const block = isOfFastBatch(sent) ? this.#withReply(link, sent) : this.#blockOf(link);
     if (m.headerEnd === 0) return block;
     const old = latin1(m.bytes, m.payloadStart, m.payloadStart + m.headerLength);
     return replaceLines(old, LINES, latin1(block, VERSION_LINE.length, block.length - 2));
+  }
+
+  /** JetStream reads a fast batch's id and sequence out of the reply, which an import replaces. */
+  #withReply(link: Link, m: Message): Uint8Array {
+    const reply = JSON.stringify(latin1ToUtf8(latin1(m.bytes, m.replyStart, m.replyEnd)));
+    const json = clientInfoJson(this.#engine, link, this.#detail);
+    return blockWith(`${json.slice(0, -1)},"reply":${reply}}`);
   }
 
   #blockOf(link: Link): Uint8Array {
@@ -90,11 +100,20 @@ export class RequestInfo {
     let known = this.#known.get(asker);
     if (known === undefined || known.rtt !== link.rtt) {
       const json = clientInfoJson(this.#engine, link, this.#detail);
-      known = { rtt: link.rtt, block: utf8Bytes(`${VERSION_LINE}${HEADER}: ${json}\r\n\r\n`) };
+      known = { rtt: link.rtt, block: blockWith(json) };
       this.#known.set(asker, known);
     }
     this.#asker = asker;
     this.#rtt = known.rtt;
     return (this.#block = known.block);
   }
+}
+
+function blockWith(json: string): Uint8Array {
+  return utf8Bytes(`${VERSION_LINE}${HEADER}: ${json}\r\n\r\n`);
+}
+
+function isOfFastBatch({ bytes, replyStart, replyEnd }: Message): boolean {
+  const at = replyEnd - FAST_BATCH.length;
+  return at >= replyStart && bytes[at + 1] === DOLLAR && latin1(bytes, at, replyEnd) === FAST_BATCH;
 }

@@ -86,3 +86,13 @@ test("a header whose last byte looks like a blank goes through an import as it c
   connected(made, "client", "c", `SUB r 1\r\nHPUB svc r ${sizes}\r\n${block}\r\n`);
   assert.ok(made.textOf(service.id).includes(`${city}\r\nNats-Request-Info: `));
 });
+
+test("JetStream is told the reply of a fast batch, and of no other request", () => {
+  const made = rig();
+  const service = connected(made, "client", "s", "SUB svc 1\r\n");
+  const replies = ["box.id.10.ok.1.0.$FI", "box.$FIX"];
+  connected(made, "client", "c", replies.map((reply) => `PUB svc ${reply} 0\r\n\r\n`).join(""));
+  const infos = made.textOf(service.id).match(/(?<=Nats-Request-Info: ).*/g) ?? [];
+  const told = infos.map((info) => (JSON.parse(info) as { reply?: string }).reply);
+  assert.deepEqual(told, [replies[0], undefined]);
+});
