@@ -31,6 +31,8 @@ export class Message extends Frame {
   /** The message as a peer sent it, where this one has the subject that JetStream stored it under. */
   wire: Message | null = null;
 
+  /** Where it shows that stored subject: the one that it was sent to, which receivers' deny lists speak of. */
+  sentTo: Latin1 | null = null;
   /** Its subject while it goes to so many that each must not make a text of it again. */
   subjectText: Latin1 | null = null;
 

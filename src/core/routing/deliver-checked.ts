@@ -2,6 +2,7 @@
  * The deliveries that need more than copying bytes: deny lists and tracked replies of a receiver, receivers
  * without headers, subscriptions held by the server itself.
  */
+import { isSubset } from "../subject/subject.ts";
 import { trackReply } from "./answers.ts";
 import { copyOf, goQuote, latin1, type Latin1 } from "../bytes/ascii.ts";
 import type { QueueGroup } from "../model/match.ts";
@@ -14,13 +15,14 @@ import { copyBytes } from "../model/outbox.ts";
 /** A receiver's own rules: false holds the message back; a reply that it may answer to is remembered. */
 export function deliverChecked(
   engine: RoutingHost,
-  link: Link,
+  sub: Subscription,
   m: Message,
   queue: Latin1,
 ): boolean {
+  const { link } = sub;
   const permissions = link.permissions;
   if (permissions === null) return true;
-  if (holdsBack(engine, link, m, queue)) return false;
+  if (holdsBack(engine, sub, m, queue)) return false;
   if (permissions.source.responses !== null && m.replyEnd !== 0) {
     const reply = latin1(m.bytes, m.replyStart, m.replyEnd);
     if (!permissions.publish.allows(reply)) trackReply(engine, link, reply);
@@ -28,12 +30,23 @@ export function deliverChecked(
   return true;
 }
 
-/** Whether a receiver's deny list holds a message back that its subscription matches. */
-export function holdsBack(engine: RoutingHost, link: Link, m: Message, queue: Latin1): boolean {
+/**
+ * Whether a receiver's deny list holds a message back that its subscription matches. The subject that JetStream stored counts
+ * only where the subscription matches that too: nats-server delivers to an inbox whatever was stored.
+ */
+export function holdsBack(
+  engine: RoutingHost,
+  sub: Subscription,
+  m: Message,
+  queue: Latin1,
+): boolean {
+  const { link } = sub;
   const rules = link.permissions?.subscribe;
   if (rules?.hasDeny !== true) return false;
-  const subject = subjectOf(m);
-  if (!rules.denies(subject, queue)) return false;
+  const shown = subjectOf(m);
+  const subject = m.sentTo ?? shown;
+  const isShownAsked = m.sentTo !== null && isSubset(shown, sub.subject);
+  if (!rules.denies(subject, queue) && !(isShownAsked && rules.denies(shown, queue))) return false;
   if (engine.world.wantsDebug?.() !== false)
     engine.log("debug", link, `Not permitted to deliver to ${goQuote(subject)}`);
   return true;

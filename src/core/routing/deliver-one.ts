@@ -36,7 +36,7 @@ export function deliverToSub(
   if (sub.closed || (link === source && !link.echo)) return 0;
   if (link.kind === KIND_INTERNAL) return deliverInternal(source, m, sub, queue);
   if (link.full && engine.output.stalls.skips(source, link)) return 0;
-  if (link.checksDelivery && !deliverChecked(engine, link, m, queue)) return 0;
+  if (link.checksDelivery && !deliverChecked(engine, sub, m, queue)) return 0;
   writeMsg(engine, link, m, sub.sidPart);
   sub.delivered++;
   countOut(engine, link, m.size);

@@ -47,7 +47,7 @@ function faultOf(
   const { link } = sub;
   if (link === source && !link.echo) return TRACE_ERRORS.noEcho;
   if (link.full && engine.output.stalls.skips(source, link)) return TRACE_ERRORS.slowConsumer;
-  if (link.checksDelivery && holdsBack(engine, link, m, queue)) {
+  if (link.checksDelivery && holdsBack(engine, sub, m, queue)) {
     return TRACE_ERRORS.subscriptionDenied;
   }
   if (sub.closed) return TRACE_ERRORS.subscriptionClosed;

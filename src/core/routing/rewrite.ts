@@ -81,7 +81,7 @@ export class Rewriter {
     out.trace = m.trace;
     out.isMetric = m.isMetric;
     out.isOfHub = m.isOfHub;
-    out.wire = out.subjectText = null;
+    out.wire = out.sentTo = out.subjectText = null;
     return out;
   }
 

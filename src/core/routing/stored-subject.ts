@@ -6,7 +6,7 @@
 import { type Match, MatchResult, type QueueGroup, queueGroup } from "../model/match.ts";
 import { copyOf, latin1 } from "../bytes/ascii.ts";
 import type { RoutingHost } from "./host.ts";
-import type { Message } from "../model/message.ts";
+import { type Message, subjectOf } from "../model/message.ts";
 import { deliver } from "./deliver.ts";
 import type { SubjectBytes } from "./rewrite.ts";
 import { hashBytes } from "../subject/hash.ts";
@@ -48,6 +48,7 @@ export function deliverFromPeer(
   const view = engine.router.rewriter.enter(m, names.subject, names.reply, null);
   if (view !== null) {
     view.wire = m;
+    view.sentTo = subjectOf(m);
     delivered = deliver(engine, source, view, local.shared);
     engine.router.rewriter.leave();
   }

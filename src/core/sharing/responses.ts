@@ -217,6 +217,7 @@ export class Responses implements Receiver, Alarmed, OwedAnswers {
     const response = this.#entries.get(keyAt(m.bytes, at, m.subjectEnd));
     // Too late, or one too many.
     if (response === undefined) return;
+    if (m.subjectEnd !== at + BLOCK + this.#suffixOf(response).length) return;
     const { importer, offer } = response;
     if (engine.router.rewriter.cameThrough(offer)) return;
     const { trace } = m;
@@ -308,9 +309,14 @@ export class Responses implements Receiver, Alarmed, OwedAnswers {
     this.#engine.output.alarms.set(this, Math.max(next, soonest));
   }
 
-  subjectOf({ key, measurement }: Response): Uint8Array {
+  #suffixOf({ measurement }: Response): string {
+    return measurement === null ? "" : `.${this.#engine.options.serverId.slice(-8)}.T`;
+  }
+
+  subjectOf(response: Response): Uint8Array {
+    const { key } = response;
     const prefix = this.#prefix;
-    const suffix = measurement === null ? "" : `.${this.#engine.options.serverId.slice(-8)}.T`;
+    const suffix = this.#suffixOf(response);
     const bytes = new Uint8Array(prefix.length + BLOCK + suffix.length);
     bytes.set(prefix);
     let rest = key;

@@ -152,7 +152,11 @@ export class StreamImport {
   }
 
   #enterStored(engine: SharingHost, m: Message, { subject, reply }: StoredNames): Message | null {
-    const enter = (): Message | null => engine.router.rewriter.enter(m, subject, reply, null);
+    const enter = (): Message | null => {
+      const view = engine.router.rewriter.enter(m, subject, reply, null);
+      if (view !== null) view.sentTo = this.#rewrite?.of(m).text ?? subjectOf(m);
+      return view;
+    };
     if (m.size < SLICE_MIN) return enter();
     const passage = this.#passageOf(engine, m);
     return passage.stored ?? passage.keep("stored", enter());

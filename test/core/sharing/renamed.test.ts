@@ -92,3 +92,37 @@ test("an account's hash holds in an entry for a queue group", () => {
   const [plain, queue] = hashedEntries(entries, { account: "A" });
   assert.equal(queue, `${plain} q`);
 });
+
+for (const [account, prefix] of [
+  ["A", "box"],
+  ["B", "imported"],
+] as const)
+  for (const [denied, wanted, arrives] of [
+    ["orders.>", `${prefix}.*`, true],
+    ["orders.>", ">", false],
+    [`${prefix}.1`, `${prefix}.*`, false],
+  ] as const)
+    test(`with ${denied} denied, ${wanted} in ${account} ${arrives ? "gets" : "gets no"} stored orders`, () => {
+      const anything = { allow: null, deny: [] };
+      const subscribe = { allow: null, deny: [denied] };
+      const reader = { account, permissions: { publish: anything, subscribe, responses: null } };
+      const rig = new Rig({}, {}, { reader, hub: { account: "A" } });
+      const names = { account: "A", subject: "box.*", to: "imported.*" };
+      const imports = [{ kind: "stream", ...names, allowTrace: false }] as const;
+      defineAccounts(rig.engine, [emptySpec("A"), { ...emptySpec("B"), imports }]);
+      const client = rig.engine.open("client", PLACE, rig.now);
+      rig.send(client, `CONNECT {"user":"reader"}\r\nSUB ${wanted} 1\r\n`);
+      const hub = rig.engine.open("leaf", PLACE, rig.now);
+      const reply = "$JS.ACK.s.c.1.1.1.1.0@orders.1";
+      rig.send(hub, `CONNECT {"user":"hub"}\r\nLMSG box.1 ${reply} 0\r\n\r\n`);
+      assert.equal(rig.textOf(client.id).includes("MSG orders.1 "), arrives);
+    });
+
+test("a subject that only begins with an awaited reply does not use up the answer", () => {
+  const rig = new Aliases();
+  const serving = rig.join("client", "a", "SUB help 1\r\n");
+  const asking = rig.join("client", "b", "SUB box 1\r\nPUB help box 0\r\n\r\n");
+  const [reply] = /_R_\S+/.exec(rig.textOf(serving.id)) ?? assert.fail("no request");
+  rig.send(serving, `PUB ${reply}.x 1\r\nx\r\nPUB ${reply}x 1\r\nx\r\nPUB ${reply} 1\r\nr\r\n`);
+  assert.deepEqual(rig.textOf(asking.id).match(/(?<=MSG box 1 1\r\n)./g), ["r"]);
+});
