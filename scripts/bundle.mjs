@@ -92,6 +92,12 @@ await bundle(
     preserveModules: true,
     preserveModulesRoot: `${root}/dist/src`,
     comments: false,
+    // Shorter, but with its names and a line for each statement: stack traces lead to code that one can read.
+    minify: {
+      mangle: false,
+      compress: { joinVars: false, sequences: false },
+      codegen: { removeWhitespace: false },
+    },
   },
 );
 const commands = Object.fromEntries(COMMANDS.map((name) => [`${name}-command`, `cli/${name}`]));
