@@ -14,6 +14,8 @@ export interface TestCertificates {
   readonly serverKey: string;
   readonly otherCert: string;
   readonly otherKey: string;
+  /** For other.test too, with an RSA key. */
+  readonly rsaPair: () => { readonly certFile: string; readonly keyFile: string };
   readonly clientCert: string;
   readonly clientKey: string;
 }
@@ -39,11 +41,11 @@ export function makeCertificates(): TestCertificates {
   };
   const ec = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes"];
   openssl("req", "-x509", ...ec, "-keyout", "ca.key", "-out", "ca.pem", "-subj", "/CN=test ca");
-  const issue = (name: string, subject: string, altNames: string): void => {
+  const issue = (name: string, subject: string, altNames: string, key = ec): void => {
     writeFileSync(file(`${name}.ext`), `subjectAltName=${altNames}\n`);
     openssl(
       "req",
-      ...ec,
+      ...key,
       "-keyout",
       `${name}.key`,
       "-out",
@@ -67,6 +69,10 @@ export function makeCertificates(): TestCertificates {
     serverKey: file("server.key"),
     otherCert: file("other.pem"),
     otherKey: file("other.key"),
+    rsaPair: () => {
+      issue("rsa", "/CN=other.test", "DNS:other.test", ["-newkey", "rsa:2048", "-nodes"]);
+      return { certFile: file("rsa.pem"), keyFile: file("rsa.key") };
+    },
     clientCert: file("client.pem"),
     clientKey: file("client.key"),
   };

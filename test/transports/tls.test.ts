@@ -202,9 +202,15 @@ describe("tls", { skip: skipReason }, () => {
           assert.equal(isSent, certFile === withAuthority, `the ${time} time`);
         }
       }
-      const foreign = clientSettings({ certFile: clientCert, keyFile, caFile: clientCert });
+      // Its own authority, which has the same name as the server's.
+      const other = makeCertificates();
+      const foreign = clientSettings({
+        certFile: other.clientCert,
+        keyFile: other.clientKey,
+        caFile: other.ca,
+      });
       await assert.rejects(once(clientSocket(buildClientTls(foreign), to), "secureConnect"), {
-        code: "UNABLE_TO_VERIFY_LEAF_SIGNATURE",
+        code: /^UNABLE_TO_(GET_ISSUER|VERIFY)|^CERT_SIGNATURE_FAILURE/,
       });
     });
   }
@@ -322,6 +328,28 @@ describe("tls", { skip: skipReason }, () => {
       "other.test",
     );
     assert.equal(client.status, "fulfilled");
+  });
+
+  test("the server name picks among certificates whose keys differ in kind; without one the first", async (t) => {
+    const first = { certFile: certificates.serverCert, keyFile: certificates.serverKey };
+    const server = tlsSettings({ certs: [first, certificates.rsaPair()] });
+    for (const name of ["other.test", "localhost", "127.0.0.1"]) {
+      const [, client] = await handshakes(await socketPair(t), server, clientSettings(), name);
+      assert.equal(client.status, "fulfilled", name);
+    }
+  });
+
+  test("ca_file may hold the peer's own certificate in place of a root, and then no other passes", async (t) => {
+    const { clientCert, clientKey, serverCert, otherCert } = certificates;
+    const client = clientSettings({ certFile: clientCert, keyFile: clientKey, caFile: serverCert });
+    for (const [caFile, status] of [
+      [clientCert, "fulfilled"],
+      [otherCert, "rejected"],
+    ] as const) {
+      const server = serverSettings({ caFile, verify: true });
+      const [outcome] = await handshakes(await socketPair(t), server, client);
+      assert.equal(outcome.status, status);
+    }
   });
 
   test("pinned certificates admit only those listed", async (t) => {

@@ -91,11 +91,28 @@ export function buildClientTls(settings: TlsSettings | null): ClientTls {
   const make = (): SecureContext => makeContext(options);
   return {
     context: make(),
-    ownContext: first === undefined || settings.caFile === null ? null : make,
+    ownContext: first !== undefined && isCompleted(first.cert, options.ca) ? make : null,
     insecure: settings.insecure,
     pinnedCerts: new Set(settings.pinnedCerts),
   };
 }
+
+/** Whether OpenSSL would send more than `chain`: it is a lone certificate, and its issuer is among the roots. */
+function isCompleted(chain: Buffer, roots: SecureContextOptions["ca"]): boolean {
+  const [own, next] = String(chain).match(PEM) ?? [];
+  if (own === undefined || next !== undefined || roots === undefined) return false;
+  try {
+    const { issuer } = new X509Certificate(own);
+    return (String(roots).match(PEM) ?? []).some(
+      (pem) => new X509Certificate(pem).subject === issuer,
+    );
+  } catch {
+    // OpenSSL passes over what it cannot read.
+    return true;
+  }
+}
+
+const PEM = /-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g;
 
 interface CertificatePair {
   readonly cert: Buffer;
@@ -184,7 +201,10 @@ function commonOptions(settings: TlsSettings): SecureContextOptions {
   return {
     minVersion: settings.minVersion === "1.3" ? "TLSv1.3" : "TLSv1.2",
     honorCipherOrder: true,
-    ...(settings.caFile === null ? {} : { ca: loadRoots(settings.caFile) }),
+    // As in Go, whatever `ca_file` holds is trusted: an intermediate too, or the peer's own certificate.
+    ...(settings.caFile === null
+      ? {}
+      : { ca: loadRoots(settings.caFile), allowPartialTrustChain: true }),
     ...(ciphers === "" ? {} : { ciphers }),
     ...(curves === "" ? {} : { ecdhCurve: curves }),
   };

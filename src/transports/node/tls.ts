@@ -8,6 +8,7 @@ import { isIP, type Socket } from "node:net";
 import { connect, TLSSocket, type ConnectionOptions, type SecureContext } from "node:tls";
 import type { PeerCertificate, TlsState } from "../../core/index.ts";
 import { describeCertificate, tlsStateOf } from "./certificates.ts";
+import { memberOf } from "./tcp-handle.ts";
 import { peek } from "./peek.ts";
 import type { SocketWire } from "./socket-wire.ts";
 import type { ClientTls, ServerTls } from "./tls-options.ts";
@@ -82,9 +83,26 @@ export function serverSocket(
     rejectUnauthorized: verify === true,
     SNICallback: (name, done) => done(null, contextFor(tls, name)),
   });
-  const [first] = tls.identities;
-  if (first !== undefined) secure.setKeyCert(first.context);
+  const [first, second] = tls.identities;
+  if (first === undefined) return secure;
+  const present = (): void => secure.setKeyCert(first.context);
+  if (second === undefined || !whenNameless(secure, present)) present();
   return secure;
+}
+
+/**
+ * Calls `then` if the peer's hello names no server; `SNICallback` hears only of those that do. A certificate that is set
+ * sooner stays beside the one that is chosen, if their keys differ in kind, and leaves its chain behind. False: cannot be told.
+ */
+function whenNameless(socket: TLSSocket, then: () => void): boolean {
+  // `_handle.oncertcb` is not in node's types.
+  const handle: unknown = Reflect.get(socket, "_handle");
+  const usual = memberOf(handle, "oncertcb");
+  if (typeof handle !== "object" || handle === null || typeof usual !== "function") return false;
+  return Reflect.set(handle, "oncertcb", (hello: { servername?: string }): void => {
+    if (!hello.servername) then();
+    Reflect.apply(usual, handle, [hello]);
+  });
 }
 
 export interface ClientUpgradeOptions {
