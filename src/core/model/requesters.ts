@@ -2,6 +2,7 @@
  * Open requests by who made them. Where there is no room for all, whoever holds more than others gives up its own oldest
  * ones, a bounded number at a time: everybody waits for it.
  */
+import { heavyFrom } from "../subject/cache-budget.ts";
 import { type Place, Queue } from "./queue.ts";
 
 /** The part that gives way in one go, and how many requests at most. */
@@ -71,18 +72,21 @@ export class Requesters<T> {
    * Shares are those of users first, and then of a user's links: connecting again gains nothing. All who have gone are one user.
    */
   makeRoom(giveUp: (request: T) => void): void {
-    const users = new Map<string | null, { weight: number; links: number }>();
+    const users = new Map<string | null, { weight: number; links: number[] }>();
     for (const [{ user }, { weight }] of this.#all) {
-      const sum = users.get(user) ?? { weight: 0, links: 0 };
-      users.set(user, { weight: sum.weight + weight, links: sum.links + 1 });
+      let sum = users.get(user);
+      if (sum === undefined) users.set(user, (sum = { weight: 0, links: [] }));
+      sum.weight += weight;
+      sum.links.push(weight);
     }
-    const share = this.weight / users.size;
+    const heavyUser = heavyFrom([...users.values()].map(({ weight }) => weight));
+    const heavyLinks = new Map<string | null, number>();
+    for (const [user, { weight, links }] of users)
+      if (weight >= heavyUser) heavyLinks.set(user, heavyFrom(links));
     const most = this.weight * (1 - STEP);
     let left = STEP_MOST;
     for (const own of this.#all.values()) {
-      const user = users.get(own.asker.user);
-      if (user === undefined || user.weight < share || own.weight < user.weight / user.links)
-        continue;
+      if (own.weight < (heavyLinks.get(own.asker.user) ?? Infinity)) continue;
       const half = own.weight / 2;
       while (own.weight > half) {
         const { oldest } = own.requests;

@@ -13,6 +13,19 @@ export interface Ageing {
   age(): number;
 }
 
+/**
+ * From this weight on a holder gives way; the heaviest always does. The average alone would not do: hundreds that hold next to
+ * nothing pull it below what an honest one needs.
+ */
+export function heavyFrom(weights: readonly number[]): number {
+  let [sum, most] = [0, 0];
+  for (const weight of weights) {
+    sum += weight;
+    most = Math.max(most, weight);
+  }
+  return Math.min(most, Math.max(sum / weights.length, most / 2));
+}
+
 /** The caches of one account. */
 export class CacheShare {
   readonly account: string;
@@ -42,8 +55,8 @@ export class CacheShare {
 
   /** The heavier ones of its caches forget something. */
   giveWay(): void {
-    const average = this.used / this.#caches.size;
-    for (const cache of this.#caches) if (cache.weight >= average) this.#age(cache);
+    const heavy = heavyFrom([...this.#caches].map(({ weight }) => weight));
+    for (const cache of this.#caches) if (cache.weight >= heavy) this.#age(cache);
   }
 
   /** `cache` dropped so many bytes by itself. */
@@ -85,12 +98,12 @@ export class CacheBudget {
     return share;
   }
 
-  /** Accounts that hold more than the average give way; also after the limit was lowered. */
+  /** The accounts that hold most give way; also after the limit was lowered. */
   enforce(): void {
     while (this.used > this.limit) {
       const holding = [...this.shares.values()].filter((share) => share.used > 0);
-      const average = this.used / holding.length;
-      for (const share of holding) if (share.used >= average) share.giveWay();
+      const heavy = heavyFrom(holding.map(({ used }) => used));
+      for (const share of holding) if (share.used >= heavy) share.giveWay();
     }
   }
 }

@@ -237,3 +237,27 @@ test("a reply that many requests share is given up once, however often its liste
   assert.ok(looks < 10 * 5000, `${looks} looks`);
   assert.equal(awaitedOf(rig.engine.global).weight, 0);
 });
+
+for (const crowd of ["accounts", "responders", "users", "links of one user"] as const) {
+  test(`hundreds of ${crowd} that hold next to nothing do not make an honest one look heavy`, () => {
+    const budget = new CacheBudget(
+      () => 8_000_000,
+      () => {},
+    );
+    const shared = new TrackedReplies(budget.share("A"));
+    const holder = (name: string): [TrackedReplies, Asker] => {
+      const from = { user: crowd === "links of one user" ? "u" : name };
+      if (crowd === "responders") return [new TrackedReplies(budget.share("A")), from];
+      return [crowd === "accounts" ? new TrackedReplies(budget.share(name)) : shared, from];
+    };
+    const ask = (name: string, count: number): TrackedReplies => {
+      const [replies, from] = holder(name);
+      for (let i = 0; i < count; i++) replies.add(utf8ToLatin1(`${name}.${i}`), from, 0);
+      return replies;
+    };
+    for (let i = 0; i < 300; i++) ask(`idle${i}`, 1);
+    const honest = ask("honest", 500);
+    for (let i = 0; i < 5; i++) ask(`flood${i}`, 20_000);
+    assert.ok(honest.get(utf8ToLatin1("honest.0")) !== undefined);
+  });
+}
