@@ -19,6 +19,7 @@ import {
   type WireKind,
   type Work,
 } from "../core/index.ts";
+import type { Bound } from "../core/contract/bounds.ts";
 import { WebSocketWire, type Wire } from "../transports/node/index.ts";
 import { isQuiet } from "./listen/accept.ts";
 import { Authentication } from "./login/authentication.ts";
@@ -302,8 +303,8 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
     this.authentication.program.upgraded(link.id, headers);
   }
 
-  handshakeTimedOut(): void {
-    this.drive(() => this.engine.output.bounds.tell("handshake_timeout", "$G"));
+  reached(bound: Bound, times = 1): void {
+    this.drive(() => this.engine.output.bounds.tell(bound, "$G", times));
   }
 
   throttle(link: Link): void {

@@ -100,7 +100,7 @@ const BOUNDS: readonly Promised[] = [
     test: ["server/system/trace-events.test.ts", "an error is sent in place of"],
   },
   {
-    what: "the headers of a monitoring request",
+    what: "the headers of a monitoring request or a WebSocket upgrade",
     number: ["src/server/listen/monitor.ts", "MAX_HEADER_BYTES = 64 \\* 1024;", "64 KiB"],
     test: ["monitoring/monitor-http.test.ts", "headers that are too long are refused"],
   },

@@ -2,9 +2,10 @@
 export const CONSEQUENCES = {
   "authorization.timeout": "connections that have not said who they are by then are closed",
   "connections of the account": "further ones are refused",
+  connection_rate_limit: "further TLS handshakes of that second are refused",
   handshake_timeout:
-    "connections that have not finished a TLS or WebSocket handshake by then are closed",
-  http_headers: "monitoring requests with longer ones are refused",
+    "connections that have not finished a PROXY header, or a TLS or WebSocket handshake, by then are closed",
+  http_headers: "HTTP requests with longer ones are refused",
   http_requests_ahead: "connections that send more ahead to the monitor are closed",
   json_levels: "what is nested more deeply is refused",
   max_answer: "an error is sent in place of a larger answer or trace",
@@ -26,7 +27,7 @@ export const CONSEQUENCES = {
   max_waiting_requests: "requests to this server are refused",
   queue_name_length: "subscriptions with a longer one are refused",
   server_line:
-    "messages and queue groups whose names do not fit into one line do not go to other servers",
+    "messages, interest and queue groups whose names do not fit into one line do not go to other servers",
   traced_headers: "messages with more headers are not traced",
   write_deadline: "connections that take nothing for so long are closed",
 } as const;

@@ -57,6 +57,9 @@ export class Bounds {
     const bound = CLOSINGS[reason];
     // What waited for a verdict was its input, which has a bound of its own.
     if (bound === "max_pending" && link.user === null && link.server?.registered !== true) return;
+    // Who is throttled closes for the same reason.
+    const { output, options } = this.#engine;
+    if (bound === "max_connections" && output.counters.clients < options.maxConnections) return;
     // A leaf node that is one too many is not in its account yet.
     if (bound !== undefined) this.tell(bound, link.user?.account ?? link.account.name);
   }

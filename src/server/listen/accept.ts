@@ -12,6 +12,7 @@ import {
   type TlsState,
   type WireKind,
 } from "../../core/index.ts";
+import type { Bound } from "../../core/contract/bounds.ts";
 import {
   parseProxyHeader,
   peek,
@@ -49,8 +50,8 @@ export interface AcceptHost {
   tlsEstablished(link: Link, tls: TlsState): void;
   /** A handshake failed; `link` is null if none was opened yet. */
   tlsFailed(kind: WireKind, link: Link | null, where: string, error: unknown): void;
-  /** A TLS or WebSocket handshake took too long. */
-  handshakeTimedOut(): void;
+  /** Connections ran into a bound before they had an account. */
+  reached(bound: Bound, times?: number): void;
   /** A PROXY header told whom a client's connection comes from. */
   readdress(link: Link, host: string, port: number): void;
   transportFailed(link: Link, reason: ClosedState): void;
@@ -111,7 +112,7 @@ async function acceptSlowly(
     }
     if (isOpen(link)) wire.resume();
   } catch (error) {
-    noteTimeout(host, error);
+    noteBound(host, error);
     host.tlsFailed(rules.kind, link, addressOf(wire), error);
     wire.destroy();
   }
@@ -144,6 +145,7 @@ async function readProxyHeader(
   if (header === "timeout" || header.kind === "malformed") {
     const text = header === "timeout" ? PROXY_PROTOCOL_ERRORS.timeout : header.error;
     const from = addressOf(wire);
+    if (header === "timeout") host.reached("handshake_timeout");
     host.log("warn", "", `Error reading PROXY protocol header from ${from}: ${text}`);
     if (link !== null && isOpen(link)) host.transportFailed(link, "Protocol Violation");
     else wire.destroy();
@@ -174,9 +176,9 @@ function open(
 }
 
 /** Such a connection is worth no line of its own, but operators hear of the bound. */
-export function noteTimeout(host: AcceptHost, error: unknown): void {
-  const isOurs = error instanceof TlsHandshakeError || error instanceof WebSocketHandshakeError;
-  if (isOurs && error.timedOut) host.handshakeTimedOut();
+export function noteBound(host: AcceptHost, error: unknown): void {
+  if (error instanceof TlsHandshakeError && error.timedOut) host.reached("handshake_timeout");
+  if (error instanceof WebSocketHandshakeError && error.bound !== null) host.reached(error.bound);
 }
 
 export function isQuiet(error: unknown): boolean {

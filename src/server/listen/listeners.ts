@@ -138,6 +138,7 @@ export class Listeners {
     if (rate > 0) {
       this.#handshakes = new RateLimit(rate, (rejected) => {
         this.#host.log("warn", "", `Rejected ${rejected} connections due to TLS rate limiting`);
+        this.#host.reached("connection_rate_limit", rejected);
       });
     }
     const at = joinHostPort(host, Math.max(port, 0));

@@ -13,7 +13,7 @@ import {
   type WebSocketRequest,
   WebSocketHandshakeError,
 } from "../../transports/node/index.ts";
-import { addressOf, noteTimeout, type AcceptHost } from "./accept.ts";
+import { addressOf, noteBound, type AcceptHost } from "./accept.ts";
 import { Connection } from "../connection.ts";
 
 export interface WebSocketRules {
@@ -42,7 +42,7 @@ export async function acceptWebSocket(
     try {
       await upgradeServerTls(wire, rules.tls, rules.tlsTimeout);
     } catch (error) {
-      noteTimeout(host, error);
+      noteBound(host, error);
       const text = error instanceof Error ? error.message : String(error);
       const from = addressOf(wire);
       host.log("error", "", `websocket: TLS handshake error from ${from}: ${text}`);
@@ -54,7 +54,7 @@ export async function acceptWebSocket(
   try {
     accepted = await rules.acceptor.accept(wire, rules.maxPayload);
   } catch (error) {
-    noteTimeout(host, error);
+    noteBound(host, error);
     if (!(error instanceof WebSocketHandshakeError) || !error.logged) return;
     host.log("error", addressOf(wire), `websocket handshake error: ${error.message}`);
     return;

@@ -12,6 +12,7 @@ import {
   type Server,
 } from "node:http";
 import { isIP } from "node:net";
+import type { Bound } from "../../core/contract/bounds.ts";
 import type { SocketWire } from "./socket-wire.ts";
 import { WebSocketWire } from "./websocket.ts";
 import { clearTimeout, setTimeout } from "../timers.ts";
@@ -23,6 +24,9 @@ const DEFLATE_RESPONSE =
   "permessage-deflate; server_no_context_takeover; client_no_context_takeover";
 /** How long the HTTP request may take where nothing is configured. */
 const HANDSHAKE_MS = 10_000;
+/** Cookies with tokens in them are long. */
+const MAX_HEADER_BYTES = 64 * 1024;
+const HEADERS_TOO_LARGE = 431;
 const TOO_LATE = "i/o timeout";
 /** How long a refusal may take to leave. */
 const REFUSAL_FLUSH_MS = 1000;
@@ -68,8 +72,10 @@ export class WebSocketHandshakeError extends Error {
     this.logged = logged;
   }
 
-  get timedOut(): boolean {
-    return this.message === TOO_LATE;
+  /** The bound that the request ran into, if that is why. */
+  get bound(): Bound | null {
+    if (this.status === HEADERS_TOO_LARGE) return "http_headers";
+    return this.message === TOO_LATE ? "handshake_timeout" : null;
   }
 }
 
@@ -87,7 +93,11 @@ export class WebSocketAcceptor {
   constructor(settings: WebSocketSettings) {
     this.settings = settings;
     // Never listens: it is a parser for sockets handed to it, with the time limit kept here.
-    this.#http = createServer({ requireHostHeader: false, insecureHTTPParser: false });
+    this.#http = createServer({
+      requireHostHeader: false,
+      insecureHTTPParser: false,
+      maxHeaderSize: MAX_HEADER_BYTES,
+    });
     this.#http.on("upgrade", (request, socket, head) => {
       const pending = this.#pending.get(request.socket);
       if (socket === request.socket) return pending?.upgraded(request, head);
@@ -99,8 +109,9 @@ export class WebSocketAcceptor {
       this.#http.on(event, (request: IncomingMessage) => {
         this.#pending.get(request.socket)?.upgraded(request, new Uint8Array(0));
       });
-    this.#http.on("clientError", (_error, socket) => {
-      this.#pending.get(socket)?.refused(new WebSocketHandshakeError(400, "", false));
+    this.#http.on("clientError", (error: NodeJS.ErrnoException, socket) => {
+      const status = error.code === "HPE_HEADER_OVERFLOW" ? HEADERS_TOO_LARGE : 400;
+      this.#pending.get(socket)?.refused(new WebSocketHandshakeError(status, "", false));
     });
   }
 
@@ -324,7 +335,7 @@ export function acceptKey(key: string): string {
 function refusal(error: WebSocketHandshakeError): string {
   const reason = STATUS_CODES[error.status] ?? "";
   if (!error.logged) {
-    const text = `400 Bad Request${error.status === 400 ? ": missing required Host header" : ""}`;
+    const text = `${error.status} ${reason}${error.status === 400 ? ": missing required Host header" : ""}`;
     const line = `HTTP/1.1 ${text}\r\nContent-Type: text/plain; charset=utf-8`;
     return `${line}\r\nConnection: close\r\n\r\n${text}`;
   }

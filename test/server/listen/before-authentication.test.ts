@@ -50,6 +50,24 @@ test("a WebSocket handshake that takes too long is closed, logged and counted", 
   );
 });
 
+test("a WebSocket may come with 60 KB of cookies; more is refused by name, and counted", async (t) => {
+  const { server, log } = await start(t, {
+    websocket: { host: "127.0.0.1", port: -1, noTls: true },
+  });
+  for (const [length, answer] of [
+    [60_000, /^HTTP\/1.1 101/],
+    [66_000, /^HTTP\/1.1 431/],
+  ] as const) {
+    const peer = dialPlain(t, server.inner.websocketPort);
+    peer.send(
+      "GET / HTTP/1.1\r\nHost: x\r\nUpgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Version: 13\r\n" +
+        `Sec-WebSocket-Key: ${"A".repeat(22)}==\r\nCookie: a=${"b".repeat(length)}\r\n\r\n`,
+    );
+    assert.match(await peer.until(/\r\n\r\n/), answer);
+  }
+  await logged(log, /reached http_headers/);
+});
+
 test("beyond max_unauthenticated the oldest goes, and who authenticated stays", async (t) => {
   const { server, log } = await start(t, { authorization, maxUnauthenticated: 2 });
   const { clientPort } = server.inner;
