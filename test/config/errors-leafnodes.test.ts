@@ -121,7 +121,7 @@ testErrors([
   },
   {
     config: 'leafnodes { remotes: [ {url: "nats://h:x"} ] }',
-    error: '2:25: error parsing leafnode url ["nats://h:x"]',
+    error: '2:25: error parsing leafnode url ["nats://h:xxxxx"]',
   },
   {
     config: 'leafnodes { remotes: [ {url: "nats://h", nkey: foo} ] }',

@@ -1,5 +1,6 @@
 /** The command line as a whole: flags for all, the verbs, and how it ends. */
 import { Command } from "commander";
+import { loggableLines } from "../../core/index.ts";
 import { drainOutput } from "./text/output.ts";
 import { CliError, errorText } from "./errors.ts";
 import { addGlobalFlags } from "./globals.ts";
@@ -15,6 +16,7 @@ function createProgram(): Command {
     .version(FROND_VERSION, "--version", "Show application version.")
     .helpOption("-h, --help", "Show context-sensitive help")
     .helpCommand("help [command]", "Show help of a command")
+    .configureOutput({ outputError: (text, write) => write(loggableLines(text)) })
     .showHelpAfterError("(use --help for full help including flags and arguments)");
   addGlobalFlags(program);
   for (const add of VERBS) add(program);

@@ -220,7 +220,7 @@ export function readListen(node: ConfigNode, reading: Reading): HostPort | undef
   }
   const split = splitHostPort(value.text);
   if (split === null) {
-    return reading.error(node, `could not parse address string ${quote(value.text)}`);
+    return reading.error(node, `could not parse address string ${quote(display(node))}`);
   }
   const port = parseInteger(split.port);
   if (port === null) return reading.error(node, `could not parse port ${quote(split.port)}`);
