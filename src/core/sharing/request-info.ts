@@ -2,7 +2,7 @@
  * Who asks: the JSON that a service import puts into the request's `Nats-Request-Info` header, and that
  * latency metrics and advisories name a connection with.
  */
-import { latin1, latin1ToUtf8, utf8Bytes } from "../bytes/ascii.ts";
+import { latin1, type Latin1, latin1ToUtf8, utf8Bytes } from "../bytes/ascii.ts";
 import { rfc3339 } from "../bytes/time.ts";
 import type { SharingHost } from "./host.ts";
 import { linesOf, replaceLines, VERSION_LINE } from "../protocol/header-block.ts";
@@ -78,15 +78,16 @@ export class RequestInfo {
   }
 
   /** The message's header block with the info of `link` in it, in place of what may stand there. */
-  header(link: Link, m: Message): Uint8Array {
+  header(link: Link, m: Message, to: Latin1): Uint8Array {
     const sent = this.#engine.router.rewriter.asSent(m);
-    const block = isOfFastBatch(sent) ? this.#withReply(link, sent) : this.#blockOf(link);
+    const needsReply = sent.replyEnd !== 0 && (isOfFastBatch(sent) || isPull(to, m));
+    const block = needsReply ? this.#withReply(link, sent) : this.#blockOf(link);
     if (m.headerEnd === 0) return block;
     const old = latin1(m.bytes, m.payloadStart, m.payloadStart + m.headerLength);
     return replaceLines(old, LINES, latin1(block, VERSION_LINE.length, block.length - 2));
   }
 
-  /** JetStream reads a fast batch's id and sequence out of the reply, which an import replaces. */
+  /** An import replaces the reply. JetStream reads a fast batch's id out of it, and looks whether who pulls still listens there. */
   #withReply(link: Link, m: Message): Uint8Array {
     const reply = JSON.stringify(latin1ToUtf8(latin1(m.bytes, m.replyStart, m.replyEnd)));
     const json = clientInfoJson(this.#engine, link, this.#detail);
@@ -116,4 +117,11 @@ function blockWith(json: string): Uint8Array {
 function isOfFastBatch({ bytes, replyStart, replyEnd }: Message): boolean {
   const at = replyEnd - FAST_BATCH.length;
   return at >= replyStart && bytes[at + 1] === DOLLAR && latin1(bytes, at, replyEnd) === FAST_BATCH;
+}
+
+function isPull(to: Latin1, m: Message): boolean {
+  if (to.charCodeAt(0) !== DOLLAR) return false;
+  if (!to.startsWith("$JS.ACK.")) return to.startsWith("$JS.API.CONSUMER.MSG.NEXT.");
+  const body = m.payloadStart + m.headerLength;
+  return latin1(m.bytes, body, Math.min(body + 4, m.payloadStart + m.size)) === "+NXT";
 }

@@ -98,7 +98,8 @@ export class ServiceImport implements Receiver {
     }
     const { trace } = m;
     const crossing = trace === null ? null : this.#cross(trace, m, subject);
-    const header = crossing?.header(m, this.#header(source, m)) ?? this.#header(source, m);
+    const info = this.#header(source, m, subject.text);
+    const header = crossing?.header(m, info) ?? info;
     const inner =
       crossing?.ends === true
         ? null
@@ -142,10 +143,10 @@ export class ServiceImport implements Receiver {
     return { through, full: this.#share, server: this.#isSystem };
   }
 
-  #header(source: Link | null, m: Message): Uint8Array | null {
+  #header(source: Link | null, m: Message, to: Latin1): Uint8Array | null {
     if (source === null || !this.#engine.options.headers) return null;
     const info = source.account === this.#importer ? this.#info : this.#chained;
-    return info.header(source, m);
+    return info.header(source, m, to);
   }
 
   #measure(latency: LatencySpec, source: Link | null, header: string): Measurement {

@@ -126,3 +126,13 @@ test("a subject that only begins with an awaited reply does not use up the answe
   rig.send(serving, `PUB ${reply}.x 1\r\nx\r\nPUB ${reply}x 1\r\nx\r\nPUB ${reply} 1\r\nr\r\n`);
   assert.deepEqual(rig.textOf(asking.id).match(/(?<=MSG box 1 1\r\n)./g), ["r"]);
 });
+
+test("JetStream is told where a requester of another account waits for what it pulls", () => {
+  const rig = new Aliases();
+  const jetStream = rig.join("client", "a", "SUB $JS.> 1\r\n");
+  rig.join("client", "c", "PUB K.CONSUMER.MSG.NEXT.S.C box 0\r\n\r\nPUB K.INFO other 0\r\n\r\n");
+  assert.deepEqual(rig.textOf(jetStream.id).match(/"reply":"\w+"|API\.INFO/g), [
+    '"reply":"box"',
+    "API.INFO",
+  ]);
+});
