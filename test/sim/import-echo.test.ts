@@ -369,3 +369,31 @@ test("a leaf cluster whose account has links to two accounts of a hub sends noth
     [1, 1],
   );
 });
+
+for (const queue of [undefined, "g"])
+  test(`a hub cluster shares between two accounts of one edge whose links end at different members (queue: ${queue})`, () => {
+    const sim = new Simulation();
+    const hubs = sim.cluster(["h1", "h2"], { users: USERS, clusterName: "upper" });
+    const edge = sim.server("edge", { users: USERS, clusterName: "site" });
+    for (const [i, hub] of hubs.entries()) {
+      define(hub, {
+        A: { exports: [offer("q.>")] },
+        B: { imports: [stream("A", "s.>"), service("A", "q.>")] },
+      });
+      const user = i === 0 ? "a" : "b";
+      sim.remote(edge, hub, { id: user, user, account: user.toUpperCase() });
+    }
+    sim.settle();
+    const [a, b] = [sim.client(edge, { user: "a" }), sim.client(edge, { user: "b" })];
+    const subs = [b.subscribe("s.>", queue), a.subscribe("q.>", queue), b.subscribe("box")];
+    sim.run(500);
+    a.publish("s.1", "x");
+    b.publish("q.1", "ask", "box");
+    sim.run(500);
+    a.publish(subs[1]?.received[0]?.reply ?? "none", "answer");
+    sim.run(500);
+    assert.deepEqual(
+      subs.map((sub) => sub.received.map((m) => m.body)),
+      [["x"], ["ask"], ["answer"]],
+    );
+  });

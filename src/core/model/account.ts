@@ -10,6 +10,7 @@ import type { BufferPool } from "../bytes/pool.ts";
 import type { Message } from "./message.ts";
 import type { CacheShare } from "../subject/cache-budget.ts";
 import type { HashKey } from "../subject/hash.ts";
+import { LongTextMap } from "../subject/long-text-map.ts";
 import { MatchCache } from "../subject/match-cache.ts";
 import { hasWildcard } from "../subject/subject.ts";
 import { Sublist } from "../subject/sublist.ts";
@@ -58,6 +59,8 @@ export class Account {
   /** Links bound to this account. */
   readonly clients = new Registry<Link>();
   readonly leaves = new Registry<Link>();
+  /** How many of those leaf links lead to one account of one server. */
+  readonly leafPeers = new LongTextMap<number>();
   /** This account's loop detection subject. */
   readonly lds: Latin1;
   /** What it may keep of answers that can be worked out again. */

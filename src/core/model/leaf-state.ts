@@ -22,6 +22,8 @@ export class LeafState extends ServerState {
   remoteDomain = "";
   /** The account's name on the other side. */
   remoteAccount = "";
+  /** Its server and that account, as `Account.leafPeers` counts them. */
+  peerKey = "";
   /** Where the hub and the other members of its cluster take leaf nodes, as it told. */
   hubUrls: readonly string[] = [];
   /** What may be sent to the peer, and what may be taken from it (and announced to it); null = everything. */

@@ -42,7 +42,9 @@ export class MemberInterest {
   add(sub: Subscription, delta: number, from: Link): void {
     if (from.route !== null || from.leaf?.isSpoke === true || sub.receiver?.isLocal === true)
       return;
-    const origin = from.leaf === null ? "" : utf8ToLatin1(from.leaf.remoteCluster || NO_CLUSTER);
+    // Interest that comes through an import is news also to the links of its own cluster in this account.
+    const cluster = from === sub.link ? from.leaf?.remoteCluster : "";
+    const origin = from.leaf === null ? "" : utf8ToLatin1(cluster || NO_CLUSTER);
     const entry = this.#entry(origin, sub);
     entry.weight += delta;
     if (entry.isDirty || wanted(entry) === entry.told) return;

@@ -12,6 +12,16 @@ export function bind(engine: OutputHost, link: Link, account: Account): void {
   link.account = account;
   const { listedIn } = link.kind;
   if (listedIn !== null) account[listedIn].set(link.id, link);
+  const { leaf } = link;
+  if (leaf !== null) leaf.peerKey = `${leaf.remoteId} ${leaf.remoteAccount}`;
+  countPeer(link, 1);
+}
+
+function countPeer({ account: { leafPeers }, leaf }: Link, more: number): void {
+  if (leaf === null) return;
+  const count = (leafPeers.get(leaf.peerKey) ?? 0) + more;
+  if (count > 0) leafPeers.set(leaf.peerKey, count);
+  else leafPeers.delete(leaf.peerKey);
 }
 
 /** Takes a link out of its account. */
@@ -23,6 +33,7 @@ export function unbind(engine: OutputHost, link: Link): void {
   engine.output.subscriptionMemory.weighRules(link, 0);
   const { account, kind } = link;
   if (kind.listedIn === null || !account[kind.listedIn].delete(link.id) || !kind.isServer) return;
+  countPeer(link, -1);
   engine.output.announcer.changed(account);
   const work = account.interest.close(link);
   if (work !== null) engine.output.chores.add(work);

@@ -35,11 +35,7 @@ function areOfOne({ account }: Link, one: LeafState, other: LeafState): boolean 
     return false;
   if (one.remoteId !== "" && one.remoteId === other.remoteId) return true;
   if (one.remoteCluster === "" || one.remoteCluster !== other.remoteCluster) return false;
-  for (const { leaf } of account.leaves) {
-    if (leaf?.remoteId === other.remoteId && leaf.remoteAccount === other.remoteAccount)
-      return true;
-  }
-  return false;
+  return account.leafPeers.get(other.peerKey) !== undefined;
 }
 
 /**
@@ -57,6 +53,7 @@ function staysHere(source: Link | null, m: Message, to: Link): boolean {
     return source.leaf?.isSpoke === true && isForAll;
   }
   if (source.route === null) return false;
-  const { origin } = source.route;
+  // Links of the importing account have not had it, whichever cluster they lead to.
+  const origin = m.imported === IMPORTED_NOT ? source.route.origin : "";
   return leaf.isSpoke || (origin !== "" && origin === leaf.remoteCluster);
 }

@@ -8,7 +8,7 @@
 import type { QueueGroup } from "../model/match.ts";
 import type { RoutingHost } from "./host.ts";
 import type { Link, Subscription } from "../model/link.ts";
-import { type Message, subjectOf } from "../model/message.ts";
+import { IMPORTED_NOT, type Message, subjectOf } from "../model/message.ts";
 import { isExported, permitsQueue } from "./permits.ts";
 import { isEcho } from "./crossing.ts";
 import { deliverToSub, mayBeReserved } from "./deliver-one.ts";
@@ -127,7 +127,8 @@ function mayCross(
 ): boolean {
   const { link } = sub;
   if (link.state !== "active" || sub.closed || !isExported(link, m, sub.queue)) return false;
-  if (link.leaf === null) return sub.origin === "" || sub.origin !== clusterOf(source);
+  if (link.leaf === null)
+    return sub.origin === "" || m.imported !== IMPORTED_NOT || sub.origin !== clusterOf(source);
   return !(link.checksDelivery || mayBeReserved(m)) || permitsQueue(engine, link, m, sub);
 }
 
