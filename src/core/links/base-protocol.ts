@@ -1,4 +1,5 @@
 /** What the protocols of all kinds of links have in common: their part in parsing, and the end of a peer that breaks them. */
+import type { Bound } from "../contract/bounds.ts";
 import type { HashKey } from "../subject/hash.ts";
 import type { Link, SubscriptionNames } from "../model/link.ts";
 import type { Message } from "../model/message.ts";
@@ -65,12 +66,11 @@ export abstract class BaseProtocol {
       return;
     }
     if (!isValidInterest(subject) || names.queue.length > HASHED_MOST) {
-      const { bounds } = engine.output;
-      if (names.queue.length > HASHED_MOST) bounds.tell("queue_name_length", account.name);
-      else if (subject.split(".", MAX_TOKENS + 1).length > MAX_TOKENS)
-        bounds.tell("max_sub_tokens", account.name);
+      const bound = boundBeyond(names);
+      if (bound !== null) engine.output.bounds.tell(bound, account.name);
       engine.log("error", link, "Could not insert subscription: sublist: invalid subject");
-      refuse(engine, link, "invalidSubscription");
+      // A member ends the route at an error, and says the same again when it is back: it has no such bounds.
+      if (bound === null || link.route === null) refuse(engine, link, "invalidSubscription");
       return;
     }
     if (!engine.output.subscriptionMemory.admits(link, account)) {
@@ -90,4 +90,9 @@ export abstract class BaseProtocol {
     this.#engine.close(link, "Protocol Violation");
     return false;
   }
+}
+
+function boundBeyond({ subject, queue }: SubscriptionNames): Bound | null {
+  if (queue.length > HASHED_MOST) return "queue_name_length";
+  return subject.split(".", MAX_TOKENS + 1).length > MAX_TOKENS ? "max_sub_tokens" : null;
 }

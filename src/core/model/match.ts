@@ -191,6 +191,13 @@ export interface MatchPart {
   readonly groups: readonly QueueGroup[];
   /** Made when `plainOf` first asks. */
   byLink?: Map<Link, Subscription>;
+  /** Made when `serversOf` first asks. */
+  servers?: readonly Subscription[];
+}
+
+/** The plain interest of other servers among them. */
+export function serversOf(part: MatchPart): readonly Subscription[] {
+  return (part.servers ??= part.plain.filter(({ link }) => link.kind.isServer));
 }
 
 /** The first plain subscription of a link among them. */

@@ -4,6 +4,8 @@
  */
 import type { Latin1 } from "../bytes/ascii.ts";
 import type { Link, Subscription } from "../model/link.ts";
+import { serversOf } from "../model/match.ts";
+import { summaryOf } from "../model/shared-results.ts";
 import { isOfGateways, permittedAs } from "../subject/gateway.ts";
 
 const BLOCK = /^(_R_\.[0-9A-Za-z]{6}\.)[0-9A-Za-z]{6}/;
@@ -30,14 +32,23 @@ export function awaitedBy(link: Link, full: Latin1): readonly Subscription[] {
   const subject = permittedAs(full);
   const block = BLOCK.exec(subject)?.[1];
   if (block === undefined) return [];
-  return link.account.sublist
-    .match(subject, [])
-    .filter((sub) => sub.link.kind.isServer && sub.link !== link && sub.subject === `${block}>`);
+  return interestOf(link, subject, (pattern) => pattern === `${block}>`);
 }
 
 /** The interest of servers that take answers with this prefix towards a gateway. */
 export function gatewaysOf(link: Link, subject: Latin1): readonly Subscription[] {
-  return link.account.sublist
-    .match(subject, [])
-    .filter((sub) => sub.link.kind.isServer && isOfGateways(sub.subject));
+  return interestOf(link, subject, isOfGateways);
+}
+
+/** What servers other than `link` want of a subject by such patterns. However many clients want it too, none is looked at. */
+function interestOf(
+  link: Link,
+  subject: Latin1,
+  counts: (pattern: Latin1) => boolean,
+): Subscription[] {
+  return link.account.sublist.buckets(subject).flatMap((bucket) => {
+    const [first] = bucket.values;
+    if (first === undefined || !counts(first.subject)) return [];
+    return serversOf(summaryOf(bucket)).filter((sub) => sub.link !== link);
+  });
 }

@@ -37,7 +37,7 @@ export function writeArguments(
 }
 
 /** A peer does not tell its `max_control_line`: it is taken to have ours, or the default. */
-const USUAL_LINE = 4096;
+export const USUAL_LINE = 4096;
 
 export function hasLongLine(m: Message): boolean {
   return m.payloadStart - m.subjectStart > USUAL_LINE;

@@ -172,6 +172,18 @@ test("a gateway's prefix before an allowed subject reaches nobody but gateways",
   assert.equal(low.state, "active");
 });
 
+test("no mapping brings to clients what may go to servers alone", () => {
+  const rig = new Rig({}, {}, { "": { account: "$G" }, low: restricted(["ok.>"]) });
+  const destinations = [{ subject: "admin.>", weight: 100, cluster: "" }];
+  const mappings = [{ source: "*.device.>", destinations }];
+  defineAccounts(rig.engine, [{ ...emptySpec("$G"), mappings }]);
+  const listener = rig.client("SUB admin.> 1\r\n");
+  rig.send(acceptedLeaf(rig, "low"), "LS+ _R_.device.>\r\n");
+  const lines = "LMSG _R_.device.reboot.now 0\r\n\r\nLMSG _GR_.device.abcdef.ok.1 0\r\n\r\n";
+  rig.send(acceptedLeaf(rig, "low"), lines);
+  assert.doesNotMatch(rig.textOf(listener.id), /MSG/);
+});
+
 test("a subject that begins like an awaited answer is none", () => {
   const rig = new Rig({}, {}, { b: { account: "B" }, low: restricted(["ok.>"]) });
   const names = { account: "$G", subject: "svc", to: "svc" };
@@ -273,19 +285,41 @@ test("no password is taken from the addresses that a hub tells of", () => {
   assert.deepEqual(told, ["one:1", "two:2"]);
 });
 
-test("a line that would be too long for a route ends the leaf's link instead", () => {
+test("a line that would be too long for a route stays here, and ends no link", () => {
   for (const line of ["LS+ #", "LMSG # 0\r\n", "LMSG a # 0\r\n"])
     for (const length of [60_000, 65_400]) {
       const rig = new Rig({ clusterName: "C", route: routeOptions() });
+      const member = memberOf(rig);
+      rig.send(member, "RS+ $G >\r\n");
       const link = rig.engine.open("leaf", PLACE, rig.now);
-      const long = line.replace("#", "x".repeat(length));
-      rig.send(link, `CONNECT {"cluster":"${"c".repeat(200)}"}\r\n${long}\r\n`);
-      assert.equal(
-        link.closedReason,
-        length > 65_000 ? "Maximum Control Line Exceeded" : null,
-        line,
-      );
+      const long = "x".repeat(length);
+      rig.send(link, `CONNECT {"cluster":"${"c".repeat(200)}"}\r\n${line.replace("#", long)}\r\n`);
+      assert.equal(link.closedReason, null, line);
+      assert.equal(rig.textOf(member.id).includes(long), length < 65_000, line);
     }
+});
+
+test("interest of a member that is beyond our bounds gets no error, which would end its route", () => {
+  const rig = new Rig({ clusterName: "C", route: routeOptions() });
+  const member = memberOf(rig);
+  rig.send(member, `RS+ $G ${"a.".repeat(3000)}a\r\nRS+ $G a ${"q".repeat(20_000)} 1\r\n`);
+  assert.doesNotMatch(rig.textOf(member.id), /-ERR/);
+  const bounds = [...rig.engine.output.bounds.reached].map(({ bound }) => bound);
+  assert.deepEqual(bounds, ["max_sub_tokens", "queue_name_length"]);
+});
+
+test("what looks like an answer costs the same however many clients subscribe to everything", () => {
+  const rig = new Rig({}, {}, { "": { account: "$G" }, low: restricted(["ok.>"]) });
+  const subs = Array.from({ length: 1000 }, (_, i) => `SUB > q ${i}\r\nSUB _R_.abcdef.> r${i}\r\n`);
+  const many = rig.client(subs.join(""));
+  const low = acceptedLeaf(rig, "low");
+  const lines = "LMSG _R_.abcdef.ghijkl 0\r\n\r\nLMSG _GR_.abcdef.ghijkl.ok.1 0\r\n\r\n";
+  rig.send(low, lines);
+  let looks = 0;
+  for (const sid of ["500", "r500"])
+    Object.defineProperty(many.subs?.get(sid), "link", { get: () => (looks++, many) });
+  rig.send(low, lines.repeat(100));
+  assert.ok(looks < 20, `${looks} looks`);
 });
 
 test("a leaf whose cluster's name fills a route's line announces nothing", () => {

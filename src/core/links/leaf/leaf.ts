@@ -29,6 +29,7 @@ import { mayAnswer, trackGatewayReply } from "../../routing/answers.ts";
 import { mayAskForTrace, acceptTraced } from "../../routing/trace-request.ts";
 import { gotPong } from "../../output/deadlines.ts";
 import { logPeerError } from "../../output/peer-text.ts";
+import { USUAL_LINE } from "../../routing/server-frame.ts";
 import { takeFromPeer } from "../../routing/stored-subject.ts";
 import { LeafHandshake } from "./handshake.ts";
 import { awaitedBy, gatewaysOf, isAnswer, isAwaitedHere } from "../../routing/awaited.ts";
@@ -79,15 +80,22 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
     return this.refuseFirst(link);
   }
 
-  /** What a leaf sends goes on to other members behind two more names. A line too long for them ends this link, not a route. */
+  /**
+   * What a leaf sends goes on to other members behind two more names. A line that is too long for that stays here (`fitting`,
+   * `#subscribe`). Where even a line of the usual length may be too long, it ends this link, and never a route.
+   */
   override maxControlLine(link: Link): number {
+    const most = super.maxControlLine(link);
+    const room = this.#roomOnRoutes(link);
+    return room > most / 2 && this.#engine.options.maxControlLine >= USUAL_LINE ? most : room;
+  }
+
+  #roomOnRoutes(link: Link): number {
     const most = super.maxControlLine(link);
     if (this.#engine.options.route === null || link.leaf === null || !link.connected) return most;
     // A character takes three bytes at most.
-    return Math.max(
-      0,
-      most - LINE_ROOM - 3 * link.leaf.remoteCluster.length - link.account.wireName.length,
-    );
+    const names = 3 * link.leaf.remoteCluster.length + link.account.wireName.length;
+    return Math.max(0, most - LINE_ROOM - names);
   }
 
   checkSize(link: Link, size: number): boolean {
@@ -141,22 +149,24 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
     const found = isFiltered ? account.resolveForFilters(m) : account.resolve(m);
     const match = isFiltered ? this.#receivers(link, m, found) : found;
     if (match === null) return;
-    if (leaf.filter === null) this.#deliver(link, m, match);
-    else this.#deliverFiltered(link, m, match);
+    if (leaf.filter === null) this.#deliver(link, m, match, match !== found);
+    else this.#deliverFiltered(link, m, match, match !== found);
   }
 
-  #deliverFiltered(link: Link, m: Message, match: Match): void {
+  #deliverFiltered(link: Link, m: Message, match: Match, isConfined: boolean): void {
     filtered(this.#engine, link, m, "in", (view) => {
-      this.#deliver(link, view, view === m ? match : link.account.resolve(view));
+      const receivers = view === m || isConfined ? match : link.account.resolve(view);
+      this.#deliver(link, view, receivers, isConfined);
       return 1;
     });
   }
 
-  #deliver(link: Link, m: Message, match: Match): void {
+  /** `isConfined`: it may go to the servers in `match` alone, and no mapping may find it other receivers. */
+  #deliver(link: Link, m: Message, match: Match, isConfined: boolean): void {
     const engine = this.#engine;
     const { account } = link;
     if (m.replyEnd !== 0 && trackGatewayReply(engine, link, m)) this.#awaitsAnswers(link);
-    if (account.mappings?.take(link, m) === true) return;
+    if (!isConfined && account.mappings?.take(link, m) === true) return;
     takeFromPeer(engine, link, m, match);
   }
 
@@ -312,6 +322,10 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
       return;
     }
     if (!this.#mayAnnounce(link, subject)) return;
+    if (end - start > this.#roomOnRoutes(link)) {
+      engine.output.bounds.tell("server_line", link.account.name);
+      return;
+    }
     if (hasAllSubscriptions(link) && link.subs?.has(key) !== true) {
       engine.output.bounds.tell("max_subscriptions", link.account.name);
       refuse(engine, link, "maxSubscriptions");
