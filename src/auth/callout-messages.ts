@@ -116,11 +116,12 @@ function clientTls(request: AuthRequest): object {
   const { tls } = request;
   if (tls === null) return {};
   const certificates = tls.peerCertificates.flatMap(({ pem }) => (pem === undefined ? [] : [pem]));
+  const verified = tls.verifiedChain?.() ?? [];
   const chain =
     certificates.length === 0
       ? {}
-      : tls.verified === true
-        ? { verified_chains: [certificates] }
+      : verified.length > 0
+        ? { verified_chains: [verified] }
         : { certs: certificates };
   return { client_tls: { ...present({ version: tls.version, cipher: tls.cipher }), ...chain } };
 }

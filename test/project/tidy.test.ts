@@ -60,6 +60,11 @@ const BANS: readonly Ban[] = [
     what: /(?<!globalThis\.)\b(Buffer|process|NodeJS)\.|from "node:/,
     instead: "browsers run this too; what needs Node is in server/node",
   },
+  {
+    where: /^src\//,
+    what: /\.getPeerX509Certificate\(/,
+    instead: "Node 20 never frees the peer's chain then; see peerCertificate()",
+  },
   { where: /^src\//, what: /^export default\b/, instead: "exports have names" },
   { where: /\.ts$/, what: /^\s*(export )?(const )?enum\b/, instead: "a union of strings" },
   { where: /^test\/.*\.test\.ts$/, what: /\b(test|it|describe)\.only\(/, instead: "left behind" },

@@ -352,6 +352,36 @@ describe("tls", { skip: skipReason }, () => {
     }
   });
 
+  test("of two certificates for one name a peer gets the one that it can use", async (t) => {
+    const ecdsa = { certFile: certificates.otherCert, keyFile: certificates.otherKey };
+    const settings = tlsSettings({ certs: [ecdsa, certificates.rsaPair()] });
+    for (const suite of ["ECDSA", "RSA"]) {
+      const pair = await socketPair(t);
+      const socket = connectTls({
+        socket: pair.client.lend(),
+        servername: "other.test",
+        ca: readFileSync(certificates.ca),
+        ciphers: `ECDHE-${suite}-AES128-GCM-SHA256`,
+        maxVersion: "TLSv1.2",
+      });
+      const server = upgradeServerTls(pair.server, buildServerTls(settings), HANDSHAKE_MS);
+      const [{ cipher }] = await Promise.all([server, once(socket, "secureConnect")]);
+      assert.match(cipher, new RegExp(`ECDHE_${suite}_`));
+      socket.destroy();
+    }
+  });
+
+  test("a verified peer has a chain up to the root, for auth callouts; one that nobody verified has none", async (t) => {
+    const { clientCert, clientKey, ca } = certificates;
+    const client = clientSettings({ certFile: clientCert, keyFile: clientKey });
+    const chain = [clientCert, ca].map((file) => readFileSync(file, "utf8"));
+    for (const verify of [true, "optional", false] as const) {
+      const pair = await socketPair(t);
+      await handshakes(pair, serverSettings({ verify }), client);
+      assert.deepEqual(pair.server.tls?.verifiedChain?.(), verify === false ? undefined : chain);
+    }
+  });
+
   test("pinned certificates admit only those listed", async (t) => {
     const spki = new X509Certificate(readFileSync(certificates.serverCert)).publicKey;
     const pin = createHash("sha256").update(spki.export({ type: "spki", format: "der" }));

@@ -96,8 +96,8 @@ export interface TlsState {
   readonly cipher: string;
   /** The peer's certificate chain, leaf first; empty if it sent none. */
   readonly peerCertificates: readonly PeerCertificate[];
-  /** The chain was verified, up to a root that this server trusts. */
-  readonly verified?: boolean;
+  /** Only where a listener verified the peer: PEM texts from its certificate up to the one in `ca_file` that vouches for it. */
+  readonly verifiedChain?: () => readonly string[];
 }
 
 export interface PeerCertificate {

@@ -3,7 +3,11 @@
  * version and cipher in the words nats-server prints.
  */
 import { createHash, X509Certificate } from "node:crypto";
-import type { TLSSocket } from "node:tls";
+import type {
+  DetailedPeerCertificate,
+  PeerCertificate as LegacyCertificate,
+  TLSSocket,
+} from "node:tls";
 import { readStruct, string } from "../../core/bytes/json-struct.ts";
 import type { PeerCertificate, TlsState } from "../../core/index.ts";
 
@@ -16,20 +20,50 @@ export function tlsStateOf(socket: TLSSocket): TlsState {
     version: (socket.getProtocol() ?? "").replace("TLSv", ""),
     cipher: socket.getCipher()?.standardName ?? "",
     peerCertificates: peerChain(socket).map(describeCertificate),
-    verified: socket.authorized,
   };
+}
+
+/**
+ * The peer's own certificate, if it sent one. Never ask for `getPeerX509Certificate`: on Node 20 it takes the rest of the chain
+ * out of the connection and never frees it, up to 100 KB of a stranger's choice.
+ */
+export function peerCertificate(socket: TLSSocket): X509Certificate | null {
+  const { raw }: Partial<LegacyCertificate> = socket.getPeerCertificate() ?? {};
+  return raw === undefined ? null : new X509Certificate(raw);
 }
 
 function peerChain(socket: TLSSocket): X509Certificate[] {
   const chain: X509Certificate[] = [];
-  const seen = new Set<string>();
-  let next = socket.getPeerX509Certificate();
-  while (next !== undefined && chain.length < MAX_CHAIN && !seen.has(next.fingerprint256)) {
+  const seen = new Set<string | undefined>();
+  let next: Partial<DetailedPeerCertificate> | undefined = socket.getPeerCertificate(true);
+  while (next?.raw !== undefined && chain.length < MAX_CHAIN && !seen.has(next.fingerprint256)) {
     seen.add(next.fingerprint256);
-    chain.push(next);
+    chain.push(new X509Certificate(next.raw));
     next = next.issuerCertificate;
   }
   return chain;
+}
+
+/**
+ * What the peer sent, as far as each is signed by the next, and then the root. Empty where that reaches no root: a peer that
+ * OpenSSL let in may have sent other certificates beside those that it was judged by.
+ */
+export function chainToRoot(
+  sent: readonly PeerCertificate[],
+  roots: readonly X509Certificate[],
+): string[] {
+  const chain: X509Certificate[] = [];
+  const isSigned = (one: X509Certificate, by: X509Certificate): boolean =>
+    one.checkIssued(by) && one.verify(by.publicKey);
+  for (const { pem = "" } of sent) {
+    const [last, next] = [chain.at(-1), new X509Certificate(pem)];
+    if (last !== undefined && !isSigned(last, next)) break;
+    chain.push(next);
+    if (roots.some(({ raw }) => raw.equals(next.raw))) return chain.map(String);
+    const root = roots.find((one) => isSigned(next, one));
+    if (root !== undefined) return [...chain, root].map(String);
+  }
+  return [];
 }
 
 /** Reads names and fingerprints out of one certificate. */

@@ -5,7 +5,12 @@
  */
 import { readFileSync } from "node:fs";
 import { constants, createPrivateKey, X509Certificate } from "node:crypto";
-import { createSecureContext, type SecureContext, type SecureContextOptions } from "node:tls";
+import {
+  createSecureContext,
+  rootCertificates,
+  type SecureContext,
+  type SecureContextOptions,
+} from "node:tls";
 
 /** The part of a `tls {}` block that matters here; the configuration's `TlsOptions` has this shape. */
 export interface TlsSettings {
@@ -27,6 +32,8 @@ export interface TlsSettings {
 /** One certificate with the context that presents it. */
 interface TlsIdentity {
   readonly certificate: X509Certificate;
+  /** Equal for certificates that differ in their key alone. */
+  readonly names: string;
   readonly context: SecureContext;
 }
 
@@ -38,6 +45,8 @@ export interface ServerTls {
   readonly plain: SecureContext;
   /** The first is the default, others are picked by server name. With none every handshake fails, as in nats-server. */
   readonly identities: readonly TlsIdentity[];
+  /** What `ca_file` holds, or else the system's roots; read when it is first asked for. */
+  readonly roots: () => readonly X509Certificate[];
   /** Client certificates are required and verified; `optional`: verified where there is one. */
   readonly verify: boolean | "optional";
   readonly pinnedCerts: ReadonlySet<string>;
@@ -66,6 +75,7 @@ export function buildServerTls(settings: TlsSettings): ServerTls {
       throw error instanceof PairFault ? pairError(error.message, numberOf(settings, i)) : error;
     }
   });
+  let roots: readonly X509Certificate[] | undefined;
   const verify = settings.verifyAndMap || settings.verify;
   // Where certificates are verified no session is resumed. OpenSSL would end such a handshake with an alert; and if it did
   // not, node would call a resumed session verified that never had a certificate, such as one of the monitoring port.
@@ -74,6 +84,7 @@ export function buildServerTls(settings: TlsSettings): ServerTls {
     // Without `ca` node would put its own roots there.
     plain: makeContext({ ...common, secureOptions, ca: [] }),
     identities,
+    roots: () => (roots ??= certificatesIn(common.ca ?? rootCertificates)),
     verify,
     pinnedCerts: new Set(settings.pinnedCerts),
   };
@@ -98,21 +109,25 @@ export function buildClientTls(settings: TlsSettings | null): ClientTls {
 }
 
 /** Whether OpenSSL would send more than `chain`: it is a lone certificate, and its issuer is among the roots. */
-function isCompleted(chain: Buffer, roots: SecureContextOptions["ca"]): boolean {
-  const [own, next] = String(chain).match(PEM) ?? [];
+function isCompleted(chain: Buffer, roots: Pem | undefined): boolean {
+  const [own, next] = certificatesIn(chain);
   if (own === undefined || next !== undefined || roots === undefined) return false;
-  try {
-    const { issuer } = new X509Certificate(own);
-    return (String(roots).match(PEM) ?? []).some(
-      (pem) => new X509Certificate(pem).subject === issuer,
-    );
-  } catch {
-    // OpenSSL passes over what it cannot read.
-    return true;
-  }
+  return certificatesIn(roots).some((root) => own.checkIssued(root));
 }
 
-const PEM = /-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g;
+type Pem = NonNullable<SecureContextOptions["ca"]> | readonly string[];
+const CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g;
+
+/** Those that can be read. */
+function certificatesIn(pem: Pem): X509Certificate[] {
+  return (String(pem).match(CERTIFICATE) ?? []).flatMap((one) => {
+    try {
+      return new X509Certificate(one);
+    } catch {
+      return [];
+    }
+  });
+}
 
 interface CertificatePair {
   readonly cert: Buffer;
@@ -172,7 +187,12 @@ function identity(pair: CertificatePair, common: SecureContextOptions): TlsIdent
     throw new PairFault("tls: failed to find any PEM data in key input");
   }
   if (!matches) throw new PairFault("tls: private key does not match public key");
-  return { certificate, context: makeContext({ ...common, cert: pair.cert, key: pair.key }) };
+  const names = certificate.subjectAltName ?? certificate.subject;
+  return {
+    certificate,
+    names,
+    context: makeContext({ ...common, cert: pair.cert, key: pair.key }),
+  };
 }
 
 function parseCertificate(pem: Buffer): X509Certificate {
@@ -212,7 +232,7 @@ function commonOptions(settings: TlsSettings): SecureContextOptions {
 
 function loadRoots(file: string): Buffer {
   const pem = readFile(file);
-  if (!pem.includes("-----BEGIN CERTIFICATE-----")) {
+  if (certificatesIn(pem).length === 0) {
     throw new Error("failed to parse root ca certificate");
   }
   return pem;

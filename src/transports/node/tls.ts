@@ -5,9 +5,9 @@
  */
 import { X509Certificate } from "node:crypto";
 import { isIP, type Socket } from "node:net";
-import { connect, TLSSocket, type ConnectionOptions, type SecureContext } from "node:tls";
+import { connect, TLSSocket, type ConnectionOptions } from "node:tls";
 import type { PeerCertificate, TlsState } from "../../core/index.ts";
-import { describeCertificate, tlsStateOf } from "./certificates.ts";
+import { chainToRoot, describeCertificate, peerCertificate, tlsStateOf } from "./certificates.ts";
 import { memberOf } from "./tcp-handle.ts";
 import { peek } from "./peek.ts";
 import type { SocketWire } from "./socket-wire.ts";
@@ -63,10 +63,10 @@ export function upgradeServerTls(
   const socket = serverSocket(wire.lend(), tls, tls.verify);
   return handshake(wire, socket, timeoutMs, "secure", () => {
     // A server-side TLSSocket does not judge the chain itself; `tls.Server` does it with this same call.
-    if (tls.verify === true || (tls.verify === "optional" && hasCertificate(socket))) {
-      checkVerified(socket);
-    }
-    return checkPinned(socket, tls.pinnedCerts);
+    const verifies = tls.verify === "optional" ? peerCertificate(socket) !== null : tls.verify;
+    if (verifies) checkVerified(socket);
+    const state = checkPinned(socket, tls.pinnedCerts);
+    return verifies ? withChain(state, tls) : state;
   });
 }
 
@@ -76,17 +76,18 @@ export function serverSocket(
   tls: ServerTls,
   verify: ServerTls["verify"],
 ): TLSSocket {
-  const secure = new TLSSocket(socket, {
+  const secure: TLSSocket = new TLSSocket(socket, {
     isServer: true,
     secureContext: tls.plain,
     requestCert: verify !== false,
     rejectUnauthorized: verify === true,
-    SNICallback: (name, done) => done(null, contextFor(tls, name)),
+    SNICallback: (name, done) => {
+      if (tls.identities.length > 1) present(secure, tls, name);
+      done(null);
+    },
   });
-  const [first, second] = tls.identities;
-  if (first === undefined) return secure;
-  const present = (): void => secure.setKeyCert(first.context);
-  if (second === undefined || !whenNameless(secure, present)) present();
+  const presentFirst = (): void => present(secure, tls, "");
+  if (tls.identities.length < 2 || !whenNameless(secure, presentFirst)) presentFirst();
   return secure;
 }
 
@@ -147,15 +148,20 @@ export function clientSocket(tls: ClientTls, to: ConnectionOptions): TLSSocket {
   return connect(options).once("OCSPResponse", () => native?.addRootCerts?.());
 }
 
-function contextFor(tls: ServerTls, name: string): SecureContext | undefined {
-  const [first, ...others] = tls.identities;
-  if (others.length === 0) return first?.context;
-  const match = tls.identities.find((one) => one.certificate.checkHost(name) !== undefined);
-  return (match ?? first)?.context;
+function withChain(state: TlsState, { roots }: ServerTls): TlsState {
+  return { ...state, verifiedChain: () => chainToRoot(state.peerCertificates, roots()) };
 }
 
-function hasCertificate(socket: TLSSocket): boolean {
-  return socket.getPeerX509Certificate() !== undefined;
+/**
+ * Has the socket present the first certificate for a name, or else the very first. Others for the same names with another
+ * kind of key stand beside it: OpenSSL takes one that the peer can use.
+ */
+function present(socket: TLSSocket, { identities }: ServerTls, name: string): void {
+  const isAsked = name !== "" && identities.length > 1;
+  const named = identities.find((one) => isAsked && one.certificate.checkHost(name) !== undefined);
+  const names = (named ?? identities[0])?.names;
+  for (const one of identities.toReversed())
+    if (one.names === names) socket.setKeyCert(one.context);
 }
 
 function checkVerified(socket: TLSSocket): void {
@@ -323,9 +329,9 @@ function hostnameText(host: string, peer: PeerCertificate | null): string {
 
 function peerOf(socket: TLSSocket, raw: Buffer | undefined): PeerCertificate | null {
   // A socket that an error destroyed has no certificate any more; the error may carry it.
-  const own = socket.destroyed ? undefined : socket.getPeerX509Certificate();
+  const own = socket.destroyed ? null : peerCertificate(socket);
   const certificate = raw === undefined ? own : new X509Certificate(raw);
-  return certificate === undefined ? null : describeCertificate(certificate);
+  return certificate === null ? null : describeCertificate(certificate);
 }
 
 function certificateText(peer: PeerCertificate | null): string {
