@@ -55,6 +55,12 @@ test("a word too many is refused, not left out", async (t) => {
   }
 });
 
+test("a mistyped flag is named without its value, which may be a password", async (t) => {
+  const { err } = await new Desk(t).run(["pub", "--pasword=secret", "a", "b"]);
+  assert.match(err, /^error: unknown option '--pasword'/);
+  assert.doesNotMatch(err, /secret/);
+});
+
 test("a server that is named needs no home directory", async (t) => {
   const outcome = await new Desk(t).run(["-s", "nats://127.0.0.1:1", "pub", "a", "b"], {
     HOME: "",

@@ -16,7 +16,7 @@ function createProgram(): Command {
     .version(FROND_VERSION, "--version", "Show application version.")
     .helpOption("-h, --help", "Show context-sensitive help")
     .helpCommand("help [command]", "Show help of a command")
-    .configureOutput({ outputError: (text, write) => write(loggableLines(text)) })
+    .configureOutput({ outputError: (text, write) => write(withoutValues(text)) })
     .showHelpAfterError("(use --help for full help including flags and arguments)");
   addGlobalFlags(program);
   for (const add of VERBS) add(program);
@@ -56,4 +56,9 @@ function nameExtraArguments(program: Command): void {
       if (extra !== undefined) command.error(`error: unexpected argument ${extra}`);
     });
   }
+}
+
+/** The value of a mistyped flag may be a password. */
+function withoutValues(error: string): string {
+  return loggableLines(error.replace(/^(error: unknown option '--[^=']*)=.*'/, "$1'"));
 }

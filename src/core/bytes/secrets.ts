@@ -27,7 +27,7 @@ const SECRET_MEMBER = new RegExp(
 );
 /** The same in a payload as a trace shows it, where each quote has a backslash. */
 const QUOTED_MEMBER = new RegExp(
-  String.raw`(\\"(?:${NAMES})\\"\s*:\s*)\\"(?:[^"\\]|\\\\(?:\\.|[^\\]))*(?:\\")?`,
+  String.raw`(\\"(?:${NAMES})\\"\s*:\s*)(?:\\"(?:[^"\\]|\\\\(?:\\.|[^\\]))*(?:\\")?|[^\s,}"\\]+)`,
   "gi",
 );
 const WORD = /[^\s"]+/g;

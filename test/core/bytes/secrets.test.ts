@@ -32,6 +32,7 @@ const LINES: readonly [line: string, shown: string][] = [
     String.raw`["{\"jwt\":\"[REDACTED]\",\"n\": 1}"]`,
   ],
   ['{"auth_token":"cut', '{"auth_token":"[REDACTED]"'],
+  [String.raw`"{\"pass\":777}"`, String.raw`"{\"pass\":\"[REDACTED]\"}"`],
   ["a\nb", "a\\nb"],
   ["['ws://h/?t=s'] is it?", "['ws://h/?xxxxx'] is it?"],
   [
