@@ -105,6 +105,15 @@ const BOUNDS: readonly Promised[] = [
     test: ["monitoring/monitor-http.test.ts", "headers that are too long are refused"],
   },
   {
+    what: "long HTTP headers that have not ended, of all connections to one port",
+    number: [
+      "src/transports/node/http-input.ts",
+      "ALL_HEADS_MOST = 32 \\* 1024 \\* 1024;",
+      "32 MiB",
+    ],
+    test: ["server/listen/pipelined.test.ts", "have a bound for all together"],
+  },
+  {
     what: "HTTP requests sent ahead on one connection",
     number: ["src/transports/node/http-input.ts", " AHEAD_MOST = 64;", "64"],
     test: ["server/listen/pipelined.test.ts", "few of the requests with"],
@@ -148,7 +157,7 @@ const BOUNDS: readonly Promised[] = [
     test: ["wire/max-payload-exceeded.txt", "# "],
   },
   {
-    what: "tokens of a subject",
+    what: "tokens of a subscription's subject",
     number: ["src/core/subject/subject.ts", "MAX_TOKENS = 2048;", "2,048"],
     test: ["core/guard.test.ts", "subjects with thousands of tokens end nothing"],
   },

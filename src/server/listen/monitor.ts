@@ -72,7 +72,7 @@ export async function startMonitor(options: MonitorOptions): Promise<Monitor> {
     inTurn((request, response, came, others) => handle(options, request, response, came, others)),
   );
   server.setTimeout(STALLED_MS);
-  boundRequests(server, "connection", () => tell(options, "http_requests_ahead"));
+  boundRequests(server, "connection", (bound) => tell(options, bound));
   server.on("clientError", (error: NodeJS.ErrnoException, socket) => {
     if (error.code === "HPE_HEADER_OVERFLOW") tell(options, "http_headers");
     refuseUnread(error, socket);

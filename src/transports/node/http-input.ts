@@ -10,22 +10,72 @@ const AHEAD_MOST = 64;
 const ALL_AHEAD_MOST = 4096;
 const HEAD_END = /[^\r\n]\r\n\r\n/g;
 
+/** What the unfinished head of one request may weigh without being counted, and what all heavier ones of a server may. */
+const HEAD_FREE = 4096;
+const ALL_HEADS_MOST = 32 * 1024 * 1024;
+/** The parser makes two texts of each line. */
+const LINE_BYTES = 96;
+const LF = 10;
+
+/** The heads of requests that have not ended, which the parser keeps on the heap. Beyond the bound the oldest heavy one goes. */
+export class UnfinishedHeads {
+  readonly #heavy = new Map<() => void, number>();
+  #weight = 0;
+
+  /** Returns what takes each chunk of the socket. `crowdedOut` must end the connection. */
+  watch(socket: Socket, crowdedOut: () => void): (chunk: Buffer) => void {
+    let weight = 0;
+    socket.once("close", () => this.#forget(crowdedOut));
+    return (chunk) => {
+      const end = chunk.lastIndexOf("\r\n\r\n");
+      if (end >= 0) this.#forget(crowdedOut);
+      const rest = chunk.subarray(end < 0 ? 0 : end + 4);
+      weight = (end < 0 ? weight : 0) + rest.length;
+      for (const byte of rest) if (byte === LF) weight += LINE_BYTES;
+      if (weight > HEAD_FREE) this.#weigh(crowdedOut, weight);
+    };
+  }
+
+  #weigh(one: () => void, weight: number): void {
+    this.#weight += weight - (this.#heavy.get(one) ?? 0);
+    this.#heavy.set(one, weight);
+    if (this.#weight <= ALL_HEADS_MOST) return;
+    for (const oldest of this.#heavy.keys()) {
+      this.#forget(oldest);
+      oldest();
+      if (this.#weight <= ALL_HEADS_MOST) return;
+    }
+  }
+
+  #forget(one: () => void): void {
+    this.#weight -= this.#heavy.get(one) ?? 0;
+    this.#heavy.delete(one);
+  }
+}
+
 /** For a socket that an HTTP server has just taken: no chunk brings it a second request. Returns what ends all parsing. */
-export function parseOneRequest(socket: Socket): () => void {
-  return screen(socket, (chunk) => {
+export function parseOneRequest(socket: Socket, watch: (chunk: Buffer) => void): () => void {
+  const stop = screen(socket, (chunk) => {
     const [end = chunk.length] = headEnds(chunk, 1);
+    watch(chunk.subarray(0, end));
     // One byte more shows that something follows.
     return chunk.subarray(0, end + 1);
   });
+  return () => {
+    // The head has ended, also if its last bytes came one by one.
+    watch(Buffer.from("\r\n\r\n"));
+    stop();
+  };
 }
 
-/** Closes connections that send too many requests ahead of their answers. `event`: that with which the server takes them. */
+/** Closes connections that send too many requests ahead of their answers, or long heads without an end. `event`: that with which the server takes them. */
 export function boundRequests(
   server: Server,
   event: "connection" | "secureConnection",
-  closed?: () => void,
+  closed?: (bound: "http_requests_ahead" | "http_headers") => void,
 ): void {
   const open = new Map<Socket, number>();
+  const heads = new UnfinishedHeads();
   let allAhead = 0;
   const count = (socket: Socket, more: number): void => {
     const before = open.get(socket);
@@ -43,12 +93,17 @@ export function boundRequests(
       count(socket, -(open.get(socket) ?? 0));
       open.delete(socket);
     });
+    const watch = heads.watch(socket, () => {
+      socket.destroy();
+      closed?.("http_headers");
+    });
     screen(socket, (chunk) => {
+      watch(chunk);
       const ahead = (open.get(socket) ?? 0) + headEnds(chunk, AHEAD_MOST + 2).length - 1;
       // The next request may come before the answer to the last one is known to have left.
       if (ahead > (allAhead < ALL_AHEAD_MOST ? AHEAD_MOST : 1)) {
         socket.destroy();
-        closed?.();
+        closed?.("http_requests_ahead");
       }
       return chunk;
     });

@@ -16,7 +16,7 @@ import type { Bound } from "../../core/contract/bounds.ts";
 import type { SocketWire } from "./socket-wire.ts";
 import { WebSocketWire } from "./websocket.ts";
 import { clearTimeout, setTimeout } from "../timers.ts";
-import { parseOneRequest } from "./http-input.ts";
+import { parseOneRequest, UnfinishedHeads } from "./http-input.ts";
 
 /** RFC 6455's constant that is hashed with the key. */
 const ACCEPT_GUID = "258EAFA5-E914-47DA-95CA-C5AB0DC85B11";
@@ -88,6 +88,7 @@ interface Pending {
 export class WebSocketAcceptor {
   settings: WebSocketSettings;
   readonly #http: Server;
+  readonly #heads = new UnfinishedHeads();
   readonly #pending = new WeakMap<object, Pending>();
 
   constructor(settings: WebSocketSettings) {
@@ -150,7 +151,9 @@ export class WebSocketAcceptor {
       });
       socket.on("close", onClose);
       this.#http.emit("connection", socket);
-      const stopParsing = parseOneRequest(socket);
+      const crowdedOut = (): void =>
+        refuse(new WebSocketHandshakeError(HEADERS_TOO_LARGE, "", false));
+      const stopParsing = parseOneRequest(socket, this.#heads.watch(socket, crowdedOut));
       socket.resume();
     });
   }
@@ -286,13 +289,18 @@ function readRequest(message: IncomingMessage, settings: WebSocketSettings): Web
       ?.trim() ?? "";
   return {
     endpoint,
-    realIp: isIP(forwarded) === 0 ? "" : forwarded,
+    realIp: isIP(forwarded) === 0 ? "" : detached(forwarded),
     cookies: endpoint === "client" ? parseCookies(headers.cookie ?? "") : new Map(),
     browser: (headers["user-agent"] ?? "").startsWith("Mozilla/"),
     compression: settings.compression && deflate,
     noMasking: contains(headers["nats-no-masking"], "true"),
     headers,
   };
+}
+
+/** To V8 a part of a text is a view that keeps all of it: a link would keep 64 KiB of headers. */
+function detached(part: string): string {
+  return Buffer.from(part, "latin1").toString("latin1");
 }
 
 function parseCookies(header: string): Map<string, string> {
@@ -303,7 +311,7 @@ function parseCookies(header: string): Map<string, string> {
     if (equals < 0 || name === "" || cookies.has(name)) continue;
     const value = part.slice(equals + 1).trim();
     const quoted = value.length > 1 && value.startsWith('"') && value.endsWith('"');
-    cookies.set(name, quoted ? value.slice(1, -1) : value);
+    cookies.set(name, detached(quoted ? value.slice(1, -1) : value));
   }
   return cookies;
 }

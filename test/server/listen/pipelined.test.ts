@@ -5,7 +5,7 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import { type AddressInfo, connect } from "node:net";
 import { test } from "node:test";
-import { start } from "../peers.ts";
+import { logged, start } from "../peers.ts";
 
 for (const port of ["monitoringUrl", "websocketUrl"] as const)
   for (const headers of ["", "Host: x\r\n", "Host: x\r\nExpect: x\r\n"]) {
@@ -43,3 +43,20 @@ for (const body of ["Content-Length: 5", "Transfer-Encoding: chunked"]) {
     }
   });
 }
+
+for (const port of ["monitoringUrl", "websocketUrl"] as const)
+  test(`unfinished heads of requests to the ${port} have a bound for all together`, async (t) => {
+    const websocket = { host: "127.0.0.1", port: -1, noTls: true, handshakeTimeout: 600_000 };
+    const { server, log } = await start(t, { http: "127.0.0.1:-1", websocket });
+    // About a megabyte each, as they are weighed.
+    const head = `GET / HTTP/1.1\r\n${"a: b\r\n".repeat(10_000)}`;
+    for (let i = 0; i < 50; i++) {
+      const socket = connect(Number(new URL(server[port] ?? "").port), "127.0.0.1");
+      t.after(() => socket.destroy());
+      socket
+        .on("error", () => {})
+        .resume()
+        .write(head);
+    }
+    await logged(log, /reached http_headers/);
+  });
