@@ -203,7 +203,9 @@ export class Account {
 /** What stays in memory for as long as a result holds this subscription. */
 function keptBy({ subject, queue, sid, origin, link }: Subscription): number {
   const names = subject.length + queue.length + sid.length + origin.length;
-  return GONE_BYTES + 2 * (names + link.saidBytes) + link.filterBytes;
+  return (
+    GONE_BYTES + 2 * (names + link.saidBytes + (link.user?.jwt.length ?? 0)) + link.filterBytes
+  );
 }
 
 function remember(m: Message, match: Match, cache: MatchCache<Match>): Match {

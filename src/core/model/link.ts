@@ -169,7 +169,7 @@ export class Link {
   host: string;
   port: number;
   readonly connectionType: ConnectionType;
-  readonly cookies: Cookies | null;
+  cookies: Cookies | null;
   /** permessage-deflate was agreed on the WebSocket: S2 on top would gain nothing. */
   deflate: boolean;
   readonly opened: Millis;

@@ -60,11 +60,6 @@ export class Requesters<T> {
     if (by.requests.isEmpty) this.#all.delete(by.asker);
   }
 
-  clear(): void {
-    this.#all.clear();
-    this.weight = 0;
-  }
-
   /**
    * Whoever has a full share, as some requester always does, loses the older half of it, until enough has gone. Each is
    * looked at once: looking for one to lose a single request costs as much. `giveUp` removes the request here too.
@@ -80,18 +75,22 @@ export class Requesters<T> {
       sum.links.push(weight);
     }
     const heavyUser = heavyFrom([...users.values()].map(({ weight }) => weight));
-    const heavyLinks = new Map<string | null, number>();
-    for (const [user, { weight, links }] of users)
-      if (weight >= heavyUser) heavyLinks.set(user, heavyFrom(links));
+    const heavyLinks = new Map([...users].map(([user, { links }]) => [user, heavyFrom(links)]));
     const most = this.weight * (1 - STEP);
-    let left = STEP_MOST;
-    for (const own of this.#all.values()) {
-      if (own.weight < (heavyLinks.get(own.asker.user) ?? Infinity)) continue;
-      const half = own.weight / 2;
-      while (own.weight > half) {
-        const { oldest } = own.requests;
-        if (oldest === undefined || this.weight <= most || left-- === 0) return;
-        giveUp(oldest);
+    // Looking at all must be worth it: where the heaviest have few requests, the next ones give way too.
+    const least = Math.min(STEP_MOST, Math.floor(this.#all.size * STEP));
+    let given = 0;
+    for (let part = 1; part === 1 || (given < least && part >= STEP); part /= 2) {
+      for (const own of this.#all.values()) {
+        const { user } = own.asker;
+        if ((users.get(user)?.weight ?? 0) < heavyUser * part) continue;
+        if (own.weight < (heavyLinks.get(user) ?? Infinity) * part) continue;
+        const half = own.weight / 2;
+        while (own.weight > half) {
+          const { oldest } = own.requests;
+          if (oldest === undefined || this.weight <= most || given++ === STEP_MOST) return;
+          giveUp(oldest);
+        }
       }
     }
   }

@@ -10,33 +10,54 @@ import { type Asker, type Claim, Requesters } from "./requesters.ts";
 import { LongTextMap } from "../subject/long-text-map.ts";
 
 /** A reply without its subject. */
-const REPLY_BYTES = 250;
+const REPLY_BYTES = 290;
 
 export interface TrackedReply {
   count: number;
   readonly at: Millis;
-  readonly claim: Claim<Latin1>;
+  readonly claim: Claim<Kept>;
 }
 
-export class TrackedReplies implements Ageing {
-  readonly #share: CacheShare;
-  readonly #replies = new LongTextMap<TrackedReply>();
-  readonly #requesters = new Requesters<Latin1>();
+interface Kept {
+  readonly by: TrackedReplies;
+  readonly reply: Latin1;
+}
 
-  constructor(share: CacheShare) {
-    this.#share = share;
-  }
-
-  get size(): number {
-    return this.#replies.size;
-  }
+/** Who asked for the replies of all links of one account: a flood that is spread over many responders is still one flood. */
+class Ledger implements Ageing {
+  readonly requesters = new Requesters<Kept>();
 
   get weight(): number {
-    return this.#requesters.weight;
+    return this.requesters.weight;
   }
 
   get youngWeight(): number {
     return this.weight / 2;
+  }
+
+  age(): number {
+    const before = this.weight;
+    this.requesters.makeRoom(({ by, reply }) => by.forget(reply));
+    return before - this.weight;
+  }
+}
+
+const ledgers = new WeakMap<CacheShare, Ledger>();
+
+export class TrackedReplies {
+  weight = 0;
+  readonly #share: CacheShare;
+  readonly #ledger: Ledger;
+  readonly #replies = new LongTextMap<TrackedReply>();
+
+  constructor(share: CacheShare) {
+    this.#share = share;
+    this.#ledger = ledgers.get(share) ?? new Ledger();
+    ledgers.set(share, this.#ledger);
+  }
+
+  get size(): number {
+    return this.#replies.size;
   }
 
   get(reply: Latin1): TrackedReply | undefined {
@@ -46,37 +67,34 @@ export class TrackedReplies implements Ageing {
   add(reply: Latin1, from: Asker, now: Millis): void {
     this.delete(reply);
     const weight = REPLY_BYTES + reply.length;
-    const claim = this.#requesters.add(from, reply, weight);
+    const claim = this.#ledger.requesters.add(from, { by: this, reply }, weight);
     this.#replies.set(reply, { count: 0, at: now, claim });
-    this.#share.grew(this, weight);
+    this.weight += weight;
+    this.#share.grew(this.#ledger, weight);
   }
 
   delete(reply: Latin1): void {
-    const weight = this.#forget(reply);
-    if (weight > 0) this.#share.shrank(this, weight);
-  }
-
-  age(): number {
-    const before = this.weight;
-    this.#requesters.makeRoom((reply) => void this.#forget(reply));
-    return before - this.weight;
+    const weight = this.forget(reply);
+    if (weight > 0) this.#share.shrank(this.#ledger, weight);
   }
 
   /** The link has closed, or is another user now. */
   clear(): void {
     const { weight } = this;
+    for (const { claim } of this.#replies.values()) this.#ledger.requesters.remove(claim);
     this.#replies.clear();
-    this.#requesters.clear();
-    if (weight > 0) this.#share.shrank(this, weight);
+    this.weight = 0;
+    if (weight > 0) this.#share.shrank(this.#ledger, weight);
   }
 
-  /** Returns what it weighed. */
-  #forget(reply: Latin1): number {
+  /** Without telling the account's caches. Returns what it weighed. */
+  forget(reply: Latin1): number {
     const tracked = this.#replies.get(reply);
     if (tracked === undefined) return 0;
     this.#replies.delete(reply);
     const { weight } = tracked.claim;
-    this.#requesters.remove(tracked.claim);
+    this.#ledger.requesters.remove(tracked.claim);
+    this.weight -= weight;
     return weight;
   }
 }

@@ -108,7 +108,7 @@ function countTotals({ output }: RegistryHost, link: Link): void {
 /** Work under way may keep a closed link for a while. It must not keep what no bound counts any more. */
 function lighten(link: Link): void {
   const { leaf, route } = link;
-  link.permissions = null;
+  link.permissions = link.cookies = link.credentials = link.tls = null;
   link.publishFilter &&= new SubjectFilter(NO_RULES, true);
   if (route !== null) route.pendingConnect = null;
   if (leaf === null) return;

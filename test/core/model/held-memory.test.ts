@@ -82,6 +82,19 @@ const FLOODS: Readonly<Record<string, (rig: Rig) => void>> = {
       rig.log.length = 0;
     }
   },
+  "WebSockets with a long cookie that wanted a pattern and left": (rig) => {
+    for (let i = 0; i < 400; i++) {
+      const cookies = {
+        jwt: "",
+        user: "",
+        pass: "",
+        authToken: Buffer.alloc(60_000, "t").toString(),
+      };
+      const link = rig.engine.open("client", { ...PLACE, cookies }, rig.now);
+      rig.send(link, `CONNECT {"user":"a"}\r\nSUB w.* 1\r\nPUB w.${i} 0\r\n\r\n`);
+      rig.engine.closed(link.id, "Client Closed", rig.now);
+    }
+  },
   "subjects that were forgotten, beside results that were not": (rig) => {
     const subs = Array.from({ length: 12 }, (_, i) => `SUB one.${i} ${i}\r\n`);
     const link = client(rig, "a", "", subs.join(""));

@@ -261,3 +261,30 @@ for (const crowd of ["accounts", "responders", "users", "links of one user"] as 
     assert.ok(honest.get(utf8ToLatin1("honest.0")) !== undefined);
   });
 }
+
+test("a flood that is spread over hundreds of responders takes nothing from an honest service", () => {
+  const share = new CacheBudget(
+    () => 8_000_000,
+    () => {},
+  ).share("A");
+  const service = new TrackedReplies(share);
+  for (let i = 0; i < 500; i++) service.add(utf8ToLatin1(`honest.${i}`), asker(0), 0);
+  const fleet = Array.from({ length: 200 }, () => new TrackedReplies(share));
+  const flooder = { user: "other" };
+  for (let i = 0; i < 50; i++)
+    for (const one of fleet) one.add(utf8ToLatin1(`${i}`.padEnd(3000, "x")), flooder, 0);
+  assert.ok(share.evictions > 0);
+  assert.equal(service.size, 500);
+});
+
+test("thousands of requesters are not all looked at for every few requests", () => {
+  const share = new CacheBudget(
+    () => 8_000_000,
+    () => {},
+  ).share("A");
+  const replies = new TrackedReplies(share);
+  const ask = (reply: string, from: Asker): void => replies.add(utf8ToLatin1(reply), from, 0);
+  for (let i = 0; share.used < 3_990_000; i++) ask(`${i}`.padEnd(1000, "x"), { user: "u" });
+  for (let i = 0; i < 5000; i++) ask(`flood.${i}`, asker(0));
+  assert.ok(share.evictions > 0 && share.evictions < 60, `${share.evictions} times`);
+});
