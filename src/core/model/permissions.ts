@@ -106,6 +106,8 @@ export class SubjectFilter {
   readonly #also: SubjectFilter | null;
   /** One message asks once for each of its receivers and queue groups. */
   #last: Judged | null = null;
+  /** A message that JetStream stored has two subjects. */
+  #before: Judged | null = null;
 
   /** `nothing`: no subject passes at all (allow_responses without a list of its own). */
   constructor(rules: SubjectRules, nothing = false, also: SubjectFilter | null = null) {
@@ -158,6 +160,8 @@ export class SubjectFilter {
 
   #judge(full: Latin1): Judged {
     if (this.#last?.subject === full) return this.#last;
+    if (this.#before?.subject === full) return this.#before;
+    this.#before = this.#last;
     const subject = permittedAs(full);
     const denying = this.#deny?.match(subject, []) ?? [];
     const denial = new Denial(

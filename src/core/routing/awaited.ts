@@ -6,7 +6,8 @@ import type { Latin1 } from "../bytes/ascii.ts";
 import type { Link, Subscription } from "../model/link.ts";
 import { serversOf } from "../model/match.ts";
 import { summaryOf } from "../model/shared-results.ts";
-import { isOfGateways, permittedAs } from "../subject/gateway.ts";
+import { GATEWAY_ANSWERS, permittedAs } from "../subject/gateway.ts";
+import { hasEmptyToken } from "../subject/subject.ts";
 
 const BLOCK = /^(_R_\.[0-9A-Za-z]{6}\.)[0-9A-Za-z]{6}/;
 
@@ -31,24 +32,17 @@ export function isAwaitedHere(link: Link, subject: Latin1): boolean {
 export function awaitedBy(link: Link, full: Latin1): readonly Subscription[] {
   const subject = permittedAs(full);
   const block = BLOCK.exec(subject)?.[1];
-  if (block === undefined) return [];
-  return interestOf(link, subject, (pattern) => pattern === `${block}>`);
+  if (block === undefined || hasEmptyToken(subject)) return [];
+  return interestOf(link, `${block}>` as Latin1);
 }
 
-/** The interest of servers that take answers with this prefix towards a gateway. */
-export function gatewaysOf(link: Link, subject: Latin1): readonly Subscription[] {
-  return interestOf(link, subject, isOfGateways);
+/** The interest of servers that take answers with a prefix towards a gateway. */
+export function gatewaysOf(link: Link): readonly Subscription[] {
+  return interestOf(link, GATEWAY_ANSWERS);
 }
 
-/** What servers other than `link` want of a subject by such patterns. However many clients want it too, none is looked at. */
-function interestOf(
-  link: Link,
-  subject: Latin1,
-  counts: (pattern: Latin1) => boolean,
-): Subscription[] {
-  return link.account.sublist.buckets(subject).flatMap((bucket) => {
-    const [first] = bucket.values;
-    if (first === undefined || !counts(first.subject)) return [];
-    return serversOf(summaryOf(bucket)).filter((sub) => sub.link !== link);
-  });
+/** The servers other than `link` that want this very pattern. No other pattern is looked at, and no client. */
+function interestOf(link: Link, pattern: Latin1): Subscription[] {
+  const bucket = link.account.sublist.bucket(pattern);
+  return bucket === null ? [] : serversOf(summaryOf(bucket)).filter((sub) => sub.link !== link);
 }

@@ -61,7 +61,25 @@ export function isValidLiteral(subject: string): boolean {
 
 /** Whether every subject that `narrow` stands for is covered by `wide`; both may hold wildcards. */
 export function isSubset(narrow: Latin1, wide: Latin1): boolean {
-  return areTokensWithin(narrow.split("."), wide.split("."));
+  // Nothing is split: a message asks for each of its receivers, and only as much of it is read as `wide` has.
+  for (let [mine, at] = [0, 0]; mine <= narrow.length;) {
+    const end = tokenEnd(wide, at);
+    const wildcard = end === at + 1 ? wide.charAt(at) : "";
+    if (wildcard === ">") return true;
+    const myEnd = tokenEnd(narrow, mine);
+    if (myEnd === mine + 1 && narrow.charAt(mine) === ">") return false;
+    const isSame = myEnd - mine === end - at && narrow.startsWith(wide.slice(at, end), mine);
+    if (wildcard !== "*" && !isSame) return false;
+    if (end === wide.length) return myEnd === narrow.length;
+    mine = myEnd + 1;
+    at = end + 1;
+  }
+  return false;
+}
+
+function tokenEnd(subject: string, start: number): number {
+  const dot = subject.indexOf(".", start);
+  return dot < 0 ? subject.length : dot;
 }
 
 /** `isSubset` for patterns that are split already, in any one encoding. */

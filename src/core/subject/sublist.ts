@@ -250,6 +250,13 @@ export class Sublist<T> {
     return true;
   }
 
+  /** The values of this very pattern or subject. */
+  bucket(subject: Latin1): Bucket<T> | null {
+    const literal = this.#literals.get(subject);
+    if (literal !== undefined) return literal instanceof Values ? literal : this.#alone(literal);
+    return hasWildcard(subject) ? (this.#path(subject.split(".")).at(-1) ?? null) : null;
+  }
+
   /** The nodes from the root to the one of this pattern; none: there is no such pattern. */
   #path(tokens: readonly string[]): TrieNode<T>[] {
     let node: TrieNode<T> | null = this.#root;

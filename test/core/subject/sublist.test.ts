@@ -8,9 +8,11 @@ import {
   isSubset,
   isValidLiteral,
   isValidSubject,
+  type Latin1,
   Sublist,
   utf8ToLatin1,
 } from "../../../src/core/index.ts";
+import { areTokensWithin } from "../../../src/core/subject/subject.ts";
 
 /** The rules of matching, as the protocol's text gives them. */
 function matchesNaively(pattern: string, subject: string): boolean {
@@ -171,3 +173,14 @@ test("subjects are valid by the table", () => {
 function compare(a: number, b: number): number {
   return a - b;
 }
+
+test("isSubset says of all short patterns what comparing their tokens says", () => {
+  const tokens = ["a", "ab", "ü", "*", ">", "*a", ""];
+  const longer = (some: string[]): string[] =>
+    some.flatMap((one) => tokens.map((token) => `${one}.${token}`));
+  const all = [...tokens, ...longer(tokens), ...longer(longer(tokens))] as Latin1[];
+  for (const narrow of all)
+    for (const wide of all)
+      if (isSubset(narrow, wide) !== areTokensWithin(narrow.split("."), wide.split(".")))
+        assert.fail(`${narrow} within ${wide}`);
+});

@@ -249,9 +249,7 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
     if (!refused) {
       const isPrefixed = mayBeReserved(m) && permittedAs(subject()) !== subject();
       // What is allowed behind a gateway's prefix is for gateways. Here the prefix would be a subject of the peer's choice.
-      return isPrefixed && filter?.hasAllow === true
-        ? this.#only(gatewaysOf(link, subject()))
-        : match;
+      return isPrefixed && filter?.hasAllow === true ? this.#only(gatewaysOf(link)) : match;
     }
     const text = latin1(m.bytes, m.subjectStart, m.subjectEnd);
     if (isAwaitedHere(link, text)) return match;
