@@ -41,7 +41,7 @@ export interface JwtStoreEvents {
 interface Row {
   /** A character a byte: as arrays, those of a hundred thousand tokens take 30 MB more. */
   readonly hash: string;
-  /** A date, from the token. With a `ttl` a time of the clock that nobody sets. */
+  /** A date, from the token. With a `ttl`, a time of the monotonic clock. */
   goesAt: Millis;
 }
 

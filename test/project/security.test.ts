@@ -101,7 +101,7 @@ const BOUNDS: readonly Promised[] = [
   },
   {
     what: "the headers of a monitoring request or a WebSocket upgrade",
-    number: ["src/server/listen/monitor.ts", "MAX_HEADER_BYTES = 64 \\* 1024;", "64 KiB"],
+    number: ["src/transports/node/http-input.ts", "MAX_HEADER_BYTES = 64 \\* 1024;", "64 KiB"],
     test: ["monitoring/monitor-http.test.ts", "headers that are too long are refused"],
   },
   {

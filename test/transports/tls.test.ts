@@ -352,22 +352,14 @@ describe("tls", { skip: skipReason }, () => {
     }
   });
 
-  test("of two certificates for one name a peer gets the one that it can use", async (t) => {
+  test("of two certificates for one name a peer gets the first", async (t) => {
     const ecdsa = { certFile: certificates.otherCert, keyFile: certificates.otherKey };
-    const settings = tlsSettings({ certs: [ecdsa, certificates.rsaPair()] });
-    for (const suite of ["ECDSA", "RSA"]) {
+    const both = [ecdsa, certificates.rsaPair()];
+    for (const certs of [both, both.toReversed()]) {
       const pair = await socketPair(t);
-      const socket = connectTls({
-        socket: pair.client.lend(),
-        servername: "other.test",
-        ca: readFileSync(certificates.ca),
-        ciphers: `ECDHE-${suite}-AES128-GCM-SHA256`,
-        maxVersion: "TLSv1.2",
-      });
-      const server = upgradeServerTls(pair.server, buildServerTls(settings), HANDSHAKE_MS);
-      const [{ cipher }] = await Promise.all([server, once(socket, "secureConnect")]);
-      assert.match(cipher, new RegExp(`ECDHE_${suite}_`));
-      socket.destroy();
+      await handshakes(pair, tlsSettings({ certs }), clientSettings(), "other.test");
+      const first = readFileSync(certs[0]?.certFile ?? "", "utf8");
+      assert.equal(pair.client.tls?.peerCertificates[0]?.pem, first);
     }
   });
 

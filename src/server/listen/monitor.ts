@@ -28,12 +28,10 @@ import { listenErrorText } from "../node/os-error.ts";
 import { encoded, Latest, type Slices } from "../slices.ts";
 import { StartError } from "../start-error.ts";
 import { clearTimeout, performanceNow, setImmediate, setTimeout } from "../../transports/timers.ts";
-import { boundRequests } from "../../transports/node/http-input.ts";
+import { boundRequests, MAX_HEADER_BYTES } from "../../transports/node/http-input.ts";
 import type { Bound } from "../../core/contract/bounds.ts";
 
 const HEADERS_TIMEOUT = 5000;
-/** Node copies a header that is not whole yet for each piece that comes of it. */
-const MAX_HEADER_BYTES = 64 * 1024;
 const HANDSHAKE_TIMEOUT = 5000;
 /** A peer that takes nothing of its answer for so long is gone. */
 const STALLED_MS = 10_000;

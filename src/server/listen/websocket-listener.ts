@@ -82,7 +82,7 @@ export function openWebSocket(
     port: wire.remotePort,
     connectionType: isLeaf ? "LEAFNODE_WS" : "WEBSOCKET",
     tls: wire.tls,
-    forwardedFor: request.realIp,
+    forwardedFor: detached(request.realIp),
     cookies: cookiesOf(request, rules),
     deflate: request.compression,
     tlsOptional: rules.tlsOptional === true,
@@ -97,7 +97,7 @@ const REFUSAL_FLUSH_MS = 1000;
 
 function cookiesOf(request: WebSocketRequest, rules: Pick<WebSocketRules, "cookies">): Cookies {
   const value = (name: string | null): string =>
-    name === null ? "" : (request.cookies.get(name) ?? "");
+    name === null ? "" : detached(request.cookies.get(name) ?? "");
   const { jwtCookie, userCookie, passCookie, tokenCookie } = rules.cookies;
   return {
     jwt: value(jwtCookie),
@@ -105,4 +105,9 @@ function cookiesOf(request: WebSocketRequest, rules: Pick<WebSocketRules, "cooki
     pass: value(passCookie),
     authToken: value(tokenCookie),
   };
+}
+
+/** To V8 a part of a text is a view that keeps all of it: a link would keep 64 KiB of headers. */
+function detached(part: string): string {
+  return Buffer.from(part, "latin1").toString("latin1");
 }

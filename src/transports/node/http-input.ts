@@ -10,6 +10,8 @@ const AHEAD_MOST = 64;
 const ALL_AHEAD_MOST = 4096;
 const HEAD_END = /[^\r\n]\r\n\r\n/g;
 
+/** The headers of one request; cookies with tokens in them are long. */
+export const MAX_HEADER_BYTES = 64 * 1024;
 /** What the unfinished head of one request may weigh without being counted, and what all heavier ones of a server may. */
 const HEAD_FREE = 4096;
 const ALL_HEADS_MOST = 32 * 1024 * 1024;

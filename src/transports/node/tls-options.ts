@@ -32,8 +32,6 @@ export interface TlsSettings {
 /** One certificate with the context that presents it. */
 interface TlsIdentity {
   readonly certificate: X509Certificate;
-  /** Equal for certificates that differ in their key alone. */
-  readonly names: string;
   readonly context: SecureContext;
 }
 
@@ -187,12 +185,7 @@ function identity(pair: CertificatePair, common: SecureContextOptions): TlsIdent
     throw new PairFault("tls: failed to find any PEM data in key input");
   }
   if (!matches) throw new PairFault("tls: private key does not match public key");
-  const names = certificate.subjectAltName ?? certificate.subject;
-  return {
-    certificate,
-    names,
-    context: makeContext({ ...common, cert: pair.cert, key: pair.key }),
-  };
+  return { certificate, context: makeContext({ ...common, cert: pair.cert, key: pair.key }) };
 }
 
 function parseCertificate(pem: Buffer): X509Certificate {

@@ -152,16 +152,13 @@ function withChain(state: TlsState, { roots }: ServerTls): TlsState {
   return { ...state, verifiedChain: () => chainToRoot(state.peerCertificates, roots()) };
 }
 
-/**
- * Has the socket present the first certificate for a name, or else the very first. Others for the same names with another
- * kind of key stand beside it: OpenSSL takes one that the peer can use.
- */
+/** Has the socket present the first certificate for a name, or else the very first. */
 function present(socket: TLSSocket, { identities }: ServerTls, name: string): void {
-  const isAsked = name !== "" && identities.length > 1;
-  const named = identities.find((one) => isAsked && one.certificate.checkHost(name) !== undefined);
-  const names = (named ?? identities[0])?.names;
-  for (const one of identities.toReversed())
-    if (one.names === names) socket.setKeyCert(one.context);
+  const named = identities.find(
+    (one) => name !== "" && one.certificate.checkHost(name) !== undefined,
+  );
+  const chosen = named ?? identities[0];
+  if (chosen !== undefined) socket.setKeyCert(chosen.context);
 }
 
 function checkVerified(socket: TLSSocket): void {

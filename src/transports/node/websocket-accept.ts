@@ -16,7 +16,7 @@ import type { Bound } from "../../core/contract/bounds.ts";
 import type { SocketWire } from "./socket-wire.ts";
 import { WebSocketWire } from "./websocket.ts";
 import { clearTimeout, setTimeout } from "../timers.ts";
-import { parseOneRequest, UnfinishedHeads } from "./http-input.ts";
+import { MAX_HEADER_BYTES, parseOneRequest, UnfinishedHeads } from "./http-input.ts";
 
 /** RFC 6455's constant that is hashed with the key. */
 const ACCEPT_GUID = "258EAFA5-E914-47DA-95CA-C5AB0DC85B11";
@@ -24,8 +24,6 @@ const DEFLATE_RESPONSE =
   "permessage-deflate; server_no_context_takeover; client_no_context_takeover";
 /** How long the HTTP request may take where nothing is configured. */
 const HANDSHAKE_MS = 10_000;
-/** Cookies with tokens in them are long. */
-const MAX_HEADER_BYTES = 64 * 1024;
 const HEADERS_TOO_LARGE = 431;
 const TOO_LATE = "i/o timeout";
 /** How long a refusal may take to leave. */
@@ -289,18 +287,13 @@ function readRequest(message: IncomingMessage, settings: WebSocketSettings): Web
       ?.trim() ?? "";
   return {
     endpoint,
-    realIp: isIP(forwarded) === 0 ? "" : detached(forwarded),
+    realIp: isIP(forwarded) === 0 ? "" : forwarded,
     cookies: endpoint === "client" ? parseCookies(headers.cookie ?? "") : new Map(),
     browser: (headers["user-agent"] ?? "").startsWith("Mozilla/"),
     compression: settings.compression && deflate,
     noMasking: contains(headers["nats-no-masking"], "true"),
     headers,
   };
-}
-
-/** To V8 a part of a text is a view that keeps all of it: a link would keep 64 KiB of headers. */
-function detached(part: string): string {
-  return Buffer.from(part, "latin1").toString("latin1");
 }
 
 function parseCookies(header: string): Map<string, string> {
@@ -311,7 +304,7 @@ function parseCookies(header: string): Map<string, string> {
     if (equals < 0 || name === "" || cookies.has(name)) continue;
     const value = part.slice(equals + 1).trim();
     const quoted = value.length > 1 && value.startsWith('"') && value.endsWith('"');
-    cookies.set(name, detached(quoted ? value.slice(1, -1) : value));
+    cookies.set(name, quoted ? value.slice(1, -1) : value);
   }
   return cookies;
 }

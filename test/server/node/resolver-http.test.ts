@@ -20,11 +20,11 @@ test(
     await once(server.listen(0, "127.0.0.1"), "listening");
     t.after(() => server.close().closeAllConnections());
     const url = `https://127.0.0.1:${(server.address() as AddressInfo).port}/A`;
-    const ask = async (settings: Partial<TlsSettings>): Promise<string> => {
+    const ask = async (settings: Partial<TlsSettings>, tries = 60): Promise<string> => {
       const get = accountGet(buildClientTls(tlsSettings(settings)));
       const said = JSON.stringify(await new Promise((resolve) => get(url, resolve)));
       // A busy machine may miss the resolver's own time limit.
-      return said.includes("deadline exceeded") ? ask(settings) : said;
+      return said.includes("deadline exceeded") && tries > 1 ? ask(settings, tries - 1) : said;
     };
     const own = { certFile: clientCert, keyFile: clientKey };
     assert.equal(await ask({ ...own, caFile: ca }), '{"body":"token"}');
