@@ -2,7 +2,7 @@
  * Certificates for tests, made with `openssl` at run time; `skipReason` says why a test cannot run without it.
  */
 import { execFileSync } from "node:child_process";
-import { writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { TlsSettings } from "../../src/transports/node/index.ts";
 import { directory } from "../../src/testing/directory.ts";
@@ -16,6 +16,8 @@ export interface TestCertificates {
   readonly otherKey: string;
   /** For other.test too, with an RSA key. */
   readonly rsaPair: () => { readonly certFile: string; readonly keyFile: string };
+  /** A file in which the CA and another one have signed each other, and neither itself. */
+  readonly crossSigned: () => string;
   readonly clientCert: string;
   readonly clientKey: string;
 }
@@ -72,6 +74,16 @@ export function makeCertificates(): TestCertificates {
     rsaPair: () => {
       issue("rsa", "/CN=other.test", "DNS:other.test", ["-newkey", "rsa:2048", "-nodes"]);
       return { certFile: file("rsa.pem"), keyFile: file("rsa.key") };
+    },
+    crossSigned: () => {
+      openssl("req", "-x509", ...ec, "-keyout", "b.key", "-out", "b.pem", "-subj", "/CN=next ca");
+      const signed = (name: string, by: string): Buffer => {
+        const issuer = ["-CA", `${by}.pem`, "-CAkey", `${by}.key`, "-CAcreateserial"];
+        openssl("x509", "-in", `${name}.pem`, ...issuer, "-out", "signed.pem");
+        return readFileSync(file("signed.pem"));
+      };
+      writeFileSync(file("cross.pem"), Buffer.concat([signed("ca", "b"), signed("b", "ca")]));
+      return file("cross.pem");
     },
     clientCert: file("client.pem"),
     clientKey: file("client.key"),

@@ -363,6 +363,23 @@ describe("tls", { skip: skipReason }, () => {
     }
   });
 
+  test("a handshake ends also where ca_file holds two authorities that signed each other", async (t) => {
+    const { clientCert: certFile, clientKey: keyFile } = certificates;
+    const caFile = certificates.crossSigned();
+    const server = serverSettings({ caFile, verify: "optional" });
+    for (const own of [{}, { certFile, keyFile }]) {
+      const outcomes = await handshakes(
+        await socketPair(t),
+        server,
+        clientSettings({ caFile, ...own }),
+      );
+      assert.deepEqual(
+        outcomes.map(({ status }) => status),
+        ["fulfilled", "fulfilled"],
+      );
+    }
+  });
+
   test("a verified peer has a chain up to the root, for auth callouts; one that nobody verified has none", async (t) => {
     const { clientCert, clientKey, ca } = certificates;
     const client = clientSettings({ certFile: clientCert, keyFile: clientKey });

@@ -145,7 +145,10 @@ export function clientSocket(tls: ClientTls, to: ConnectionOptions): TLSSocket {
     requestOCSP: own !== undefined,
   };
   const native = own?.context as { addRootCerts?: () => void } | undefined;
-  return connect(options).once("OCSPResponse", () => native?.addRootCerts?.());
+  const socket = connect(options).once("OCSPResponse", () => native?.addRootCerts?.());
+  // Node's long form follows issuers among the roots, for ever where two authorities have signed each other.
+  const describe = socket.getPeerCertificate.bind(socket);
+  return Object.assign(socket, { getPeerCertificate: () => describe(false) });
 }
 
 function withChain(state: TlsState, { roots }: ServerTls): TlsState {
