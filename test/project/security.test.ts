@@ -105,10 +105,10 @@ const BOUNDS: readonly Promised[] = [
     test: ["monitoring/monitor-http.test.ts", "headers that are too long are refused"],
   },
   {
-    what: "long HTTP headers that have not ended, of all connections to one port",
+    what: "large HTTP requests that are open, of all connections to one port",
     number: [
       "src/transports/node/http-input.ts",
-      "ALL_HEADS_MOST = 32 \\* 1024 \\* 1024;",
+      "ALL_WEIGHT_MOST = 32 \\* 1024 \\* 1024;",
       "32 MiB",
     ],
     test: ["server/listen/pipelined.test.ts", "have a bound for all together"],

@@ -5,7 +5,7 @@ export const CONSEQUENCES = {
   connection_rate_limit: "further TLS handshakes of that second are refused",
   handshake_timeout:
     "connections that have not finished a PROXY header, or a TLS or WebSocket handshake, by then are closed",
-  http_headers: "HTTP requests with longer ones, or too many unfinished long ones, are refused",
+  http_headers: "HTTP requests with longer ones, or too many open ones that are long, are refused",
   http_requests_ahead: "connections that send more ahead to the monitor are closed",
   json_levels: "what is nested more deeply is refused",
   max_answer: "an error is sent in place of a larger answer or trace",

@@ -12,40 +12,54 @@ const HEAD_END = /[^\r\n]\r\n\r\n/g;
 
 /** The headers of one request; cookies with tokens in them are long. */
 export const MAX_HEADER_BYTES = 64 * 1024;
-/** What the unfinished head of one request may weigh without being counted, and what all heavier ones of a server may. */
-const HEAD_FREE = 4096;
-const ALL_HEADS_MOST = 32 * 1024 * 1024;
+/** What the open requests of one connection may weigh without being counted, and what all heavier ones of a server may. */
+const WEIGHT_FREE = 4096;
+const ALL_WEIGHT_MOST = 32 * 1024 * 1024;
 /** The parser makes two texts of each line. */
 const LINE_BYTES = 96;
 const LF = 10;
 
-/** The heads of requests that have not ended, which the parser keeps on the heap. Beyond the bound the oldest heavy one goes. */
-export class UnfinishedHeads {
+/** The scale of one connection. */
+interface Scale {
+  took(chunk: Buffer): void;
+  /** All requests are answered: what came behind the last head stays, as it may begin another. */
+  answered(): void;
+  /** Nothing is parsed any more. */
+  end(): void;
+}
+
+/** Requests that have not ended or are not answered, which stay on the heap. Beyond the bound the oldest heavy one goes. */
+export class OpenRequests {
   readonly #heavy = new Map<() => void, number>();
   #weight = 0;
 
-  /** Returns what takes each chunk of the socket. `crowdedOut` must end the connection. */
-  watch(socket: Socket, crowdedOut: () => void): (chunk: Buffer) => void {
-    let weight = 0;
-    socket.once("close", () => this.#forget(crowdedOut));
-    return (chunk) => {
-      const end = chunk.lastIndexOf("\r\n\r\n");
-      if (end >= 0) this.#forget(crowdedOut);
-      const rest = chunk.subarray(end < 0 ? 0 : end + 4);
-      weight = (end < 0 ? weight : 0) + rest.length;
-      for (const byte of rest) if (byte === LF) weight += LINE_BYTES;
-      if (weight > HEAD_FREE) this.#weigh(crowdedOut, weight);
+  /** `crowdedOut` must end the connection. */
+  scaleOf(socket: Socket, crowdedOut: () => void): Scale {
+    let [all, tail] = [0, 0];
+    const end = (): void => this.#forget(crowdedOut);
+    const weigh = (weight: number): void => {
+      all = weight;
+      if (all > WEIGHT_FREE && !socket.destroyed) this.#weigh(crowdedOut, all);
+      else end();
     };
+    const took = (chunk: Buffer): void => {
+      const weight = weightOf(chunk);
+      const last = chunk.lastIndexOf("\r\n\r\n");
+      tail = last < 0 ? tail + weight : weightOf(chunk.subarray(last + 4));
+      weigh(all + weight);
+    };
+    socket.once("close", end);
+    return { took, answered: () => weigh(tail), end };
   }
 
   #weigh(one: () => void, weight: number): void {
     this.#weight += weight - (this.#heavy.get(one) ?? 0);
     this.#heavy.set(one, weight);
-    if (this.#weight <= ALL_HEADS_MOST) return;
+    if (this.#weight <= ALL_WEIGHT_MOST) return;
     for (const oldest of this.#heavy.keys()) {
       this.#forget(oldest);
       oldest();
-      if (this.#weight <= ALL_HEADS_MOST) return;
+      if (this.#weight <= ALL_WEIGHT_MOST) return;
     }
   }
 
@@ -55,29 +69,38 @@ export class UnfinishedHeads {
   }
 }
 
+function weightOf(bytes: Buffer): number {
+  let weight = bytes.length;
+  for (let at = bytes.indexOf(LF); at >= 0; at = bytes.indexOf(LF, at + 1)) weight += LINE_BYTES;
+  return weight;
+}
+
 /** For a socket that an HTTP server has just taken: no chunk brings it a second request. Returns what ends all parsing. */
-export function parseOneRequest(socket: Socket, watch: (chunk: Buffer) => void): () => void {
+export function parseOneRequest(socket: Socket, scale: Scale): () => void {
   const stop = screen(socket, (chunk) => {
     const [end = chunk.length] = headEnds(chunk, 1);
-    watch(chunk.subarray(0, end));
+    scale.took(chunk.subarray(0, end));
     // One byte more shows that something follows.
     return chunk.subarray(0, end + 1);
   });
   return () => {
-    // The head has ended, also if its last bytes came one by one.
-    watch(Buffer.from("\r\n\r\n"));
+    scale.end();
     stop();
   };
 }
 
-/** Closes connections that send too many requests ahead of their answers, or long heads without an end. `event`: that with which the server takes them. */
+/**
+ * Closes connections that send too many requests ahead of their answers, or whose open requests find no room. `event`: that
+ * with which the server takes them.
+ */
 export function boundRequests(
   server: Server,
   event: "connection" | "secureConnection",
   closed?: (bound: "http_requests_ahead" | "http_headers") => void,
 ): void {
   const open = new Map<Socket, number>();
-  const heads = new UnfinishedHeads();
+  const requests = new OpenRequests();
+  const scales = new WeakMap<Socket, Scale>();
   let allAhead = 0;
   const count = (socket: Socket, more: number): void => {
     const before = open.get(socket);
@@ -85,9 +108,14 @@ export function boundRequests(
     open.set(socket, before + more);
     allAhead += Math.max(1, before + more) - Math.max(1, before);
   };
-  server.prependListener("request", ({ socket }, response) => {
+  server.prependListener("request", (request, response) => {
+    const { socket } = request;
     count(socket, 1);
-    response.once("finish", () => count(socket, -1));
+    response.once("finish", () => {
+      count(socket, -1);
+      // The parser keeps a request whose body has not ended.
+      if (open.get(socket) === 0 && request.complete) scales.get(socket)?.answered();
+    });
   });
   server.on(event, (socket: Socket) => {
     open.set(socket, 0);
@@ -95,12 +123,13 @@ export function boundRequests(
       count(socket, -(open.get(socket) ?? 0));
       open.delete(socket);
     });
-    const watch = heads.watch(socket, () => {
+    const scale = requests.scaleOf(socket, () => {
       socket.destroy();
       closed?.("http_headers");
     });
+    scales.set(socket, scale);
     screen(socket, (chunk) => {
-      watch(chunk);
+      scale.took(chunk);
       const ahead = (open.get(socket) ?? 0) + headEnds(chunk, AHEAD_MOST + 2).length - 1;
       // The next request may come before the answer to the last one is known to have left.
       if (ahead > (allAhead < ALL_AHEAD_MOST ? AHEAD_MOST : 1)) {

@@ -16,7 +16,7 @@ import type { Bound } from "../../core/contract/bounds.ts";
 import type { SocketWire } from "./socket-wire.ts";
 import { WebSocketWire } from "./websocket.ts";
 import { clearTimeout, setTimeout } from "../timers.ts";
-import { MAX_HEADER_BYTES, parseOneRequest, UnfinishedHeads } from "./http-input.ts";
+import { MAX_HEADER_BYTES, parseOneRequest, OpenRequests } from "./http-input.ts";
 
 /** RFC 6455's constant that is hashed with the key. */
 const ACCEPT_GUID = "258EAFA5-E914-47DA-95CA-C5AB0DC85B11";
@@ -86,7 +86,7 @@ interface Pending {
 export class WebSocketAcceptor {
   settings: WebSocketSettings;
   readonly #http: Server;
-  readonly #heads = new UnfinishedHeads();
+  readonly #requests = new OpenRequests();
   readonly #pending = new WeakMap<object, Pending>();
 
   constructor(settings: WebSocketSettings) {
@@ -151,7 +151,7 @@ export class WebSocketAcceptor {
       this.#http.emit("connection", socket);
       const crowdedOut = (): void =>
         refuse(new WebSocketHandshakeError(HEADERS_TOO_LARGE, "", false));
-      const stopParsing = parseOneRequest(socket, this.#heads.watch(socket, crowdedOut));
+      const stopParsing = parseOneRequest(socket, this.#requests.scaleOf(socket, crowdedOut));
       socket.resume();
     });
   }

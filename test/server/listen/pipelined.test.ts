@@ -44,12 +44,16 @@ for (const body of ["Content-Length: 5", "Transfer-Encoding: chunked"]) {
   });
 }
 
-for (const port of ["monitoringUrl", "websocketUrl"] as const)
-  test(`unfinished heads of requests to the ${port} have a bound for all together`, async (t) => {
+for (const [port, what, end] of [
+  ["monitoringUrl", "head", ""],
+  ["websocketUrl", "head", ""],
+  ["monitoringUrl", "body", "Content-Length: 9\r\n\r\n"],
+] as const)
+  test(`requests to the ${port} whose ${what} never ends have a bound for all together`, async (t) => {
     const websocket = { host: "127.0.0.1", port: -1, noTls: true, handshakeTimeout: 600_000 };
     const { server, log } = await start(t, { http: "127.0.0.1:-1", websocket });
     // About a megabyte each, as they are weighed.
-    const head = `GET / HTTP/1.1\r\n${"a: b\r\n".repeat(10_000)}`;
+    const head = `GET / HTTP/1.1\r\nHost: x\r\n${"a: b\r\n".repeat(10_000)}${end}`;
     for (let i = 0; i < 50; i++) {
       const socket = connect(Number(new URL(server[port] ?? "").port), "127.0.0.1");
       t.after(() => socket.destroy());
@@ -60,3 +64,14 @@ for (const port of ["monitoringUrl", "websocketUrl"] as const)
     }
     await logged(log, /reached http_headers/);
   });
+
+test("a connection that asks the monitor again and again does not grow heavy", async (t) => {
+  const { server, log } = await start(t, { http: "127.0.0.1:-1" });
+  const socket = connect(Number(new URL(server.monitoringUrl ?? "").port), "127.0.0.1");
+  t.after(() => socket.destroy());
+  for (let i = 0; i < 50; i++) {
+    socket.write(`HEAD /healthz HTTP/1.1\r\nHost: x\r\n${"a: b\r\n".repeat(10_000)}\r\n`);
+    await once(socket, "data");
+    assert.doesNotMatch(log.join(), /http_headers/);
+  }
+});
