@@ -186,6 +186,12 @@ const RELOADS: readonly [name: string, next: string, code: number, err: RegExp][
   ],
   ["the new file is wrong", "port: 1\nwibble: 1", 1, /^nats-server: next\.conf:2:1: unknown field/],
   ["a reload would fail", 'port: 1\nclient_advertise: "a:b:c"', 1, /invalid ClientAdvertise value/],
+  [
+    "a password is not shown",
+    'port: 1\nclient_advertise: "nats://u:p w@h:1"',
+    1,
+    /^[^w]*u:xxxxx@h[^w]*$/,
+  ],
   ["no server would start with it", "max_pending: 1", 1, /cannot be higher than max_pending/],
 ];
 

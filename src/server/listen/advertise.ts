@@ -1,5 +1,6 @@
 /** What a server tells others to dial instead of where it listens: `host[:port]`. */
 import type { Options } from "../../config/index.ts";
+import { redactedUrl } from "../../core/index.ts";
 import { StartError } from "../start-error.ts";
 
 export interface Advertised {
@@ -29,24 +30,23 @@ export function parseAdvertise(text: string, defaultPort: number): Advertised | 
 /** Throws a StartError where one of the advertised addresses is none. */
 export function checkAdvertised({ clientAdvertise, leafnodes, websocket, cluster }: Options): void {
   const fault = (text: string | null, inUse: boolean): string => {
-    const parsed = text === null || text === "" || !inUse ? "" : parseAdvertise(text, 0);
-    return typeof parsed === "string" ? parsed : "";
+    return text === null || text === "" || !inUse ? "" : faultOf(text);
   };
   const ofWebsocket = fault(websocket?.advertise ?? null, (websocket?.port ?? 0) !== 0);
   if (ofWebsocket !== "") throw bad(`Unable to get websocket connect URLs: ${ofWebsocket}`);
   const ofLeaves = fault(leafnodes.advertise, leafnodes.port !== 0);
   if (ofLeaves !== "") {
-    const value = `LeafNode.Advertise value of ${leafnodes.advertise ?? ""}`;
+    const value = `LeafNode.Advertise value of ${shown(leafnodes.advertise)}`;
     throw bad(`Error setting leafnode INFO with ${value}, err=${ofLeaves}`);
   }
   const ofRoutes = fault(cluster?.advertise ?? null, (cluster?.port ?? 0) !== 0);
   if (ofRoutes !== "") {
-    const value = `Cluster.Advertise value of ${cluster?.advertise ?? ""}`;
+    const value = `Cluster.Advertise value of ${shown(cluster?.advertise ?? null)}`;
     throw bad(`Error setting route INFO with ${value}, err=${ofRoutes}`);
   }
   const ofClients = fault(clientAdvertise, true);
   if (ofClients !== "") {
-    const value = `ClientAdvertise value of ${clientAdvertise ?? ""}`;
+    const value = `ClientAdvertise value of ${shown(clientAdvertise)}`;
     throw bad(`Error setting server INFO with ${value}, err=${ofClients}`);
   }
 }
@@ -54,9 +54,21 @@ export function checkAdvertised({ clientAdvertise, leafnodes, websocket, cluster
 /** The same for a reload, where only the clients' may change. */
 export function checkReloadedAdvertise({ clientAdvertise }: Options): void {
   if (clientAdvertise === null || clientAdvertise === "") return;
-  const parsed = parseAdvertise(clientAdvertise, 0);
-  if (typeof parsed !== "string") return;
-  throw bad(`invalid ClientAdvertise value of ${clientAdvertise}, err=${parsed}`);
+  const fault = faultOf(clientAdvertise);
+  if (fault === "") return;
+  throw bad(`invalid ClientAdvertise value of ${shown(clientAdvertise)}, err=${fault}`);
+}
+
+/** What is wrong with an address; "" = nothing. */
+function faultOf(address: string): string {
+  const parsed = parseAdvertise(address, 0);
+  if (typeof parsed !== "string") return "";
+  return address.includes("@") ? `address ${shown(address)}: not a host and a port` : parsed;
+}
+
+/** Somebody may have written a whole URL there. */
+function shown(address: string | null): string {
+  return redactedUrl(address ?? "");
 }
 
 function bad(text: string): StartError {
