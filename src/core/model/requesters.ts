@@ -8,6 +8,14 @@ import { type Place, Queue } from "./queue.ts";
 /** The part that gives way in one go, and how many requests at most. */
 const STEP = 1 / 16;
 const STEP_MOST = 512;
+/** Parts of a heavy user's weight, and of its heavy links'. All links of the heavy users go before any of a lighter one. */
+const ROUNDS = [
+  [1, 1],
+  [1, 1 / 4],
+  [1, 0],
+  [1 / 4, 0],
+  [1 / 16, 0],
+] as const;
 
 /** One login of a link. */
 export interface Asker {
@@ -80,11 +88,11 @@ export class Requesters<T> {
     // Looking at all must be worth it: where the heaviest have few requests, the next ones give way too.
     const least = Math.min(STEP_MOST, Math.floor(this.#all.size * STEP));
     let given = 0;
-    for (let part = 1; part === 1 || (given < least && part >= STEP); part /= 2) {
+    for (const [ofUsers, ofLinks] of ROUNDS) {
       for (const own of this.#all.values()) {
         const { user } = own.asker;
-        if ((users.get(user)?.weight ?? 0) < heavyUser * part) continue;
-        if (own.weight < (heavyLinks.get(user) ?? Infinity) * part) continue;
+        if ((users.get(user)?.weight ?? 0) < heavyUser * ofUsers) continue;
+        if (own.weight < (heavyLinks.get(user) ?? Infinity) * ofLinks) continue;
         const half = own.weight / 2;
         while (own.weight > half) {
           const { oldest } = own.requests;
@@ -92,6 +100,7 @@ export class Requesters<T> {
           giveUp(oldest);
         }
       }
+      if (given >= least) return;
     }
   }
 }

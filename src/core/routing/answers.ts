@@ -44,6 +44,7 @@ export function mayAnswer(engine: RoutingHost, link: Link, subject: Latin1): boo
     link.replies?.delete(subject);
     return false;
   }
-  tracked.count++;
+  // What is answered makes room: it would push out a slow request that is older.
+  if (++tracked.count === rule.max) link.replies?.delete(subject);
   return true;
 }

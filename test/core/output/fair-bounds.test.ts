@@ -12,7 +12,7 @@ import { CacheBudget } from "../../../src/core/subject/cache-budget.ts";
 import { TrackedReplies } from "../../../src/core/model/tracked-replies.ts";
 import type { Asker } from "../../../src/core/model/requesters.ts";
 import { awaitedOf } from "../../../src/core/sharing/responses.ts";
-import { Rig } from "../rig.ts";
+import { PLACE, Rig } from "../rig.ts";
 import { looksOf } from "../../../src/testing/index.ts";
 
 /** Links of one user. */
@@ -287,4 +287,40 @@ test("thousands of requesters are not all looked at for every few requests", () 
   for (let i = 0; share.used < 3_990_000; i++) ask(`${i}`.padEnd(1000, "x"), { user: "u" });
   for (let i = 0; i < 5000; i++) ask(`flood.${i}`, asker(0));
   assert.ok(share.evictions > 0 && share.evictions < 60, `${share.evictions} times`);
+});
+
+test("thousands of small links of a heavy user give way before a lighter user does", () => {
+  const share = new CacheBudget(
+    () => 8_000_000,
+    () => {},
+  ).share("A");
+  const replies = new TrackedReplies(share);
+  const flood = (name: string, from: Asker): void =>
+    replies.add(utf8ToLatin1(name.padEnd(4000, "x")), from, 0);
+  for (let i = 0; i < 1000; i++) replies.add(utf8ToLatin1(`honest.${i}`), asker(0), 0);
+  for (let i = 0; i < 800; i++) flood(`${i}`, { user: "other" });
+  for (let link = 0; link < 12; link++) {
+    const from = { user: "other" };
+    for (let i = 0; i < 100; i++) flood(`${link}.${i}`, from);
+  }
+  assert.ok(share.evictions > 0 && replies.get(utf8ToLatin1("honest.0")) !== undefined);
+});
+
+test("requests that are answered under allow_responses push out none that is open", () => {
+  const rules = { allow: null, deny: [] };
+  const permissions = { publish: rules, subscribe: rules, responses: { max: 1, expires: 120_000 } };
+  const users = { service: { account: "A", permissions }, asking: { account: "A" } };
+  const rig = new Rig({ maxCacheSize: 200_000 }, {}, users);
+  const [service, asking] = ["service", "asking"].map((user) => {
+    const link = rig.engine.open("client", PLACE, rig.now);
+    rig.send(link, `CONNECT {"user":"${user}"}\r\nSUB ${user} 1\r\n`);
+    return link;
+  }) as [Link, Link];
+  rig.send(asking, "PUB service asking 0\r\n\r\n");
+  for (let i = 0; i < 1000; i++) {
+    rig.send(asking, `PUB service quick.${i} 0\r\n\r\n`);
+    rig.send(service, `PUB quick.${i} 0\r\n\r\n`);
+  }
+  rig.send(service, "PUB asking 4\r\nslow\r\n");
+  assert.match(rig.textOf(asking.id), /slow/);
 });
