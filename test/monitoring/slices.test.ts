@@ -1,7 +1,8 @@
 /** Whatever grows with the number of subscriptions or connections is work in small steps, also in endpoints to come. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { latin1Bytes, utf8ToLatin1 } from "../../src/core/index.ts";
+import { each } from "../../src/core/contract/work.ts";
+import { latin1Bytes, Sublist, utf8ToLatin1 } from "../../src/core/index.ts";
 import { ENDPOINT_PATHS, SERVICE_NAMES, serviceData } from "../../src/monitoring/index.ts";
 import { encoded, type Question } from "../../src/server/slices.ts";
 import { SystemBus, type SystemBusHost } from "../../src/server/system/bus.ts";
@@ -90,3 +91,14 @@ test("no request on the system account looks at much at once, whoever asks", () 
     }
   }
 });
+
+for (const [what, subject] of [
+  ["deep", `${"a.".repeat(2000)}*`],
+  ["long", "a".repeat(60_000)],
+] as const)
+  test(`a step looks at few subscriptions where they are ${what}`, () => {
+    const list = new Sublist<number>();
+    for (let i = 0; i < 60; i++) list.insert(utf8ToLatin1(`${i}.${subject}`), i);
+    const steps = [...each(list, () => {})].length;
+    assert.ok(steps >= 15, `${steps} steps`);
+  });

@@ -40,10 +40,13 @@ export function latin1(bytes: Uint8Array, start: number, end: number): Latin1 {
 /** The last text whose hash was asked for, or that was made of bytes: mostly the next one to be asked about. */
 let hashedText = "";
 let hashOfText = 0;
+/** Reading 64 characters takes about as long as a step of other work. */
+const CHARS_A_STEP_LOG = 6;
 const HASH_PRIME = 16777619;
 
 /** For tables that bound what texts with equal hashes cost: strangers can make them. */
 export function hashText(text: string): number {
+  effort.steps += text.length >> CHARS_A_STEP_LOG;
   if (text !== hashedText) {
     let hash = text.length;
     for (let i = 0; i < text.length; i++) hash = Math.imul(hash ^ text.charCodeAt(i), HASH_PRIME);
@@ -132,6 +135,7 @@ export function latin1ToUtf8(text: Latin1): string {
 
 /** The same with a text of the caller's for each byte that belongs to no character. */
 export function decodeUtf8(text: Latin1, malformed: string): string {
+  effort.steps += text.length >> CHARS_A_STEP_LOG;
   let plain = true;
   for (let i = 0; i < text.length && plain; i++) plain = text.charCodeAt(i) < 128;
   if (plain) return text;

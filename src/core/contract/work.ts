@@ -32,14 +32,16 @@ export function* atOnce<T>(make: () => T): Work<T> {
 /** Whether `test` holds of one of the items; those behind it are not looked at. */
 export function* some<T>(items: Iterable<T>, test: (item: T) => boolean): Work<boolean> {
   let left = STEP;
+  let before = effort.steps;
   for (const item of items) {
-    const before = effort.steps;
     if (test(item)) return true;
-    // One subscription may have thousands of shadows, or of tokens.
+    // One subscription may have thousands of shadows or tokens, and finding it may have cost as much.
     left -= 1 + Math.floor((Math.max(0, effort.steps - before) * STEP) / MUCH_EFFORT);
-    if (left > 0) continue;
-    left = STEP;
-    yield;
+    if (left <= 0) {
+      left = STEP;
+      yield;
+    }
+    before = effort.steps;
   }
   return false;
 }

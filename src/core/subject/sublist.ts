@@ -122,6 +122,14 @@ class TrieNode<T> extends Values<T> {
     );
   }
 
+  /** Its child with its token, if it has one and nothing else. */
+  get soleChild(): [string, TrieNode<T>] | null {
+    const { only, partial } = this;
+    if (this.size > 0 || this.next !== null || this.full !== null) return null;
+    if (only === null) return partial === null ? null : ["*", partial];
+    return partial === null ? [this.token, only] : null;
+  }
+
   get hasLiterals(): boolean {
     return this.only !== null || this.next !== null;
   }
@@ -391,8 +399,15 @@ function* walk<T>(root: TrieNode<T>): IterableIterator<[string, T]> {
       open.pop();
       continue;
     }
-    const [token, node] = next.value;
-    const subject = last.prefix + token;
+    let [token, node] = next.value;
+    let subject = last.prefix + token;
+    // Thousands of tokens may follow each other without a branch: those need no place to go on from.
+    for (let sole = node.soleChild; sole !== null; sole = node.soleChild) {
+      [token, node] = sole;
+      subject += `.${token}`;
+      effort.steps++;
+    }
+    effort.steps++;
     for (const value of node.stable) yield [subject, value];
     open.push({ prefix: `${subject}.`, nodes: childrenOf(node) });
   }
