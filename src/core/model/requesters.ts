@@ -43,12 +43,15 @@ export interface Claim<T> {
 export class Requesters<T> {
   /** Bytes of all requests. */
   weight = 0;
+  /** Those without a request stay until they are the majority: V8 is slow with a key that comes and goes (`long-text-map.ts`). */
   readonly #all = new Map<Asker, Requester<T>>();
+  #idle = 0;
 
   /** Returns what `remove` takes, once. */
   add(from: Asker, request: T, weight: number): Claim<T> {
     let by = this.#all.get(from);
     if (by === undefined) this.#all.set(from, (by = new Requester(from)));
+    else if (by.requests.isEmpty) this.#idle--;
     const claim = { by, place: by.requests.add(request), weight: 0 };
     this.grew(claim, weight);
     return claim;
@@ -65,7 +68,13 @@ export class Requesters<T> {
     const { by, place } = claim;
     this.grew(claim, -claim.weight);
     by.requests.remove(place);
-    if (by.requests.isEmpty) this.#all.delete(by.asker);
+    if (by.requests.isEmpty && ++this.#idle * 2 > this.#all.size) this.#sweep();
+  }
+
+  #sweep(): void {
+    for (const { asker, requests } of this.#all.values())
+      if (requests.isEmpty) this.#all.delete(asker);
+    this.#idle = 0;
   }
 
   /**
@@ -75,6 +84,7 @@ export class Requesters<T> {
    * Shares are those of users first, and then of a user's links: connecting again gains nothing. All who have gone are one user.
    */
   makeRoom(giveUp: (request: T) => void): void {
+    if (this.#idle > 0) this.#sweep();
     const users = new Map<string | null, { weight: number; links: number[] }>();
     for (const [{ user }, { weight }] of this.#all) {
       let sum = users.get(user);

@@ -6,16 +6,18 @@
 import type { Latin1 } from "../bytes/ascii.ts";
 import type { Millis } from "../contract/contract.ts";
 import type { Ageing, CacheShare } from "../subject/cache-budget.ts";
+import { type Place, Queue } from "./queue.ts";
 import { type Asker, type Claim, Requesters } from "./requesters.ts";
 import { LongTextMap } from "../subject/long-text-map.ts";
 
 /** A reply without its subject. */
-const REPLY_BYTES = 290;
+const REPLY_BYTES = 350;
 
 export interface TrackedReply {
   count: number;
   readonly at: Millis;
   readonly claim: Claim<Kept>;
+  readonly place: Place<Latin1>;
 }
 
 interface Kept {
@@ -49,6 +51,7 @@ export class TrackedReplies {
   readonly #share: CacheShare;
   readonly #ledger: Ledger;
   readonly #replies = new LongTextMap<TrackedReply>();
+  #byAge = new Queue<Latin1>();
 
   constructor(share: CacheShare) {
     this.#share = share;
@@ -68,9 +71,18 @@ export class TrackedReplies {
     this.delete(reply);
     const weight = REPLY_BYTES + reply.length;
     const claim = this.#ledger.requesters.add(from, { by: this, reply }, weight);
-    this.#replies.set(reply, { count: 0, at: now, claim });
+    this.#replies.set(reply, { count: 0, at: now, claim, place: this.#byAge.add(reply) });
     this.weight += weight;
     this.#share.grew(this.#ledger, weight);
+  }
+
+  /** Forgets a few of those that came before `time`: more than one request adds. */
+  expire(time: Millis): void {
+    for (let left = 2; left > 0; left--) {
+      const { oldest } = this.#byAge;
+      if (oldest === undefined || (this.get(oldest)?.at ?? time) >= time) return;
+      this.delete(oldest);
+    }
   }
 
   delete(reply: Latin1): void {
@@ -83,6 +95,7 @@ export class TrackedReplies {
     const { weight } = this;
     for (const { claim } of this.#replies.values()) this.#ledger.requesters.remove(claim);
     this.#replies.clear();
+    this.#byAge = new Queue();
     this.weight = 0;
     if (weight > 0) this.#share.shrank(this.#ledger, weight);
   }
@@ -92,6 +105,7 @@ export class TrackedReplies {
     const tracked = this.#replies.get(reply);
     if (tracked === undefined) return 0;
     this.#replies.delete(reply);
+    this.#byAge.remove(tracked.place);
     const { weight } = tracked.claim;
     this.#ledger.requesters.remove(tracked.claim);
     this.weight -= weight;

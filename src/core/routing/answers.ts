@@ -14,6 +14,8 @@ export function trackReply(engine: RoutingHost, link: Link, reply: Latin1): void
   // Whoever asks chooses the reply: an answer may not be a request to JetStream.
   if (isJetStreamRequest(permittedAs(reply))) return;
   link.replies ??= new TrackedReplies(link.account.caches);
+  const expires = link.permissions?.source.responses?.expires ?? -1;
+  if (expires >= 0) link.replies.expire(engine.now - expires);
   link.replies.add(reply, askerOf(engine.output.current), engine.now);
 }
 

@@ -10,7 +10,7 @@ import {
 } from "../../../src/core/index.ts";
 import { CacheBudget } from "../../../src/core/subject/cache-budget.ts";
 import { TrackedReplies } from "../../../src/core/model/tracked-replies.ts";
-import type { Asker } from "../../../src/core/model/requesters.ts";
+import { type Asker, Requesters } from "../../../src/core/model/requesters.ts";
 import { awaitedOf } from "../../../src/core/sharing/responses.ts";
 import { PLACE, Rig } from "../rig.ts";
 import { looksOf } from "../../../src/testing/index.ts";
@@ -323,4 +323,30 @@ test("requests that are answered under allow_responses push out none that is ope
   }
   rig.send(service, "PUB asking 4\r\nslow\r\n");
   assert.match(rig.textOf(asking.id), /slow/);
+});
+
+test("a requester that comes and goes beside thousands leaves no trail of deleted entries", (t) => {
+  const requesters = new Requesters<number>();
+  for (let i = 0; i < 5000; i++) requesters.add({ user: null }, i, 1);
+  const { mock } = t.mock.method(Map.prototype, "delete");
+  for (let i = 0; i < 5000; i++) requesters.remove(requesters.add(asker(0), i, 1));
+  assert.equal(mock.callCount(), 0);
+  // Those that do not come back go in the end.
+  for (let i = 0; i < 6000; i++) requesters.remove(requesters.add({ user: "once" }, i, 1));
+  assert.ok(mock.callCount() >= 5000);
+});
+
+test("requests that have expired under allow_responses make room for new ones", () => {
+  const rules = { allow: null, deny: [] };
+  const permissions = { publish: rules, subscribe: rules, responses: { max: 1, expires: 50 } };
+  const users = { service: { account: "A", permissions }, asking: { account: "A" } };
+  const rig = new Rig({}, {}, users);
+  const [service, asking] = [0, 1].map(() => rig.engine.open("client", PLACE, rig.now)) as [
+    Link,
+    Link,
+  ];
+  rig.send(service, 'CONNECT {"user":"service"}\r\nSUB service 1\r\n');
+  rig.send(asking, 'CONNECT {"user":"asking"}\r\n');
+  for (let i = 0; i < 1000; i++, rig.now++) rig.send(asking, `PUB service box.${i} 0\r\n\r\n`);
+  assert.equal(service.replies?.size, 51);
 });
