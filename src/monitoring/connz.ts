@@ -176,8 +176,7 @@ function* openLinks(engine: Engine, name: string, filter: Latin1): Work<Link[]> 
   // The account knows by itself who has subscribed to a subject without wildcards.
   if (isValidLiteral(filter)) {
     const subscribers = new Set<Link>();
-    for (const { values } of account.sublist.buckets(filter))
-      yield* each(values, ({ link }) => subscribers.add(link));
+    yield* account.sublist.eachMatching(filter, ({ link }) => subscribers.add(link));
     return yield* gather(all, (link) => (subscribers.has(link) ? link : undefined));
   }
   for (const link of all) {

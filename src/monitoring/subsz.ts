@@ -96,15 +96,13 @@ export function* sublistStats(state: MonitorState, accounts: Iterable<Account>):
 /** All, or those that match `test`; in one order for all pages. */
 function* subscriptions(accounts: readonly Account[], test: Latin1): Work<Subscription[]> {
   const found: Subscription[] = [];
+  const list = (sub: Subscription): void => {
+    // As in nats-server: what leaf links announced is counted above, but not listed.
+    if (sub.link.kind !== KIND_LEAF) found.push(sub);
+  };
   for (const { sublist } of accounts) {
     yield;
-    const tables = test === "" ? [sublist] : sublist.buckets(test).map(({ values }) => values);
-    for (const subs of tables) {
-      yield* each(subs, (sub) => {
-        // As in nats-server: what leaf links announced is counted above, but not listed.
-        if (sub.link.kind !== KIND_LEAF) found.push(sub);
-      });
-    }
+    yield* test === "" ? each(sublist, list) : sublist.eachMatching(test, list);
   }
   return yield* sorted(found, compareSubscriptions);
 }

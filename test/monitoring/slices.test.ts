@@ -7,7 +7,7 @@ import { ENDPOINT_PATHS, SERVICE_NAMES, serviceData } from "../../src/monitoring
 import { encoded, type Question } from "../../src/server/slices.ts";
 import { SystemBus, type SystemBusHost } from "../../src/server/system/bus.ts";
 import { SystemServices } from "../../src/server/system/services.ts";
-import { crowded } from "./crowded.ts";
+import { CROWDED_SUBJECT, crowded } from "./crowded.ts";
 import { looksOf, stepsOf } from "../../src/testing/index.ts";
 
 /** Of one step: 64 things, or 256 as text, each with what belongs to it. */
@@ -19,6 +19,7 @@ const QUERIES = [
   "subs=1",
   "subs=1&limit=100000",
   "subs=1&test=many.7",
+  `subs=1&acc=A&test=${CROWDED_SUBJECT}&subject=${CROWDED_SUBJECT}`,
   "subs=detail",
   "subs=detail&limit=100000",
   "subs=1&acc=A&limit=100000&auth=1&unused=1&subject=many.7",

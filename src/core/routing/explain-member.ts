@@ -7,7 +7,7 @@ import type { RouteOptions } from "../contract/options.ts";
 import type { Account } from "../model/account.ts";
 import type { Member } from "../model/members.ts";
 import { NO_CLUSTER } from "../model/member-interest.ts";
-import { each, gather, type Work } from "../contract/work.ts";
+import { gather, type Work } from "../contract/work.ts";
 import type { Link, Subscription } from "../model/link.ts";
 import { isSubset } from "../subject/subject.ts";
 import type { Reason } from "./explain-rules.ts";
@@ -42,11 +42,9 @@ function* explainOut(account: Account, subject: Latin1, member: Member, link: Li
     return stopped("export", `cluster { permissions { export } } forbids ${goQuote(subject)}`);
   }
   const there: Subscription[] = [];
-  for (const { values } of account.sublist.buckets(subject)) {
-    yield* each(values, (sub) => {
-      if (sub.link.route?.remoteId === member.id) there.push(sub);
-    });
-  }
+  yield* account.sublist.eachMatching(subject, (sub) => {
+    if (sub.link.route?.remoteId === member.id) there.push(sub);
+  });
   if (there.length === 0) {
     const what = `no client or leaf node there has asked for ${goQuote(subject)}`;
     return stopped("no-interest", `${quoteText(member.name)}: ${what}`);

@@ -29,8 +29,7 @@ export interface LinkExplanation {
 /** One entry for each leaf link of the account. `subject` is a literal, as latin1 text. */
 export function* explain(account: Account, subject: Latin1): Work<readonly LinkExplanation[]> {
   const matching: Subscription[] = [];
-  for (const { values } of account.sublist.buckets(subject))
-    yield* each(values, (sub) => matching.push(sub));
+  yield* account.sublist.eachMatching(subject, (sub) => matching.push(sub));
   const entries = yield* gather(account.interest.entries(), (entry) =>
     !entry.isLds && isSubset(subject, entry.subject) ? entry : undefined,
   );

@@ -15,6 +15,7 @@
  */
 import { latin1, type Latin1, latin1Bytes } from "../bytes/ascii.ts";
 import { effort } from "../contract/effort.ts";
+import { each, type Work } from "../contract/work.ts";
 import { hasEmptyToken, hasWildcard } from "./subject.ts";
 import { TextMap } from "./text-map.ts";
 
@@ -305,7 +306,32 @@ export class Sublist<T> {
     return found;
   }
 
-  /** The same as they lie there, none of them empty: what it costs does not grow with the number of values. */
+  /** The same in steps, for monitoring: a hundred thousand patterns may match one subject, or nearly. */
+  *eachMatching(subject: Latin1, visit: (value: T) => void): Work {
+    if (hasEmptyToken(subject)) return;
+    yield* each(this.#matching(subject), (value) => {
+      if (value !== null) visit(value);
+    });
+  }
+
+  /** Null for each node on the way. */
+  *#matching(subject: Latin1): Generator<T | null> {
+    const tokens = subject.split(".");
+    const open: [TrieNode<T> | null, number][] = [[this.#root, 0]];
+    for (let next = open.pop(); next !== undefined; next = open.pop()) {
+      const [node, depth] = next;
+      if (node === null) continue;
+      yield null;
+      const token = tokens[depth];
+      yield* (token === undefined ? node : node.full)?.stable ?? [];
+      if (token !== undefined)
+        open.push([node.literal(token), depth + 1], [node.partial, depth + 1]);
+    }
+    const literal = this.#literals.get(subject);
+    if (literal !== undefined) yield* literal instanceof Values ? literal.stable : [literal];
+  }
+
+  /** What `match` finds, as it lies there, in buckets that are not empty: what it costs does not grow with the number of values. */
   buckets(subject: Latin1): Bucket<T>[] {
     this.matches++;
     // As in nats-server's tokenizer for publishing.

@@ -5,7 +5,6 @@
 import {
   asyncInfo,
   atOnce,
-  each,
   KIND_CLIENT,
   KIND_LEAF,
   latin1,
@@ -297,11 +296,9 @@ export class SystemServices {
 function* countSubscribers(account: Account, subject: Latin1, queue: Latin1): Work<number> {
   let count = 0;
   if (subject === "") return count;
-  for (const { values } of account.sublist.buckets(subject)) {
-    yield* each(values, (sub) => {
-      if (sub.link.kind === KIND_CLIENT && (queue === "" || sub.queue === queue)) count++;
-    });
-  }
+  yield* account.sublist.eachMatching(subject, (sub) => {
+    if (sub.link.kind === KIND_CLIENT && (queue === "" || sub.queue === queue)) count++;
+  });
   return count;
 }
 

@@ -184,3 +184,19 @@ test("isSubset says of all short patterns what comparing their tokens says", () 
       if (isSubset(narrow, wide) !== areTokensWithin(narrow.split("."), wide.split(".")))
         assert.fail(`${narrow} within ${wide}`);
 });
+
+test("in steps it finds what it finds at once", () => {
+  const longer = (some: string[], tokens: string[]): string[] =>
+    some.flatMap((one) => tokens.map((token) => `${one}.${token}`));
+  const first = ["a", "ü", "*"];
+  const two = longer(first, first);
+  const patterns = [">", ...first, ...two, ...longer([...first, ...two], [">", ...first])];
+  const list = new Sublist<number>();
+  for (const [i, pattern] of patterns.entries()) list.insert(utf8ToLatin1(pattern), i);
+  for (const subject of ["a", "b", "a.ü", "a..ü", "ü.b.a", "a.a.a.a"].map(utf8ToLatin1)) {
+    const found: number[] = [];
+    Array.from(list.eachMatching(subject, (value) => found.push(value)));
+    const inOrder = (values: number[]): number[] => values.toSorted((a, b) => a - b);
+    assert.deepEqual(inOrder(found), inOrder(list.match(subject, [])), subject);
+  }
+});
