@@ -11,23 +11,31 @@ import { type Asker, type Claim, Requesters } from "./requesters.ts";
 import { LongTextMap } from "../subject/long-text-map.ts";
 
 /** A reply without its subject. */
-const REPLY_BYTES = 350;
+const REPLY_BYTES = 380;
+const EXPIRE_AT_ONCE = 512;
 
 export interface TrackedReply {
   count: number;
   readonly at: Millis;
   readonly claim: Claim<Kept>;
-  readonly place: Place<Latin1>;
+  /** Among all that may be answered equally long; null: for ever. */
+  readonly place: Place<Kept> | null;
 }
 
 interface Kept {
   readonly by: TrackedReplies;
   readonly reply: Latin1;
+  readonly at: Millis;
+  readonly lifetime: Millis;
 }
 
 /** Who asked for the replies of all links of one account: a flood that is spread over many responders is still one flood. */
 class Ledger implements Ageing {
   readonly requesters = new Requesters<Kept>();
+  /** By how long they may be answered, the oldest first. */
+  readonly #expiring = new Map<Millis, Queue<Kept>>();
+  /** When the last request came. */
+  #now: Millis = 0;
 
   get weight(): number {
     return this.requesters.weight;
@@ -37,10 +45,41 @@ class Ledger implements Ageing {
     return this.weight / 2;
   }
 
+  /** What has expired goes before anything that may still be answered. */
   age(): number {
     const before = this.weight;
-    this.requesters.makeRoom(({ by, reply }) => by.forget(reply));
+    let left = EXPIRE_AT_ONCE;
+    for (const lifetime of this.#expiring.keys()) left -= this.expire(lifetime, left);
+    if (left === EXPIRE_AT_ONCE) this.requesters.makeRoom(({ by, reply }) => by.forget(reply));
     return before - this.weight;
+  }
+
+  enter(kept: Kept): Place<Kept> | null {
+    this.#now = kept.at;
+    if (kept.lifetime < 0) return null;
+    let queue = this.#expiring.get(kept.lifetime);
+    if (queue === undefined) this.#expiring.set(kept.lifetime, (queue = new Queue()));
+    return queue.add(kept);
+  }
+
+  leave({ claim, place }: TrackedReply): void {
+    this.requesters.remove(claim);
+    if (place === null) return;
+    const queue = this.#expiring.get(place.item.lifetime);
+    queue?.remove(place);
+    if (queue?.isEmpty === true) this.#expiring.delete(place.item.lifetime);
+  }
+
+  /** Forgets at most so many that are older than their `lifetime`; returns how many. */
+  expire(lifetime: Millis, most: number): number {
+    const queue = this.#expiring.get(lifetime);
+    let count = 0;
+    for (; count < most; count++) {
+      const oldest = queue?.oldest;
+      if (oldest === undefined || this.#now - oldest.at <= lifetime) break;
+      oldest.by.forget(oldest.reply);
+    }
+    return count;
   }
 }
 
@@ -51,7 +90,6 @@ export class TrackedReplies {
   readonly #share: CacheShare;
   readonly #ledger: Ledger;
   readonly #replies = new LongTextMap<TrackedReply>();
-  #byAge = new Queue<Latin1>();
 
   constructor(share: CacheShare) {
     this.#share = share;
@@ -67,22 +105,20 @@ export class TrackedReplies {
     return this.#replies.get(reply);
   }
 
-  add(reply: Latin1, from: Asker, now: Millis): void {
+  /** `lifetime`: for how long it may be answered; negative = for ever. */
+  add(reply: Latin1, from: Asker, now: Millis, lifetime: Millis = -1): void {
     this.delete(reply);
+    const ledger = this.#ledger;
+    const before = ledger.weight;
     const weight = REPLY_BYTES + reply.length;
-    const claim = this.#ledger.requesters.add(from, { by: this, reply }, weight);
-    this.#replies.set(reply, { count: 0, at: now, claim, place: this.#byAge.add(reply) });
+    const kept = { by: this, reply, at: now, lifetime };
+    const place = ledger.enter(kept);
+    // More go than come.
+    if (ledger.expire(lifetime, 2) > 0) this.#share.shrank(ledger, before - ledger.weight);
+    const claim = ledger.requesters.add(from, kept, weight);
+    this.#replies.set(reply, { count: 0, at: now, claim, place });
     this.weight += weight;
-    this.#share.grew(this.#ledger, weight);
-  }
-
-  /** Forgets a few of those that came before `time`: more than one request adds. */
-  expire(time: Millis): void {
-    for (let left = 2; left > 0; left--) {
-      const { oldest } = this.#byAge;
-      if (oldest === undefined || (this.get(oldest)?.at ?? time) >= time) return;
-      this.delete(oldest);
-    }
+    this.#share.grew(ledger, weight);
   }
 
   delete(reply: Latin1): void {
@@ -93,9 +129,8 @@ export class TrackedReplies {
   /** The link has closed, or is another user now. */
   clear(): void {
     const { weight } = this;
-    for (const { claim } of this.#replies.values()) this.#ledger.requesters.remove(claim);
+    for (const tracked of this.#replies.values()) this.#ledger.leave(tracked);
     this.#replies.clear();
-    this.#byAge = new Queue();
     this.weight = 0;
     if (weight > 0) this.#share.shrank(this.#ledger, weight);
   }
@@ -105,9 +140,8 @@ export class TrackedReplies {
     const tracked = this.#replies.get(reply);
     if (tracked === undefined) return 0;
     this.#replies.delete(reply);
-    this.#byAge.remove(tracked.place);
     const { weight } = tracked.claim;
-    this.#ledger.requesters.remove(tracked.claim);
+    this.#ledger.leave(tracked);
     this.weight -= weight;
     return weight;
   }

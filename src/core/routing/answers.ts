@@ -15,8 +15,7 @@ export function trackReply(engine: RoutingHost, link: Link, reply: Latin1): void
   if (isJetStreamRequest(permittedAs(reply))) return;
   link.replies ??= new TrackedReplies(link.account.caches);
   const expires = link.permissions?.source.responses?.expires ?? -1;
-  if (expires >= 0) link.replies.expire(engine.now - expires);
-  link.replies.add(reply, askerOf(engine.output.current), engine.now);
+  link.replies.add(reply, askerOf(engine.output.current), engine.now, expires);
 }
 
 /**

@@ -350,3 +350,18 @@ test("requests that have expired under allow_responses make room for new ones", 
   for (let i = 0; i < 1000; i++, rig.now++) rig.send(asking, `PUB service box.${i} 0\r\n\r\n`);
   assert.equal(service.replies?.size, 51);
 });
+
+test("what has expired at responders that are asked no more goes before an open request", () => {
+  const budget = new CacheBudget(
+    () => 1_000_000,
+    () => {},
+  );
+  const slow = new TrackedReplies(budget.share("A"));
+  slow.add(utf8ToLatin1("slow"), asker(0), 0, 120_000);
+  for (let turn = 0; turn < 50; turn++) {
+    const quiet = new TrackedReplies(budget.share("A"));
+    for (let i = 0; i < 200; i++) quiet.add(utf8ToLatin1(`${i}`), asker(0), turn * 200, 50 + turn);
+  }
+  assert.equal(slow.size, 1);
+  assert.ok(budget.share("A").evictions > 0 && budget.used <= 500_000);
+});
