@@ -4,7 +4,6 @@ import {
   each,
   gather,
   isValidLiteral,
-  KIND_LEAF,
   type Latin1,
   latin1ToUtf8,
   sorted,
@@ -97,8 +96,8 @@ export function* sublistStats(state: MonitorState, accounts: Iterable<Account>):
 function* subscriptions(accounts: readonly Account[], test: Latin1): Work<Subscription[]> {
   const found: Subscription[] = [];
   const list = (sub: Subscription): void => {
-    // As in nats-server: what leaf links announced is counted above, but not listed.
-    if (sub.link.kind !== KIND_LEAF) found.push(sub);
+    // As in nats-server: what other servers announced is counted above, but not listed.
+    if (!sub.link.kind.isServer) found.push(sub);
   };
   for (const { sublist } of accounts) {
     yield;

@@ -7,11 +7,11 @@ import type { RouteOptions } from "../contract/options.ts";
 import type { Account } from "../model/account.ts";
 import type { Member } from "../model/members.ts";
 import { NO_CLUSTER } from "../model/member-interest.ts";
-import { gather, type Work } from "../contract/work.ts";
-import type { Link, Subscription } from "../model/link.ts";
+import { gather, some, type Work } from "../contract/work.ts";
+import type { Link } from "../model/link.ts";
 import { isSubset } from "../subject/subject.ts";
 import type { Reason } from "./explain-rules.ts";
-import type { Verdict } from "./explain.ts";
+import { listed, type Verdict } from "./explain.ts";
 
 export interface MemberExplanation {
   readonly member: Member;
@@ -41,23 +41,24 @@ function* explainOut(account: Account, subject: Latin1, member: Member, link: Li
   if (link.route?.exportFilter?.allows(subject) === false) {
     return stopped("export", `cluster { permissions { export } } forbids ${goQuote(subject)}`);
   }
-  const there: Subscription[] = [];
+  const [origins, groups] = [new Set<Latin1>(), new Set<Latin1>()];
   yield* account.sublist.eachMatching(subject, (sub) => {
-    if (sub.link.route?.remoteId === member.id) there.push(sub);
+    if (sub.link.route?.remoteId !== member.id) return;
+    origins.add(sub.origin);
+    groups.add(sub.queue);
   });
-  if (there.length === 0) {
+  if (groups.size === 0) {
     const what = `no client or leaf node there has asked for ${goQuote(subject)}`;
     return stopped("no-interest", `${quoteText(member.name)}: ${what}`);
   }
   const notes: string[] = [];
-  const origins = new Set(there.map(({ origin }) => origin));
   if (!origins.has("")) {
-    const names = [...origins].filter((name) => name !== NO_CLUSTER).map(latin1ToUtf8);
-    notes.push(`for leaf nodes behind it${names.length === 0 ? "" : `: ${names.join(", ")}`}`);
+    origins.delete(NO_CLUSTER as Latin1);
+    const names = origins.size === 0 ? "" : `: ${listed(origins, latin1ToUtf8)}`;
+    notes.push(`for leaf nodes behind it${names}`);
   }
-  const groups = new Set(there.map(({ queue }) => queue));
   if (!groups.has("")) {
-    const names = [...groups].map(goQuote).join(", ");
+    const names = listed(groups, goQuote);
     notes.push(`for queue group ${names} alone: each message goes to one of its members anywhere`);
   }
   return { crosses: true, reasons: [], note: notes.join("; ") };
@@ -68,14 +69,16 @@ function* explainIn(account: Account, subject: Latin1, member: Member, link: Lin
     isSubset(subject, entry.subject) ? entry : undefined,
   );
   const filter = link.route?.importFilter ?? null;
-  if (told.some((entry) => filter?.allowsSubscription(entry.subject, "") !== false)) {
+  if (yield* some(told, (entry) => filter?.allowsSubscription(entry.subject, "") !== false)) {
     return { crosses: true, reasons: [], note: "" };
   }
   if (told.length > 0) {
     const text = `cluster { permissions { import } } keeps it from ${quoteText(member.name)}`;
     return stopped("import", `there is interest here, but ${text}`);
   }
-  if (account.sublist.buckets(subject).length > 0) {
+  let wanted = 0;
+  yield* account.sublist.eachMatching(subject, () => wanted++);
+  if (wanted > 0) {
     const who = "other members or a hub, and a message takes one hop inside a cluster";
     return stopped("one-hop", `only ${who}, have asked for it`);
   }

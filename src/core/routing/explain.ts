@@ -55,16 +55,16 @@ function* explainOut(
   if (rule !== null) reasons.push(rule);
   const there = yield* gather(matching, (sub) => (sub.link === link ? sub : undefined));
   if (there.length === 0) reasons.push(noInterestThere(link, subject));
-  if (there.length === 0 || there.some((sub) => sub.queue === "")) {
-    return stopped(reasons, slowNote(link));
-  }
-  const groups = [...new Set(there.map((sub) => sub.queue))];
+  const groups = new Set<Latin1>();
+  yield* each(there, ({ queue }) => groups.add(queue));
+  if (there.length === 0 || groups.has("")) return stopped(reasons, slowNote(link));
   const members = yield* gather(matching, (sub) =>
-    sub.link !== link && groups.includes(sub.queue) ? sub : undefined,
+    sub.link !== link && groups.has(sub.queue) ? sub : undefined,
   );
-  const here = new Set(members.filter((s) => !s.link.kind.isServer).map((s) => s.queue));
-  if (groups.every((group) => here.has(group))) {
-    const names = groups.map(goQuote).join(", ");
+  const here = new Set<Latin1>();
+  yield* each(members, (sub) => sub.link.kind.isServer || here.add(sub.queue));
+  if (here.size === groups.size) {
+    const names = listed(groups, goQuote);
     const text = `only queue group ${names} is asked for there, and its members here come first`;
     reasons.push({ ...OF_ROUTING, rule: "queue-group", text });
   }
@@ -176,3 +176,13 @@ function stopped(reasons: readonly Reason[], note = ""): Verdict {
 }
 
 const OF_ROUTING = { entry: "", list: null, source: null } as const;
+
+const LISTED_MOST = 8;
+
+/** The first few names, and how many more there are. */
+export function listed(names: ReadonlySet<Latin1>, show: (name: Latin1) => string): string {
+  const shown: string[] = [];
+  for (const name of names) if (shown.push(show(name)) === LISTED_MOST) break;
+  const more = names.size - shown.length;
+  return `${shown.join(", ")}${more === 0 ? "" : ` and ${more} more`}`;
+}

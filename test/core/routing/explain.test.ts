@@ -1,7 +1,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { explain, finish, utf8ToLatin1, type Verdict } from "../../../src/core/index.ts";
-import { linkPair, Simulation, type LinkPair, type SimServer } from "../../../src/testing/index.ts";
+import {
+  linkPair,
+  Simulation,
+  stepsOf,
+  type LinkPair,
+  type SimServer,
+} from "../../../src/testing/index.ts";
+import { PLACE, Rig } from "../rig.ts";
 
 /** Rules that stop `subject` on the first link of a server's account, by direction. */
 function rules(
@@ -177,4 +184,19 @@ test("subjects of refusals are bounded, and JetStream's border is told once", ()
     text.includes("stays in its JetStream domain"),
   );
   assert.equal(border.length, 1);
+});
+
+test("thousands of queue groups are explained in short steps, and a few of them by name", () => {
+  const rig = new Rig();
+  const leaf = rig.engine.open("leaf", PLACE, rig.now);
+  const lines = (line: string): string =>
+    Array.from({ length: 4000 }, (_, i) => line.replaceAll("#", String(i))).join("");
+  rig.send(leaf, `CONNECT {}\r\n${lines("LS+ a q# 1\r\n")}`);
+  rig.client(lines("SUB a q# #\r\n"));
+  const { made, most } = stepsOf(explain(rig.engine.global, utf8ToLatin1("a")));
+  assert.ok(most < 2000, `${most} things in one step`);
+  assert.match(
+    made[0]?.out.reasons[0]?.text ?? "",
+    /^only queue group "q0", .*"q7" and 3992 more is/,
+  );
 });
