@@ -34,8 +34,11 @@ class Ledger implements Ageing {
   readonly requesters = new Requesters<Kept>();
   /** By how long they may be answered, the oldest first. */
   readonly #expiring = new Map<Millis, Queue<Kept>>();
-  /** When the last request came. */
-  #now: Millis = 0;
+  readonly #share: CacheShare;
+
+  constructor(share: CacheShare) {
+    this.#share = share;
+  }
 
   get weight(): number {
     return this.requesters.weight;
@@ -55,7 +58,6 @@ class Ledger implements Ageing {
   }
 
   enter(kept: Kept): Place<Kept> | null {
-    this.#now = kept.at;
     if (kept.lifetime < 0) return null;
     let queue = this.#expiring.get(kept.lifetime);
     if (queue === undefined) this.#expiring.set(kept.lifetime, (queue = new Queue()));
@@ -76,7 +78,7 @@ class Ledger implements Ageing {
     let count = 0;
     for (; count < most; count++) {
       const oldest = queue?.oldest;
-      if (oldest === undefined || this.#now - oldest.at <= lifetime) break;
+      if (oldest === undefined || this.#share.now - oldest.at <= lifetime) break;
       oldest.by.forget(oldest.reply);
     }
     return count;
@@ -93,7 +95,7 @@ export class TrackedReplies {
 
   constructor(share: CacheShare) {
     this.#share = share;
-    this.#ledger = ledgers.get(share) ?? new Ledger();
+    this.#ledger = ledgers.get(share) ?? new Ledger(share);
     ledgers.set(share, this.#ledger);
   }
 

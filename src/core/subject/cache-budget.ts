@@ -41,6 +41,10 @@ export class CacheShare {
     this.#budget = budget;
   }
 
+  get now(): number {
+    return this.#budget.now();
+  }
+
   /** `cache` holds so many bytes more. */
   grew(cache: Ageing, bytes: number): void {
     const budget = this.#budget;
@@ -80,10 +84,13 @@ export class CacheBudget {
   readonly shares = new Map<string, CacheShare>();
   /** Hears of every time that the bound took effect. */
   readonly tell: (share: CacheShare) => void;
+  /** The engine's time, for caches whose entries expire. */
+  readonly now: () => number;
   readonly #limit: () => number;
 
   /** `limit` is asked each time, as a reload may change it. */
-  constructor(limit: () => number, tell: (share: CacheShare) => void) {
+  constructor(limit: () => number, tell: (share: CacheShare) => void, now = (): number => 0) {
+    this.now = now;
     this.#limit = limit;
     this.tell = tell;
   }

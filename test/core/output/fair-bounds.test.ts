@@ -351,17 +351,21 @@ test("requests that have expired under allow_responses make room for new ones", 
   assert.equal(service.replies?.size, 51);
 });
 
-test("what has expired at responders that are asked no more goes before an open request", () => {
-  const budget = new CacheBudget(
+test("what has expired at any responder goes before an open request, whichever cache needs the room", () => {
+  let now = 0;
+  const share = new CacheBudget(
     () => 1_000_000,
     () => {},
-  );
-  const slow = new TrackedReplies(budget.share("A"));
-  slow.add(utf8ToLatin1("slow"), asker(0), 0, 120_000);
-  for (let turn = 0; turn < 50; turn++) {
-    const quiet = new TrackedReplies(budget.share("A"));
-    for (let i = 0; i < 200; i++) quiet.add(utf8ToLatin1(`${i}`), asker(0), turn * 200, 50 + turn);
+    () => now,
+  ).share("A");
+  const slow = new TrackedReplies(share);
+  slow.add(utf8ToLatin1("slow"), asker(0), now, 120_000);
+  for (let turn = 0; turn < 50; turn++, now += 200) {
+    const quiet = new TrackedReplies(share);
+    for (let i = 0; i < 200; i++) quiet.add(utf8ToLatin1(`${i}`), asker(0), now, 50 + turn);
   }
+  assert.ok(share.evictions > 0 && share.used <= 500_000);
+  // No request has come since the last ones expired.
+  while (share.used > slow.weight) share.giveWay();
   assert.equal(slow.size, 1);
-  assert.ok(budget.share("A").evictions > 0 && budget.used <= 500_000);
 });
