@@ -109,6 +109,8 @@ export class TrackedReplies {
 
   /** `lifetime`: for how long it may be answered; negative = for ever. */
   add(reply: Latin1, from: Asker, now: Millis, lifetime: Millis = -1): void {
+    // Who repeats another's reply does not take it over: it would go as the oldest of a flood.
+    const asker = this.get(reply)?.claim.by.asker ?? from;
     this.delete(reply);
     const ledger = this.#ledger;
     const before = ledger.weight;
@@ -117,7 +119,7 @@ export class TrackedReplies {
     const place = ledger.enter(kept);
     // More go than come.
     if (ledger.expire(lifetime, 2) > 0) this.#share.shrank(ledger, before - ledger.weight);
-    const claim = ledger.requesters.add(from, kept, weight);
+    const claim = ledger.requesters.add(asker, kept, weight);
     this.#replies.set(reply, { count: 0, at: now, claim, place });
     this.weight += weight;
     this.#share.grew(ledger, weight);

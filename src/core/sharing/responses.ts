@@ -440,7 +440,7 @@ export class Awaited implements Alarmed, Ageing {
     this.#engine = engine;
     this.#left = this.size;
     // A round that is under way goes on in its own time.
-    if (this.alarmAt === 0) this.#look(LOOKED_AT_ONCE);
+    if (this.alarmAt === 0) this.#look(Math.min(LOOKED_AT_ONCE, this.#paidFor));
   }
 
   alarm(): void {

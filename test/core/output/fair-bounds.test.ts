@@ -369,3 +369,33 @@ test("what has expired at any responder goes before an open request, whichever c
   while (share.used > slow.weight) share.giveWay();
   assert.equal(slow.size, 1);
 });
+
+test("a few open requests are not all looked at for each wildcard that goes either", () => {
+  const rig = new Rig();
+  const { engine } = rig;
+  defineAccounts(engine, [emptySpec("S"), { ...emptySpec("$G"), imports: [IMPORT] }]);
+  engine.subscribeInternal(engine.account("S"), utf8ToLatin1("svc"), "", () => {});
+  const requests = Array.from({ length: 50 }, (_, i) => `PUB ask box.${i} 0\r\n\r\n`);
+  const requester = rig.client(`SUB box.* 1\r\n${requests.join("")}`);
+  const before = engine.global.sublist.matches;
+  rig.client("SUB * 1\r\nUNSUB 1\r\n".repeat(1000));
+  const looks = engine.global.sublist.matches - before;
+  assert.ok(looks <= 100, `${looks} look-ups`);
+  rig.send(requester, "UNSUB 1\r\n");
+  engine.advance((rig.now += 1000));
+  assert.equal(awaitedOf(engine.global).size, 0);
+});
+
+test("who repeats the reply of another's request does not lose it in a flood", () => {
+  const replies = new TrackedReplies(
+    new CacheBudget(
+      () => 1_000_000,
+      () => {},
+    ).share("A"),
+  );
+  const [honest, flooder] = [utf8ToLatin1("honest"), { user: "other" }];
+  replies.add(honest, asker(0), 0);
+  replies.add(honest, flooder, 0);
+  for (let i = 0; i < 5000; i++) replies.add(utf8ToLatin1(`flood.${i}`), flooder, 0);
+  assert.ok(replies.size < 5000 && replies.get(honest) !== undefined);
+});
