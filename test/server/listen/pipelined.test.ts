@@ -7,6 +7,9 @@ import { type AddressInfo, connect } from "node:net";
 import { test } from "node:test";
 import { logged, start } from "../peers.ts";
 
+/** Headers that weigh 140 KB, and that no limit of a single request refuses. */
+const HEAVY = `a: ${"b".repeat(60)}\r\n`.repeat(900);
+
 for (const port of ["monitoringUrl", "websocketUrl"] as const)
   for (const headers of ["", "Host: x\r\n", "Host: x\r\nExpect: x\r\n"]) {
     test(`few of the requests with ${JSON.stringify(headers)} that flood the ${port} are parsed`, async (t) => {
@@ -52,9 +55,8 @@ for (const [port, what, end] of [
   test(`requests to the ${port} whose ${what} never ends have a bound for all together`, async (t) => {
     const websocket = { host: "127.0.0.1", port: -1, noTls: true, handshakeTimeout: 600_000 };
     const { server, log } = await start(t, { http: "127.0.0.1:-1", websocket });
-    // About a megabyte each, as they are weighed.
-    const head = `GET / HTTP/1.1\r\nHost: x\r\n${"a: b\r\n".repeat(10_000)}${end}`;
-    for (let i = 0; i < 50; i++) {
+    const head = `GET / HTTP/1.1\r\nHost: x\r\n${HEAVY}${end}`;
+    for (let i = 0; i < 300; i++) {
       const socket = connect(Number(new URL(server[port] ?? "").port), "127.0.0.1");
       t.after(() => socket.destroy());
       socket
@@ -69,8 +71,8 @@ test("a connection that asks the monitor again and again does not grow heavy", a
   const { server, log } = await start(t, { http: "127.0.0.1:-1" });
   const socket = connect(Number(new URL(server.monitoringUrl ?? "").port), "127.0.0.1");
   t.after(() => socket.destroy());
-  for (let i = 0; i < 50; i++) {
-    socket.write(`HEAD /healthz HTTP/1.1\r\nHost: x\r\n${"a: b\r\n".repeat(10_000)}\r\n`);
+  for (let i = 0; i < 300; i++) {
+    socket.write(`HEAD /healthz HTTP/1.1\r\nHost: x\r\n${HEAVY}\r\n`);
     await once(socket, "data");
     assert.doesNotMatch(log.join(), /http_headers/);
   }
