@@ -11,13 +11,15 @@ import { type Asker, type Claim, Requesters } from "./requesters.ts";
 import { LongTextMap } from "../subject/long-text-map.ts";
 
 /** A reply without its subject. */
-const REPLY_BYTES = 380;
+const REPLY_BYTES = 400;
 const EXPIRE_AT_ONCE = 512;
 
 export interface TrackedReply {
   count: number;
   readonly at: Millis;
-  readonly claim: Claim<Kept>;
+  claim: Claim<Kept>;
+  /** Where several requesters named this reply, each has a claim of its own: one that floods takes away no other's answer. */
+  readonly claims: Map<Asker, Claim<Kept>> | null;
   /** Among all that may be answered equally long; null: for ever. */
   readonly place: Place<Kept> | null;
 }
@@ -25,6 +27,7 @@ export interface TrackedReply {
 interface Kept {
   readonly by: TrackedReplies;
   readonly reply: Latin1;
+  readonly from: Asker;
   readonly at: Millis;
   readonly lifetime: Millis;
 }
@@ -53,7 +56,7 @@ class Ledger implements Ageing {
     const before = this.weight;
     let left = EXPIRE_AT_ONCE;
     for (const lifetime of this.#expiring.keys()) left -= this.expire(lifetime, left);
-    if (left === EXPIRE_AT_ONCE) this.requesters.makeRoom(({ by, reply }) => by.forget(reply));
+    if (left === EXPIRE_AT_ONCE) this.requesters.makeRoom((kept) => kept.by.giveUp(kept));
     return before - this.weight;
   }
 
@@ -64,8 +67,7 @@ class Ledger implements Ageing {
     return queue.add(kept);
   }
 
-  leave({ claim, place }: TrackedReply): void {
-    this.requesters.remove(claim);
+  leave({ place }: TrackedReply): void {
     if (place === null) return;
     const queue = this.#expiring.get(place.item.lifetime);
     queue?.remove(place);
@@ -109,44 +111,76 @@ export class TrackedReplies {
 
   /** `lifetime`: for how long it may be answered; negative = for ever. */
   add(reply: Latin1, from: Asker, now: Millis, lifetime: Millis = -1): void {
-    // Who repeats another's reply does not take it over: it would go as the oldest of a flood.
-    const asker = this.get(reply)?.claim.by.asker ?? from;
-    this.delete(reply);
     const ledger = this.#ledger;
     const before = ledger.weight;
-    const weight = REPLY_BYTES + reply.length;
-    const kept = { by: this, reply, at: now, lifetime };
-    const place = ledger.enter(kept);
     // More go than come.
-    if (ledger.expire(lifetime, 2) > 0) this.#share.shrank(ledger, before - ledger.weight);
-    const claim = ledger.requesters.add(asker, kept, weight);
-    this.#replies.set(reply, { count: 0, at: now, claim, place });
+    ledger.expire(lifetime, 2);
+    const claims = this.#renew(from, reply);
+    if (ledger.weight < before) this.#share.shrank(ledger, before - ledger.weight);
+    const weight = REPLY_BYTES + reply.length;
+    const kept = { by: this, reply, from, at: now, lifetime };
+    const claim = ledger.requesters.add(from, kept, weight);
+    claims?.set(from, claim);
+    this.#replies.set(reply, { count: 0, at: now, claim, claims, place: ledger.enter(kept) });
     this.weight += weight;
     this.#share.grew(ledger, weight);
   }
 
   delete(reply: Latin1): void {
-    const weight = this.forget(reply);
-    if (weight > 0) this.#share.shrank(this.#ledger, weight);
+    const { weight } = this;
+    this.forget(reply);
+    if (this.weight < weight) this.#share.shrank(this.#ledger, weight - this.weight);
   }
 
   /** The link has closed, or is another user now. */
   clear(): void {
     const { weight } = this;
-    for (const tracked of this.#replies.values()) this.#ledger.leave(tracked);
+    for (const tracked of this.#replies.values()) this.#end(tracked);
     this.#replies.clear();
-    this.weight = 0;
     if (weight > 0) this.#share.shrank(this.#ledger, weight);
   }
 
-  /** Without telling the account's caches. Returns what it weighed. */
-  forget(reply: Latin1): number {
+  /** For the ledger, which tells the account's caches itself: the reply goes, whoever named it. */
+  forget(reply: Latin1): void {
     const tracked = this.#replies.get(reply);
-    if (tracked === undefined) return 0;
+    if (tracked === undefined) return;
     this.#replies.delete(reply);
-    const { weight } = tracked.claim;
+    this.#end(tracked);
+  }
+
+  /** For the ledger: one requester loses its claim, and the reply goes with the last one. */
+  giveUp({ reply, from }: Kept): void {
+    const tracked = this.#replies.get(reply);
+    const claims = tracked?.claims ?? null;
+    const own = claims?.get(from);
+    if (tracked === undefined || claims === null || own === undefined || claims.size === 1) {
+      this.forget(reply);
+      return;
+    }
+    this.#release(own);
+    claims.delete(from);
+    if (tracked.claim === own) [tracked.claim = own] = claims.values();
+  }
+
+  /** The reply is named again, and `from` is about to get a new claim. Returns where several are kept. */
+  #renew(from: Asker, reply: Latin1): Map<Asker, Claim<Kept>> | null {
+    const known = this.#replies.get(reply);
+    if (known === undefined) return null;
+    this.#ledger.leave(known);
+    const { claim, claims } = known;
+    const own = claim.by.asker === from ? claim : claims?.get(from);
+    if (own !== undefined) this.#release(own);
+    return claims ?? (own === undefined ? new Map([[claim.by.asker, claim]]) : null);
+  }
+
+  #end(tracked: TrackedReply): void {
     this.#ledger.leave(tracked);
-    this.weight -= weight;
-    return weight;
+    if (tracked.claims === null) this.#release(tracked.claim);
+    else for (const claim of tracked.claims.values()) this.#release(claim);
+  }
+
+  #release(claim: Claim<Kept>): void {
+    this.weight -= claim.weight;
+    this.#ledger.requesters.remove(claim);
   }
 }

@@ -344,6 +344,16 @@ export function isAck(m: Message): boolean {
   return latin1(m.bytes, m.replyStart, m.replyStart + 8) === "$JS.ACK.";
 }
 
+/** Requests with one reply. */
+class Sharing extends Set<Response> {
+  readonly bytes: Uint8Array;
+
+  constructor(first: Response) {
+    super([first]);
+    this.bytes = first.bytes;
+  }
+}
+
 /**
  * The answers that an account's requesters wait for, by the reply they listen on. What one of them does costs the same
  * however many others wait: only a bounded number of replies is looked at in one go.
@@ -353,10 +363,10 @@ export class Awaited implements Alarmed, Ageing {
   #isAgeing = false;
   readonly #account: Account;
   /** Mostly there is one response a reply. */
-  readonly #responses = new LongTextMap<Response | Set<Response>>();
+  readonly #responses = new LongTextMap<Response | Sharing>();
   readonly #requesters = new Requesters<Response>();
   /** Goes round the replies, `#left` of which may have lost their last listener. */
-  #round: Iterator<Response | Set<Response>> | null = null;
+  #round: Iterator<Response | Sharing> | null = null;
   #left = 0;
   #paidFor = 0;
   #engine: SharingHost | null = null;
@@ -396,8 +406,8 @@ export class Awaited implements Alarmed, Ageing {
   add(reply: Latin1, response: Response): void {
     const known = this.#responses.get(reply);
     if (known === undefined) this.#responses.set(reply, response);
-    else if (known instanceof Set) known.add(response);
-    else this.#responses.set(reply, new Set([known, response]));
+    else if (known instanceof Sharing) known.add(response);
+    else this.#responses.set(reply, new Sharing(known).add(response));
     this.#paidFor = Math.min(this.#paidFor + LOOKS_A_REQUEST, this.size * LOOKS_A_REQUEST);
     const { weight } = response;
     response.claim = this.#requesters.add(response.from, response, weight);
@@ -413,8 +423,8 @@ export class Awaited implements Alarmed, Ageing {
 
   remove(reply: Latin1, response: Response): void {
     const known = this.#responses.get(reply);
-    if (known instanceof Set) known.delete(response);
-    if (known === response || (known instanceof Set && known.size === 0))
+    if (known instanceof Sharing) known.delete(response);
+    if (known === response || (known instanceof Sharing && known.size === 0))
       this.#responses.delete(reply);
     const { claim } = response;
     if (claim === null) return;
@@ -428,7 +438,7 @@ export class Awaited implements Alarmed, Ageing {
   on(reply: Latin1): Response[] {
     const known = this.#responses.get(reply);
     if (known === undefined) return [];
-    return known instanceof Set ? [...known] : [known];
+    return known instanceof Sharing ? [...known] : [known];
   }
 
   /** A subscription has gone: replies that nobody listens on any more are given up, now or a little later. */
@@ -457,8 +467,8 @@ export class Awaited implements Alarmed, Ageing {
       this.#left--;
       this.#paidFor = Math.max(0, this.#paidFor - 1);
       if (next.done === true) continue;
-      const [one] = next.value instanceof Set ? next.value : [next.value];
-      if (one !== undefined) this.#check(engine, latin1(one.bytes, 0, one.bytes.length));
+      const { bytes } = next.value;
+      this.#check(engine, latin1(bytes, 0, bytes.length));
     }
     if (effort.steps >= enough) this.#paidFor = 0;
     if (this.#left === 0 || this.size === 0) return;
@@ -471,7 +481,7 @@ export class Awaited implements Alarmed, Ageing {
     if (known === undefined || this.#account.sublist.buckets(reply).length > 0) return;
     // Many requests may have the same reply: they are given up in turns, and only once.
     this.#responses.delete(reply);
-    const all = known instanceof Set ? known : [known];
+    const all = known instanceof Sharing ? known : [known];
     engine.output.chores.add(each(all, (response) => response.owner.abandon(response)));
   }
 }

@@ -13,6 +13,7 @@ import { TrackedReplies } from "../../../src/core/model/tracked-replies.ts";
 import { type Asker, Requesters } from "../../../src/core/model/requesters.ts";
 import { awaitedOf } from "../../../src/core/sharing/responses.ts";
 import { PLACE, Rig } from "../rig.ts";
+import { Random } from "../../../src/testing/random.ts";
 import { looksOf } from "../../../src/testing/index.ts";
 
 /** Links of one user. */
@@ -386,16 +387,40 @@ test("a few open requests are not all looked at for each wildcard that goes eith
   assert.equal(awaitedOf(engine.global).size, 0);
 });
 
-test("who repeats the reply of another's request does not lose it in a flood", () => {
-  const replies = new TrackedReplies(
-    new CacheBudget(
+for (const order of ["fh", "hf", "fhf", "hfh"])
+  test(`a flooder that names an honest requester's reply does not take it along (${order})`, () => {
+    const budget = new CacheBudget(
       () => 1_000_000,
       () => {},
-    ).share("A"),
+    );
+    const replies = new TrackedReplies(budget.share("A"));
+    const [honest, flooder] = [utf8ToLatin1("honest"), { user: "other" }];
+    for (const who of order.split("")) replies.add(honest, who === "f" ? flooder : asker(0), 0);
+    for (let i = 0; i < 5000; i++) replies.add(utf8ToLatin1(`flood.${i}`), flooder, 0);
+    assert.ok(replies.size < 5000);
+    assert.equal(replies.get(honest)?.claim.by.asker, asker(0));
+  });
+
+test("whoever names which replies when, all that they weighed is given back", () => {
+  const random = new Random(3);
+  let now = 0;
+  const budget = new CacheBudget(
+    () => 40_000,
+    () => {},
+    () => now,
   );
-  const [honest, flooder] = [utf8ToLatin1("honest"), { user: "other" }];
-  replies.add(honest, asker(0), 0);
-  replies.add(honest, flooder, 0);
-  for (let i = 0; i < 5000; i++) replies.add(utf8ToLatin1(`flood.${i}`), flooder, 0);
-  assert.ok(replies.size < 5000 && replies.get(honest) !== undefined);
+  const all = [0, 1, 2].map(() => new TrackedReplies(budget.share("A")));
+  for (; now < 20_000; now++) {
+    const [replies, reply] = [random.pick(all), utf8ToLatin1(`r${Math.floor(random.next() * 20)}`)];
+    if (random.chance(0.002)) replies.clear();
+    else if (random.chance(0.1)) replies.delete(reply);
+    else replies.add(reply, random.pick(ASKERS.slice(0, 5)), now, random.pick([-1, 30, 500]));
+    assert.equal(
+      budget.used,
+      all.reduce((sum, { weight }) => sum + weight, 0),
+    );
+  }
+  assert.ok(budget.share("A").evictions > 0);
+  for (const replies of all) replies.clear();
+  assert.equal(budget.used, 0);
 });
