@@ -8,6 +8,7 @@ import { type Place, Queue } from "./queue.ts";
 /** The part that gives way in one go, and how many requests at most. */
 const STEP = 1 / 16;
 const STEP_MOST = 512;
+const SPARED_MOST = 4096;
 /** Parts of a heavy user's weight, and of its heavy links'. All links of the heavy users go before any of a lighter one. */
 const ROUNDS = [
   [1, 1],
@@ -36,7 +37,7 @@ class Requester<T> {
 /** An open request, as its requester holds it. */
 export interface Claim<T> {
   readonly by: Requester<T>;
-  readonly place: Place<T>;
+  place: Place<T>;
   weight: number;
 }
 
@@ -77,13 +78,20 @@ export class Requesters<T> {
     this.#idle = 0;
   }
 
+  /** A request goes behind all others of its requester. */
+  putOff(claim: Claim<T>): void {
+    const { by, place } = claim;
+    by.requests.remove(place);
+    claim.place = by.requests.add(place.item);
+  }
+
   /**
    * Whoever has a full share, as some requester always does, loses the older half of it, until enough has gone. Each is
-   * looked at once: looking for one to lose a single request costs as much. `giveUp` removes the request here too.
+   * looked at once: looking for one to lose a single request costs as much. `giveUp` removes the request here too, unless `spares` has put it off.
    *
    * Shares are those of users first, and then of a user's links: connecting again gains nothing. All who have gone are one user.
    */
-  makeRoom(giveUp: (request: T) => void): void {
+  makeRoom(giveUp: (request: T) => void, spares?: (request: T) => boolean): void {
     if (this.#idle > 0) this.#sweep();
     const users = new Map<string | null, { weight: number; links: number[] }>();
     for (const [{ user }, { weight }] of this.#all) {
@@ -97,7 +105,7 @@ export class Requesters<T> {
     const most = this.weight * (1 - STEP);
     // Looking at all must be worth it: where the heaviest have few requests, the next ones give way too.
     const least = Math.min(STEP_MOST, Math.floor(this.#all.size * STEP));
-    let given = 0;
+    let [given, spared] = [0, 0];
     for (const [ofUsers, ofLinks] of ROUNDS) {
       for (const own of this.#all.values()) {
         const { user } = own.asker;
@@ -106,7 +114,12 @@ export class Requesters<T> {
         const half = own.weight / 2;
         while (own.weight > half) {
           const { oldest } = own.requests;
-          if (oldest === undefined || this.weight <= most || given++ === STEP_MOST) return;
+          if (oldest === undefined || this.weight <= most) return;
+          if (spared < SPARED_MOST && spares?.(oldest) === true) {
+            spared++;
+            continue;
+          }
+          if (given++ === STEP_MOST) return;
           giveUp(oldest);
         }
       }

@@ -10,12 +10,12 @@ import type { RoutingHost } from "./host.ts";
 const UNDERSCORE = 95;
 const UPPER_G = 71;
 
-export function trackReply(engine: RoutingHost, link: Link, reply: Latin1): void {
+export function trackReply(engine: RoutingHost, link: Link, m: Message, reply: Latin1): void {
   // Whoever asks chooses the reply: an answer may not be a request to JetStream.
   if (isJetStreamRequest(permittedAs(reply))) return;
   link.replies ??= new TrackedReplies(link.account.caches);
   const expires = link.permissions?.source.responses?.expires ?? -1;
-  link.replies.add(reply, askerOf(engine.output.current), engine.now, expires);
+  link.replies.add(reply, m.asker ?? askerOf(engine.output.current), engine.now, expires);
 }
 
 /**

@@ -25,7 +25,7 @@ export function deliverChecked(
   if (holdsBack(engine, sub, m, queue)) return false;
   if (permissions.source.responses !== null && m.replyEnd !== 0) {
     const reply = latin1(m.bytes, m.replyStart, m.replyEnd);
-    if (!permissions.publish.allows(reply)) trackReply(engine, link, reply);
+    if (!permissions.publish.allows(reply)) trackReply(engine, link, m, reply);
   }
   return true;
 }

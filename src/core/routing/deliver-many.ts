@@ -4,7 +4,7 @@
  */
 import type { Work } from "../contract/work.ts";
 import { KIND_CLIENT } from "../model/kinds.ts";
-import type { Link, Subscription } from "../model/link.ts";
+import { askerOf, type Link, type Subscription } from "../model/link.ts";
 import { Message } from "../model/message.ts";
 import { flushInTurns } from "../output/flush.ts";
 import { deliverTraced } from "./deliver-traced.ts";
@@ -93,7 +93,10 @@ function* copies(
 
 /** What is parsed next overwrites the message at hand. */
 function copyOf(m: Message, engine: RoutingHost): Message {
-  const copy = Object.assign(new Message(), m, { slab: null });
+  const copy = Object.assign(new Message(), m, {
+    slab: null,
+    asker: askerOf(engine.output.current),
+  });
   copy.own(engine.output.pool);
   if (m.wire !== null) copy.wire = copyOf(m.wire, engine);
   return copy;

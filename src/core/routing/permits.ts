@@ -30,7 +30,7 @@ export function permits(
   if (responses !== null && m.replyEnd !== 0) {
     const reply = latin1(m.bytes, m.replyStart, m.replyEnd);
     if (leaf.sendFilter !== null && !leaf.sendFilter.allows(reply)) {
-      trackReply(engine, link, reply);
+      trackReply(engine, link, m, reply);
     }
   }
   if (groups === null) return [];

@@ -81,6 +81,7 @@ export class Rewriter {
     out.trace = m.trace;
     out.isMetric = m.isMetric;
     out.isOfHub = m.isOfHub;
+    out.asker = m.asker;
     out.wire = out.sentTo = out.subjectText = null;
     return out;
   }

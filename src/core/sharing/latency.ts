@@ -103,6 +103,7 @@ export class Measurement {
     rtt: Millis,
     source: Link | null = null,
   ): void {
+    if (this.#exporter.sublist.buckets(this.#subject).length === 0) return;
     const good = outcome === OK;
     const total = good ? this.#requestorRtt + rtt + service : 0;
     const parts = [

@@ -424,3 +424,35 @@ test("whoever names which replies when, all that they weighed is given back", ()
   for (const replies of all) replies.clear();
   assert.equal(budget.used, 0);
 });
+
+test("copies at listeners that never answer go before a requester's one slow request", () => {
+  const share = new CacheBudget(
+    () => 4_000_000,
+    () => {},
+  ).share("A");
+  const slow = new TrackedReplies(share);
+  slow.add(utf8ToLatin1("slow"), asker(0), 0);
+  const listeners = Array.from({ length: 100 }, () => new TrackedReplies(share));
+  for (let i = 0; i < 300; i++)
+    for (const one of listeners) one.add(utf8ToLatin1(`${i}`), asker(0), 0);
+  assert.ok(share.evictions > 0 && share.used <= 2_000_000);
+  assert.equal(slow.size, 1);
+});
+
+test("a request that is delivered in later turns is still its sender's", () => {
+  const rules = { allow: null, deny: [] };
+  const permissions = { publish: rules, subscribe: rules, responses: { max: 1, expires: 120_000 } };
+  const users = { service: { account: "A", permissions }, asking: { account: "A" } };
+  const rig = new Rig({}, {}, users);
+  const join = (user: string, text: string): Link => {
+    const link = rig.engine.open("client", PLACE, rig.now);
+    rig.send(link, `CONNECT {"user":"${user}","verbose":false}\r\n${text}`);
+    return link;
+  };
+  join("asking", Array.from({ length: 6000 }, (_, i) => `SUB service ${i}\r\n`).join(""));
+  const service = join("service", "SUB service 1\r\n");
+  const asking = join("asking", "PUB service box 0\r\n\r\n");
+  rig.takeTurns();
+  assert.equal(service.replies?.get(utf8ToLatin1("box"))?.claim.by.asker, asking.asker);
+  assert.notEqual(asking.asker, null);
+});
