@@ -8,7 +8,6 @@ import { type Place, Queue } from "./queue.ts";
 /** The part that gives way in one go, and how many requests at most. */
 const STEP = 1 / 16;
 const STEP_MOST = 512;
-const SPARED_MOST = 4096;
 /** Parts of a heavy user's weight, and of its heavy links'. All links of the heavy users go before any of a lighter one. */
 const ROUNDS = [
   [1, 1],
@@ -24,20 +23,48 @@ export interface Asker {
   user: string | null;
 }
 
+/** The requests of one requester that one responder holds, the oldest first. */
+class Lane<T> extends Queue<T> {
+  weight = 0;
+}
+
 class Requester<T> {
   readonly asker: Asker;
-  readonly requests = new Queue<T>();
   weight = 0;
+  count = 0;
+  /** For requests whose responders are not told apart. */
+  readonly #lane = new Lane<T>();
+  #lanes: Map<object, Lane<T>> | null = null;
 
   constructor(asker: Asker) {
     this.asker = asker;
+  }
+
+  get lanes(): Lane<T>[] {
+    return [this.#lane, ...(this.#lanes?.values() ?? [])].filter(({ isEmpty }) => !isEmpty);
+  }
+
+  laneOf(responder: object | null): Lane<T> {
+    if (responder === null) return this.#lane;
+    const lanes = (this.#lanes ??= new Map<object, Lane<T>>());
+    let lane = lanes.get(responder);
+    if (lane === undefined) lanes.set(responder, (lane = new Lane()));
+    return lane;
+  }
+
+  /** Empty lanes stay until they are the majority. */
+  tidy(): void {
+    const lanes = this.#lanes;
+    if (lanes === null || lanes.size <= 2 * this.count + 1) return;
+    for (const [responder, { isEmpty }] of lanes) if (isEmpty) lanes.delete(responder);
   }
 }
 
 /** An open request, as its requester holds it. */
 export interface Claim<T> {
   readonly by: Requester<T>;
-  place: Place<T>;
+  readonly lane: Lane<T>;
+  readonly place: Place<T>;
   weight: number;
 }
 
@@ -49,11 +76,13 @@ export class Requesters<T> {
   #idle = 0;
 
   /** Returns what `remove` takes, once. */
-  add(from: Asker, request: T, weight: number): Claim<T> {
+  add(from: Asker, request: T, weight: number, responder: object | null = null): Claim<T> {
     let by = this.#all.get(from);
     if (by === undefined) this.#all.set(from, (by = new Requester(from)));
-    else if (by.requests.isEmpty) this.#idle--;
-    const claim = { by, place: by.requests.add(request), weight: 0 };
+    else if (by.count === 0) this.#idle--;
+    by.count++;
+    const lane = by.laneOf(responder);
+    const claim = { by, lane, place: lane.add(request), weight: 0 };
     this.grew(claim, weight);
     return claim;
   }
@@ -61,37 +90,33 @@ export class Requesters<T> {
   /** A request holds so many bytes more. */
   grew(claim: Claim<T>, bytes: number): void {
     claim.weight += bytes;
+    claim.lane.weight += bytes;
     claim.by.weight += bytes;
     this.weight += bytes;
   }
 
   remove(claim: Claim<T>): void {
-    const { by, place } = claim;
+    const { by, lane, place } = claim;
     this.grew(claim, -claim.weight);
-    by.requests.remove(place);
-    if (by.requests.isEmpty && ++this.#idle * 2 > this.#all.size) this.#sweep();
+    lane.remove(place);
+    by.count--;
+    by.tidy();
+    if (by.count === 0 && ++this.#idle * 2 > this.#all.size) this.#sweep();
   }
 
   #sweep(): void {
-    for (const { asker, requests } of this.#all.values())
-      if (requests.isEmpty) this.#all.delete(asker);
+    for (const { asker, count } of this.#all.values()) if (count === 0) this.#all.delete(asker);
     this.#idle = 0;
-  }
-
-  /** A request goes behind all others of its requester. */
-  putOff(claim: Claim<T>): void {
-    const { by, place } = claim;
-    by.requests.remove(place);
-    claim.place = by.requests.add(place.item);
   }
 
   /**
    * Whoever has a full share, as some requester always does, loses the older half of it, until enough has gone. Each is
-   * looked at once: looking for one to lose a single request costs as much. `giveUp` removes the request here too, unless `spares` has put it off.
+   * looked at once: looking for one to lose a single request costs as much. `giveUp` removes the request here too.
    *
    * Shares are those of users first, and then of a user's links: connecting again gains nothing. All who have gone are one user.
+   * Of a link's requests those go that pile up at a responder, such as a listener that never answers.
    */
-  makeRoom(giveUp: (request: T) => void, spares?: (request: T) => boolean): void {
+  makeRoom(giveUp: (request: T) => void): void {
     if (this.#idle > 0) this.#sweep();
     const users = new Map<string | null, { weight: number; links: number[] }>();
     for (const [{ user }, { weight }] of this.#all) {
@@ -103,27 +128,27 @@ export class Requesters<T> {
     const heavyUser = heavyFrom([...users.values()].map(({ weight }) => weight));
     const heavyLinks = new Map([...users].map(([user, { links }]) => [user, heavyFrom(links)]));
     const most = this.weight * (1 - STEP);
-    // Looking at all must be worth it: where the heaviest have few requests, the next ones give way too.
-    const least = Math.min(STEP_MOST, Math.floor(this.#all.size * STEP));
-    let [given, spared] = [0, 0];
+    let looked = this.#all.size;
+    let given = 0;
     for (const [ofUsers, ofLinks] of ROUNDS) {
       for (const own of this.#all.values()) {
         const { user } = own.asker;
         if ((users.get(user)?.weight ?? 0) < heavyUser * ofUsers) continue;
         if (own.weight < (heavyLinks.get(user) ?? Infinity) * ofLinks) continue;
-        const half = own.weight / 2;
-        while (own.weight > half) {
-          const { oldest } = own.requests;
-          if (oldest === undefined || this.weight <= most) return;
-          if (spared < SPARED_MOST && spares?.(oldest) === true) {
-            spared++;
-            continue;
+        const { lanes } = own;
+        const heavy = heavyFrom(lanes.map(({ weight }) => weight)) * ofLinks;
+        looked = Math.max(looked, lanes.length);
+        for (const lane of lanes) {
+          const kept = lane.weight < heavy ? lane.weight : lane.weight / 2;
+          while (lane.weight > kept) {
+            const { oldest } = lane;
+            if (oldest === undefined || this.weight <= most || given++ === STEP_MOST) return;
+            giveUp(oldest);
           }
-          if (given++ === STEP_MOST) return;
-          giveUp(oldest);
         }
       }
-      if (given >= least) return;
+      // Looking at all must be worth it: where the heaviest have few requests, the next ones give way too.
+      if (given >= Math.floor(looked * STEP)) return;
     }
   }
 }

@@ -11,7 +11,7 @@ import { type Asker, type Claim, Requesters } from "./requesters.ts";
 import { LongTextMap } from "../subject/long-text-map.ts";
 
 /** A reply without its subject. */
-const REPLY_BYTES = 400;
+const REPLY_BYTES = 440;
 const EXPIRE_AT_ONCE = 512;
 
 export interface TrackedReply {
@@ -35,8 +35,6 @@ interface Kept {
 /** Who asked for the replies of all links of one account: a flood that is spread over many responders is still one flood. */
 class Ledger implements Ageing {
   readonly requesters = new Requesters<Kept>();
-  /** How many links hold replies. */
-  responders = 0;
   /** By how long they may be answered, the oldest first. */
   readonly #expiring = new Map<Millis, Queue<Kept>>();
   readonly #share: CacheShare;
@@ -58,12 +56,7 @@ class Ledger implements Ageing {
     const before = this.weight;
     let left = EXPIRE_AT_ONCE;
     for (const lifetime of this.#expiring.keys()) left -= this.expire(lifetime, left);
-    if (left === EXPIRE_AT_ONCE) {
-      // Of a requester's copies those go first that pile up at listeners who never answer.
-      const light = this.weight / this.responders / 2;
-      const spares = (kept: Kept): boolean => kept.by.weight < light && kept.by.putOff(kept);
-      this.requesters.makeRoom((kept) => kept.by.giveUp(kept), spares);
-    }
+    if (left === EXPIRE_AT_ONCE) this.requesters.makeRoom((kept) => kept.by.giveUp(kept));
     return before - this.weight;
   }
 
@@ -126,10 +119,9 @@ export class TrackedReplies {
     if (ledger.weight < before) this.#share.shrank(ledger, before - ledger.weight);
     const weight = REPLY_BYTES + reply.length;
     const kept = { by: this, reply, from, at: now, lifetime };
-    const claim = ledger.requesters.add(from, kept, weight);
+    const claim = ledger.requesters.add(from, kept, weight, this);
     claims?.set(from, claim);
     this.#replies.set(reply, { count: 0, at: now, claim, claims, place: ledger.enter(kept) });
-    if (this.weight === 0) ledger.responders++;
     this.weight += weight;
     this.#share.grew(ledger, weight);
   }
@@ -170,14 +162,6 @@ export class TrackedReplies {
     if (tracked.claim === own) [tracked.claim = own] = claims.values();
   }
 
-  /** For the ledger: the requester's other claims go before this one. */
-  putOff({ reply, from }: Kept): boolean {
-    const tracked = this.#replies.get(reply);
-    const claim = tracked?.claims?.get(from) ?? tracked?.claim;
-    if (claim !== undefined) this.#ledger.requesters.putOff(claim);
-    return claim !== undefined;
-  }
-
   /** The reply is named again, and `from` is about to get a new claim. Returns where several are kept. */
   #renew(from: Asker, reply: Latin1): Map<Asker, Claim<Kept>> | null {
     const known = this.#replies.get(reply);
@@ -197,7 +181,6 @@ export class TrackedReplies {
 
   #release(claim: Claim<Kept>): void {
     this.weight -= claim.weight;
-    if (this.weight === 0) this.#ledger.responders--;
     this.#ledger.requesters.remove(claim);
   }
 }

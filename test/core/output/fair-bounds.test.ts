@@ -432,11 +432,13 @@ test("copies at listeners that never answer go before a requester's one slow req
   ).share("A");
   const slow = new TrackedReplies(share);
   slow.add(utf8ToLatin1("slow"), asker(0), 0);
+  // Others keep the slow service busy.
+  for (let i = 0; i < 600; i++) slow.add(utf8ToLatin1(`other.${i}`), { user: `${i}` }, 0);
   const listeners = Array.from({ length: 100 }, () => new TrackedReplies(share));
   for (let i = 0; i < 300; i++)
     for (const one of listeners) one.add(utf8ToLatin1(`${i}`), asker(0), 0);
   assert.ok(share.evictions > 0 && share.used <= 2_000_000);
-  assert.equal(slow.size, 1);
+  assert.equal(slow.size, 601);
 });
 
 test("a request that is delivered in later turns is still its sender's", () => {
