@@ -128,13 +128,15 @@ export class Requesters<T> {
     const heavyUser = heavyFrom([...users.values()].map(({ weight }) => weight));
     const heavyLinks = new Map([...users].map(([user, { links }]) => [user, heavyFrom(links)]));
     const most = this.weight * (1 - STEP);
+    const ofUser = ({ asker }: Requester<T>): number => users.get(asker.user)?.weight ?? 0;
     let looked = this.#all.size;
     let given = 0;
     for (const [ofUsers, ofLinks] of ROUNDS) {
-      for (const own of this.#all.values()) {
-        const { user } = own.asker;
-        if ((users.get(user)?.weight ?? 0) < heavyUser * ofUsers) continue;
-        if (own.weight < (heavyLinks.get(user) ?? Infinity) * ofLinks) continue;
+      const heaviestFirst = [...this.#all.values()]
+        .filter((own) => ofUser(own) >= heavyUser * ofUsers)
+        .filter(({ asker, weight }) => weight >= (heavyLinks.get(asker.user) ?? 0) * ofLinks)
+        .sort((a, b) => ofUser(b) - ofUser(a) || b.weight - a.weight);
+      for (const own of heaviestFirst) {
         const { lanes } = own;
         const heavy = heavyFrom(lanes.map(({ weight }) => weight)) * ofLinks;
         looked = Math.max(looked, lanes.length);

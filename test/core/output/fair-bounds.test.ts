@@ -458,3 +458,29 @@ test("a request that is delivered in later turns is still its sender's", () => {
   assert.equal(service.replies?.get(utf8ToLatin1("box"))?.claim.by.asker, asking.asker);
   assert.notEqual(asking.asker, null);
 });
+
+test("nobody gives way while another holds more, whoever came first", () => {
+  const replies = new TrackedReplies(
+    new CacheBudget(
+      () => 8_000_000,
+      () => {},
+    ).share("A"),
+  );
+  const ask = (reply: string, from: Asker): void => replies.add(utf8ToLatin1(reply), from, 0);
+  for (let i = 0; i < 600; i++) ask(`honest.${i}`, asker(0));
+  for (let i = 0; i < 10; i++) ask(`idle.${i}`, { user: `idle ${i}` });
+  const flooders = Array.from({ length: 8 }, (_, i) => ({ user: `flooder ${i}` }));
+  for (let i = 0; i < 2000; i++) for (const one of flooders) ask(`${one.user}.${i}`, one);
+  assert.ok(replies.size < 10_000 && replies.get(utf8ToLatin1("honest.0")) !== undefined);
+});
+
+test("somebody else's wildcard that goes cancels no request whose sender does not listen yet", () => {
+  const rig = new Rig();
+  const { engine } = rig;
+  defineAccounts(engine, [emptySpec("S"), { ...emptySpec("$G"), imports: [IMPORT] }]);
+  engine.subscribeInternal(engine.account("S"), utf8ToLatin1("svc"), "", () => {});
+  rig.client("PUB ask mine 0\r\n\r\n");
+  rig.client("SUB other.* 1\r\nUNSUB 1\r\n");
+  engine.advance((rig.now += 1000));
+  assert.equal(awaitedOf(engine.global).size, 1);
+});
