@@ -16,6 +16,7 @@ const ROUNDS = [
   [1 / 4, 0],
   [1 / 16, 0],
 ] as const;
+type Round = (typeof ROUNDS)[number];
 
 /** One login of a link. */
 export interface Asker {
@@ -25,16 +26,56 @@ export interface Asker {
 
 /** The requests of one requester that one responder holds, the oldest first. */
 class Lane<T> extends Queue<T> {
+  /** The responder's login. */
+  readonly asker: Asker;
   weight = 0;
+
+  constructor(responder: Asker) {
+    super();
+    this.asker = responder;
+  }
+}
+
+/** For requests whose responders are not told apart. */
+const ANYBODY: Asker = { user: "" };
+
+/** Who of some links holds most, as it is now: by user first, and then among the links of that user. */
+class Shares<Holder extends { readonly asker: Asker; readonly weight: number }> {
+  readonly #holders: readonly Holder[];
+  readonly #users = new Map<string | null, { weight: number; links: number[]; heavy: number }>();
+  readonly #heavy: number;
+
+  constructor(holders: readonly Holder[]) {
+    this.#holders = holders;
+    for (const { asker, weight } of holders) {
+      let user = this.#users.get(asker.user);
+      if (user === undefined)
+        this.#users.set(asker.user, (user = { weight: 0, links: [], heavy: 0 }));
+      user.weight += weight;
+      user.links.push(weight);
+    }
+    const users = [...this.#users.values()];
+    for (const user of users) user.heavy = heavyFrom(user.links);
+    this.#heavy = heavyFrom(users.map(({ weight }) => weight));
+  }
+
+  /** Those who give way in this round, the heaviest first. */
+  heavy([ofUsers, ofLinks]: Round): Holder[] {
+    const userOf = ({ asker }: Holder): { weight: number; heavy: number } =>
+      this.#users.get(asker.user) ?? { weight: 0, heavy: 0 };
+    return this.#holders
+      .filter((one) => userOf(one).weight >= this.#heavy * ofUsers)
+      .filter((one) => one.weight >= userOf(one).heavy * ofLinks)
+      .sort((a, b) => userOf(b).weight - userOf(a).weight || b.weight - a.weight);
+  }
 }
 
 class Requester<T> {
   readonly asker: Asker;
   weight = 0;
   count = 0;
-  /** For requests whose responders are not told apart. */
-  readonly #lane = new Lane<T>();
-  #lanes: Map<object, Lane<T>> | null = null;
+  readonly #lane = new Lane<T>(ANYBODY);
+  #lanes: Map<Asker, Lane<T>> | null = null;
 
   constructor(asker: Asker) {
     this.asker = asker;
@@ -44,11 +85,11 @@ class Requester<T> {
     return [this.#lane, ...(this.#lanes?.values() ?? [])].filter(({ isEmpty }) => !isEmpty);
   }
 
-  laneOf(responder: object | null): Lane<T> {
+  laneOf(responder: Asker | null): Lane<T> {
     if (responder === null) return this.#lane;
-    const lanes = (this.#lanes ??= new Map<object, Lane<T>>());
+    const lanes = (this.#lanes ??= new Map<Asker, Lane<T>>());
     let lane = lanes.get(responder);
-    if (lane === undefined) lanes.set(responder, (lane = new Lane()));
+    if (lane === undefined) lanes.set(responder, (lane = new Lane(responder)));
     return lane;
   }
 
@@ -76,7 +117,7 @@ export class Requesters<T> {
   #idle = 0;
 
   /** Returns what `remove` takes, once. */
-  add(from: Asker, request: T, weight: number, responder: object | null = null): Claim<T> {
+  add(from: Asker, request: T, weight: number, responder: Asker | null = null): Claim<T> {
     let by = this.#all.get(from);
     if (by === undefined) this.#all.set(from, (by = new Requester(from)));
     else if (by.count === 0) this.#idle--;
@@ -114,34 +155,19 @@ export class Requesters<T> {
    * looked at once: looking for one to lose a single request costs as much. `giveUp` removes the request here too.
    *
    * Shares are those of users first, and then of a user's links: connecting again gains nothing. All who have gone are one user.
-   * Of a link's requests those go that pile up at a responder, such as a listener that never answers.
+   * Of a link's requests those go that pile up at a responder, such as a listener that never answers; there too users come first.
    */
   makeRoom(giveUp: (request: T) => void): void {
     if (this.#idle > 0) this.#sweep();
-    const users = new Map<string | null, { weight: number; links: number[] }>();
-    for (const [{ user }, { weight }] of this.#all) {
-      let sum = users.get(user);
-      if (sum === undefined) users.set(user, (sum = { weight: 0, links: [] }));
-      sum.weight += weight;
-      sum.links.push(weight);
-    }
-    const heavyUser = heavyFrom([...users.values()].map(({ weight }) => weight));
-    const heavyLinks = new Map([...users].map(([user, { links }]) => [user, heavyFrom(links)]));
+    const requesters = new Shares([...this.#all.values()]);
     const most = this.weight * (1 - STEP);
-    const ofUser = ({ asker }: Requester<T>): number => users.get(asker.user)?.weight ?? 0;
     let looked = this.#all.size;
     let given = 0;
-    for (const [ofUsers, ofLinks] of ROUNDS) {
-      const heaviestFirst = [...this.#all.values()]
-        .filter((own) => ofUser(own) >= heavyUser * ofUsers)
-        .filter(({ asker, weight }) => weight >= (heavyLinks.get(asker.user) ?? 0) * ofLinks)
-        .sort((a, b) => ofUser(b) - ofUser(a) || b.weight - a.weight);
-      for (const own of heaviestFirst) {
-        const { lanes } = own;
-        const heavy = heavyFrom(lanes.map(({ weight }) => weight)) * ofLinks;
+    for (const round of ROUNDS) {
+      for (const { lanes } of requesters.heavy(round)) {
         looked = Math.max(looked, lanes.length);
-        for (const lane of lanes) {
-          const kept = lane.weight < heavy ? lane.weight : lane.weight / 2;
+        for (const lane of new Shares(lanes).heavy(round)) {
+          const kept = lane.weight / 2;
           while (lane.weight > kept) {
             const { oldest } = lane;
             if (oldest === undefined || this.weight <= most || given++ === STEP_MOST) return;

@@ -93,9 +93,12 @@ export class TrackedReplies {
   weight = 0;
   readonly #share: CacheShare;
   readonly #ledger: Ledger;
+  readonly #responder: Asker;
   readonly #replies = new LongTextMap<TrackedReply>();
 
-  constructor(share: CacheShare) {
+  /** `responder`: whose link may answer them. */
+  constructor(share: CacheShare, responder: Asker = { user: "" }) {
+    this.#responder = responder;
     this.#share = share;
     this.#ledger = ledgers.get(share) ?? new Ledger(share);
     ledgers.set(share, this.#ledger);
@@ -119,7 +122,7 @@ export class TrackedReplies {
     if (ledger.weight < before) this.#share.shrank(ledger, before - ledger.weight);
     const weight = REPLY_BYTES + reply.length;
     const kept = { by: this, reply, from, at: now, lifetime };
-    const claim = ledger.requesters.add(from, kept, weight, this);
+    const claim = ledger.requesters.add(from, kept, weight, this.#responder);
     claims?.set(from, claim);
     this.#replies.set(reply, { count: 0, at: now, claim, claims, place: ledger.enter(kept) });
     this.weight += weight;

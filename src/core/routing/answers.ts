@@ -13,7 +13,7 @@ const UPPER_G = 71;
 export function trackReply(engine: RoutingHost, link: Link, m: Message, reply: Latin1): void {
   // Whoever asks chooses the reply: an answer may not be a request to JetStream.
   if (isJetStreamRequest(permittedAs(reply))) return;
-  link.replies ??= new TrackedReplies(link.account.caches);
+  link.replies ??= new TrackedReplies(link.account.caches, askerOf(link));
   const expires = link.permissions?.source.responses?.expires ?? -1;
   link.replies.add(reply, m.asker ?? askerOf(engine.output.current), engine.now, expires);
 }

@@ -25,7 +25,7 @@ import type { ServiceExportSpec } from "../model/exports.ts";
 import type { Measurement } from "./latency.ts";
 import { mappingsOf } from "./mappings.ts";
 import { type ExpectedTraces, TraceCrossing } from "./trace-crossing.ts";
-import { isSubset } from "../subject/subject.ts";
+import { LostWildcards } from "./lost-wildcards.ts";
 import { LongTextMap } from "../subject/long-text-map.ts";
 import { BLOCK, DIGITS, digits, keyAt, randomKey } from "./reply-key.ts";
 import { isJetStreamAction } from "../subject/jetstream.ts";
@@ -40,7 +40,6 @@ const NEXT_TURN: Millis = 2;
 const SLOW_TURN: Millis = 250;
 /** Each request pays for so many looks. Beyond, turns are slow: a lost wildcard costs its owner twenty bytes. */
 const LOOKS_A_REQUEST = 2;
-const LOST_MOST = 8;
 const SWEEP_LEAST = 50;
 /** Requests that expire in one turn. */
 const EXPIRE_AT_ONCE = 512;
@@ -349,10 +348,12 @@ export function isAck(m: Message): boolean {
 /** Requests with one reply. */
 class Sharing extends Set<Response> {
   readonly bytes: Uint8Array;
+  readonly from: Asker;
 
   constructor(first: Response) {
     super([first]);
     this.bytes = first.bytes;
+    this.from = first.from;
   }
 }
 
@@ -371,8 +372,7 @@ export class Awaited implements Alarmed, Ageing {
   #round: Iterator<Response | Sharing> | null = null;
   #left = 0;
   #paidFor = 0;
-  /** The wildcards that this round is about; null: too many to keep. */
-  #lost: Latin1[] | null = [];
+  #lost = new LostWildcards();
   #engine: SharingHost | null = null;
 
   constructor(account: Account) {
@@ -452,9 +452,8 @@ export class Awaited implements Alarmed, Ageing {
       return;
     }
     this.#engine = engine;
-    if (this.#left === 0) this.#lost = [];
-    if (this.#lost?.includes(sub.subject) === false && this.#lost.push(sub.subject) > LOST_MOST)
-      this.#lost = null;
+    if (this.#left === 0) this.#lost = new LostWildcards();
+    this.#lost.add(sub);
     this.#left = this.size;
     // A round that is under way goes on in its own time.
     if (this.alarmAt === 0) this.#look(Math.min(LOOKED_AT_ONCE, this.#paidFor));
@@ -474,11 +473,9 @@ export class Awaited implements Alarmed, Ageing {
       this.#left--;
       this.#paidFor = Math.max(0, this.#paidFor - 1);
       if (next.done === true) continue;
-      const { bytes } = next.value;
+      const { bytes, from } = next.value;
       const reply = latin1(bytes, 0, bytes.length);
-      // Whoever asked may not listen yet: somebody else's wildcard says nothing of that.
-      if (this.#lost?.some((pattern) => isSubset(reply, pattern)) !== false)
-        this.#check(engine, reply);
+      if (this.#lost.concerns(reply, from)) this.#check(engine, reply);
     }
     if (effort.steps >= enough) this.#paidFor = 0;
     if (this.#left === 0 || this.size === 0) return;

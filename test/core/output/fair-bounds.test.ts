@@ -474,13 +474,44 @@ test("nobody gives way while another holds more, whoever came first", () => {
   assert.ok(replies.size < 10_000 && replies.get(utf8ToLatin1("honest.0")) !== undefined);
 });
 
-test("somebody else's wildcard that goes cancels no request whose sender does not listen yet", () => {
-  const rig = new Rig();
-  const { engine } = rig;
-  defineAccounts(engine, [emptySpec("S"), { ...emptySpec("$G"), imports: [IMPORT] }]);
-  engine.subscribeInternal(engine.account("S"), utf8ToLatin1("svc"), "", () => {});
-  rig.client("PUB ask mine 0\r\n\r\n");
-  rig.client("SUB other.* 1\r\nUNSUB 1\r\n");
-  engine.advance((rig.now += 1000));
-  assert.equal(awaitedOf(engine.global).size, 1);
+for (const wildcards of [1, 100])
+  test(`${wildcards} wildcards of others that go cancel no request whose sender does not listen yet`, () => {
+    const rig = new Rig();
+    const { engine } = rig;
+    defineAccounts(engine, [emptySpec("S"), { ...emptySpec("$G"), imports: [IMPORT] }]);
+    engine.subscribeInternal(engine.account("S"), utf8ToLatin1("svc"), "", () => {});
+    rig.client("PUB ask mine 0\r\n\r\n");
+    const others = Array.from({ length: wildcards }, (_, i) =>
+      rig.client(`SUB box${i}.* 1\r\nPUB ask box${i}.x 0\r\n\r\n`),
+    );
+    // So many that a round takes turns.
+    for (let i = 0; i < 1000; i++) rig.send(others[0] as Link, `PUB ask box0.${i} 0\r\n\r\n`);
+    for (const [i, link] of others.entries()) {
+      if (i % 2 === 0) rig.send(link, "UNSUB 1\r\n");
+      else engine.closed(link.id, "Client Closed", rig.now);
+    }
+    for (let i = 0; i < 20; i++) engine.advance((rig.now += 250));
+    assert.equal(awaitedOf(engine.global).size, 1, "those of the others are given up");
+    assert.equal(awaitedOf(engine.global).on(utf8ToLatin1("mine")).length, 1);
+  });
+
+test("a user's hundreds of listeners give way before a service that holds more than each of them", () => {
+  const rules = { allow: null, deny: [] };
+  const permissions = { publish: rules, subscribe: rules, responses: { max: 1, expires: 120_000 } };
+  const answering = { account: "A", permissions };
+  const users = { service: answering, listening: answering, asking: { account: "A" } };
+  const rig = new Rig({ maxCacheSize: 2_000_000 }, {}, users);
+  const join = (user: string, text: string): Link => {
+    const link = rig.engine.open("client", PLACE, rig.now);
+    rig.send(link, `CONNECT {"user":"${user}","verbose":false}\r\n${text}`);
+    return link;
+  };
+  const service = join("service", "SUB service 1\r\n");
+  for (let i = 0; i < 200; i++) join("listening", "SUB service 1\r\nUNSUB 1 49\r\n");
+  const asking = join("asking", "");
+  for (let i = 0; i < 100; i++) rig.send(asking, `PUB service box.${i} 0\r\n\r\n`);
+  for (let i = 0; i < 200; i++) join("listening", "SUB service 1\r\nUNSUB 1 49\r\n");
+  for (let i = 100; i < 200; i++) rig.send(asking, `PUB service box.${i} 0\r\n\r\n`);
+  assert.ok(service.account.caches.evictions > 0);
+  assert.equal(service.replies?.size, 200);
 });
