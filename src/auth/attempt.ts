@@ -58,9 +58,10 @@ export function newAttempt(request: AuthRequest, credentials: Credentials): Atte
 const NAME_MOST = 4096;
 const NO_LIMITS = { maxPayload: -1, maxSubscriptions: -1 } as const;
 
-/** Lets the user in; `details` overrides the plain answer of configured users. */
+/** Lets in who proved to be `identity`; `details` overrides the plain answer of configured users. */
 export function accept(
   attempt: Attempt,
+  identity: string,
   account: string,
   details: Partial<AcceptedUser> = {},
 ): AcceptedUser {
@@ -68,6 +69,7 @@ export function accept(
   return {
     ok: true,
     account,
+    identity,
     label: userLabel(credentials, publicKey),
     permissions: null,
     limits: NO_LIMITS,

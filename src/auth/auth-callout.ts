@@ -395,7 +395,9 @@ export class CalloutAuthenticator implements Authenticator {
       user.name === "" ? kept : { ...kept, user: user.name, nkey: "", authToken: "" };
     attempt.publicKey = "";
     const granted = grantUser(attempt, user, rights, account, window.ends);
-    const placed = { ...granted, grant: { ...granted.grant, byCallout: true } };
+    // The user's key is new for each question, and only the service knows which credentials it checked.
+    const identity = user.name === "" ? "" : `user:${user.name}`;
+    const placed = { ...granted, identity, grant: { ...granted.grant, byCallout: true } };
     later(this.#hasService(pending, account.subject) ? withhold(placed, "user") : placed);
   }
 

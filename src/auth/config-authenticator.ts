@@ -155,7 +155,7 @@ export class ConfigAuthenticator implements Authenticator {
     const overridden = isWebsocket(request.connectionType) && this.#websocketOverrides;
     if (!this.#closed && !overridden) {
       const bound = request.kind === "leaf" ? this.#options.leafnodes.account : "";
-      return accept(attempt, bound === "" ? GLOBAL_ACCOUNT : bound);
+      return accept(attempt, "", bound === "" ? GLOBAL_ACCOUNT : bound);
     }
     const rules = this.#rules(request);
     const nkey = this.#findNkey(attempt, rules);
@@ -195,7 +195,7 @@ export class ConfigAuthenticator implements Authenticator {
         return refuse(attempt);
       }
     }
-    return accept(attempt, user.account, { permissions: user.permissions });
+    return accept(attempt, `nkey:${user.nkey}`, user.account, { permissions: user.permissions });
   }
 
   #findUser(attempt: Attempt, rules: Rules): BoundUser | "refused" | null {
@@ -244,7 +244,9 @@ export class ConfigAuthenticator implements Authenticator {
       return refuse(attempt);
     }
     const conclude = (ok: boolean): AuthVerdict =>
-      ok ? accept(attempt, user.account, { permissions: user.permissions }) : refuse(attempt);
+      ok
+        ? accept(attempt, `user:${user.user}`, user.account, { permissions: user.permissions })
+        : refuse(attempt);
     // An assumed user is let in without a proof, also where its password is a hash.
     if (anonymous && pass === user.pass) return conclude(true);
     return this.#withPassword(attempt, user.pass, pass, conclude, later);
@@ -260,8 +262,9 @@ export class ConfigAuthenticator implements Authenticator {
     const { user, pass, authToken } = attempt.credentials;
     if (rules.token === "" && rules.user !== "" && rules.user === user) attempt.userId = user;
     if (unproxied !== null) return unproxied;
+    const identity = rules.token === "" ? `user:${rules.user}` : "token";
     const conclude = (ok: boolean): AuthVerdict =>
-      ok ? accept(attempt, GLOBAL_ACCOUNT) : refuse(attempt);
+      ok ? accept(attempt, identity, GLOBAL_ACCOUNT) : refuse(attempt);
     if (rules.token !== "")
       return this.#withPassword(attempt, rules.token, authToken, conclude, later);
     if (rules.user === "" || rules.user !== user) return refuse(attempt);

@@ -72,7 +72,7 @@ export class LeafAuthorization {
     if (unproxied !== null) return unproxied;
     if (entry.user !== attempt.credentials.user) return refuse(attempt);
     const conclude = (ok: boolean): AuthVerdict =>
-      ok ? accept(attempt, bound(entry.account)) : refuse(attempt);
+      ok ? accept(attempt, `user:${entry.user}`, bound(entry.account)) : refuse(attempt);
     const { credentials, request } = attempt;
     const ok = checkPassword(this.#crypto, entry.pass, credentials.pass, request, (late) =>
       later(conclude(late)),
@@ -87,7 +87,7 @@ export class LeafAuthorization {
     const { credentials, request } = attempt;
     if (credentials.nkey !== nkey) return refuse(attempt);
     const fault = signatureFault(this.#crypto, nkey, credentials.sig, request.nonce);
-    if (fault === null) return accept(attempt, bound(account));
+    if (fault === null) return accept(attempt, `nkey:${nkey}`, bound(account));
     this.#log("debug", request.link, fault);
     return refuse(attempt);
   }

@@ -67,7 +67,7 @@ export function grantUser(
   );
   const signingKey = user.issuerAccount === "" ? "" : user.issuer;
   return {
-    ...accept(attempt, account.subject, {
+    ...accept(attempt, `jwt:${user.subject}`, account.subject, {
       permissions: own ?? permissionsOf(account.defaultPermissions),
       limits: { maxPayload: rights.maxPayload, maxSubscriptions: rights.maxSubscriptions },
       expires: expiries.length === 0 ? null : wallTime(Math.min(...expiries)),

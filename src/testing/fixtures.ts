@@ -220,10 +220,12 @@ export class TableAuthenticator implements Authenticator {
 }
 
 export function acceptedUser(name: string, user: TestUser): AcceptedUser {
+  const identity = name === "" ? "" : `user:${name}`;
   return {
     ok: true,
     account: user.account,
-    label: name === "" ? "" : `user:${name}`,
+    identity,
+    label: identity,
     permissions: user.permissions ?? null,
     limits: { maxPayload: user.maxPayload ?? -1, maxSubscriptions: user.maxSubscriptions ?? -1 },
     expires: user.expires === undefined ? null : wallTime(user.expires),

@@ -51,6 +51,7 @@ function accepted(user: string, account: string): AcceptedUser {
   return {
     ok: true,
     account,
+    identity: user === "" ? "" : `user:${user}`,
     label: user === "" ? "" : `user:${user}`,
     permissions: null,
     limits: { maxPayload: -1, maxSubscriptions: -1 },

@@ -235,6 +235,10 @@ const PROMISES: readonly Promised[] = [
     test: ["sim/clock.test.ts", "credentials of live links end when the machine's clock says so"],
   },
   {
+    what: "A user is who its login proved",
+    test: ["auth/identity.test.ts", "whatever else CONNECT claims"],
+  },
+  {
     what: "Wrong passwords of one address do not hold up another's logins.",
     test: ["server/login/bcrypt.test.ts", "an honest login does not wait behind the wrong ones"],
   },

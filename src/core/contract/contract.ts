@@ -170,7 +170,9 @@ export interface UserLimits {
 export interface AcceptedUser {
   readonly ok: true;
   readonly account: string;
-  /** As logs and `connz?auth=1` show the user: `user:alice`, `nkey:U…`, `jwt:U…`, `token`, or "". */
+  /** Who the login proved to be: `user:alice`, `nkey:U…`, `jwt:U…`, `token`, or "" for nobody in particular. */
+  readonly identity: string;
+  /** As logs show the user, in the same form. As in nats-server it may be what CONNECT merely claims: decide nothing by it. */
   readonly label: string;
   readonly permissions: Permissions | null;
   readonly limits: UserLimits;

@@ -38,5 +38,5 @@ export class Costs {
 }
 
 function keyOf({ account, user, host }: Link): string {
-  return JSON.stringify([account.name, user?.label, host]);
+  return JSON.stringify([account.name, user?.identity, host]);
 }

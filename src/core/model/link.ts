@@ -330,5 +330,5 @@ const SERVER: Asker = { user: "" };
 /** `link`: null for the server itself. */
 export function askerOf(link: Link | null): Asker {
   if (link === null) return SERVER;
-  return (link.asker ??= { user: `${link.host} ${link.user?.label ?? ""}` });
+  return (link.asker ??= { user: `${link.host} ${link.user?.identity ?? ""}` });
 }

@@ -126,7 +126,7 @@ function blame(link: Link, direction: "out" | "in", subject: Latin1, merged: Sub
     return listReason(rule, { kind: "peer" }, who, merged, subject);
   }
   const rule = direction === "out" ? "subscribe" : "publish";
-  const label = link.user?.label ?? "";
+  const label = link.user?.identity ?? "";
   const own = link.permissions?.source[rule] ?? null;
   const who = `the ${rule} permission of the link's user${label === "" ? "" : ` ${label}`}`;
   if (own !== null && !passes(own, subject)) {

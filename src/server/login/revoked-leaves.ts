@@ -22,20 +22,20 @@ export function endRevokedLeaves(engine: Engine, before: Options, after: Options
   for (const link of engine.links.values()) {
     const { user, leaf } = link;
     if (user === null || leaf?.solicited !== false || grantOf(user) !== null) continue;
-    const known = was.get(user.label);
-    if (known !== undefined && !isStillGood(known, is, user.label))
+    const known = was.get(user.identity);
+    if (known !== undefined && !isStillGood(known, is, user.identity))
       engine.refuse(link, "authorization");
   }
 }
 
-function isStillGood(known: Login, logins: ReadonlyMap<string, Login>, label: string): boolean {
+function isStillGood(known: Login, logins: ReadonlyMap<string, Login>, identity: string): boolean {
   // Nobody is asked any more.
   if (logins.size === 0) return known.account === GLOBAL;
-  const login = logins.get(label);
+  const login = logins.get(identity);
   return login?.account === known.account && login.secret === known.secret;
 }
 
-/** By the label that a user has once it is in. */
+/** By the identity that a user has once it is in. */
 function loginsOf({ authorization, accounts }: Options): Map<string, Login> {
   const logins = new Map<string, Login>();
   const { user = null, password = null, token = null } = authorization ?? {};

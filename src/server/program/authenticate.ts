@@ -161,7 +161,7 @@ export class ProgramUsers {
     const until = expires instanceof Date ? expires.getTime() : (expires ?? null);
     if (until !== null && !Number.isFinite(until)) throw new Error("expires: expected a date");
     const label = name === "" ? "" : `user:${name}`;
-    const user = { ...anyone(null), account, label, authorizedUser: name };
+    const user = { ...anyone(null), account, identity: label, label, authorizedUser: name };
     return { ...user, permissions: rules, expires: until as WallTime | null };
   }
 

@@ -134,7 +134,10 @@ for (const [which, [before, after, stays]] of Object.entries(LEAVES)) {
     const leafnodes = { listen: "127.0.0.1:-1" };
     const { server } = await start(t, { ...before, leafnodes });
     const peer = dialPlain(t, server.inner.leafPort);
-    peer.send('CONNECT {"user":"alice","pass":"pw","name":"low","version":"2.15.3"}\r\n');
+    // Nobody checks this key, and so it is not who the leaf node is.
+    peer.send(
+      'CONNECT {"user":"alice","pass":"pw","nkey":"x","name":"low","version":"2.15.3"}\r\n',
+    );
     await peer.until(/LS\+ \$LDS/);
     await server.reload({ ...after, leafnodes });
     peer.send("PING\r\n");

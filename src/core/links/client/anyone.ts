@@ -7,6 +7,7 @@ export function anyone(claimed: Credentials | null): AcceptedUser {
   return {
     ok: true,
     account: "$G",
+    identity: "",
     label,
     permissions: null,
     limits: { maxPayload: -1, maxSubscriptions: -1 },
