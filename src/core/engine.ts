@@ -117,6 +117,7 @@ export class Engine implements LinksHost {
     this.opening = link;
     this.links.set(id, link);
     this.#protocolOf(link).opened(link, place, remote);
+    if (place.headerBytes !== undefined) this.output.heldInput.upgraded(link, place.headerBytes);
     this.flush();
     return link;
   }

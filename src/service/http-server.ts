@@ -8,6 +8,7 @@ import type { ServiceLog } from "./account-store.ts";
 import { originOf, plainAddress } from "./origin.ts";
 import { Refusal } from "./refusal.ts";
 import { boundRequests } from "../transports/node/http-input.ts";
+import { NumberedRequest } from "../transports/node/numbered-request.ts";
 import { Gathered } from "../core/index.ts";
 
 export interface HttpRequest {
@@ -65,6 +66,7 @@ export class HttpServer {
 
   static async listen(options: HttpOptions): Promise<HttpServer> {
     const limits = {
+      IncomingMessage: NumberedRequest,
       requestTimeout: REQUEST_WITHIN,
       headersTimeout: HEADERS_WITHIN,
       connectionsCheckingInterval: 1000,

@@ -52,6 +52,11 @@ const BOUNDS: readonly Promised[] = [
     ],
   },
   {
+    what: "time for a TLS handshake or a request's headers at the monitor",
+    number: ["src/server/listen/monitor.ts", "HANDSHAKE_TIMEOUT = 5000;", "5 s"],
+    test: ["server/listen/before-authentication.test.ts", "whose headers take too long"],
+  },
+  {
     what: "time for a PROXY header",
     number: ["src/transports/node/proxy-protocol.ts", "PROXY_PROTOCOL_TIMEOUT_MS = 5000;", "5 s"],
     test: [

@@ -444,8 +444,10 @@ test("cookies and the forwarded address are read", async (t) => {
     ],
   );
   assert.equal(request?.realIp, "10.0.0.7");
-  const bad = await exchange(t, {}, "GET /", { "X-Forwarded-For": "me" });
-  assert.equal(bad.request?.realIp, "");
+  for (const address of ["me", `::1%${"z".repeat(1000)}`]) {
+    const bad = await exchange(t, {}, "GET /", { "X-Forwarded-For": address });
+    assert.equal(bad.request?.realIp, "");
+  }
 });
 
 test("a silent client is dropped after the handshake timeout", async (t) => {

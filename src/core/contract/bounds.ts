@@ -4,7 +4,7 @@ export const CONSEQUENCES = {
   "connections of the account": "further ones are refused",
   connection_rate_limit: "further TLS handshakes of that second are refused",
   handshake_timeout:
-    "connections that have not finished a PROXY header, or a TLS or WebSocket handshake, by then are closed",
+    "connections that have not finished a PROXY header, HTTP headers, or a TLS or WebSocket handshake, by then are closed",
   http_headers: "HTTP requests with longer ones, or too many open ones that are long, are refused",
   http_requests_ahead: "connections that send more ahead to the monitor are closed",
   json_levels: "what is nested more deeply is refused",

@@ -203,9 +203,9 @@ export class Account {
 /** What stays in memory for as long as a result holds this subscription. */
 function keptBy({ subject, queue, sid, origin, link }: Subscription): number {
   const names = subject.length + queue.length + sid.length + origin.length;
-  return (
-    GONE_BYTES + 2 * (names + link.saidBytes + (link.user?.jwt.length ?? 0)) + link.filterBytes
-  );
+  // Cookies bring these, which are no part of CONNECT.
+  const user = link.user === null ? 0 : link.user.jwt.length + link.user.label.length;
+  return GONE_BYTES + 2 * (names + link.saidBytes + user) + link.filterBytes;
 }
 
 function remember(m: Message, match: Match, cache: MatchCache<Match>): Match {

@@ -1,6 +1,6 @@
-/** What links in `authenticating` sent on before their verdict: kept, bounded per link and for all together. */
+/** What links sent before their verdict: kept, bounded per link and for all together. */
 import { Gathered } from "../bytes/gathered.ts";
-import type { Link } from "../model/link.ts";
+import { isOpen, type Link } from "../model/link.ts";
 import type { OutputHost } from "./host.ts";
 
 /** One link may hold this part of what all of them may. */
@@ -9,32 +9,48 @@ const SHARES = 64;
 /** A link that holds more is not read any further. */
 const READ_ON_BELOW = 4096;
 
-/** A CONNECT up to this length is a part of any connection's cost. Each byte more takes so many, once parsed. */
+/** A CONNECT or upgrade request up to this length is a part of any connection's cost. Each byte more of a CONNECT takes so many, once parsed. */
 const USUAL_CONNECT = 4096;
 const PARSED_TIMES = 8;
 
 export class HeldInput {
   /** Memory, not payload: small pieces cost no more than large ones. */
   #total = 0;
-  readonly #connects = new Map<Link, number>();
+  readonly #logins = new Map<Link, number>();
   readonly #host: OutputHost;
 
   constructor(host: OutputHost) {
     this.#host = host;
   }
 
-  /** A link begins to wait. Long CONNECTs may take half of the room; beyond, the longest goes. */
+  /** A link begins to wait. */
   begin(link: Link): void {
     link.enter("wait");
-    if (link.saidBytes <= USUAL_CONNECT) return;
-    const bytes = PARSED_TIMES * (link.saidBytes - USUAL_CONNECT);
-    this.#connects.set(link, bytes);
+    this.#weigh(link, PARSED_TIMES * (link.saidBytes - USUAL_CONNECT));
+  }
+
+  /** A link came with HTTP headers of this weight. */
+  upgraded(link: Link, bytes: number): void {
+    if (isOpen(link) && link.state !== "active") this.#weigh(link, bytes - USUAL_CONNECT);
+  }
+
+  /** Long logins may take half of the room; beyond, the longest goes. */
+  #weigh(link: Link, bytes: number): void {
+    if (bytes <= 0) return;
+    let most = (this.#logins.get(link) ?? 0) + bytes;
+    this.#logins.set(link, most);
     this.#total += bytes;
     if (this.#total <= this.#host.options.maxUnauthenticatedPending / 2) return;
     let longest = link;
-    for (const other of this.#connects.keys())
-      if (other.saidBytes > longest.saidBytes) longest = other;
+    for (const [other, weight] of this.#logins)
+      if (weight > most) [longest, most] = [other, weight];
     this.#refuse(longest);
+  }
+
+  /** Its login is decided, and counts no more. */
+  decided(link: Link): void {
+    this.#total -= this.#logins.get(link) ?? 0;
+    this.#logins.delete(link);
   }
 
   /** Keeps a copy of `rest`, or ends a link that sends too much. */
@@ -61,8 +77,7 @@ export class HeldInput {
 
   /** Hands over what was kept and forgets it. */
   release(link: Link): Uint8Array | null {
-    this.#total -= this.#connects.get(link) ?? 0;
-    this.#connects.delete(link);
+    this.decided(link);
     const { held } = link;
     if (held === null) return null;
     link.held = null;

@@ -18,6 +18,8 @@ export interface LinkPlace {
   /** The address that a web proxy gave for its client, for the label; "" = none. */
   readonly forwardedFor?: string;
   readonly cookies?: Cookies;
+  /** Of the upgrade request, whose cookies or headers are kept for the login. */
+  readonly headerBytes?: number;
   /** permessage-deflate was agreed. */
   readonly deflate?: boolean;
 }

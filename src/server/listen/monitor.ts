@@ -29,9 +29,10 @@ import { encoded, Latest, type Slices } from "../slices.ts";
 import { StartError } from "../start-error.ts";
 import { clearTimeout, performanceNow, setImmediate, setTimeout } from "../../transports/timers.ts";
 import { boundRequests, MAX_HEADER_BYTES } from "../../transports/node/http-input.ts";
+import { NumberedRequest } from "../../transports/node/numbered-request.ts";
 import type { Bound } from "../../core/contract/bounds.ts";
 
-const HEADERS_TIMEOUT = 5000;
+/** For the TLS handshake, and for the headers of each request. */
 const HANDSHAKE_TIMEOUT = 5000;
 /** A peer that takes nothing of its answer for so long is gone. */
 const STALLED_MS = 10_000;
@@ -62,9 +63,10 @@ export interface Monitor extends BoundAddress {
 export async function startMonitor(options: MonitorOptions): Promise<Monitor> {
   const server = createServer(
     {
+      IncomingMessage: NumberedRequest,
       ServerResponse: Answer as typeof ServerResponse,
       maxHeaderSize: MAX_HEADER_BYTES,
-      headersTimeout: HEADERS_TIMEOUT,
+      headersTimeout: HANDSHAKE_TIMEOUT,
       connectionsCheckingInterval: 1000,
     },
     inTurn((request, response, came, others) => handle(options, request, response, came, others)),
@@ -73,6 +75,7 @@ export async function startMonitor(options: MonitorOptions): Promise<Monitor> {
   boundRequests(server, "connection", (bound) => tell(options, bound));
   server.on("clientError", (error: NodeJS.ErrnoException, socket) => {
     if (error.code === "HPE_HEADER_OVERFLOW") tell(options, "http_headers");
+    if (error.code === "ERR_HTTP_REQUEST_TIMEOUT") tell(options, "handshake_timeout");
     refuseUnread(error, socket);
   });
   const { tls } = options;
@@ -194,6 +197,7 @@ function tlsFront(server: Server, tls: () => ServerTls, options: MonitorOptions)
   return createTcpServer((socket) => {
     const secure = serverSocket(socket, tls(), false);
     const timer = setTimeout(() => {
+      tell(options, "handshake_timeout");
       secure.destroy(new Error("i/o timeout"));
     }, HANDSHAKE_TIMEOUT);
     const from = joinHostPort(plainAddress(socket.remoteAddress), socket.remotePort ?? 0);

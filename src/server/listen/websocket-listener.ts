@@ -84,6 +84,7 @@ export function openWebSocket(
     tls: wire.tls,
     forwardedFor: detached(request.realIp),
     cookies: cookiesOf(request, rules),
+    headerBytes: request.headerBytes,
     deflate: request.compression,
     tlsOptional: rules.tlsOptional === true,
   });

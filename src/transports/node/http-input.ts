@@ -2,8 +2,9 @@
  * What Node's HTTP parser gets to see. It makes objects for all requests in a chunk before anybody can stop it, also on a
  * socket that was destroyed at the first one: 64 KB of them take megabytes. So each chunk is looked at before it does.
  */
-import type { Server } from "node:http";
+import type { IncomingMessage, Server } from "node:http";
 import type { Socket } from "node:net";
+import type { NumberedRequest } from "./numbered-request.ts";
 
 /** Requests that may wait behind another one: of a connection, and of all of a server. */
 const AHEAD_MOST = 64;
@@ -75,6 +76,11 @@ function weightOf(bytes: Buffer): number {
   return weight;
 }
 
+/** What the headers of a request take in memory, once parsed. */
+export function headerBytes({ rawHeaders }: IncomingMessage): number {
+  return rawHeaders.reduce((sum, text) => sum + text.length + LINE_BYTES / 2, 0);
+}
+
 /** For a socket that an HTTP server has just taken: no chunk brings it a second request. Returns what ends all parsing. */
 export function parseOneRequest(socket: Socket, scale: Scale): () => void {
   const stop = screen(socket, (chunk) => {
@@ -94,7 +100,7 @@ export function parseOneRequest(socket: Socket, scale: Scale): () => void {
  * with which the server takes them.
  */
 export function boundRequests(
-  server: Server,
+  server: Server<typeof NumberedRequest>,
   event: "connection" | "secureConnection",
   closed?: (bound: "http_requests_ahead" | "http_headers") => void,
 ): void {
@@ -113,8 +119,7 @@ export function boundRequests(
     count(socket, 1);
     response.once("finish", () => {
       count(socket, -1);
-      // The parser keeps a request whose body has not ended.
-      if (open.get(socket) === 0 && request.complete) scales.get(socket)?.answered();
+      if (request.isLastAndComplete) scales.get(socket)?.answered();
     });
   });
   server.on(event, (socket: Socket) => {

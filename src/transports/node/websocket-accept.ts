@@ -16,7 +16,7 @@ import type { Bound } from "../../core/contract/bounds.ts";
 import type { SocketWire } from "./socket-wire.ts";
 import { WebSocketWire } from "./websocket.ts";
 import { clearTimeout, setTimeout } from "../timers.ts";
-import { MAX_HEADER_BYTES, parseOneRequest, OpenRequests } from "./http-input.ts";
+import { headerBytes, MAX_HEADER_BYTES, parseOneRequest, OpenRequests } from "./http-input.ts";
 
 /** RFC 6455's constant that is hashed with the key. */
 const ACCEPT_GUID = "258EAFA5-E914-47DA-95CA-C5AB0DC85B11";
@@ -51,6 +51,8 @@ export interface WebSocketRequest {
   readonly noMasking: boolean;
   /** As they came, in lower case. */
   readonly headers: IncomingHttpHeaders;
+  /** What these take in memory. */
+  readonly headerBytes: number;
 }
 
 export interface AcceptedWebSocket {
@@ -287,12 +289,14 @@ function readRequest(message: IncomingMessage, settings: WebSocketSettings): Web
       ?.trim() ?? "";
   return {
     endpoint,
-    realIp: isIP(forwarded) === 0 ? "" : forwarded,
+    // To Node an address may have a zone, of any length.
+    realIp: isIP(forwarded) === 0 || forwarded.includes("%") ? "" : forwarded,
     cookies: endpoint === "client" ? parseCookies(headers.cookie ?? "") : new Map(),
     browser: (headers["user-agent"] ?? "").startsWith("Mozilla/"),
     compression: settings.compression && deflate,
     noMasking: contains(headers["nats-no-masking"], "true"),
     headers,
+    headerBytes: headerBytes(message),
   };
 }
 

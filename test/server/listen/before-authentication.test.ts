@@ -5,7 +5,16 @@ import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { connect as connectTls, type TLSSocket } from "node:tls";
 import type { StartOptions } from "../../../src/server/index.ts";
-import { dialPlain, logged, makeCertificate, type Peer, skipTls, start, until } from "../peers.ts";
+import {
+  dialPlain,
+  dialWebSocket,
+  logged,
+  makeCertificate,
+  type Peer,
+  skipTls,
+  start,
+  until,
+} from "../peers.ts";
 
 const CONNECT = 'CONNECT {"verbose":false,"protocol":1}\r\nPING\r\n';
 const authorization = { user: "a", password: "b" };
@@ -66,6 +75,37 @@ test("a WebSocket may come with 60 KB of cookies; more is refused by name, and c
     assert.match(await peer.until(/\r\n\r\n/), answer);
   }
   await logged(log, /reached http_headers/);
+});
+
+test("long cookies count towards max_unauthenticated_pending until their user is in", async (t) => {
+  const { server, log } = await start(t, {
+    authorization: { token: "t", timeout: 600_000 },
+    maxUnauthenticatedPending: 400_000,
+    websocket: { host: "127.0.0.1", port: -1, noTls: true, tokenCookie: "a" },
+  });
+  const upgraded = async (): Promise<ReturnType<typeof dialWebSocket>> => {
+    const headers = { cookie: `a=${"b".repeat(60_000)}` };
+    const peer = dialWebSocket(t, server.websocketUrl ?? "", { headers });
+    await peer.until(/INFO/);
+    return peer;
+  };
+  for (let i = 0; i < 10; i++) {
+    const user = await upgraded();
+    user.send('CONNECT {"auth_token":"t"}\r\nPING\r\n');
+    await user.until(/PONG/);
+  }
+  for (let i = 0; i < 3; i++) await upgraded();
+  assert.doesNotMatch(log.join(), /max_unauthenticated_pending/);
+  await upgraded().catch(() => {});
+  await logged(log, /reached max_unauthenticated_pending/);
+});
+
+test("a request to the monitor whose headers take too long is ended, and counted", async (t) => {
+  const { server, log } = await start(t, { http: "127.0.0.1:-1" });
+  const peer = dialPlain(t, Number(new URL(server.monitoringUrl ?? "").port));
+  peer.send("GET / HT");
+  await peer.until(/408/);
+  await logged(log, /reached handshake_timeout/);
 });
 
 test("beyond max_unauthenticated the oldest goes, and who authenticated stays", async (t) => {

@@ -47,15 +47,19 @@ for (const body of ["Content-Length: 5", "Transfer-Encoding: chunked"]) {
   });
 }
 
-for (const [port, what, end] of [
-  ["monitoringUrl", "head", ""],
-  ["websocketUrl", "head", ""],
-  ["monitoringUrl", "body", "Content-Length: 9\r\n\r\n"],
+const LIGHT = "GET /x HTTP/1.1\r\nHost: x\r\n\r\n";
+
+for (const [port, what, before, end] of [
+  ["monitoringUrl", "head", "", ""],
+  ["websocketUrl", "head", "", ""],
+  ["monitoringUrl", "body", "", "Content-Length: 9\r\n\r\n"],
+  // Node answers the second one by itself.
+  ["monitoringUrl", "unexpected body", LIGHT, "Expect: x\r\nContent-Length: 9\r\n\r\n"],
 ] as const)
   test(`requests to the ${port} whose ${what} never ends have a bound for all together`, async (t) => {
     const websocket = { host: "127.0.0.1", port: -1, noTls: true, handshakeTimeout: 600_000 };
     const { server, log } = await start(t, { http: "127.0.0.1:-1", websocket });
-    const head = `GET / HTTP/1.1\r\nHost: x\r\n${HEAVY}${end}`;
+    const head = `${before}GET / HTTP/1.1\r\nHost: x\r\n${HEAVY}${end}`;
     for (let i = 0; i < 300; i++) {
       const socket = connect(Number(new URL(server[port] ?? "").port), "127.0.0.1");
       t.after(() => socket.destroy());

@@ -47,6 +47,7 @@ export class ClientLogin {
       return;
     }
     link.enter("accept");
+    engine.output.heldInput.decided(link);
     const account = engine.accounts.of(verdict.account);
     bind(engine, link, account);
     this.#applyUser(link, verdict);

@@ -170,6 +170,7 @@ export class LeafAcceptor {
     }
     this.#dropDuplicate(link, account.name);
     link.enter("accept");
+    engine.output.heldInput.decided(link);
     bind(engine, link, account);
     subscriptionMemory.weighRules(link, rules);
     applyLimits(engine, link);
