@@ -34,6 +34,7 @@ interface Kept {
 
 /** Who asked for the replies of all links of one account: a flood that is spread over many responders is still one flood. */
 class Ledger implements Ageing {
+  readonly isOwed = true;
   readonly requesters = new Requesters<Kept>();
   /** By how long they may be answered, the oldest first. */
   readonly #expiring = new Map<Millis, Queue<Kept>>();

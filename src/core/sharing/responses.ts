@@ -362,6 +362,7 @@ class Sharing extends Set<Response> {
  * however many others wait: only a bounded number of replies is looked at in one go.
  */
 export class Awaited implements Alarmed, Ageing {
+  readonly isOwed = true;
   alarmAt: Millis = 0;
   #isAgeing = false;
   readonly #account: Account;

@@ -2,13 +2,20 @@
  * What the caches of one server may weigh together, and which of them give way. An account gets at most half of
  * it. No bound is a count: an entry weighs what it keeps in memory, so that neither long subjects nor large
  * results pass it.
+ *
+ * What can be worked out again goes first, however it is spread. Open requests cannot, and give way only to each other.
  */
+
+/** The part of a bound that open requests may fill before they give way. */
+const OWED_PART = 3 / 4;
 
 /** A cache that can be made smaller. */
 export interface Ageing {
   readonly weight: number;
   /** Of the younger half alone. */
   readonly youngWeight: number;
+  /** It holds open requests: what it drops, somebody misses. */
+  readonly isOwed?: true;
   /** Drops what is oldest, so that calls enough leave nothing; returns the weight that was dropped. */
   age(): number;
 }
@@ -30,6 +37,8 @@ export function heavyFrom(weights: readonly number[]): number {
 export class CacheShare {
   readonly account: string;
   used = 0;
+  /** The part of it that is open requests. */
+  owed = 0;
   /** How often something was forgotten because of the bound. */
   evictions = 0;
   readonly #budget: CacheBudget;
@@ -49,25 +58,34 @@ export class CacheShare {
   grew(cache: Ageing, bytes: number): void {
     const budget = this.#budget;
     this.#caches.add(cache);
-    this.used += bytes;
-    budget.used += bytes;
+    this.#count(cache, bytes);
     const most = budget.limit / 2;
     if (cache.youngWeight > most / 2) this.#age(cache);
-    while (this.used > most && this.#caches.size > 0) this.giveWay();
+    while (this.used > most && this.#caches.size > 0) this.giveWay(this.owed > most * OWED_PART);
     if (budget.used > budget.limit) budget.enforce();
   }
 
-  /** The heavier ones of its caches forget something. */
-  giveWay(): void {
-    const heavy = heavyFrom([...this.#caches].map(({ weight }) => weight));
-    for (const cache of this.#caches) if (cache.weight >= heavy) this.#age(cache);
+  /** The heavier ones forget something: of its caches with open requests, or of the others. */
+  giveWay(isOwed: boolean): void {
+    const all = [...this.#caches];
+    const first = all.filter((cache) => (cache.isOwed ?? false) === isOwed);
+    const caches = first.length > 0 ? first : all;
+    const heavy = heavyFrom(caches.map(({ weight }) => weight));
+    for (const cache of caches) if (cache.weight >= heavy) this.#age(cache);
   }
 
   /** `cache` dropped so many bytes by itself. */
   shrank(cache: Ageing, bytes: number): void {
-    this.used -= bytes;
-    this.#budget.used -= bytes;
+    this.#count(cache, -bytes);
     if (cache.weight === 0) this.#caches.delete(cache);
+  }
+
+  #count(cache: Ageing, bytes: number): void {
+    this.used += bytes;
+    this.#budget.used += bytes;
+    if (cache.isOwed !== true) return;
+    this.owed += bytes;
+    this.#budget.owed += bytes;
   }
 
   #age(cache: Ageing): void {
@@ -81,6 +99,7 @@ export class CacheShare {
 
 export class CacheBudget {
   used = 0;
+  owed = 0;
   readonly shares = new Map<string, CacheShare>();
   /** Hears of every time that the bound took effect. */
   readonly tell: (share: CacheShare) => void;
@@ -108,9 +127,11 @@ export class CacheBudget {
   /** The accounts that hold most give way; also after the limit was lowered. */
   enforce(): void {
     while (this.used > this.limit) {
-      const holding = [...this.shares.values()].filter((share) => share.used > 0);
-      const heavy = heavyFrom(holding.map(({ used }) => used));
-      for (const share of holding) if (share.used >= heavy) share.giveWay();
+      const isOwed = this.owed > this.limit * OWED_PART;
+      const weightOf = ({ used, owed }: CacheShare): number => (isOwed ? owed : used - owed);
+      const holding = [...this.shares.values()].filter((share) => weightOf(share) > 0);
+      const heavy = heavyFrom(holding.map(weightOf));
+      for (const share of holding) if (weightOf(share) >= heavy) share.giveWay(isOwed);
     }
   }
 }

@@ -18,7 +18,7 @@ import { queueMicrotask } from "../../transports/timers.ts";
 
 export interface BcryptPoolOptions {
   readonly workersMax: number;
-  /** Beyond this a login is refused rather than remembered; no address may have more than a quarter of it. */
+  /** Beyond this the address with most logins loses one; no address may have more than a quarter of it. */
   waitingMax: number;
   /** Makes a worker; throws where there can be none. */
   readonly hire?: () => Worker;
@@ -29,6 +29,9 @@ interface Waiting extends BcryptJob {
   readonly done: (ok: boolean) => void;
   readonly isWaiting: () => boolean;
 }
+
+/** Logins by their address. */
+type Round = Map<string, Waiting[]>;
 
 interface BusyWorker {
   readonly worker: Worker;
@@ -89,7 +92,8 @@ export class BcryptPool {
     const from = networkOf(address);
     const round = this.#roundOf(from);
     const own = round.get(from) ?? [];
-    const isFull = this.#waiting >= waitingMax || own.length >= waitingMax / 4;
+    const isFull =
+      own.length >= waitingMax / 4 || (this.#waiting >= waitingMax && !this.#makeRoom(own.length));
     if (this.#isClosed || isFull) {
       if (!this.#isClosed) this.full();
       queueMicrotask(() => done(false));
@@ -121,7 +125,21 @@ export class BcryptPool {
     }
   }
 
-  #roundOf(from: string): Map<string, Waiting[]> {
+  /** The longest queue loses its last login to one of this `length`; those of strangers first. */
+  #makeRoom(length: number): boolean {
+    const { known, fresh, tried } = this.#rounds;
+    const found = longest([tried, fresh], length) ?? longest([known], length + 1);
+    if (found === null) return false;
+    const [round, queue] = found;
+    const job = queue.pop() as Waiting;
+    if (queue.length === 0) round.delete(job.from);
+    this.#waiting--;
+    this.full();
+    queueMicrotask(() => job.done(false));
+    return true;
+  }
+
+  #roundOf(from: string): Round {
     const { known, fresh, tried } = this.#rounds;
     if (this.#known.has(from)) return known;
     return this.#tried.has(from) ? tried : fresh;
@@ -235,6 +253,15 @@ export class BcryptPool {
     job.done(ok);
     if (!this.#isClosed) this.#dispatch();
   }
+}
+
+/** The longest queue with more than `least` logins, and its round. */
+function longest(rounds: readonly Round[], least: number): [Round, Waiting[]] | null {
+  let found: [Round, Waiting[]] | null = null;
+  for (const round of rounds)
+    for (const queue of round.values())
+      if (queue.length > (found?.[1].length ?? least)) found = [round, queue];
+  return found;
 }
 
 /** Whoever has an IPv6 address has all those that share its first half. */

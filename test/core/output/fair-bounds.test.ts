@@ -8,7 +8,7 @@ import {
   type Link,
   utf8ToLatin1,
 } from "../../../src/core/index.ts";
-import { CacheBudget } from "../../../src/core/subject/cache-budget.ts";
+import { type Ageing, CacheBudget } from "../../../src/core/subject/cache-budget.ts";
 import { TrackedReplies } from "../../../src/core/model/tracked-replies.ts";
 import { type Asker, Requesters } from "../../../src/core/model/requesters.ts";
 import { awaitedOf } from "../../../src/core/sharing/responses.ts";
@@ -367,7 +367,7 @@ test("what has expired at any responder goes before an open request, whichever c
   }
   assert.ok(share.evictions > 0 && share.used <= 500_000);
   // No request has come since the last ones expired.
-  while (share.used > slow.weight) share.giveWay();
+  while (share.used > slow.weight) share.giveWay(true);
   assert.equal(slow.size, 1);
 });
 
@@ -515,3 +515,32 @@ test("a user's hundreds of listeners give way before a service that holds more t
   assert.ok(service.account.caches.evictions > 0);
   assert.equal(service.replies?.size, 200);
 });
+
+for (const spread of ["its account", "other accounts"])
+  test(`what can be worked out again goes before open requests, spread over ${spread}`, () => {
+    const budget = new CacheBudget(
+      () => 8_000_000,
+      () => {},
+    );
+    const replies = new TrackedReplies(budget.share("A"));
+    for (let i = 0; i < 2000; i++) replies.add(utf8ToLatin1(`${i}`), asker(0), 0);
+    const caches = Array.from({ length: 100 }, (_, i) => {
+      const cache = {
+        weight: 0,
+        youngWeight: 0,
+        age(): number {
+          const { weight } = cache;
+          cache.weight = 0;
+          return weight;
+        },
+      } satisfies Ageing;
+      return { cache, share: budget.share(spread === "its account" ? "A" : `${i}`) };
+    });
+    for (let round = 0; round < 300; round++)
+      for (const { cache, share } of caches) {
+        cache.weight += 1000;
+        share.grew(cache, 1000);
+      }
+    assert.ok(budget.used <= budget.limit);
+    assert.deepEqual([replies.size, budget.owed], [2000, replies.weight]);
+  });

@@ -168,3 +168,14 @@ test("logins whose connections are gone give up their places in the queue", asyn
   assert.equal(await login(pool, "right", "proxy"), true);
   assert.equal(refused, 0);
 });
+
+for (const addresses of [5, 50])
+  test(`${addresses} addresses that fill the queue lock out neither a known address nor a new one`, async (t) => {
+    const pool = new BcryptPool({ workersMax: 1, waitingMax: 40 });
+    t.after(() => pool.close());
+    assert.equal(await login(pool, "right", "known"), true);
+    const wrong = Array.from({ length: 50 }, (_, i) => login(pool, "wrong", `${i % addresses}`));
+    const honest = ["known", "new"].map((from) => login(pool, "also right", from, OTHER));
+    assert.deepEqual(await Promise.all(honest), [true, true]);
+    assert.ok(!(await Promise.all(wrong)).includes(true));
+  });
