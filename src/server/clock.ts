@@ -13,14 +13,23 @@ let ahead = 0;
 /** How often the machine's clock is looked at, and what counts as set. */
 const WATCH_EVERY = 1000;
 const SET_LEAST = 100;
+/** The machine's uptime may have whole seconds. */
+const SLEEP_LEAST = 2000;
+const SLEEPS_MOST = 256;
+/** The last times that the machine slept: after which moment, and how long. */
+const sleeps: { readonly after: Millis; readonly length: Millis }[] = [];
+/** How far the machine's uptime, which goes on in its sleep, is ahead of `now`. */
+let uptimeAhead: Millis | null = null;
 
 export function now(): Millis {
   return origin + performanceNow();
 }
 
-/** The date of a moment of `now`, by the machine's clock as it is set at this time. */
+/** The date of a moment of `now`, by the machine's clock as it is set at this time. Setting it corrects the past; sleep does not. */
 export function date(at: Millis = now()): WallTime {
-  return (at + aheadOfNow()) as WallTime;
+  let since = 0;
+  for (const { after, length } of sleeps) if (at <= after) since += length;
+  return (at + aheadOfNow() - since) as WallTime;
 }
 
 /** How far the machine's clock is ahead of `now`: changes when it was set, or the machine slept. */
@@ -30,14 +39,25 @@ function aheadOfNow(): Millis {
   return ahead;
 }
 
+function noteSleep(after: Millis, uptime: Millis): void {
+  const found = uptime - now();
+  const length = found - (uptimeAhead ?? found);
+  uptimeAhead = found;
+  if (length >= SLEEP_LEAST && sleeps.push({ after, length }) > SLEEPS_MOST) sleeps.shift();
+}
+
 /** Calls `changed` after the machine's clock was set, or the machine slept; returns what ends that. */
-export function watchClock(changed: () => void): () => void {
+export function watchClock(changed: () => void, uptime: () => Millis): () => void {
   let known = aheadOfNow();
+  let looked = now();
+  noteSleep(looked, uptime());
   const timer = unref(
     setInterval(() => {
-      const found = aheadOfNow();
+      const [found, before] = [aheadOfNow(), looked];
+      looked = now();
       if (Math.abs(found - known) < SET_LEAST) return;
       known = found;
+      noteSleep(before, uptime());
       changed();
     }, WATCH_EVERY),
   );

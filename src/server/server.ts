@@ -35,7 +35,7 @@ import { PrintableLogger, type Logger } from "./logger.ts";
 import { NodeCrypto } from "./node/crypto.ts";
 import { gzipped } from "./node/gzip.ts";
 import { operatorSettings, withOperator } from "./accounts/operator-settings.ts";
-import { nodeWorld } from "./node/world.ts";
+import { machineUptime, nodeWorld } from "./node/world.ts";
 import { Events } from "./program/events.ts";
 import { LeafRemotes } from "./remotes/leaf-remotes.ts";
 import { StartError } from "./start-error.ts";
@@ -180,7 +180,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
       await this.listeners.close();
       throw error;
     }
-    this.#unwatchClock = watchClock(() => this.#clockSet());
+    this.#unwatchClock = watchClock(() => this.#clockSet(), machineUptime);
     this.#applyOptions();
     this.listeners.announce();
     this.system.start();

@@ -17,6 +17,7 @@ export const nextTick: Later =
   globalThis.process?.nextTick.bind(process) ??
   ((work, ...args) => queueMicrotask(() => work(...args)));
 
+/** For dates alone: the clock may be set at any time. */
 export const dateNow = Date.now;
 export const performanceNow = performance.now.bind(performance);
 

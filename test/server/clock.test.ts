@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { date, now, watchClock } from "../../src/server/clock.ts";
 import { NodeCrypto } from "../../src/server/node/crypto.ts";
+import { machineUptime } from "../../src/server/node/world.ts";
 import { Key } from "../auth/fixtures.ts";
 import { userToken } from "../auth/tokens.ts";
 import { Operator, present, request, seconds, user } from "./operators.ts";
@@ -16,7 +17,7 @@ test("dates follow the machine's clock when it is set, and durations do not noti
   let stop = (): void => {};
   try {
     const changed = new Promise<void>((resolve) => {
-      stop = watchClock(resolve);
+      stop = watchClock(resolve, machineUptime);
     });
     Date.now = () => real() + WEEK;
     for (const shown of [date(), crypto.now()]) assert.ok(Math.abs(shown - Date.now()) < 1000);

@@ -377,6 +377,13 @@ const refusals: [string, string, Record<string, string | null>, number, string][
     403,
     "origin not allowed: not same origin",
   ],
+  [
+    "an origin that is no URL, without its password",
+    "GET /",
+    { Origin: "http://u:se cret@[" },
+    403,
+    'origin not allowed: parse "http://u:xxxxx@[": invalid URI for request',
+  ],
 ];
 for (const [name, line, over, status, message] of refusals) {
   test(`refuses ${name}`, async (t) => {

@@ -17,7 +17,7 @@ import {
   defineSchema,
   readBlock,
 } from "./rows.ts";
-import { isOff, refuse } from "./unsupported.ts";
+import { isSwitchedOff, refuse } from "./unsupported.ts";
 import { type ConfigNode, display, quote, typeName } from "../language/value.ts";
 
 /** IANA names, secure ones first. */
@@ -359,7 +359,7 @@ const refused = (key: string) => ({
   unsupported: true as const,
   doc: "Not supported yet.",
   apply(_: unknown, node: ConfigNode, reading: Reading) {
-    if (!isOff(node)) refuse(key, node, reading);
+    if (!isSwitchedOff(key, node)) refuse(key, node, reading);
   },
 });
 

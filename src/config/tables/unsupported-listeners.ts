@@ -1,5 +1,5 @@
 /** Listeners that are not built yet. Their blocks are accepted as long as they open no port. */
-import { typeName } from "../language/value.ts";
+import { type ConfigNode, typeName } from "../language/value.ts";
 import type { GatewayOptions } from "../options.ts";
 import type { Kind } from "./rows.ts";
 import { TLS_BETWEEN_SERVERS, tlsBlock, tlsBlockOf } from "./tls.ts";
@@ -21,13 +21,18 @@ function listenerOnly<T>(
         return reading.error(node, `Expected ${key} to be a map, got ${typeName(node)}`);
       }
       const isOn = [...value.entries].some(
-        ([name, child]) => active.includes(name.toLowerCase()) && !isOff(child),
+        ([name, child]) =>
+          active.includes(name.toLowerCase()) && !isOff(child) && !hasNoPort(child),
       );
       for (const [name, child] of value.entries)
         if (!isOn && name.toLowerCase() === "tls" && !isOff(child)) tls.read(child, reading, name);
       return isOn ? refuse(key, node, reading) : off;
     },
   };
+}
+
+function hasNoPort({ value }: ConfigNode): boolean {
+  return value.kind === "string" && /:0+$/.test(value.text);
 }
 
 export const mqtt: Kind<null> = listenerOnly("mqtt", null, tlsBlock);

@@ -25,10 +25,27 @@ export function isOff({ value }: ConfigNode): boolean {
   }
 }
 
+/** The member that switches a block, and whether the block is off without it. Its other members then mean nothing. */
+const SWITCHES: Readonly<Record<string, readonly [member: string, isOffWithout: boolean]>> = {
+  ocsp: ["mode", false],
+  ocsp_cache: ["type", false],
+  ocsp_peer: ["verify", true],
+};
+
+/** The same for the option of this name. */
+export function isSwitchedOff(key: string, node: ConfigNode): boolean {
+  const { value } = node;
+  if (key === "prof_block_rate" && value.kind === "integer") return value.value <= 0n;
+  const [member, isOffWithout = false] = SWITCHES[key] ?? [];
+  if (member === undefined || value.kind !== "map") return isOff(node);
+  const found = [...value.entries].find(([name]) => name.toLowerCase() === member)?.[1];
+  return found === undefined ? isOffWithout || isOff(node) : isOff(found);
+}
+
 /** May say that it is off. */
 export const onlyOff = <T>(key: string, off: T): Kind<T> => ({
   label: "`false` or empty",
-  read: (node, reading) => (isOff(node) ? off : refuse(key, node, reading)),
+  read: (node, reading) => (isSwitchedOff(key, node) ? off : refuse(key, node, reading)),
 });
 
 /** An empty block switches JetStream on, so only a plain no will do. */

@@ -21,20 +21,25 @@ const REDACTED = "[REDACTED]";
 /** Members of JSON with something in them that lets in whoever reads it. */
 export const SECRET_MEMBERS = ["pass", "auth_token", "jwt", "sig", "proxy_sig"] as const;
 const NAMES = SECRET_MEMBERS.join("|");
-const SECRET_MEMBER = new RegExp(
-  String.raw`("(?:${NAMES})"\s*:\s*)(?:"(?:[^"\\]|\\.)*"?|[^\s,}]+)`,
-  "gi",
-);
+/**
+ * The rest of a text in quotes. V8 keeps a step back for each `character`, and throws at some millions of them: behind a very
+ * long secret the rest of the line is hidden too.
+ */
+const restOf = (character: string, quote: string): string =>
+  `(?:(?:${character}){16384}[^]*|(?:${character})*(?:${quote})?)`;
+const TEXT = restOf(String.raw`[^"\\]|\\.`, '"');
+const QUOTED_TEXT = restOf(String.raw`[^"\\]|\\\\(?:\\.|[^\\])`, String.raw`\\"`);
+const SECRET_MEMBER = new RegExp(String.raw`("(?:${NAMES})"\s*:\s*)(?:"${TEXT}|[^\s,}]+)`, "gi");
 /** The same in a payload as a trace shows it, where each quote has a backslash. */
 const QUOTED_MEMBER = new RegExp(
-  String.raw`(\\"(?:${NAMES})\\"\s*:\s*)(?:\\"(?:[^"\\]|\\\\(?:\\.|[^\\]))*(?:\\")?|[^\s,}"\\]+)`,
+  String.raw`(\\"(?:${NAMES})\\"\s*:\s*)(?:\\"${QUOTED_TEXT}|[^\s,}"\\]+)`,
   "gi",
 );
 const WORD = /[^\s"]+/g;
 /** Where a secret may begin: at a word's start, or behind an escape such as the `\n` or `\x02` of a quoted payload. */
 const START = String.raw`(?:\b|(?<=\\[a-z]|\\x..|\\u....))`;
 /** Seeds of nkeys. */
-const KEY = new RegExp(`${START}S[ACNOPUX][A-Z2-7]{40,}`, "g");
+const KEY = new RegExp(`${START}S[ACNOPUX][A-Z2-7]{40}[A-Z2-7]*`, "g");
 /**
  * JWTs, cut or whole: some let in whoever has them, and a callout's request holds the password. Each word is looked at from its
  * start alone, and once: strangers make long ones.

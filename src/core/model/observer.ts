@@ -10,7 +10,7 @@ import type { MessageTrace } from "./message-trace.ts";
 export interface EngineObserver {
   /** A client passed CONNECT, or a leaf link's handshake is over. */
   ready?(link: Link): void;
-  /** A link is about to close; its subscriptions are still there. */
+  /** A link is about to close, or to lose its subscriptions before it does: these are still there. May come twice. */
   closing?(link: Link): void;
   closed?(link: Link, reason: ClosedState): void;
   /** A PONG came: `link.rtt` is new. */

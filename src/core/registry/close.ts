@@ -72,6 +72,7 @@ export function closeOnceSent(engine: RegistryHost, link: Link): void {
   link.hasEnded = true;
   engine.output.stalls.forget(link);
   engine.output.stalls.releaseAll(link);
+  engine.observer.closing?.(link);
   dropSubscriptions(engine, link);
   endIfSent(engine, link);
 }
@@ -94,6 +95,7 @@ export function cutOff(engine: RegistryHost, link: Link): void {
   engine.output.stalls.forget(link);
   discardOutput(engine, link);
   link.queued = link.writeAt = 0;
+  engine.observer.closing?.(link);
   engine.output.chores.addFor(link, takenBack(engine, link));
 }
 

@@ -40,6 +40,8 @@ const NO_TOTALS = { all: NO_TRAFFIC, leafs: NO_TRAFFIC, slowConsumers: 0 };
 /** A connection without its texts, and a subscription without its own. */
 const CONNECTION_BYTES = 800;
 const SUBSCRIPTION_BYTES = 100;
+/** A link that has ended may take long to close. While such links had more subscriptions than this, none are kept of others. */
+const HELD_BYTES_MOST = 8 * 1024 * 1024;
 
 /** A connection that is remembered, unless its account had to forget it. */
 interface Kept {
@@ -112,9 +114,13 @@ export class ClosedRing implements ClosedConnections, ClosedTotals {
   #ring: Kept[] = [];
   readonly #accounts = new Map<string, AccountTotals>();
   readonly #byAccount = new WeakMap<Account, ClosedOfAccount>();
-  /** Users that were refused, and subscriptions of links that are closing, until these have closed, which is at once. */
+  /** Users that were refused, and subscriptions of links that are closing, until these have closed. */
   readonly #refused = new Registry<{ readonly user: string }>();
-  readonly #held = new Registry<readonly SubscriptionSnapshot[]>();
+  readonly #held = new Registry<{
+    readonly subs: readonly SubscriptionSnapshot[];
+    readonly bytes: number;
+  }>();
+  #heldBytes = 0;
   #next = 0;
 
   /** `max` of 0 or less keeps no connections, only totals. `later` does long work. */
@@ -159,8 +165,11 @@ export class ClosedRing implements ClosedConnections, ClosedTotals {
 
   /** Before a link drops its subscriptions, which are shown of it afterwards. */
   closing(link: Link): void {
-    if (this.#max > 0 && link.route === null && (link.subs?.size ?? 0) > 0)
-      this.#held.set(link.id, this.#copyOf(link));
+    if (this.#max <= 0 || link.route !== null || (link.subs?.size ?? 0) === 0) return;
+    if (this.#held.has(link.id)) return;
+    if (link.state !== "closing" && this.#heldBytes > HELD_BYTES_MOST) return;
+    this.#held.set(link.id, { subs: this.#copyOf(link), bytes: link.subscriptionBytes });
+    this.#heldBytes += link.subscriptionBytes;
   }
 
   /** Many subscriptions become copies little by little; until then they are what they were. */
@@ -178,7 +187,8 @@ export class ClosedRing implements ClosedConnections, ClosedTotals {
   /** From the observer's `closed`. */
   closed(link: Link, reason: ClosedState, now: Millis): void {
     this.#count(link, reason);
-    const subscriptions = this.#held.get(link.id) ?? [];
+    const { subs: subscriptions = [], bytes = 0 } = this.#held.get(link.id) ?? {};
+    this.#heldBytes -= bytes;
     const refusedUser = this.#refused.get(link.id)?.user ?? "";
     this.#held.delete(link.id);
     this.#refused.delete(link.id);

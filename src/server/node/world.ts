@@ -1,5 +1,6 @@
 /** The engine's `World` on Node: real randomness, memory that is not zeroed, the server's log. */
 import { randomBytes, randomFillSync } from "node:crypto";
+import { uptime } from "node:os";
 import type { LogLevel, Millis, World } from "../../core/index.ts";
 import { setImmediate } from "../../transports/timers.ts";
 import { date, now } from "../clock.ts";
@@ -14,6 +15,15 @@ const RANDOM_POOL_BYTES = 4096;
 const RANDOM_MOST = 64;
 const randomPool = new Uint8Array(RANDOM_POOL_BYTES);
 let randomUsed = RANDOM_POOL_BYTES;
+
+/** With the time that the machine slept; 0 where a sandbox does not tell. */
+export function machineUptime(): Millis {
+  try {
+    return uptime() * 1000;
+  } catch {
+    return 0;
+  }
+}
 
 export function nodeWorld(
   log: (level: LogLevel, label: string, text: string) => void,

@@ -9,7 +9,7 @@ import { bind, type BindOptions } from "./listen.ts";
 import { acceptShared, SocketWire } from "./socket-wire.ts";
 import type { WireHandler } from "../wire.ts";
 import { joinHostPort } from "../address.ts";
-import { clearTimeout, dateNow, setImmediate, setTimeout } from "../timers.ts";
+import { clearTimeout, performanceNow, setImmediate, setTimeout } from "../timers.ts";
 
 export interface Listener {
   readonly host: string;
@@ -65,9 +65,9 @@ export interface DialOptions {
  * is silent until `resume()`.
  */
 export async function dialTcp(options: DialOptions, handler: WireHandler): Promise<SocketWire> {
-  const started = dateNow();
+  const started = performanceNow();
   const address = await resolveHost(options);
-  const left = Math.max(1, options.timeoutMs - (dateNow() - started));
+  const left = Math.max(1, options.timeoutMs - (performanceNow() - started));
   const socket = await connectSocket({ ...options, host: address, timeoutMs: left });
   return new SocketWire(socket, handler);
 }

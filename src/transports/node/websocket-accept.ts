@@ -12,6 +12,7 @@ import {
   type Server,
 } from "node:http";
 import { isIP } from "node:net";
+import { redactedUrl } from "../../core/bytes/secrets.ts";
 import type { Bound } from "../../core/contract/bounds.ts";
 import type { SocketWire } from "./socket-wire.ts";
 import { WebSocketWire } from "./websocket.ts";
@@ -247,7 +248,7 @@ function checkOrigin(message: IncomingMessage, settings: WebSocketSettings): str
   const text = Array.isArray(named) ? named[0] : named;
   if (text === undefined || text === "") return null;
   const origin = parseOrigin(text);
-  if (origin === null) return `parse ${JSON.stringify(text)}: invalid URI for request`;
+  if (origin === null) return `parse ${JSON.stringify(redactedUrl(text))}: invalid URI for request`;
   if (settings.sameOrigin) {
     const secure = "encrypted" in message.socket;
     const own = parseOrigin(`${secure ? "https" : "http"}://${message.headers.host ?? ""}`);

@@ -89,3 +89,11 @@ test("a stranger's text is shown in a time that grows with its length alone", ()
   });
   assert.equal(child.status, 0, String(child.stderr));
 });
+
+test("no line is too long to have its secrets hidden", () => {
+  for (const start of ['{"jwt":"', String.raw`{\"jwt\":\"`, "SU", "eyJa.eyJ", "nats://u:"])
+    for (const piece of ["A", String.raw`\\A`]) {
+      const shown = loggable(`${start}${piece.repeat(9_000_000)}@h`);
+      if (piece === "A" || start.includes("jwt")) assert.ok(shown.length < 100, start);
+    }
+});
