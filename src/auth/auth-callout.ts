@@ -113,6 +113,7 @@ interface Placement {
   readonly account: Pick<AccountClaims, "subject" | "defaultPermissions">;
 }
 
+const SWEEP_EVERY = 64;
 const NOTHING = { allow: [], deny: [] };
 const NO_DEFAULTS = { publish: NOTHING, subscribe: NOTHING, responses: null };
 
@@ -120,6 +121,7 @@ export class CalloutAuthenticator implements Authenticator {
   #base: CalloutBase;
   readonly #world: CalloutWorld;
   readonly #pending = new Map<string, Pending>();
+  #asked = 0;
 
   constructor(base: CalloutBase, world: CalloutWorld) {
     this.#base = base;
@@ -225,6 +227,7 @@ export class CalloutAuthenticator implements Authenticator {
     const server = this.#world.server();
     const payload = encodeRequest(crypto, question, server, { seed, curve }, expires);
     const stopTimer = this.#world.startTimer(timeout, () => this.#timedOut(reply));
+    if (++this.#asked % SWEEP_EVERY === 0) this.#sweep();
     this.#pending.set(reply, { ...question, callout, later, stopTimer });
     this.#world.publishRequest({
       account: asked.account,
@@ -233,6 +236,15 @@ export class CalloutAuthenticator implements Authenticator {
       reply,
       xkey: asked.xkey === "" ? "" : curve.publicKey,
     });
+  }
+
+  /** Questions about connections that are gone must not keep all that these said until their time is over. */
+  #sweep(): void {
+    for (const [reply, { attempt, stopTimer }] of this.#pending) {
+      if (attempt.request.isWaiting?.() !== false) continue;
+      this.#pending.delete(reply);
+      stopTimer();
+    }
   }
 
   #timedOut(reply: string): void {

@@ -42,6 +42,13 @@ const FETCH_PAUSE: Millis = 1000;
 /** Longer fetches are worth a warning. */
 const FETCH_SLOW: Millis = 1000;
 
+interface Waiter {
+  readonly later: (lookup: AccountLookup) => void;
+  readonly isWaiting: () => boolean;
+}
+
+const SWEEP_EVERY = 64;
+
 export class OperatorAccounts {
   readonly resolver: AccountResolver;
   /** How many logins named an account that is not pinned (`/varz`). */
@@ -52,7 +59,8 @@ export class OperatorAccounts {
   readonly #changed: AccountChanged;
   readonly #loaded = new Map<string, LoadedAccount>();
   /** Logins that wait for one fetch of an account. */
-  readonly #waiting = new Map<string, ((lookup: AccountLookup) => void)[]>();
+  readonly #waiting = new Map<string, Waiter[]>();
+  #asked = 0;
 
   constructor(
     resolver: AccountResolver,
@@ -90,17 +98,22 @@ export class OperatorAccounts {
     return expires !== null && this.#crypto.now() >= expires;
   }
 
-  /** The account now, or null and `later` once. */
-  lookup(key: string, later: (lookup: AccountLookup) => void): AccountLookup | null {
+  /** The account now, or null and `later` once; perhaps never, once `isWaiting` says no. */
+  lookup(
+    key: string,
+    later: Waiter["later"],
+    isWaiting = (): boolean => true,
+  ): AccountLookup | null {
     const account = this.#loaded.get(key);
     if (account !== undefined && !this.isExpired(account)) return { ok: true, account };
     if (account !== undefined) {
       this.#log("debug", null, `Requested account [${key}] has expired`);
       if (this.#crypto.elapsed() - account.since < FETCH_PAUSE) return expired();
     }
+    if (++this.#asked % SWEEP_EVERY === 0) this.#sweep();
     const waiting = this.#waiting.get(key);
     if (waiting !== undefined) {
-      waiting.push(later);
+      waiting.push({ later, isWaiting });
       return null;
     }
     const asked = this.#crypto.elapsed();
@@ -110,7 +123,7 @@ export class OperatorAccounts {
       this.#arrive(key, late);
     });
     if (fetched !== null) return this.#load(key, fetched);
-    this.#waiting.set(key, [later]);
+    this.#waiting.set(key, [{ later, isWaiting }]);
     return null;
   }
 
@@ -152,11 +165,20 @@ export class OperatorAccounts {
     this.#loaded.delete(key);
   }
 
+  /** Logins whose connections are gone must not keep all that these said. */
+  #sweep(): void {
+    for (const [key, waiting] of this.#waiting)
+      this.#waiting.set(
+        key,
+        waiting.filter(({ isWaiting }) => isWaiting()),
+      );
+  }
+
   #arrive(key: string, fetched: Fetched): void {
     const waiting = this.#waiting.get(key) ?? [];
     this.#waiting.delete(key);
     const lookup = this.#load(key, fetched);
-    for (const later of waiting) later(lookup);
+    for (const { later } of waiting) later(lookup);
   }
 
   #load(key: string, fetched: Fetched): AccountLookup {

@@ -110,8 +110,10 @@ export class OperatorAuthenticator implements Authenticator {
     const answer = (decision: OperatorDecision | null): void => {
       if (decision !== null) later(decision);
     };
-    const lookup = this.accounts.lookup(key, (late) =>
-      answer(this.#prove(attempt, user, late, answer)),
+    const lookup = this.accounts.lookup(
+      key,
+      (late) => answer(this.#prove(attempt, user, late, answer)),
+      request.isWaiting,
     );
     return lookup === null ? null : this.#prove(attempt, user, lookup, answer);
   }

@@ -117,7 +117,7 @@ export class Engine implements LinksHost {
     this.opening = link;
     this.links.set(id, link);
     this.#protocolOf(link).opened(link, place, remote);
-    if (place.headerBytes !== undefined) this.output.heldInput.upgraded(link, place.headerBytes);
+    this.output.heldInput.shookHands(link, place.headerBytes);
     this.flush();
     return link;
   }
@@ -163,13 +163,14 @@ export class Engine implements LinksHost {
     this.flush();
   }
 
-  /** The TLS handshake that `startTls` asked for is done. */
+  /** A TLS handshake on an open link is done: one that `startTls` asked for, or that its listener began. */
   tlsEstablished(id: LinkId, tls: Link["tls"], now: Millis): void {
     const link = this.links.get(id);
     if (link === undefined) return;
     this.now = now;
     link.tls = tls;
     this.#protocolOf(link).tlsEstablished(link);
+    this.output.heldInput.shookHands(link);
     this.flush();
   }
 

@@ -43,6 +43,13 @@ export class Connection implements WireHandler {
     return this.link === null ? 0 : roomFor(this.#hub.engine, this.link, unpacked);
   }
 
+  tooLarge(): void {
+    const { link } = this;
+    if (link === null) return;
+    const bound = link.state === "awaitingConnect" ? "max_control_line" : "max_payload";
+    this.#hub.engine.output.bounds.tell(bound, link.account.name);
+  }
+
   drained(queued: number): void {
     const link = this.link;
     if (link !== null) this.#hub.drained(link.id, queued);

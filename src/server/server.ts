@@ -274,8 +274,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
   }
 
   tlsEstablished(link: Link, tls: TlsState): void {
-    if (link.leaf?.solicited === true) this.engine.tlsEstablished(link.id, tls, now());
-    else link.tls = tls;
+    this.engine.tlsEstablished(link.id, tls, now());
     this.#alarm.arm();
   }
 

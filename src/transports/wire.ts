@@ -44,6 +44,8 @@ export interface WireHandler {
    * before the next `resume`, which is also what holds where this is missing.
    */
   room?(unpacked: number): number;
+  /** A block or message was refused for its size; the wire closes. */
+  tooLarge?(): void;
   /**
    * `queued` bytes are held here: a write was taken late, or the wire answered its peer by itself. Called at least when
    * it reaches 0.

@@ -270,6 +270,14 @@ describe("a configured server", () => {
     });
   }
 
+  test("questions about connections that are gone are not kept", () => {
+    const s = new Server(config(), () => null);
+    for (let i = 0; i < 200; i++)
+      void s.ask(login(JOE, { isWaiting: () => i < 100 && i % 2 === 0 }));
+    assert.ok(s.callout.pending >= 50 && s.callout.pending < 50 + 64);
+    assert.equal(s.timers, s.callout.pending);
+  });
+
   test("silence refuses when the time is over", async () => {
     const s = new Server(config(), () => null);
     const waiting = s.ask(login(JOE));

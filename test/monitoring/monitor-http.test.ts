@@ -37,6 +37,7 @@ async function start(t: TestContext, changes: Partial<MonitorOptions> = {}): Pro
       (error) => lines.push(`error ${String(error)}`),
     ),
     requests: state.requests,
+    connectionsMost: () => 0,
     state: () => state,
     log: (level: LogLevel, text: string) => {
       lines.push(`${level} ${text}`);

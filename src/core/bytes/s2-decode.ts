@@ -25,7 +25,7 @@ import {
 } from "./s2-format.ts";
 
 /** The texts of Go's library, as they show in logs. */
-const S2_ERRORS = {
+export const S2_ERRORS = {
   corrupt: "s2: corrupt input",
   checksum: "s2: corrupt input, crc mismatch",
   tooLarge: "s2: decoded block is too large",

@@ -8,6 +8,8 @@ import type { Millis } from "../contract/contract.ts";
 import type { Fields } from "../protocol/connect.ts";
 import type { CrossingFilter, RemoteSpec } from "../contract/remote-spec.ts";
 
+const ERROR_MOST = 1024;
+
 export class LeafState extends ServerState {
   /** Looks at every message in both directions; null = nobody does. */
   readonly filter: CrossingFilter | null;
@@ -35,8 +37,7 @@ export class LeafState extends ServerState {
   /** Messages that permissions kept from being sent to the peer, and from being taken from it. */
   refusedOut = 0;
   refusedIn = 0;
-  /** The last `-ERR` text of the peer, for link views. */
-  lastError = "";
+  #lastError = "";
   /** INFO, as far as the handshake still needs it. */
   pendingInfo: Fields | null = null;
   /** INFO #1 was processed. */
@@ -62,6 +63,16 @@ export class LeafState extends ServerState {
     this.remote = remote;
     this.filter = remote?.filter ?? null;
     this.isSpoke = isSpoke;
+  }
+
+  /** The last `-ERR` text of the peer, for link views. */
+  get lastError(): string {
+    return this.#lastError;
+  }
+
+  /** Its beginning, as a copy: to V8 a part of a text is a view that keeps all of it. */
+  set lastError(text: string) {
+    this.#lastError = text.slice(0, ERROR_MOST).split("").join("");
   }
 }
 

@@ -67,6 +67,10 @@ export interface SubscriptionNames {
   readonly origin?: Latin1;
 }
 
+/** A CONNECT, an upgrade request or a peer's certificates up to this length are a part of any connection's cost. */
+export const USUAL_LOGIN = 4096;
+const PARSED_TIMES = 8;
+
 const NOTHING = new Uint8Array(0);
 
 export class Subscription {
@@ -281,6 +285,11 @@ export class Link {
   /** What its filters take in memory. */
   get filterBytes(): number {
     return (this.permissions?.bytes ?? 0) + (this.leaf?.sendFilter?.bytes ?? 0);
+  }
+
+  /** What its names take in memory beyond those of a usual CONNECT: parsed, as wide characters, and in keys. */
+  get longNameBytes(): number {
+    return PARSED_TIMES * Math.max(0, this.saidBytes - USUAL_LOGIN);
   }
 
   /** What the other end calls itself, or "". */

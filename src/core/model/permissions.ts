@@ -161,7 +161,17 @@ export class SubjectFilter {
   #judge(full: Latin1): Judged {
     if (this.#last?.subject === full) return this.#last;
     if (this.#before?.subject === full) return this.#before;
+    if (full.length > KEPT_MOST) {
+      const all = judgementsOf(full);
+      const judged = all.get(this) ?? this.#judgeAnew(full);
+      all.set(this, judged);
+      return judged;
+    }
     this.#before = this.#last;
+    return (this.#last = this.#judgeAnew(full));
+  }
+
+  #judgeAnew(full: Latin1): Judged {
     const subject = permittedAs(full);
     const denying = this.#deny?.match(subject, []) ?? [];
     const denial = new Denial(
@@ -172,7 +182,7 @@ export class SubjectFilter {
       !denial.isDenied &&
       this.#allow?.match(subject, []).some(isPlain) !== false &&
       this.#also?.allows(subject) !== false;
-    return (this.#last = { subject: full, isAllowed, denial });
+    return { subject: full, isAllowed, denial };
   }
 
   /**
@@ -196,6 +206,20 @@ export class SubjectFilter {
     const covers = (rule: Rule): boolean => isPlain(rule) && isSubset(subject, rule.subject);
     return this.#deny?.match(subject, []).some(covers) === true;
   }
+}
+
+/** A filter keeps no longer subject: there are thousands of filters, and they outlive their links. */
+const KEPT_MOST = 256;
+/** What all filters said of the last two subjects that were longer. */
+const longSubjects: { readonly subject: Latin1; readonly by: WeakMap<SubjectFilter, Judged> }[] =
+  [];
+
+function judgementsOf(subject: Latin1): WeakMap<SubjectFilter, Judged> {
+  const known = longSubjects.find((one) => one.subject === subject);
+  if (known !== undefined) return known.by;
+  const by = new WeakMap<SubjectFilter, Judged>();
+  if (longSubjects.unshift({ subject, by }) > 2) longSubjects.pop();
+  return by;
 }
 
 const RULE_BYTES = 150;

@@ -1,6 +1,6 @@
 /** What links sent before their verdict: kept, bounded per link and for all together. */
 import { Gathered } from "../bytes/gathered.ts";
-import { isOpen, type Link } from "../model/link.ts";
+import { isOpen, type Link, USUAL_LOGIN } from "../model/link.ts";
 import type { OutputHost } from "./host.ts";
 
 /** One link may hold this part of what all of them may. */
@@ -8,10 +8,6 @@ const SHARES = 64;
 
 /** A link that holds more is not read any further. */
 const READ_ON_BELOW = 4096;
-
-/** A CONNECT or upgrade request up to this length is a part of any connection's cost. Each byte more of a CONNECT takes so many, once parsed. */
-const USUAL_CONNECT = 4096;
-const PARSED_TIMES = 8;
 
 export class HeldInput {
   /** Memory, not payload: small pieces cost no more than large ones. */
@@ -26,12 +22,15 @@ export class HeldInput {
   /** A link begins to wait. */
   begin(link: Link): void {
     link.enter("wait");
-    this.#weigh(link, PARSED_TIMES * (link.saidBytes - USUAL_CONNECT));
+    this.#weigh(link, link.longNameBytes);
   }
 
-  /** A link came with HTTP headers of this weight. */
-  upgraded(link: Link, bytes: number): void {
-    if (isOpen(link) && link.state !== "active") this.#weigh(link, bytes - USUAL_CONNECT);
+  /** A handshake is done: the link keeps the peer's certificates, and HTTP headers of this weight. */
+  shookHands(link: Link, headerBytes = 0): void {
+    let bytes = headerBytes;
+    for (const { pem = "", subject } of link.tls?.peerCertificates ?? [])
+      bytes += pem.length + 2 * subject.length;
+    if (isOpen(link) && link.state !== "active") this.#weigh(link, bytes - USUAL_LOGIN);
   }
 
   /** Long logins may take half of the room; beyond, the longest goes. */

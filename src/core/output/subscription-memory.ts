@@ -53,7 +53,7 @@ export class SubscriptionMemory {
     this.used += more;
   }
 
-  /** A leaf node's rules, which it may choose itself, weigh `bytes` as long as it is in its account. */
+  /** A leaf node's rules and long names, which it may choose itself, weigh `bytes` as long as it is in its account. */
   weighRules(link: Link, bytes: number): void {
     const more = bytes - link.weighedRules;
     link.weighedRules = bytes;

@@ -50,6 +50,8 @@ export interface MonitorOptions {
   readonly slices: Slices;
   /** Path -> requests so far. */
   readonly requests: Map<string, number>;
+  /** Nobody logs in here. Beyond so many connections the oldest is closed; 0: no bound. */
+  connectionsMost(): number;
   state(): MonitorState;
   log(level: LogLevel, text: string): void;
 }
@@ -84,6 +86,12 @@ export async function startMonitor(options: MonitorOptions): Promise<Monitor> {
   listener.on("connection", (socket: Socket) => {
     sockets.add(socket);
     socket.once("close", () => sockets.delete(socket));
+    const most = options.connectionsMost();
+    if (most <= 0 || sockets.size <= most) return;
+    const [oldest = socket] = sockets;
+    sockets.delete(oldest);
+    oldest.destroy();
+    tell(options, "max_unauthenticated");
   });
   const bound = await listen(listener, options);
   listener.on("error", (error: Error) => {

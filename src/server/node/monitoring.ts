@@ -43,6 +43,7 @@ export class Monitoring {
       basePath: options.httpBasePath,
       slices: this.#server.slices,
       requests: this.#requests,
+      connectionsMost: () => this.#server.options.maxUnauthenticated,
       state: () => this.state(),
       log: (level, text) => this.#server.log(level, "", text),
     });

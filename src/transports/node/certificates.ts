@@ -19,7 +19,7 @@ export function tlsStateOf(socket: TLSSocket): TlsState {
   return {
     version: (socket.getProtocol() ?? "").replace("TLSv", ""),
     cipher: socket.getCipher()?.standardName ?? "",
-    peerCertificates: peerChain(socket).map(describeCertificate),
+    peerCertificates: peerChain(socket).map((one, at) => describeCertificate(one, at === 0)),
   };
 }
 
@@ -66,9 +66,9 @@ export function chainToRoot(
   return [];
 }
 
-/** Reads names and fingerprints out of one certificate. */
-export function describeCertificate(certificate: X509Certificate): PeerCertificate {
-  const names = parseAltNames(certificate.subjectAltName ?? "");
+/** Reads names and fingerprints out of one certificate. What follows a peer's own may be anything, and names nobody. */
+export function describeCertificate(certificate: X509Certificate, isOwn = true): PeerCertificate {
+  const names = isOwn ? parseAltNames(certificate.subjectAltName ?? "") : [];
   return {
     subject: subjectText(certificate.subject),
     emails: names.filter((name) => name.kind === "email").map((name) => name.value),

@@ -37,11 +37,15 @@ export class OpenRequests {
   /** `crowdedOut` must end the connection. */
   scaleOf(socket: Socket, crowdedOut: () => void): Scale {
     let [all, tail] = [0, 0];
-    const end = (): void => this.#forget(crowdedOut);
+    const end = (): void => {
+      this.#forget(crowdedOut);
+      // It would keep `crowdedOut`, and all that this knows, for as long as the socket lives.
+      socket.removeListener("close", end);
+    };
     const weigh = (weight: number): void => {
       all = weight;
       if (all > WEIGHT_FREE && !socket.destroyed) this.#weigh(crowdedOut, all);
-      else end();
+      else this.#forget(crowdedOut);
     };
     const took = (chunk: Buffer): void => {
       const weight = weightOf(chunk);

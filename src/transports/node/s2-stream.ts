@@ -3,7 +3,7 @@
  * wires of the thread.
  */
 import { S2Workspace } from "../../core/bytes/s2-block.ts";
-import { S2Decoder, type S2Sink } from "../../core/bytes/s2-decode.ts";
+import { S2_ERRORS, S2Decoder, type S2Sink } from "../../core/bytes/s2-decode.ts";
 import { S2Encoder } from "../../core/bytes/s2-encode.ts";
 import type { CompressionMode } from "../../core/index.ts";
 import { Unpacker, type Unpacking } from "./unpacker.ts";
@@ -55,6 +55,7 @@ export class S2Reader implements S2Sink, Unpacking {
   unpack(chunk: Uint8Array): number {
     const error = this.#decoder.read(chunk, this);
     if (error === null) return this.#decoder.taken;
+    if (error === S2_ERRORS.tooLarge) this.#wire.handler.tooLarge?.();
     this.#wire.broken(error);
     return chunk.length;
   }

@@ -26,6 +26,7 @@ const DEFLATE_RESPONSE =
 /** How long the HTTP request may take where nothing is configured. */
 const HANDSHAKE_MS = 10_000;
 const HEADERS_TOO_LARGE = 431;
+const NO_UPGRADE = "invalid value for header 'Connection'";
 const TOO_LATE = "i/o timeout";
 /** How long a refusal may take to leave. */
 const REFUSAL_FLUSH_MS = 1000;
@@ -109,7 +110,11 @@ export class WebSocketAcceptor {
     });
     for (const event of ["request", "checkExpectation"])
       this.#http.on(event, (request: IncomingMessage) => {
-        this.#pending.get(request.socket)?.upgraded(request, new Uint8Array(0));
+        // Whatever its headers say: Node has let go of neither the socket nor the request, and never would.
+        const error = checkRequest(request, this.settings, new Uint8Array(0));
+        this.#pending
+          .get(request.socket)
+          ?.refused(error ?? new WebSocketHandshakeError(400, NO_UPGRADE));
       });
     this.#http.on("clientError", (error: NodeJS.ErrnoException, socket) => {
       const status = error.code === "HPE_HEADER_OVERFLOW" ? HEADERS_TOO_LARGE : 400;
@@ -207,7 +212,7 @@ function checkRequest(
   }
   if (headers.host === "") return bad("'Host' missing in request");
   if (!contains(headers.upgrade, "websocket")) return bad("invalid value for header 'Upgrade'");
-  if (!contains(headers.connection, "upgrade")) return bad("invalid value for header 'Connection'");
+  if (!contains(headers.connection, "upgrade")) return bad(NO_UPGRADE);
   const key = headers["sec-websocket-key"] ?? "";
   if (key === "") return bad("key missing");
   if (!isKey(key)) return bad("invalid websocket key");

@@ -59,7 +59,7 @@ export interface FrameReaderOptions {
 
 const NOTHING = new Uint8Array(0);
 
-const tooLarge: FrameError = { status: 1009, text: "maximum payload exceeded" };
+export const TOO_LARGE: FrameError = { status: 1009, text: "maximum payload exceeded" };
 
 function protocolError(text: string): FrameError {
   return { status: 1002, text };
@@ -197,7 +197,7 @@ export class FrameReader {
     }
     const limit = Math.min(this.maxInflated, sink.room(), MAX_COMPRESSED_BYTES);
     const most = Math.min(COMPRESSED_FACTOR * limit, MAX_COMPRESSED_BYTES);
-    if (this.#collected.length + piece.length > most) return tooLarge;
+    if (this.#collected.length + piece.length > most) return TOO_LARGE;
     this.#collected.add(piece);
     if (ends && this.#final) return this.#inflate(sink, limit);
     sink.worked(false);
@@ -226,7 +226,7 @@ export class FrameReader {
       output = inflateRawSync(input, { maxOutputLength: Math.max(1, limit), chunkSize });
     } catch (error) {
       const code = error instanceof Error && "code" in error ? error.code : "";
-      if (code === "ERR_BUFFER_TOO_LARGE") return tooLarge;
+      if (code === "ERR_BUFFER_TOO_LARGE") return TOO_LARGE;
       return protocolError("invalid compressed message");
     }
     if (output.length > 0) sink.payload(output);

@@ -20,6 +20,7 @@ import {
   OP_PONG,
   writeFrameHeader,
   type FrameSink,
+  TOO_LARGE,
 } from "./websocket-frames.ts";
 import { Unpacker, type Unpacking } from "./unpacker.ts";
 import type { Wire, WireHandler } from "../wire.ts";
@@ -82,6 +83,7 @@ export class WebSocketWire implements Wire, FrameSink, Unpacking {
     inner.handler = {
       data: (chunk) => this.#unpacker.feed(chunk),
       room: (unpacked) => (this.#unpacker.isHolding ? 0 : this.readerRoom(unpacked)),
+      tooLarge: () => this.handler.tooLarge?.(),
       drained: (queued) => {
         if (queued > 0 || !this.#sendPong()) this.handler.drained(queued);
       },
@@ -208,6 +210,7 @@ export class WebSocketWire implements Wire, FrameSink, Unpacking {
       this.#answerPing();
       return this.#reader.taken;
     }
+    if (error === TOO_LARGE) this.handler.tooLarge?.();
     this.#error = new Error(error.text);
     this.#sendClose(error.status, error.text);
     this.#closing = true;

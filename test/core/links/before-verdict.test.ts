@@ -69,6 +69,25 @@ test("long CONNECTs that wait count too, and keep no usual login out", () => {
   }
 });
 
+test("long chains of certificates count until their user is in", () => {
+  const rig = new Rig({ maxUnauthenticatedPending: 1_000_000 }, {}, USERS);
+  const names = { subject: "", emails: [], dnsNames: [], uris: [], spkiSha256: "", certSha256: "" };
+  const tls = {
+    version: "1.3",
+    cipher: "",
+    peerCertificates: [{ ...names, pem: "x".repeat(100_000) }],
+  };
+  const open = (): number => {
+    const link = rig.engine.open("client", PLACE, rig.now);
+    rig.engine.tlsEstablished(link.id, tls, rig.now);
+    return link.id;
+  };
+  for (let i = 0; i < 20; i++)
+    rig.engine.receive(open(), Buffer.from('CONNECT {"user":"u"}\r\n'), rig.now);
+  for (let i = 0; i < 20; i++) open();
+  assert.equal(rig.engine.links.size, 25);
+});
+
 test("who leaves before the verdict has said what it said, and hears the answers", () => {
   const users = { "": { account: "$G" }, ...USERS };
   const rig = new Rig({}, {}, users);

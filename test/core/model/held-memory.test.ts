@@ -5,6 +5,7 @@ import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { defineAccounts, emptySpec, type Link } from "../../../src/core/index.ts";
 import type { LatencySpec } from "../../../src/core/model/exports.ts";
+import { SubjectFilter } from "../../../src/core/model/permissions.ts";
 import { PLACE, Rig } from "../rig.ts";
 import { goQuote, type Latin1, latin1ToUtf8, utf8ToLatin1 } from "../../../src/core/bytes/ascii.ts";
 
@@ -82,6 +83,15 @@ const FLOODS: Readonly<Record<string, (rig: Rig) => void>> = {
       rig.log.length = 0;
     }
   },
+  "leaf nodes that sent a long error, wanted a pattern and left": (rig) => {
+    for (let i = 0; i < 100; i++) {
+      const link = rig.engine.open("leaf", PLACE, rig.now);
+      const error = `-ERR ${"\u0001".repeat(60_000)}\r\n`;
+      rig.send(link, `CONNECT {"user":"a"}\r\n${error}LS+ w.*\r\nLMSG w.${i} 0\r\n\r\n`);
+      rig.engine.closed(link.id, "Client Closed", rig.now);
+      rig.log.length = 0;
+    }
+  },
   "WebSockets with a long cookie that wanted a pattern and left": (rig) => {
     for (let i = 0; i < 400; i++) {
       const cookies = {
@@ -138,6 +148,32 @@ test("whoever keeps a closed link does not keep its rules", () => {
   });
   const each = (held() - before) / kept.length;
   assert.ok(each < 200_000, `${each} bytes for each of ${kept.length}`);
+});
+
+test("filters keep no long subject that they were asked about", () => {
+  const filters = Array.from(
+    { length: 200 },
+    () => new SubjectFilter({ allow: null, deny: ["no.>"] }),
+  );
+  const before = held();
+  for (const [i, filter] of filters.entries())
+    for (const first of ["yes", "no", "yes"]) {
+      const subject = Buffer.from(`${first}.${i}.${"z".repeat(60_000)}`).toString("latin1");
+      assert.equal(filter.allows(subject as Latin1), first === "yes");
+    }
+  const grown = held() - before;
+  assert.ok(grown < LIMIT, `${grown} bytes for ${filters.length}`);
+});
+
+test("the long names of leaf nodes count as subscriptions do", () => {
+  const rig = new Rig({ maxSubscriptionMemory: LIMIT });
+  const states = Array.from({ length: 50 }, (_, i) => {
+    const link = rig.engine.open("leaf", PLACE, rig.now);
+    rig.send(link, `CONNECT {"server_id":"${i}${"z".repeat(i < 49 ? 60_000 : 0)}"}\r\n`);
+    return link.state;
+  });
+  assert.ok(states.filter((state) => state === "active").length < 12);
+  assert.equal(states.at(-1), "active", "a usual one still gets in");
 });
 
 test("leaf nodes that come and go leave no more work behind than two of them", () => {

@@ -63,6 +63,7 @@ test("a leaf that has not authenticated has no large block unpacked", async (t) 
   socket.resume();
   await once(socket, "close");
   await logged(log, /Leafnode connection closed: Read Error/);
+  await logged(log, /reached max_control_line/);
   assert.equal(server.inner.engine.links.size, 0);
 });
 
@@ -76,6 +77,7 @@ test("a WebSocket that has not authenticated has no large message inflated", asy
   socket.resume();
   await once(socket, "close");
   await logged(log, /Client connection closed: Read Error/);
+  await logged(log, /reached max_control_line/);
 });
 
 test("before authentication little is unpacked in all, also where it never ends a line", async (t) => {
@@ -136,4 +138,22 @@ test("requests sent ahead to the monitor are answered one after the other", asyn
   reader.write(request.repeat(5));
   await until("five answers", () => text.split("HTTP/1.1 200").length === 6);
   assert.ok(answers() < 10_000, `${answers()} answers before five of another peer`);
+});
+
+test("a request that Node's parser takes for no upgrade is refused: the parser would keep it for ever", async (t) => {
+  const { server } = await start(t, { websocket: { host: "127.0.0.1", port: -1, noTls: true } });
+  const socket = dial(t, server.inner.websocketPort);
+  socket.write(
+    "GET / HTTP/1.1\r\nHost: x\r\nUpgrade: websocket\r\nConnection: Upgrade\u00a0\r\n" +
+      `Sec-WebSocket-Key: ${"A".repeat(22)}==\r\nSec-WebSocket-Version: 13\r\n\r\n`,
+    "latin1",
+  );
+  assert.match(String(await once(socket, "data")), /^HTTP\/1.1 400/);
+});
+
+test("the monitor closes its oldest connection beyond max_unauthenticated", async (t) => {
+  const { server, log } = await start(t, { http: "127.0.0.1:-1", maxUnauthenticated: 2 });
+  for (let i = 0; i < 3; i++) dial(t, Number(new URL(server.monitoringUrl ?? "").port));
+  await logged(log, /reached max_unauthenticated/);
+  assert.equal((await fetch(new URL("/healthz", server.monitoringUrl ?? ""))).status, 200);
 });

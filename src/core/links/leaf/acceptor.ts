@@ -163,7 +163,7 @@ export class LeafAcceptor {
     this.#learnPeer(link, fields);
     this.#hubPermissions(link, fields);
     const { subscriptionMemory } = engine.output;
-    const rules = link.filterBytes > FEW_RULES ? link.filterBytes : 0;
+    const rules = (link.filterBytes > FEW_RULES ? link.filterBytes : 0) + link.longNameBytes;
     if (rules > 0 && !subscriptionMemory.admits(link, account)) {
       fail(engine, link, WIRE_ERRORS.maxSubscriptions.text, "Maximum Subscriptions Exceeded");
       return;

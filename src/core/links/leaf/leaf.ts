@@ -66,7 +66,7 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
   }
 
   tlsEstablished(link: Link): void {
-    this.handshake.tlsDone(link);
+    if (link.leaf?.solicited === true) this.handshake.tlsDone(link);
   }
 
   userChanged(link: Link, user: AcceptedUser): void {

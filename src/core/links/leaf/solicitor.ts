@@ -221,6 +221,7 @@ export class LeafSolicitor {
     }
     engine.log("debug", link, "Remote leafnode connect msg sent");
     link.enter("accept");
+    engine.output.heldInput.decided(link);
   }
 
   #secondInfo(link: Link, fields: Fields): void {
