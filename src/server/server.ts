@@ -298,6 +298,10 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
     readdress(link, host, port);
   }
 
+  get keepsHeaders(): boolean {
+    return this.authentication.program.check !== null;
+  }
+
   upgraded(link: Link, headers: IncomingHttpHeaders): void {
     this.authentication.program.upgraded(link.id, headers);
   }

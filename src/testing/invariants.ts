@@ -315,7 +315,8 @@ function checkAccount(
     ({ subject }) =>
       !standing.has(subject) && (stage === "links gone" || !subject.startsWith("$LDS.")),
   );
-  const weighed = [...account.sublist].reduce((sum, { bytes }) => sum + bytes, 0);
+  let weighed = [...account.sublist].reduce((sum, { bytes }) => sum + bytes, 0);
+  for (const { weighedRules } of account.leaves) weighed += weighedRules;
   if (account.subscriptionBytes !== weighed)
     faults.push(`${where}: ${account.subscriptionBytes - weighed} bytes of subscriptions are left`);
   for (const sub of left) faults.push(`${where}: a subscription to "${sub.subject}" is left`);

@@ -22,7 +22,7 @@ function listenerOnly<T>(
       }
       const isOn = [...value.entries].some(
         ([name, child]) =>
-          active.includes(name.toLowerCase()) && !isOff(child) && !hasNoPort(child),
+          active.includes(name.toLowerCase()) && !isOff(child) && !hasNoPort(name, child),
       );
       for (const [name, child] of value.entries)
         if (!isOn && name.toLowerCase() === "tls" && !isOff(child)) tls.read(child, reading, name);
@@ -31,8 +31,10 @@ function listenerOnly<T>(
   };
 }
 
-function hasNoPort({ value }: ConfigNode): boolean {
-  return value.kind === "string" && /:0+$/.test(value.text);
+function hasNoPort(name: string, { value }: ConfigNode): boolean {
+  return (
+    /^listen$/i.test(name) && value.kind === "string" && /^(\[.*\]|[^:]*):0+$/.test(value.text)
+  );
 }
 
 export const mqtt: Kind<null> = listenerOnly("mqtt", null, tlsBlock);

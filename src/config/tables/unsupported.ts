@@ -25,21 +25,31 @@ export function isOff({ value }: ConfigNode): boolean {
   }
 }
 
-/** The member that switches a block, and whether the block is off without it. Its other members then mean nothing. */
-const SWITCHES: Readonly<Record<string, readonly [member: string, isOffWithout: boolean]>> = {
-  ocsp: ["mode", false],
-  ocsp_cache: ["type", false],
-  ocsp_peer: ["verify", true],
+/** The members of a block: first its switch, then those that mean nothing while that is off. */
+const SWITCHED: Readonly<Record<string, readonly string[]>> = {
+  ocsp: ["mode", "url", "urls"],
+  ocsp_cache: ["type", "local_store", "preserve_revoked", "save_interval"],
+  ocsp_peer: [
+    "verify",
+    "allowed_clockskew",
+    "ca_timeout",
+    "cache_ttl_when_next_update_unset",
+    "warn_only",
+    "unknown_is_good",
+    "allow_when_ca_unreachable",
+  ],
 };
 
-/** The same for the option of this name. */
+/** The same for the option of this name. A member that is not known may be a mistyped switch. */
 export function isSwitchedOff(key: string, node: ConfigNode): boolean {
   const { value } = node;
   if (key === "prof_block_rate" && value.kind === "integer") return value.value <= 0n;
-  const [member, isOffWithout = false] = SWITCHES[key] ?? [];
-  if (member === undefined || value.kind !== "map") return isOff(node);
-  const found = [...value.entries].find(([name]) => name.toLowerCase() === member)?.[1];
-  return found === undefined ? isOffWithout || isOff(node) : isOff(found);
+  const [first, ...idle] = SWITCHED[key] ?? [];
+  if (value.kind !== "map" || isOff(node)) return isOff(node);
+  const deciding = [...value.entries].filter(([name]) => !idle.includes(name.toLowerCase()));
+  // Only `ocsp_peer` is off without its switch.
+  if (deciding.length === 0) return key === "ocsp_peer";
+  return deciding.every(([name, child]) => name.toLowerCase() === first && isOff(child));
 }
 
 /** May say that it is off. */

@@ -28,11 +28,12 @@ const NAMES = SECRET_MEMBERS.join("|");
 const restOf = (character: string, quote: string): string =>
   `(?:(?:${character}){16384}[^]*|(?:${character})*(?:${quote})?)`;
 const TEXT = restOf(String.raw`[^"\\]|\\.`, '"');
-const QUOTED_TEXT = restOf(String.raw`[^"\\]|\\\\(?:\\.|[^\\])`, String.raw`\\"`);
+const QUOTED_TEXT = restOf(String.raw`[^"\\]|\\[^"\\]|\\\\(?:\\.|[^\\])`, String.raw`\\"`);
+const BLANKS = String.raw`\s*(?:\\[nrt]\s*){0,64}`;
 const SECRET_MEMBER = new RegExp(String.raw`("(?:${NAMES})"\s*:\s*)(?:"${TEXT}|[^\s,}]+)`, "gi");
 /** The same in a payload as a trace shows it, where each quote has a backslash. */
 const QUOTED_MEMBER = new RegExp(
-  String.raw`(\\"(?:${NAMES})\\"\s*:\s*)(?:\\"${QUOTED_TEXT}|[^\s,}"\\]+)`,
+  String.raw`(\\"(?:${NAMES})\\"${BLANKS}:${BLANKS})(?:\\"${QUOTED_TEXT}|[^\s,}"\\]+)`,
   "gi",
 );
 const WORD = /[^\s"]+/g;

@@ -205,7 +205,7 @@ function keptBy({ subject, queue, sid, origin, link }: Subscription): number {
   const names = subject.length + queue.length + sid.length + origin.length;
   // Cookies bring these, which are no part of CONNECT.
   const user = link.user === null ? 0 : link.user.jwt.length + link.user.label.length;
-  return GONE_BYTES + 2 * (names + link.saidBytes + user) + link.filterBytes + link.longNameBytes;
+  return GONE_BYTES + 2 * (names + link.saidBytes + user) + link.filterBytes + link.loginBytes;
 }
 
 function remember(m: Message, match: Match, cache: MatchCache<Match>): Match {

@@ -69,7 +69,6 @@ export interface SubscriptionNames {
 
 /** A CONNECT, an upgrade request or a peer's certificates up to this length are a part of any connection's cost. */
 export const USUAL_LOGIN = 4096;
-const PARSED_TIMES = 8;
 
 const NOTHING = new Uint8Array(0);
 
@@ -227,6 +226,8 @@ export class Link {
   held: Gathered | null = null;
   /** The length of its longest CONNECT or INFO, which its names are kept from. */
   saidBytes = 0;
+  /** What it keeps of cookies, HTTP headers and certificates. */
+  handshakeBytes = 0;
   /** Deadlines by kind, in engine time; 0 = none. The engine's timer queue checks them. */
   pingAt: Millis = 0;
   /** The earliest slot in the timer queue; 0 = none. */
@@ -287,9 +288,18 @@ export class Link {
     return (this.permissions?.bytes ?? 0) + (this.leaf?.sendFilter?.bytes ?? 0);
   }
 
-  /** What its names take in memory beyond those of a usual CONNECT: parsed, as wide characters, and in keys. */
-  get longNameBytes(): number {
-    return PARSED_TIMES * Math.max(0, this.saidBytes - USUAL_LOGIN);
+  /** What it keeps of its login beyond a usual one. Texts may have wide characters, and a server's names stand in keys too. */
+  get loginBytes(): number {
+    const { leaf } = this;
+    const names =
+      leaf === null
+        ? 0
+        : leaf.remoteId.length +
+          leaf.remoteAccount.length +
+          leaf.remoteName.length +
+          leaf.remoteCluster.length +
+          leaf.remoteDomain.length;
+    return Math.max(0, 2 * this.saidBytes + 6 * names + this.handshakeBytes - 3 * USUAL_LOGIN);
   }
 
   /** What the other end calls itself, or "". */

@@ -5,6 +5,7 @@
  */
 import type { Latin1 } from "../bytes/ascii.ts";
 import type { Millis } from "../contract/contract.ts";
+import { each, type Work } from "../contract/work.ts";
 import type { Ageing, CacheShare } from "../subject/cache-budget.ts";
 import { type Place, Queue } from "./queue.ts";
 import { type Asker, type Claim, Requesters } from "./requesters.ts";
@@ -137,11 +138,8 @@ export class TrackedReplies {
   }
 
   /** The link has closed, or is another user now. */
-  clear(): void {
-    const { weight } = this;
-    for (const tracked of this.#replies.values()) this.#end(tracked);
-    this.#replies.clear();
-    if (weight > 0) this.#share.shrank(this.#ledger, weight);
+  clear(): Work {
+    return each(this.#replies.values(), ({ claim }) => this.delete(claim.place.item.reply));
   }
 
   /** For the ledger, which tells the account's caches itself: the reply goes, whoever named it. */

@@ -9,6 +9,9 @@ const SHARES = 64;
 /** A link that holds more is not read any further. */
 const READ_ON_BELOW = 4096;
 
+/** Each byte of a long CONNECT takes so many while it waits, parsed. */
+const PARSED_TIMES = 8;
+
 export class HeldInput {
   /** Memory, not payload: small pieces cost no more than large ones. */
   #total = 0;
@@ -22,14 +25,17 @@ export class HeldInput {
   /** A link begins to wait. */
   begin(link: Link): void {
     link.enter("wait");
-    this.#weigh(link, link.longNameBytes);
+    this.#weigh(link, PARSED_TIMES * (link.saidBytes - USUAL_LOGIN));
   }
 
-  /** A handshake is done: the link keeps the peer's certificates, and HTTP headers of this weight. */
+  /** A handshake is done: the link keeps the peer's certificates, its cookies, and other HTTP headers of this weight. */
   shookHands(link: Link, headerBytes = 0): void {
     let bytes = headerBytes;
     for (const { pem = "", subject } of link.tls?.peerCertificates ?? [])
       bytes += pem.length + 2 * subject.length;
+    if (link.cookies !== null)
+      for (const cookie of Object.values(link.cookies)) bytes += cookie.length;
+    link.handshakeBytes = bytes;
     if (isOpen(link) && link.state !== "active") this.#weigh(link, bytes - USUAL_LOGIN);
   }
 

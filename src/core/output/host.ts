@@ -86,6 +86,7 @@ interface SubscriptionScale {
   leaving: number;
   weigh(sub: Subscription, bytes: number): void;
   weighRules(link: Link, bytes: number): void;
+  admitsLogin(link: Link, account: Account, bytes: number): boolean;
   admits(link: Link, account: Account): boolean;
   admitsShadows(account: Account): boolean;
 }

@@ -17,6 +17,8 @@ const SUBSCRIPTION_BYTES = 640;
 const TIMES_FREE = 8;
 /** Without `max_subscription_memory`. */
 const HEAP_PART = 1 / 3;
+/** One CONNECT can make filters take megabytes. */
+const LIGHT_LOGIN = 64 * 1024;
 /** Every heap has room for so much: most servers never have to ask for its size. */
 const LITTLE = 1024 * 1024;
 
@@ -53,12 +55,18 @@ export class SubscriptionMemory {
     this.used += more;
   }
 
-  /** A leaf node's rules and long names, which it may choose itself, weigh `bytes` as long as it is in its account. */
+  /** What a link keeps of its login, and a leaf node's rules, weigh `bytes` as long as it is in its account. */
   weighRules(link: Link, bytes: number): void {
     const more = bytes - link.weighedRules;
     link.weighedRules = bytes;
     link.account.subscriptionBytes += more;
     this.used += more;
+  }
+
+  /** Whether a link whose login and rules weigh so much may come in. A light one gets more room than a subscription. */
+  admitsLogin(link: Link, account: Account, bytes: number): boolean {
+    if (bytes === 0) return true;
+    return bytes > LIGHT_LOGIN ? this.admits(link, account) : this.admitsShadows(account);
   }
 
   /** Whether a link may have one more in this account. If not, the log and `/linkz` tell of it. */

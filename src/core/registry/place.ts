@@ -18,7 +18,7 @@ export interface LinkPlace {
   /** The address that a web proxy gave for its client, for the label; "" = none. */
   readonly forwardedFor?: string;
   readonly cookies?: Cookies;
-  /** Of the upgrade request, whose cookies or headers are kept for the login. */
+  /** Of the upgrade request, where all its headers are kept for the login. */
   readonly headerBytes?: number;
   /** permessage-deflate was agreed. */
   readonly deflate?: boolean;

@@ -27,7 +27,7 @@ function countPeer({ account: { leafPeers }, leaf }: Link, more: number): void {
 /** Takes a link out of its account. */
 export function unbind(engine: OutputHost, link: Link): void {
   // What it had as that user in that account.
-  link.replies?.clear();
+  if (link.replies !== null) engine.output.chores.add(link.replies.clear());
   if (link.asker !== null) link.asker.user = null;
   link.replies = link.asker = null;
   engine.output.subscriptionMemory.weighRules(link, 0);

@@ -3,12 +3,15 @@
  * a reply without a listener is given up only if one of these was about it.
  */
 import type { Latin1 } from "../bytes/ascii.ts";
+import { effort } from "../contract/effort.ts";
 import type { Subscription } from "../model/link.ts";
 import type { Asker } from "../model/requesters.ts";
 import { isSubset } from "../subject/subject.ts";
 
 /** Each is compared with every reply. */
 const PATTERNS_MOST = 8;
+/** Comparing so many characters takes as long as a step in a trie. */
+const STEP_BYTES = 32;
 
 export class LostWildcards {
   readonly #patterns: Latin1[] = [];
@@ -27,6 +30,7 @@ export class LostWildcards {
 
   /** Whether the reply that `from` asked for may have lost its listener. */
   concerns(reply: Latin1, from: Asker): boolean {
+    effort.steps += (this.#patterns.length + 1) * Math.floor(reply.length / STEP_BYTES);
     // A link that has closed is nobody's owner any more.
     if (this.#owners !== null && (from.user === null || this.#owners.has(from))) return true;
     return this.#patterns.some((pattern) => isSubset(reply, pattern));

@@ -55,6 +55,8 @@ export interface AcceptHost {
   /** A PROXY header told whom a client's connection comes from. */
   readdress(link: Link, host: string, port: number): void;
   transportFailed(link: Link, reason: ClosedState): void;
+  /** Whether `upgraded` keeps the headers that it is given. */
+  readonly keepsHeaders: boolean;
   /** The link came as a WebSocket, with these headers. */
   upgraded(link: Link, headers: IncomingHttpHeaders): void;
   /** Too many TLS handshakes. */

@@ -84,7 +84,7 @@ export function openWebSocket(
     tls: wire.tls,
     forwardedFor: detached(request.realIp),
     cookies: cookiesOf(request, rules),
-    headerBytes: request.headerBytes,
+    headerBytes: host.keepsHeaders ? request.headerBytes : 0,
     deflate: request.compression,
     tlsOptional: rules.tlsOptional === true,
   });

@@ -16,7 +16,8 @@ interface Login {
 
 export function endRevokedLeaves(engine: Engine, before: Options, after: Options): void {
   // A leaf listener's own users are the same after every reload.
-  if (after.leafnodes.authorization !== null) return;
+  const own = after.leafnodes.authorization;
+  if (own !== null && (own.user !== "" || Boolean(own.nkey) || own.users.length > 0)) return;
   const was = loginsOf(before);
   const is = loginsOf(after);
   for (const link of engine.links.values()) {

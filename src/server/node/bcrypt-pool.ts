@@ -1,7 +1,7 @@
 /**
  * Comparing passwords with bcrypt hashes, which takes a tenth of a second each, without holding up anybody else: in
  * worker threads, address by address in turn, mostly first for addresses from which a right password came before. Then comes
- * who is new here, the latest first: behind a crowd of strangers everybody would wait until their time is over.
+ * who is new here, the latest and the earliest by turns: a crowd of strangers may come before an honest login, or after it.
  *
  * Who has gone is not served any more, and a right password that comes again is known, also where all the world comes from
  * one address: a proxy's.
@@ -52,7 +52,7 @@ export class BcryptPool {
   full: () => void = () => {};
   readonly options: BcryptPoolOptions;
   readonly #workers: BusyWorker[] = [];
-  /** By address; the first one is next, of those that are new the last. */
+  /** By address; the first one is next, of those that are new also the last. */
   readonly #rounds = {
     known: new Map<string, Waiting[]>(),
     fresh: new Map<string, Waiting[]>(),
@@ -67,6 +67,7 @@ export class BcryptPool {
   #waiting = 0;
   #asked = 0;
   #turns = 0;
+  #isLatestFirst = false;
   #lastId = 0;
   #isClosed = false;
   #workersAgainAt = 0;
@@ -150,7 +151,8 @@ export class BcryptPool {
     const { known, fresh, tried } = this.#rounds;
     const due = this.#rounds[TURNS[this.#turns++ % TURNS.length] ?? "known"];
     const round = [due, known, fresh].find(({ size }) => size > 0) ?? tried;
-    const [first] = round === fresh ? [...fresh].slice(-1) : round;
+    if (round === fresh) this.#isLatestFirst = !this.#isLatestFirst;
+    const [first] = round === fresh && this.#isLatestFirst ? [...fresh].slice(-1) : round;
     if (first === undefined) return null;
     const [from, own] = first;
     const job = own.shift() ?? null;

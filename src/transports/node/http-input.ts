@@ -18,7 +18,9 @@ const WEIGHT_FREE = 4096;
 const ALL_WEIGHT_MOST = 32 * 1024 * 1024;
 /** The parser makes two texts of each line. */
 const LINE_BYTES = 96;
+const TAB = 9;
 const LF = 10;
+const BLANK = 32;
 
 /** The scale of one connection. */
 interface Scale {
@@ -90,6 +92,9 @@ export function parseOneRequest(socket: Socket, scale: Scale): () => void {
   const stop = screen(socket, (chunk) => {
     const [end = chunk.length] = headEnds(chunk, 1);
     scale.took(chunk.subarray(0, end));
+    // A tab is a blank like any other, but behind `Upgrade` the parser takes it for a part of the word.
+    for (let at = chunk.indexOf(TAB); at >= 0 && at < end; at = chunk.indexOf(TAB, at))
+      chunk[at] = BLANK;
     // One byte more shows that something follows.
     return chunk.subarray(0, end + 1);
   });

@@ -97,3 +97,8 @@ test("no line is too long to have its secrets hidden", () => {
       if (piece === "A" || start.includes("jwt")) assert.ok(shown.length < 100, start);
     }
 });
+
+test("a traced payload hides its secrets also behind the escapes of the trace", () => {
+  for (const rest of [String.raw`:\n\t \"secret\"`, String.raw`\r:\"a\xffsecret\"`])
+    assert.doesNotMatch(loggable(String.raw`["{\"pass\"${rest}}"]`), /secret/);
+});

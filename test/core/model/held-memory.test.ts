@@ -165,16 +165,32 @@ test("filters keep no long subject that they were asked about", () => {
   assert.ok(grown < LIMIT, `${grown} bytes for ${filters.length}`);
 });
 
-test("the long names of leaf nodes count as subscriptions do", () => {
-  const rig = new Rig({ maxSubscriptionMemory: LIMIT });
-  const states = Array.from({ length: 50 }, (_, i) => {
-    const link = rig.engine.open("leaf", PLACE, rig.now);
-    rig.send(link, `CONNECT {"server_id":"${i}${"z".repeat(i < 49 ? 60_000 : 0)}"}\r\n`);
-    return link.state;
+const HEAVY_LOGINS: Record<
+  string,
+  readonly [kind: "leaf" | "client", said: object, place?: object]
+> = {
+  "a leaf node's long names": ["leaf", { server_id: "z".repeat(60_000) }],
+  "a leaf node's rules": ["leaf", { deny_pub: [`${"*.".repeat(400)}a`] }],
+  "a client's cookies": ["client", {}, { cookies: { authToken: "t".repeat(60_000) } }],
+};
+
+for (const [what, [kind, said, place]] of Object.entries(HEAVY_LOGINS))
+  test(`${what} count as subscriptions do`, () => {
+    const rig = new Rig({ maxSubscriptionMemory: LIMIT });
+    const login = (connect: object, more = {}): string => {
+      const link = rig.engine.open(kind, { ...PLACE, ...more }, rig.now);
+      rig.send(link, `CONNECT ${JSON.stringify(connect)}\r\n`);
+      return link.state;
+    };
+    assert.equal(login(said, place), "active");
+    assert.equal(Array.from({ length: 200 }, () => login(said, place)).at(-1), "closed");
+    assert.equal(login({}), "active", "a usual one still gets in");
+    const reached = [...rig.engine.output.bounds.reached].map(({ bound }) => bound);
+    assert.deepEqual(reached, ["max_subscription_memory"]);
+    for (const { id } of rig.engine.links.values()) rig.engine.closed(id, "Read Error", rig.now);
+    assert.equal(rig.engine.global.subscriptionBytes, rig.engine.output.subscriptionMemory.used);
+    assert.ok(rig.engine.global.subscriptionBytes < 10_000);
   });
-  assert.ok(states.filter((state) => state === "active").length < 12);
-  assert.equal(states.at(-1), "active", "a usual one still gets in");
-});
 
 test("leaf nodes that come and go leave no more work behind than two of them", () => {
   const turnsAfter = (count: number): number => {

@@ -4,6 +4,7 @@ import { test } from "node:test";
 import {
   defineAccounts,
   emptySpec,
+  finish,
   type ImportSpec,
   type Link,
   utf8ToLatin1,
@@ -62,7 +63,7 @@ test("whoever asks most loses its own oldest request, and an honest requester ke
   assert.ok(replies.get(utf8ToLatin1("flood.99999")) !== undefined);
   for (let i = 0; i < 100_000; i++) replies.delete(utf8ToLatin1(`flood.${i}`));
   assert.equal(replies.size, 1);
-  replies.clear();
+  finish(replies.clear());
   assert.equal(budget.used, 0);
 });
 
@@ -412,7 +413,7 @@ test("whoever names which replies when, all that they weighed is given back", ()
   const all = [0, 1, 2].map(() => new TrackedReplies(budget.share("A")));
   for (; now < 20_000; now++) {
     const [replies, reply] = [random.pick(all), utf8ToLatin1(`r${Math.floor(random.next() * 20)}`)];
-    if (random.chance(0.002)) replies.clear();
+    if (random.chance(0.002)) finish(replies.clear());
     else if (random.chance(0.1)) replies.delete(reply);
     else replies.add(reply, random.pick(ASKERS.slice(0, 5)), now, random.pick([-1, 30, 500]));
     assert.equal(
@@ -421,7 +422,7 @@ test("whoever names which replies when, all that they weighed is given back", ()
     );
   }
   assert.ok(budget.share("A").evictions > 0);
-  for (const replies of all) replies.clear();
+  for (const replies of all) finish(replies.clear());
   assert.equal(budget.used, 0);
 });
 

@@ -142,18 +142,30 @@ test("requests sent ahead to the monitor are answered one after the other", asyn
 
 test("a request that Node's parser takes for no upgrade is refused: the parser would keep it for ever", async (t) => {
   const { server } = await start(t, { websocket: { host: "127.0.0.1", port: -1, noTls: true } });
-  const socket = dial(t, server.inner.websocketPort);
-  socket.write(
-    "GET / HTTP/1.1\r\nHost: x\r\nUpgrade: websocket\r\nConnection: Upgrade\u00a0\r\n" +
-      `Sec-WebSocket-Key: ${"A".repeat(22)}==\r\nSec-WebSocket-Version: 13\r\n\r\n`,
-    "latin1",
-  );
-  assert.match(String(await once(socket, "data")), /^HTTP\/1.1 400/);
+  for (const [blank, status] of [
+    ["\u00a0", 400],
+    ["\t, x", 101],
+  ] as const) {
+    const socket = dial(t, server.inner.websocketPort);
+    socket.write(
+      `GET / HTTP/1.1\r\nHost: x\r\nUpgrade: websocket\r\nConnection: Upgrade${blank}\r\n` +
+        `Sec-WebSocket-Key: ${"A".repeat(22)}==\r\nSec-WebSocket-Version: 13\r\n\r\n`,
+      "latin1",
+    );
+    assert.match(String(await once(socket, "data")), new RegExp(`^HTTP/1.1 ${status}`));
+  }
 });
 
 test("the monitor closes its oldest connection beyond max_unauthenticated", async (t) => {
   const { server, log } = await start(t, { http: "127.0.0.1:-1", maxUnauthenticated: 2 });
-  for (let i = 0; i < 3; i++) dial(t, Number(new URL(server.monitoringUrl ?? "").port));
+  const port = Number(new URL(server.monitoringUrl ?? "").port);
+  const oldest = dial(t, port);
+  let said = "";
+  oldest.on("data", (chunk) => (said += String(chunk)));
+  await once(oldest, "connect");
+  for (let i = 0; i < 2; i++) dial(t, port);
+  await until("its end", () => oldest.destroyed);
+  assert.equal(said, "", "its time was not over");
   await logged(log, /reached max_unauthenticated/);
   assert.equal((await fetch(new URL("/healthz", server.monitoringUrl ?? ""))).status, 200);
 });

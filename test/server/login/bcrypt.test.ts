@@ -179,3 +179,15 @@ for (const addresses of [5, 50])
     assert.deepEqual(await Promise.all(honest), [true, true]);
     assert.ok(!(await Promise.all(wrong)).includes(true));
   });
+
+test("an honest login from a new address is overtaken by no crowd that comes after it", async (t) => {
+  const pool = new BcryptPool({ workersMax: 1, waitingMax: 4096 });
+  t.after(() => pool.close());
+  let failed = 0;
+  const wrong = (from: string): Promise<number> => login(pool, "wrong", from).then(() => failed++);
+  const [first, honest] = [wrong("early"), login(pool, "right", "honest")];
+  const crowd = Array.from({ length: 60 }, (_, i) => wrong(`late ${i}`));
+  assert.equal(await honest, true);
+  assert.ok(failed <= 3, `${failed} wrong logins went first`);
+  await Promise.all([first, ...crowd]);
+});

@@ -131,7 +131,8 @@ const LEAVES: Record<string, readonly [before: StartOptions, after: StartOptions
 
 for (const [which, [before, after, stays]] of Object.entries(LEAVES)) {
   test(`a reload ${stays ? "keeps" : "disconnects"} a leaf node ${which}`, async (t) => {
-    const leafnodes = { listen: "127.0.0.1:-1" };
+    // A block without users decides about nobody.
+    const leafnodes = { listen: "127.0.0.1:-1", authorization: { timeout: 600_000 } };
     const { server } = await start(t, { ...before, leafnodes });
     const peer = dialPlain(t, server.inner.leafPort);
     // Nobody checks this key, and so it is not who the leaf node is.

@@ -58,6 +58,13 @@ export class ClientLogin {
       refuse(engine, link, "maxAccountConnections");
       return;
     }
+    const { loginBytes } = link;
+    if (!engine.output.subscriptionMemory.admitsLogin(link, account, loginBytes)) {
+      sendError(engine, link, WIRE_ERRORS.maxSubscriptions.text);
+      engine.close(link, "Maximum Subscriptions Exceeded");
+      return;
+    }
+    engine.output.subscriptionMemory.weighRules(link, loginBytes);
     if (link.protocol !== 0 && link.protocol !== 1) {
       refuse(engine, link, "invalidClientProtocol");
       return;

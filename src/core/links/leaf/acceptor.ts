@@ -38,9 +38,6 @@ import { bind, unbind } from "../../registry/subscriptions.ts";
 import { takenBack } from "../../registry/drop.ts";
 import { cutOff, getsLastTurns } from "../../registry/close.ts";
 
-/** Bytes of filters that any link may have. One CONNECT can make them take megabytes. */
-const FEW_RULES = 64 * 1024;
-
 export class LeafAcceptor {
   readonly #engine: LinksHost;
 
@@ -163,8 +160,8 @@ export class LeafAcceptor {
     this.#learnPeer(link, fields);
     this.#hubPermissions(link, fields);
     const { subscriptionMemory } = engine.output;
-    const rules = (link.filterBytes > FEW_RULES ? link.filterBytes : 0) + link.longNameBytes;
-    if (rules > 0 && !subscriptionMemory.admits(link, account)) {
+    const rules = link.filterBytes + link.loginBytes;
+    if (!subscriptionMemory.admitsLogin(link, account, rules)) {
       fail(engine, link, WIRE_ERRORS.maxSubscriptions.text, "Maximum Subscriptions Exceeded");
       return;
     }

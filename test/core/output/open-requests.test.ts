@@ -1,0 +1,37 @@
+/** Whatever ends open requests does so a few at a time, also where their subjects are long. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { defineAccounts, emptySpec, utf8ToLatin1 } from "../../../src/core/index.ts";
+import { LostWildcards } from "../../../src/core/sharing/lost-wildcards.ts";
+import { PLACE, Rig } from "../rig.ts";
+
+test("a turn compares few long replies with lost wildcards", (t) => {
+  const rig = new Rig();
+  const { engine } = rig;
+  const imports = [{ kind: "service", account: "S", subject: "s", to: "s", share: false }] as const;
+  defineAccounts(engine, [emptySpec("S"), { ...emptySpec("$G"), imports }]);
+  engine.subscribeInternal(engine.account("S"), utf8ToLatin1("s"), "", () => {});
+  const [long, requester] = ["x".repeat(3800), rig.client()];
+  for (let i = 0; i < 1000; i++) rig.send(requester, `PUB s ${long}.${i} 0\r\n\r\n`);
+  const other = rig.client();
+  for (let i = 0; i < 8; i++) rig.send(other, `SUB ${long}.*.z${i} 1\r\nUNSUB 1\r\n`);
+  const { mock } = t.mock.method(LostWildcards.prototype, "concerns");
+  engine.advance((rig.now += 250));
+  assert.ok(mock.callCount() > 0 && mock.callCount() < 64, `${mock.callCount()} replies`);
+});
+
+test("a responder that leaves gives up its open requests in turns", () => {
+  const rules = { allow: null, deny: [] };
+  const permissions = { publish: rules, subscribe: rules, responses: { max: 1, expires: 120_000 } };
+  const users = { service: { account: "$G", permissions }, "": { account: "$G" } };
+  const rig = new Rig({}, {}, users);
+  const service = rig.engine.open("client", PLACE, rig.now);
+  rig.send(service, 'CONNECT {"user":"service"}\r\nSUB s 1\r\n');
+  const asking = rig.client();
+  for (let i = 0; i < 20_000; i++) rig.send(asking, `PUB s box.${i} 0\r\n\r\n`);
+  const { caches } = service.account;
+  rig.engine.closed(service.id, "Client Closed", rig.now);
+  assert.ok(caches.owed > 0);
+  rig.takeTurns();
+  assert.equal(caches.owed, 0);
+});
