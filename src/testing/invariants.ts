@@ -316,7 +316,9 @@ function checkAccount(
       !standing.has(subject) && (stage === "links gone" || !subject.startsWith("$LDS.")),
   );
   let weighed = [...account.sublist].reduce((sum, { bytes }) => sum + bytes, 0);
-  for (const { weighedRules } of account.leaves) weighed += weighedRules;
+  for (const { weighedLogin } of account.leaves) weighed += weighedLogin?.bytes ?? 0;
+  const rules = new Set([...account.leaves].map(({ weighedLogin }) => weighedLogin?.rules));
+  for (const one of rules) weighed += one?.bytes ?? 0;
   if (account.subscriptionBytes !== weighed)
     faults.push(`${where}: ${account.subscriptionBytes - weighed} bytes of subscriptions are left`);
   for (const sub of left) faults.push(`${where}: a subscription to "${sub.subject}" is left`);

@@ -67,6 +67,8 @@ export class Account {
   readonly caches: CacheShare;
   /** What its subscriptions weigh, with their shadows in other accounts. */
   subscriptionBytes = 0;
+  /** The rules of users that count into it, and how many links have each. */
+  readonly weighedRules = new Map<{ readonly bytes: number }, number>();
   limits: AccountLimits = NO_LIMITS;
   /** Links of this account at other servers, which count for its limits. */
   elsewhere: { readonly clients: number; readonly leaves: number } = { clients: 0, leaves: 0 };

@@ -205,8 +205,8 @@ export class Link {
   gone: ClosedState | null = null;
   /** What its subscriptions weigh. */
   subscriptionBytes = 0;
-  /** What its rules are counted for among the subscriptions of its account. */
-  weighedRules = 0;
+  /** What its login is counted for among the subscriptions of its account, and the rules that it shares with others. */
+  weighedLogin: { readonly bytes: number; readonly rules: LinkPermissions | null } | null = null;
   /** Who it is to those that hold its open requests; made with the first of them. */
   asker: Asker | null = null;
   /** Who else waits while it is paused. */

@@ -14,6 +14,7 @@ import { LongTextMap } from "../subject/long-text-map.ts";
 /** A reply without its subject. */
 const REPLY_BYTES = 440;
 const EXPIRE_AT_ONCE = 512;
+const FEW = 8;
 
 export interface TrackedReply {
   count: number;
@@ -138,8 +139,12 @@ export class TrackedReplies {
   }
 
   /** The link has closed, or is another user now. */
-  clear(): Work {
-    return each(this.#replies.values(), ({ claim }) => this.delete(claim.place.item.reply));
+  *clear(): Work {
+    // A work's first step is never put off, and its last is not counted. Hundreds of responders may leave at once.
+    const isMany = this.size > FEW;
+    if (isMany) yield;
+    yield* each(this.#replies.values(), ({ claim }) => this.delete(claim.place.item.reply));
+    if (isMany) yield;
   }
 
   /** For the ledger, which tells the account's caches itself: the reply goes, whoever named it. */

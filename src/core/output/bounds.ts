@@ -18,7 +18,6 @@ const CLOSINGS: Partial<Record<ClosedState, Bound>> = {
   "Maximum Connections Exceeded": "max_connections",
   "Maximum Control Line Exceeded": "max_control_line",
   "Maximum Message Payload Exceeded": "max_payload",
-  "Maximum Subscriptions Exceeded": "max_subscriptions",
   "Slow Consumer (Pending Bytes)": "max_pending",
   "Slow Consumer (Write Deadline)": "write_deadline",
 };
@@ -57,8 +56,6 @@ export class Bounds {
     const bound = CLOSINGS[reason];
     // What waited for a verdict was its input, which has a bound of its own.
     if (bound === "max_pending" && link.user === null && link.server?.registered !== true) return;
-    // `max_subscription_memory` uses this one too.
-    if (bound === "max_subscriptions" && link.maxSubscriptions < 0) return;
     // TLS rate limiting uses this close reason too.
     const { output, options } = this.#engine;
     if (bound === "max_connections" && output.counters.clients < options.maxConnections) return;

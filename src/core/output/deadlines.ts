@@ -77,6 +77,7 @@ function fire(engine: OutputHost, link: Link): void {
   if (link.overfullAt > 0 && link.overfullAt <= now) {
     link.overfullAt = 0;
     engine.log("error", link, WIRE_ERRORS.maxSubscriptions.text);
+    engine.output.bounds.tell("max_subscriptions", link.account.name);
     fail(engine, link, WIRE_ERRORS.maxSubscriptions.text, "Maximum Subscriptions Exceeded");
     return;
   }

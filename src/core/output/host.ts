@@ -85,8 +85,9 @@ interface ChoreKeeper {
 interface SubscriptionScale {
   leaving: number;
   weigh(sub: Subscription, bytes: number): void;
-  weighRules(link: Link, bytes: number): void;
-  admitsLogin(link: Link, account: Account, bytes: number): boolean;
+  weighLogin(link: Link): void;
+  forgetLogin(link: Link): void;
+  admitsLogin(link: Link, account: Account): boolean;
   admits(link: Link, account: Account): boolean;
   admitsShadows(account: Account): boolean;
 }

@@ -7,7 +7,14 @@
  */
 import type { Work } from "../contract/work.ts";
 import type { Account } from "../model/account.ts";
-import { isOpen, type Link, type Subscription, type SubscriptionNames } from "../model/link.ts";
+import {
+  isOpen,
+  type Link,
+  type Subscription,
+  type SubscriptionNames,
+  USUAL_LOGIN,
+} from "../model/link.ts";
+import type { LinkPermissions } from "../model/permissions.ts";
 import { nodeBytes } from "../subject/sublist.ts";
 import type { OutputHost } from "./host.ts";
 
@@ -17,8 +24,6 @@ const SUBSCRIPTION_BYTES = 640;
 const TIMES_FREE = 8;
 /** Without `max_subscription_memory`. */
 const HEAP_PART = 1 / 3;
-/** One CONNECT can make filters take megabytes. */
-const LIGHT_LOGIN = 64 * 1024;
 /** Every heap has room for so much: most servers never have to ask for its size. */
 const LITTLE = 1024 * 1024;
 
@@ -26,6 +31,15 @@ const LITTLE = 1024 * 1024;
 export function bytesOf({ subject, queue, sid, origin = "" }: SubscriptionNames): number {
   const names = subject.length + queue.length + sid.length + origin.length;
   return SUBSCRIPTION_BYTES + 2 * names + nodeBytes(subject);
+}
+
+function heavyRulesOf({ permissions }: Link): LinkPermissions | null {
+  return permissions !== null && permissions.bytes > USUAL_LOGIN ? permissions : null;
+}
+
+/** A leaf node's filter is its own, as it may add to it. */
+function ownBytesOf({ loginBytes, leaf }: Link): number {
+  return loginBytes + Math.max(0, (leaf?.sendFilter?.bytes ?? 0) - USUAL_LOGIN);
 }
 
 export class SubscriptionMemory {
@@ -55,18 +69,46 @@ export class SubscriptionMemory {
     this.used += more;
   }
 
-  /** What a link keeps of its login, and a leaf node's rules, weigh `bytes` as long as it is in its account. */
-  weighRules(link: Link, bytes: number): void {
-    const more = bytes - link.weighedRules;
-    link.weighedRules = bytes;
-    link.account.subscriptionBytes += more;
-    this.used += more;
+  /**
+   * What a link keeps of its login, and its rules, count as long as it is in its account: call this when they change. The
+   * rules of a user count once for all its links. What is as light as a usual login is a part of any connection's cost.
+   */
+  weighLogin(link: Link): void {
+    this.forgetLogin(link);
+    const { account } = link;
+    const rules = heavyRulesOf(link);
+    const bytes = ownBytesOf(link);
+    if (bytes === 0 && rules === null) return;
+    link.weighedLogin = { bytes, rules };
+    this.#count(account, bytes);
+    if (rules === null) return;
+    const links = account.weighedRules.get(rules) ?? 0;
+    account.weighedRules.set(rules, links + 1);
+    if (links === 0) this.#count(account, rules.bytes);
   }
 
-  /** Whether a link whose login and rules weigh so much may come in. A light one gets more room than a subscription. */
-  admitsLogin(link: Link, account: Account, bytes: number): boolean {
-    if (bytes === 0) return true;
-    return bytes > LIGHT_LOGIN ? this.admits(link, account) : this.admitsShadows(account);
+  forgetLogin(link: Link): void {
+    const { account, weighedLogin } = link;
+    if (weighedLogin === null) return;
+    link.weighedLogin = null;
+    const { bytes, rules } = weighedLogin;
+    this.#count(account, -bytes);
+    if (rules === null) return;
+    const links = (account.weighedRules.get(rules) ?? 1) - 1;
+    if (links > 0) account.weighedRules.set(rules, links);
+    else if (account.weighedRules.delete(rules)) this.#count(account, -rules.bytes);
+  }
+
+  /** Whether a link may come into this account with its login and rules. */
+  admitsLogin(link: Link, account: Account): boolean {
+    const rules = heavyRulesOf(link);
+    const addsRules = rules !== null && !account.weighedRules.has(rules);
+    return (!addsRules && ownBytesOf(link) === 0) || this.admits(link, account);
+  }
+
+  #count(account: Account, bytes: number): void {
+    account.subscriptionBytes += bytes;
+    this.used += bytes;
   }
 
   /** Whether a link may have one more in this account. If not, the log and `/linkz` tell of it. */

@@ -110,10 +110,16 @@ function countTotals({ output }: RegistryHost, link: Link): void {
 /** Work under way may keep a closed link for a while. It must not keep what no bound counts any more. */
 function lighten(link: Link): void {
   const { leaf, route } = link;
-  link.permissions = link.cookies = link.credentials = link.tls = null;
-  link.publishFilter &&= new SubjectFilter(NO_RULES, true);
+  link.cookies = link.credentials = link.tls = null;
   if (route !== null) route.pendingConnect = null;
-  if (leaf === null) return;
-  leaf.pendingInfo = null;
-  leaf.sendFilter = leaf.receiveFilter = new SubjectFilter(NO_RULES, true);
+  if (leaf !== null) leaf.pendingInfo = null;
+  forgetRules(link);
+}
+
+/** Of a link that is in no account, where they would count: nothing passes. */
+export function forgetRules(link: Link): void {
+  const { leaf } = link;
+  link.permissions = null;
+  link.publishFilter &&= new SubjectFilter(NO_RULES, true);
+  if (leaf !== null) leaf.sendFilter = leaf.receiveFilter = new SubjectFilter(NO_RULES, true);
 }

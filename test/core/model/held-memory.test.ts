@@ -6,6 +6,7 @@ import { runInNewContext } from "node:vm";
 import { defineAccounts, emptySpec, type Link } from "../../../src/core/index.ts";
 import type { LatencySpec } from "../../../src/core/model/exports.ts";
 import { SubjectFilter } from "../../../src/core/model/permissions.ts";
+import type { TestUser } from "../../../src/testing/fixtures.ts";
 import { PLACE, Rig } from "../rig.ts";
 import { goQuote, type Latin1, latin1ToUtf8, utf8ToLatin1 } from "../../../src/core/bytes/ascii.ts";
 
@@ -176,7 +177,7 @@ const HEAVY_LOGINS: Record<
 
 for (const [what, [kind, said, place]] of Object.entries(HEAVY_LOGINS))
   test(`${what} count as subscriptions do`, () => {
-    const rig = new Rig({ maxSubscriptionMemory: LIMIT });
+    const rig = new Rig({ maxSubscriptionMemory: LIMIT, maxSubscriptions: 1000 });
     const login = (connect: object, more = {}): string => {
       const link = rig.engine.open(kind, { ...PLACE, ...more }, rig.now);
       rig.send(link, `CONNECT ${JSON.stringify(connect)}\r\n`);
@@ -191,6 +192,34 @@ for (const [what, [kind, said, place]] of Object.entries(HEAVY_LOGINS))
     assert.equal(rig.engine.global.subscriptionBytes, rig.engine.output.subscriptionMemory.used);
     assert.ok(rig.engine.global.subscriptionBytes < 10_000);
   });
+
+test("the rules of users count as subscriptions do, once for all links of a user", () => {
+  const userOf = (i: number): [string, TestUser] => {
+    const rules = { allow: null, deny: [`${"*.".repeat(400)}${i}`] };
+    return [
+      `${i}`,
+      { account: "A", permissions: { publish: rules, subscribe: rules, responses: null } },
+    ];
+  };
+  const users = Object.fromEntries(Array.from({ length: 100 }, (_, i) => userOf(i)));
+  const rig = new Rig({ maxSubscriptionMemory: LIMIT }, {}, users);
+  const states = Object.keys(users).map((user) => client(rig, user, "", "").state);
+  assert.deepEqual([states[0], states.at(-1)], ["active", "closed"]);
+  for (let i = 0; i < 100; i++) assert.equal(client(rig, "0", "", "").state, "active");
+  for (const { id } of rig.engine.links.values()) rig.engine.closed(id, "Read Error", rig.now);
+  assert.equal(rig.engine.account("A").weighedRules.size, 0);
+  assert.ok(rig.engine.output.subscriptionMemory.used < 10_000);
+});
+
+test("a leaf node that waits for a second verdict does not keep the rules of its first", () => {
+  const rig = new Rig();
+  const link = rig.engine.open("leaf", PLACE, rig.now);
+  rig.send(link, `CONNECT {"deny_pub":["${"*.".repeat(400)}a"]}\r\n`);
+  assert.ok(link.filterBytes > 10_000);
+  rig.engine.authenticator.authenticate = (): null => null;
+  rig.send(link, "CONNECT {}\r\n");
+  assert.deepEqual([link.state, link.filterBytes], ["authenticating", 0]);
+});
 
 test("leaf nodes that come and go leave no more work behind than two of them", () => {
   const turnsAfter = (count: number): number => {

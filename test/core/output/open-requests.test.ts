@@ -23,11 +23,12 @@ test("a turn compares few long replies with lost wildcards", (t) => {
 test("a responder that leaves gives up its open requests in turns", () => {
   const rules = { allow: null, deny: [] };
   const permissions = { publish: rules, subscribe: rules, responses: { max: 1, expires: 120_000 } };
-  const users = { service: { account: "$G", permissions }, "": { account: "$G" } };
+  const users = { service: { account: "A", permissions }, asking: { account: "A" } };
   const rig = new Rig({}, {}, users);
   const service = rig.engine.open("client", PLACE, rig.now);
   rig.send(service, 'CONNECT {"user":"service"}\r\nSUB s 1\r\n');
-  const asking = rig.client();
+  const asking = rig.engine.open("client", PLACE, rig.now);
+  rig.send(asking, 'CONNECT {"user":"asking"}\r\n');
   for (let i = 0; i < 20_000; i++) rig.send(asking, `PUB s box.${i} 0\r\n\r\n`);
   const { caches } = service.account;
   rig.engine.closed(service.id, "Client Closed", rig.now);

@@ -58,13 +58,12 @@ export class ClientLogin {
       refuse(engine, link, "maxAccountConnections");
       return;
     }
-    const { loginBytes } = link;
-    if (!engine.output.subscriptionMemory.admitsLogin(link, account, loginBytes)) {
+    if (!engine.output.subscriptionMemory.admitsLogin(link, account)) {
       sendError(engine, link, WIRE_ERRORS.maxSubscriptions.text);
       engine.close(link, "Maximum Subscriptions Exceeded");
       return;
     }
-    engine.output.subscriptionMemory.weighRules(link, loginBytes);
+    engine.output.subscriptionMemory.weighLogin(link);
     if (link.protocol !== 0 && link.protocol !== 1) {
       refuse(engine, link, "invalidClientProtocol");
       return;
@@ -139,6 +138,7 @@ export class ClientLogin {
   userChanged(link: Link, user: AcceptedUser): void {
     const engine = this.#engine;
     this.#applyUser(link, user);
+    engine.output.subscriptionMemory.weighLogin(link);
     if (link.permissions !== null && link.subs !== null)
       engine.output.chores.add(each(link.subs.values(), (sub) => this.#reconsider(link, sub)));
     link.account.forgetResults();

@@ -36,7 +36,7 @@ import { sendUtf8, sendError, fail, refuse } from "../../output/send.ts";
 import { flushNow } from "../../output/flush.ts";
 import { bind, unbind } from "../../registry/subscriptions.ts";
 import { takenBack } from "../../registry/drop.ts";
-import { cutOff, getsLastTurns } from "../../registry/close.ts";
+import { cutOff, forgetRules, getsLastTurns } from "../../registry/close.ts";
 
 export class LeafAcceptor {
   readonly #engine: LinksHost;
@@ -88,6 +88,7 @@ export class LeafAcceptor {
     yield* takenBack(this.#engine, link);
     leaf.registered = false;
     unbind(this.#engine, link);
+    forgetRules(link);
     this.#engine.output.stalls.check(link);
     if (isOpen(link)) this.#authenticate(link, leaf, fields);
   }
@@ -160,8 +161,7 @@ export class LeafAcceptor {
     this.#learnPeer(link, fields);
     this.#hubPermissions(link, fields);
     const { subscriptionMemory } = engine.output;
-    const rules = link.filterBytes + link.loginBytes;
-    if (!subscriptionMemory.admitsLogin(link, account, rules)) {
+    if (!subscriptionMemory.admitsLogin(link, account)) {
       fail(engine, link, WIRE_ERRORS.maxSubscriptions.text, "Maximum Subscriptions Exceeded");
       return;
     }
@@ -169,7 +169,7 @@ export class LeafAcceptor {
     link.enter("accept");
     engine.output.heldInput.decided(link);
     bind(engine, link, account);
-    subscriptionMemory.weighRules(link, rules);
+    subscriptionMemory.weighLogin(link);
     applyLimits(engine, link);
     jetStreamDenies(engine, link);
     this.#sendInfo(link, { connectInfo: account.name });
