@@ -272,16 +272,30 @@ export class LinkPermissions {
   readonly source: Permissions;
   readonly publish: SubjectFilter;
   readonly subscribe: SubjectFilter;
+  /** `source` as JSON, by which equal ones are found. */
+  readonly #text: string;
+  readonly #held: LongTextMap<LinkPermissions>;
+  #accounts = 0;
 
-  constructor(source: Permissions) {
+  constructor(source: Permissions, text: string, held: LongTextMap<LinkPermissions>) {
     this.source = source;
+    this.#text = text;
+    this.#held = held;
     const lists = source.publish.allow;
     this.publish = new SubjectFilter(source.publish, source.responses !== null && lists === null);
     this.subscribe = new SubjectFilter(source.subscribe);
   }
 
   get bytes(): number {
-    return this.publish.bytes + this.subscribe.bytes;
+    // Entries may hold more than their rules, in wide characters, and are kept twice.
+    return this.publish.bytes + this.subscribe.bytes + 4 * this.#text.length;
+  }
+
+  /** An account is charged for these rules from now on (1), or no longer (-1). */
+  charged(more: 1 | -1): void {
+    this.#accounts += more;
+    if (this.#accounts > 0) this.#held.set(this.#text, this);
+    else if (this.#held.get(this.#text) === this) this.#held.delete(this.#text);
   }
 }
 
@@ -297,18 +311,20 @@ export class PermissionsOfUsers {
   /** By content, since a token makes new permissions at each login. */
   readonly #byText = new LongTextMap<LinkPermissions>();
   #bytes = 0;
+  /** Those that accounts are charged for: however many there are, each is found again. */
+  readonly #held = new LongTextMap<LinkPermissions>();
 
   of(source: Permissions): LinkPermissions {
     const known = this.#known.get(source);
     if (known !== undefined) return known;
     const text = JSON.stringify(source);
-    let made = this.#byText.get(text);
+    let made = this.#held.get(text) ?? this.#byText.get(text);
     if (made === undefined) {
       if (this.#byText.size >= USERS_KEPT || this.#bytes > BYTES_KEPT) {
         this.#byText.clear();
         this.#bytes = 0;
       }
-      this.#byText.set(text, (made = new LinkPermissions(source)));
+      this.#byText.set(text, (made = new LinkPermissions(source, text, this.#held)));
       this.#bytes += made.bytes;
     }
     this.#known.set(source, made);

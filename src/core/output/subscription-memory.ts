@@ -84,7 +84,9 @@ export class SubscriptionMemory {
     if (rules === null) return;
     const links = account.weighedRules.get(rules) ?? 0;
     account.weighedRules.set(rules, links + 1);
-    if (links === 0) this.#count(account, rules.bytes);
+    if (links === 0) this.#countRules(account, rules, 1);
+    // A token's template makes a copy of them at each login.
+    if (link.user !== null) link.user = { ...link.user, permissions: rules.source };
   }
 
   forgetLogin(link: Link): void {
@@ -96,7 +98,7 @@ export class SubscriptionMemory {
     if (rules === null) return;
     const links = (account.weighedRules.get(rules) ?? 1) - 1;
     if (links > 0) account.weighedRules.set(rules, links);
-    else if (account.weighedRules.delete(rules)) this.#count(account, -rules.bytes);
+    else if (account.weighedRules.delete(rules)) this.#countRules(account, rules, -1);
   }
 
   /** Whether a link may come into this account with its login and rules. */
@@ -104,6 +106,11 @@ export class SubscriptionMemory {
     const rules = heavyRulesOf(link);
     const addsRules = rules !== null && !account.weighedRules.has(rules);
     return (!addsRules && ownBytesOf(link) === 0) || this.admits(link, account);
+  }
+
+  #countRules(account: Account, rules: LinkPermissions, more: 1 | -1): void {
+    this.#count(account, more * rules.bytes);
+    rules.charged(more);
   }
 
   #count(account: Account, bytes: number): void {

@@ -3,10 +3,10 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
-import { defineAccounts, emptySpec, type Link } from "../../../src/core/index.ts";
+import { type AuthRequest, defineAccounts, emptySpec, type Link } from "../../../src/core/index.ts";
 import type { LatencySpec } from "../../../src/core/model/exports.ts";
 import { SubjectFilter } from "../../../src/core/model/permissions.ts";
-import type { TestUser } from "../../../src/testing/fixtures.ts";
+import { acceptedUser, TableAuthenticator, type TestUser } from "../../../src/testing/fixtures.ts";
 import { PLACE, Rig } from "../rig.ts";
 import { goQuote, type Latin1, latin1ToUtf8, utf8ToLatin1 } from "../../../src/core/bytes/ascii.ts";
 
@@ -209,6 +209,25 @@ test("the rules of users count as subscriptions do, once for all links of a user
   for (const { id } of rig.engine.links.values()) rig.engine.closed(id, "Read Error", rig.now);
   assert.equal(rig.engine.account("A").weighedRules.size, 0);
   assert.ok(rig.engine.output.subscriptionMemory.used < 10_000);
+});
+
+test("equal rules of connected users are kept once, however many users there are", () => {
+  const rig = new Rig();
+  rig.engine.authenticator = Object.assign(new TableAuthenticator({ a: { account: "A" } }), {
+    // As with tokens: new ones at each login, and most of an entry is no rule.
+    authenticate: ({ credentials: { user } }: AuthRequest) => {
+      const rules = { allow: null, deny: [`${user}${" ".repeat(20_000)}`] };
+      const permissions = { publish: rules, subscribe: rules, responses: null };
+      return acceptedUser(user, { account: "A", permissions });
+    },
+  });
+  const round = (): Link[] => Array.from({ length: 100 }, (_, i) => client(rig, `${i}`, "", ""));
+  const first = round();
+  const { used } = rig.engine.output.subscriptionMemory;
+  assert.ok(used > 100 * 40_000);
+  for (const [i, link] of round().entries())
+    assert.equal(link.user?.permissions, first[i]?.user?.permissions);
+  assert.equal(rig.engine.output.subscriptionMemory.used, used);
 });
 
 test("a leaf node that waits for a second verdict does not keep the rules of its first", () => {

@@ -230,7 +230,7 @@ export class LeafAcceptor {
     const denied = hashedEntries(fields.strings("deny_pub") ?? [], accounts);
     const own = user.permissions;
     link.permissions = own === null ? null : this.#engine.accounts.permissions.of(own);
-    const subscribe = own?.subscribe ?? { allow: null, deny: [] };
+    const subscribe = link.permissions?.source.subscribe ?? { allow: null, deny: [] };
     const deny = [...subscribe.deny, ...denied];
     leaf.sendFilter =
       subscribe.allow === null && deny.length === 0
