@@ -8,8 +8,10 @@ const headsOf = new WeakMap<Socket, number>();
 export class NumberedRequest extends IncomingMessage {
   readonly #number: number;
 
-  constructor(socket: Socket) {
-    super(socket);
+  /** Bun passes more than a socket, and has a parser of its own. */
+  constructor(...given: [socket: Socket]) {
+    super(...given);
+    const { socket } = this;
     headsOf.set(socket, (this.#number = (headsOf.get(socket) ?? 0) + 1));
   }
 
