@@ -25,7 +25,13 @@ export class HeldInput {
   /** A link begins to wait. */
   begin(link: Link): void {
     link.enter("wait");
-    this.#weigh(link, PARSED_TIMES * (link.saidBytes - USUAL_LOGIN));
+    this.#weigh(link);
+  }
+
+  /** A link is let in: its login counts here no more. */
+  accept(link: Link): void {
+    link.enter("accept");
+    this.#forget(link);
   }
 
   /** A handshake is done: the link keeps the peer's certificates, its cookies, and other HTTP headers of this weight. */
@@ -36,24 +42,25 @@ export class HeldInput {
     if (link.cookies !== null)
       for (const cookie of Object.values(link.cookies)) bytes += cookie.length;
     link.handshakeBytes = bytes;
-    if (isOpen(link) && link.state !== "active") this.#weigh(link, bytes - USUAL_LOGIN);
+    if (isOpen(link) && link.state !== "active") this.#weigh(link);
   }
 
   /** Long logins may take half of the room; beyond, the longest goes. */
-  #weigh(link: Link, bytes: number): void {
-    if (bytes <= 0) return;
-    let most = (this.#logins.get(link) ?? 0) + bytes;
-    this.#logins.set(link, most);
+  #weigh(link: Link): void {
+    this.#forget(link);
+    const said = PARSED_TIMES * Math.max(0, link.saidBytes - USUAL_LOGIN);
+    const bytes = said + Math.max(0, link.handshakeBytes - USUAL_LOGIN);
+    if (bytes === 0) return;
+    this.#logins.set(link, bytes);
     this.#total += bytes;
     if (this.#total <= this.#host.options.maxUnauthenticatedPending / 2) return;
-    let longest = link;
+    let [longest, most] = [link, bytes];
     for (const [other, weight] of this.#logins)
       if (weight > most) [longest, most] = [other, weight];
     this.#refuse(longest);
   }
 
-  /** Its login is decided, and counts no more. */
-  decided(link: Link): void {
+  #forget(link: Link): void {
     this.#total -= this.#logins.get(link) ?? 0;
     this.#logins.delete(link);
   }
@@ -82,7 +89,7 @@ export class HeldInput {
 
   /** Hands over what was kept and forgets it. */
   release(link: Link): Uint8Array | null {
-    this.decided(link);
+    this.#forget(link);
     const { held } = link;
     if (held === null) return null;
     link.held = null;

@@ -47,9 +47,9 @@ export interface SharedOutput {
 
 /** What links say before the verdict on them. */
 interface InputHeld {
-  /** The weight of its HTTP headers and certificates counts until it is `decided`. The link may be closed for it. */
+  /** The weight of its HTTP headers and certificates counts until `accept`. The link may be closed for it. */
   shookHands(link: Link, headerBytes?: number): void;
-  decided(link: Link): void;
+  accept(link: Link): void;
   /** The verdict comes later. The link is closed if there is no room to keep its CONNECT. */
   begin(link: Link): void;
   hold(link: Link, rest: Uint8Array): void;

@@ -88,6 +88,20 @@ test("long chains of certificates count until their user is in", () => {
   assert.equal(rig.engine.links.size, 25);
 });
 
+test("cookies count again while a second CONNECT waits", () => {
+  const rig = new Rig({ maxUnauthenticatedPending: 1_000_000 }, {}, USERS);
+  const place = { ...PLACE, cookies: { authToken: "t".repeat(60_000) } };
+  const links = Array.from({ length: 20 }, () => {
+    const link = rig.engine.open("client", place, rig.now);
+    rig.send(link, 'CONNECT {"user":"u"}\r\n');
+    return link;
+  });
+  assert.equal(rig.engine.links.size, 20);
+  rig.engine.authenticator.authenticate = (): null => null;
+  for (const link of links) rig.send(link, 'CONNECT {"user":"u"}\r\n');
+  assert.equal(rig.engine.links.size, 8);
+});
+
 test("who leaves before the verdict has said what it said, and hears the answers", () => {
   const users = { "": { account: "$G" }, ...USERS };
   const rig = new Rig({}, {}, users);

@@ -46,8 +46,7 @@ export class ClientLogin {
       engine.close(link, verdict.reason);
       return;
     }
-    link.enter("accept");
-    engine.output.heldInput.decided(link);
+    engine.output.heldInput.accept(link);
     const account = engine.accounts.of(verdict.account);
     bind(engine, link, account);
     this.#applyUser(link, verdict);

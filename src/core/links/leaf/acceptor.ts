@@ -166,8 +166,7 @@ export class LeafAcceptor {
       return;
     }
     this.#dropDuplicate(link, account.name);
-    link.enter("accept");
-    engine.output.heldInput.decided(link);
+    engine.output.heldInput.accept(link);
     bind(engine, link, account);
     subscriptionMemory.weighLogin(link);
     applyLimits(engine, link);

@@ -220,8 +220,7 @@ export class LeafSolicitor {
       traceOperation(engine, link, "->>", describeConnect(parseFields(json, LEAF_CONNECT)));
     }
     engine.log("debug", link, "Remote leafnode connect msg sent");
-    link.enter("accept");
-    engine.output.heldInput.decided(link);
+    engine.output.heldInput.accept(link);
   }
 
   #secondInfo(link: Link, fields: Fields): void {

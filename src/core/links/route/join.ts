@@ -55,8 +55,7 @@ export function joinCluster(
   }
   const suffix = account === "" ? "" : ` for account "${account}"`;
   engine.log("debug", link, `Registering remote route "${route.remoteId}"${suffix}`);
-  link.enter("accept");
-  engine.output.heldInput.decided(link);
+  engine.output.heldInput.accept(link);
   route.registered = true;
   sayInfo();
   const isGrowing = account === "" && hasPool && route.spec !== null;
