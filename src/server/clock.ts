@@ -16,10 +16,8 @@ const SET_LEAST = 100;
 /** The machine's uptime may have whole seconds. */
 const SLEEP_LEAST = 2000;
 const SLEEPS_MOST = 256;
-/** The last times that the machine slept: after which moment, and how long. */
-const sleeps: { readonly after: Millis; readonly length: Millis }[] = [];
-/** How far the machine's uptime, which goes on in its sleep, is ahead of `now`. */
-let uptimeAhead: Millis | null = null;
+/** The last times that the machine slept: between which moments, and how long. */
+const sleeps: { readonly after: Millis; readonly until: Millis; readonly length: Millis }[] = [];
 
 export function now(): Millis {
   return origin + performanceNow();
@@ -39,25 +37,27 @@ function aheadOfNow(): Millis {
   return ahead;
 }
 
-function noteSleep(after: Millis, uptime: Millis): void {
-  const found = uptime - now();
-  const length = found - (uptimeAhead ?? found);
-  uptimeAhead = found;
-  if (length >= SLEEP_LEAST && sleeps.push({ after, length }) > SLEEPS_MOST) sleeps.shift();
+/** Each server of a process notices the same sleep. */
+function noteSleep(after: Millis, length: Millis): void {
+  if (length < SLEEP_LEAST || (sleeps.at(-1)?.until ?? -Infinity) > after) return;
+  if (sleeps.push({ after, until: now(), length }) > SLEEPS_MOST) sleeps.shift();
 }
 
 /** Calls `changed` after the machine's clock was set, or the machine slept; returns what ends that. */
 export function watchClock(changed: () => void, uptime: () => Millis): () => void {
   let known = aheadOfNow();
   let looked = now();
-  noteSleep(looked, uptime());
+  // Uptime goes on while the machine sleeps.
+  let asleep = uptime() - looked;
   const timer = unref(
     setInterval(() => {
       const [found, before] = [aheadOfNow(), looked];
       looked = now();
       if (Math.abs(found - known) < SET_LEAST) return;
       known = found;
-      noteSleep(before, uptime());
+      const length = uptime() - looked - asleep;
+      asleep += length;
+      noteSleep(before, length);
       changed();
     }, WATCH_EVERY),
   );

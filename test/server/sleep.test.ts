@@ -18,11 +18,22 @@ test("what happened before the machine slept keeps its date", async (t) => {
   const awake = setInterval(() => {}, 1000);
   t.after(() => clearInterval(awake));
   t.after(() => (Date.now = real));
-  await new Promise<void>((resolve) => {
-    t.after(watchClock(resolve, () => now() + slept));
-    slept = NIGHT;
-    Date.now = () => real() + NIGHT;
-  });
-  assert.ok(Math.abs(date(before) - then) < NIGHT / 10);
+  const uptime = (): number => now() + slept;
+  const sleep = (): void => {
+    slept += NIGHT;
+    Date.now = () => real() + slept;
+  };
+  const stops: (() => void)[] = [];
+  const noticed = [1, 2].map(
+    () => new Promise<void>((done) => stops.push(watchClock(done, uptime))),
+  );
+  sleep();
+  await Promise.all(noticed);
+  for (const stop of stops) stop();
+  assert.ok(Math.abs(date(before) - then) < NIGHT / 10, "two servers count one sleep once");
   assert.ok(Math.abs(date() - Date.now()) < NIGHT / 10);
+  sleep();
+  const start = now();
+  watchClock(() => {}, uptime)();
+  assert.ok(Math.abs(date(start) - Date.now()) < NIGHT / 10, "a server that starts after a sleep");
 });
