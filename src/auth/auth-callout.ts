@@ -35,6 +35,7 @@ import type { AccountLookup } from "./operator-accounts.ts";
 import type { OperatorAuthenticator, OperatorDecision } from "./operator-authenticator.ts";
 import { grantUser, typeAdmitted } from "./user-grant.ts";
 import { GLOBAL_ACCOUNT } from "./users.ts";
+import { sweeper } from "./sweeper.ts";
 
 /** The header of sealed requests: the server's public curve key. */
 export const CALLOUT_XKEY_HEADER = "Nats-Server-Xkey";
@@ -113,7 +114,6 @@ interface Placement {
   readonly account: Pick<AccountClaims, "subject" | "defaultPermissions">;
 }
 
-const SWEEP_EVERY = 64;
 const NOTHING = { allow: [], deny: [] };
 const NO_DEFAULTS = { publish: NOTHING, subscribe: NOTHING, responses: null };
 
@@ -121,7 +121,7 @@ export class CalloutAuthenticator implements Authenticator {
   #base: CalloutBase;
   readonly #world: CalloutWorld;
   readonly #pending = new Map<string, Pending>();
-  #asked = 0;
+  readonly #asked = sweeper(() => this.#sweep());
 
   constructor(base: CalloutBase, world: CalloutWorld) {
     this.#base = base;
@@ -227,7 +227,7 @@ export class CalloutAuthenticator implements Authenticator {
     const server = this.#world.server();
     const payload = encodeRequest(crypto, question, server, { seed, curve }, expires);
     const stopTimer = this.#world.startTimer(timeout, () => this.#timedOut(reply));
-    if (++this.#asked % SWEEP_EVERY === 0) this.#sweep();
+    this.#asked();
     this.#pending.set(reply, { ...question, callout, later, stopTimer });
     this.#world.publishRequest({
       account: asked.account,
@@ -238,7 +238,6 @@ export class CalloutAuthenticator implements Authenticator {
     });
   }
 
-  /** Questions about connections that are gone must not keep all that these said until their time is over. */
   #sweep(): void {
     for (const [reply, { attempt, stopTimer }] of this.#pending) {
       if (attempt.request.isWaiting?.() !== false) continue;

@@ -42,3 +42,4 @@ export {
   type WholeToken,
 } from "./claims/token.ts";
 export { readUser } from "./claims/user.ts";
+export { sweeper } from "./sweeper.ts";

@@ -12,6 +12,7 @@ import { isBlocking } from "./claims/issues.ts";
 import { decodeAs, type Decoded } from "./claims/token.ts";
 import type { AuthLog, Crypto } from "./crypto.ts";
 import { fetchAccount, type AccountResolver, type Fetched } from "./resolver.ts";
+import { sweeper } from "./sweeper.ts";
 
 export type AccountLookup =
   | { readonly ok: true; readonly account: LoadedAccount }
@@ -47,8 +48,6 @@ interface Waiter {
   readonly isWaiting: () => boolean;
 }
 
-const SWEEP_EVERY = 64;
-
 export class OperatorAccounts {
   readonly resolver: AccountResolver;
   /** How many logins named an account that is not pinned (`/varz`). */
@@ -60,7 +59,7 @@ export class OperatorAccounts {
   readonly #loaded = new Map<string, LoadedAccount>();
   /** Logins that wait for one fetch of an account. */
   readonly #waiting = new Map<string, Waiter[]>();
-  #asked = 0;
+  readonly #asked = sweeper(() => this.#sweep());
 
   constructor(
     resolver: AccountResolver,
@@ -110,7 +109,7 @@ export class OperatorAccounts {
       this.#log("debug", null, `Requested account [${key}] has expired`);
       if (this.#crypto.elapsed() - account.since < FETCH_PAUSE) return expired();
     }
-    if (++this.#asked % SWEEP_EVERY === 0) this.#sweep();
+    this.#asked();
     const waiting = this.#waiting.get(key);
     if (waiting !== undefined) {
       waiting.push({ later, isWaiting });
@@ -165,7 +164,6 @@ export class OperatorAccounts {
     this.#loaded.delete(key);
   }
 
-  /** Logins whose connections are gone must not keep all that these said. */
   #sweep(): void {
     for (const [key, waiting] of this.#waiting)
       this.#waiting.set(

@@ -78,6 +78,7 @@ export {
 } from "./links/dialler.ts";
 export {
   decodeUtf8,
+  detached,
   goQuote,
   type Latin1,
   latin1,

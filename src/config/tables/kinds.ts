@@ -233,7 +233,7 @@ export function parseInteger(digits: string): number | null {
 }
 
 /** Takes `host:port` or `[v6]:port` apart; null if it is neither. */
-function splitHostPort(address: string): { host: string; port: string } | null {
+export function splitHostPort(address: string): { host: string; port: string } | null {
   const bracketed = /^\[([^\][]*)\]:([^:\][]*)$/.exec(address);
   const plain = /^([^:\][]*):([^:\][]*)$/.exec(address);
   const match = bracketed ?? plain;

@@ -1,6 +1,7 @@
 /** Listeners that are not built yet. Their blocks are accepted as long as they open no port. */
 import { type ConfigNode, typeName } from "../language/value.ts";
 import type { GatewayOptions } from "../options.ts";
+import { parseInteger, splitHostPort } from "./kinds.ts";
 import type { Kind } from "./rows.ts";
 import { TLS_BETWEEN_SERVERS, tlsBlock, tlsBlockOf } from "./tls.ts";
 import { isOff, refuse } from "./unsupported.ts";
@@ -32,9 +33,8 @@ function listenerOnly<T>(
 }
 
 function hasNoPort(name: string, { value }: ConfigNode): boolean {
-  return (
-    /^listen$/i.test(name) && value.kind === "string" && /^(\[.*\]|[^:]*):0+$/.test(value.text)
-  );
+  if (name.toLowerCase() !== "listen" || value.kind !== "string") return false;
+  return parseInteger(splitHostPort(value.text)?.port ?? "") === 0;
 }
 
 export const mqtt: Kind<null> = listenerOnly("mqtt", null, tlsBlock);

@@ -226,6 +226,11 @@ export function parseSize(bytes: Uint8Array, start: number, end: number): number
   return n;
 }
 
+/** A copy of a part of a text: to V8 the part is a view that keeps all of it. */
+export function detached(part: string): string {
+  return part.split("").join("");
+}
+
 /** A copy of `[start, end)`. Not `slice`: on Node's `Buffer`, a `Uint8Array`, that is a view of the same memory. */
 export function copyOf(bytes: Uint8Array, start: number, end: number): Uint8Array {
   return new Uint8Array(bytes.subarray(start, end));

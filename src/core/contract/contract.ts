@@ -213,7 +213,7 @@ export interface Authenticator {
   /** Whether INFO carries a nonce for clients. */
   needsNonce(): boolean;
   /**
-   * Decides now, or returns null and calls `later` exactly once, never from inside this call
+   * Decides now, or returns null and calls `later` once (perhaps not, once `isWaiting` says no), never from inside this call
    * (bcrypt in a worker, an auth callout, a resolver that asks the network).
    */
   authenticate(request: AuthRequest, later: (verdict: AuthVerdict) => void): AuthVerdict | null;

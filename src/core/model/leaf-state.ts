@@ -1,5 +1,5 @@
 /** What only a leaf link has: its role, what it learnt of its peer, and its permissions in both directions. */
-import type { Latin1 } from "../bytes/ascii.ts";
+import { detached, type Latin1 } from "../bytes/ascii.ts";
 import type { InterestEntry } from "./interest.ts";
 import type { Link } from "./link.ts";
 import type { SubjectFilter } from "./permissions.ts";
@@ -70,9 +70,8 @@ export class LeafState extends ServerState {
     return this.#lastError;
   }
 
-  /** Its beginning, as a copy: to V8 a part of a text is a view that keeps all of it. */
   set lastError(text: string) {
-    this.#lastError = text.slice(0, ERROR_MOST).split("").join("");
+    this.#lastError = detached(text.slice(0, ERROR_MOST));
   }
 }
 

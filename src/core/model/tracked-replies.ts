@@ -99,7 +99,7 @@ export class TrackedReplies {
   readonly #responder: Asker;
   readonly #replies = new LongTextMap<TrackedReply>();
 
-  /** `responder`: whose link may answer them. */
+  /** `responder`: whose link may answer them. Without one they still give way apart from all others. */
   constructor(share: CacheShare, responder: Asker = { user: "" }) {
     this.#responder = responder;
     this.#share = share;

@@ -3,7 +3,7 @@
  * and who is behind it: a client, or a leaf node by the path it asked for.
  */
 import type { WebSocketOptions } from "../../config/index.ts";
-import type { Cookies, Link } from "../../core/index.ts";
+import { type Cookies, detached, type Link } from "../../core/index.ts";
 import {
   upgradeServerTls,
   type AcceptedWebSocket,
@@ -106,9 +106,4 @@ function cookiesOf(request: WebSocketRequest, rules: Pick<WebSocketRules, "cooki
     pass: value(passCookie),
     authToken: value(tokenCookie),
   };
-}
-
-/** To V8 a part of a text is a view that keeps all of it: a link would keep 64 KiB of headers. */
-function detached(part: string): string {
-  return Buffer.from(part, "latin1").toString("latin1");
 }

@@ -15,6 +15,7 @@ import type { BcryptAnswer, BcryptJob } from "./bcrypt-worker.ts";
 import { compareHash } from "./bcrypt-compare.ts";
 import { now } from "../clock.ts";
 import { queueMicrotask } from "../../transports/timers.ts";
+import { sweeper } from "../../auth/index.ts";
 
 export interface BcryptPoolOptions {
   readonly workersMax: number;
@@ -40,7 +41,6 @@ interface BusyWorker {
 
 /** Who goes first, turn after turn: an attacker may be in any round, and keeps none of the others waiting for ever. */
 const TURNS = ["known", "fresh", "known", "tried"] as const;
-const SWEEP_EVERY = 64;
 const KNOWN_MOST = 4096;
 /** After a failure the main thread hashes for this long, before another worker is tried. */
 const WITHOUT_WORKERS = 60_000;
@@ -65,7 +65,7 @@ export class BcryptPool {
   readonly #right = new Set<string>();
   readonly #key = randomBytes(32);
   #waiting = 0;
-  #asked = 0;
+  readonly #asked = sweeper(() => this.#sweep());
   #turns = 0;
   #isLatestFirst = false;
   #lastId = 0;
@@ -88,7 +88,7 @@ export class BcryptPool {
       queueMicrotask(() => done(true));
       return;
     }
-    if (++this.#asked % SWEEP_EVERY === 0) this.#sweep();
+    this.#asked();
     const { waitingMax } = this.options;
     const from = networkOf(address);
     const round = this.#roundOf(from);

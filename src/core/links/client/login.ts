@@ -17,7 +17,7 @@ import { isOpen, type Link, type Subscription } from "../../model/link.ts";
 import { applyLimits, endOverfull } from "../../registry/link-limits.ts";
 import { describeConnect } from "../../output/peer-text.ts";
 import { traceOperation } from "../../output/trace.ts";
-import { sendError, sendOk, refuse } from "../../output/send.ts";
+import { fail, sendError, sendOk, refuse } from "../../output/send.ts";
 import {
   bind,
   newSubscription,
@@ -58,8 +58,7 @@ export class ClientLogin {
       return;
     }
     if (!engine.output.subscriptionMemory.admitsLogin(link, account)) {
-      sendError(engine, link, WIRE_ERRORS.maxSubscriptions.text);
-      engine.close(link, "Maximum Subscriptions Exceeded");
+      fail(engine, link, WIRE_ERRORS.maxSubscriptions.text, "Maximum Subscriptions Exceeded");
       return;
     }
     engine.output.subscriptionMemory.weighLogin(link);
