@@ -125,6 +125,23 @@ test("closed connections come with when and why", () => {
   assert.deepEqual(cids(f, ""), [live.id]);
 });
 
+test("connections that take long to end have a bound for what is remembered of them", () => {
+  const f = new Fixture();
+  const subs = Array.from({ length: 1200 }, (_, i) => `SUB ${i}.${"x".repeat(4000)} ${i}\r\n`);
+  const leave = (...texts: string[]): unknown[] => {
+    const links = texts.map((text) => {
+      const link = f.client({ user: "A/ann" });
+      f.send(link, text);
+      return link;
+    });
+    for (const link of links) f.closed.closing(link);
+    for (const link of links) f.engine.closed(link.id, "Client Closed", f.now);
+    return [...f.closed.entries].slice(-links.length).map((one) => [...one.subscriptions].length);
+  };
+  assert.deepEqual(leave(subs.join(""), "SUB a 1\r\n"), [1200, 0]);
+  assert.deepEqual(leave("SUB a 1\r\n"), [1]);
+});
+
 test("the ring keeps the latest closed connections, the totals count them all", () => {
   const f = new Fixture();
   const links = Array.from({ length: 5 }, () => f.client({ user: "A/ann" }));

@@ -246,6 +246,12 @@ test("over TLS it answers without a client certificate, and logs what is no TLS"
     monitor.lines[1] ?? "",
     /^error monitoring: http: TLS handshake error from 127\.0\.0\.1:\d+: /,
   );
+  const silent = connect(monitor.port, "127.0.0.1")
+    .on("error", () => {})
+    .resume();
+  await new Promise((resolve) => silent.once("close", resolve));
+  const reached = [...monitor.state.engine.output.bounds.reached].map(({ bound }) => bound);
+  assert.deepEqual(reached, ["handshake_timeout"]);
 });
 
 const AHEAD = "GET /varz HTTP/1.1\r\nHost: x\r\n\r\n";

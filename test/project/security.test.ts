@@ -192,6 +192,15 @@ const BOUNDS: readonly Promised[] = [
     test: ["monitoring/connz.test.ts", "the ring keeps the latest closed connections"],
   },
   {
+    what: "subscriptions remembered of connections that are still ending",
+    number: [
+      "src/server/monitor/closed-ring.ts",
+      "HELD_BYTES_MOST = 8 \\* 1024 \\* 1024;",
+      "8 MiB",
+    ],
+    test: ["monitoring/connz.test.ts", "connections that take long to end"],
+  },
+  {
     what: "logins that wait for bcrypt",
     number: schema("max_waiting_logins", "4096", "4,096"),
     test: ["server/login/bcrypt.test.ts", "an honest login does not wait behind the wrong ones"],

@@ -16,6 +16,11 @@ interface Ban {
 }
 
 const BANS: readonly Ban[] = [
+  {
+    where: /^src\/(?!transports\/timers|server\/program\/events)/,
+    what: /\bdateNow\b/,
+    instead: "durations take performanceNow: the clock may be set",
+  },
   { where: /^src\/core\//, what: /\bDate\b/, instead: "time comes in as a number" },
   { where: /^src\/core\//, what: /\bBuffer\b/, instead: "bytes are a Uint8Array" },
   {

@@ -129,22 +129,25 @@ const LEAVES: Record<string, readonly [before: StartOptions, after: StartOptions
     ],
   };
 
-for (const [which, [before, after, stays]] of Object.entries(LEAVES)) {
-  test(`a reload ${stays ? "keeps" : "disconnects"} a leaf node ${which}`, async (t) => {
-    // A block without users decides about nobody.
-    const leafnodes = { listen: "127.0.0.1:-1", authorization: { timeout: 600_000 } };
-    const { server } = await start(t, { ...before, leafnodes });
-    const peer = dialPlain(t, server.inner.leafPort);
-    // Nobody checks this key, and so it is not who the leaf node is.
-    peer.send(
-      'CONNECT {"user":"alice","pass":"pw","nkey":"x","name":"low","version":"2.15.3"}\r\n',
-    );
-    await peer.until(/LS\+ \$LDS/);
-    await server.reload({ ...after, leafnodes });
-    peer.send("PING\r\n");
-    await peer.until(stays ? /PONG/ : /-ERR 'Authorization Violation'/);
-  });
-}
+const LEAF_LOGINS = [
+  ["", {}, ""],
+  [", behind a block without users", { authorization: { timeout: 600_000 } }, ""],
+  [", which names a key that nobody checks", {}, '"nkey":"x",'],
+] as const;
+
+for (const [which, [before, after, stays]] of Object.entries(LEAVES))
+  for (const [how, block, claim] of LEAF_LOGINS) {
+    test(`a reload ${stays ? "keeps" : "disconnects"} a leaf node ${which}${how}`, async (t) => {
+      const leafnodes = { listen: "127.0.0.1:-1", ...block };
+      const { server } = await start(t, { ...before, leafnodes });
+      const peer = dialPlain(t, server.inner.leafPort);
+      peer.send(`CONNECT {"user":"alice","pass":"pw",${claim}"name":"low","version":"2.15.3"}\r\n`);
+      await peer.until(/LS\+ \$LDS/);
+      await server.reload({ ...after, leafnodes });
+      peer.send("PING\r\n");
+      await peer.until(stays ? /PONG/ : /-ERR 'Authorization Violation'/);
+    });
+  }
 
 const HASHED = { user: "alice", password: hashSync("pw", 4) };
 
