@@ -89,6 +89,8 @@ export interface Options {
   readonly maxCacheSize: number;
   /** Of all subscriptions together; 0: a third of the heap. */
   readonly maxSubscriptionMemory: number;
+  /** Of all connections that are logged in; 0: a third of the heap. */
+  readonly maxConnectionMemory: number;
   readonly maxClosedClients: number;
   /** 0: no limit. */
   readonly maxUnauthenticated: number;

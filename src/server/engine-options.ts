@@ -39,6 +39,7 @@ export function engineOptions(serverId: string, options: Options, bound: Bound):
     maxSubscriptions: options.maxSubscriptions,
     maxSubTokens: options.maxSubTokens,
     maxSubscriptionMemory: options.maxSubscriptionMemory,
+    maxConnectionMemory: options.maxConnectionMemory,
     maxCacheSize: options.maxCacheSize,
     maxUnauthenticatedPending: options.maxUnauthenticatedPending,
     maxAnswer: options.maxAnswer,

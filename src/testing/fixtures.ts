@@ -26,6 +26,7 @@ export interface EngineOptionsInput extends Partial<Omit<EngineOptions, "leaf">>
 /** Those that nats-server does not have. */
 export const OWN_BOUNDS = {
   maxSubscriptionMemory: 0,
+  maxConnectionMemory: 0,
   maxCacheSize: 64 * 1024 * 1024,
   maxUnauthenticatedPending: 64 * 1024 * 1024,
   maxAnswer: 67_108_864,

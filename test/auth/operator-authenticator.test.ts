@@ -374,6 +374,9 @@ describe("scoped signing keys", () => {
     assert.equal(await enter({ pub: { allow: ["{{tag(a)}}.{{tag(A)}}"] } }, { tags }), refused);
     const many = Array.from({ length: 60 }, (_, i) => `s${i}.{{tag(a)}}`);
     assert.equal(await enter({ pub: { allow: many } }, { tags }), refused);
+    const named = { pub: { allow: [`{{tag(a)}}${".{{name()}}".repeat(30)}`] } };
+    assert.equal(await enter(named, { tags }, { name: "n".repeat(3000) }), refused);
+    assert.notEqual(await enter(named, { tags }), refused);
   });
 
   test("users may not bring rights of their own", async () => {

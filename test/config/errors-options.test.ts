@@ -312,6 +312,7 @@ testErrors(
     "max_answer",
     "max_cache_size",
     "max_closing_pending",
+    "max_connection_memory",
     "max_log_lines",
     "max_request_options",
     "max_subscription_memory",

@@ -6,6 +6,7 @@ import {
   nullOutlet,
   remoteSpec,
   TableAuthenticator,
+  type TestUser,
   testWorld,
 } from "../../src/testing/fixtures.ts";
 import { Random } from "../../src/testing/random.ts";
@@ -24,7 +25,7 @@ export class Rig {
   constructor(
     options: EngineOptionsInput = {},
     outlet: Partial<Outlet> = {},
-    users: Readonly<Record<string, { account: string }>> = { "": { account: "$G" } },
+    users: Readonly<Record<string, TestUser>> = { "": { account: "$G" } },
   ) {
     const world = testWorld(new Random(1), ({ level, text }) => this.log.push(`${level} ${text}`));
     const counting = {

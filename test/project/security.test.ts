@@ -182,9 +182,19 @@ const BOUNDS: readonly Promised[] = [
     test: ["core/subject/caches.test.ts", "the longest subjects do not pass the bound"],
   },
   {
+    what: "memory of all clients and leaf nodes that are logged in",
+    number: ["src/core/output/subscription-memory.ts", "HEAP_PART = 1 / 3;", "1/3 of heap"],
+    test: ["core/model/held-memory.test.ts", "the bounds of logins hold for"],
+  },
+  {
     what: "memory of all subscriptions",
     number: ["src/core/output/subscription-memory.ts", "HEAP_PART = 1 / 3;", "1/3 of heap"],
     test: ["core/model/held-memory.test.ts", "the bound of subscriptions holds for"],
+  },
+  {
+    what: "what a scoped signing key's template makes for one user",
+    number: ["src/auth/claims/template.ts", "CHARACTERS_MOST = 4 \\* 1024 \\* 1024;", "4 MiB"],
+    test: ["auth/operator-authenticator.test.ts", "expansion is bounded"],
   },
   {
     what: "closed connections that monitoring remembers",

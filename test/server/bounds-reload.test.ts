@@ -58,6 +58,10 @@ const BOUNDS: Readonly<Record<string, Bound>> = {
     low: { maxCacheSize: 7 },
     inForce: ({ engine }) => engine.accounts.caches.limit,
   },
+  max_connection_memory: {
+    low: { maxConnectionMemory: 7 },
+    inForce: ({ engine }) => engine.output.loginMemory.limit,
+  },
   max_subscription_memory: {
     low: { maxSubscriptionMemory: 7 },
     inForce: ({ engine }) => engine.output.subscriptionMemory.limit,

@@ -7,6 +7,8 @@ import type { AccountClaims, UserScope } from "./account.ts";
 import { isBlank, type SubjectClaims, type UserClaims, type UserRights } from "./user.ts";
 
 const EXPANSIONS_MAX = 4096;
+/** Of all that is made for one user, steps between included. nats-server has no such bound: a long name fills any heap. */
+const CHARACTERS_MOST = 4 * 1024 * 1024;
 /** What may stand in a template: `{{name()}}`, with what is inside. Each part of the text is looked at once. */
 function* placeholders(template: string): Generator<[whole: string, inner: string]> {
   for (let open = template.indexOf("{{"); open >= 0;) {
@@ -54,6 +56,7 @@ class TemplateError extends Error {}
 class Expansion {
   readonly #user: UserClaims;
   readonly #account: AccountClaims;
+  #left = CHARACTERS_MOST;
 
   constructor(user: UserClaims, account: AccountClaims) {
     this.#user = user;
@@ -88,11 +91,20 @@ class Expansion {
       const values = this.#values(template, inner.trim(), strict);
       if (subjects.length * values.length > EXPANSIONS_MAX) throw tooMany();
       // Each occurrence is its own factor, but a value replaces all occurrences that are still there.
-      subjects = subjects.flatMap((subject) =>
-        values.map((value) => subject.replaceAll(whole, () => value)),
-      );
+      subjects = subjects.flatMap((subject) => {
+        const parts = subject.split(whole);
+        return values.map((value) => {
+          this.#spend(subject.length + (parts.length - 1) * value.length);
+          return parts.join(value);
+        });
+      });
     }
     return [...new Set(subjects)];
+  }
+
+  #spend(characters: number): void {
+    this.#left -= characters;
+    if (this.#left < 0) throw tooMany(`${CHARACTERS_MOST} characters`);
   }
 
   #values(template: string, operation: string, strict: boolean): readonly string[] {
@@ -106,6 +118,7 @@ class Expansion {
       throw new TemplateError(`template operation in "${template}": "${operation}" is not defined`);
     }
     const tags = whose === "tag" ? this.#user.tags : this.#account.tags;
+    this.#spend(tags.length);
     const prefix = `${tag}:`;
     const values = tags.filter((t) => t.startsWith(prefix)).map((t) => t.slice(prefix.length));
     if (values.length > 0) return values;
@@ -118,6 +131,6 @@ class Expansion {
   }
 }
 
-function tooMany(): TemplateError {
-  return new TemplateError(`template expansion exceeds limit: ${EXPANSIONS_MAX}`);
+function tooMany(limit = String(EXPANSIONS_MAX)): TemplateError {
+  return new TemplateError(`template expansion exceeds limit: ${limit}`);
 }

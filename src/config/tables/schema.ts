@@ -355,6 +355,12 @@ export const OPTIONS = defineSchema<Options, "httpHost">({
       "hot",
       "Bytes for all caches together (who gets a subject, closed connections, …); half at most for one account. Only Frond.",
     ),
+    max_connection_memory: row(
+      notNegative(size),
+      0,
+      "hot",
+      "Bytes for all clients and leaf nodes that are logged in; further ones are refused. 0 is a third of the JavaScript heap. Only Frond.",
+    ),
     max_subscription_memory: row(
       notNegative(size),
       0,

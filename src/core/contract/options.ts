@@ -54,6 +54,8 @@ export interface EngineOptions {
   maxCacheSize: number;
   /** Bytes that all subscriptions may weigh; 0 = a third of the heap. */
   maxSubscriptionMemory: number;
+  /** The same for all clients and leaf nodes that are logged in. */
+  maxConnectionMemory: number;
   /** Bytes that all clients together may send before the verdict on them; one gets a 64th. */
   maxUnauthenticatedPending: number;
   /** Bytes of a trace, or of an answer to a request to the server itself, before it is compressed. */

@@ -21,7 +21,7 @@ import type { TrackedReplies } from "./tracked-replies.ts";
 import { SharedResults } from "./shared-results.ts";
 
 const DOLLAR = 36;
-/** A subscription that has gone, with its link and its user, less the texts whose length is up to a peer. */
+/** A subscription that has gone, without its names, and what is left of its link once that has closed (`lighten.ts`). */
 const GONE_BYTES = 4096;
 /** After so many of them what was not looked up since is forgotten: clients that come and go reach no bound. */
 const GONE_MOST = 2048;
@@ -203,11 +203,8 @@ export class Account {
 }
 
 /** What stays in memory for as long as a result holds this subscription. */
-function keptBy({ subject, queue, sid, origin, link }: Subscription): number {
-  const names = subject.length + queue.length + sid.length + origin.length;
-  // Cookies bring these, which are no part of CONNECT.
-  const user = link.user === null ? 0 : link.user.jwt.length + link.user.label.length;
-  return GONE_BYTES + 2 * (names + link.saidBytes + user) + link.filterBytes + link.loginBytes;
+function keptBy({ subject, queue, sid, origin }: Subscription): number {
+  return GONE_BYTES + 2 * (subject.length + queue.length + sid.length + origin.length);
 }
 
 function remember(m: Message, match: Match, cache: MatchCache<Match>): Match {

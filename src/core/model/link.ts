@@ -27,6 +27,7 @@ import type { ServerState } from "./server-state.ts";
 import type { Gathered } from "../bytes/gathered.ts";
 import type { TextMap } from "../subject/text-map.ts";
 import type { BufferPool } from "../bytes/pool.ts";
+import { heapBytes } from "./heap-bytes.ts";
 import { Outbox } from "./outbox.ts";
 import { Share } from "./share.ts";
 import { PacedOutput } from "./paced-output.ts";
@@ -69,6 +70,8 @@ export interface SubscriptionNames {
 
 /** A CONNECT, an upgrade request or a peer's certificates up to this length are a part of any connection's cost. */
 export const USUAL_LOGIN = 4096;
+/** What such a login leaves: its texts stand in CONNECT's members, in the user and in a label. */
+export const USUAL_KEPT = 3 * USUAL_LOGIN;
 
 const NOTHING = new Uint8Array(0);
 
@@ -119,6 +122,15 @@ export class Subscription {
   get sidPart(): Uint8Array {
     return (this.#sidPart ??= this.link.kind.isServer ? NOTHING : latin1Bytes(` ${this.sid} `));
   }
+}
+
+/** What a link that is in counts for, in bytes. */
+export interface WeighedLogin {
+  /** Among connections. */
+  readonly usual: number;
+  /** Among the subscriptions of its account: its own, and large rules that it shares with others. */
+  readonly bytes: number;
+  readonly rules: LinkPermissions | null;
 }
 
 /** What CONNECT said, for monitoring and events. */
@@ -205,8 +217,9 @@ export class Link {
   gone: ClosedState | null = null;
   /** What its subscriptions weigh. */
   subscriptionBytes = 0;
-  /** What its login is counted for among the subscriptions of its account, and the rules that it shares with others. */
-  weighedLogin: { readonly bytes: number; readonly rules: LinkPermissions | null } | null = null;
+  /** So many of its sets of subscriptions are still being taken out of the tables. */
+  takingBack = 0;
+  weighedLogin: WeighedLogin | null = null;
   /** Who it is to those that hold its open requests; made with the first of them. */
   asker: Asker | null = null;
   /** Who else waits while it is paused. */
@@ -224,7 +237,7 @@ export class Link {
   backlog: Backlog | null = null;
   /** What arrived while `authenticating`; bounded. */
   held: Gathered | null = null;
-  /** The length of its longest CONNECT or INFO, which its names are kept from. */
+  /** The length of its longest CONNECT or INFO. */
   saidBytes = 0;
   /** What it keeps of cookies, HTTP headers and certificates. */
   handshakeBytes = 0;
@@ -283,23 +296,25 @@ export class Link {
     return this.leaf ?? this.route;
   }
 
-  /** What its filters take in memory. */
-  get filterBytes(): number {
-    return (this.permissions?.bytes ?? 0) + (this.leaf?.sendFilter?.bytes ?? 0);
+  /** What a leaf node has added to the rules of its user. */
+  get ownFilterBytes(): number {
+    const filter = this.leaf?.sendFilter ?? null;
+    return filter === null || filter === this.permissions?.subscribe ? 0 : filter.bytes;
   }
 
-  /** What it keeps of its login beyond a usual one. Texts may have wide characters, and a server's names stand in keys too. */
+  /** What it keeps of all its CONNECTs and of its user, rules aside. */
   get loginBytes(): number {
-    const { leaf } = this;
-    const names =
-      leaf === null
-        ? 0
-        : leaf.remoteId.length +
-          leaf.remoteAccount.length +
-          leaf.remoteName.length +
-          leaf.remoteCluster.length +
-          leaf.remoteDomain.length;
-    return Math.max(0, 2 * this.saidBytes + 6 * names + this.handshakeBytes - 3 * USUAL_LOGIN);
+    const { leaf, user } = this;
+    const own = heapBytes([
+      this.peer,
+      this.credentials,
+      this.label,
+      user && { ...user, permissions: null },
+    ]);
+    if (leaf === null) return own;
+    const { remoteId, remoteAccount, remoteName, remoteCluster, remoteDomain } = leaf;
+    // A server's names stand in keys too.
+    return own + 3 * heapBytes([remoteId, remoteAccount, remoteName, remoteCluster, remoteDomain]);
   }
 
   /** What the other end calls itself, or "". */

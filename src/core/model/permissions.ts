@@ -84,23 +84,48 @@ interface Judged {
   readonly denial: Denial;
 }
 
+/** One direction's rules as they are looked up. */
+class Tries {
+  readonly allow: Sublist<Rule> | null;
+  /** One entry for each subject, a plain one if there is one. */
+  readonly deny: Sublist<Rule> | null;
+  /** The entries for queue groups, by their group. */
+  readonly deniedQueues: Sublist<DeniedQueue> | null;
+  /** Those for queue groups alone say nothing about a link. */
+  readonly #allowed: readonly Rule[];
+  #announceable: Sublist<Rule> | null = null;
+
+  constructor(rules: SubjectRules) {
+    // An empty allow list restricts nothing, as in nats-server.
+    const allowed = (rules.allow ?? []).map(parseRule);
+    const denied = rules.deny.map(parseRule);
+    this.allow = compile(allowed);
+    const bySubject = new Map<Latin1, Rule>();
+    for (const rule of denied) {
+      if (isPlain(rule) || !bySubject.has(rule.subject)) bySubject.set(rule.subject, rule);
+    }
+    this.deniedQueues = byQueue(denied.filter((rule) => !isPlain(rule)));
+    this.deny = compile([...bySubject.values()]);
+    this.#allowed = allowed.filter(isPlain);
+  }
+
+  /** What is allowed, each as a pattern; made when the first link is told of interest. */
+  get announceable(): Sublist<Rule> | null {
+    return (this.#announceable ??= compile(
+      this.#allowed.map((rule) => ({ ...rule, subject: asPattern(rule.subject) })),
+    ));
+  }
+}
+
 /** One direction's rules. */
 export class SubjectFilter {
   /** As they were given, to be shown. */
   readonly rules: SubjectRules;
   /** Stands for it where its answers are kept, which must not keep its tries. */
   readonly key: object = {};
-  /** What it takes in memory. */
+  /** What it takes in memory once it is asked. Until then it takes little, so rules can be refused for their weight. */
   readonly bytes: number;
-  readonly #allow: Sublist<Rule> | null;
-  /** One entry for each subject, a plain one if there is one. */
-  readonly #deny: Sublist<Rule> | null;
-  /** The entries for queue groups, by their group. */
-  readonly #deniedQueues: Sublist<DeniedQueue> | null;
-  /** Those for queue groups alone say nothing about a link. */
-  readonly #allowed: readonly Rule[];
-  /** The same, each as a pattern; made when the first link is told of interest. */
-  #announceable: Sublist<Rule> | null = null;
+  #made: Tries | null = null;
   readonly #nothing: boolean;
   /** A second filter that must allow as well. */
   readonly #also: SubjectFilter | null;
@@ -114,28 +139,23 @@ export class SubjectFilter {
     this.rules = rules;
     this.#nothing = nothing;
     this.#also = also;
-    // An empty allow list restricts nothing, as in nats-server.
-    const allowed = (rules.allow ?? []).map(parseRule);
-    const denied = rules.deny.map(parseRule);
-    this.bytes =
-      [...allowed, ...denied].reduce((sum, rule) => sum + ruleBytes(rule), 0) +
-      allowed.reduce((sum, { subject }) => sum + nodeBytes(asPattern(subject)), 0);
-    this.#allow = compile(allowed);
-    const bySubject = new Map<Latin1, Rule>();
-    for (const rule of denied) {
-      if (isPlain(rule) || !bySubject.has(rule.subject)) bySubject.set(rule.subject, rule);
-    }
-    this.#deniedQueues = byQueue(denied.filter((rule) => !isPlain(rule)));
-    this.#deny = compile([...bySubject.values()]);
-    this.#allowed = allowed.filter(isPlain);
+    let bytes = 0;
+    for (const rule of (rules.allow ?? []).map(parseRule))
+      bytes += ruleBytes(rule) + nodeBytes(asPattern(rule.subject));
+    for (const entry of rules.deny) bytes += ruleBytes(parseRule(entry));
+    this.bytes = bytes;
+  }
+
+  get #tries(): Tries {
+    return (this.#made ??= new Tries(this.rules));
   }
 
   get hasAllow(): boolean {
-    return this.#allow !== null || this.#also?.hasAllow === true;
+    return (this.rules.allow?.length ?? 0) > 0 || this.#also?.hasAllow === true;
   }
 
   get hasDeny(): boolean {
-    return this.#deny !== null || this.#also?.hasDeny === true;
+    return this.rules.deny.length > 0 || this.#also?.hasDeny === true;
   }
 
   /**
@@ -148,14 +168,16 @@ export class SubjectFilter {
 
   /** Whether a subscription to `subject`, with queue group `queue` ("" = plain), is permitted. */
   allowsSubscription(subject: Latin1, queue: Latin1): boolean {
-    if (this.#allow !== null && !queueAllowed(this.#allow.match(subject, []), queue)) return false;
-    if (this.#deny === null) return true;
-    return !new Denial(this.#deny.match(subject, [])).covers(queue, this.#deniedQueues);
+    const { allow, deny, deniedQueues } = this.#tries;
+    if (allow !== null && !queueAllowed(allow.match(subject, []), queue)) return false;
+    return deny === null || !new Denial(deny.match(subject, [])).covers(queue, deniedQueues);
   }
 
-  /** Whether a delivery on `subject` for `queue` ("" = plain) is held back by the deny list. */
+  /** Whether a delivery on `subject` for `queue` ("" = plain) is held back by a deny list. */
   denies(full: Latin1, queue: Latin1): boolean {
-    return this.#deny !== null && this.#judge(full).denial.covers(queue, this.#deniedQueues);
+    const { deny, deniedQueues } = this.#tries;
+    if (deny !== null && this.#judge(full).denial.covers(queue, deniedQueues)) return true;
+    return this.#also !== null && this.#also.denies(full, queue);
   }
 
   #judge(full: Latin1): Judged {
@@ -173,15 +195,16 @@ export class SubjectFilter {
 
   #judgeAnew(full: Latin1): Judged {
     const subject = permittedAs(full);
-    const denying = this.#deny?.match(subject, []) ?? [];
+    const { allow, deny } = this.#tries;
+    const denying = deny?.match(subject, []) ?? [];
     const denial = new Denial(
-      subject === full ? denying : denying.concat(this.#deny?.match(full, []) ?? []),
+      subject === full ? denying : denying.concat(deny?.match(full, []) ?? []),
     );
     const isAllowed =
       !this.#nothing &&
       !denial.isDenied &&
-      this.#allow?.match(subject, []).some(isPlain) !== false &&
-      this.#also?.allows(subject) !== false;
+      allow?.match(subject, []).some(isPlain) !== false &&
+      this.#also?.allows(full) !== false;
     return { subject: full, isAllowed, denial };
   }
 
@@ -193,18 +216,15 @@ export class SubjectFilter {
     if (this.#also !== null && !this.#also.allowsAnnouncement(subject)) return false;
     if (this.coversDenied(subject)) return false;
     if (this.#nothing) return false;
-    if (this.#allow === null) return true;
-    this.#announceable ??= compile(
-      this.#allowed.map((rule) => ({ ...rule, subject: asPattern(rule.subject) })),
-    );
-    return this.#announceable?.collides(asPattern(subject)) === true;
+    const tries = this.#tries;
+    return tries.allow === null || tries.announceable?.collides(asPattern(subject)) === true;
   }
 
   /** Whether one deny entry covers everything that `subject` stands for. */
   coversDenied(subject: Latin1): boolean {
     // The trie takes a `>` for a token like any other, which `*` does not cover.
     const covers = (rule: Rule): boolean => isPlain(rule) && isSubset(subject, rule.subject);
-    return this.#deny?.match(subject, []).some(covers) === true;
+    return this.#tries.deny?.match(subject, []).some(covers) === true;
   }
 }
 

@@ -56,7 +56,7 @@ export class Bounds {
     const bound = CLOSINGS[reason];
     // What waited for a verdict was its input, which has a bound of its own.
     if (bound === "max_pending" && link.user === null && link.server?.registered !== true) return;
-    // TLS rate limiting uses this close reason too.
+    // The rate of TLS handshakes and the memory of connections have this close reason too.
     const { output, options } = this.#engine;
     if (bound === "max_connections" && output.counters.clients < options.maxConnections) return;
     // A leaf node that is one too many is not in its account yet.

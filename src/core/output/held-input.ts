@@ -1,6 +1,7 @@
 /** What links sent before their verdict: kept, bounded per link and for all together. */
 import { Gathered } from "../bytes/gathered.ts";
-import { isOpen, type Link, USUAL_LOGIN } from "../model/link.ts";
+import { heapBytes } from "../model/heap-bytes.ts";
+import { isOpen, type Link, USUAL_KEPT, USUAL_LOGIN } from "../model/link.ts";
 import type { OutputHost } from "./host.ts";
 
 /** One link may hold this part of what all of them may. */
@@ -36,12 +37,7 @@ export class HeldInput {
 
   /** A handshake is done: the link keeps the peer's certificates, its cookies, and other HTTP headers of this weight. */
   shookHands(link: Link, headerBytes = 0): void {
-    let bytes = headerBytes;
-    for (const { pem = "", subject } of link.tls?.peerCertificates ?? [])
-      bytes += pem.length + 2 * subject.length;
-    if (link.cookies !== null)
-      for (const cookie of Object.values(link.cookies)) bytes += cookie.length;
-    link.handshakeBytes = bytes;
+    link.handshakeBytes = headerBytes + heapBytes([link.tls, link.cookies]);
     if (isOpen(link) && link.state !== "active") this.#weigh(link);
   }
 
@@ -49,7 +45,9 @@ export class HeldInput {
   #weigh(link: Link): void {
     this.#forget(link);
     const said = PARSED_TIMES * Math.max(0, link.saidBytes - USUAL_LOGIN);
-    const bytes = said + Math.max(0, link.handshakeBytes - USUAL_LOGIN);
+    // What a long CONNECT leaves is in `said`; several short ones, and the user of the last, may leave more.
+    const kept = link.connected ? link.loginBytes - link.handshakeBytes - USUAL_KEPT : 0;
+    const bytes = Math.max(said, kept) + Math.max(0, link.handshakeBytes - USUAL_LOGIN);
     if (bytes === 0) return;
     this.#logins.set(link, bytes);
     this.#total += bytes;

@@ -3,7 +3,7 @@ import type { LinkId, LogLevel, Millis, Outlet, World } from "../contract/contra
 import type { ClosedState } from "../contract/closed-state.ts";
 import type { Registry } from "../contract/registry.ts";
 import type { EngineOptions } from "../contract/options.ts";
-import type { Link, Subscription } from "../model/link.ts";
+import type { Link, Subscription, WeighedLogin } from "../model/link.ts";
 import type { Members } from "../model/members.ts";
 import type { EngineObserver } from "../model/observer.ts";
 import type { Batch } from "../model/outbox.ts";
@@ -29,6 +29,7 @@ export interface SharedOutput {
   readonly stalls: BackPressure;
   readonly chores: ChoreKeeper;
   readonly subscriptionMemory: SubscriptionScale;
+  readonly loginMemory: LoginScale;
   /** Input that waits. */
   readonly turns: Turns;
   readonly dirtyLinks: Link[];
@@ -85,11 +86,15 @@ interface ChoreKeeper {
 interface SubscriptionScale {
   leaving: number;
   weigh(sub: Subscription, bytes: number): void;
-  weighLogin(link: Link): void;
-  forgetLogin(link: Link): void;
-  admitsLogin(link: Link, account: Account): boolean;
   admits(link: Link, account: Account): boolean;
-  admitsShadows(account: Account): boolean;
+  admitsChange(account: Account): boolean;
+}
+
+interface LoginScale {
+  admit(link: Link, account: Account): WeighedLogin | null;
+  count(link: Link, login: WeighedLogin): void;
+  changed(link: Link): boolean;
+  forget(link: Link): void;
 }
 
 interface PongKeeper {

@@ -17,6 +17,7 @@ import type { OutputHost, SharedOutput } from "./host.ts";
 import { Stalls } from "./stalls.ts";
 import { Turns } from "./turns.ts";
 import { SubscriptionMemory } from "./subscription-memory.ts";
+import { LoginMemory } from "./login-memory.ts";
 import { HeldInput } from "./held-input.ts";
 
 /** Fits a read chunk of 256 KiB with the sids that are added to it. */
@@ -35,6 +36,7 @@ export class Output implements SharedOutput {
   readonly turns = new Turns();
   readonly chores: Chores;
   readonly subscriptionMemory: SubscriptionMemory;
+  readonly loginMemory: LoginMemory;
   readonly dirtyLinks: Link[] = [];
   readonly batches: Batch[] = [];
   readonly members = new Members();
@@ -55,6 +57,7 @@ export class Output implements SharedOutput {
     this.announcer = new Announcer(host);
     this.chores = new Chores(host);
     this.subscriptionMemory = new SubscriptionMemory(host);
+    this.loginMemory = new LoginMemory(host, this.subscriptionMemory);
     this.heldInput = new HeldInput(host);
     this.heldPongs = new HeldPongs(host);
     this.stalls = new Stalls(host);

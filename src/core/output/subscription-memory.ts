@@ -7,14 +7,7 @@
  */
 import type { Work } from "../contract/work.ts";
 import type { Account } from "../model/account.ts";
-import {
-  isOpen,
-  type Link,
-  type Subscription,
-  type SubscriptionNames,
-  USUAL_LOGIN,
-} from "../model/link.ts";
-import type { LinkPermissions } from "../model/permissions.ts";
+import { isOpen, type Link, type Subscription, type SubscriptionNames } from "../model/link.ts";
 import { nodeBytes } from "../subject/sublist.ts";
 import type { OutputHost } from "./host.ts";
 
@@ -22,24 +15,15 @@ import type { OutputHost } from "./host.ts";
 const SUBSCRIPTION_BYTES = 640;
 /** A link and its account together may hold so many times what is free. */
 const TIMES_FREE = 8;
-/** Without `max_subscription_memory`. */
+/** For subscriptions, and again for connections, where their option is not set. */
 const HEAP_PART = 1 / 3;
 /** Every heap has room for so much: most servers never have to ask for its size. */
-const LITTLE = 1024 * 1024;
+export const LITTLE = 1024 * 1024;
 
 /** Bytes that a subscription takes in all tables, without its shadows. */
 export function bytesOf({ subject, queue, sid, origin = "" }: SubscriptionNames): number {
   const names = subject.length + queue.length + sid.length + origin.length;
   return SUBSCRIPTION_BYTES + 2 * names + nodeBytes(subject);
-}
-
-function heavyRulesOf({ permissions }: Link): LinkPermissions | null {
-  return permissions !== null && permissions.bytes > USUAL_LOGIN ? permissions : null;
-}
-
-/** A leaf node's filter is its own, as it may add to it. */
-function ownBytesOf({ loginBytes, leaf }: Link): number {
-  return loginBytes + Math.max(0, (leaf?.sendFilter?.bytes ?? 0) - USUAL_LOGIN);
 }
 
 export class SubscriptionMemory {
@@ -55,9 +39,13 @@ export class SubscriptionMemory {
 
   /** In bytes; infinite where neither the options nor the world name one. */
   get limit(): number {
-    const { options, world } = this.#engine;
-    if (options.maxSubscriptionMemory > 0) return options.maxSubscriptionMemory;
-    return (this.#heapPart ??= Math.floor((world.heapLimit?.() ?? Infinity) * HEAP_PART));
+    return this.#engine.options.maxSubscriptionMemory || this.heapPart;
+  }
+
+  get heapPart(): number {
+    return (this.#heapPart ??= Math.floor(
+      (this.#engine.world.heapLimit?.() ?? Infinity) * HEAP_PART,
+    ));
   }
 
   /** A subscription weighs `bytes` from now on, shadows included; 0 once it has gone. Said twice it counts once. */
@@ -65,87 +53,46 @@ export class SubscriptionMemory {
     const more = bytes - sub.bytes;
     sub.bytes = bytes;
     sub.link.subscriptionBytes += more;
-    sub.account.subscriptionBytes += more;
-    this.used += more;
+    this.count(sub.account, more);
   }
 
-  /**
-   * What a link keeps of its login, and its rules, count as long as it is in its account: call this when they change. The
-   * rules of a user count once for all its links. What is as light as a usual login is a part of any connection's cost.
-   */
-  weighLogin(link: Link): void {
-    this.forgetLogin(link);
-    const { account } = link;
-    const rules = heavyRulesOf(link);
-    const bytes = ownBytesOf(link);
-    if (bytes === 0 && rules === null) return;
-    link.weighedLogin = { bytes, rules };
-    this.#count(account, bytes);
-    if (rules === null) return;
-    const links = account.weighedRules.get(rules) ?? 0;
-    account.weighedRules.set(rules, links + 1);
-    if (links === 0) this.#countRules(account, rules, 1);
-    // A token's template makes a copy of them at each login.
-    if (link.user !== null) link.user = { ...link.user, permissions: rules.source };
-  }
-
-  forgetLogin(link: Link): void {
-    const { account, weighedLogin } = link;
-    if (weighedLogin === null) return;
-    link.weighedLogin = null;
-    const { bytes, rules } = weighedLogin;
-    this.#count(account, -bytes);
-    if (rules === null) return;
-    const links = (account.weighedRules.get(rules) ?? 1) - 1;
-    if (links > 0) account.weighedRules.set(rules, links);
-    else if (account.weighedRules.delete(rules)) this.#countRules(account, rules, -1);
-  }
-
-  /** Whether a link may come into this account with its login and rules. */
-  admitsLogin(link: Link, account: Account): boolean {
-    const rules = heavyRulesOf(link);
-    const addsRules = rules !== null && !account.weighedRules.has(rules);
-    return (!addsRules && ownBytesOf(link) === 0) || this.admits(link, account);
-  }
-
-  #countRules(account: Account, rules: LinkPermissions, more: 1 | -1): void {
-    this.#count(account, more * rules.bytes);
-    rules.charged(more);
-  }
-
-  #count(account: Account, bytes: number): void {
+  /** An account holds so many bytes more. */
+  count(account: Account, bytes: number): void {
     account.subscriptionBytes += bytes;
     this.used += bytes;
   }
 
-  /** Whether a link may have one more in this account. If not, the log and `/linkz` tell of it. */
-  admits(link: Link, account: Account): boolean {
-    if (this.#hasShare(link, account)) return true;
+  /**
+   * Whether a link may have one more in this account, or so many bytes `more` at once. If not, the log and `/linkz` tell of it.
+   */
+  admits(link: Link, account: Account, more = 0): boolean {
+    if (this.#hasShare(link, account, more)) return true;
     if (this.leaving === 0) return this.#refuse(account);
     // Who reconnects must not be refused for what its last link held: it gets this one, and waits.
-    if (!this.admitsShadows(account)) return false;
+    if (!this.admitsChange(account, more)) return false;
     this.#engine.output.chores.addFor(link, this.#wait(link, account));
     return true;
   }
 
-  /** The same for subscriptions that are there when imports change. They get more room: they work, and are to go on. */
-  admitsShadows(account: Account): boolean {
-    return this.#hasRoom(account.subscriptionBytes / TIMES_FREE ** 2) || this.#refuse(account);
+  /** The same for what is there when imports or rules change. It gets more room: it works, and is to go on. */
+  admitsChange(account: Account, more = 0): boolean {
+    const spare = (account.subscriptionBytes + more) / TIMES_FREE ** 2;
+    return this.#hasRoom(more + spare) || this.#refuse(account);
   }
 
   *#wait(link: Link, account: Account): Work {
-    while (this.leaving > 0 && isOpen(link) && !this.#hasShare(link, account)) yield;
+    while (this.leaving > 0 && isOpen(link) && !this.#hasShare(link, account, 0)) yield;
   }
 
-  #hasShare(link: Link, account: Account): boolean {
+  #hasShare(link: Link, account: Account, more: number): boolean {
     // A route speaks for many clients of many accounts.
     const own = link.route === null ? link.subscriptionBytes : 0;
-    return this.#hasRoom((own + account.subscriptionBytes) / TIMES_FREE);
+    return this.#hasRoom(more + (own + account.subscriptionBytes + 2 * more) / TIMES_FREE);
   }
 
-  #hasRoom(spare: number): boolean {
-    if (this.used < LITTLE && this.#engine.options.maxSubscriptionMemory <= 0) return true;
-    return this.used + spare < this.limit;
+  #hasRoom(bytes: number): boolean {
+    const all = this.used + bytes;
+    return (all < LITTLE && this.#engine.options.maxSubscriptionMemory <= 0) || all < this.limit;
   }
 
   #refuse({ name }: Account): false {

@@ -11,9 +11,7 @@ import { discardOutput, endIfSent, flushNow } from "../output/flush.ts";
 import { dropSubscriptions, takenBack } from "./drop.ts";
 import { unbind } from "./subscriptions.ts";
 import { logHidden } from "../output/violations.ts";
-import { SubjectFilter } from "../model/permissions.ts";
-
-const NO_RULES = { allow: null, deny: [] };
+import { lighten } from "./lighten.ts";
 
 type Step = (engine: RegistryHost, link: Link, reason: ClosedState, flush: boolean) => void;
 
@@ -105,21 +103,4 @@ function countTotals({ output }: RegistryHost, link: Link): void {
   totals.inBytes += link.inBytes;
   totals.outMsgs += link.outMsgs;
   totals.outBytes += link.outBytes;
-}
-
-/** Work under way may keep a closed link for a while. It must not keep what no bound counts any more. */
-function lighten(link: Link): void {
-  const { leaf, route } = link;
-  link.cookies = link.credentials = link.tls = null;
-  if (route !== null) route.pendingConnect = null;
-  if (leaf !== null) leaf.pendingInfo = null;
-  forgetRules(link);
-}
-
-/** Of a link that is in no account, where they would count: nothing passes. */
-export function forgetRules(link: Link): void {
-  const { leaf } = link;
-  link.permissions = null;
-  link.publishFilter &&= new SubjectFilter(NO_RULES, true);
-  if (leaf !== null) leaf.sendFilter = leaf.receiveFilter = new SubjectFilter(NO_RULES, true);
 }

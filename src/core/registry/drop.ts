@@ -7,6 +7,7 @@ import type { Link, Subscription } from "../model/link.ts";
 import { logFailure } from "../output/failure.ts";
 import type { OutputHost } from "../output/host.ts";
 import { TextMap } from "../subject/text-map.ts";
+import { lighten } from "./lighten.ts";
 import { withdraw } from "./subscriptions.ts";
 
 export function dropSubscriptions(engine: OutputHost, link: Link): void {
@@ -17,6 +18,7 @@ export function dropSubscriptions(engine: OutputHost, link: Link): void {
 export function takenBack(engine: OutputHost, link: Link): Work {
   const subs = link.subs ?? new TextMap<Subscription>();
   link.subs = null;
+  link.takingBack++;
   let isWhole = true;
   for (const sub of subs.values()) {
     isWhole &&= !sub.closed;
@@ -42,7 +44,12 @@ function* takeBack(
     }
   });
   engine.output.subscriptionMemory.leaving--;
-  if (isWhole) return;
+  if (!isWhole) purge(engine, link, subs);
+  link.takingBack--;
+  if (link.state === "closed") lighten(link);
+}
+
+function purge(engine: OutputHost, link: Link, subs: TextMap<Subscription>): void {
   const accounts = new Set([...subs.values()].map(({ account }) => account));
   for (const account of accounts) account.purge(link);
   for (const sub of subs.values()) {

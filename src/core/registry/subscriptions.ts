@@ -30,7 +30,7 @@ export function unbind(engine: OutputHost, link: Link): void {
   if (link.replies !== null) engine.output.chores.add(link.replies.clear());
   if (link.asker !== null) link.asker.user = null;
   link.replies = link.asker = null;
-  engine.output.subscriptionMemory.forgetLogin(link);
+  engine.output.loginMemory.forget(link);
   const { account, kind } = link;
   if (kind.listedIn === null || !account[kind.listedIn].delete(link.id) || !kind.isServer) return;
   countPeer(link, -1);

@@ -84,7 +84,7 @@ class AccountImports implements SubscriptionObserver {
     yield* some(account.sublist, (sub) => {
       if (this.#isReplaced) return true;
       this.#before?.dropShadows(sub);
-      if (this.#engine.output.subscriptionMemory.admitsShadows(account)) this.added(sub);
+      if (this.#engine.output.subscriptionMemory.admitsChange(account)) this.added(sub);
       return false;
     });
     if (this.#isReplaced) return;

@@ -6,6 +6,7 @@
 import {
   each,
   finish,
+  heapBytes,
   KIND_CLIENT,
   Registry,
   type Account,
@@ -37,8 +38,7 @@ interface AccountTotals {
 }
 
 const NO_TOTALS = { all: NO_TRAFFIC, leafs: NO_TRAFFIC, slowConsumers: 0 };
-/** A connection without its texts, and a subscription without its own. */
-const CONNECTION_BYTES = 800;
+/** A subscription without its texts. */
 const SUBSCRIPTION_BYTES = 100;
 /** A link that has ended may take long to close. While such links had more subscriptions than this, none are kept of others. */
 const HELD_BYTES_MOST = 8 * 1024 * 1024;
@@ -93,12 +93,7 @@ class ClosedOfAccount implements Ageing {
 }
 
 function weightOf(one: ConnectionSnapshot): number {
-  const { name, lang, version, jwt, authorizedUser, tls } = one;
-  let weight = CONNECTION_BYTES + name.length + lang.length + version.length;
-  weight += jwt.length + authorizedUser.length;
-  for (const tag of one.tags) weight += tag.length;
-  if (tls !== null)
-    for (const { pem = "" } of tls.peerCertificates) weight += CONNECTION_BYTES + pem.length;
+  let weight = heapBytes({ ...one, subscriptions: null });
   for (const { subject, queue, sid } of one.subscriptions) {
     weight += SUBSCRIPTION_BYTES + subject.length + queue.length + sid.length;
   }

@@ -161,7 +161,7 @@ export class SystemBus {
     const isTaken = this.#host.slices.ask({
       who,
       text,
-      bytes: Math.max(QUESTION_BYTES, source?.saidBytes ?? 0) + reply.length + (text?.length ?? 0),
+      bytes: QUESTION_BYTES + reply.length + (text?.length ?? 0),
       work: () => this.#payloadOf(who, make, acceptedEncoding(header)),
       answer: (made) => this.#sendMade(account, reply, made),
     });

@@ -3,7 +3,13 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
-import { type AuthRequest, defineAccounts, emptySpec, type Link } from "../../../src/core/index.ts";
+import {
+  type AcceptedUser,
+  type AuthRequest,
+  defineAccounts,
+  emptySpec,
+  type Link,
+} from "../../../src/core/index.ts";
 import type { LatencySpec } from "../../../src/core/model/exports.ts";
 import { SubjectFilter } from "../../../src/core/model/permissions.ts";
 import { acceptedUser, TableAuthenticator, type TestUser } from "../../../src/testing/fixtures.ts";
@@ -32,6 +38,15 @@ function client(rig: Rig, user: string, name: string, text: string): Link {
   rig.send(link, `CONNECT ${JSON.stringify(connect)}\r\n${text}`);
   rig.written.clear();
   return link;
+}
+
+const tags = (count: number): string[] => Array.from({ length: count }, (_, i) => `t${i}`);
+
+/** Everybody is let into account A, with what `own` makes anew for each login, as tokens do. */
+function admit(rig: Rig, own: () => Partial<AcceptedUser>): void {
+  rig.engine.authenticator = Object.assign(new TableAuthenticator({ a: { account: "A" } }), {
+    authenticate: () => ({ ...acceptedUser("a", { account: "A" }), ...own() }),
+  });
 }
 
 /** Requests that nobody answers, from somebody with a long name. */
@@ -91,6 +106,42 @@ const FLOODS: Readonly<Record<string, (rig: Rig) => void>> = {
       rig.send(link, `CONNECT {"user":"a"}\r\n${error}LS+ w.*\r\nLMSG w.${i} 0\r\n\r\n`);
       rig.engine.closed(link.id, "Client Closed", rig.now);
       rig.log.length = 0;
+    }
+  },
+  "leaf nodes that took a pattern back, grew and left": (rig) => {
+    const long = "z".repeat(12_000);
+    const grown = {
+      server_id: long,
+      name: long,
+      cluster: long,
+      domain: long,
+      remote_account: long,
+    };
+    for (let i = 0; i < 400; i++) {
+      const link = rig.engine.open("leaf", PLACE, rig.now);
+      const used = `LS+ w.${i}.*\r\nLMSG w.${i}.x 0\r\n\r\nLS- w.${i}.*\r\n`;
+      rig.send(
+        link,
+        `CONNECT {"user":"a"}\r\n${used}CONNECT ${JSON.stringify({ user: "a", ...grown })}\r\n`,
+      );
+      assert.equal(link.leaf?.remoteId, long);
+      rig.engine.closed(link.id, "Client Closed", rig.now);
+      rig.log.length = 0;
+    }
+  },
+  "users with tags and rules of their own whose subscriptions went in turns": (rig) => {
+    admit(rig, () => {
+      const rules = { allow: null, deny: tags(3000) };
+      return {
+        tags: tags(3000),
+        permissions: { publish: rules, subscribe: rules, responses: null },
+      };
+    });
+    const others = Array.from({ length: 600 }, (_, i) => `SUB other ${i}\r\n`).join("");
+    for (let i = 0; i < 100; i++) {
+      const link = client(rig, "a", "", `${others}SUB w.${i}.* w\r\nPUB w.${i}.x 0\r\n\r\n`);
+      rig.engine.closed(link.id, "Client Closed", rig.now);
+      rig.takeTurns();
     }
   },
   "WebSockets with a long cookie that wanted a pattern and left": (rig) => {
@@ -193,6 +244,69 @@ for (const [what, [kind, said, place]] of Object.entries(HEAVY_LOGINS))
     assert.ok(rig.engine.global.subscriptionBytes < 10_000);
   });
 
+const MEMBERS = ["name", "lang", "version", "auth_token", "jwt", "sig", "proxy_sig", "nkey"];
+
+/** Each is made again and again, by peers that stay. */
+const LOGINS: Record<string, (rig: Rig) => Link> = {
+  "usual ones": (rig) => client(rig, "a", "", ""),
+  "ones that are just not large": (rig) => client(rig, "a", `€${LONG}`, ""),
+  "many short CONNECTs in wide characters": (rig) =>
+    client(rig, "a", "", MEMBERS.map((key) => `CONNECT {"${key}":"€${LONG}"}\r\n`).join("")),
+  "thousands of short tags": (rig) => {
+    admit(rig, () => ({ tags: tags(3000) }));
+    return client(rig, "a", "", "");
+  },
+  "rules that alone are too large": (rig) => {
+    const rules = { allow: tags(400).map((tag) => `${tag}${".*".repeat(400)}`), deny: [] };
+    admit(rig, () => ({ permissions: { publish: rules, subscribe: rules, responses: null } }));
+    return client(rig, "a", "", "SUB a 1\r\nPUB a 0\r\n\r\n");
+  },
+};
+
+for (const [what, login] of Object.entries(LOGINS))
+  test(`the bounds of logins hold for ${what}`, () => {
+    const options = { maxSubscriptionMemory: LIMIT / 2, maxConnectionMemory: LIMIT };
+    const rig = new Rig(options, {}, { a: { account: "A" } });
+    const before = held();
+    let count = 0;
+    while (count < 2000 && login(rig).state === "active") count++;
+    const grown = held() - before;
+    assert.ok(count < 2000 && grown < 2 * LIMIT, `${count} hold ${(grown / MB).toFixed(1)} MB`);
+    assert.match(rig.log.join(), /"A" reached max_(connection|subscription)_memory/);
+    for (const { id } of rig.engine.links.values()) rig.engine.closed(id, "Read Error", rig.now);
+    const { loginMemory, subscriptionMemory } = rig.engine.output;
+    assert.deepEqual([loginMemory.used, subscriptionMemory.used], [0, 0]);
+  });
+
+test("a client whose new rules find no room is closed before they are compiled", () => {
+  const rig = new Rig({ maxSubscriptionMemory: LIMIT }, {}, { a: { account: "A" } });
+  const states = [3, 3000].map((count) => {
+    const link = client(rig, "a", "", "SUB a 1\r\n");
+    const rules = { allow: null, deny: tags(count).map((tag) => `${tag}${".*".repeat(40)}`) };
+    const permissions = { publish: rules, subscribe: rules, responses: null };
+    rig.engine.updateUser(link, acceptedUser("a", { account: "A", permissions }));
+    return link.state;
+  });
+  assert.deepEqual(states, ["active", "closed"]);
+});
+
+for (const said of [{}, { deny_pub: ["own.>"] }])
+  test(`a fleet of leaf nodes that say ${JSON.stringify(said)} is charged once for its user's rules`, () => {
+    const rules = { allow: null, deny: [...tags(300).map((tag) => `${tag}.*.>`), "jobs q"] };
+    const permissions = { publish: rules, subscribe: rules, responses: null };
+    const rig = new Rig({ maxSubscriptionMemory: LIMIT }, {}, { a: { account: "A", permissions } });
+    const leaves = Array.from({ length: 200 }, () => {
+      const link = rig.engine.open("leaf", PLACE, rig.now);
+      rig.send(link, `CONNECT ${JSON.stringify({ user: "a", ...said })}\r\n`);
+      return link;
+    });
+    const filter = leaves.at(-1)?.leaf?.sendFilter;
+    const passing = ["t7.a.b", "own.a", "other"].map((one) => filter?.allows(one as Latin1));
+    assert.deepEqual(passing, [false, !("deny_pub" in said), true]);
+    assert.ok(filter?.denies("jobs" as Latin1, "q" as Latin1));
+    assert.ok(leaves.every(({ state }) => state === "active"));
+  });
+
 test("the rules of users count as subscriptions do, once for all links of a user", () => {
   const userOf = (i: number): [string, TestUser] => {
     const rules = { allow: null, deny: [`${"*.".repeat(400)}${i}`] };
@@ -234,10 +348,10 @@ test("a leaf node that waits for a second verdict does not keep the rules of its
   const rig = new Rig();
   const link = rig.engine.open("leaf", PLACE, rig.now);
   rig.send(link, `CONNECT {"deny_pub":["${"*.".repeat(400)}a"]}\r\n`);
-  assert.ok(link.filterBytes > 10_000);
+  assert.ok(link.ownFilterBytes > 10_000);
   rig.engine.authenticator.authenticate = (): null => null;
   rig.send(link, "CONNECT {}\r\n");
-  assert.deepEqual([link.state, link.filterBytes], ["authenticating", 0]);
+  assert.deepEqual([link.state, link.ownFilterBytes], ["authenticating", 0]);
 });
 
 test("leaf nodes that come and go leave no more work behind than two of them", () => {

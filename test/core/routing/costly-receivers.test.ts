@@ -32,9 +32,10 @@ for (const [what, connect] of Object.entries({
 test("subjects that alternate do not have the rules for queue groups compiled again", (t) => {
   const rig = new Rig();
   const leaf = join(rig, "leaf", { deny_pub: times(100, "x.* other#") }, "LS+ x.* q 1\r\n");
+  rig.client("PUB x.first 0\r\n\r\n");
   const { mock } = t.mock.method(Sublist.prototype, "insert");
   rig.client("PUB x.a 0\r\n\r\nPUB x.b 0\r\n\r\n".repeat(5));
-  assert.deepEqual([leaf.outMsgs, mock.callCount()], [10, 0]);
+  assert.deepEqual([leaf.outMsgs, mock.callCount()], [11, 0]);
 });
 
 test("a queue group is not looked for in the rules of all other subjects", (t) => {

@@ -17,13 +17,14 @@ import { isOpen, type Link, type Subscription } from "../../model/link.ts";
 import { applyLimits, endOverfull } from "../../registry/link-limits.ts";
 import { describeConnect } from "../../output/peer-text.ts";
 import { traceOperation } from "../../output/trace.ts";
-import { fail, sendError, sendOk, refuse } from "../../output/send.ts";
+import { sendError, sendOk, refuse } from "../../output/send.ts";
 import {
   bind,
   newSubscription,
   addSubscription,
   removeSubscription,
 } from "../../registry/subscriptions.ts";
+import { forgetRules } from "../../registry/lighten.ts";
 import { dropSubscriptions } from "../../registry/drop.ts";
 
 const FIRST_PING_MOST = 2000;
@@ -57,11 +58,9 @@ export class ClientLogin {
       refuse(engine, link, "maxAccountConnections");
       return;
     }
-    if (!engine.output.subscriptionMemory.admitsLogin(link, account)) {
-      fail(engine, link, WIRE_ERRORS.maxSubscriptions.text, "Maximum Subscriptions Exceeded");
-      return;
-    }
-    engine.output.subscriptionMemory.weighLogin(link);
+    const login = engine.output.loginMemory.admit(link, account);
+    if (login === null) return;
+    engine.output.loginMemory.count(link, login);
     if (link.protocol !== 0 && link.protocol !== 1) {
       refuse(engine, link, "invalidClientProtocol");
       return;
@@ -136,7 +135,7 @@ export class ClientLogin {
   userChanged(link: Link, user: AcceptedUser): void {
     const engine = this.#engine;
     this.#applyUser(link, user);
-    engine.output.subscriptionMemory.weighLogin(link);
+    if (!engine.output.loginMemory.changed(link)) return;
     if (link.permissions !== null && link.subs !== null)
       engine.output.chores.add(each(link.subs.values(), (sub) => this.#reconsider(link, sub)));
     link.account.forgetResults();
@@ -167,7 +166,7 @@ export class ClientLogin {
     if (link.connected) {
       dropSubscriptions(engine, link);
       bind(engine, link, engine.accounts.global);
-      link.permissions = link.publishFilter = null;
+      forgetRules(link);
       link.checksDelivery = false;
     }
     this.#begin(link);

@@ -36,7 +36,8 @@ import { sendUtf8, sendError, fail, refuse } from "../../output/send.ts";
 import { flushNow } from "../../output/flush.ts";
 import { bind, unbind } from "../../registry/subscriptions.ts";
 import { takenBack } from "../../registry/drop.ts";
-import { cutOff, forgetRules, getsLastTurns } from "../../registry/close.ts";
+import { cutOff, getsLastTurns } from "../../registry/close.ts";
+import { forgetRules } from "../../registry/lighten.ts";
 
 export class LeafAcceptor {
   readonly #engine: LinksHost;
@@ -160,15 +161,12 @@ export class LeafAcceptor {
     }
     this.#learnPeer(link, fields);
     this.#hubPermissions(link, fields);
-    const { subscriptionMemory } = engine.output;
-    if (!subscriptionMemory.admitsLogin(link, account)) {
-      fail(engine, link, WIRE_ERRORS.maxSubscriptions.text, "Maximum Subscriptions Exceeded");
-      return;
-    }
+    const login = engine.output.loginMemory.admit(link, account);
+    if (login === null) return;
     this.#dropDuplicate(link, account.name);
     engine.output.heldInput.accept(link);
     bind(engine, link, account);
-    subscriptionMemory.weighLogin(link);
+    engine.output.loginMemory.count(link, login);
     applyLimits(engine, link);
     jetStreamDenies(engine, link);
     this.#sendInfo(link, { connectInfo: account.name });
@@ -229,12 +227,12 @@ export class LeafAcceptor {
     const denied = hashedEntries(fields.strings("deny_pub") ?? [], accounts);
     const own = user.permissions;
     link.permissions = own === null ? null : this.#engine.accounts.permissions.of(own);
-    const subscribe = link.permissions?.source.subscribe ?? { allow: null, deny: [] };
-    const deny = [...subscribe.deny, ...denied];
+    const subscribe = link.permissions?.subscribe;
+    const ofUser = subscribe?.hasAllow === true || subscribe?.hasDeny === true ? subscribe : null;
     leaf.sendFilter =
-      subscribe.allow === null && deny.length === 0
-        ? null
-        : new SubjectFilter({ allow: subscribe.allow, deny });
+      denied.length === 0
+        ? ofUser
+        : new SubjectFilter({ allow: null, deny: denied }, false, ofUser);
     leaf.receiveFilter = link.permissions?.publish ?? null;
     link.checksDelivery = leaf.sendFilter !== null || (own?.responses ?? null) !== null;
     expireWithUser(this.#engine, link);
