@@ -8,6 +8,7 @@ import type { LinkId, LogLevel, Millis, WallTime } from "../core/index.ts";
 export interface Asker {
   readonly host: string;
   readonly isWaiting?: () => boolean;
+  readonly isAgain?: boolean;
 }
 
 /** Cryptography and the clock. Keys, seeds and signatures are raw bytes (32, 32 and 64 of them). */

@@ -9,6 +9,7 @@ export { Registry } from "./contract/registry.ts";
 export { atOnce, each, finish, gather, some, sorted, type Work } from "./contract/work.ts";
 export { Engine } from "./engine.ts";
 export type { EngineObserver } from "./model/observer.ts";
+export { networkOf } from "./bytes/network.ts";
 export { heapBytes } from "./model/heap-bytes.ts";
 export { shownUser, type Cookies } from "./model/credentials.ts";
 export { readdress, type LinkPlace } from "./registry/place.ts";

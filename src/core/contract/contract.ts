@@ -141,6 +141,8 @@ export interface AuthRequest {
   readonly host: string;
   /** False: it has gone, and nobody waits for a verdict. */
   readonly isWaiting?: () => boolean;
+  /** It is connected, and asked about again: it may wait, but must not be refused for that. */
+  readonly isAgain?: boolean;
   readonly tls: TlsState | null;
   readonly now: WallTime;
 }

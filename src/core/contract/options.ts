@@ -117,6 +117,8 @@ export interface RouteCredentials {
   readonly host: string;
   /** It has not gone in the meantime. */
   readonly isWaiting: () => boolean;
+  /** It is a member already, as in `AuthRequest`. */
+  readonly isAgain?: boolean;
 }
 
 export interface RouteOptions {

@@ -5,7 +5,8 @@
 import type { Account } from "./account.ts";
 import { after } from "../contract/life.ts";
 import { LINK_LIFE, type LinkEvent, type LinkState } from "../contract/link-state.ts";
-import { type Latin1, latin1Bytes } from "../bytes/ascii.ts";
+import { type Latin1, latin1Bytes, shortened } from "../bytes/ascii.ts";
+import { networkOf } from "../bytes/network.ts";
 import type { LinkPermissions, SubjectFilter } from "./permissions.ts";
 import type {
   AcceptedUser,
@@ -364,5 +365,11 @@ const SERVER: Asker = { user: "" };
 /** `link`: null for the server itself. */
 export function askerOf(link: Link | null): Asker {
   if (link === null) return SERVER;
-  return (link.asker ??= { user: `${link.host} ${link.user?.identity ?? ""}` });
+  // Open requests keep it, also when its link has gone.
+  return (link.asker ??= {
+    account: link.account.name,
+    user: shortened(link.user?.identity ?? ""),
+    network: networkOf(link.host),
+    isGone: false,
+  });
 }

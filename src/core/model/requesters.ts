@@ -5,24 +5,36 @@
 import { heavyFrom } from "../subject/cache-budget.ts";
 import { type Place, Queue } from "./queue.ts";
 
-/** The part that gives way in one go, and how many requests at most. */
+/** The part that gives way in one go, and how many requests at most, unless it took longer to find them. */
 const STEP = 1 / 16;
 const STEP_MOST = 512;
-/** Parts of a heavy user's weight, and of its heavy links'. All links of the heavy users go before any of a lighter one. */
-const ROUNDS = [
-  [1, 1],
-  [1, 1 / 4],
-  [1, 0],
-  [1 / 4, 0],
-  [1 / 16, 0],
-] as const;
-type Round = (typeof ROUNDS)[number];
 
 /** One login of a link. */
 export interface Asker {
-  /** The same for all links of one user at one address; null once it has gone. */
-  user: string | null;
+  readonly account?: string;
+  readonly user: string;
+  readonly network?: string;
+  isGone?: boolean;
 }
+
+/** How shares are split, level by level; below them come links. A user's links that have gone are at one place. */
+const LEVELS: readonly ((asker: Asker) => unknown)[] = [
+  ({ account }) => account,
+  ({ user }) => user,
+  ({ network, isGone }) => isGone === true || network,
+];
+/** For each level, the part of a heavy weight from which one gives way. All of a heavy one goes before any of a lighter one. */
+const ROUNDS: readonly (readonly number[])[] = [
+  [1, 1, 1, 1],
+  [1, 1, 1, 1 / 4],
+  [1, 1, 1],
+  [1, 1, 1 / 4],
+  [1, 1],
+  [1, 1 / 4],
+  [1],
+  [1 / 4],
+  [1 / 16],
+];
 
 /** The requests of one requester that one responder holds, the oldest first. */
 class Lane<T> extends Queue<T> {
@@ -39,34 +51,51 @@ class Lane<T> extends Queue<T> {
 /** For requests whose responders are not told apart. */
 const ANYBODY: Asker = { user: "" };
 
-/** Who of some links holds most, as it is now: by user first, and then among the links of that user. */
-class Shares<Holder extends { readonly asker: Asker; readonly weight: number }> {
-  readonly #holders: readonly Holder[];
-  readonly #users = new Map<string | null, { weight: number; links: number[]; heavy: number }>();
-  readonly #heavy: number;
+interface Holder {
+  readonly asker: Asker;
+  readonly weight: number;
+}
 
-  constructor(holders: readonly Holder[]) {
+/** Who of some links holds most. Each level is as it was when it was first looked at. */
+class Shares<T extends Holder> {
+  readonly #holders: T[];
+  readonly #level: number;
+  readonly weight: number;
+  /** The heaviest first. */
+  #parts: readonly (Shares<T> | T)[] | null = null;
+  #heavy = 0;
+
+  constructor(holders: T[], level = 0) {
     this.#holders = holders;
-    for (const { asker, weight } of holders) {
-      let user = this.#users.get(asker.user);
-      if (user === undefined)
-        this.#users.set(asker.user, (user = { weight: 0, links: [], heavy: 0 }));
-      user.weight += weight;
-      user.links.push(weight);
-    }
-    const users = [...this.#users.values()];
-    for (const user of users) user.heavy = heavyFrom(user.links);
-    this.#heavy = heavyFrom(users.map(({ weight }) => weight));
+    this.#level = level;
+    this.weight = holders.reduce((sum, { weight }) => sum + weight, 0);
   }
 
   /** Those who give way in this round, the heaviest first. */
-  heavy([ofUsers, ofLinks]: Round): Holder[] {
-    const userOf = ({ asker }: Holder): { weight: number; heavy: number } =>
-      this.#users.get(asker.user) ?? { weight: 0, heavy: 0 };
-    return this.#holders
-      .filter((one) => userOf(one).weight >= this.#heavy * ofUsers)
-      .filter((one) => one.weight >= userOf(one).heavy * ofLinks)
-      .sort((a, b) => userOf(b).weight - userOf(a).weight || b.weight - a.weight);
+  *heavy(round: readonly number[]): Generator<T> {
+    if (this.#parts === null) {
+      this.#parts = this.#split().sort((a, b) => b.weight - a.weight);
+      this.#heavy = heavyFrom(this.#parts.map(({ weight }) => weight));
+    }
+    const least = this.#heavy * (round[this.#level] ?? 0);
+    for (const part of this.#parts) {
+      if (part.weight < least) continue;
+      if (part instanceof Shares) yield* part.heavy(round);
+      else yield part;
+    }
+  }
+
+  #split(): (Shares<T> | T)[] {
+    const keyOf = LEVELS[this.#level];
+    if (keyOf === undefined || this.#holders.length === 1) return this.#holders;
+    const groups = new Map<unknown, T[]>();
+    for (const holder of this.#holders) {
+      const key = keyOf(holder.asker);
+      const group = groups.get(key);
+      if (group === undefined) groups.set(key, [holder]);
+      else group.push(holder);
+    }
+    return [...groups.values()].map((group) => new Shares(group, this.#level + 1));
   }
 }
 
@@ -154,8 +183,8 @@ export class Requesters<T> {
    * Whoever has a full share, as some requester always does, loses the older half of it, until enough has gone. Each is
    * looked at once: looking for one to lose a single request costs as much. `giveUp` removes the request here too.
    *
-   * Shares are those of users first, and then of a user's links: connecting again gains nothing. All who have gone are one user.
-   * Of a link's requests those go that pile up at a responder, such as a listener that never answers; there too users come first.
+   * Shares are those of accounts first, then of users, networks and links: connecting again, or from elsewhere, gains nothing.
+   * Of a link's requests those go that pile up at a responder, such as a listener that never answers; there too by these levels.
    */
   makeRoom(giveUp: (request: T) => void): void {
     if (this.#idle > 0) this.#sweep();
@@ -170,7 +199,8 @@ export class Requesters<T> {
           const kept = lane.weight / 2;
           while (lane.weight > kept) {
             const { oldest } = lane;
-            if (oldest === undefined || this.weight <= most || given++ === STEP_MOST) return;
+            if (oldest === undefined || this.weight <= most) return;
+            if (given++ >= Math.max(STEP_MOST, 4 * looked * STEP)) return;
             giveUp(oldest);
           }
         }

@@ -1,11 +1,12 @@
 /**
  * Long work on the engine's own tables, in turns: links have their messages in between. What is short is done at once. Steps
- * are counted, not timed, so that a run repeats itself.
+ * are counted, not timed, so that a run repeats itself. Accounts take turns, however much work each has.
  */
 import type { Millis } from "../contract/contract.ts";
 import type { Work } from "../contract/work.ts";
 import { failed } from "./failure.ts";
 import type { OutputHost } from "./host.ts";
+import type { Account } from "../model/account.ts";
 import type { Link } from "../model/link.ts";
 
 /** Steps of a turn: each looks at few things. */
@@ -13,8 +14,8 @@ const STEPS = 8;
 
 export class Chores {
   readonly #engine: OutputHost;
-  /** Whose turn is next comes first. */
-  readonly #waiting: Work[] = [];
+  /** Whose turn is next comes first: among accounts, and within each. */
+  readonly #waiting = new Map<Account, Work[]>();
   readonly #causes = new Map<Work, Link>();
   /** Steps that are left of this turn, which began then. */
   #left = STEPS;
@@ -24,17 +25,17 @@ export class Chores {
     this.#engine = engine;
   }
 
-  /** Returns whether it is done already. */
-  add(work: Work): boolean {
+  /** Returns whether it is done already. The first step is never put off; it is all that an account gets whose work waits. */
+  add(account: Account, work: Work): boolean {
     const { now } = this.#engine;
     if (now !== this.#began) [this.#began, this.#left] = [now, STEPS];
-    return this.#goOn(work);
+    return this.#goOn(account, work, this.#waiting.has(account));
   }
 
   /** What a link caused: nothing more is taken from it before the work is done. */
   addFor(link: Link, work: Work): void {
     this.#causes.set(work, link);
-    if (this.add(work)) return;
+    if (this.add(link.account, work)) return;
     this.#engine.output.turns.hold(link, work);
     this.#engine.outlet.pause(link.id);
   }
@@ -46,20 +47,27 @@ export class Chores {
   }
 
   get isEmpty(): boolean {
-    return this.#waiting.length === 0;
+    return this.#waiting.size === 0;
   }
 
   /** Goes on with what waits. */
   turn(): void {
     [this.#began, this.#left] = [this.#engine.now, STEPS];
-    for (let count = this.#waiting.length; count > 0 && this.#left > 0; count--)
-      this.#goOn(this.#waiting.shift() as Work);
+    for (const [account, works] of this.#waiting) {
+      for (let count = works.length; count > 0 && this.#left > 0; count--)
+        this.#goOn(account, works.shift() as Work, false);
+      this.#waiting.delete(account);
+      if (works.length > 0) this.#waiting.set(account, works);
+      if (this.#left <= 0) return;
+    }
   }
 
-  #goOn(work: Work): boolean {
+  #goOn(account: Account, work: Work, once: boolean): boolean {
     do if (this.#step(work)) return true;
-    while (--this.#left > 0);
-    this.#waiting.push(work);
+    while (--this.#left > 0 && !once);
+    const works = this.#waiting.get(account);
+    if (works === undefined) this.#waiting.set(account, [work]);
+    else works.push(work);
     return false;
   }
 

@@ -77,7 +77,7 @@ interface InterestAnnouncer {
 
 interface ChoreKeeper {
   /** Does at once what is short, and the rest in turns. Returns whether it is done. */
-  add(work: Work): boolean;
+  add(account: Account, work: Work): boolean;
   /** What a link caused: nothing more is taken from it before the work is done. */
   addFor(link: Link, work: Work): void;
   hasFor(link: Link): boolean;

@@ -11,7 +11,7 @@ import { lighten } from "./lighten.ts";
 import { withdraw } from "./subscriptions.ts";
 
 export function dropSubscriptions(engine: OutputHost, link: Link): void {
-  if (link.subs !== null) engine.output.chores.add(takenBack(engine, link));
+  if (link.subs !== null) engine.output.chores.add(link.account, takenBack(engine, link));
 }
 
 /** What is left to do, also for what an error left half removed. */

@@ -27,8 +27,8 @@ function countPeer({ account: { leafPeers }, leaf }: Link, more: number): void {
 /** Takes a link out of its account. */
 export function unbind(engine: OutputHost, link: Link): void {
   // What it had as that user in that account.
-  if (link.replies !== null) engine.output.chores.add(link.replies.clear());
-  if (link.asker !== null) link.asker.user = null;
+  if (link.replies !== null) engine.output.chores.add(link.account, link.replies.clear());
+  if (link.asker !== null) link.asker.isGone = true;
   link.replies = link.asker = null;
   engine.output.loginMemory.forget(link);
   const { account, kind } = link;
@@ -36,7 +36,7 @@ export function unbind(engine: OutputHost, link: Link): void {
   countPeer(link, -1);
   engine.output.announcer.changed(account);
   const work = account.interest.close(link);
-  if (work !== null) engine.output.chores.add(work);
+  if (work !== null) engine.output.chores.add(account, work);
 }
 
 export function newSubscription(

@@ -58,7 +58,8 @@ class AccountImports implements SubscriptionObserver {
       const names = { subject: service.pattern, queue: "" } as const;
       service.subscription = engine.internal.receive(this.#account, names, service, true);
     }
-    if (this.#streams.length > 0 || this.#before !== null) engine.output.chores.add(this.#take());
+    if (this.#streams.length > 0 || this.#before !== null)
+      engine.output.chores.add(this.#account, this.#take());
   }
 
   /** Others come in place of these, and take over the subscriptions. */

@@ -32,7 +32,7 @@ export class LostWildcards {
   concerns(reply: Latin1, from: Asker): boolean {
     effort.steps += (this.#patterns.length + 1) * Math.floor(reply.length / STEP_BYTES);
     // A link that has closed is nobody's owner any more.
-    if (this.#owners !== null && (from.user === null || this.#owners.has(from))) return true;
+    if (this.#owners !== null && (from.isGone === true || this.#owners.has(from))) return true;
     return this.#patterns.some((pattern) => isSubset(reply, pattern));
   }
 }

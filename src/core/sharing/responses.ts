@@ -183,7 +183,7 @@ export class Responses implements Receiver, Alarmed, OwedAnswers {
       one.measurement?.abandoned(this.#engine);
       for (const next of one.owner.#drop(one)) behalf.push(next);
     };
-    this.#engine.output.chores.add(each(behalf, end));
+    this.#engine.output.chores.add(this.#account, each(behalf, end));
   }
 
   /** Forgets one; those that were asked on behalf of it are still there. */
@@ -490,7 +490,10 @@ export class Awaited implements Alarmed, Ageing {
     // Many requests may have the same reply: they are given up in turns, and only once.
     this.#responses.delete(reply);
     const all = known instanceof Sharing ? known : [known];
-    engine.output.chores.add(each(all, (response) => response.owner.abandon(response)));
+    engine.output.chores.add(
+      this.#account,
+      each(all, (response) => response.owner.abandon(response)),
+    );
   }
 }
 

@@ -4,7 +4,8 @@
  * who is new here, the latest and the earliest by turns: a crowd of strangers may come before an honest login, or after it.
  *
  * Who has gone is not served any more, and a right password that comes again is known, also where all the world comes from
- * one address: a proxy's.
+ * one address: a proxy's. Clients that are asked again after a reload have every other turn and no bound: to refuse one
+ * would close it. All of them with one password share a comparison.
  *
  * Where there can be no worker thread (a bundled program, Node's permissions, a container's limit), the main thread
  * hashes, and the log says why. A worker that dies loses nothing: its job is done again, by the next one.
@@ -14,7 +15,8 @@ import { Worker } from "node:worker_threads";
 import type { BcryptAnswer, BcryptJob } from "./bcrypt-worker.ts";
 import { compareHash } from "./bcrypt-compare.ts";
 import { now } from "../clock.ts";
-import { queueMicrotask } from "../../transports/timers.ts";
+import { networkOf } from "../../core/index.ts";
+import { queueMicrotask, setTimeout } from "../../transports/timers.ts";
 import { sweeper } from "../../auth/index.ts";
 
 export interface BcryptPoolOptions {
@@ -23,6 +25,7 @@ export interface BcryptPoolOptions {
   waitingMax: number;
   /** Makes a worker; throws where there can be none. */
   readonly hire?: () => Worker;
+  readonly later?: (work: () => void, ms: number) => unknown;
 }
 
 interface Waiting extends BcryptJob {
@@ -44,6 +47,8 @@ const TURNS = ["known", "fresh", "known", "tried"] as const;
 const KNOWN_MOST = 4096;
 /** After a failure the main thread hashes for this long, before another worker is tried. */
 const WITHOUT_WORKERS = 60_000;
+/** Node accepts one connection in each round of its loop. Between two hashes in the main thread it rests while logins come. */
+const REST = 10;
 
 export class BcryptPool {
   /** Told once a failure why the main thread hashes. */
@@ -58,6 +63,10 @@ export class BcryptPool {
     fresh: new Map<string, Waiting[]>(),
     tried: new Map<string, Waiting[]>(),
   };
+  /** Connected clients that wait for the same comparison, by what it is about. */
+  readonly #again = new Map<string, ((ok: boolean) => void)[]>();
+  readonly #againQueue: Waiting[] = [];
+  #isAgainDue = false;
   readonly #known = new Set<string>();
   /** Addresses that have had their first turn. */
   readonly #tried = new Set<string>();
@@ -106,6 +115,32 @@ export class BcryptPool {
     this.#dispatch();
   }
 
+  /** The same for a client that is connected. */
+  compareAgain(plain: string, hash: string, address: string, done: (ok: boolean) => void): void {
+    const sealed = this.#sealed(plain, hash);
+    if (this.#isClosed || this.#right.has(sealed)) {
+      queueMicrotask(() => done(!this.#isClosed));
+      return;
+    }
+    const askers = this.#again.get(sealed) ?? [];
+    if (askers.push(done) > 1) return;
+    this.#again.set(sealed, askers);
+    const tellAll = (ok: boolean): void => {
+      this.#again.delete(sealed);
+      for (const asker of askers) asker(ok);
+    };
+    const from = networkOf(address);
+    this.#againQueue.push({
+      id: ++this.#lastId,
+      plain,
+      hash,
+      from,
+      done: tellAll,
+      isWaiting: () => true,
+    });
+    this.#dispatch();
+  }
+
   async close(): Promise<void> {
     this.#isClosed = true;
     for (let job = this.#next(); job !== null; job = this.#next()) job.done(false);
@@ -146,8 +181,14 @@ export class BcryptPool {
     return this.#tried.has(from) ? tried : fresh;
   }
 
-  /** The oldest job of the address whose turn it is. */
   #next(): Waiting | null {
+    this.#isAgainDue = !this.#isAgainDue;
+    const again = this.#isAgainDue || this.#waiting === 0 ? this.#againQueue.shift() : undefined;
+    return again ?? this.#nextLogin();
+  }
+
+  /** The oldest job of the address whose turn it is. */
+  #nextLogin(): Waiting | null {
     const { known, fresh, tried } = this.#rounds;
     const due = this.#rounds[TURNS[this.#turns++ % TURNS.length] ?? "known"];
     const round = [due, known, fresh].find(({ size }) => size > 0) ?? tried;
@@ -169,8 +210,11 @@ export class BcryptPool {
   #nextWaiting(): Waiting | null {
     for (;;) {
       const job = this.#next();
-      if (job === null || job.isWaiting()) return job;
-      queueMicrotask(() => job.done(false));
+      if (job === null) return null;
+      // A fleet that comes back at once sends one password.
+      const isRight = this.#right.has(this.#sealed(job.plain, job.hash));
+      if (job.isWaiting() && !isRight) return job;
+      queueMicrotask(() => job.done(isRight));
     }
   }
 
@@ -179,7 +223,7 @@ export class BcryptPool {
   }
 
   #dispatch(): void {
-    if (this.#waiting === 0) return;
+    if (this.#waiting + this.#againQueue.length === 0) return;
     const slot = this.#workers.find((each) => each.job === null) ?? this.#hire();
     if (slot === null) {
       if (this.#workers.length === 0) this.#hashHere();
@@ -235,10 +279,22 @@ export class BcryptPool {
 
   #hash(job: Waiting): void {
     this.#isHashing = true;
+    const began = now();
     void compareHash(job.plain, job.hash).then((ok) => {
-      this.#isHashing = false;
+      this.#rest(2 * now() - began);
       this.#conclude(job, ok);
     });
+  }
+
+  /** For no longer than the last hash took. */
+  #rest(until: number): void {
+    const seen = this.#lastId;
+    const { later = setTimeout } = this.options;
+    later(() => {
+      if (this.#lastId !== seen && now() < until) return this.#rest(until);
+      this.#isHashing = false;
+      if (!this.#isClosed) this.#dispatch();
+    }, REST);
   }
 
   #finish(slot: BusyWorker, ok: boolean): void {
@@ -264,14 +320,6 @@ function longest(rounds: readonly Round[], least: number): [Round, Waiting[]] | 
     for (const queue of round.values())
       if (queue.length > (found?.[1].length ?? least)) found = [round, queue];
   return found;
-}
-
-/** Whoever has an IPv6 address has all those that share its first half. */
-function networkOf(address: string): string {
-  if (!address.includes(":") || address.includes(".")) return address;
-  const [head = [], tail = []] = address.split("::").map((part) => part.split(":").filter(Boolean));
-  const between = Math.max(0, 8 - head.length - tail.length);
-  return [...head, ...Array<string>(between).fill("0"), ...tail].slice(0, 4).join(":");
 }
 
 function remember(known: Set<string>, one: string): void {

@@ -69,7 +69,8 @@ export class NodeCrypto implements Crypto {
   }
 
   bcryptCompare(plain: string, hash: string, from: Asker, done: (ok: boolean) => void): void {
-    this.passwords.compare(plain, hash, from.host, done, from.isWaiting);
+    if (from.isAgain === true) this.passwords.compareAgain(plain, hash, from.host, done);
+    else this.passwords.compare(plain, hash, from.host, done, from.isWaiting);
   }
 
   timingSafeEqual(a: Uint8Array, b: Uint8Array): boolean {

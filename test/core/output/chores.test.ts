@@ -7,6 +7,7 @@ import {
   emptySpec,
   type Engine,
   type Link,
+  type Work,
 } from "../../../src/core/index.ts";
 import { looksOf } from "../../../src/testing/index.ts";
 import { type Member, Mesh } from "../links/route/mesh.ts";
@@ -114,4 +115,20 @@ test("few subscriptions with many shadows go in as many turns as many subscripti
   assert.ok(sublist.count >= 8000, `${sublist.count} are left after the first turn`);
   rig.takeTurns();
   assert.equal(sublist.count, 0);
+});
+
+test("an account's long work waits for no more steps of another, however much work that has", () => {
+  const { engine, now } = new Rig();
+  const steps = { busy: 0, other: 0 };
+  function* work(of: keyof typeof steps): Work {
+    for (let i = 0; i < 80; i++) yield void steps[of]++;
+  }
+  for (let i = 0; i < 400; i++) engine.output.chores.add(engine.account("busy"), work("busy"));
+  assert.ok(steps.busy < 420, `${steps.busy} steps at once`);
+  steps.busy = 0;
+  engine.output.chores.add(engine.account("other"), work("other"));
+  while (steps.other < 80) engine.advance(now);
+  assert.ok(steps.busy <= 100, `${steps.busy} steps went first`);
+  while (!engine.output.chores.isEmpty) engine.advance(now);
+  assert.ok(steps.busy > 400 * 78);
 });

@@ -204,8 +204,8 @@ test("a denied publisher is logged once a subject and minute, and how much was l
   assert.equal(told().length, 5);
 });
 
-for (const user of ["another", null]) {
-  test(`many small requesters that ${user === null ? "have gone" : "are one user"} take nothing from a larger one`, () => {
+for (const small of [{ user: "another" }, { user: "u", isGone: true }]) {
+  test(`many small requesters that ${"isGone" in small ? "have gone" : "are one user"} take nothing from a larger one`, () => {
     const replies = new TrackedReplies(
       new CacheBudget(
         () => 1024 * 1024,
@@ -213,7 +213,7 @@ for (const user of ["another", null]) {
       ).share("A"),
     );
     for (let i = 0; i < 100; i++) replies.add(utf8ToLatin1(`honest.${i}`), asker(0), 0);
-    for (let i = 0; i < 10_000; i++) replies.add(utf8ToLatin1(`flood.${i}`), { user }, 0);
+    for (let i = 0; i < 10_000; i++) replies.add(utf8ToLatin1(`flood.${i}`), { ...small }, 0);
     assert.ok(replies.size < 3000);
     assert.ok(replies.get(utf8ToLatin1("honest.0")) !== undefined);
   });
@@ -308,6 +308,28 @@ test("thousands of small links of a heavy user give way before a lighter user do
   assert.ok(share.evictions > 0 && replies.get(utf8ToLatin1("honest.0")) !== undefined);
 });
 
+/** Who floods for the Nth time, beside an honest requester that has reconnected. */
+const DISGUISES: Record<string, (i: number) => Asker> = {
+  "logins that have gone": () => ({ account: "A", user: "other", network: "n", isGone: true }),
+  "many addresses": (i) => ({ account: "A", user: "other", network: `${i}` }),
+  "many users of another account": (i) => ({ account: "B", user: `${i}`, network: `${i}` }),
+};
+
+for (const [what, flooder] of Object.entries(DISGUISES))
+  test(`a flood that is spread over ${what} is one flood, and costs no more for that`, () => {
+    const share = new CacheBudget(
+      () => 64_000_000,
+      () => {},
+    ).share("A");
+    const replies = new TrackedReplies(share);
+    const honest = { account: "A", user: "honest", network: "n", isGone: true };
+    for (let i = 0; i < 10; i++) replies.add(utf8ToLatin1(`honest.${i}`), honest, 0);
+    for (let i = 0; i < 100_000; i++) replies.add(utf8ToLatin1(`${i}`), flooder(i), 0);
+    assert.ok(replies.get(utf8ToLatin1("honest.0")) !== undefined);
+    // Each time all requesters are looked at.
+    assert.ok(share.evictions > 0 && share.evictions < 10, `${share.evictions} times`);
+  });
+
 test("requests that are answered under allow_responses push out none that is open", () => {
   const rules = { allow: null, deny: [] };
   const permissions = { publish: rules, subscribe: rules, responses: { max: 1, expires: 120_000 } };
@@ -329,7 +351,7 @@ test("requests that are answered under allow_responses push out none that is ope
 
 test("a requester that comes and goes beside thousands leaves no trail of deleted entries", (t) => {
   const requesters = new Requesters<number>();
-  for (let i = 0; i < 5000; i++) requesters.add({ user: null }, i, 1);
+  for (let i = 0; i < 5000; i++) requesters.add({ user: "", isGone: true }, i, 1);
   const { mock } = t.mock.method(Map.prototype, "delete");
   for (let i = 0; i < 5000; i++) requesters.remove(requesters.add(asker(0), i, 1));
   assert.equal(mock.callCount(), 0);

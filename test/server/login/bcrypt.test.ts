@@ -191,3 +191,44 @@ test("an honest login from a new address is overtaken by no crowd that comes aft
   assert.ok(failed <= 3, `${failed} wrong logins went first`);
   await Promise.all([first, ...crowd]);
 });
+
+test("a reload closes no client for want of room in the queue, and hashes each password once", async (t) => {
+  const authorization = (password: string): object => ({ users: [{ user: "u", password }] });
+  const options = { port: -1, maxWaitingLogins: 8 };
+  const { server } = await start(t, { ...options, authorization: authorization(HASH) });
+  const { engine, listeners } = server.inner;
+  const clients = (): number =>
+    [...engine.links.values()].filter(({ user }) => user !== null).length;
+  const before = clients();
+  for (let i = 1; i <= 20; i++) {
+    const peer = connect(listeners.port("clients"), "127.0.0.1").resume();
+    t.after(() => peer.destroy());
+    peer.write('CONNECT {"user":"u","pass":"right"}\r\n');
+    await until("a login", () => clients() === before + i);
+  }
+  const hashed = t.mock.method(Worker.prototype, "postMessage");
+  const changed = t.mock.method(engine.output.loginMemory, "changed");
+  await server.reload({ ...options, authorization: authorization(hashSync("right", 4)) });
+  await until("all verdicts", () => changed.mock.callCount() + before + 20 - clients() >= 20);
+  assert.deepEqual([clients(), hashed.mock.callCount()], [before + 20, 1]);
+  await server.reload({ ...options, authorization: authorization(OTHER) });
+  await until("the end of all", () => clients() === before);
+  assert.equal(hashed.mock.callCount(), 2);
+});
+
+test("between two hashes in the main thread others have the event loop", async () => {
+  let wake = (): void => assert.fail("it does not rest");
+  const later = (work: () => void): unknown => (wake = work);
+  const hire = (): never => assert.fail("no threads here");
+  const pool = new BcryptPool({ workersMax: 1, waitingMax: 4096, hire, later });
+  const answers: boolean[] = [];
+  const [first, second] = ["wrong", "right"].map(async (plain) =>
+    answers.push(await login(pool, plain, "a")),
+  );
+  await first;
+  for (let i = 0; i < 200; i++) await new Promise((go) => setImmediate(go));
+  assert.deepEqual(answers, [false]);
+  wake();
+  await second;
+  assert.deepEqual(answers, [false, true]);
+});

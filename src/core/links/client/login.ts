@@ -104,7 +104,10 @@ export class ClientLogin {
       this.#reauthorized(link, verdict);
       engine.flush();
     };
-    const verdict = engine.authenticator.authenticate(this.#request(link), later);
+    const verdict = engine.authenticator.authenticate(
+      { ...this.#request(link), isAgain: true },
+      later,
+    );
     if (verdict !== null) this.#reauthorized(link, verdict);
   }
 
@@ -137,7 +140,10 @@ export class ClientLogin {
     this.#applyUser(link, user);
     if (!engine.output.loginMemory.changed(link)) return;
     if (link.permissions !== null && link.subs !== null)
-      engine.output.chores.add(each(link.subs.values(), (sub) => this.#reconsider(link, sub)));
+      engine.output.chores.add(
+        link.account,
+        each(link.subs.values(), (sub) => this.#reconsider(link, sub)),
+      );
     link.account.forgetResults();
   }
 

@@ -43,7 +43,7 @@ function authorizeAgain(
     decide(isAllowed);
     engine.flush();
   };
-  decide(authorize(asked, later));
+  decide(authorize({ ...asked, isAgain: true }, later));
 }
 
 /** A packed line takes the new level; others, and what is not to be packed any more, begin anew. */
