@@ -16,6 +16,8 @@ export class Chores {
   readonly #engine: OutputHost;
   /** Whose turn is next comes first: among accounts, and within each. */
   readonly #waiting = new Map<Account, Work[]>();
+  /** Work that goes one after the other; the first has begun. */
+  readonly #lines = new Map<Account, Work[]>();
   readonly #causes = new Map<Work, Link>();
   /** Steps that are left of this turn, which began then. */
   #left = STEPS;
@@ -35,7 +37,27 @@ export class Chores {
   /** What a link caused: nothing more is taken from it before the work is done. */
   addFor(link: Link, work: Work): void {
     this.#causes.set(work, link);
-    if (this.add(link.account, work)) return;
+    if (!this.add(link.account, work)) this.#hold(link, work);
+  }
+
+  /** The same for work that takes much memory while it goes on: of these an account has one at a time. */
+  lineUp(link: Link, work: Work): void {
+    const line = this.#lines.get(link.account);
+    if (line === undefined) {
+      this.#lines.set(link.account, [work]);
+      this.addFor(link, work);
+      return;
+    }
+    line.push(work);
+    this.#causes.set(work, link);
+    this.#hold(link, work);
+  }
+
+  hasLine(account: Account): boolean {
+    return this.#lines.has(account);
+  }
+
+  #hold(link: Link, work: Work): void {
     this.#engine.output.turns.hold(link, work);
     this.#engine.outlet.pause(link.id);
   }
@@ -63,12 +85,27 @@ export class Chores {
   }
 
   #goOn(account: Account, work: Work, once: boolean): boolean {
-    do if (this.#step(work)) return true;
-    while (--this.#left > 0 && !once);
+    do {
+      if (!this.#step(work)) continue;
+      this.#moveUp(account, work);
+      return true;
+    } while (--this.#left > 0 && !once);
+    this.#putBy(account, work);
+    return false;
+  }
+
+  #putBy(account: Account, work: Work): void {
     const works = this.#waiting.get(account);
     if (works === undefined) this.#waiting.set(account, [work]);
     else works.push(work);
-    return false;
+  }
+
+  #moveUp(account: Account, done: Work): void {
+    const line = this.#lines.get(account);
+    if (line?.[0] !== done) return;
+    line.shift();
+    if (line[0] === undefined) this.#lines.delete(account);
+    else this.#putBy(account, line[0]);
   }
 
   /** Returns whether that was the last one. */

@@ -80,10 +80,14 @@ interface ChoreKeeper {
   add(account: Account, work: Work): boolean;
   /** What a link caused: nothing more is taken from it before the work is done. */
   addFor(link: Link, work: Work): void;
+  /** The same for work that takes much memory while it goes on: of these an account has one at a time. */
+  lineUp(link: Link, work: Work): void;
+  hasLine(account: Account): boolean;
   hasFor(link: Link): boolean;
 }
 
 interface SubscriptionScale {
+  readonly limit: number;
   leaving: number;
   weigh(sub: Subscription, bytes: number): void;
   admits(link: Link, account: Account): boolean;

@@ -3,78 +3,114 @@
  * and nothing more is taken from who sent it until all of them have it: its messages keep their order.
  */
 import type { Work } from "../contract/work.ts";
-import { KIND_CLIENT } from "../model/kinds.ts";
 import { askerOf, type Link, type Subscription } from "../model/link.ts";
 import { Message } from "../model/message.ts";
 import { flushInTurns } from "../output/flush.ts";
 import { deliverTraced } from "./deliver-traced.ts";
 import type { RoutingHost } from "./host.ts";
 import { sendOwed } from "./owed.ts";
+import { receiverOf, type Receivers } from "./waiting-receivers.ts";
 import { FRAMES_AT_ONCE, type MatchResult } from "../model/match.ts";
 
 const STEP = 256;
 /** Each of these is a system call once the turn ends. */
 const LINKS_IN_STEP = 32;
+/** Messages that wait may hold this part of `max_subscription_memory`. Further ones are delivered at once. */
+const WAITING_PART = 1 / 4;
+/** A message that waits, and its sender if that has closed. */
+const WAITING_BYTES = 4096;
 
 /** The plain subscriptions of clients and of the server itself. A traced message shares no frames. */
 export function deliverPlainTraced(
   engine: RoutingHost,
   source: Link | null,
   m: Message,
-  { singles, fans }: MatchResult,
+  result: MatchResult,
 ): number {
-  const subs = singles.concat(...fans.map((fan) => fan.subs));
-  if (subs.length > FRAMES_AT_ONCE && source === engine.output.current && source !== null)
-    return deliverInTurns(engine, source, m, subs);
+  const { singles, fans } = result;
+  const subs = (): Subscription[] => singles.concat(...fans.map((fan) => fan.subs));
+  const count = fans.reduce((sum, fan) => sum + fan.subs.length, singles.length);
+  if (count > FRAMES_AT_ONCE && source === engine.output.current && source !== null)
+    return deliverInTurns(engine, source, m, engine.router.waiting.of(result, subs));
+  return deliverEach(engine, source, m, subs());
+}
+
+function deliverEach(
+  engine: RoutingHost,
+  source: Link | null,
+  m: Message,
+  subs: readonly Subscription[],
+): number {
   let delivered = 0;
   for (const sub of subs) delivered += deliverTraced(engine, source, m, sub, "");
   return delivered;
 }
 
-/** Returns how many get it, about. */
-export function deliverInTurns(
+export function deliverSinglesInTurns(
   engine: RoutingHost,
   source: Link,
   m: Message,
-  subs: readonly Subscription[],
+  singles: readonly Subscription[],
 ): number {
-  let delivered = 0;
-  const later: Subscription[] = [];
-  for (const sub of subs) {
-    if (!mayWait(sub)) delivered += deliverTraced(engine, source, m, sub, "");
-    // What came in through a service import is no part of a stream.
-    else if (sub.receiver === null || !m.isOfService) later.push(sub);
-  }
-  if (later.some((sub) => !sub.closed && (sub.link !== source || source.echo)))
+  return deliverInTurns(
+    engine,
+    source,
+    m,
+    engine.router.waiting.of(singles, () => singles),
+  );
+}
+
+/** Returns how many get it, about. */
+function deliverInTurns(
+  engine: RoutingHost,
+  source: Link,
+  m: Message,
+  receivers: Receivers,
+): number {
+  const { chores, subscriptionMemory } = engine.output;
+  const { waiting } = engine.router;
+  const { now, later } = receivers;
+  let delivered = deliverEach(engine, source, m, now);
+  const size = WAITING_BYTES + 2 * (m.frameEnd - m.subjectStart);
+  const all = waiting.bytes + waiting.addedBy(receivers, size);
+  if (chores.hasLine(source.account) && all > subscriptionMemory.limit * WAITING_PART)
+    return (
+      delivered +
+      deliverEach(
+        engine,
+        source,
+        m,
+        later.filter((sub) => takes(sub, m)),
+      )
+    );
+  if (later.some((sub) => takes(sub, m) && !sub.closed && (sub.link !== source || source.echo)))
     delivered += later.length;
   m.trace?.goOn();
-  engine.output.chores.addFor(source, copies(engine, source, copyOf(m, engine), later));
+  const copy = copyOf(m, engine);
+  waiting.enter(receivers, size);
+  chores.lineUp(source, copies(engine, source, copy, receivers, size));
   return delivered;
 }
 
-/** Who gets the message in the end, in this account or in one that imports it. */
-function receiverOf(sub: Subscription): Link {
-  return (sub.receiver?.target ?? sub).link;
-}
-
-/** Another server gets one copy for all behind it, and a service must know who is asking: both get theirs at once. */
-function mayWait(sub: Subscription): boolean {
-  return receiverOf(sub).kind === KIND_CLIENT;
+/** What came in through a service import is no part of a stream. */
+function takes(sub: Subscription, m: Message): boolean {
+  return sub.receiver === null || !m.isOfService;
 }
 
 function* copies(
   engine: RoutingHost,
   source: Link,
   m: Message,
-  subs: readonly Subscription[],
+  receivers: Receivers,
+  size: number,
 ): Work {
   const links = new Set<Link>();
   const { dirtyLinks } = engine.output;
   const { owed } = engine.router;
   let most = dirtyLinks.length + LINKS_IN_STEP;
   try {
-    for (const [i, sub] of subs.entries()) {
-      deliverTraced(engine, source, m, sub, "");
+    for (const [i, sub] of receivers.later.entries()) {
+      if (takes(sub, m)) deliverTraced(engine, source, m, sub, "");
       links.add(receiverOf(sub));
       if (i % STEP > 0 && dirtyLinks.length < most) continue;
       sendOwed(owed, source, m);
@@ -82,6 +118,7 @@ function* copies(
       most = dirtyLinks.length + LINKS_IN_STEP;
     }
   } finally {
+    engine.router.waiting.leave(receivers, size);
     sendOwed(owed, source, m);
     m.wire?.release();
     m.release();

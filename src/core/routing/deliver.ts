@@ -34,7 +34,7 @@ import {
   writeRest,
 } from "./deliver-one.ts";
 import { deliverTracedToServer } from "./deliver-traced.ts";
-import { deliverInTurns, deliverPlainTraced } from "./deliver-many.ts";
+import { deliverSinglesInTurns, deliverPlainTraced } from "./deliver-many.ts";
 import { frameToRoute } from "./deliver-route.ts";
 import { chooseMember } from "./queue-group.ts";
 import { fitting, hasLongLine, writeArguments } from "./server-frame.ts";
@@ -68,7 +68,7 @@ export function deliver(
   if (m.trace === null) {
     const { singles, fans } = result;
     if (singles.length > FRAMES_AT_ONCE && source === engine.output.current && source !== null) {
-      delivered = deliverInTurns(engine, source, m, singles);
+      delivered = deliverSinglesInTurns(engine, source, m, singles);
     } else {
       for (let i = 0; i < singles.length; i++)
         delivered += deliverToSub(engine, source, m, singles[i] as Subscription, "");

@@ -6,6 +6,7 @@ import type { ServerMessage } from "../model/server-message.ts";
 import type { Repeats } from "../protocol/parser.ts";
 import type { RegistryHost } from "../registry/host.ts";
 import type { OwedCopy } from "./owed.ts";
+import type { WaitingReceivers } from "./waiting-receivers.ts";
 import type { Rewriter } from "./rewrite.ts";
 
 /** What the files of this folder, and those above, ask of each other. */
@@ -15,6 +16,7 @@ interface SharedRouter {
   readonly rewriter: Rewriter;
   readonly run: Repeats;
   readonly owed: OwedCopy[];
+  readonly waiting: WaitingReceivers;
   readonly queue: { add(message: ServerMessage): void };
   readonly refusals: {
     note(link: Link, what: "out" | "in" | "interest", subject: Latin1): void;

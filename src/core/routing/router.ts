@@ -6,6 +6,7 @@ import { PublishQueue } from "./publish-queue.ts";
 import { Refusals } from "./refusals.ts";
 import { Rewriter } from "./rewrite.ts";
 import { Run } from "./run.ts";
+import { WaitingReceivers } from "./waiting-receivers.ts";
 
 export class Router {
   /** The view of what is parsed. */
@@ -16,6 +17,7 @@ export class Router {
   readonly queue: PublishQueue;
   readonly refusals: Refusals;
   readonly owed: OwedCopy[] = [];
+  readonly waiting = new WaitingReceivers();
 
   constructor(host: RoutingHost) {
     this.rewriter = new Rewriter(host.output.pool);

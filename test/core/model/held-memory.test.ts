@@ -278,6 +278,25 @@ for (const [what, login] of Object.entries(LOGINS))
     assert.deepEqual([loginMemory.used, subscriptionMemory.used], [0, 0]);
   });
 
+for (const isChanged of [false, true])
+  test(`messages that wait for thousands of receivers ${isChanged ? "who change " : ""}hold little, and all arrive`, () => {
+    const rig = new Rig({ maxSubscriptionMemory: 16 * LIMIT, maxCacheSize: MB });
+    const receiver = rig.client(Array.from({ length: 5000 }, (_, i) => `SUB t ${i}\r\n`).join(""));
+    const before = held();
+    for (let i = 0; i < 300; i++) {
+      const link = rig.engine.open("client", PLACE, rig.now);
+      if (isChanged) rig.send(receiver, "SUB t new\r\nUNSUB new\r\n");
+      rig.send(link, "CONNECT {}\r\nPUB t 0\r\n\r\n");
+      rig.engine.closed(link.id, "Read Error", rig.now);
+      rig.written.clear();
+    }
+    const grown = held() - before;
+    assert.ok(grown < 2 * LIMIT, `${(grown / MB).toFixed(1)} MB are held`);
+    assert.ok(isChanged || receiver.outMsgs < 5000, "those with the same receivers all wait");
+    rig.takeTurns();
+    assert.deepEqual([receiver.outMsgs, rig.engine.router.waiting.bytes], [300 * 5000, 0]);
+  });
+
 test("a client whose new rules find no room is closed before they are compiled", () => {
   const rig = new Rig({ maxSubscriptionMemory: LIMIT }, {}, { a: { account: "A" } });
   const states = [3, 3000].map((count) => {

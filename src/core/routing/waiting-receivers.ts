@@ -1,0 +1,57 @@
+/**
+ * The receivers of messages that wait for their turns. Messages to the same receivers share one list. A list keeps its
+ * subscriptions also once they have gone, so it weighs what they do.
+ */
+import { KIND_CLIENT } from "../model/kinds.ts";
+import type { Link, Subscription } from "../model/link.ts";
+
+/** Who gets the message in the end, in this account or in one that imports it. */
+export function receiverOf(sub: Subscription): Link {
+  return (sub.receiver?.target ?? sub).link;
+}
+
+export class Receivers {
+  /** Another server gets one copy for all behind it, and a service must know who is asking: both get theirs at once. */
+  readonly now: Subscription[] = [];
+  readonly later: Subscription[] = [];
+  readonly key: object;
+  readonly bytes: number;
+  /** The messages that wait for them. */
+  messages = 0;
+
+  constructor(key: object, subs: readonly Subscription[]) {
+    this.key = key;
+    let bytes = 0;
+    for (const sub of subs) {
+      (receiverOf(sub).kind === KIND_CLIENT ? this.later : this.now).push(sub);
+      bytes += (sub.receiver?.target ?? sub).bytes;
+    }
+    this.bytes = bytes;
+  }
+}
+
+export class WaitingReceivers {
+  /** Of all lists, and of the messages. */
+  bytes = 0;
+  readonly #lists = new Map<object, Receivers>();
+
+  /** `key` stands for `subs`, which never change. */
+  of(key: object, subs: () => readonly Subscription[]): Receivers {
+    return this.#lists.get(key) ?? new Receivers(key, subs());
+  }
+
+  /** What one more message of this size would add. */
+  addedBy(list: Receivers, size: number): number {
+    return size + (list.messages === 0 ? list.bytes : 0);
+  }
+
+  enter(list: Receivers, size: number): void {
+    this.bytes += this.addedBy(list, size);
+    if (list.messages++ === 0) this.#lists.set(list.key, list);
+  }
+
+  leave(list: Receivers, size: number): void {
+    if (--list.messages === 0) this.#lists.delete(list.key);
+    this.bytes -= this.addedBy(list, size);
+  }
+}
