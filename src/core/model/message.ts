@@ -6,7 +6,7 @@ import { Frame } from "../protocol/message.ts";
 import type { Match } from "./match.ts";
 import type { Asker } from "./requesters.ts";
 import type { MessageTrace } from "./message-trace.ts";
-import { latin1, type Latin1 } from "../bytes/ascii.ts";
+import { isText, latin1, type Latin1 } from "../bytes/ascii.ts";
 
 /** How a message came into the account that it is delivered in. */
 export const IMPORTED_NOT = 0;
@@ -56,4 +56,13 @@ export class Message extends Frame {
 /** The subject of a message as a latin1 string; off the hot path only. */
 export function subjectOf(m: Message): Latin1 {
   return m.subjectText ?? latin1(m.bytes, m.subjectStart, m.subjectEnd);
+}
+
+let lastReply: Latin1 = "";
+
+/** The same for its reply. All receivers that keep it get one text. */
+export function replyOf({ bytes, replyStart, replyEnd }: Message): Latin1 {
+  if (!isText(lastReply, bytes, replyStart, replyEnd))
+    lastReply = latin1(bytes, replyStart, replyEnd);
+  return lastReply;
 }

@@ -85,13 +85,13 @@ export class Chores {
   }
 
   #goOn(account: Account, work: Work, once: boolean): boolean {
-    do {
-      if (!this.#step(work)) continue;
-      this.#moveUp(account, work);
-      return true;
-    } while (--this.#left > 0 && !once);
-    this.#putBy(account, work);
-    return false;
+    while (!this.#step(work)) {
+      if (--this.#left > 0 && !once) continue;
+      this.#putBy(account, work);
+      return false;
+    }
+    this.#moveUp(account, work);
+    return true;
   }
 
   #putBy(account: Account, work: Work): void {

@@ -9,7 +9,7 @@ import type { QueueGroup } from "../model/match.ts";
 import type { RoutingHost } from "./host.ts";
 import type { Link, Subscription } from "../model/link.ts";
 import type { Outbox } from "../model/outbox.ts";
-import { type Message, subjectOf } from "../model/message.ts";
+import { type Message, replyOf, subjectOf } from "../model/message.ts";
 import { copyBytes } from "../model/outbox.ts";
 
 /** A receiver's own rules: false holds the message back; a reply that it may answer to is remembered. */
@@ -24,7 +24,7 @@ export function deliverChecked(
   if (permissions === null) return true;
   if (holdsBack(engine, sub, m, queue)) return false;
   if (permissions.source.responses !== null && m.replyEnd !== 0) {
-    const reply = latin1(m.bytes, m.replyStart, m.replyEnd);
+    const reply = replyOf(m);
     if (!permissions.publish.allows(reply)) trackReply(engine, link, m, reply);
   }
   return true;

@@ -1,8 +1,8 @@
 /** What the permissions of a leaf link or a route let out to its peer. */
-import { goQuote, latin1, type Latin1 } from "../bytes/ascii.ts";
+import { goQuote, type Latin1 } from "../bytes/ascii.ts";
 import type { Link, Subscription } from "../model/link.ts";
 import type { Match, QueueGroup } from "../model/match.ts";
-import { type Message, subjectOf } from "../model/message.ts";
+import { type Message, replyOf, subjectOf } from "../model/message.ts";
 import { trackReply } from "./answers.ts";
 import type { RoutingHost } from "./host.ts";
 
@@ -28,7 +28,7 @@ export function permits(
   }
   const responses = link.permissions?.source.responses ?? null;
   if (responses !== null && m.replyEnd !== 0) {
-    const reply = latin1(m.bytes, m.replyStart, m.replyEnd);
+    const reply = replyOf(m);
     if (leaf.sendFilter !== null && !leaf.sendFilter.allows(reply)) {
       trackReply(engine, link, m, reply);
     }
