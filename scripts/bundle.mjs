@@ -57,6 +57,11 @@ const whenUsed = {
 const withoutPaths = {
   name: "without-paths",
   renderChunk: (/** @type {string} */ code) => code.replaceAll(/^\/\/ dist\/src\/.*\n/gm, ""),
+  /** And the outermost indentation, a fortieth of all. No text in the sources has a tab. */
+  generateBundle(/** @type {unknown} */ _, /** @type {import("rolldown").OutputBundle} */ files) {
+    for (const file of Object.values(files))
+      if (file.type === "chunk") file.code = file.code.replaceAll(/^\t/gm, "");
+  },
 };
 
 /**
