@@ -211,3 +211,27 @@ test("a broken S2 stream closes the wire with the reason", async (t) => {
   await serverSaw.until((saw) => saw.closes.length === 1);
   assert.equal(serverSaw.closes[0]?.message, "s2: corrupt input");
 });
+
+test(
+  "what a peer sent before it left is delivered, also if a write to it fails first",
+  {
+    skip:
+      process.platform !== "linux" &&
+      "not on this system: only Linux is known to keep the input of a reset socket",
+  },
+  async (t) => {
+    const { server, serverSaw, client, clientSaw } = await socketPair(t);
+    server.resume();
+    client.write(encode("first, "));
+    await serverSaw.until(({ text }) => text !== "");
+    server.pause();
+    client.write(encode("last words"));
+    client.destroy();
+    await clientSaw.until(({ closes }) => closes.length > 0);
+    const writing = setInterval(() => server.write(encode("too late")), 1);
+    t.after(() => clearInterval(writing));
+    await serverSaw.until(({ closes }) => closes.length > 0);
+    assert.equal(serverSaw.text, "first, last words");
+    assert.match(String(serverSaw.closes[0]), /write E/);
+  },
+);

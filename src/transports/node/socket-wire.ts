@@ -19,7 +19,7 @@ import {
 } from "../../core/index.ts";
 import { type SendQueue, watchSendQueue } from "./send-queues.ts";
 import { stayAwake } from "./spin.ts";
-import { isTcpHandle, kernelTook, memberOf, type TcpHandle } from "./tcp-handle.ts";
+import { isTcpHandle, kernelTook, memberOf, type TcpHandle, unread } from "./tcp-handle.ts";
 import { S2Reader, S2Writer } from "./s2-stream.ts";
 import type { Wire, WireHandler } from "../wire.ts";
 import { clearTimeout, nextTick, setImmediate, setTimeout } from "../timers.ts";
@@ -35,6 +35,7 @@ const FLUSH_AFTER_EOF_MS = 2000;
 const yielding: OwnedSocket[] = [];
 const readBuffer = new Uint8Array(READ_BUFFER_BYTES);
 const NOTHING = new Uint8Array(0);
+const NO_CHUNKS: readonly Uint8Array[] = [];
 const SMALL_WRITE = 16 * 1024;
 const WIRE = Symbol("wire");
 /** Set on sockets that read into the shared buffer. */
@@ -66,6 +67,8 @@ export class SocketWire implements Wire, SendQueue {
   #queued = 0;
   #paused = true;
   #early: Uint8Array | null = null;
+  /** What had come and was not read when a write failed. */
+  #last: readonly Uint8Array[] = NO_CHUNKS;
   #error: Error | null = null;
   #writer: S2Writer | null = null;
   #reader: S2Reader | null = null;
@@ -360,6 +363,11 @@ export class SocketWire implements Wire, SendQueue {
     this.#error ??= error;
   }
 
+  /** @internal Node closes the socket now. A peer that said its last and left does not lose it to our late write. */
+  writeFailed(): void {
+    if (this.#state === "open") this.#last = unread(this.descriptor, READ_BUFFER_BYTES);
+  }
+
   /** @internal */
   ended(): void {
     if (this.#state === "closed" || this.#state === "ending") return;
@@ -375,6 +383,7 @@ export class SocketWire implements Wire, SendQueue {
     if (socket !== this.#socket) return;
     if (this.#destroyer !== null) clearTimeout(this.#destroyer);
     this.#isGone = true;
+    for (const chunk of this.#last) this.received(chunk);
     this.#close();
   }
 
@@ -393,8 +402,19 @@ export class SocketWire implements Wire, SendQueue {
     if (this.#state === "closed") return;
     this.#enter("close");
     this.#early = null;
+    this.#last = NO_CHUNKS;
     this.handler.closed(this.#error);
     this.#afterClose?.();
+  }
+}
+
+class SharedSocket extends NetSocket {
+  override _destroy(
+    error: NodeJS.ErrnoException | null,
+    done: (error?: Error | null) => void,
+  ): void {
+    if (error?.syscall === "write") (this as OwnedSocket)[WIRE]?.writeFailed();
+    super._destroy(error, done);
   }
 }
 
@@ -408,7 +428,7 @@ function sharedSocket(handle: TcpHandle): OwnedSocket {
     allowHalfOpen: true,
     onread: { buffer: readBuffer, callback: onRead },
   };
-  const socket: OwnedSocket = new NetSocket(options);
+  const socket: OwnedSocket = new SharedSocket(options);
   socket[SHARED] = true;
   return socket;
 }
