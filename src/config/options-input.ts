@@ -148,7 +148,7 @@ export interface OptionsInput {
   readonly maxPending?: number | undefined;
   /** Bytes for all caches together (who gets a subject, closed connections, …); half at most for one account. Only Frond. Default: `67108864`. */
   readonly maxCacheSize?: number | undefined;
-  /** Bytes for all clients and leaf nodes that are logged in; further ones are refused. 0 is a third of the JavaScript heap. Only Frond. Default: `0`. */
+  /** Bytes for all clients and leaf nodes that are logged in; one account gets eight ninths. 0 is a third of the JavaScript heap. Only Frond. Default: `0`. */
   readonly maxConnectionMemory?: number | undefined;
   /** Bytes for all subscriptions together; those who hold most are refused first. 0 is a third of the JavaScript heap. Only Frond. Default: `0`. */
   readonly maxSubscriptionMemory?: number | undefined;

@@ -192,13 +192,13 @@ const BOUNDS: readonly Promised[] = [
     test: ["core/model/held-memory.test.ts", "the bound of subscriptions holds for"],
   },
   {
-    what: "messages that wait for thousands of receivers",
+    what: "messages that wait for thousands of receivers, and their lists",
     number: ["src/core/routing/deliver-many.ts", "WAITING_PART = 1 / 4;", "1/4 of that"],
     test: ["core/model/held-memory.test.ts", "messages that wait for thousands of receivers"],
   },
   {
     what: "what a scoped signing key's template makes for one user",
-    number: ["src/auth/claims/template.ts", "CHARACTERS_MOST = 4 \\* 1024 \\* 1024;", "4 MiB"],
+    number: ["src/auth/claims/template.ts", "BYTES_MOST = 4 \\* 1024 \\* 1024;", "4 MiB"],
     test: ["auth/operator-authenticator.test.ts", "expansion is bounded"],
   },
   {

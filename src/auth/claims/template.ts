@@ -8,7 +8,8 @@ import { isBlank, type SubjectClaims, type UserClaims, type UserRights } from ".
 
 const EXPANSIONS_MAX = 4096;
 /** Of all that is made for one user, steps between included. nats-server has no such bound: a long name fills any heap. */
-const CHARACTERS_MOST = 4 * 1024 * 1024;
+const BYTES_MOST = 4 * 1024 * 1024;
+const NOT_ASCII = /[\u0080-\uffff]/;
 /** What may stand in a template: `{{name()}}`, with what is inside. Each part of the text is looked at once. */
 function* placeholders(template: string): Generator<[whole: string, inner: string]> {
   for (let open = template.indexOf("{{"); open >= 0;) {
@@ -56,7 +57,7 @@ class TemplateError extends Error {}
 class Expansion {
   readonly #user: UserClaims;
   readonly #account: AccountClaims;
-  #left = CHARACTERS_MOST;
+  #left = BYTES_MOST;
 
   constructor(user: UserClaims, account: AccountClaims) {
     this.#user = user;
@@ -94,7 +95,9 @@ class Expansion {
       subjects = subjects.flatMap((subject) => {
         const parts = subject.split(whole);
         return values.map((value) => {
-          this.#spend(subject.length + (parts.length - 1) * value.length);
+          const length = subject.length + (parts.length - 1) * value.length;
+          // Such text is kept in wide characters, and again as bytes.
+          this.#spend(NOT_ASCII.test(value) || NOT_ASCII.test(subject) ? 4 * length : length);
           return parts.join(value);
         });
       });
@@ -102,9 +105,9 @@ class Expansion {
     return [...new Set(subjects)];
   }
 
-  #spend(characters: number): void {
-    this.#left -= characters;
-    if (this.#left < 0) throw tooMany(`${CHARACTERS_MOST} characters`);
+  #spend(bytes: number): void {
+    this.#left -= bytes;
+    if (this.#left < 0) throw tooMany(`${BYTES_MOST} bytes`);
   }
 
   #values(template: string, operation: string, strict: boolean): readonly string[] {

@@ -359,7 +359,7 @@ export const OPTIONS = defineSchema<Options, "httpHost">({
       notNegative(size),
       0,
       "hot",
-      "Bytes for all clients and leaf nodes that are logged in; further ones are refused. 0 is a third of the JavaScript heap. Only Frond.",
+      "Bytes for all clients and leaf nodes that are logged in; one account gets eight ninths. 0 is a third of the JavaScript heap. Only Frond.",
     ),
     max_subscription_memory: row(
       notNegative(size),

@@ -231,11 +231,6 @@ export function detached(part: string): string {
   return part.split("").join("");
 }
 
-/** The start of a name, for what keeps it without weighing it. A usual one stays whole. */
-export function shortened(name: string): string {
-  return name.length > 128 ? detached(name.slice(0, 128)) : name;
-}
-
 /** A copy of `[start, end)`. Not `slice`: on Node's `Buffer`, a `Uint8Array`, that is a view of the same memory. */
 export function copyOf(bytes: Uint8Array, start: number, end: number): Uint8Array {
   return new Uint8Array(bytes.subarray(start, end));

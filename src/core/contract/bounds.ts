@@ -11,7 +11,7 @@ export const CONSEQUENCES = {
   max_answer: "an error is sent in place of a larger answer or trace",
   max_cache_size: "what was not asked for lately is forgotten",
   max_closing_pending: "what waited of connections that were reset is dropped",
-  max_connection_memory: "further clients and leaf nodes are refused",
+  max_connection_memory: "accounts that hold much get no more connections",
   max_connections: "further ones are refused",
   max_control_line: "connections that send a longer line are closed",
   max_log_lines: "what a connection repeats is counted, not logged",

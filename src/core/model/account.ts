@@ -67,6 +67,8 @@ export class Account {
   readonly caches: CacheShare;
   /** What its subscriptions weigh, with their shadows in other accounts. */
   subscriptionBytes = 0;
+  /** What its links count for towards `max_connection_memory`. */
+  connectionBytes = 0;
   /** The rules of users that count into it, and how many links have each. */
   readonly weighedRules = new Map<{ readonly bytes: number }, number>();
   limits: AccountLimits = NO_LIMITS;

@@ -5,7 +5,8 @@
 import type { Account } from "./account.ts";
 import { after } from "../contract/life.ts";
 import { LINK_LIFE, type LinkEvent, type LinkState } from "../contract/link-state.ts";
-import { type Latin1, latin1Bytes, shortened } from "../bytes/ascii.ts";
+import { type Latin1, latin1Bytes, utf8Bytes } from "../bytes/ascii.ts";
+import { sha256 } from "../bytes/sha256.ts";
 import { networkOf } from "../bytes/network.ts";
 import type { LinkPermissions, SubjectFilter } from "./permissions.ts";
 import type {
@@ -361,14 +362,17 @@ export interface LinkOrigin {
 }
 
 const SERVER: Asker = { user: "" };
+/** Open requests keep who asked, also when its link has gone. */
+const IDENTITY_MOST = 128;
 
 /** `link`: null for the server itself. */
 export function askerOf(link: Link | null): Asker {
   if (link === null) return SERVER;
-  // Open requests keep it, also when its link has gone.
-  return (link.asker ??= {
+  if (link.asker !== null) return link.asker;
+  const identity = link.user?.identity ?? "";
+  return (link.asker = {
     account: link.account.name,
-    user: shortened(link.user?.identity ?? ""),
+    user: identity.length > IDENTITY_MOST ? sha256(utf8Bytes(identity)).join() : identity,
     network: networkOf(link.host),
     isGone: false,
   });

@@ -10,6 +10,7 @@ import type { Permissions, SubjectRules } from "../contract/contract.ts";
 import { permittedAs } from "../subject/gateway.ts";
 import { nodeBytes, Sublist } from "../subject/sublist.ts";
 import { isSubset } from "../subject/subject.ts";
+import { heapBytes } from "./heap-bytes.ts";
 import { LongTextMap } from "../subject/long-text-map.ts";
 
 /** One entry of a list, in the core's form. */
@@ -139,7 +140,8 @@ export class SubjectFilter {
     this.rules = rules;
     this.#nothing = nothing;
     this.#also = also;
-    let bytes = 0;
+    // Entries may hold more than their rules.
+    let bytes = heapBytes(rules);
     for (const rule of (rules.allow ?? []).map(parseRule))
       bytes += ruleBytes(rule) + nodeBytes(asPattern(rule.subject));
     for (const entry of rules.deny) bytes += ruleBytes(parseRule(entry));
@@ -292,7 +294,7 @@ export class LinkPermissions {
   readonly source: Permissions;
   readonly publish: SubjectFilter;
   readonly subscribe: SubjectFilter;
-  /** `source` as JSON, by which equal ones are found. */
+  /** `source` as one text, by which equal ones are found. */
   readonly #text: string;
   readonly #held: LongTextMap<LinkPermissions>;
   #accounts = 0;
@@ -307,8 +309,7 @@ export class LinkPermissions {
   }
 
   get bytes(): number {
-    // Entries may hold more than their rules, in wide characters, and are kept twice.
-    return this.publish.bytes + this.subscribe.bytes + 4 * this.#text.length;
+    return this.publish.bytes + this.subscribe.bytes + 2 * this.#text.length;
   }
 
   /** An account is charged for these rules from now on (1), or no longer (-1). */
@@ -317,6 +318,13 @@ export class LinkPermissions {
     if (this.#accounts > 0) this.#held.set(this.#text, this);
     else if (this.#held.get(this.#text) === this) this.#held.delete(this.#text);
   }
+}
+
+/** Not JSON, whose escapes make a text six times as long. */
+function textOf({ publish, subscribe, responses }: Permissions): string {
+  const lists = [publish.allow, publish.deny, subscribe.allow, subscribe.deny];
+  const lengths = lists.map((list) => list?.map(({ length }) => length));
+  return [JSON.stringify([responses, lengths]), ...lists.map((list) => list?.join(""))].join("");
 }
 
 const USERS_KEPT = 4096;
@@ -337,17 +345,21 @@ export class PermissionsOfUsers {
   of(source: Permissions): LinkPermissions {
     const known = this.#known.get(source);
     if (known !== undefined) return known;
-    const text = JSON.stringify(source);
+    const text = textOf(source);
     let made = this.#held.get(text) ?? this.#byText.get(text);
-    if (made === undefined) {
-      if (this.#byText.size >= USERS_KEPT || this.#bytes > BYTES_KEPT) {
-        this.#byText.clear();
-        this.#bytes = 0;
-      }
-      this.#byText.set(text, (made = new LinkPermissions(source, text, this.#held)));
-      this.#bytes += made.bytes;
-    }
+    if (made === undefined)
+      this.#keep(text, (made = new LinkPermissions(source, text, this.#held)));
     this.#known.set(source, made);
     return made;
+  }
+
+  #keep(text: string, made: LinkPermissions): void {
+    if (made.bytes > BYTES_KEPT) return;
+    if (this.#byText.size >= USERS_KEPT || this.#bytes > BYTES_KEPT) {
+      this.#byText.clear();
+      this.#bytes = 0;
+    }
+    this.#byText.set(text, made);
+    this.#bytes += made.bytes;
   }
 }

@@ -16,8 +16,8 @@ export class Chores {
   readonly #engine: OutputHost;
   /** Whose turn is next comes first: among accounts, and within each. */
   readonly #waiting = new Map<Account, Work[]>();
-  /** Work that goes one after the other; the first has begun. */
-  readonly #lines = new Map<Account, Work[]>();
+  /** Work that goes one after the other, by the one that has begun. */
+  readonly #lines = new Map<Work, Work[]>();
   readonly #causes = new Map<Work, Link>();
   /** Steps that are left of this turn, which began then. */
   #left = STEPS;
@@ -31,7 +31,7 @@ export class Chores {
   add(account: Account, work: Work): boolean {
     const { now } = this.#engine;
     if (now !== this.#began) [this.#began, this.#left] = [now, STEPS];
-    return this.#goOn(account, work, this.#waiting.has(account));
+    return this.#goOn(account, work, this.isBusy(account));
   }
 
   /** What a link caused: nothing more is taken from it before the work is done. */
@@ -40,21 +40,20 @@ export class Chores {
     if (!this.add(link.account, work)) this.#hold(link, work);
   }
 
-  /** The same for work that takes much memory while it goes on: of these an account has one at a time. */
-  lineUp(link: Link, work: Work): void {
-    const line = this.#lines.get(link.account);
-    if (line === undefined) {
-      this.#lines.set(link.account, [work]);
+  /** The same, behind the other work of a `line`, which is empty at first. All of it has the turns of one. */
+  lineUp(link: Link, work: Work, line: Work[]): void {
+    if (line.push(work) === 1) {
+      this.#lines.set(work, line);
       this.addFor(link, work);
       return;
     }
-    line.push(work);
     this.#causes.set(work, link);
     this.#hold(link, work);
   }
 
-  hasLine(account: Account): boolean {
-    return this.#lines.has(account);
+  /** Some of its work waits. */
+  isBusy(account: Account): boolean {
+    return this.#waiting.has(account);
   }
 
   #hold(link: Link, work: Work): void {
@@ -101,11 +100,14 @@ export class Chores {
   }
 
   #moveUp(account: Account, done: Work): void {
-    const line = this.#lines.get(account);
-    if (line?.[0] !== done) return;
+    const line = this.#lines.get(done);
+    if (line === undefined) return;
+    this.#lines.delete(done);
     line.shift();
-    if (line[0] === undefined) this.#lines.delete(account);
-    else this.#putBy(account, line[0]);
+    const [next] = line;
+    if (next === undefined) return;
+    this.#lines.set(next, line);
+    this.#putBy(this.#causes.get(next)?.account ?? account, next);
   }
 
   /** Returns whether that was the last one. */

@@ -80,9 +80,9 @@ interface ChoreKeeper {
   add(account: Account, work: Work): boolean;
   /** What a link caused: nothing more is taken from it before the work is done. */
   addFor(link: Link, work: Work): void;
-  /** The same for work that takes much memory while it goes on: of these an account has one at a time. */
-  lineUp(link: Link, work: Work): void;
-  hasLine(account: Account): boolean;
+  /** The same, behind the other work of a `line`. */
+  lineUp(link: Link, work: Work, line: Work[]): void;
+  isBusy(account: Account): boolean;
   hasFor(link: Link): boolean;
 }
 

@@ -10,10 +10,10 @@ import type { LinkPermissions } from "../model/permissions.ts";
 import { WIRE_ERRORS } from "../protocol/errors.ts";
 import type { OutputHost } from "./host.ts";
 import { fail } from "./send.ts";
-import { LITTLE, type SubscriptionMemory } from "./subscription-memory.ts";
+import { LITTLE, type SubscriptionMemory, TIMES_FREE } from "./subscription-memory.ts";
 
 /** A link with its socket, and nothing that its peer said. Measured on V8 with 64-bit pointers. */
-const CONNECTION_BYTES = 5 * 1024;
+const CONNECTION_BYTES = 6 * 1024;
 
 function weigh(link: Link): WeighedLogin {
   const { permissions } = link;
@@ -52,7 +52,8 @@ export class LoginMemory {
   admit(link: Link, account: Account): WeighedLogin | null {
     const engine = this.#engine;
     const login = weigh(link);
-    const all = this.used + login.usual;
+    // As with subscriptions, no account takes all.
+    const all = this.used + login.usual + account.connectionBytes / TIMES_FREE;
     if ((all >= LITTLE || engine.options.maxConnectionMemory > 0) && all > this.limit) {
       engine.output.bounds.tell("max_connection_memory", account.name);
       fail(engine, link, WIRE_ERRORS.maxConnections.text, "Maximum Connections Exceeded");
@@ -69,6 +70,7 @@ export class LoginMemory {
     const { account } = link;
     const { usual, bytes, rules } = (link.weighedLogin = login);
     this.used += usual;
+    account.connectionBytes += usual;
     this.#subscriptions.count(account, bytes);
     if (rules === null) return;
     const links = account.weighedRules.get(rules) ?? 0;
@@ -95,6 +97,7 @@ export class LoginMemory {
     link.weighedLogin = null;
     const { usual, bytes, rules } = weighedLogin;
     this.used -= usual;
+    account.connectionBytes -= usual;
     this.#subscriptions.count(account, -bytes);
     if (rules === null) return;
     const links = (account.weighedRules.get(rules) ?? 1) - 1;

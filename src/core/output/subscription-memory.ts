@@ -14,7 +14,7 @@ import type { OutputHost } from "./host.ts";
 /** Measured on V8 with 64-bit pointers; `held-memory.test.ts` compares it with the heap. */
 const SUBSCRIPTION_BYTES = 640;
 /** A link and its account together may hold so many times what is free. */
-const TIMES_FREE = 8;
+export const TIMES_FREE = 8;
 /** For subscriptions, and again for connections, where their option is not set. */
 const HEAP_PART = 1 / 3;
 /** Every heap has room for so much: most servers never have to ask for its size. */

@@ -2,7 +2,7 @@
  * Cached results, requests that wait and work under way may keep a closed link for long. They count it as a link of fixed
  * size, so it must keep nothing whose size its peer chose.
  */
-import { shortened } from "../bytes/ascii.ts";
+import { detached } from "../bytes/ascii.ts";
 import type { Permissions } from "../contract/contract.ts";
 import type { Link } from "../model/link.ts";
 import { SubjectFilter } from "../model/permissions.ts";
@@ -10,6 +10,8 @@ import { SubjectFilter } from "../model/permissions.ts";
 const ALL_DENIED = { allow: null, deny: [">"] };
 const NO_RIGHTS: Permissions = { publish: ALL_DENIED, subscribe: ALL_DENIED, responses: null };
 const NOTHING_PASSES = new SubjectFilter({ allow: null, deny: [] }, true);
+/** A usual name stays whole. */
+const NAME_MOST = 128;
 
 /** Of a closed link; again when its subscriptions have been taken back, which are counted under its names. */
 export function lighten(link: Link): void {
@@ -34,4 +36,8 @@ export function forgetRules(link: Link): void {
   if (user !== null) link.user = { ...user, permissions: NO_RIGHTS };
   link.publishFilter &&= NOTHING_PASSES;
   if (leaf !== null) leaf.sendFilter = leaf.receiveFilter = NOTHING_PASSES;
+}
+
+function shortened(name: string): string {
+  return name.length > NAME_MOST ? detached(name.slice(0, NAME_MOST)) : name;
 }

@@ -15,7 +15,7 @@ import { FRAMES_AT_ONCE, type MatchResult } from "../model/match.ts";
 const STEP = 256;
 /** Each of these is a system call once the turn ends. */
 const LINKS_IN_STEP = 32;
-/** Messages that wait may hold this part of `max_subscription_memory`. Further ones are delivered at once. */
+/** Messages that wait may hold this part of `max_subscription_memory`, and their lists too. Further ones are delivered at once. */
 const WAITING_PART = 1 / 4;
 /** A message that waits, and its sender if that has closed. */
 const WAITING_BYTES = 4096;
@@ -72,23 +72,19 @@ function deliverInTurns(
   const { now, later } = receivers;
   let delivered = deliverEach(engine, source, m, now);
   const size = WAITING_BYTES + 2 * (m.frameEnd - m.subjectStart);
-  const all = waiting.bytes + waiting.addedBy(receivers, size);
-  if (chores.hasLine(source.account) && all > subscriptionMemory.limit * WAITING_PART)
-    return (
-      delivered +
-      deliverEach(
-        engine,
-        source,
-        m,
-        later.filter((sub) => takes(sub, m)),
-      )
-    );
+  const most = subscriptionMemory.limit * WAITING_PART;
+  if (chores.isBusy(source.account) && !waiting.hasRoom(receivers, size, most)) {
+    const taking = later.filter((sub) => takes(sub, m));
+    return delivered + deliverEach(engine, source, m, taking);
+  }
   if (later.some((sub) => takes(sub, m) && !sub.closed && (sub.link !== source || source.echo)))
     delivered += later.length;
   m.trace?.goOn();
   const copy = copyOf(m, engine);
   waiting.enter(receivers, size);
-  chores.lineUp(source, copies(engine, source, copy, receivers, size));
+  // A route speaks for other accounts too, and waits behind nobody.
+  const line = source.route === null ? receivers.line : [];
+  chores.lineUp(source, copies(engine, source, copy, receivers, size), line);
   return delivered;
 }
 

@@ -2,6 +2,7 @@
  * The receivers of messages that wait for their turns. Messages to the same receivers share one list. A list keeps its
  * subscriptions also once they have gone, so it weighs what they do.
  */
+import type { Work } from "../contract/work.ts";
 import { KIND_CLIENT } from "../model/kinds.ts";
 import type { Link, Subscription } from "../model/link.ts";
 
@@ -18,6 +19,8 @@ export class Receivers {
   readonly bytes: number;
   /** The messages that wait for them. */
   messages = 0;
+  /** They go one after the other: one that has begun holds more, and a flood gets no more turns than one message. */
+  readonly line: Work[] = [];
 
   constructor(key: object, subs: readonly Subscription[]) {
     this.key = key;
@@ -31,8 +34,8 @@ export class Receivers {
 }
 
 export class WaitingReceivers {
-  /** Of all lists, and of the messages. */
-  bytes = 0;
+  #listBytes = 0;
+  #messageBytes = 0;
   readonly #lists = new Map<object, Receivers>();
 
   /** `key` stands for `subs`, which never change. */
@@ -40,18 +43,27 @@ export class WaitingReceivers {
     return this.#lists.get(key) ?? new Receivers(key, subs());
   }
 
-  /** What one more message of this size would add. */
-  addedBy(list: Receivers, size: number): number {
-    return size + (list.messages === 0 ? list.bytes : 0);
+  get bytes(): number {
+    return this.#listBytes + this.#messageBytes;
+  }
+
+  /** Whether one more message of this size keeps the lists within `most` bytes, and the messages too. */
+  hasRoom(list: Receivers, size: number, most: number): boolean {
+    if (this.#messageBytes + size > most) return false;
+    return list.messages > 0 || this.#listBytes + list.bytes <= most;
   }
 
   enter(list: Receivers, size: number): void {
-    this.bytes += this.addedBy(list, size);
-    if (list.messages++ === 0) this.#lists.set(list.key, list);
+    this.#messageBytes += size;
+    if (list.messages++ > 0) return;
+    this.#lists.set(list.key, list);
+    this.#listBytes += list.bytes;
   }
 
   leave(list: Receivers, size: number): void {
-    if (--list.messages === 0) this.#lists.delete(list.key);
-    this.bytes -= this.addedBy(list, size);
+    this.#messageBytes -= size;
+    if (--list.messages > 0) return;
+    this.#lists.delete(list.key);
+    this.#listBytes -= list.bytes;
   }
 }

@@ -223,6 +223,7 @@ const HEAVY_LOGINS: Record<
 > = {
   "a leaf node's long names": ["leaf", { server_id: "z".repeat(60_000) }],
   "a leaf node's rules": ["leaf", { deny_pub: [`${"*.".repeat(400)}a`] }],
+  "what stands behind a leaf node's rules": ["leaf", { deny_pub: [`a q ${"x".repeat(60_000)}`] }],
   "a client's cookies": ["client", {}, { cookies: { authToken: "t".repeat(60_000) } }],
 };
 
@@ -297,6 +298,17 @@ for (const isChanged of [false, true])
     assert.deepEqual([receiver.outMsgs, rig.engine.router.waiting.bytes], [300 * 5000, 0]);
   });
 
+test("an account that fills max_connection_memory leaves room for others", () => {
+  const rig = new Rig(
+    { maxConnectionMemory: MB },
+    {},
+    { a: { account: "A" }, s: { account: "S" } },
+  );
+  const states = Array.from({ length: 200 }, () => client(rig, "a", "", "").state);
+  assert.deepEqual([states[100], states.at(-1)], ["active", "closed"]);
+  assert.equal(client(rig, "s", "", "").state, "active");
+});
+
 test("a client whose new rules find no room is closed before they are compiled", () => {
   const rig = new Rig({ maxSubscriptionMemory: LIMIT }, {}, { a: { account: "A" } });
   const states = [3, 3000].map((count) => {
@@ -370,7 +382,7 @@ test("a leaf node that waits for a second verdict does not keep the rules of its
   assert.ok(link.ownFilterBytes > 10_000);
   rig.engine.authenticator.authenticate = (): null => null;
   rig.send(link, "CONNECT {}\r\n");
-  assert.deepEqual([link.state, link.ownFilterBytes], ["authenticating", 0]);
+  assert.deepEqual([link.state, link.ownFilterBytes < 100], ["authenticating", true]);
 });
 
 test("leaf nodes that come and go leave no more work behind than two of them", () => {

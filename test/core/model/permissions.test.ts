@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { utf8ToLatin1 } from "../../../src/core/bytes/ascii.ts";
-import { SubjectFilter } from "../../../src/core/model/permissions.ts";
+import { PermissionsOfUsers, SubjectFilter } from "../../../src/core/model/permissions.ts";
 import { isTextSubset, textsCollide } from "../../../src/core/subject/subject.ts";
 import { looksOf, Random } from "../../../src/testing/index.ts";
 
@@ -29,4 +29,25 @@ test("entries that have nothing to do with it are not looked at", () => {
   const ask = (): boolean => filter.allowsAnnouncement(utf8ToLatin1("_INBOX.mine.*"));
   assert.equal(ask(), false);
   assert.ok(looksOf(ask) < 100);
+});
+
+test("only equal permissions share their filters", () => {
+  const users = new PermissionsOfUsers();
+  const of = (allow: string[] | null, deny: string[], other: string[] = []): object =>
+    users.of({
+      publish: { allow, deny },
+      subscribe: { allow: null, deny: other },
+      responses: null,
+    });
+  const all = [
+    of(null, ["ab"]),
+    of([], ["ab"]),
+    of(null, ["a", "b"]),
+    of(["a"], ["b"]),
+    of(["ab"], []),
+    of(null, ["a"], ["b"]),
+    of(null, ["ba"]),
+  ];
+  assert.equal(new Set(all).size, all.length);
+  assert.equal(of(["a"], ["b"]), all[3]);
 });

@@ -132,3 +132,26 @@ test("an account's long work waits for no more steps of another, however much wo
   while (!engine.output.chores.isEmpty) engine.advance(now);
   assert.ok(steps.busy > 400 * 78);
 });
+
+test("a flood of messages to thousands of receivers holds up neither one to others, nor a route", () => {
+  const mesh = new Mesh();
+  const [here, there] = [mesh.member("here"), mesh.member("there")];
+  const { engine } = here;
+  const [flooded, other] = ["flooded", "other"].map((subject) =>
+    here.client(Array.from({ length: 5000 }, (_, i) => `SUB ${subject} ${i}\r\n`).join("")),
+  ) as [Link, Link];
+  mesh.dial(here, there);
+  mesh.settle();
+  const route = [...engine.links.values()].find(
+    (link) => link.route?.isDedicated === false,
+  ) as Link;
+  const senders = Array.from({ length: 101 }, () => here.client(""));
+  const send = ({ id }: Link, text: string): void =>
+    engine.receive(id, Buffer.from(text), mesh.now);
+  for (const link of senders.slice(1)) send(link, "PUB flooded 0\r\n\r\n");
+  send(senders[0] as Link, "PUB other 0\r\n\r\n");
+  send(route, "RMSG $G flooded 0\r\n\r\n");
+  assert.ok(engine.output.chores.hasFor(route));
+  while (other.outMsgs < 5000 || engine.output.chores.hasFor(route)) engine.advance(mesh.now);
+  assert.ok(flooded.outMsgs < 5 * 5000, `${flooded.outMsgs} went first`);
+});

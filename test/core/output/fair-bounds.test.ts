@@ -10,6 +10,7 @@ import {
   utf8ToLatin1,
 } from "../../../src/core/index.ts";
 import { type Ageing, CacheBudget } from "../../../src/core/subject/cache-budget.ts";
+import { askerOf } from "../../../src/core/model/link.ts";
 import { TrackedReplies } from "../../../src/core/model/tracked-replies.ts";
 import { type Asker, Requesters } from "../../../src/core/model/requesters.ts";
 import { awaitedOf } from "../../../src/core/sharing/responses.ts";
@@ -306,6 +307,17 @@ test("thousands of small links of a heavy user give way before a lighter user do
     for (let i = 0; i < 100; i++) flood(`${link}.${i}`, from);
   }
   assert.ok(share.evictions > 0 && replies.get(utf8ToLatin1("honest.0")) !== undefined);
+});
+
+test("users whose long names differ only at the end have a share each", () => {
+  const names = ["a", "b"].map((end) => end.padStart(500, "u"));
+  const rig = new Rig({}, {}, Object.fromEntries(names.map((name) => [name, { account: "A" }])));
+  const users = [...names, ...names].map((user) => {
+    const link = rig.engine.open("client", PLACE, rig.now);
+    rig.send(link, `CONNECT {"user":"${user}"}\r\n`);
+    return askerOf(link).user;
+  });
+  assert.ok(new Set(users).size === 2 && users.every(({ length }) => length < 200));
 });
 
 /** Who floods for the Nth time, beside an honest requester that has reconnected. */
