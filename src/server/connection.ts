@@ -43,6 +43,10 @@ export class Connection implements WireHandler {
     return this.link === null ? 0 : roomFor(this.#hub.engine, this.link, unpacked);
   }
 
+  isIn(): boolean {
+    return this.link?.state === "active";
+  }
+
   tooLarge(): void {
     const { link } = this;
     if (link === null) return;

@@ -464,3 +464,30 @@ test("a silent client is dropped after the handshake timeout", async (t) => {
   await assert.rejects(listener.next(), { message: "i/o timeout", logged: false });
   await new Promise((resolve) => socket.once("close", resolve));
 });
+
+for (const how of ["resume", "destroy"] as const)
+  test(`frames that wait when the socket goes are not lost, and it is closed once: ${how}`, async (t) => {
+    const listener = await listen(t);
+    const client = new WebSocket(`ws://127.0.0.1:${listener.port}`, { perMessageDeflate: false });
+    t.after(() => client.terminate());
+    const opened = new Promise((resolve) => client.once("open", resolve));
+    const { wire, saw } = await listener.next();
+    await opened;
+    const record = saw.data.bind(saw);
+    const data = (chunk: Uint8Array): void => {
+      wire.pause();
+      record(chunk);
+    };
+    Object.assign(saw, { data, isIn: () => true });
+    wire.resume();
+    // Both in one read. The mask is zero.
+    wire.inner.received(
+      Buffer.from(["a", "b"].flatMap((one) => [0x82, 0x81, 0, 0, 0, 0, one.charCodeAt(0)])),
+    );
+    wire.inner.destroy();
+    await new Promise<void>((resolve) => wire.whenClosed(resolve));
+    assert.deepEqual([saw.text, saw.closes.length], ["a", 0]);
+    wire[how]();
+    await saw.until(({ closes }) => closes.length > 0);
+    assert.deepEqual([saw.text, saw.closes.length], [how === "resume" ? "ab" : "a", 1]);
+  });

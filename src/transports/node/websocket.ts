@@ -24,6 +24,7 @@ import {
 } from "./websocket-frames.ts";
 import { Unpacker, type Unpacking } from "./unpacker.ts";
 import type { Wire, WireHandler } from "../wire.ts";
+import { nextTick } from "../timers.ts";
 import { mayPack } from "./packing.ts";
 
 /** Up to here header and payload are copied together; beyond, two buffers in one system call are cheaper. */
@@ -69,6 +70,8 @@ export class WebSocketWire implements Wire, FrameSink, Unpacking {
   #pong: Uint8Array | null = null;
   /** A PING of the chunk at hand was answered: others wait for its end. */
   #hasAnswered = false;
+  /** Tells that the socket has gone, once the frames that were read of it are delivered. */
+  #tellClosed: (() => void) | null = null;
 
   /** Takes the place of the socket wire's handler, which it reports to from now on. */
   constructor(inner: SocketWire, options: WebSocketWireOptions) {
@@ -88,7 +91,7 @@ export class WebSocketWire implements Wire, FrameSink, Unpacking {
         if (queued > 0 || !this.#sendPong()) this.handler.drained(queued);
       },
       ended: () => this.#unpacker.afterRest(() => this.#ended()),
-      closed: (error) => this.handler.closed(this.#error ?? error),
+      closed: (error) => this.#closed(error),
     };
   }
 
@@ -169,11 +172,13 @@ export class WebSocketWire implements Wire, FrameSink, Unpacking {
     this.#farewell = null;
     this.#closing = true;
     this.inner.end(timeoutMs);
+    this.#dropRest();
   }
 
   destroy(): void {
     this.#closing = true;
     this.inner.destroy();
+    this.#dropRest();
   }
 
   whenClosed(then: () => void): void {
@@ -274,6 +279,21 @@ export class WebSocketWire implements Wire, FrameSink, Unpacking {
   }
 
   /** The peer sends no more: it gets what waits for it, and its Close frame back. */
+  #closed(error: Error | null): void {
+    const tell = (): void => {
+      if (this.#tellClosed === null) return;
+      this.#tellClosed = null;
+      this.handler.closed(this.#error ?? error);
+    };
+    this.#tellClosed = tell;
+    if (!this.#isOver && this.handler.isIn?.() === true) this.#unpacker.afterRest(tell);
+    else tell();
+  }
+
+  #dropRest(): void {
+    if (this.#tellClosed !== null) nextTick(this.#tellClosed);
+  }
+
   #ended(): void {
     if (this.handler.ended === undefined) this.end(CLOSE_FLUSH_MS);
     else this.handler.ended();
