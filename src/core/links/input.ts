@@ -45,7 +45,7 @@ export class Input {
   feed(link: Link, chunk: Uint8Array, owned: boolean): void {
     if (!isOpen(link)) return;
     link.lastByte = this.#engine.now;
-    const waits = this.isWaiting(link);
+    const waits = this.isWaiting(link) || this.#turns.putsBy(link);
     const taken = waits || link.state === "authenticating" ? 0 : this.#parse(link, chunk, owned);
     if (taken === chunk.length || !isOpen(link)) return;
     const rest = chunk.subarray(taken);

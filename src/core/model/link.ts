@@ -307,12 +307,8 @@ export class Link {
   /** What it keeps of all its CONNECTs and of its user, rules aside. */
   get loginBytes(): number {
     const { leaf, user } = this;
-    const own = heapBytes([
-      this.peer,
-      this.credentials,
-      this.label,
-      user && { ...user, permissions: null },
-    ]);
+    const made = heapBytes([this.label, user && { ...user, permissions: null }]);
+    const own = made + heapBytes([this.peer, this.credentials], true);
     if (leaf === null) return own;
     const { remoteId, remoteAccount, remoteName, remoteCluster, remoteDomain } = leaf;
     // A server's names stand in keys too.

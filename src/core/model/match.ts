@@ -79,6 +79,8 @@ export class MatchResult {
   /** The cached value of all its subjects about which no filter is asked. */
   readonly shared: Match;
   readonly weight: number;
+  /** Its subscriptions; a queue group counts as one. */
+  readonly count: number;
   /** The generation of a cache that counts it already. */
   countedBy: object | null = null;
 
@@ -99,6 +101,7 @@ export class MatchResult {
       RESULT_BYTES +
       GROUP_BYTES * (fans.length + queues.length) +
       PLACE_BYTES * (singles.length + leaves.length + sizes(fans) + sizes(queues));
+    this.count = singles.length + sizes(fans) + leaves.length + queues.length;
     this.isFiltered =
       leaves.some(isFiltered) ||
       queues.some((group) => group.remote && group.subs.some(isFiltered));

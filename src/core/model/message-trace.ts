@@ -14,6 +14,8 @@ export const TRACE_HOP = "Nats-Trace-Hop";
 /** In place of a destination: no server traces this message any more. No subject looks like this. */
 export const TRACE_DISABLED = "trace disabled";
 
+export const TRACE_STEP_BYTES = 100;
+
 /** Why a receiver did not get the message, or why nothing more will be heard from it. */
 export const TRACE_ERRORS = {
   noEcho: "Not delivered because of no echo",
@@ -90,7 +92,7 @@ export class MessageTrace {
   /** The message came from a hub. */
   readonly isOfHub: boolean;
   /** What the names of the links in its steps take. */
-  linkBytes = 0;
+  #linkBytes = 0;
   readonly #links = new Map<number, TracedLink>();
   /** Servers that the message was forwarded to. */
   hops = 0;
@@ -112,6 +114,14 @@ export class MessageTrace {
 
   get steps(): readonly TraceStep[] {
     return this.#steps;
+  }
+
+  /** What it takes in memory. Names and values of headers keep the whole block. */
+  get bytes(): number {
+    const { headers, headerSize } = this.request;
+    let things = this.#steps.length + this.#links.size + headers.size;
+    for (const { length } of headers.values()) things += length;
+    return things * TRACE_STEP_BYTES + headerSize + this.#linkBytes;
   }
 
   /** Some receivers get the message in later turns. Must be followed by `end`. */
@@ -154,7 +164,7 @@ export class MessageTrace {
     let known = this.#links.get(id);
     if (known === undefined) {
       this.#links.set(id, (known = { id, kind, name }));
-      this.linkBytes += name.length;
+      this.#linkBytes += name.length;
     }
     return known;
   }

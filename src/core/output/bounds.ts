@@ -15,7 +15,6 @@ const TOLD_EVERY: Millis = 600_000;
 /** Bounds that end a connection. */
 const CLOSINGS: Partial<Record<ClosedState, Bound>> = {
   "Maximum Account Connections Exceeded": "connections of the account",
-  "Maximum Connections Exceeded": "max_connections",
   "Maximum Control Line Exceeded": "max_control_line",
   "Maximum Message Payload Exceeded": "max_payload",
   "Slow Consumer (Pending Bytes)": "max_pending",
@@ -56,9 +55,6 @@ export class Bounds {
     const bound = CLOSINGS[reason];
     // What waited for a verdict was its input, which has a bound of its own.
     if (bound === "max_pending" && link.user === null && link.server?.registered !== true) return;
-    // The rate of TLS handshakes and the memory of connections have this close reason too.
-    const { output, options } = this.#engine;
-    if (bound === "max_connections" && output.counters.clients < options.maxConnections) return;
     // A leaf node that is one too many is not in its account yet.
     if (bound !== undefined) this.tell(bound, link.user?.account ?? link.account.name);
   }

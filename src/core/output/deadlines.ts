@@ -120,6 +120,8 @@ function pingTimer(engine: OutputHost, link: Link): void {
     }
     link.pingsOut = 0;
   }
+  // Its PONG is behind input that waits for a turn.
+  if (engine.output.turns.has(link)) link.pingsOut = 0;
   // A client's PINGs wait behind its backlog: as long as it takes that, it lives.
   if (link.paced === null && link.queued > 0 && engine.output.stalls.silence(link) < interval)
     link.pingsOut = 0;

@@ -37,7 +37,7 @@ export class HeldInput {
 
   /** A handshake is done: the link keeps the peer's certificates, its cookies, and other HTTP headers of this weight. */
   shookHands(link: Link, headerBytes = 0): void {
-    link.handshakeBytes = headerBytes + heapBytes([link.tls, link.cookies]);
+    link.handshakeBytes = headerBytes + heapBytes([link.tls, link.cookies], true);
     if (isOpen(link) && link.state !== "active") this.#weigh(link);
   }
 

@@ -1,9 +1,10 @@
 /**
  * Fair turns. Input whose work takes longer than a turn is put by, and its link is not read in the meantime; the others
- * have their turn first, and those that wait go on one after the other. What the work is does not matter.
+ * have their turn first, and those that wait go on one after the other, account by account. What the work is does not matter.
  *
  * Nothing is taken from a link that is `held`, until everybody who holds it has released it.
  */
+import type { Account } from "../model/account.ts";
 import type { Link } from "../model/link.ts";
 
 const NOTHING = new Uint8Array(0);
@@ -11,8 +12,11 @@ const NOTHING = new Uint8Array(0);
 const LINK_BYTES = 8 * 1024;
 
 export class Turns {
-  /** What they sent and is not taken yet, in memory of our own; who has waited longest comes first. */
+  /** What they sent and is not taken yet, in memory of our own. */
   readonly #rests = new Map<Link, Uint8Array>();
+  /** Who has waited longest comes first. Some may wait no more. */
+  readonly #order = new Map<Account, Set<Link>>();
+  readonly #slow = new Set<Account>();
   readonly #held = new Map<Link, Uint8Array>();
   readonly #holders = new Map<Link, Set<object>>();
   readonly #last = new Map<Link, number>();
@@ -26,6 +30,24 @@ export class Turns {
   has(link: Link): boolean {
     if (this.#rests.size + this.#held.size === 0) return false;
     return this.#rests.has(link) || this.#held.has(link);
+  }
+
+  /**
+   * One operation of this account was longer than a turn. Hundreds of its links may have such a one ready, so until its next
+   * turn their input waits unread.
+   */
+  slowDown(account: Account): void {
+    this.#slow.add(account);
+  }
+
+  /** Whether what it has just sent waits for a turn. A route speaks for other accounts too. */
+  putsBy(link: Link): boolean {
+    return (
+      this.#slow.size > 0 &&
+      link.route === null &&
+      link.state === "active" &&
+      this.#slow.has(link.account)
+    );
   }
 
   /** Something that it sent is not taken yet. */
@@ -54,6 +76,7 @@ export class Turns {
     link.parse.rests = false;
     // Also if nothing has come: it may not have been read since it was last its turn.
     this.#rests.set(link, rest);
+    this.#lineUp(link);
   }
 
   /** Makes room for the last turns of a link without a transport. False: all would hold more than `most` bytes. */
@@ -78,6 +101,7 @@ export class Turns {
   /** Puts by what is left of a chunk, behind what the link sent before. */
   add(link: Link, rest: Uint8Array, isOwned: boolean): void {
     const map = this.#held.has(link) ? this.#held : this.#rests;
+    if (!map.has(link)) this.#lineUp(link);
     const before = map.get(link) ?? NOTHING;
     if (before.length === 0) {
       map.set(link, isOwned ? rest : new Uint8Array(rest));
@@ -91,14 +115,27 @@ export class Turns {
 
   /** Whose turn it is, with what waits. */
   next(): [Link, Uint8Array] | null {
-    for (const turn of this.#rests) {
-      this.#rests.delete(turn[0]);
-      return turn;
+    for (const [account, links] of this.#order) {
+      this.#order.delete(account);
+      for (const link of links) {
+        links.delete(link);
+        const rest = this.#rests.get(link);
+        if (rest === undefined) continue;
+        this.#rests.delete(link);
+        this.#slow.delete(account);
+        if (links.size > 0) this.#order.set(account, links);
+        return [link, rest];
+      }
     }
     return null;
   }
 
+  #lineUp(link: Link): void {
+    this.#order.set(link.account, (this.#order.get(link.account) ?? new Set<Link>()).add(link));
+  }
+
   #forget(link: Link): void {
+    this.#order.get(link.account)?.delete(link);
     this.#rests.delete(link);
     this.#held.delete(link);
     this.#holders.delete(link);

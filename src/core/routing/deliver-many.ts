@@ -5,6 +5,7 @@
 import type { Work } from "../contract/work.ts";
 import { askerOf, type Link, type Subscription } from "../model/link.ts";
 import { Message } from "../model/message.ts";
+import { TRACE_STEP_BYTES } from "../model/message-trace.ts";
 import { flushInTurns } from "../output/flush.ts";
 import { deliverTraced } from "./deliver-traced.ts";
 import type { RoutingHost } from "./host.ts";
@@ -71,9 +72,13 @@ function deliverInTurns(
   const { waiting } = engine.router;
   const { now, later } = receivers;
   let delivered = deliverEach(engine, source, m, now);
-  const size = WAITING_BYTES + 2 * (m.frameEnd - m.subjectStart);
+  // An import and its receiver are a step each.
+  const steps = m.trace === null ? 0 : 2 * later.length;
+  const size = WAITING_BYTES + 2 * (m.frameEnd - m.subjectStart) + steps * TRACE_STEP_BYTES;
   const most = subscriptionMemory.limit * WAITING_PART;
-  if (chores.isBusy(source.account) && !waiting.hasRoom(receivers, size, most)) {
+  // One message always may wait, however many get it.
+  const isFirst = receivers.messages === 0 && !chores.isBusy(source.account);
+  if (!isFirst && !waiting.hasRoom(receivers, size, most)) {
     const taking = later.filter((sub) => takes(sub, m));
     return delivered + deliverEach(engine, source, m, taking);
   }
@@ -102,7 +107,7 @@ function* copies(
 ): Work {
   const links = new Set<Link>();
   const { dirtyLinks } = engine.output;
-  const { owed } = engine.router;
+  const { owed, waiting } = engine.router;
   let most = dirtyLinks.length + LINKS_IN_STEP;
   try {
     for (const [i, sub] of receivers.later.entries()) {
@@ -114,12 +119,12 @@ function* copies(
       most = dirtyLinks.length + LINKS_IN_STEP;
     }
   } finally {
-    engine.router.waiting.leave(receivers, size);
+    waiting.leave(receivers, size);
     sendOwed(owed, source, m);
     m.wire?.release();
     m.release();
+    if (m.trace !== null && waiting.ends(m.trace)) engine.observer.traced?.(m.trace);
   }
-  if (m.trace?.end() === true) engine.observer.traced?.(m.trace);
   // Turns are nobody's input: without this the source would not wait for slow receivers.
   if (engine.output.current === null) flushInTurns(engine, source, [...links]);
 }

@@ -5,7 +5,13 @@
  * Order of work: plain subscribers, then queue groups (one member each, local ones first), then leaf links,
  * each with at most one copy, whatever the number of subscriptions behind it.
  */
-import { type Fan, FRAMES_AT_ONCE, type Match, type QueueGroup } from "../model/match.ts";
+import {
+  type Fan,
+  FRAMES_AT_ONCE,
+  type Match,
+  type MatchResult,
+  type QueueGroup,
+} from "../model/match.ts";
 import type { RoutingHost } from "./host.ts";
 import { admits } from "../output/paced-pressure.ts";
 import type { Link, Subscription } from "../model/link.ts";
@@ -79,14 +85,20 @@ export function deliver(
   if (result.queues.length > 0) delivered += deliverToQueues(engine, source, m, match);
   else if (result.leaves.length > 0) delivered += deliverToLeaves(engine, source, m, match);
   m.subjectText = null;
-  if ((isWide || delivered > MANY) && source !== null) lookAtTurn(engine, source);
+  if ((isWide || delivered > MANY) && source !== null) lookAtTurn(engine, source, result);
   const { owed } = engine.router;
   return owed.length === 0 ? delivered : delivered + sendOwed(owed, source, m);
 }
 
 /** The parser looks after so many operations, of which this one may have cost as much as thousands. */
-function lookAtTurn({ world, now }: RoutingHost, { parse }: Link): void {
-  if (world.isTurnOver?.(now) === true) parse.rests = true;
+function lookAtTurn(
+  { world, now, output }: RoutingHost,
+  source: Link,
+  { count }: MatchResult,
+): void {
+  if (world.isTurnOver?.(now) !== true) return;
+  source.parse.rests = true;
+  if (count > FRAMES_AT_ONCE) output.turns.slowDown(source.account);
 }
 
 /** One encoded frame for all subscribers of a fan, or one each where that cannot be. */

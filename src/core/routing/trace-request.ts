@@ -91,7 +91,7 @@ export function acceptTraced(
   m.trace = decision;
   accept(link, m);
   m.trace = null;
-  if (decision.end()) engine.observer.traced?.(decision);
+  if (engine.router.waiting.ends(decision)) engine.observer.traced?.(decision);
 }
 
 /** A client's message is refused for its size; as much of its header as there is, up to `end`, may ask for a trace. */

@@ -4,6 +4,7 @@
  */
 import type { Work } from "../contract/work.ts";
 import { KIND_CLIENT } from "../model/kinds.ts";
+import type { MessageTrace } from "../model/message-trace.ts";
 import type { Link, Subscription } from "../model/link.ts";
 
 /** Who gets the message in the end, in this account or in one that imports it. */
@@ -36,6 +37,7 @@ export class Receivers {
 export class WaitingReceivers {
   #listBytes = 0;
   #messageBytes = 0;
+  readonly #traces = new Map<MessageTrace, number>();
   readonly #lists = new Map<object, Receivers>();
 
   /** `key` stands for `subs`, which never change. */
@@ -58,6 +60,16 @@ export class WaitingReceivers {
     if (list.messages++ > 0) return;
     this.#lists.set(list.key, list);
     this.#listBytes += list.bytes;
+  }
+
+  /** One delivery of a traced message is over. Returns whether the trace is complete; until it is, it counts as it is now. */
+  ends(trace: MessageTrace): boolean {
+    const isComplete = trace.end();
+    const bytes = isComplete ? 0 : trace.bytes;
+    this.#messageBytes += bytes - (this.#traces.get(trace) ?? 0);
+    if (isComplete) this.#traces.delete(trace);
+    else this.#traces.set(trace, bytes);
+    return isComplete;
   }
 
   leave(list: Receivers, size: number): void {

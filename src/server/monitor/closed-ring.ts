@@ -93,7 +93,7 @@ class ClosedOfAccount implements Ageing {
 }
 
 function weightOf(one: ConnectionSnapshot): number {
-  let weight = heapBytes({ ...one, subscriptions: null });
+  let weight = heapBytes({ ...one, subscriptions: null }, true);
   for (const { subject, queue, sid } of one.subscriptions) {
     weight += SUBSCRIPTION_BYTES + subject.length + queue.length + sid.length;
   }

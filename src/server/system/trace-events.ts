@@ -13,20 +13,11 @@ import { omit, sortedObject, type Json, type JsonObject } from "../../monitoring
 import type { SystemBus } from "./bus.ts";
 
 const ACCEPT_ENCODING = "Accept-Encoding";
-const STEP_BYTES = 100;
 
 export function publishTrace(bus: SystemBus, trace: MessageTrace): void {
   const { destination, headers } = trace.request;
   const accepted = headers.get(utf8ToLatin1(ACCEPT_ENCODING))?.[0] ?? "";
-  // Names and values keep the whole block in memory.
-  const things = [...headers.values()].reduce(
-    (sum, { length }) => sum + length,
-    trace.steps.length,
-  );
-  const waits = {
-    accepted,
-    bytes: things * STEP_BYTES + trace.request.headerSize + trace.linkBytes,
-  };
+  const waits = { accepted, bytes: trace.bytes };
   bus.publishEncoded(trace, destination, waits, () => traceJson(bus, trace));
 }
 

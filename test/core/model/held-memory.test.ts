@@ -249,10 +249,22 @@ const MEMBERS = ["name", "lang", "version", "auth_token", "jwt", "sig", "proxy_s
 
 /** Each is made again and again, by peers that stay. */
 const LOGINS: Record<string, (rig: Rig) => Link> = {
+  "clients that never send CONNECT": (rig) => {
+    rig.engine.authenticator = new TableAuthenticator({ "": { account: "$G" } }, true);
+    return rig.engine.open("client", PLACE, rig.now);
+  },
+  "rules that were made of wide text": (rig) => {
+    const link = rig.engine.open("leaf", PLACE, rig.now);
+    const rule = `{{account-hash(\\u2003)}} q ${"x".repeat(60_000)}`;
+    rig.send(link, `CONNECT {"user":"a","deny_pub":["${rule}"]}\r\n`);
+    assert.ok(link.state === "closed" || link.ownFilterBytes > 120_000);
+    return link;
+  },
   "usual ones": (rig) => client(rig, "a", "", ""),
-  "ones that are just not large": (rig) => client(rig, "a", `€${LONG}`, ""),
+  "ones that are just not large": (rig) =>
+    client(rig, "a", LONG, `CONNECT {"lang":"\\u20ac${LONG.slice(1000)}"}\r\n`),
   "many short CONNECTs in wide characters": (rig) =>
-    client(rig, "a", "", MEMBERS.map((key) => `CONNECT {"${key}":"€${LONG}"}\r\n`).join("")),
+    client(rig, "a", "", MEMBERS.map((key) => `CONNECT {"${key}":"\\u20ac${LONG}"}\r\n`).join("")),
   "thousands of short tags": (rig) => {
     admit(rig, () => ({ tags: tags(3000) }));
     return client(rig, "a", "", "");
@@ -273,7 +285,7 @@ for (const [what, login] of Object.entries(LOGINS))
     while (count < 2000 && login(rig).state === "active") count++;
     const grown = held() - before;
     assert.ok(count < 2000 && grown < 2 * LIMIT, `${count} hold ${(grown / MB).toFixed(1)} MB`);
-    assert.match(rig.log.join(), /"A" reached max_(connection|subscription)_memory/);
+    assert.match(rig.log.join(), /reached max_(connection|subscription)_memory/);
     for (const { id } of rig.engine.links.values()) rig.engine.closed(id, "Read Error", rig.now);
     const { loginMemory, subscriptionMemory } = rig.engine.output;
     assert.deepEqual([loginMemory.used, subscriptionMemory.used], [0, 0]);
@@ -297,6 +309,37 @@ for (const isChanged of [false, true])
     rig.takeTurns();
     assert.deepEqual([receiver.outMsgs, rig.engine.router.waiting.bytes], [300 * 5000, 0]);
   });
+
+test("traces that wait for thousands of receivers count with their steps", () => {
+  const rig = new Rig({ maxSubscriptionMemory: 8 * LIMIT, maxCacheSize: MB });
+  let traced = 0;
+  rig.engine.observer = { traced: (): void => void traced++ };
+  const subs = Array.from({ length: 9200 }, (_, i) => `SUB t ${i < 5000 ? `q${i} ` : ""}${i}\r\n`);
+  rig.client(subs.join(""));
+  const header = "NATS/1.0\r\nNats-Trace-Dest: d\r\nNats-Trace-Only: true\r\n\r\n";
+  const before = held();
+  for (let i = 0; i < 100; i++) {
+    const link = rig.engine.open("client", PLACE, rig.now);
+    const message = `HPUB t ${header.length} ${header.length}\r\n${header}\r\n`;
+    rig.send(link, `CONNECT {"headers":true}\r\n${message}`);
+  }
+  const grown = held() - before;
+  assert.ok(traced < 100 && grown < 2 * LIMIT, `${(grown / MB).toFixed(1)} MB are held`);
+  rig.takeTurns();
+  assert.deepEqual([traced, rig.engine.router.waiting.bytes], [100, 0]);
+});
+
+test("messages that wait behind those of another account have the same bound", () => {
+  const users = { a: { account: "A" }, s: { account: "S" } };
+  const rig = new Rig({ maxSubscriptionMemory: 4 * LIMIT }, {}, users);
+  const imports = [{ kind: "service", account: "S", subject: "t", to: "t", share: false }] as const;
+  defineAccounts(rig.engine, [emptySpec("S"), { ...emptySpec("A"), imports }]);
+  client(rig, "s", "", Array.from({ length: 4200 }, (_, i) => `SUB t ${i}\r\n`).join(""));
+  for (let i = 0; i < 20; i++) client(rig, "s", "", "PUB t 0\r\n\r\n");
+  for (let i = 0; i < 1200; i++) client(rig, "a", "", "PUB t 0\r\n\r\n");
+  const { bytes } = rig.engine.router.waiting;
+  assert.ok(bytes > LIMIT && bytes < LIMIT + 4200 * 660, `${bytes} bytes`);
+});
 
 test("an account that fills max_connection_memory leaves room for others", () => {
   const rig = new Rig(

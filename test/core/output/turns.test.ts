@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { defineAccounts, emptySpec, type Link, utf8ToLatin1 } from "../../../src/core/index.ts";
 import { turns } from "../../../src/server/node/world.ts";
-import { Rig } from "../rig.ts";
+import { PLACE, Rig } from "../rig.ts";
 
 const COUNT = 300;
 
@@ -363,3 +363,43 @@ for (const kind of ["client", "leaf"] as const)
     }
     assert.match(rig.log.join("\n"), /reached max_closing_pending/);
   });
+
+test("hundreds of links whose one message takes a turn do not take them all before another account", () => {
+  const rig = new Rig({}, {}, { a: { account: "A" }, b: { account: "B" } });
+  const client = (user: string, text = ""): Link => {
+    const link = rig.engine.open("client", PLACE, rig.now);
+    rig.send(link, `CONNECT {"verbose":false,"user":"${user}"}\r\n${text}`);
+    return link;
+  };
+  const groups = client(
+    "a",
+    Array.from({ length: 5000 }, (_, i) => `SUB t q${i} ${i}\r\n`).join(""),
+  );
+  const senders = Array.from({ length: 100 }, () => client("a"));
+  const other = client("b", "SUB b 1\r\n");
+  const { engine, now } = rig;
+  engine.world.isTurnOver = (): boolean => true;
+  for (const { id } of senders) engine.receive(id, Buffer.from("PUB t 0\r\n\r\n"), now);
+  assert.equal(groups.outMsgs, 5000, "one is taken in a round of the event loop");
+  engine.receive(
+    other.id,
+    Buffer.from(`${many((i) => `SUB x.${i} x${i}\r\n`)}PUB b 0\r\n\r\n`),
+    now,
+  );
+  assert.ok(engine.output.turns.has(other));
+  while (other.outMsgs === 0) engine.advance(now);
+  assert.ok(groups.outMsgs < 50 * 5000, `${groups.outMsgs} went first`);
+  rig.takeTurns();
+  assert.equal(groups.outMsgs, 100 * 5000);
+});
+
+test("a client whose input waits is not stale", () => {
+  const rig = new Rig({ pingInterval: 1000 });
+  const link = rig.client();
+  rig.engine.output.turns.hold(link, rig);
+  for (let i = 0; i < 20; i++) rig.engine.advance((rig.now += 1000));
+  assert.equal(link.state, "active");
+  rig.engine.output.turns.release(link, rig);
+  for (let i = 0; i < 20; i++) rig.engine.advance((rig.now += 1000));
+  assert.equal(link.closedReason, "Stale Connection");
+});

@@ -67,11 +67,17 @@ export class ClientProtocol extends BaseProtocol implements Protocol {
     const occasion = { tlsOptional, addressPending, first: true, ldm: false };
     this.#sendInfo(link, this.#greetings, occasion);
     if (options.maxConnections < 0 || engine.output.counters.clients > options.maxConnections) {
+      engine.output.bounds.tell("max_connections", link.account.name);
       refuse(engine, link, "maxConnections");
       return;
     }
-    if (!required) link.enter("accept");
-    else {
+    if (!required) {
+      // It is in, and need never send CONNECT.
+      const login = engine.output.loginMemory.admit(link, link.account);
+      if (login === null) return;
+      engine.output.loginMemory.count(link, login);
+      link.enter("accept");
+    } else {
       const websocket = link.connectionType === "WEBSOCKET" ? options.websocket : null;
       link.authAt = engine.now + (websocket?.authTimeout ?? options.authTimeout);
     }
