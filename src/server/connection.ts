@@ -4,6 +4,7 @@
  */
 import {
   Registry,
+  hasRoomForLast,
   roomFor,
   type ClosedState,
   type CompressionMode,
@@ -43,8 +44,8 @@ export class Connection implements WireHandler {
     return this.link === null ? 0 : roomFor(this.#hub.engine, this.link, unpacked);
   }
 
-  isIn(): boolean {
-    return this.link?.state === "active";
+  mayKeep(bytes: number): boolean {
+    return this.link?.state === "active" && hasRoomForLast(this.#hub.engine, this.link, bytes);
   }
 
   tooLarge(): void {

@@ -46,8 +46,8 @@ export interface WireHandler {
   room?(unpacked: number): number;
   /** A block or message was refused for its size; the wire closes. */
   tooLarge?(): void;
-  /** The peer has logged in: what was read of it is delivered before `closed`, also if that takes turns. */
-  isIn?(): boolean;
+  /** The socket has gone: whether so many bytes that were read of it may wait for their turns, and `closed` behind them. */
+  mayKeep?(bytes: number): boolean;
   /**
    * `queued` bytes are held here: a write was taken late, or the wire answered its peer by itself. Called at least when
    * it reaches 0.

@@ -465,7 +465,7 @@ test("a silent client is dropped after the handshake timeout", async (t) => {
   await new Promise((resolve) => socket.once("close", resolve));
 });
 
-for (const how of ["resume", "destroy"] as const)
+for (const how of ["resume", "destroy", "no room"] as const)
   test(`frames that wait when the socket goes are not lost, and it is closed once: ${how}`, async (t) => {
     const listener = await listen(t);
     const client = new WebSocket(`ws://127.0.0.1:${listener.port}`, { perMessageDeflate: false });
@@ -478,7 +478,7 @@ for (const how of ["resume", "destroy"] as const)
       wire.pause();
       record(chunk);
     };
-    Object.assign(saw, { data, isIn: () => true });
+    Object.assign(saw, { data, mayKeep: (bytes: number) => how !== "no room" && bytes > 0 });
     wire.resume();
     // Both in one read. The mask is zero.
     wire.inner.received(
@@ -486,8 +486,8 @@ for (const how of ["resume", "destroy"] as const)
     );
     wire.inner.destroy();
     await new Promise<void>((resolve) => wire.whenClosed(resolve));
-    assert.deepEqual([saw.text, saw.closes.length], ["a", 0]);
-    wire[how]();
+    assert.deepEqual([saw.text, saw.closes.length], ["a", how === "no room" ? 1 : 0]);
+    if (how !== "no room") wire[how]();
     await saw.until(({ closes }) => closes.length > 0);
     assert.deepEqual([saw.text, saw.closes.length], [how === "resume" ? "ab" : "a", 1]);
   });

@@ -79,7 +79,7 @@ export class MatchResult {
   /** The cached value of all its subjects about which no filter is asked. */
   readonly shared: Match;
   readonly weight: number;
-  /** Its subscriptions; a queue group counts as one. */
+  /** The subscriptions that a message may have to look at. */
   readonly count: number;
   /** The generation of a cache that counts it already. */
   countedBy: object | null = null;
@@ -97,11 +97,9 @@ export class MatchResult {
     this.leafBatch = leafBatch;
     this.queues = queues;
     this.shared = new Match(this, null);
+    this.count = singles.length + leaves.length + sizes(fans) + sizes(queues);
     this.weight =
-      RESULT_BYTES +
-      GROUP_BYTES * (fans.length + queues.length) +
-      PLACE_BYTES * (singles.length + leaves.length + sizes(fans) + sizes(queues));
-    this.count = singles.length + sizes(fans) + leaves.length + queues.length;
+      RESULT_BYTES + GROUP_BYTES * (fans.length + queues.length) + PLACE_BYTES * this.count;
     this.isFiltered =
       leaves.some(isFiltered) ||
       queues.some((group) => group.remote && group.subs.some(isFiltered));

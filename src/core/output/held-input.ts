@@ -38,7 +38,11 @@ export class HeldInput {
   /** A handshake is done: the link keeps the peer's certificates, its cookies, and other HTTP headers of this weight. */
   shookHands(link: Link, headerBytes = 0): void {
     link.handshakeBytes = headerBytes + heapBytes([link.tls, link.cookies], true);
-    if (isOpen(link) && link.state !== "active") this.#weigh(link);
+    if (!isOpen(link)) return;
+    if (link.state !== "active") this.#weigh(link);
+    // Where nobody has to log in, it was in before its handshake.
+    else if (link.weighedLogin !== null && link.handshakeBytes > USUAL_LOGIN / 4)
+      this.#host.output.loginMemory.enter(link);
   }
 
   /** Long logins may take half of the room; beyond, the longest goes. */

@@ -97,6 +97,7 @@ interface SubscriptionScale {
 interface LoginScale {
   admit(link: Link, account: Account): WeighedLogin | null;
   count(link: Link, login: WeighedLogin): void;
+  enter(link: Link): boolean;
   changed(link: Link): boolean;
   forget(link: Link): void;
 }

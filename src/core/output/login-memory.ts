@@ -65,6 +65,14 @@ export class LoginMemory {
     return null;
   }
 
+  /** Admits and counts a link in the account that it is in. False: it was closed. */
+  enter(link: Link): boolean {
+    this.forget(link);
+    const login = this.admit(link, link.account);
+    if (login !== null) this.count(link, login);
+    return login !== null;
+  }
+
   /** It counts for as long as the link is in its account. */
   count(link: Link, login: WeighedLogin): void {
     const { account } = link;

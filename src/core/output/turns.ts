@@ -11,12 +11,19 @@ const NOTHING = new Uint8Array(0);
 /** What a link whose transport is gone counts for besides its input. No socket bounds their number. */
 const LINK_BYTES = 8 * 1024;
 
+/** Who takes turns with others. A route is one by itself: it speaks for many accounts. */
+type Party = Account | Link;
+
+function partyOf(link: Link): Party {
+  return link.route === null ? link.account : link;
+}
+
 export class Turns {
   /** What they sent and is not taken yet, in memory of our own. */
   readonly #rests = new Map<Link, Uint8Array>();
   /** Who has waited longest comes first. Some may wait no more. */
-  readonly #order = new Map<Account, Set<Link>>();
-  readonly #slow = new Set<Account>();
+  readonly #order = new Map<Party, Set<Link>>();
+  readonly #slow = new Set<Party>();
   readonly #held = new Map<Link, Uint8Array>();
   readonly #holders = new Map<Link, Set<object>>();
   readonly #last = new Map<Link, number>();
@@ -33,21 +40,16 @@ export class Turns {
   }
 
   /**
-   * One operation of this account was longer than a turn. Hundreds of its links may have such a one ready, so until its next
-   * turn their input waits unread.
+   * One operation of this link was long. Hundreds of its account may have such a one ready, so until the account's next turn
+   * their input waits unread.
    */
-  slowDown(account: Account): void {
-    this.#slow.add(account);
+  slowDown(link: Link): void {
+    if (link.route === null) this.#slow.add(link.account);
   }
 
-  /** Whether what it has just sent waits for a turn. A route speaks for other accounts too. */
+  /** Whether what it has just sent waits for a turn. */
   putsBy(link: Link): boolean {
-    return (
-      this.#slow.size > 0 &&
-      link.route === null &&
-      link.state === "active" &&
-      this.#slow.has(link.account)
-    );
+    return this.#slow.size > 0 && link.state === "active" && this.#slow.has(partyOf(link));
   }
 
   /** Something that it sent is not taken yet. */
@@ -80,10 +82,10 @@ export class Turns {
   }
 
   /** Makes room for the last turns of a link without a transport. False: all would hold more than `most` bytes. */
-  keepLast(link: Link, most: number): boolean {
+  keepLast(link: Link, packed: number, most: number): boolean {
     if (this.#last.has(link)) return true;
     const rest = this.#rests.get(link) ?? this.#held.get(link) ?? NOTHING;
-    const bytes = LINK_BYTES + rest.buffer.byteLength;
+    const bytes = LINK_BYTES + packed + rest.buffer.byteLength;
     if (this.#lastBytes + bytes > most) return false;
     this.#last.set(link, bytes);
     this.#lastBytes += bytes;
@@ -115,15 +117,15 @@ export class Turns {
 
   /** Whose turn it is, with what waits. */
   next(): [Link, Uint8Array] | null {
-    for (const [account, links] of this.#order) {
-      this.#order.delete(account);
+    for (const [party, links] of this.#order) {
+      this.#order.delete(party);
       for (const link of links) {
         links.delete(link);
         const rest = this.#rests.get(link);
         if (rest === undefined) continue;
         this.#rests.delete(link);
-        this.#slow.delete(account);
-        if (links.size > 0) this.#order.set(account, links);
+        this.#slow.delete(party);
+        if (links.size > 0) this.#order.set(party, links);
         return [link, rest];
       }
     }
@@ -131,11 +133,12 @@ export class Turns {
   }
 
   #lineUp(link: Link): void {
-    this.#order.set(link.account, (this.#order.get(link.account) ?? new Set<Link>()).add(link));
+    const party = partyOf(link);
+    this.#order.set(party, (this.#order.get(party) ?? new Set<Link>()).add(link));
   }
 
   #forget(link: Link): void {
-    this.#order.get(link.account)?.delete(link);
+    this.#order.get(partyOf(link))?.delete(link);
     this.#rests.delete(link);
     this.#held.delete(link);
     this.#holders.delete(link);

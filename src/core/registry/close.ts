@@ -82,8 +82,12 @@ export function isUnfinished({ output }: RegistryHost, link: Link): boolean {
 
 /** Whether a link that loses its transport needs last turns, and there is room for what it holds until then. */
 export function getsLastTurns(engine: RegistryHost, link: Link): boolean {
-  if (!isUnfinished(engine, link)) return false;
-  if (engine.output.turns.keepLast(link, engine.options.maxClosingPending)) return true;
+  return isUnfinished(engine, link) && hasRoomForLast(engine, link, 0);
+}
+
+/** Counts what waits of a link without a transport, and `packed` bytes that its driver still holds, until it closes. */
+export function hasRoomForLast(engine: RegistryHost, link: Link, packed: number): boolean {
+  if (engine.output.turns.keepLast(link, packed, engine.options.maxClosingPending)) return true;
   engine.output.bounds.tell("max_closing_pending", link.account.name);
   return false;
 }

@@ -15,6 +15,8 @@ export function bind(engine: OutputHost, link: Link, account: Account): void {
   const { leaf } = link;
   if (leaf !== null) leaf.peerKey = `${leaf.remoteId} ${leaf.remoteAccount}`;
   countPeer(link, 1);
+  // What came along with its CONNECT is input of this account.
+  if (engine.output.current === link && engine.output.turns.putsBy(link)) link.parse.rests = true;
 }
 
 function countPeer({ account: { leafPeers }, leaf }: Link, more: number): void {

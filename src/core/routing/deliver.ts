@@ -57,6 +57,8 @@ const RANGES_MAX = 64;
 
 /** So many receivers of one message are worth a look at the clock, also if none may have it. */
 const MANY = 256;
+/** So many take about a millisecond. */
+const VERY_MANY = 16_384;
 /** Among so many names of queue groups each is looked for one by one. */
 const FEW_NAMES = 16;
 
@@ -85,7 +87,8 @@ export function deliver(
   if (result.queues.length > 0) delivered += deliverToQueues(engine, source, m, match);
   else if (result.leaves.length > 0) delivered += deliverToLeaves(engine, source, m, match);
   m.subjectText = null;
-  if ((isWide || delivered > MANY) && source !== null) lookAtTurn(engine, source, result);
+  if ((isWide || delivered > MANY || result.count > VERY_MANY) && source !== null)
+    lookAtTurn(engine, source, result);
   const { owed } = engine.router;
   return owed.length === 0 ? delivered : delivered + sendOwed(owed, source, m);
 }
@@ -96,9 +99,11 @@ function lookAtTurn(
   source: Link,
   { count }: MatchResult,
 ): void {
-  if (world.isTurnOver?.(now) !== true) return;
-  source.parse.rests = true;
-  if (count > FRAMES_AT_ONCE) output.turns.slowDown(source.account);
+  const isOver = world.isTurnOver?.(now) === true;
+  if (isOver) source.parse.rests = true;
+  // Its link waits where most copies are made later.
+  const isLong = isOver ? count > FRAMES_AT_ONCE : count > VERY_MANY && !output.turns.has(source);
+  if (isLong) output.turns.slowDown(source);
 }
 
 /** One encoded frame for all subscribers of a fan, or one each where that cannot be. */

@@ -35,7 +35,6 @@ const FLUSH_AFTER_EOF_MS = 2000;
 const yielding: OwnedSocket[] = [];
 const readBuffer = new Uint8Array(READ_BUFFER_BYTES);
 const NOTHING = new Uint8Array(0);
-const NO_CHUNKS: readonly Uint8Array[] = [];
 const SMALL_WRITE = 16 * 1024;
 const WIRE = Symbol("wire");
 /** Set on sockets that read into the shared buffer. */
@@ -67,8 +66,8 @@ export class SocketWire implements Wire, SendQueue {
   #queued = 0;
   #paused = true;
   #early: Uint8Array | null = null;
-  /** What had come and was not read when a write failed. */
-  #last: readonly Uint8Array[] = NO_CHUNKS;
+  /** What had come and was not read when a write failed: one read of it, as strangers can make many writes fail at once. */
+  #last: Uint8Array | null = null;
   #error: Error | null = null;
   #writer: S2Writer | null = null;
   #reader: S2Reader | null = null;
@@ -365,7 +364,8 @@ export class SocketWire implements Wire, SendQueue {
 
   /** @internal Node closes the socket now. A peer that said its last and left does not lose it to our late write. */
   writeFailed(): void {
-    if (this.#state === "open") this.#last = unread(this.descriptor, READ_BUFFER_BYTES);
+    if (this.#state === "open")
+      this.#last = unread(this.descriptor, Buffer.allocUnsafeSlow(READ_BUFFER_BYTES));
   }
 
   /** @internal */
@@ -383,7 +383,7 @@ export class SocketWire implements Wire, SendQueue {
     if (socket !== this.#socket) return;
     if (this.#destroyer !== null) clearTimeout(this.#destroyer);
     this.#isGone = true;
-    for (const chunk of this.#last) this.received(chunk);
+    if (this.#last !== null) this.received(this.#last);
     this.#close();
   }
 
@@ -402,7 +402,7 @@ export class SocketWire implements Wire, SendQueue {
     if (this.#state === "closed") return;
     this.#enter("close");
     this.#early = null;
-    this.#last = NO_CHUNKS;
+    this.#last = null;
     this.handler.closed(this.#error);
     this.#afterClose?.();
   }

@@ -1,9 +1,6 @@
 /** Node's internal handle of a socket, which is not in its types: whatever is asked of one is checked first. */
 import { readSync } from "node:fs";
 
-/** More than kernels keep for one socket by default. */
-const UNREAD_MOST = 8 * 1024 * 1024;
-
 /** The part of node's internal TCP handle that moving it needs. */
 export interface TcpHandle {
   useUserBuffer(buffer: Uint8Array): void;
@@ -29,18 +26,12 @@ export function memberOf(handle: unknown, name: string): unknown {
   return typeof handle === "object" && handle !== null ? Reflect.get(handle, name) : undefined;
 }
 
-/** What the kernel still has of a socket that was reset, in chunks of `size` bytes at most. Linux keeps it; others may not. */
-export function unread(descriptor: number, size: number): Uint8Array[] {
-  const chunks: Uint8Array[] = [];
-  const buffer = Buffer.allocUnsafeSlow(size);
+/** One more read of a socket that was reset; null if there is nothing. Linux keeps what had come, others may not. */
+export function unread(descriptor: number, buffer: Uint8Array): Uint8Array | null {
   try {
-    while (chunks.length * size < UNREAD_MOST) {
-      const length = readSync(descriptor, buffer);
-      if (length === 0) break;
-      chunks.push(new Uint8Array(buffer.subarray(0, length)));
-    }
+    const length = readSync(descriptor, buffer);
+    return length === 0 ? null : new Uint8Array(buffer.subarray(0, length));
   } catch {
-    // Nothing more has come, or the system has no descriptors.
+    return null;
   }
-  return chunks;
 }

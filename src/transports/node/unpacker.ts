@@ -37,6 +37,11 @@ export class Unpacker {
     return this.#rest !== null;
   }
 
+  /** The memory of what waits. */
+  get held(): number {
+    return this.#rest?.buffer.byteLength ?? 0;
+  }
+
   /** What the next block or frame may unpack to; 0: it must wait. */
   room(): number {
     return this.#left > 0 ? this.#host.readerRoom(this.#unpacked) : 0;

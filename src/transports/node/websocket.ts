@@ -286,7 +286,9 @@ export class WebSocketWire implements Wire, FrameSink, Unpacking {
       this.handler.closed(this.#error ?? error);
     };
     this.#tellClosed = tell;
-    if (!this.#isOver && this.handler.isIn?.() === true) this.#unpacker.afterRest(tell);
+    const { held } = this.#unpacker;
+    if (held > 0 && !this.#isOver && this.handler.mayKeep?.(held) === true)
+      this.#unpacker.afterRest(tell);
     else tell();
   }
 

@@ -253,6 +253,21 @@ const LOGINS: Record<string, (rig: Rig) => Link> = {
     rig.engine.authenticator = new TableAuthenticator({ "": { account: "$G" } }, true);
     return rig.engine.open("client", PLACE, rig.now);
   },
+  "certificates of clients that never send CONNECT": (rig) => {
+    rig.engine.authenticator = new TableAuthenticator({ "": { account: "$G" } }, true);
+    const link = rig.engine.open("client", PLACE, rig.now);
+    const names = {
+      subject: "",
+      emails: [],
+      dnsNames: [],
+      uris: [],
+      spkiSha256: "",
+      certSha256: "",
+    };
+    const peerCertificates = [{ ...names, pem: Buffer.alloc(90_000, "c").toString() }];
+    rig.engine.tlsEstablished(link.id, { version: "1.3", cipher: "", peerCertificates }, rig.now);
+    return link;
+  },
   "rules that were made of wide text": (rig) => {
     const link = rig.engine.open("leaf", PLACE, rig.now);
     const rule = `{{account-hash(\\u2003)}} q ${"x".repeat(60_000)}`;

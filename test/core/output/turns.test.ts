@@ -3,6 +3,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { defineAccounts, emptySpec, type Link, utf8ToLatin1 } from "../../../src/core/index.ts";
 import { turns } from "../../../src/server/node/world.ts";
+import { TableAuthenticator } from "../../../src/testing/fixtures.ts";
+import { Mesh } from "../links/route/mesh.ts";
 import { PLACE, Rig } from "../rig.ts";
 
 const COUNT = 300;
@@ -391,6 +393,34 @@ test("hundreds of links whose one message takes a turn do not take them all befo
   assert.ok(groups.outMsgs < 50 * 5000, `${groups.outMsgs} went first`);
   rig.takeTurns();
   assert.equal(groups.outMsgs, 100 * 5000);
+});
+
+test("nor do logins that bring a message to one very large queue group along", () => {
+  const rig = new Rig();
+  const group = rig.client(Array.from({ length: 20_000 }, (_, i) => `SUB t q ${i}\r\n`).join(""));
+  const { engine, now } = rig;
+  engine.authenticator = new TableAuthenticator({ a: { account: "$G" } });
+  for (let i = 0; i < 100; i++) {
+    const { id } = engine.open("client", PLACE, now);
+    engine.receive(id, Buffer.from('CONNECT {"user":"a"}\r\nPUB t 0\r\n\r\n'), now);
+  }
+  assert.equal(group.outMsgs, 1);
+  rig.takeTurns();
+  assert.equal(group.outMsgs, 100);
+});
+
+test("a route does not wait behind the links of the account that it last spoke of", () => {
+  const mesh = new Mesh();
+  const [here, there] = [mesh.member("here"), mesh.member("there")];
+  mesh.dial(here, there);
+  mesh.settle();
+  const { links, output, global } = here.engine;
+  const route = [...links.values()].find((link) => link.route?.isDedicated === false) as Link;
+  route.account = global;
+  for (const link of [...Array.from({ length: 20 }, () => here.client("")), route])
+    output.turns.add(link, Buffer.from("PING\r\n"), true);
+  output.turns.next();
+  assert.equal(output.turns.next()?.[0], route);
 });
 
 test("a client whose input waits is not stale", () => {

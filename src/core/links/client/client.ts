@@ -73,9 +73,7 @@ export class ClientProtocol extends BaseProtocol implements Protocol {
     }
     if (!required) {
       // It is in, and need never send CONNECT.
-      const login = engine.output.loginMemory.admit(link, link.account);
-      if (login === null) return;
-      engine.output.loginMemory.count(link, login);
+      if (!engine.output.loginMemory.enter(link)) return;
       link.enter("accept");
     } else {
       const websocket = link.connectionType === "WEBSOCKET" ? options.websocket : null;

@@ -58,9 +58,7 @@ export class ClientLogin {
       refuse(engine, link, "maxAccountConnections");
       return;
     }
-    const login = engine.output.loginMemory.admit(link, account);
-    if (login === null) return;
-    engine.output.loginMemory.count(link, login);
+    if (!engine.output.loginMemory.enter(link)) return;
     if (link.protocol !== 0 && link.protocol !== 1) {
       refuse(engine, link, "invalidClientProtocol");
       return;
