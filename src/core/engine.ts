@@ -38,7 +38,14 @@ import { refuse, sendUtf8 } from "./output/send.ts";
 import { mayLog } from "./output/violations.ts";
 import type { WireErrorName } from "./protocol/errors.ts";
 import { Accounts, GLOBAL } from "./registry/accounts.ts";
-import { closeLink, closeOnceSent, cutOff, getsLastTurns, isUnfinished } from "./registry/close.ts";
+import {
+  closeLink,
+  closeOnceSent,
+  cutOff,
+  getsLastTurns,
+  hasRoomForLast,
+  isUnfinished,
+} from "./registry/close.ts";
 import { InternalLinks } from "./registry/internal-links.ts";
 import { applyLimits, endOverfull } from "./registry/link-limits.ts";
 import { labelOf, type LinkPlace, originOf } from "./registry/place.ts";
@@ -144,10 +151,30 @@ export class Engine implements LinksHost {
     const link = this.links.get(id);
     if (link === undefined) return;
     this.now = now;
+    link.hasPacked = false;
     link.gone ??= link.hasEnded || link.endsLater ? "Client Closed" : reason;
     if (getsLastTurns(this, link)) cutOff(this, link);
     else this.close(link, link.gone);
     this.flush();
+  }
+
+  /**
+   * The same where the driver still holds `packed` bytes of its input. True: there is room for them, and the driver delivers them
+   * as it is asked to, and `closed` behind them.
+   */
+  closing(id: LinkId, reason: ClosedState, packed: number, now: Millis): boolean {
+    const link = this.links.get(id);
+    // One message at a time is inflated.
+    const inflated = link?.deflate === true ? Math.max(0, link.maxPayload) : 0;
+    if (link?.state !== "active" || !hasRoomForLast(this, link, packed + inflated)) return false;
+    this.now = now;
+    link.gone ??= reason;
+    link.hasPacked = true;
+    cutOff(this, link);
+    // Its driver is asked in its turn.
+    this.output.turns.add(link, new Uint8Array(0), true);
+    this.flush();
+    return true;
   }
 
   /** The peer sends no more. It gets what waits for it, in the time that a live one has, and then the link closes. */
@@ -195,7 +222,8 @@ export class Engine implements LinksHost {
     const [link, rest] = turn;
     if (rest.length > 0) this.#take(link, rest, true);
     if (!isOpen(link) || this.#input.isWaiting(link)) return;
-    if (link.gone !== null) this.closed(link.id, link.gone, now);
+    if (link.hasPacked) this.outlet.resume(link.id);
+    else if (link.gone !== null) this.closed(link.id, link.gone, now);
     else if (link.endsLater) this.ended(link.id, now);
     // Also in the middle of a handshake; a verdict lets its link go on itself.
     else if (link.state !== "authenticating" && !link.stalled) this.outlet.resume(link.id);

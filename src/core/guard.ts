@@ -14,6 +14,7 @@ export const DRIVER_CALLS = [
   "receive",
   "drained",
   "closed",
+  "closing",
   "ended",
   "tlsEstablished",
   "advance",

@@ -10,7 +10,6 @@ export { atOnce, each, finish, gather, some, sorted, type Work } from "./contrac
 export { Engine } from "./engine.ts";
 export type { EngineObserver } from "./model/observer.ts";
 export { networkOf } from "./bytes/network.ts";
-export { hasRoomForLast } from "./registry/close.ts";
 export { heapBytes } from "./model/heap-bytes.ts";
 export { shownUser, type Cookies } from "./model/credentials.ts";
 export { readdress, type LinkPlace } from "./registry/place.ts";

@@ -4,7 +4,6 @@
  */
 import {
   Registry,
-  hasRoomForLast,
   roomFor,
   type ClosedState,
   type CompressionMode,
@@ -44,8 +43,8 @@ export class Connection implements WireHandler {
     return this.link === null ? 0 : roomFor(this.#hub.engine, this.link, unpacked);
   }
 
-  mayKeep(bytes: number): boolean {
-    return this.link?.state === "active" && hasRoomForLast(this.#hub.engine, this.link, bytes);
+  mayKeep(bytes: number, error: Error | null): boolean {
+    return this.link !== null && this.#hub.going(this.link.id, error, bytes);
   }
 
   tooLarge(): void {
@@ -71,6 +70,10 @@ export class Connection implements WireHandler {
     if (link !== null) this.#hub.gone(link.id, error);
     this.onGone?.(error);
   }
+}
+
+function reasonOf(error: Error | null): ClosedState {
+  return error === null ? "Client Closed" : "Read Error";
 }
 
 /** All connections of a server by link, as the engine's outlet. */
@@ -125,9 +128,15 @@ export class ConnectionHub implements Outlet {
     this.afterCall();
   }
 
+  going(id: LinkId, error: Error | null, packed: number): boolean {
+    const isKept = this.engine.closing(id, reasonOf(error), packed, now());
+    this.afterCall();
+    return isKept;
+  }
+
   gone(id: LinkId, error: Error | null): void {
     this.#connections.delete(id);
-    this.engine.closed(id, error === null ? "Client Closed" : "Read Error", now());
+    this.engine.closed(id, reasonOf(error), now());
     this.afterCall();
   }
 

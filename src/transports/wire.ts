@@ -47,7 +47,7 @@ export interface WireHandler {
   /** A block or message was refused for its size; the wire closes. */
   tooLarge?(): void;
   /** The socket has gone: whether so many bytes that were read of it may wait for their turns, and `closed` behind them. */
-  mayKeep?(bytes: number): boolean;
+  mayKeep?(bytes: number, error: Error | null): boolean;
   /**
    * `queued` bytes are held here: a write was taken late, or the wire answered its peer by itself. Called at least when
    * it reaches 0.

@@ -193,7 +193,7 @@ const BOUNDS: readonly Promised[] = [
   },
   {
     what: "messages that wait for thousands of receivers, and their lists",
-    number: ["src/core/routing/deliver-many.ts", "WAITING_PART = 1 / 4;", "1/4 of that"],
+    number: ["src/core/routing/deliver-many.ts", "WAITING_PART = 1 / 4;", "1/4 each of that"],
     test: ["core/model/held-memory.test.ts", "messages that wait for thousands of receivers"],
   },
   {

@@ -217,6 +217,8 @@ export class Link {
   endsLater = false;
   /** Why its transport is gone, while its last input waits for a turn. Nothing may be written to it. */
   gone: ClosedState | null = null;
+  /** Some of that input is still with the driver. */
+  hasPacked = false;
   /** What its subscriptions weigh. */
   subscriptionBytes = 0;
   /** So many of its sets of subscriptions are still being taken out of the tables. */

@@ -87,8 +87,9 @@ export function deliver(
   if (result.queues.length > 0) delivered += deliverToQueues(engine, source, m, match);
   else if (result.leaves.length > 0) delivered += deliverToLeaves(engine, source, m, match);
   m.subjectText = null;
-  if ((isWide || delivered > MANY || result.count > VERY_MANY) && source !== null)
-    lookAtTurn(engine, source, result);
+  // Of a queue group one member is asked, unless they refuse.
+  const askedMany = isWide || delivered > MANY || (delivered === 0 && result.count > VERY_MANY);
+  if (askedMany && source !== null) lookAtTurn(engine, source, result);
   const { owed } = engine.router;
   return owed.length === 0 ? delivered : delivered + sendOwed(owed, source, m);
 }

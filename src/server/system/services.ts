@@ -5,6 +5,7 @@
 import {
   asyncInfo,
   atOnce,
+  isOpen,
   KIND_CLIENT,
   KIND_LEAF,
   latin1,
@@ -192,7 +193,10 @@ export class SystemServices {
       source !== null &&
       latin1ToUtf8(request.subject) === `$SYS.REQ.USER.${source.account.name}.INFO`;
     if (!isOwn || source.kind !== KIND_CLIENT) return;
-    this.#answer(request, () => atOnce(() => userInfo(source, date())));
+    // A link that has closed by then knows its user no more.
+    this.#answer(request, () =>
+      atOnce(() => (isOpen(source) ? userInfo(source, date()) : undefined)),
+    );
   }
 
   #countSubscribers(request: InternalMessage): void {

@@ -66,7 +66,7 @@ export class SocketWire implements Wire, SendQueue {
   #queued = 0;
   #paused = true;
   #early: Uint8Array | null = null;
-  /** What had come and was not read when a write failed: one read of it, as strangers can make many writes fail at once. */
+  /** What had come and was not read when a write failed. */
   #last: Uint8Array | null = null;
   #error: Error | null = null;
   #writer: S2Writer | null = null;
@@ -364,8 +364,7 @@ export class SocketWire implements Wire, SendQueue {
 
   /** @internal Node closes the socket now. A peer that said its last and left does not lose it to our late write. */
   writeFailed(): void {
-    if (this.#state === "open")
-      this.#last = unread(this.descriptor, Buffer.allocUnsafeSlow(READ_BUFFER_BYTES));
+    if (this.#state === "open") this.#last = unread(this.descriptor, READ_BUFFER_BYTES);
   }
 
   /** @internal */
@@ -383,7 +382,7 @@ export class SocketWire implements Wire, SendQueue {
     if (socket !== this.#socket) return;
     if (this.#destroyer !== null) clearTimeout(this.#destroyer);
     this.#isGone = true;
-    if (this.#last !== null) this.received(this.#last);
+    if (this.#last !== null && this.#early === null) this.received(this.#last);
     this.#close();
   }
 

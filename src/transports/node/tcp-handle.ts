@@ -1,5 +1,6 @@
 /** Node's internal handle of a socket, which is not in its types: whatever is asked of one is checked first. */
 import { readSync } from "node:fs";
+import { setImmediate } from "../timers.ts";
 
 /** The part of node's internal TCP handle that moving it needs. */
 export interface TcpHandle {
@@ -26,12 +27,27 @@ export function memberOf(handle: unknown, name: string): unknown {
   return typeof handle === "object" && handle !== null ? Reflect.get(handle, name) : undefined;
 }
 
-/** One more read of a socket that was reset; null if there is nothing. Linux keeps what had come, others may not. */
-export function unread(descriptor: number, buffer: Uint8Array): Uint8Array | null {
+/** For all sockets in one round of the event loop: peers can make many writes fail at once. */
+const UNREAD_MOST = 8 * 1024 * 1024;
+let unreadLeft = UNREAD_MOST;
+
+/**
+ * What the kernel still has of a socket that was reset; null if nothing. Linux keeps it, others may not. Each socket may have
+ * `least` bytes, and more while the round has room.
+ */
+export function unread(descriptor: number, least: number): Uint8Array | null {
+  const chunks: Uint8Array[] = [];
   try {
-    const length = readSync(descriptor, buffer);
-    return length === 0 ? null : new Uint8Array(buffer.subarray(0, length));
+    do {
+      const buffer = Buffer.allocUnsafeSlow(least);
+      const length = readSync(descriptor, buffer);
+      if (length === 0) break;
+      chunks.push(buffer.subarray(0, length));
+      if (unreadLeft === UNREAD_MOST) setImmediate(() => (unreadLeft = UNREAD_MOST));
+      unreadLeft -= length;
+    } while (unreadLeft > 0);
   } catch {
-    return null;
+    // Nothing more has come, or the system has no descriptors.
   }
+  return chunks.length === 0 ? null : Buffer.concat(chunks);
 }

@@ -278,7 +278,6 @@ export class WebSocketWire implements Wire, FrameSink, Unpacking {
     return this.inner.write(frame.subarray(0, at));
   }
 
-  /** The peer sends no more: it gets what waits for it, and its Close frame back. */
   #closed(error: Error | null): void {
     const tell = (): void => {
       if (this.#tellClosed === null) return;
@@ -287,7 +286,7 @@ export class WebSocketWire implements Wire, FrameSink, Unpacking {
     };
     this.#tellClosed = tell;
     const { held } = this.#unpacker;
-    if (held > 0 && !this.#isOver && this.handler.mayKeep?.(held) === true)
+    if (held > 0 && !this.#isOver && this.handler.mayKeep?.(held, error) === true)
       this.#unpacker.afterRest(tell);
     else tell();
   }
@@ -296,6 +295,7 @@ export class WebSocketWire implements Wire, FrameSink, Unpacking {
     if (this.#tellClosed !== null) nextTick(this.#tellClosed);
   }
 
+  /** The peer sends no more: it gets what waits for it, and its Close frame back. */
   #ended(): void {
     if (this.handler.ended === undefined) this.end(CLOSE_FLUSH_MS);
     else this.handler.ended();

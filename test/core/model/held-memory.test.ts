@@ -12,6 +12,7 @@ import {
 } from "../../../src/core/index.ts";
 import type { LatencySpec } from "../../../src/core/model/exports.ts";
 import { SubjectFilter } from "../../../src/core/model/permissions.ts";
+import { Sublist } from "../../../src/core/subject/sublist.ts";
 import { acceptedUser, TableAuthenticator, type TestUser } from "../../../src/testing/fixtures.ts";
 import { PLACE, Rig } from "../rig.ts";
 import { goQuote, type Latin1, latin1ToUtf8, utf8ToLatin1 } from "../../../src/core/bytes/ascii.ts";
@@ -367,7 +368,8 @@ test("an account that fills max_connection_memory leaves room for others", () =>
   assert.equal(client(rig, "s", "", "").state, "active");
 });
 
-test("a client whose new rules find no room is closed before they are compiled", () => {
+test("a client whose new rules find no room is closed before they are compiled", (t) => {
+  const { mock } = t.mock.method(Sublist.prototype, "insert");
   const rig = new Rig({ maxSubscriptionMemory: LIMIT }, {}, { a: { account: "A" } });
   const states = [3, 3000].map((count) => {
     const link = client(rig, "a", "", "SUB a 1\r\n");
@@ -377,6 +379,7 @@ test("a client whose new rules find no room is closed before they are compiled",
     return link.state;
   });
   assert.deepEqual(states, ["active", "closed"]);
+  assert.ok(mock.callCount() < 100);
 });
 
 for (const said of [{}, { deny_pub: ["own.>"] }])

@@ -3,7 +3,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { defineAccounts, emptySpec, type Link, utf8ToLatin1 } from "../../../src/core/index.ts";
 import { turns } from "../../../src/server/node/world.ts";
-import { TableAuthenticator } from "../../../src/testing/fixtures.ts";
 import { Mesh } from "../links/route/mesh.ts";
 import { PLACE, Rig } from "../rig.ts";
 
@@ -395,18 +394,28 @@ test("hundreds of links whose one message takes a turn do not take them all befo
   assert.equal(groups.outMsgs, 100 * 5000);
 });
 
-test("nor do logins that bring a message to one very large queue group along", () => {
-  const rig = new Rig();
-  const group = rig.client(Array.from({ length: 20_000 }, (_, i) => `SUB t q ${i}\r\n`).join(""));
+test("nor do logins that bring a message along which a very large queue group refuses", () => {
+  const rules = { allow: null, deny: ["t.no"] };
+  const permissions = { publish: rules, subscribe: rules, responses: null };
+  const rig = new Rig({}, {}, { a: { account: "A" }, group: { account: "A", permissions } });
   const { engine, now } = rig;
-  engine.authenticator = new TableAuthenticator({ a: { account: "$G" } });
-  for (let i = 0; i < 100; i++) {
-    const { id } = engine.open("client", PLACE, now);
-    engine.receive(id, Buffer.from('CONNECT {"user":"a"}\r\nPUB t 0\r\n\r\n'), now);
-  }
-  assert.equal(group.outMsgs, 1);
+  const login = (user: string, text: string): Link => {
+    const link = engine.open("client", PLACE, now);
+    engine.receive(
+      link.id,
+      Buffer.from(`CONNECT {"verbose":false,"user":"${user}"}\r\n${text}`),
+      now,
+    );
+    return link;
+  };
+  login("group", Array.from({ length: 20_000 }, (_, i) => `SUB t.* q ${i}\r\n`).join(""));
+  const taken = (subject: string): number =>
+    Array.from({ length: 20 }, () => login("a", `PUB ${subject} 0\r\n\r\n`)).filter(
+      ({ inMsgs }) => inMsgs > 0,
+    ).length;
+  assert.deepEqual([taken("t.yes"), taken("t.no")], [20, 1]);
   rig.takeTurns();
-  assert.equal(group.outMsgs, 100);
+  assert.equal([...engine.links.values()].filter(({ inMsgs }) => inMsgs === 1).length, 40);
 });
 
 test("a route does not wait behind the links of the account that it last spoke of", () => {
@@ -421,6 +430,21 @@ test("a route does not wait behind the links of the account that it last spoke o
     output.turns.add(link, Buffer.from("PING\r\n"), true);
   output.turns.next();
   assert.equal(output.turns.next()?.[0], route);
+});
+
+test("a link whose driver still holds its last input leaves its queue groups at once, and closes behind that input", () => {
+  const rig = new Turns();
+  const [gone, member] = [1, 2].map(() => rig.client("SUB job q 1\r\n")) as [Link, Link];
+  rig.paused.add(gone.id);
+  assert.equal(rig.engine.closing(gone.id, "Read Error", 1000, rig.now), true);
+  rig.settle();
+  assert.ok(!rig.paused.has(gone.id), "its driver is asked for the rest");
+  rig.send(gone, `SUB job q 2\r\n${"PUB job 0\r\n\r\n".repeat(20)}`);
+  rig.settle();
+  assert.deepEqual([member.outMsgs, gone.state], [20, "active"]);
+  rig.engine.closed(gone.id, "Read Error", rig.now);
+  assert.equal(gone.state, "closed");
+  assert.equal(rig.engine.closing(member.id, "Read Error", 2 ** 30, rig.now), false);
 });
 
 test("a client whose input waits is not stale", () => {
