@@ -164,9 +164,7 @@ export class Engine implements LinksHost {
    */
   closing(id: LinkId, reason: ClosedState, packed: number, now: Millis): boolean {
     const link = this.links.get(id);
-    // One message at a time is inflated.
-    const inflated = link?.deflate === true ? Math.max(0, link.maxPayload) : 0;
-    if (link?.state !== "active" || !hasRoomForLast(this, link, packed + inflated)) return false;
+    if (link?.state !== "active" || !hasRoomForLast(this, link, packed)) return false;
     this.now = now;
     link.gone ??= reason;
     link.hasPacked = true;

@@ -6,6 +6,7 @@ import { isOpen, type Link } from "../model/link.ts";
 import { failed } from "../output/failure.ts";
 import type { Turns } from "../output/turns.ts";
 import { parseChunk } from "../protocol/parser.ts";
+import { hasRoomForLast } from "../registry/close.ts";
 import type { LinksHost } from "./host.ts";
 import { protocolOf, type Protocols } from "./protocols.ts";
 
@@ -53,6 +54,9 @@ export class Input {
     else if (waits || link.parse.rests) {
       this.#turns.add(link, rest, owned);
       this.#engine.outlet.pause(link.id);
+      // It was counted while it was packed.
+      if (link.hasPacked && !hasRoomForLast(this.#engine, link, 0))
+        this.#engine.close(link, link.gone ?? "Read Error");
     }
   }
 

@@ -26,7 +26,7 @@ export class Turns {
   readonly #slow = new Set<Party>();
   readonly #held = new Map<Link, Uint8Array>();
   readonly #holders = new Map<Link, Set<object>>();
-  readonly #last = new Map<Link, number>();
+  readonly #last = new Map<Link, { readonly packed: number; readonly bytes: number }>();
   #lastBytes = 0;
 
   /** Nobody waits for a turn. */
@@ -81,20 +81,23 @@ export class Turns {
     this.#lineUp(link);
   }
 
-  /** Makes room for the last turns of a link without a transport. False: all would hold more than `most` bytes. */
+  /**
+   * Makes room for the last turns of a link without a transport, and again when it holds more. False: all would hold more than
+   * `most` bytes.
+   */
   keepLast(link: Link, packed: number, most: number): boolean {
-    if (this.#last.has(link)) return true;
+    const before = this.#last.get(link) ?? { packed, bytes: 0 };
     const rest = this.#rests.get(link) ?? this.#held.get(link) ?? NOTHING;
-    const bytes = LINK_BYTES + packed + rest.buffer.byteLength;
-    if (this.#lastBytes + bytes > most) return false;
-    this.#last.set(link, bytes);
-    this.#lastBytes += bytes;
+    const bytes = LINK_BYTES + before.packed + rest.buffer.byteLength;
+    if (bytes > before.bytes && this.#lastBytes + bytes - before.bytes > most) return false;
+    this.#last.set(link, { packed: before.packed, bytes });
+    this.#lastBytes += bytes - before.bytes;
     return true;
   }
 
   closed(link: Link): void {
     this.#forget(link);
-    this.#lastBytes -= this.#last.get(link) ?? 0;
+    this.#lastBytes -= this.#last.get(link)?.bytes ?? 0;
     this.#last.delete(link);
     // Its peer may be back, and wait behind what it sent before.
     if (link.leaf !== null) for (const next of this.#holders.keys()) this.release(next, link);

@@ -447,6 +447,18 @@ test("a link whose driver still holds its last input leaves its queue groups at 
   assert.equal(rig.engine.closing(member.id, "Read Error", 2 ** 30, rig.now), false);
 });
 
+test("what such a link unpacks counts when it waits, and not before", () => {
+  const rig = new Turns();
+  rig.engine.options.maxClosingPending = 1_000_000;
+  const links = Array.from({ length: 20 }, () => rig.client());
+  for (const { id } of links)
+    assert.equal(rig.engine.closing(id, "Read Error", 200, rig.now), true);
+  const inflated = Buffer.from("PUB a 0\r\n\r\n".repeat(10_000));
+  for (const { id } of links) rig.engine.receive(id, inflated, rig.now);
+  assert.equal(links.filter(({ state }) => state === "active").length, 8);
+  assert.match(rig.log.join(), /reached max_closing_pending/);
+});
+
 test("a client whose input waits is not stale", () => {
   const rig = new Rig({ pingInterval: 1000 });
   const link = rig.client();
