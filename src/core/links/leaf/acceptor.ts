@@ -224,7 +224,9 @@ export class LeafAcceptor {
     if (leaf === null || user === null) return;
     // The peer's `deny_imports`, which speak of accounts as it sees them.
     const accounts = { account: fields.string("remote_account"), leafRemote: user.account };
-    const denied = hashedEntries(fields.strings("deny_pub") ?? [], accounts);
+    const entries = hashedEntries(fields.strings("deny_pub") ?? [], accounts);
+    // As in nats-server, an entry that names a queue group denies its whole subject.
+    const denied = entries.flatMap((entry) => [entry, ...(/^\S+(?=\s)/.exec(entry) ?? [])]);
     const own = user.permissions;
     link.permissions = own === null ? null : this.#engine.accounts.permissions.of(own);
     const subscribe = link.permissions?.subscribe;
