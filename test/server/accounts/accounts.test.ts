@@ -4,7 +4,7 @@ import { gunzipSync } from "node:zlib";
 import { test } from "node:test";
 import { headers, type Msg, type NatsConnection } from "@nats-io/nats-core";
 import type { Server, StartOptions } from "../../../src/server/index.ts";
-import { start, until } from "../peers.ts";
+import { dialPlain, start, until } from "../peers.ts";
 
 const user = (name: string): { user: string; password: string } => ({ user: name, password: "p" });
 
@@ -122,6 +122,23 @@ test("limits of an account hold, and are looked at again after a reload", async 
   await second.closed();
   assert.equal(first.isClosed(), false);
   await first.close();
+});
+
+test("no answer about a user is made of a connection that has closed since it asked", async (t) => {
+  const { server } = await start(t, BASE);
+  const a = await as(server, "a");
+  const users = new Set<string>();
+  a.subscribe("told", {
+    callback: (_, m) => void users.add(m.json<{ data: { user: string } }>().data.user),
+  });
+  await a.flush();
+  const gone = dialPlain(t, server.inner.clientPort);
+  const asks = "PUB $SYS.REQ.USER.INFO told 0\r\n\r\n".repeat(100);
+  gone.send(`CONNECT {"user":"a","pass":"p"}\r\n${asks}BAD\r\n`);
+  await gone.end();
+  // An account's requests are answered in their order.
+  await json(a, "$SYS.REQ.USER.INFO");
+  assert.deepEqual([...users.add("a")], ["a"]);
 });
 
 test("every user may ask about himself, his account's connections and their traffic", async (t) => {
