@@ -355,7 +355,7 @@ export class CalloutAuthenticator implements Authenticator {
       } else if (scope === null) {
         done({ user, rights: user.rights, account });
       } else {
-        const scoped = scopedRights(scope, user, account);
+        const scoped = scopedRights(scope, user, account, base.auth.accounts.templates);
         const what =
           !scoped.ok && scoped.fault === "blank"
             ? "user JWT is not valid"

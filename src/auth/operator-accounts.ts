@@ -10,6 +10,7 @@ import { accountIssues } from "./claims/account-check.ts";
 import { viewAccount, type AccountClaimsView } from "./claims/account-view.ts";
 import { isBlocking } from "./claims/issues.ts";
 import { decodeAs, type Decoded } from "./claims/token.ts";
+import type { TemplateBound } from "./claims/template.ts";
 import type { AuthLog, Crypto } from "./crypto.ts";
 import { fetchAccount, type AccountResolver, type Fetched } from "./resolver.ts";
 import { sweeper } from "./sweeper.ts";
@@ -52,6 +53,7 @@ export class OperatorAccounts {
   readonly resolver: AccountResolver;
   /** How many logins named an account that is not pinned (`/varz`). */
   pinnedFails = 0;
+  readonly templates: TemplateBound;
   readonly #trust: OperatorTrust;
   readonly #crypto: Crypto;
   readonly #log: AuthLog;
@@ -64,10 +66,11 @@ export class OperatorAccounts {
   constructor(
     resolver: AccountResolver,
     trust: OperatorTrust,
-    platform: { readonly crypto: Crypto; readonly log: AuthLog },
+    platform: { readonly crypto: Crypto; readonly log: AuthLog; readonly templates: TemplateBound },
     changed: AccountChanged,
   ) {
     this.resolver = resolver;
+    this.templates = platform.templates;
     this.#trust = trust;
     this.#crypto = platform.crypto;
     this.#log = platform.log;

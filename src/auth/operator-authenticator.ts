@@ -209,7 +209,7 @@ export class OperatorAuthenticator implements Authenticator {
     const scope = this.accounts.signers(account).get(user.issuer);
     if (scope === undefined) return "User JWT issuer is not known";
     if (scope === null) return user.rights;
-    const scoped = scopedRights(scope, user, account);
+    const scoped = scopedRights(scope, user, account, this.accounts.templates);
     if (scoped.ok) return scoped.rights;
     return scoped.fault === "blank"
       ? `User JWT is not valid: ${scoped.error}`

@@ -166,6 +166,10 @@ export interface OptionsInput {
   readonly maxRequestOptions?: number | undefined;
   /** Bytes of input that still wait for their turn, of all connections that were reset. Only Frond. Default: `67108864`. */
   readonly maxClosingPending?: number | undefined;
+  /** Bytes of messages that wait for thousands of receivers, and as many for their lists. 0 is a quarter of max_subscription_memory. Only Frond. Default: `0`. */
+  readonly maxWaitingMessages?: number | undefined;
+  /** Bytes of rules that a scoped signing key's template may make for one user. Only Frond. Default: `4194304`. */
+  readonly maxTemplateSize?: number | undefined;
   /** Lines a minute that are logged about one connection; further ones are counted. Only Frond. Default: `128`. */
   readonly maxLogLines?: number | undefined;
   /** Bytes of a trace, or of an answer to a request to the server itself, before it is compressed. Only Frond. Default: `67108864`. */

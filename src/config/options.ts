@@ -98,6 +98,9 @@ export interface Options {
   readonly maxAnswer: number;
   readonly maxLogLines: number;
   readonly maxClosingPending: number;
+  /** 0: a quarter of `maxSubscriptionMemory`. */
+  readonly maxWaitingMessages: number;
+  readonly maxTemplateSize: number;
   readonly maxRequestOptions: number;
   readonly maxWaitingRequests: number;
   readonly maxWaitingLogins: number;

@@ -12,11 +12,13 @@ import {
   type LinkId,
   type Outlet,
 } from "../core/index.ts";
-import type { Wire, WireHandler } from "../transports/wire.ts";
+import type { LastInput, Wire, WireHandler } from "../transports/wire.ts";
 import { now } from "./clock.ts";
 
 /** How long a closing connection may take to send what is queued. */
 const FLUSH_MS = 2000;
+/** So much of `max_closing_pending` is read at one moment of sockets whose peers have left. */
+const LAST_PART = 1 / 8;
 
 export class Connection implements WireHandler {
   /** Replaced by the WebSocket that is made of it. */
@@ -41,6 +43,14 @@ export class Connection implements WireHandler {
 
   room(unpacked: number): number {
     return this.link === null ? 0 : roomFor(this.#hub.engine, this.link, unpacked);
+  }
+
+  lastInput(): LastInput {
+    const { options, output } = this.#hub.engine;
+    return {
+      most: options.maxClosingPending * LAST_PART,
+      reached: () => output.bounds.tell("max_closing_pending", this.link?.account.name ?? "$G"),
+    };
   }
 
   mayKeep(bytes: number, error: Error | null): boolean {

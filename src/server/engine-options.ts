@@ -45,6 +45,7 @@ export function engineOptions(serverId: string, options: Options, bound: Bound):
     maxAnswer: options.maxAnswer,
     maxLogLines: options.maxLogLines,
     maxClosingPending: options.maxClosingPending,
+    maxWaitingMessages: options.maxWaitingMessages,
     maxRequestOptions: options.maxRequestOptions,
     maxWaitingRequests: options.maxWaitingRequests,
     // As in nats-server, 0 is no interval but stands for the default.

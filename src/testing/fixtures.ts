@@ -32,6 +32,7 @@ export const OWN_BOUNDS = {
   maxAnswer: 67_108_864,
   maxLogLines: 128,
   maxClosingPending: 67_108_864,
+  maxWaitingMessages: 0,
   maxRequestOptions: 8192,
   maxWaitingRequests: 1_048_576,
 };

@@ -36,6 +36,14 @@ export interface Wire {
 }
 
 /** How a wire reports. */
+/** The bound on what is still read of sockets whose peers have left. */
+export interface LastInput {
+  /** Bytes, of all such sockets at one moment. */
+  readonly most: number;
+  /** There was more, and it is lost. */
+  reached(): void;
+}
+
 export interface WireHandler {
   /** The chunk is borrowed for the call: its memory is read into again afterwards. */
   data(chunk: Uint8Array): void;
@@ -46,6 +54,8 @@ export interface WireHandler {
   room?(unpacked: number): number;
   /** A block or message was refused for its size; the wire closes. */
   tooLarge?(): void;
+  /** A write has failed, and what the peer sent before is read. Where this is missing, one buffer is. */
+  lastInput?(): LastInput | undefined;
   /** The socket has gone: whether so many bytes that were read of it may wait for their turns, and `closed` behind them. */
   mayKeep?(bytes: number, error: Error | null): boolean;
   /**

@@ -26,6 +26,7 @@ import {
   proof,
   token,
   userToken,
+  TEMPLATES,
 } from "./tokens.ts";
 
 /** A directory in memory. */
@@ -286,7 +287,12 @@ describe("the claims services", () => {
     assert.ok(decoded.ok);
     const { lines, log } = recorder();
     const trust = { trustedKeys: trustedKeys([decoded.claims]), strictKeys: [] };
-    const accounts = new OperatorAccounts(resolver, trust, { crypto, log }, () => undefined);
+    const accounts = new OperatorAccounts(
+      resolver,
+      trust,
+      { crypto, log, templates: TEMPLATES },
+      () => undefined,
+    );
     const options = {
       operator: decoded.claims,
       systemAccount: system.public,

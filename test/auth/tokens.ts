@@ -79,6 +79,8 @@ export function scopedToken(
   return token(signer, subject, { ...base, ...nats }, top);
 }
 
+export const TEMPLATES = { most: (): number => 4 * 1024 * 1024, reached: (): void => undefined };
+
 export function activationToken(signer: Key, to: string, nats: Json = {}, top: Json = {}): string {
   return token(signer, to, { kind: "stream", type: "activation", version: 2, ...nats }, top);
 }
@@ -112,7 +114,7 @@ export class TestOperator {
     this.accounts = new OperatorAccounts(
       resolver ?? memory,
       { trustedKeys: trustedKeys(claims), strictKeys: strictKeys(claims) },
-      { crypto: this.crypto, log },
+      { crypto: this.crypto, log, templates: TEMPLATES },
       (...change) => this.changes.push(change),
     );
     const base = {

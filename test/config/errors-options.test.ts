@@ -312,6 +312,8 @@ testErrors(
     "max_answer",
     "max_cache_size",
     "max_closing_pending",
+    "max_waiting_messages",
+    "max_template_size",
     "max_connection_memory",
     "max_log_lines",
     "max_request_options",

@@ -198,7 +198,7 @@ const BOUNDS: readonly Promised[] = [
   },
   {
     what: "what a scoped signing key's template makes for one user",
-    number: ["src/auth/claims/template.ts", "BYTES_MOST = 4 \\* 1024 \\* 1024;", "4 MiB"],
+    number: schema("max_template_size", "4_194_304", "4 MiB"),
     test: ["auth/operator-authenticator.test.ts", "expansion is bounded"],
   },
   {

@@ -66,6 +66,14 @@ const BOUNDS: Readonly<Record<string, Bound>> = {
     low: { maxSubscriptionMemory: 7 },
     inForce: ({ engine }) => engine.output.subscriptionMemory.limit,
   },
+  max_waiting_messages: {
+    low: { maxWaitingMessages: 7 },
+    inForce: ({ engine }) => engine.options.maxWaitingMessages,
+  },
+  max_template_size: {
+    low: { maxTemplateSize: 7 },
+    inForce: ({ options }) => options.maxTemplateSize,
+  },
   max_closed_clients: {
     low: { maxClosedClients: 7 },
     inForce: (server) => (server.monitorState().closed as ClosedRing).max,

@@ -1,6 +1,8 @@
 import assert from "node:assert/strict";
+import { closeSync, openSync } from "node:fs";
 import { test } from "node:test";
 import { dialTcp, listenTcp, peek } from "../../src/transports/node/index.ts";
+import { unread } from "../../src/transports/node/tcp-handle.ts";
 import { Recorder, socketPair } from "./wires.ts";
 
 const encode = (text: string): Uint8Array => new TextEncoder().encode(text);
@@ -235,3 +237,12 @@ test(
     assert.match(String(serverSaw.closes[0]), /write E/);
   },
 );
+
+test("what is read of sockets whose peers have left has one bound for all, and a loss is told", (t) => {
+  const descriptor = openSync("LICENSE", "r");
+  t.after(() => closeSync(descriptor));
+  let told = 0;
+  const bound = { most: 250, reached: (): void => void told++ };
+  const lengths = [1, 2].map(() => unread(descriptor, 100, bound)?.length);
+  assert.deepEqual([lengths, told], [[300, 100], 2]);
+});

@@ -7,8 +7,6 @@ import type { AccountClaims, UserScope } from "./account.ts";
 import { isBlank, type SubjectClaims, type UserClaims, type UserRights } from "./user.ts";
 
 const EXPANSIONS_MAX = 4096;
-/** Of all that is made for one user, steps between included. nats-server has no such bound: a long name fills any heap. */
-const BYTES_MOST = 4 * 1024 * 1024;
 const NOT_ASCII = /[\u0080-\uffff]/;
 /** What may stand in a template: `{{name()}}`, with what is inside. Each part of the text is looked at once. */
 function* placeholders(template: string): Generator<[whole: string, inner: string]> {
@@ -21,6 +19,14 @@ function* placeholders(template: string): Generator<[whole: string, inner: strin
   }
 }
 
+/** nats-server has no such bound: a long name fills any heap. */
+export interface TemplateBound {
+  /** In bytes: all that is made for one user, steps between included. */
+  most(): number;
+  /** A user of the account with this key needed more. */
+  reached(account: string): void;
+}
+
 export type ScopedRights =
   | { readonly ok: true; readonly rights: UserRights }
   | { readonly ok: false; readonly fault: "blank" | "template"; readonly error: string };
@@ -30,6 +36,7 @@ export function scopedRights(
   scope: UserScope,
   user: UserClaims,
   account: AccountClaims,
+  bound: TemplateBound,
 ): ScopedRights {
   if (!isBlank(user.rights)) {
     const error = "scoped users require no permissions or limits set";
@@ -37,7 +44,7 @@ export function scopedRights(
   }
   try {
     const { permissions } = scope.template;
-    const expand = new Expansion(user, account);
+    const expand = new Expansion(user, account, bound);
     const publish = expand.lists(permissions.publish);
     const subscribe = expand.lists(permissions.subscribe);
     return {
@@ -57,9 +64,11 @@ class TemplateError extends Error {}
 class Expansion {
   readonly #user: UserClaims;
   readonly #account: AccountClaims;
-  #left = BYTES_MOST;
+  readonly #bound: TemplateBound;
+  #spent = 0;
 
-  constructor(user: UserClaims, account: AccountClaims) {
+  constructor(user: UserClaims, account: AccountClaims, bound: TemplateBound) {
+    this.#bound = bound;
     this.#user = user;
     this.#account = account;
   }
@@ -106,8 +115,11 @@ class Expansion {
   }
 
   #spend(bytes: number): void {
-    this.#left -= bytes;
-    if (this.#left < 0) throw tooMany(`${BYTES_MOST} bytes`);
+    this.#spent += bytes;
+    const most = this.#bound.most();
+    if (this.#spent <= most) return;
+    this.#bound.reached(this.#account.subject);
+    throw tooMany(`${most} bytes`);
   }
 
   #values(template: string, operation: string, strict: boolean): readonly string[] {

@@ -409,6 +409,18 @@ export const OPTIONS = defineSchema<Options, "httpHost">({
       "hot",
       "Bytes of input that still wait for their turn, of all connections that were reset. Only Frond.",
     ),
+    max_waiting_messages: row(
+      notNegative(size),
+      0,
+      "hot",
+      "Bytes of messages that wait for thousands of receivers, and as many for their lists. 0 is a quarter of max_subscription_memory. Only Frond.",
+    ),
+    max_template_size: row(
+      notNegative(unlessZero(size)),
+      4_194_304,
+      "hot",
+      "Bytes of rules that a scoped signing key's template may make for one user. Only Frond.",
+    ),
     max_log_lines: row(
       notNegative(unlessZero(integer)),
       128,

@@ -21,10 +21,12 @@ export const CONSEQUENCES = {
   max_sub_tokens: "subscriptions with more tokens are refused",
   max_subscription_memory: "those who hold much get no more subscriptions",
   max_subscriptions: "further ones are refused",
+  max_template_size: "users for whom a scoped signing key makes more rules are refused",
   max_unauthenticated: "the oldest connections that have not logged in are closed",
   max_unauthenticated_pending:
     "clients that sent too much before they knew whether they may are closed",
   max_waiting_logins: "logins with a password are refused",
+  max_waiting_messages: "messages to thousands of receivers are delivered at once, and others wait",
   max_waiting_requests: "requests to this server are refused",
   queue_name_length: "subscriptions with a longer one are refused",
   server_line:

@@ -64,6 +64,8 @@ export interface EngineOptions {
   maxLogLines: number;
   /** Bytes of input that still wait for their turn, of all connections that were reset. */
   maxClosingPending: number;
+  /** Bytes of messages that wait for thousands of receivers, and of their lists; 0: a quarter of `maxSubscriptionMemory`. */
+  maxWaitingMessages: number;
   /** Bytes in the body of a request to the server itself; the system account gets eight times as many. */
   maxRequestOptions: number;
   /** Bytes that one account's waiting requests to the server itself may hold; each counts 1 KiB more. */

@@ -13,6 +13,9 @@ const READ_ON_BELOW = 4096;
 /** Each byte of a long CONNECT takes so many while it waits, parsed. */
 const PARSED_TIMES = 8;
 
+/** A link that is in already is not weighed again for a handshake that leaves less. */
+const SMALL_HANDSHAKE = 1024;
+
 export class HeldInput {
   /** Memory, not payload: small pieces cost no more than large ones. */
   #total = 0;
@@ -41,7 +44,7 @@ export class HeldInput {
     if (!isOpen(link)) return;
     if (link.state !== "active") this.#weigh(link);
     // Where nobody has to log in, it was in before its handshake.
-    else if (link.weighedLogin !== null && link.handshakeBytes > USUAL_LOGIN / 4)
+    else if (link.weighedLogin !== null && link.handshakeBytes > SMALL_HANDSHAKE)
       this.#host.output.loginMemory.enter(link);
   }
 

@@ -16,7 +16,7 @@ import { FRAMES_AT_ONCE, type MatchResult } from "../model/match.ts";
 const STEP = 256;
 /** Each of these is a system call once the turn ends. */
 const LINKS_IN_STEP = 32;
-/** Messages that wait may hold this part of `max_subscription_memory`, and their lists too. Further ones are delivered at once. */
+/** Without a `max_waiting_messages`, it is this part of `max_subscription_memory`. */
 const WAITING_PART = 1 / 4;
 /** A message that waits, and its sender if that has closed. */
 const WAITING_BYTES = 4096;
@@ -68,17 +68,18 @@ function deliverInTurns(
   m: Message,
   receivers: Receivers,
 ): number {
-  const { chores, subscriptionMemory } = engine.output;
+  const { bounds, chores, subscriptionMemory } = engine.output;
   const { waiting } = engine.router;
   const { now, later } = receivers;
   let delivered = deliverEach(engine, source, m, now);
   // An import and its receiver are a step each.
   const steps = m.trace === null ? 0 : 2 * later.length;
   const size = WAITING_BYTES + 2 * (m.frameEnd - m.subjectStart) + steps * TRACE_STEP_BYTES;
-  const most = subscriptionMemory.limit * WAITING_PART;
+  const most = engine.options.maxWaitingMessages || subscriptionMemory.limit * WAITING_PART;
   // One message always may wait, however many get it.
   const isFirst = receivers.messages === 0 && !chores.isBusy(source.account);
   if (!isFirst && !waiting.hasRoom(receivers, size, most)) {
+    bounds.tell("max_waiting_messages", source.account.name);
     const taking = later.filter((sub) => takes(sub, m));
     return delivered + deliverEach(engine, source, m, taking);
   }

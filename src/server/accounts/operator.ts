@@ -99,7 +99,12 @@ export class OperatorMode {
     this.#resolver = this.#makeResolver();
     const changed = (view: AccountClaimsView, before: AccountClaimsView | null): void =>
       this.#changed(view, before);
-    this.accounts = new OperatorAccounts(this.#resolver, settings.trust, { crypto, log }, changed);
+    const templates = {
+      most: () => host.options.maxTemplateSize,
+      reached: (account: string) => host.engine.output.bounds.tell("max_template_size", account),
+    };
+    const platform = { crypto, log, templates };
+    this.accounts = new OperatorAccounts(this.#resolver, settings.trust, platform, changed);
     const { systemAccount } = settings;
     const service = new ClaimsService(
       {

@@ -364,7 +364,8 @@ export class SocketWire implements Wire, SendQueue {
 
   /** @internal Node closes the socket now. A peer that said its last and left does not lose it to our late write. */
   writeFailed(): void {
-    if (this.#state === "open") this.#last = unread(this.descriptor, READ_BUFFER_BYTES);
+    if (this.#state !== "open") return;
+    this.#last = unread(this.descriptor, READ_BUFFER_BYTES, this.handler.lastInput?.());
   }
 
   /** @internal */

@@ -1,6 +1,7 @@
 /** Node's internal handle of a socket, which is not in its types: whatever is asked of one is checked first. */
 import { readSync } from "node:fs";
 import { setImmediate } from "../timers.ts";
+import type { LastInput } from "../wire.ts";
 
 /** The part of node's internal TCP handle that moving it needs. */
 export interface TcpHandle {
@@ -27,25 +28,28 @@ export function memberOf(handle: unknown, name: string): unknown {
   return typeof handle === "object" && handle !== null ? Reflect.get(handle, name) : undefined;
 }
 
-/** For all sockets in one round of the event loop: peers can make many writes fail at once. */
-const UNREAD_MOST = 8 * 1024 * 1024;
-let unreadLeft = UNREAD_MOST;
+/** Of all sockets in one round of the event loop: peers can make many writes fail at once. */
+let readInRound = 0;
 
 /**
  * What the kernel still has of a socket that was reset; null if nothing. Linux keeps it, others may not. Each socket may have
  * `least` bytes, and more while the round has room.
  */
-export function unread(descriptor: number, least: number): Uint8Array | null {
+export function unread(descriptor: number, least: number, bound?: LastInput): Uint8Array | null {
   const chunks: Uint8Array[] = [];
   try {
-    do {
+    for (;;) {
       const buffer = Buffer.allocUnsafeSlow(least);
       const length = readSync(descriptor, buffer);
       if (length === 0) break;
+      if (chunks.length > 0 && readInRound >= (bound?.most ?? 0)) {
+        bound?.reached();
+        break;
+      }
       chunks.push(buffer.subarray(0, length));
-      if (unreadLeft === UNREAD_MOST) setImmediate(() => (unreadLeft = UNREAD_MOST));
-      unreadLeft -= length;
-    } while (unreadLeft > 0);
+      if (readInRound === 0) setImmediate(() => (readInRound = 0));
+      readInRound += length;
+    }
   } catch {
     // Nothing more has come, or the system has no descriptors.
   }

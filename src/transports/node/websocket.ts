@@ -87,6 +87,7 @@ export class WebSocketWire implements Wire, FrameSink, Unpacking {
       data: (chunk) => this.#unpacker.feed(chunk),
       room: (unpacked) => (this.#unpacker.isHolding ? 0 : this.readerRoom(unpacked)),
       tooLarge: () => this.handler.tooLarge?.(),
+      lastInput: () => this.handler.lastInput?.(),
       drained: (queued) => {
         if (queued > 0 || !this.#sendPong()) this.handler.drained(queued);
       },

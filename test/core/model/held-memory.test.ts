@@ -326,6 +326,16 @@ for (const isChanged of [false, true])
     assert.deepEqual([receiver.outMsgs, rig.engine.router.waiting.bytes], [300 * 5000, 0]);
   });
 
+test("max_waiting_messages: what finds no room to wait is delivered at once, and counted", () => {
+  const rig = new Rig({ maxWaitingMessages: 10_000 });
+  const receiver = rig.client(Array.from({ length: 5000 }, (_, i) => `SUB t ${i}\r\n`).join(""));
+  for (let i = 0; i < 5; i++)
+    rig.send(rig.engine.open("client", PLACE, rig.now), "CONNECT {}\r\nPUB t 0\r\n\r\n");
+  const reached = [...rig.engine.output.bounds.reached].map(({ bound, times }) => [bound, times]);
+  assert.deepEqual(reached, [["max_waiting_messages", 3]]);
+  assert.ok(receiver.outMsgs >= 3 * 5000);
+});
+
 test("traces that wait for thousands of receivers count with their steps", () => {
   const rig = new Rig({ maxSubscriptionMemory: 8 * LIMIT, maxCacheSize: MB });
   let traced = 0;

@@ -8,6 +8,7 @@ import {
   activationToken,
   accountToken,
   operatorToken,
+  scopedToken,
   token,
   userToken,
 } from "../../auth/tokens.ts";
@@ -47,6 +48,24 @@ test("tokens decide who gets in, and accounts are apart", async (t) => {
     await peer.end();
     assert.match(peer.received, /^-ERR 'Authorization Violation'\r\n$/);
   }
+});
+
+test("max_template_size refuses a user, names the account, and follows a reload", async (t) => {
+  const operator = new Operator();
+  const [signer, key] = [new Key("account"), new Key("user")];
+  const template = { subs: -1, payload: -1, pub: { allow: ["{{name()}}.>"] } };
+  const scope = { kind: "user_scope", key: signer.public, role: "r", template };
+  const account = operator.account({ signing_keys: [scope] });
+  const { server, log } = await operator.start(t, { maxTemplateSize: 100 });
+  const jwt = scopedToken(signer, account, key.public, {}, { name: "n".repeat(200) });
+  const refused = await present(t, server.inner.clientPort, jwt, key);
+  await refused.end();
+  assert.match(refused.received, /^-ERR 'Authorization Violation'/);
+  await logged(log, new RegExp(`Account "${account.public}" reached max_template_size`));
+  await server.reload(operator.options({ maxTemplateSize: 300 }));
+  const admitted = await present(t, server.inner.clientPort, jwt, key);
+  admitted.send("PING\r\n");
+  await admitted.until(/PONG/);
 });
 
 test("logins of accounts that are not pinned are counted, also over a reload", async (t) => {
