@@ -75,6 +75,11 @@ const BOUNDS: readonly Promised[] = [
     test: ["transports/unpacker.test.ts", "leave the thread to others in between"],
   },
   {
+    what: "a packed WebSocket message that the main thread inflates",
+    number: ["src/transports/node/inflate.ts", "INFLATE_HERE_MOST = 32 \\* 1024;", "32 KiB"],
+    test: ["transports/unpacker.test.ts", "is inflated in another thread"],
+  },
+  {
     what: "output that is compressed before others have a turn",
     number: ["src/transports/node/packing.ts", "ROUND_BYTES = 8 \\* 1024 \\* 1024;", "8 MiB"],
     test: ["transports/packing.test.ts", "beyond the budget of a round"],

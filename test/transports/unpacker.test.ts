@@ -1,11 +1,13 @@
 /** What is packed (S2 blocks, WebSocket frames) is unpacked only as far as the link wants it now. */
 import assert from "node:assert/strict";
+import { randomBytes } from "node:crypto";
 import { test } from "node:test";
 import { deflateRawSync } from "node:zlib";
 import { S2Workspace } from "../../src/core/bytes/s2-block.ts";
 import { S2Encoder } from "../../src/core/bytes/s2-encode.ts";
 import { WebSocketWire, type SocketWire, type Wire } from "../../src/transports/node/index.ts";
 import { writeFrameHeader } from "../../src/transports/node/websocket-frames.ts";
+import { inflateElsewhere, inflateHere } from "../../src/transports/node/inflate.ts";
 import { Recorder, socketPair } from "./wires.ts";
 
 /** A reader that says how much it takes, and may change its mind at any chunk. */
@@ -176,6 +178,73 @@ test("WebSocket messages that inflate to nothing leave the thread to others too"
   pair.client.write(deflated(messages));
   await saw.until(() => saw.bytes === 1000);
   assert.ok(turn.most <= 20, `${turn.most * 10} messages in one turn`);
+});
+
+const LONG = randomBytes(100_000);
+
+for (const how of ["it ends", "it is reset", "the link pauses", "it is too large"] as const)
+  test(`a long WebSocket message is inflated in another thread, and keeps its place: ${how}`, async (t) => {
+    const pair = await socketPair(t);
+    const saw = Object.assign(new Picky(), { mayKeep: (bytes: number) => bytes > LONG.length });
+    saw.most = how === "it is too large" ? LONG.length - 1 : Infinity;
+    pair.server.handler = saw;
+    const wire = KINDS["deflated WebSocket messages"]?.reader(pair.server);
+    wire?.resume();
+    const messages = [letters("a", 1), LONG, letters("b", 1), LONG];
+    pair.server.received(deflated(messages));
+    assert.equal(saw.text, "a");
+    if (how === "it is reset") pair.server.destroy();
+    else pair.server.ended();
+    if (how === "the link pauses") {
+      wire?.pause();
+      await new Promise((resolve) => void inflateElsewhere(deflateRawSync(LONG), 1e6, resolve));
+      await turns();
+      assert.equal(saw.text, "a");
+      wire?.resume();
+    }
+    await saw.until(({ closes }) => closes.length > 0);
+    const all = Buffer.concat(messages).toString("latin1");
+    assert.ok(saw.text === (how === "it is too large" ? "a" : all), `${saw.bytes} bytes came`);
+  });
+
+test("short messages pass long ones that wait for another thread, and one that is taken back is not inflated", async () => {
+  const done: string[] = [];
+  const [long, short] = [deflateRawSync(LONG), deflateRawSync("x")];
+  const inflate = (name: string, input: Uint8Array): Promise<unknown> =>
+    new Promise((resolve) => void inflateElsewhere(input, 1e6, () => resolve(done.push(name))));
+  // Two run at once. Node asks for the length of each further one as it begins.
+  const waiting = Array.from({ length: 2 }, () => inflate("first", long));
+  inflateElsewhere(short, 1e6, () => done.push("taken back"))();
+  const lengths: number[] = [];
+  for (const input of [long, long, short]) {
+    const watched = Object.defineProperty(Buffer.from(input), "byteLength", {
+      get: () => (lengths.push(input.length), input.length),
+    });
+    waiting.push(inflate("later", watched));
+  }
+  await Promise.all(waiting);
+  assert.deepEqual([lengths[0], done.includes("taken back")], [short.length, false]);
+});
+
+test("the inflater that is kept for short messages keeps nothing of one, be it bad or large", () => {
+  const shown = (input: Uint8Array, limit = 100): string => {
+    const inflated = inflateHere(input, limit);
+    return typeof inflated === "string" ? inflated : Buffer.from(inflated).toString();
+  };
+  const text = "a secret, a secret";
+  const large = "x".repeat(20_000);
+  const pointingBack = deflateRawSync(text, { dictionary: Buffer.from(text) });
+  assert.deepEqual(
+    [
+      shown(deflateRawSync(text)),
+      shown(pointingBack),
+      shown(deflateRawSync(text).subarray(0, -2)),
+      shown(deflateRawSync(text), 5),
+      shown(deflateRawSync(large), 20_000),
+      shown(deflateRawSync("b")),
+    ],
+    [text, "invalid", "invalid", "too large", large, "b"],
+  );
 });
 
 /** The most bytes that came between two looks at the event loop, between which two turns may fall. */

@@ -27,6 +27,7 @@ export class Unpacker {
   #left = 0;
   #unpacked = 0;
   #isScheduled = false;
+  #isSuspended = false;
   #afterRest: (() => void) | null = null;
 
   constructor(host: Unpacking) {
@@ -61,9 +62,21 @@ export class Unpacker {
 
   /** The reader takes bytes again: what waits is unpacked in a later turn. */
   resume(): void {
-    if (this.#rest === null || this.#isScheduled) return;
+    if (this.#rest === null || this.#isScheduled || this.#isSuspended) return;
     this.#isScheduled = true;
     setImmediate(runRest, this);
+  }
+
+  /** The decoder waits for another thread: it counts as holding, and is not called before `goOn`. */
+  suspend(): void {
+    this.#isSuspended = true;
+    this.#left = 0;
+  }
+
+  /** The decoder is called once there is room, also if no bytes wait. */
+  goOn(): void {
+    this.#isSuspended = false;
+    this.resume();
   }
 
   /** Calls `then` once nothing waits. Under TLS the end of a stream comes also while its socket is paused. */
@@ -76,7 +89,7 @@ export class Unpacker {
   runRest(): void {
     this.#isScheduled = false;
     const rest = this.#rest;
-    if (rest === null || this.#host.readerRoom(this.#unpacked) === 0) return;
+    if (rest === null || this.#isSuspended || this.#host.readerRoom(this.#unpacked) === 0) return;
     this.#rest = null;
     this.#run(rest, true);
     this.#host.flow();
@@ -86,7 +99,7 @@ export class Unpacker {
   #run(chunk: Uint8Array, isOurs: boolean): void {
     this.#left = TURN_BYTES;
     const taken = this.#host.unpack(chunk);
-    if (taken === chunk.length) return;
+    if (taken === chunk.length && !this.#isSuspended) return;
     const rest = chunk.subarray(taken);
     // Not `slice`: a Buffer's would still be a view of the borrowed memory.
     this.#rest = isOurs ? rest : new Uint8Array(rest);

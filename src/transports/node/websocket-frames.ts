@@ -7,8 +7,9 @@
  * frames from a client (`Nats-No-Masking`). Here payload bytes are unmasked in place and handed on at once;
  * only compressed messages are collected, within a limit.
  */
-import { constants, deflateRawSync, inflateRawSync } from "node:zlib";
+import { constants, deflateRawSync } from "node:zlib";
 import { Gathered } from "../../core/bytes/gathered.ts";
+import { INFLATE_HERE_MOST, type Inflated, inflateHere } from "./inflate.ts";
 
 export const OP_CONTINUATION = 0;
 const OP_TEXT = 1;
@@ -23,9 +24,6 @@ const MAX_CONTROL_BYTES = 125;
 const COMPRESSED_FACTOR = 8;
 /** As it comes and unpacked, where no limit is set. */
 const MAX_COMPRESSED_BYTES = 64 * 1024 * 1024;
-/** Of a small message a small buffer is filled: the usual one costs more than all that is in it. */
-const INFLATE_BUFFER = 16 * 1024;
-const INFLATE_FACTOR = 8;
 /** Beyond what a JavaScript number counts exactly, and beyond sense. */
 const MAX_FRAME_HIGH_WORD = 0x1fffff;
 const MAX_HEADER_BYTES = 14;
@@ -42,8 +40,10 @@ export interface FrameError {
 export interface FrameSink {
   /** The most bytes that a compressed message may inflate to now; 0: the next frame must wait, packed. */
   room(): number;
-  /** A frame gave no payload yet, or a compressed message ended: both cost time even if nothing is in them. */
-  worked(inflated: boolean): void;
+  /** A frame gave no payload yet (0), or a message of so many packed bytes ended: both cost time even if nothing is in them. */
+  worked(packed: number): void;
+  /** Takes a long compressed message, and has no room until it has passed that to `deliverInflated`. */
+  inflateLater?(input: Uint8Array, limit: number): void;
   /** A piece of a message; borrowed for the call. */
   payload(bytes: Uint8Array): void;
   /** A whole control frame; the bytes are a copy. */
@@ -93,6 +93,11 @@ export class FrameReader {
   constructor(options: FrameReaderOptions, maxInflated: number) {
     this.#options = options;
     this.maxInflated = maxInflated;
+  }
+
+  /** The memory of an unfinished message. */
+  get held(): number {
+    return this.#collected.memory;
   }
 
   /** Decodes a chunk, unmasking it in place. Returns null or why the connection must end. */
@@ -192,7 +197,7 @@ export class FrameReader {
     if (ends && this.#final) this.#inMessage = false;
     if (!this.#compressed) {
       if (piece.length > 0) sink.payload(piece);
-      else sink.worked(false);
+      else sink.worked(0);
       return null;
     }
     const limit = Math.min(this.maxInflated, sink.room(), MAX_COMPRESSED_BYTES);
@@ -200,7 +205,7 @@ export class FrameReader {
     if (this.#collected.length + piece.length > most) return TOO_LARGE;
     this.#collected.add(piece);
     if (ends && this.#final) return this.#inflate(sink, limit);
-    sink.worked(false);
+    sink.worked(0);
     return null;
   }
 
@@ -219,19 +224,20 @@ export class FrameReader {
   #inflate(sink: FrameSink, limit: number): FrameError | null {
     this.#collected.add(DEFLATE_TAIL);
     const input = this.#collected.take();
-    sink.worked(true);
-    let output: Uint8Array;
-    try {
-      const chunkSize = Math.min(INFLATE_BUFFER, INFLATE_FACTOR * input.length);
-      output = inflateRawSync(input, { maxOutputLength: Math.max(1, limit), chunkSize });
-    } catch (error) {
-      const code = error instanceof Error && "code" in error ? error.code : "";
-      if (code === "ERR_BUFFER_TOO_LARGE") return TOO_LARGE;
-      return protocolError("invalid compressed message");
+    if (input.length > INFLATE_HERE_MOST && sink.inflateLater !== undefined) {
+      sink.inflateLater(input, limit);
+      return null;
     }
-    if (output.length > 0) sink.payload(output);
-    return null;
+    sink.worked(input.length);
+    return deliverInflated(inflateHere(input, limit), sink);
   }
+}
+
+export function deliverInflated(inflated: Inflated, sink: FrameSink): FrameError | null {
+  if (inflated === "too large") return TOO_LARGE;
+  if (inflated === "invalid") return protocolError("invalid compressed message");
+  if (inflated.length > 0) sink.payload(inflated);
+  return null;
 }
 
 function concat(pieces: readonly Uint8Array[]): Uint8Array {

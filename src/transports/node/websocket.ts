@@ -9,6 +9,7 @@ import type { SocketWire } from "./socket-wire.ts";
 import {
   applyMask,
   deflateMessage,
+  deliverInflated,
   FRAME_COMPRESSED,
   FRAME_FINAL,
   FrameReader,
@@ -22,6 +23,7 @@ import {
   type FrameSink,
   TOO_LARGE,
 } from "./websocket-frames.ts";
+import { type Inflated, inflateElsewhere } from "./inflate.ts";
 import { Unpacker, type Unpacking } from "./unpacker.ts";
 import type { Wire, WireHandler } from "../wire.ts";
 import { nextTick } from "../timers.ts";
@@ -31,8 +33,9 @@ import { mayPack } from "./packing.ts";
 const COPY_MAX_BYTES = 4096;
 /** Messages up to this length are sent uncompressed. */
 const COMPRESS_MIN_BYTES = 64;
-/** What a compressed message takes of a turn besides its bytes: zlib starts anew for each. */
+/** What a compressed message takes of a turn besides its bytes: zlib starts anew for each, and each packed byte may be slow. */
 const INFLATE_BYTES = 16 * 1024;
+const PACKED_TIMES = 16;
 /** Browsers (Safari) get frames of at most this length. */
 const BROWSER_FRAME_BYTES = 4096;
 /** A Close frame's text, without the status. */
@@ -72,6 +75,8 @@ export class WebSocketWire implements Wire, FrameSink, Unpacking {
   #hasAnswered = false;
   /** Tells that the socket has gone, once the frames that were read of it are delivered. */
   #tellClosed: (() => void) | null = null;
+  /** A long message, from when another thread gets it until it is delivered. */
+  #long: { readonly bytes: number; readonly cancel: () => void; inflated?: Inflated } | null = null;
 
   /** Takes the place of the socket wire's handler, which it reports to from now on. */
   constructor(inner: SocketWire, options: WebSocketWireOptions) {
@@ -162,8 +167,18 @@ export class WebSocketWire implements Wire, FrameSink, Unpacking {
     return this.#unpacker.room();
   }
 
-  worked(inflated: boolean): void {
-    this.#unpacker.spend(0, inflated ? INFLATE_BYTES : 0);
+  worked(packed: number): void {
+    this.#unpacker.spend(0, packed === 0 ? 0 : INFLATE_BYTES + PACKED_TIMES * packed);
+  }
+
+  inflateLater(input: Uint8Array, limit: number): void {
+    this.#unpacker.suspend();
+    const cancel = inflateElsewhere(input, limit, (inflated) => {
+      if (this.#long === null) return;
+      this.#long.inflated = inflated;
+      this.#unpacker.goOn();
+    });
+    this.#long = { bytes: input.buffer.byteLength + limit, cancel };
   }
 
   end(timeoutMs: number, reason: ClosedState = "Client Closed"): void {
@@ -210,7 +225,10 @@ export class WebSocketWire implements Wire, FrameSink, Unpacking {
   unpack(chunk: Uint8Array): number {
     if (this.#isOver) return chunk.length;
     this.#hasAnswered = false;
-    const error = this.#reader.read(chunk, this);
+    const inflated = this.#long?.inflated;
+    this.#long = null;
+    const fault = inflated === undefined ? null : deliverInflated(inflated, this);
+    const error = fault ?? this.#reader.read(chunk, this);
     if (this.#isOver) return chunk.length;
     if (error === null) {
       this.#answerPing();
@@ -283,16 +301,19 @@ export class WebSocketWire implements Wire, FrameSink, Unpacking {
     const tell = (): void => {
       if (this.#tellClosed === null) return;
       this.#tellClosed = null;
+      this.#dropRest();
       this.handler.closed(this.#error ?? error);
     };
     this.#tellClosed = tell;
-    const { held } = this.#unpacker;
-    if (held > 0 && !this.#isOver && this.handler.mayKeep?.(held, error) === true)
+    const held = this.#unpacker.held + this.#reader.held + (this.#long?.bytes ?? 0);
+    if (this.#unpacker.isHolding && !this.#isOver && this.handler.mayKeep?.(held, error) === true)
       this.#unpacker.afterRest(tell);
     else tell();
   }
 
   #dropRest(): void {
+    this.#long?.cancel();
+    this.#long = null;
     if (this.#tellClosed !== null) nextTick(this.#tellClosed);
   }
 
