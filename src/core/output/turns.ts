@@ -88,7 +88,8 @@ export class Turns {
   keepLast(link: Link, packed: number, most: number): boolean {
     const before = this.#last.get(link) ?? { packed, bytes: 0 };
     const rest = this.#rests.get(link) ?? this.#held.get(link) ?? NOTHING;
-    const bytes = LINK_BYTES + before.packed + rest.buffer.byteLength;
+    const unfinished = link.parse.carry?.bytes.length ?? 0;
+    const bytes = LINK_BYTES + before.packed + rest.buffer.byteLength + unfinished;
     if (bytes > before.bytes && this.#lastBytes + bytes - before.bytes > most) return false;
     this.#last.set(link, { packed: before.packed, bytes });
     this.#lastBytes += bytes - before.bytes;

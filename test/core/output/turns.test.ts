@@ -459,6 +459,14 @@ test("what such a link unpacks counts when it waits, and not before", () => {
   assert.match(rig.log.join(), /reached max_closing_pending/);
 });
 
+test("so does its unfinished message", () => {
+  const rig = new Turns();
+  rig.engine.options.maxClosingPending = 1_000_000;
+  const links = [1, 2, 3].map(() => rig.client(`PUB a 400000\r\n${"x".repeat(399_990)}`));
+  const kept = links.map(({ id }) => rig.engine.closing(id, "Read Error", 200, rig.now));
+  assert.deepEqual(kept, [true, true, false]);
+});
+
 test("a client whose input waits is not stale", () => {
   const rig = new Rig({ pingInterval: 1000 });
   const link = rig.client();
