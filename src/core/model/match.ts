@@ -281,14 +281,25 @@ function groupsOf(parts: readonly MatchPart[]): readonly QueueGroup[] {
   if (second === undefined) return first?.groups ?? [];
   const named = new Map<Latin1, QueueGroup[]>();
   for (const group of parts.flatMap(({ groups }) => groups)) addTo(named, group.name, group);
-  return [...named].map(([name, groups]) => {
-    const [only] = groups;
-    if (only !== undefined && groups.length === 1) return only;
-    return queueGroup(
-      name,
-      groups.flatMap(({ subs }) => subs),
-    );
-  });
+  return [...named].map(([name, groups]) => joined(name, groups));
+}
+
+/** No member is looked at: a large group may be joined anew for every subject. */
+function joined(name: Latin1, groups: readonly QueueGroup[]): QueueGroup {
+  const [only] = groups;
+  if (only !== undefined && groups.length === 1) return only;
+  const subs: Subscription[] = [];
+  let [weight, nearWeight, remote] = [0, 0, false];
+  for (const group of groups) {
+    weight += group.weight;
+    nearWeight += group.nearWeight;
+    remote ||= group.remote;
+    for (let i = 0; i < group.near; i++) subs.push(group.subs[i] as Subscription);
+  }
+  const near = subs.length;
+  for (const group of groups)
+    for (let i = group.near; i < group.subs.length; i++) subs.push(group.subs[i] as Subscription);
+  return { name, subs, weight, near, nearWeight, remote };
 }
 
 function shareable(sub: Subscription): boolean {

@@ -18,20 +18,30 @@ function join(rig: Rig, kind: "client" | "leaf", connect: object, text: string):
   return link;
 }
 
+/** Its user `l` may not subscribe to these. */
+function denying(deny: readonly string[]): Rig {
+  const permissions = {
+    publish: { allow: null, deny: [] },
+    subscribe: { allow: null, deny },
+    responses: null,
+  };
+  return new Rig({}, {}, { "": { account: "$G" }, l: { account: "$G", permissions } });
+}
+
 for (const [what, connect] of Object.entries({
-  "rules for queue groups": { deny_pub: times(1000, "x other#") },
+  "rules for queue groups": { user: "l" },
   "a long name": { deny_pub: ["x"], name: "ü".repeat(10_000) },
 }))
   test(`a thousand queue groups of a leaf node with ${what} cost a few steps each`, () => {
-    const rig = new Rig();
+    const rig = denying(times(1000, "x other#"));
     join(rig, "leaf", connect, times(1000, "LS+ * q# 1\r\n").join(""));
     rig.client("PUB x 0\r\n\r\n");
     assert.ok(effort.steps < 100_000, `${effort.steps} steps`);
   });
 
 test("subjects that alternate do not have the rules for queue groups compiled again", (t) => {
-  const rig = new Rig();
-  const leaf = join(rig, "leaf", { deny_pub: times(100, "x.* other#") }, "LS+ x.* q 1\r\n");
+  const rig = denying(times(100, "x.* other#"));
+  const leaf = join(rig, "leaf", { user: "l" }, "LS+ x.* q 1\r\n");
   rig.client("PUB x.first 0\r\n\r\n");
   const { mock } = t.mock.method(Sublist.prototype, "insert");
   rig.client("PUB x.a 0\r\n\r\nPUB x.b 0\r\n\r\n".repeat(5));
