@@ -5,7 +5,7 @@
  * `DRIVER_CALLS` is put around the methods when the class is made, so that a method cannot forget it; a test holds
  * the list against what the layers above call.
  */
-import { failed } from "./output/failure.ts";
+import { failed, logFailure } from "./output/failure.ts";
 import { Link } from "./model/link.ts";
 import type { OutputHost } from "./output/host.ts";
 
@@ -55,8 +55,7 @@ function guarded(name: string, call: Call): Call {
       return call.call(this, a, b, c, d);
     } catch (error) {
       const link = this.opening ?? linkOf(this, a);
-      failed(this, link, name, error);
-      this.flush();
+      recover(this, link, name, error);
       // Whoever opens a link gets it, closed.
       return link;
     } finally {
@@ -64,6 +63,16 @@ function guarded(name: string, call: Call): Call {
       this.opening = null;
     }
   };
+}
+
+/** What is broken may break again here, and must not reach the driver either. */
+function recover(engine: Guarded, link: Link | null, place: string, error: unknown): void {
+  try {
+    failed(engine, link, place, error);
+    engine.flush();
+  } catch (again) {
+    logFailure(engine, link, "flush", again);
+  }
 }
 
 /** The link that a call is about is its first argument. */

@@ -29,6 +29,17 @@ test("every method of the engine that the layers above call is guarded, or only 
   for (const name of DRIVER_CALLS) assert.ok(methods.has(name), name);
 });
 
+test("what breaks again while the engine recovers does not reach the driver", () => {
+  const rig = new Rig();
+  const link = rig.client();
+  rig.engine.output.announcer.announceSoon = (): never => {
+    throw new Error("broken for good");
+  };
+  rig.send(link, "SUB a 1\r\n");
+  assert.equal(link.state, "closed");
+  assert.match(rig.log.join("\n"), /Internal error in flush: Error: broken for good/);
+});
+
 const DEEP = Array.from({ length: 12_000 }, () => "a").join(".");
 const DEEP_WILD = Array.from({ length: 12_000 }, () => "*").join(".");
 

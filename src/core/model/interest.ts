@@ -122,32 +122,38 @@ export class InterestTable {
     const before = Math.abs(sub.counted);
     const delta = weight - before;
     if (delta === 0) return;
-    this.members?.add(sub, delta, from);
+    // Entries are found and marked before any number changes: an error on the way leaves `counted` true.
+    const member = this.members?.changing(sub, delta, from) ?? null;
     if (from.kind === KIND_ROUTE) {
       if (!this.#countsRouted) {
         sub.counted = -weight;
         return;
       }
-      this.#mark(this.#addRouted(sub, sub.counted < 0 ? weight : delta));
+      const entry = this.#entry(sub.subject, sub.queue);
+      this.#mark(entry);
+      addRouted(entry, sub.origin, sub.counted < 0 ? weight : delta);
     } else if (from.kind === KIND_LEAF && from !== sub.link) this.#addImported(from, sub, delta);
     else if (from.kind === KIND_LEAF) this.#addLeaf(from, sub.subject, sub.queue, delta);
     else this.addLocal(sub.subject, sub.queue, delta);
+    if (member !== null) member.weight += delta;
     sub.counted = weight;
   }
 
   /** Adds (or, negative, takes off) interest of our own. */
   addLocal(subject: Latin1, queue: Latin1, delta: number): void {
     const entry = this.#entry(subject, queue);
-    const before = entry.local;
-    entry.local += delta;
+    const local = entry.local + delta;
     // With no leaf link there is nobody to tell; the count alone matters.
     if (this.#slots.length === 0) {
+      entry.local = local;
       this.#dropIfEmpty(entry);
       return;
     }
-    if (entry.queue === "" && before > 0 && entry.local > 0) return;
-    this.localChanged = true;
-    this.#mark(entry);
+    if (entry.queue !== "" || entry.local <= 0 || local <= 0) {
+      this.localChanged = true;
+      this.#mark(entry);
+    }
+    entry.local = local;
   }
 
   /**
@@ -156,18 +162,10 @@ export class InterestTable {
    */
   #addImported({ leaf }: Link, { subject, queue }: Subscription, delta: number): void {
     const entry = this.#entry(subject, queue);
+    this.#mark(entry);
     entry.imported += delta;
     if (leaf?.isSpoke === true) entry.up += delta;
     else entry.down += delta;
-    this.#mark(entry);
-  }
-
-  /** Adds what another member of the cluster told. */
-  #addRouted({ subject, queue, origin }: Subscription, delta: number): InterestEntry {
-    const entry = this.#entry(subject, queue);
-    if (origin === "") entry.near += delta;
-    else (entry.routed ??= new Sums()).add(origin, delta);
-    return entry;
   }
 
   /** Adds interest learnt from a leaf link. */
@@ -175,13 +173,12 @@ export class InterestTable {
     const leaf = link.leaf;
     if (leaf === null) return;
     const entry = this.#entry(subject, queue);
+    // Our own clients' plain interest stands announced already, whatever other leaves add to it.
+    if (entry.queue !== "" || entry.local <= 0) this.#mark(entry);
     (entry.leaves ??= new Sums()).add(link, delta);
     if (leaf.isSpoke) entry.up += delta;
     else entry.down += delta;
     if (leaf.remoteCluster !== "") (entry.clusters ??= new Sums()).add(leaf.remoteCluster, delta);
-    // Our own clients' plain interest stands announced already, whatever other leaves add to it.
-    if (entry.queue === "" && entry.local > 0) return;
-    this.#mark(entry);
   }
 
   /** Gives a link its slot; `tellSome` then tells it of the whole account, whose subscriptions are `subs`. */
@@ -207,8 +204,9 @@ export class InterestTable {
       const next = this.#uncounted.next();
       if (next.done === true) this.#uncounted = null;
       else if (next.value.counted < 0) {
-        next.value.counted *= -1;
-        this.#addRouted(next.value, next.value.counted);
+        const { subject, queue, origin, counted } = next.value;
+        addRouted(this.#entry(subject, queue), origin, -counted);
+        next.value.counted = -counted;
       }
       yield null;
     }
@@ -354,8 +352,8 @@ export class InterestTable {
 
   #mark(entry: InterestEntry): void {
     if (entry.dirty) return;
-    entry.dirty = true;
     this.#dirty.push(entry);
+    entry.dirty = true;
   }
 
   #dropIfEmpty(entry: InterestEntry): void {
@@ -370,6 +368,12 @@ export class InterestTable {
       return;
     this.#entries.delete(entry.key);
   }
+}
+
+/** Adds what another member of the cluster told. */
+function addRouted(entry: InterestEntry, origin: string, delta: number): void {
+  if (origin === "") entry.near += delta;
+  else (entry.routed ??= new Sums()).add(origin, delta);
 }
 
 /** Interest of leaf nodes behind other members that a leaf link hears of: not that of its own cluster. */

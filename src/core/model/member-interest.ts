@@ -38,25 +38,25 @@ export class MemberInterest {
     return this.#byOrigin.size;
   }
 
-  /** Adds `delta` to the interest that `sub` stands for, behind the link `from`. */
-  add(sub: Subscription, delta: number, from: Link): void {
+  /** The entry of `sub` behind the link `from`, to whose weight the caller adds `delta`; null: members do not hear of it. */
+  changing(sub: Subscription, delta: number, from: Link): MemberEntry | null {
     if (from.route !== null || from.leaf?.isSpoke === true || sub.receiver?.isLocal === true)
-      return;
+      return null;
     // Interest that comes through an import is news also to the links of its own cluster in this account.
     const cluster = from === sub.link ? from.leaf?.remoteCluster : "";
     const origin = from.leaf === null ? "" : utf8ToLatin1(cluster || NO_CLUSTER);
     const entry = this.#entry(origin, sub);
-    entry.weight += delta;
-    if (entry.isDirty || wanted(entry) === entry.told) return;
-    entry.isDirty = true;
+    if (entry.isDirty || wanted(entry, delta) === entry.told) return entry;
     this.#dirty.push(entry);
+    entry.isDirty = true;
+    return entry;
   }
 
   /** Calls `tell` for each key of which members are to know something else than before. */
   announce(tell: (entry: MemberEntry, weight: number) => void): void {
     for (const entry of this.#dirty) {
       entry.isDirty = false;
-      const weight = wanted(entry);
+      const weight = wanted(entry, 0);
       if (weight !== entry.told) {
         tell(entry, weight);
         entry.told = weight;
@@ -104,6 +104,6 @@ function keyOf({ subject, queue }: { readonly subject: Latin1; readonly queue: L
   return queue === "" ? subject : `${subject} ${queue}`;
 }
 
-function wanted({ weight, queue }: MemberEntry): number {
-  return queue === "" ? Math.min(weight, 1) : weight;
+function wanted({ weight, queue }: MemberEntry, more: number): number {
+  return queue === "" ? Math.min(weight + more, 1) : weight + more;
 }

@@ -85,9 +85,10 @@ export class Batch {
 
   /** After every link that refers to it was flushed. */
   reset(): void {
-    this.buffer?.drop();
+    const { buffer } = this;
     this.buffer = null;
     this.length = 0;
+    buffer?.drop();
   }
 }
 

@@ -41,28 +41,23 @@ export class InternalLinks {
     return sub;
   }
 
-  /**
-   * A subscription whose messages are worked on in place. `counted` false: the caller sees to the interest
-   * that leaf links are told of.
-   */
-  receive(
-    account: Account,
-    names: { readonly subject: Latin1; readonly queue: Latin1 },
-    receiver: Receiver,
-    counted: boolean,
-  ): Subscription {
+  /** A subscription whose messages are worked on in place. */
+  receive(account: Account, subject: Latin1, receiver: Receiver): Subscription {
+    const sub = this.prepare(account, subject, "", receiver);
+    addSubscription(this.#engine, sub);
+    return sub;
+  }
+
+  /** The same, but in no table yet. */
+  prepare(account: Account, subject: Latin1, queue: Latin1, receiver: Receiver): Subscription {
     const id = this.#engine.output.nextSubId();
-    const sub = new Subscription(
+    return new Subscription(
       id,
       this.of(account),
-      // Spelled out, as one `SUB` may make thousands of shadows: a spread takes longer than all the rest.
-      { subject: names.subject, queue: names.queue, sid: String(id) as Latin1 },
+      { subject, queue, sid: String(id) as Latin1 },
       null,
       receiver,
     );
-    if (counted) addSubscription(this.#engine, sub);
-    else account.insert(sub);
-    return sub;
   }
 
   #create(account: Account): Link {

@@ -54,10 +54,8 @@ class AccountImports implements SubscriptionObserver {
 
   start(): void {
     const engine = this.#engine;
-    for (const service of this.#services) {
-      const names = { subject: service.pattern, queue: "" } as const;
-      service.subscription = engine.internal.receive(this.#account, names, service, true);
-    }
+    for (const service of this.#services)
+      service.subscription = engine.internal.receive(this.#account, service.pattern, service);
     if (this.#streams.length > 0 || this.#before !== null)
       engine.output.chores.add(this.#account, this.#take());
   }
@@ -114,6 +112,8 @@ class AccountImports implements SubscriptionObserver {
     if (shadows === null) return;
     this.#shadows.set(sub, shadows);
     this.#engine.output.subscriptionMemory.weigh(sub, bytes);
+    // Only what is noted here enters the exporter's tables, and it is noted until it has left them: no error orphans it.
+    for (const shadow of shadows) shadow.add();
   }
 
   removed(sub: Subscription): void {
@@ -131,9 +131,9 @@ class AccountImports implements SubscriptionObserver {
     this.#before?.dropShadows(sub);
     const shadows = this.#shadows.get(sub);
     if (shadows === undefined) return;
-    this.#shadows.delete(sub);
     if (!sub.closed) this.#engine.output.subscriptionMemory.weigh(sub, bytesOf(sub));
     for (const shadow of shadows) shadow.remove();
+    this.#shadows.delete(sub);
   }
 }
 

@@ -119,7 +119,7 @@ export class Responses implements Receiver, Alarmed, OwedAnswers {
     const prefix = `_R_.${digits(randomKey(engine))}.`;
     this.#prefix = latin1Bytes(prefix);
     const subject = utf8ToLatin1(`${prefix}>`);
-    engine.internal.receive(account, { subject, queue: "" }, this, true);
+    engine.internal.receive(account, subject, this);
   }
 
   get size(): number {

@@ -252,11 +252,14 @@ export class Shadow implements Receiver {
     this.#engine = engine;
     this.target = target;
     this.#from = from;
-    const { queue } = target;
-    this.#sub = engine.internal.receive(from.exporter, { subject, queue }, this, false);
+    this.#sub = engine.internal.prepare(from.exporter, subject, target.queue, this);
     this.#sub.weight = target.weight;
+  }
+
+  add(): void {
     effort.steps += SHADOW_STEPS;
-    this.#count(target.weight);
+    this.#from.exporter.insert(this.#sub);
+    this.#count(this.#sub.weight);
   }
 
   receive(source: Link | null, m: Message, queue: Latin1): number {
@@ -270,8 +273,8 @@ export class Shadow implements Receiver {
     return this.#sub.subject;
   }
 
+  /** May be called again after an error. */
   remove(): void {
-    if (this.#sub.closed) return;
     effort.steps += SHADOW_STEPS;
     this.#sub.closed = true;
     this.#from.exporter.remove(this.#sub);

@@ -204,8 +204,12 @@ export class Sublist<T> {
   }
 
   insert(subject: Latin1, value: T): void {
+    this.#put(subject, value);
     this.#count++;
     this.inserts++;
+  }
+
+  #put(subject: Latin1, value: T): void {
     if (hasWildcard(subject)) {
       let node = this.#root;
       for (const token of subject.split(".")) node = node.grow(token);

@@ -132,9 +132,10 @@ export class TextMap<V> implements Iterable<[string, V]> {
       this.#values = [...this.#values, value];
       return;
     }
-    this.#hashes[this.#texts.length] = hashText(text);
-    this.#texts.push(text);
-    this.#values.push(value);
+    const row = this.#texts.length;
+    this.#hashes[row] = hashText(text);
+    this.#texts[row] = text;
+    this.#values[row] = value;
   }
 
   #place(row: number): void {
