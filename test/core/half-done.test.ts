@@ -101,7 +101,14 @@ for (const kind of ["client", "leaf"] as const) {
     for (; ; call++) {
       const rig = world();
       const link = open(rig, kind, "a");
-      if (!throwsAt(call, () => rig.send(link, SCRIPTS[kind].join("")))) break;
+      const live = (): void => {
+        rig.send(link, SCRIPTS[kind].join(""));
+        // With half of the script it leaves its subscriptions behind.
+        rig.send(link, SCRIPTS[kind].slice(0, SUBJECTS.length).join(""));
+        rig.engine.closed(link.id, "Client Closed", rig.now);
+        rig.takeTurns();
+      };
+      if (!throwsAt(call, live)) break;
       assert.deepEqual(tables(rig), clean, rig.log.join("\n"));
     }
     assert.ok(call > 50, `only ${call} calls`);

@@ -112,12 +112,12 @@ export class Chores {
 
   /** Returns whether that was the last one. */
   #step(work: Work): boolean {
-    const link = this.#causes.get(work) ?? null;
     try {
       if (work.next().done !== true) return false;
     } catch (error) {
-      failed(this.#engine, link, "long work", error);
+      failed(this.#engine, this.#causes.get(work) ?? null, "long work", error);
     }
+    const link = this.#causes.get(work) ?? null;
     this.#causes.delete(work);
     if (link !== null) this.#engine.output.turns.release(link, work);
     return true;
