@@ -43,7 +43,6 @@ export class Callout implements CalloutWorld {
   readonly #inbox: string;
   /** Callout accounts in which the reply subjects are subscribed to. */
   readonly #listening = new Set<string>();
-  #lastReply = 0;
 
   constructor(base: CalloutBase, host: AuthenticationHost, keys: ServerKeys) {
     this.#host = host;
@@ -80,8 +79,9 @@ export class Callout implements CalloutWorld {
     return hasAccount(this.#host.options, this.#host.engine.options.systemAccount, name);
   }
 
+  /** The first reply counts, and monitoring shows the inbox: whoever could guess the rest could spoil every login. */
   newReply(): string {
-    return `${this.#inbox}.${++this.#lastReply}`;
+    return `${this.#inbox}.${encodeBase64Url(this.crypto.randomBytes(12))}`;
   }
 
   /** Goes out when the engine is done with the CONNECT that asks. */

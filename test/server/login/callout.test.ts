@@ -156,6 +156,17 @@ test("users placed into the service's account see neither questions nor answers"
   assert.doesNotMatch(spy.received, /\r\nMSG /);
 });
 
+test("the reply subjects of questions cannot be guessed from those before", async (t) => {
+  const service = new Service();
+  const { server } = await start(t, service.options(false));
+  const peer = await service.join(t, server);
+  for (const name of ["alice", "bob"]) await (await login(t, server, name)).until(/PONG/);
+  const replies = peer.received.matchAll(/ \$SYS\._INBOX\.[^. ]+\.(\S+) /g);
+  const [first = "", second = ""] = [...replies].map(([, last]) => last);
+  const differing = first.split("").filter((letter, i) => letter !== second[i]);
+  assert.ok(differing.length >= 8, `${first} ${second}`);
+});
+
 test("a reload keeps whom the service let in, unless it could decide otherwise now", async (t) => {
   const service = new Service();
   const options = { host: "127.0.0.1", port: -1, ...service.options(false) };
