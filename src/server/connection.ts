@@ -45,6 +45,11 @@ export class Connection implements WireHandler {
     return this.link === null ? 0 : roomFor(this.#hub.engine, this.link, unpacked);
   }
 
+  /** All strangers are one. */
+  party(): object {
+    return this.link?.state === "active" ? this.link.account : this.#hub;
+  }
+
   lastInput(): LastInput {
     const { options, output } = this.#hub.engine;
     return {

@@ -52,6 +52,8 @@ export interface WireHandler {
    * before the next `resume`, which is also what holds where this is missing.
    */
   room?(unpacked: number): number;
+  /** Whose share long work on its input counts towards. */
+  party?(): object;
   /** A block or message was refused for its size; the wire closes. */
   tooLarge?(): void;
   /** A write has failed, and what the peer sent before is read. Where this is missing, one buffer is. */

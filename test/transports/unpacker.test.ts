@@ -185,7 +185,9 @@ const LONG = randomBytes(100_000);
 for (const how of ["it ends", "it is reset", "the link pauses", "it is too large"] as const)
   test(`a long WebSocket message is inflated in another thread, and keeps its place: ${how}`, async (t) => {
     const pair = await socketPair(t);
-    const saw = Object.assign(new Picky(), { mayKeep: (bytes: number) => bytes > LONG.length });
+    const saw = Object.assign(new Picky(), {
+      mayKeep: (bytes: number) => bytes > LONG.length && bytes < 5 * LONG.length,
+    });
     saw.most = how === "it is too large" ? LONG.length - 1 : Infinity;
     pair.server.handler = saw;
     const wire = KINDS["deflated WebSocket messages"]?.reader(pair.server);
@@ -197,7 +199,7 @@ for (const how of ["it ends", "it is reset", "the link pauses", "it is too large
     else pair.server.ended();
     if (how === "the link pauses") {
       wire?.pause();
-      await new Promise((resolve) => void inflateElsewhere(deflateRawSync(LONG), 1e6, resolve));
+      await new Promise((resolve) => void inflateElsewhere({}, deflateRawSync(LONG), 1e6, resolve));
       await turns();
       assert.equal(saw.text, "a");
       wire?.resume();
@@ -207,23 +209,41 @@ for (const how of ["it ends", "it is reset", "the link pauses", "it is too large
     assert.ok(saw.text === (how === "it is too large" ? "a" : all), `${saw.bytes} bytes came`);
   });
 
-test("short messages pass long ones that wait for another thread, and one that is taken back is not inflated", async () => {
-  const done: string[] = [];
-  const [long, short] = [deflateRawSync(LONG), deflateRawSync("x")];
-  const inflate = (name: string, input: Uint8Array): Promise<unknown> =>
-    new Promise((resolve) => void inflateElsewhere(input, 1e6, () => resolve(done.push(name))));
-  // Two run at once. Node asks for the length of each further one as it begins.
-  const waiting = Array.from({ length: 2 }, () => inflate("first", long));
-  inflateElsewhere(short, 1e6, () => done.push("taken back"))();
-  const lengths: number[] = [];
-  for (const input of [long, long, short]) {
-    const watched = Object.defineProperty(Buffer.from(input), "byteLength", {
-      get: () => (lengths.push(input.length), input.length),
+test("one party's messages that wait for another thread keep no other's waiting, and may be taken back", async () => {
+  const begun: string[] = [];
+  const ends: Promise<unknown>[] = [];
+  // Node asks for the length of a message as it begins.
+  const watched = (name: string, bytes: Buffer): Buffer =>
+    Object.defineProperty(bytes, "byteLength", {
+      get: () => (begun.at(-1) === name || begun.push(name), bytes.length),
     });
-    waiting.push(inflate("later", watched));
-  }
-  await Promise.all(waiting);
-  assert.deepEqual([lengths[0], done.includes("taken back")], [short.length, false]);
+  const inflate = (party: object, name: string, bytes: Uint8Array): void => {
+    const input = watched(name, deflateRawSync(bytes));
+    ends.push(new Promise((resolve) => void inflateElsewhere(party, input, 1e6, resolve)));
+  };
+  const flood = {};
+  for (let i = 0; i < 30; i++) inflate(flood, `flood ${i}`, LONG.subarray(0, 40_000));
+  inflateElsewhere({}, watched("taken back", deflateRawSync("x")), 1e6, () => {})();
+  inflate({}, "honest", LONG);
+  await Promise.all(ends);
+  assert.deepEqual([begun.indexOf("honest") < 6, begun.includes("taken back")], [true, false]);
+  assert.ok(begun.includes("honest"));
+});
+
+test("blocks that give nothing count as unpacked, so that a stranger cannot send them for ever", async (t) => {
+  const pair = await socketPair(t);
+  const saw = new Recorder();
+  pair.server.handler = Object.assign(saw, {
+    room: (unpacked = 0) => Math.max(1, 4000 - unpacked),
+  });
+  KINDS["deflated WebSocket messages"]?.reader(pair.server).resume();
+  const empty = Buffer.alloc(1001, Buffer.from([0, 0, 0, 255, 255]));
+  const message = Buffer.concat([Buffer.from([0xc2, 0xfe, 3, 233, 0, 0, 0, 0]), empty]);
+  pair.client.write(Buffer.concat([message, deflated([letters("a", 1)])]));
+  await saw.until(({ text }) => text === "a");
+  pair.client.write(Buffer.alloc(20 * message.length, message));
+  await saw.until(({ closes }) => closes.length > 0);
+  assert.equal(saw.closes[0]?.message, "maximum payload exceeded");
 });
 
 test("the inflater that is kept for short messages keeps nothing of one, be it bad or large", () => {

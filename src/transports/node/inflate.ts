@@ -63,17 +63,27 @@ interface Job {
   readonly input: Uint8Array;
   readonly limit: number;
   readonly done: (inflated: Inflated) => void;
-  /** The lowest goes first: a short message passes long ones, but not for ever. */
+  /** The lowest goes first: when it would end if all parties had the same number of bytes inflated side by side. */
   readonly due: number;
 }
 
 const waiting = new Set<Job>();
+const dueOf = new WeakMap<object, number>();
 let running = 0;
 let lastDue = 0;
 
-/** Calls `done` later, once. What is returned takes a message back that has not begun. */
-export function inflateElsewhere(input: Uint8Array, limit: number, done: Job["done"]): () => void {
-  const job = { input, limit, done, due: lastDue + input.length };
+/**
+ * Calls `done` later, once. Parties take turns, and a party's messages keep their order. What is returned takes a message back
+ * that has not begun.
+ */
+export function inflateElsewhere(
+  party: object,
+  input: Uint8Array,
+  limit: number,
+  done: Job["done"],
+): () => void {
+  const job = { input, limit, done, due: Math.max(lastDue, dueOf.get(party) ?? 0) + input.length };
+  dueOf.set(party, job.due);
   waiting.add(job);
   runNext();
   return () => void waiting.delete(job);

@@ -168,17 +168,32 @@ export class WebSocketWire implements Wire, FrameSink, Unpacking {
   }
 
   worked(packed: number): void {
-    this.#unpacker.spend(0, packed === 0 ? 0 : INFLATE_BYTES + PACKED_TIMES * packed);
+    // Blocks that give nothing use up what a stranger may send, too.
+    const counted = Math.max(0, packed - COMPRESS_MIN_BYTES) / 2;
+    this.#unpacker.spend(
+      Math.ceil(counted),
+      packed === 0 ? 0 : INFLATE_BYTES + PACKED_TIMES * packed,
+    );
   }
 
   inflateLater(input: Uint8Array, limit: number): void {
     this.#unpacker.suspend();
-    const cancel = inflateElsewhere(input, limit, (inflated) => {
+    this.worked(input.length);
+    const cancel = inflateElsewhere(this.handler.party?.() ?? this, input, limit, (inflated) => {
       if (this.#long === null) return;
       this.#long.inflated = inflated;
+      if (this.#tellClosed !== null) this.#handOver();
       this.#unpacker.goOn();
     });
-    this.#long = { bytes: input.buffer.byteLength + limit, cancel };
+    this.#long = { bytes: input.buffer.byteLength, cancel };
+  }
+
+  /** No socket bounds what waits of a wire that has gone: its owner counts it. */
+  #handOver(): void {
+    const inflated = this.#long?.inflated;
+    if (!(inflated instanceof Uint8Array)) return;
+    this.#long = null;
+    deliverInflated(inflated, this);
   }
 
   end(timeoutMs: number, reason: ClosedState = "Client Closed"): void {
@@ -306,9 +321,10 @@ export class WebSocketWire implements Wire, FrameSink, Unpacking {
     };
     this.#tellClosed = tell;
     const held = this.#unpacker.held + this.#reader.held + (this.#long?.bytes ?? 0);
-    if (this.#unpacker.isHolding && !this.#isOver && this.handler.mayKeep?.(held, error) === true)
+    if (this.#unpacker.isHolding && !this.#isOver && this.handler.mayKeep?.(held, error) === true) {
       this.#unpacker.afterRest(tell);
-    else tell();
+      this.#handOver();
+    } else tell();
   }
 
   #dropRest(): void {
