@@ -1,10 +1,16 @@
 /** The command line of `frond-server`: syntax, values, what the flags override and what others may see. */
 import assert from "node:assert/strict";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { test } from "node:test";
 import { FLAGS } from "../../src/cli/server/flags.ts";
+import { OptionsSource } from "../../src/cli/server/options-source.ts";
 import { UsageError, overridesOf, redactedArgs } from "../../src/cli/server/overrides.ts";
 import { FlagError, parseFlags } from "../../src/cli/server/parse-flags.ts";
 import { usageText } from "../../src/cli/server/usage.ts";
+import type { TlsOptions } from "../../src/config/options.ts";
+import { nodeHost } from "../../src/server/node/host.ts";
+import { makeCertificates, skipReason } from "../transports/certificates.ts";
 
 const SYNTAX: readonly {
   readonly args: readonly string[];
@@ -170,3 +176,25 @@ test("no two flags have one name, and all are in the usage text", () => {
   const usage = usageText();
   for (const name of names) assert.match(usage, new RegExp(`-${name}[ ,\n]`));
 });
+
+test(
+  "TLS flags replace a file's certificates, and drop none of its rules on who may connect",
+  { skip: skipReason },
+  () => {
+    const { folder, ca, serverCert, serverKey, otherCert, otherKey } = makeCertificates();
+    const file = join(folder, "rules.conf");
+    const rules = `verify_and_map: true, pinned_certs: ["${"a".repeat(64)}"], timeout: 7, handshake_first: true, connection_rate_limit: 3`;
+    writeFileSync(
+      file,
+      `tls { cert_file: '${serverCert}', key_file: '${serverKey}', ca_file: '${ca}', ${rules} }`,
+    );
+    const tlsWith = (...args: string[]): TlsOptions | null =>
+      new OptionsSource(file, overridesOf(parseFlags(args)), nodeHost()).load().options.tls;
+    assert.deepEqual(tlsWith("--tlsverify", "--tlscert", otherCert, "--tlskey", otherKey), {
+      ...tlsWith("-D"),
+      certFile: otherCert,
+      keyFile: otherKey,
+    });
+    assert.throws(() => tlsWith("--tls=false"), /cannot be combined with 'verify_and_map'/);
+  },
+);

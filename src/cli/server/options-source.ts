@@ -30,7 +30,8 @@ export class OptionsSource {
     const overrides = port === 0 ? { port: null, ...this.#overrides } : this.#overrides;
     if (Object.keys(overrides).length === 0) return loaded;
     try {
-      return withRoutes(applyOverrides(loaded, overrides, this.#host), overrides);
+      const overridden = withTlsRules(applyOverrides(loaded, overrides, this.#host), loaded);
+      return withRoutes(overridden, overrides);
     } catch (error) {
       if (!(error instanceof ConfigError)) throw error;
       throw new ConfigError(error.errors.map(ofFlag));
@@ -45,11 +46,38 @@ function ofFlag(problem: ConfigProblem): ConfigProblem {
   return { ...problem, message, path: null, line: 0 };
 }
 
+/** Flags replace certificates and ciphers. Who may connect, and how, stays as the file says, as in nats-server. */
+function withTlsRules(loaded: LoadedOptions, file: LoadedOptions): LoadedOptions {
+  const [flags, rules] = [loaded.options.tls, file.options.tls];
+  if (rules === null || flags === rules) return loaded;
+  const { verifyAndMap, pinnedCerts, timeout, handshakeFirst, connectionRateLimit } = rules;
+  if (flags === null) {
+    // Its users have no passwords.
+    if (verifyAndMap) throw refusal("--tls=false cannot be combined with 'verify_and_map'");
+    return loaded;
+  }
+  // Not whoever the system's roots vouch for.
+  const caFile = flags.caFile ?? (verifyAndMap ? rules.caFile : null);
+  const tls = {
+    ...flags,
+    caFile,
+    verifyAndMap,
+    pinnedCerts,
+    timeout,
+    handshakeFirst,
+    connectionRateLimit,
+  };
+  return { ...loaded, options: { ...loaded.options, tls } };
+}
+
+function refusal(message: string): ConfigError {
+  return new ConfigError([{ file: "", line: 0, column: 0, path: null, message }]);
+}
+
 /** Routes on the command line need a cluster, there or in the file. */
 function withRoutes(loaded: LoadedOptions, { cluster }: PlainOptions): LoadedOptions {
   const asksForRoutes = typeof cluster === "object" && cluster !== null && "routes" in cluster;
   const { port = 0, routes = [] } = loaded.options.cluster ?? {};
   if (!asksForRoutes || port !== 0 || routes.length === 0) return loaded;
-  const message = "solicited routes require cluster capabilities, e.g. --cluster";
-  throw new ConfigError([{ file: "", line: 0, column: 0, path: null, message }]);
+  throw refusal("solicited routes require cluster capabilities, e.g. --cluster");
 }
