@@ -754,6 +754,10 @@ interface OptionsInput {
     readonly maxRequestOptions?: number | undefined;
     /** Bytes of input that still wait for their turn, of all connections that were reset. Only Frond. Default: `67108864`. */
     readonly maxClosingPending?: number | undefined;
+    /** Bytes of messages that wait for thousands of receivers, and as many for their lists. 0 is a quarter of max_subscription_memory. Only Frond. Default: `0`. */
+    readonly maxWaitingMessages?: number | undefined;
+    /** Bytes of rules that a scoped signing key's template may make for one user. Only Frond. Default: `4194304`. */
+    readonly maxTemplateSize?: number | undefined;
     /** Lines a minute that are logged about one connection; further ones are counted. Only Frond. Default: `128`. */
     readonly maxLogLines?: number | undefined;
     /** Bytes of a trace, or of an answer to a request to the server itself, before it is compressed. Only Frond. Default: `67108864`. */
@@ -996,7 +1000,10 @@ declare class Message {
     string(): string;
     /** The data as the value that its JSON stands for. */
     json<T = unknown>(): T;
-    /** Answers a request; false if the message expects no answer. */
+    /**
+     * Answers a request. False: no answer was sent, as none is expected, the reply subject is not valid, or receivers are too far
+     * behind. A requester can cause these, so they do not throw.
+     */
     respond(data?: Data, options?: {
         readonly headers?: HeadersInput;
     }): boolean;

@@ -37,7 +37,13 @@ export function sendOne(text: string): Promise<string> {
     wire.resume();
     return link;
   };
-  const host = { open, isBusy: false, maxPending: 1024, newInbox: () => "_INBOX.1" };
+  const host = {
+    open,
+    isBusy: false,
+    maxControlLine: 4096,
+    maxPending: 1024,
+    newInbox: () => "_INBOX.1",
+  };
   const client = new ProgramClient(host);
   return new Promise((resolve) => {
     client.subscribe("greet.*", (message) => resolve(`${message.subject}: ${message.string()}`));

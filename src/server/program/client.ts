@@ -30,6 +30,8 @@ const CHUNK = 64 * 1024;
 const BEHIND = 1024 * 1024;
 /** After so many microtasks in a row the event loop gets its turn. */
 const TURNS = 256;
+/** What a control line holds besides its two names: blanks and numbers. */
+const BESIDE_NAMES = 24;
 const EMPTY = new Uint8Array(0);
 const DEAF: WireHandler = { data: () => {}, drained: () => {}, closed: () => {} };
 
@@ -54,6 +56,7 @@ export interface ClientHost {
   /** The engine is at work: nothing may be given to it now. */
   readonly isBusy: boolean;
   readonly maxPending: number;
+  readonly maxControlLine: number;
   /** A subject that nobody else knows, for answers. */
   newInbox(): string;
 }
@@ -128,7 +131,8 @@ export class ProgramClient implements Wire {
 
   subscribe(subject: string, handler: MessageHandler, queue = ""): ProgramSubscription {
     this.#checkOpen();
-    if (!isSubject(subject) || /\s/.test(queue)) throw badSubject(`${subject} ${queue}`);
+    if (!isSubject(subject) || /[ \t\n\r\f]/.test(queue)) throw badSubject(`${subject} ${queue}`);
+    this.#checkLength(subject, queue);
     if (typeof handler !== "function") {
       throw new MessageError(
         "BAD_ARGUMENT",
@@ -238,6 +242,16 @@ export class ProgramClient implements Wire {
       this.#lastSubject = subject;
     }
     if (reply !== "" && !isSubject(reply)) throw badSubject(reply);
+    this.#checkLength(subject, reply);
+  }
+
+  /** A line that is too long would end the link, and with it all subscriptions of the program. */
+  #checkLength(subject: string, other: string): void {
+    const most = this.#host.maxControlLine - BESIDE_NAMES;
+    if (3 * (subject.length + other.length) <= most) return;
+    const bytes = sizeOf(subject) + sizeOf(other);
+    if (bytes > most)
+      throw new MessageError("BAD_SUBJECT", `names of ${bytes} bytes; at most ${most}`);
   }
 
   #soon(): void {

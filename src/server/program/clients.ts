@@ -30,6 +30,9 @@ export class ProgramClients {
       get isBusy() {
         return engine.isGuarded;
       },
+      get maxControlLine() {
+        return engine.options.maxControlLine;
+      },
       get maxPending() {
         return engine.options.maxPending;
       },

@@ -1,6 +1,7 @@
 /** Messages as a program sees them: read in place, decoded when asked. */
 import type { Headers, HeadersInput } from "../../config/index.ts";
 import { latin1, parseJson, utf8Bytes } from "../../core/index.ts";
+import { MessageError } from "./errors.ts";
 
 /** What a message carries: text is sent as UTF-8. */
 export type Data = string | Uint8Array;
@@ -64,11 +65,20 @@ export class Message {
     return parsed.value as T;
   }
 
-  /** Answers a request; false if the message expects no answer. */
+  /**
+   * Answers a request. False: no answer was sent, as none is expected, the reply subject is not valid, or receivers are too far
+   * behind. A requester can cause these, so they do not throw.
+   */
   respond(data?: Data, options: { readonly headers?: HeadersInput } = {}): boolean {
     if (this.reply === "") return false;
-    this.#answerer.publish(this.reply, data, options);
-    return true;
+    try {
+      this.#answerer.publish(this.reply, data, options);
+      return true;
+    } catch (error) {
+      const code = error instanceof MessageError ? error.code : "";
+      if (code === "BAD_SUBJECT" || code === "MAX_PENDING") return false;
+      throw error;
+    }
   }
 }
 

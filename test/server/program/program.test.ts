@@ -2,6 +2,7 @@
 import { deepEqual, equal, rejects, throws } from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { type Server, startServer, type StartOptions } from "../../../src/server/index.ts";
+import { dialPlain } from "../peers.ts";
 
 async function start(t: TestContext, options: StartOptions = {}): Promise<Server> {
   const server = await startServer({ port: null, ...options });
@@ -75,13 +76,29 @@ test("accounts keep to themselves, and members of a queue share", async (t) => {
 
 test("what could break out of its line, or is no subject, is refused", async (t) => {
   const server = await start(t, { maxPayload: 100 });
-  for (const subject of ["", "a b", "a.>", "*", "a..b", "a\r\nPUB b 0"]) {
+  for (const subject of ["", "a b", "a.>", "*", "a..b", "a\r\nPUB b 0", "ü".repeat(2100)]) {
     throws(() => server.publish(subject), { code: "BAD_SUBJECT" }, subject);
   }
   throws(() => server.publish("a", "", { reply: "b 0\r\n" }), { code: "BAD_SUBJECT" });
   throws(() => server.publish("a", "", { headers: { "A: b\r\nC": "" } }), TypeError);
   throws(() => server.publish("a", new Uint8Array(101)), { code: "MAX_PAYLOAD" });
   throws(() => server.publish("a", "", { account: "X" }), { code: "NO_ACCOUNT" });
+});
+
+test("no reply subject of a requester makes respond() throw, or ends the program's subscriptions", async (t) => {
+  const server = await start(t, { leafnodes: { port: -1 } });
+  const answered: boolean[] = [];
+  server.subscribe("greet", (m) => void answered.push(m.respond("hello")));
+  throws(() => server.subscribe("a", () => {}, { queue: "q".repeat(5000) }), {
+    code: "BAD_SUBJECT",
+  });
+  const replies = ["r".repeat(5000), "r".repeat(4095), "a.*", ">", "a..b", "good"];
+  const leaf = dialPlain(t, Number(new URL(server.leafUrl ?? "").port));
+  leaf.send(
+    `CONNECT {"name":"l"}\r\nLS+ good\r\n${replies.map((one) => `LMSG greet ${one} 0\r\n\r\n`).join("")}`,
+  );
+  await leaf.until(/LMSG good 5/);
+  deepEqual(answered, [false, false, false, false, false, true]);
 });
 
 test("arguments of programs without types are refused by name", async (t) => {
