@@ -250,12 +250,14 @@ export function isAddress(host: string): boolean {
 
 const addressOf = ({ host, port }: DialUrl): string => `${host} ${port}`;
 
-/** Null for what is no `host:port`. */
+/** Null for what is no `host:port`. A peer's text must not get into a resolver's query or an HTTP request as it is. */
 function parseAddress(text: string): DialUrl | null {
   const at = text.lastIndexOf(":");
   const host = text.slice(0, at).replace(/^\[|\]$/g, "");
-  const port = Number(text.slice(at + 1));
-  return at < 1 || !(port > 0 && port < 65536) ? null : { host, port };
+  const port = /:\d+$/.test(text) ? Number(text.slice(at + 1)) : 0;
+  return !/^[\p{L}\p{N}_.:%-]{1,255}$/u.test(host) || port < 1 || port > 65535
+    ? null
+    : { host, port };
 }
 
 function shuffled<T>(list: readonly T[], random: () => number): T[] {

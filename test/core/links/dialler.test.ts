@@ -81,7 +81,18 @@ test("discovered servers come first, those configured stay, and nonsense is left
   const one = dialler(["hub.example"]);
   one.dial(0);
   one.connected(0);
-  one.discovered(["10.0.0.1:7422", "hub.example:7422", "[::1]:1", "x", ":1", "y:0", "y:99999"]);
+  one.discovered([
+    "10.0.0.1:7422",
+    "hub.example:7422",
+    "[::1]:1",
+    "x",
+    ":1",
+    "y:0",
+    "y:99999",
+    "y:1.5",
+    "y\0 HTTP/1.1\r\n\r\nGET /:80",
+    "y/z:1",
+  ]);
   assert.deepEqual(
     one.urls.map(({ host, port }) => `${host} ${port}`),
     ["10.0.0.1 7422", "::1 1", "hub.example 7422"],
