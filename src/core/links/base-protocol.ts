@@ -92,7 +92,8 @@ export abstract class BaseProtocol {
   }
 }
 
-function boundBeyond({ subject, queue }: SubscriptionNames): Bound | null {
+/** The bound for which a subscription is not valid, if it is one. */
+export function boundBeyond({ subject, queue }: SubscriptionNames): Bound | null {
   if (queue.length > HASHED_MOST) return "queue_name_length";
   return subject.split(".", MAX_TOKENS + 1).length > MAX_TOKENS ? "max_sub_tokens" : null;
 }

@@ -82,14 +82,16 @@ test("the lines that were left out are counted when the link ends", () => {
 for (const [bound, kind, text] of [
   ["max_sub_tokens", "leaf", `LS+ ${"a.".repeat(3000)}a\r\n`],
   ["queue_name_length", "leaf", `LS+ a ${"q".repeat(17_000)} 1\r\n`],
+  ["max_sub_tokens", "client", `SUB ${"a.".repeat(3000)}a 9\r\n`],
+  ["queue_name_length", "client", `SUB a ${"q".repeat(17_000)} 9\r\n`],
   ["max_subscriptions", "leaf", "LS+ a\r\nLS+ b\r\n"],
   ["max_subscriptions", "client", "SUB a 3\r\nSUB b 4\r\n"],
   ["max_payload", "client", "PUB a 99999999\r\n"],
-  ["max_control_line", "client", `PUB ${"a".repeat(5000)} 0\r\n`],
+  ["max_control_line", "client", `PUB ${"a".repeat(50_000)} 0\r\n`],
   ["traced_headers", "client", headed(`${"a: b\r\n".repeat(1100)}Nats-Trace-Dest: t`)],
 ] as const)
   test(`one line and one counter name the account and the bound: ${bound} of a ${kind}`, () => {
-    const rig = new Rig({ maxSubscriptions: 3 });
+    const rig = new Rig({ maxSubscriptions: 3, maxControlLine: 40_000 });
     for (let i = 0; i < 2; i++) rig.send(opened(rig, kind), text);
     assert.equal(rig.log.filter((line) => line.includes(`"$G" reached ${bound}:`)).length, 1);
     const counted = [...rig.engine.output.bounds.reached].map((one) => [

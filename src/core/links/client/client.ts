@@ -4,7 +4,7 @@
  */
 import { goQuote, latin1, type Latin1, latin1ToUtf8, parseSize } from "../../bytes/ascii.ts";
 import type { AcceptedUser, AuthVerdict } from "../../contract/contract.ts";
-import { BaseProtocol } from "../base-protocol.ts";
+import { BaseProtocol, boundBeyond } from "../base-protocol.ts";
 import type { LinksHost } from "../host.ts";
 import { INFO } from "../../protocol/connect.ts";
 import type { Message } from "../../model/message.ts";
@@ -247,6 +247,9 @@ export class ClientProtocol extends BaseProtocol implements Protocol {
     // A SID in use keeps its subscription, whatever the new subject.
     if (!link.subs.has(sid)) {
       if (!isValidInterest(subject) || Math.max(queue.length, sid.length) > HASHED_MOST) {
+        const bound =
+          sid.length > HASHED_MOST ? "queue_name_length" : boundBeyond({ subject, queue, sid });
+        if (bound !== null) engine.output.bounds.tell(bound, link.account.name);
         refuse(engine, link, "invalidSubject");
         return;
       }
