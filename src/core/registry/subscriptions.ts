@@ -55,8 +55,7 @@ export function addSubscription(engine: OutputHost, sub: Subscription): void {
   account.insert(sub);
   account.interest.count(sub, sub.weight);
   engine.output.announcer.changed(account);
-  // What another member's clients want they import there.
-  if (sub.link.route === null) account.observer?.added(sub);
+  account.observer?.added(sub);
 }
 
 export function removeSubscription(engine: OutputHost, sub: Subscription): void {

@@ -95,7 +95,8 @@ class AccountImports implements SubscriptionObserver {
 
   added(sub: Subscription): void {
     if (this.#streams.length === 0 || sub.link.kind === KIND_INTERNAL) return;
-    if (this.#shadows.has(sub)) return;
+    // What another member's clients want they import there.
+    if (sub.link.route !== null || this.#shadows.has(sub)) return;
     // Loop detection is an account's own.
     if (sub.subject.startsWith("$LDS.")) return;
     let shadows: Shadow[] | null = null;

@@ -1,7 +1,7 @@
 /** What crosses the routes of a cluster: interest, messages, queue groups; once, and over one hop. */
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
-import type { Link } from "../../../../src/core/index.ts";
+import { defineAccounts, emptySpec, type Link } from "../../../../src/core/index.ts";
 import { type Member, Mesh } from "./mesh.ts";
 
 test("a message reaches subscribers at every member once", () => {
@@ -28,6 +28,26 @@ test("accounts are apart, and share the routes", () => {
     ["MSG foo 1 1\r\na\r\n", "MSG foo 1 1\r\nb\r\nMSG foo 1 2\r\nbb\r\n"],
   );
 });
+
+for (const queue of ["", " q"])
+  test(`an import that comes later is each member's own, and no client's frame goes onto a route: SUB s${queue}`, () => {
+    const members = Mesh.of(2);
+    const [one, two] = members as [Member, Member];
+    const receiver = two.client(`SUB s${queue} 1\r\n`, "b");
+    const imports = [
+      { kind: "stream", account: "A", subject: "s", to: "s", allowTrace: false },
+    ] as const;
+    for (const member of members) {
+      defineAccounts(member.engine, [emptySpec("A"), { ...emptySpec("B"), imports }]);
+      member.client();
+    }
+    one.client("PUB s 1\r\nx\r\n".repeat(10), "a");
+    equal(two.taken(receiver), "MSG s 1 1\r\nx\r\n".repeat(10));
+    deepEqual(
+      two.log.filter((line) => /error/i.test(line)),
+      [],
+    );
+  });
 
 /** What came to clients, and how many of them got more than one message. */
 function count(groups: readonly (readonly [Member, readonly Link[]])[]): [number, number] {
