@@ -1001,8 +1001,8 @@ declare class Message {
     /** The data as the value that its JSON stands for. */
     json<T = unknown>(): T;
     /**
-     * Answers a request. False: no answer was sent, as none is expected, the reply subject is not valid, or receivers are too far
-     * behind. A requester can cause these, so they do not throw.
+     * Answers a request. False: no answer was sent, as none is expected, the reply subject is not valid, the answer is larger than
+     * `maxPayload`, or receivers are too far behind. A requester can cause these, so they do not throw.
      */
     respond(data?: Data, options?: {
         readonly headers?: HeadersInput;

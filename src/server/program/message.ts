@@ -66,8 +66,8 @@ export class Message {
   }
 
   /**
-   * Answers a request. False: no answer was sent, as none is expected, the reply subject is not valid, or receivers are too far
-   * behind. A requester can cause these, so they do not throw.
+   * Answers a request. False: no answer was sent, as none is expected, the reply subject is not valid, the answer is larger than
+   * `maxPayload`, or receivers are too far behind. A requester can cause these, so they do not throw.
    */
   respond(data?: Data, options: { readonly headers?: HeadersInput } = {}): boolean {
     if (this.reply === "") return false;
@@ -76,7 +76,7 @@ export class Message {
       return true;
     } catch (error) {
       const code = error instanceof MessageError ? error.code : "";
-      if (code === "BAD_SUBJECT" || code === "MAX_PENDING") return false;
+      if (code === "BAD_SUBJECT" || code === "MAX_PAYLOAD" || code === "MAX_PENDING") return false;
       throw error;
     }
   }
@@ -84,12 +84,15 @@ export class Message {
 
 const decoder = new TextDecoder();
 
+const isHeader = (name: string, value: string): boolean =>
+  /^[!-9;-~]+$/.test(name) && !/[\r\n]/.test(value);
+
 /** `NATS/1.0`, a line for each header, an empty line. */
 export function headerBlock(headers: HeadersInput): Uint8Array {
   let text = "NATS/1.0\r\n";
   for (const [name, values] of Object.entries(headers)) {
     for (const value of typeof values === "string" ? [values] : values) {
-      if (!/^[!-9;-~]+$/.test(name) || /[\r\n]/.test(value)) {
+      if (!isHeader(name, value)) {
         throw new TypeError(`a header cannot hold ${JSON.stringify(`${name}: ${value}`)}`);
       }
       text += `${name}: ${value}\r\n`;
@@ -106,6 +109,7 @@ export function parseHeaders(block: Uint8Array): Headers {
     if (colon <= 0) continue;
     const name = line.slice(0, colon);
     const value = line.slice(colon + 1).trim();
+    if (!isHeader(name, value)) continue;
     const values = headers.get(name);
     if (values === undefined) headers.set(name, [value]);
     else values.push(value);

@@ -2,7 +2,7 @@
 import { deepEqual, equal, rejects, throws } from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { type Server, startServer, type StartOptions } from "../../../src/server/index.ts";
-import { dialPlain } from "../peers.ts";
+import { dialPlain, logged } from "../peers.ts";
 
 async function start(t: TestContext, options: StartOptions = {}): Promise<Server> {
   const server = await startServer({ port: null, ...options });
@@ -99,6 +99,34 @@ test("no reply subject of a requester makes respond() throw, or ends the program
   );
   await leaf.until(/LMSG good 5/);
   deepEqual(answered, [false, false, false, false, false, true]);
+});
+
+test("nor does what a request holds, if it is sent back", async (t) => {
+  const server = await start(t, { port: -1, maxPayload: 100 });
+  const answered: boolean[] = [];
+  server.subscribe(
+    "echo",
+    (m) => void answered.push(m.respond(m.string(), { headers: Object.fromEntries(m.headers) })),
+  );
+  const peer = dialPlain(t, Number(new URL(server.clientUrl ?? "").port));
+  peer.send(`CONNECT {"headers":true}\r\nSUB r 1\r\nPUB echo r 95\r\n${"x".repeat(95)}\r\n`);
+  peer.send("HPUB echo r 28 28\r\nNATS/1.0\r\na b: c\r\nd: e\nf\r\n\r\n\r\n");
+  await peer.until(/MSG r 1/);
+  deepEqual(answered, [false, true]);
+});
+
+test("a burst that closes the program as a slow consumer does not end its subscriptions", async (t) => {
+  const log: string[] = [];
+  const server = await start(t, {
+    maxPayload: 100_000,
+    maxPending: 1_000_000,
+    log: (_, text) => void log.push(text),
+  });
+  for (let i = 0; i < 30; i++) server.subscribe("burst", () => {});
+  server.subscribe("greet", (m) => void m.respond("hello"));
+  server.publish("burst", new Uint8Array(100_000));
+  await logged(log, /Slow Consumer/);
+  equal((await server.request("greet", "", { timeout: 60_000 })).string(), "hello");
 });
 
 test("arguments of programs without types are refused by name", async (t) => {
