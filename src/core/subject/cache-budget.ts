@@ -5,6 +5,7 @@
  *
  * What can be worked out again goes first, however it is spread. Open requests cannot, and give way only to each other.
  */
+import { SeenOnce } from "./seen-once.ts";
 
 /** The part of a bound that open requests may fill before they give way. */
 const OWED_PART = 3 / 4;
@@ -48,6 +49,10 @@ export class CacheShare {
   constructor(account: string, budget: CacheBudget) {
     this.account = account;
     this.#budget = budget;
+  }
+
+  get seen(): SeenOnce {
+    return this.#budget.seen;
   }
 
   get now(): number {
@@ -98,6 +103,7 @@ export class CacheShare {
 }
 
 export class CacheBudget {
+  readonly seen = new SeenOnce();
   used = 0;
   owed = 0;
   readonly shares = new Map<string, CacheShare>();

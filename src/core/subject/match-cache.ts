@@ -45,9 +45,6 @@ const HEAD_WORDS = 3;
 const RECORD_BYTES = 48;
 /** From so many subjects on, a new one must come twice. */
 const ADMITS_ALL = 8192;
-/** Hashes that came once, by four bits of one word each, and after how many of them all are forgotten. */
-const SEEN_WORDS = 1 << 17;
-const SEEN_MOST = SEEN_WORDS * 2;
 /** Versions stand in a word. */
 const VERSION_MOST = 0x7fffffff;
 /** Never written: an account that nobody publishes in keeps no table. */
@@ -173,13 +170,13 @@ export class MatchCache<V extends Weighed> implements Ageing {
   /** How many patterns with wildcards changed, and the last of them. */
   #version = 0;
   #changes: Uint8Array[] = [];
-  /** Subjects that came once. One in a thousand is taken for another, which costs a record. */
-  #seen: Uint32Array | null = null;
-  #seenCount = 0;
+  /** Tells its subjects from those of other caches among all that came once. */
+  #salt: number;
 
   constructor(key: HashKey, share: CacheShare) {
     this.#key = key;
     this.#share = share;
+    this.#salt = share.seen.newSalt();
   }
 
   /** The state, for whoever compares it later. */
@@ -225,7 +222,8 @@ export class MatchCache<V extends Weighed> implements Ageing {
     let record = young.find(subject);
     let weight = 0;
     if (record === 0) {
-      if (this.count >= ADMITS_ALL && !this.#cameBefore(subject.hash)) return false;
+      if (this.count >= ADMITS_ALL && !this.#share.seen.cameBefore(subject.hash ^ this.#salt))
+        return false;
       record = young.add(subject);
       weight = RECORD_BYTES + subject.subjectEnd - subject.subjectStart;
     }
@@ -273,8 +271,7 @@ export class MatchCache<V extends Weighed> implements Ageing {
     this.#share.shrank(this, dropped);
     this.#version = 0;
     this.#changes = [];
-    this.#seen = null;
-    this.#seenCount = 0;
+    this.#salt = this.#share.seen.newSalt();
   }
 
   #getOld(subject: SubjectBytes): V | null {
@@ -301,21 +298,5 @@ export class MatchCache<V extends Weighed> implements Ageing {
       if (matchesBytes(pattern, bytes, subjectStart, subjectEnd)) return false;
     }
     return true;
-  }
-
-  #cameBefore(hash: number): boolean {
-    const seen = (this.#seen ??= new Uint32Array(SEEN_WORDS));
-    const at = Math.imul(hash ^ (hash >>> 15), 0x9e3779b1) >>> 15;
-    const bits = Math.imul(hash ^ (hash >>> 13), 0x85ebca6b);
-    const mark =
-      (1 << (bits >>> 27)) | (1 << (bits >>> 22)) | (1 << (bits >>> 17)) | (1 << (bits >>> 12));
-    const marks = seen[at] as number;
-    if ((marks & mark) === mark) return true;
-    seen[at] = marks | mark;
-    if (++this.#seenCount > SEEN_MOST) {
-      seen.fill(0);
-      this.#seenCount = 0;
-    }
-    return false;
   }
 }

@@ -336,6 +336,23 @@ test("max_waiting_messages: what finds no room to wait is delivered at once, and
   assert.ok(receiver.outMsgs >= 3 * 5000);
 });
 
+test("accounts that had many subjects keep nothing for them that is not counted", () => {
+  const names = Array.from({ length: 40 }, (_, i) => `a${i}`);
+  const rig = new Rig(
+    { maxCacheSize: LIMIT },
+    {},
+    Object.fromEntries(names.map((name) => [name, { account: name }])),
+  );
+  const text = Array.from({ length: 8700 }, (_, i) => `PUB ${i} 0\r\n\r\n`).join("");
+  const before = held();
+  for (const name of names) client(rig, name, "", text);
+  const grown = held() - before;
+  assert.ok(
+    grown < 3 * LIMIT && rig.engine.links.size > 0,
+    `${(grown / MB).toFixed(1)} MB are held`,
+  );
+});
+
 test("traces that wait for thousands of receivers count with their steps", () => {
   const rig = new Rig({ maxSubscriptionMemory: 8 * LIMIT, maxCacheSize: MB });
   let traced = 0;

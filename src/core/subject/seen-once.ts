@@ -1,0 +1,33 @@
+/** Hashes that came once, by four bits of one word each, and after how many of them all are forgotten. */
+const SEEN_WORDS = 1 << 17;
+const SEEN_MOST = SEEN_WORDS * 2;
+
+/**
+ * Subjects that came once, of all caches of a server: its half megabyte does not grow with their number. One in a thousand is taken
+ * for another, which costs a record.
+ */
+export class SeenOnce {
+  #seen: Uint32Array | null = null;
+  #seenCount = 0;
+  #salts = 0;
+
+  newSalt(): number {
+    return Math.imul(++this.#salts, 0x9e3779b1);
+  }
+
+  cameBefore(hash: number): boolean {
+    const seen = (this.#seen ??= new Uint32Array(SEEN_WORDS));
+    const at = Math.imul(hash ^ (hash >>> 15), 0x9e3779b1) >>> 15;
+    const bits = Math.imul(hash ^ (hash >>> 13), 0x85ebca6b);
+    const mark =
+      (1 << (bits >>> 27)) | (1 << (bits >>> 22)) | (1 << (bits >>> 17)) | (1 << (bits >>> 12));
+    const marks = seen[at] as number;
+    if ((marks & mark) === mark) return true;
+    seen[at] = marks | mark;
+    if (++this.#seenCount > SEEN_MOST) {
+      seen.fill(0);
+      this.#seenCount = 0;
+    }
+    return false;
+  }
+}
