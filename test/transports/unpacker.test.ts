@@ -223,11 +223,11 @@ test("one party's messages that wait for another thread keep no other's waiting,
   };
   const flood = {};
   for (let i = 0; i < 30; i++) inflate(flood, `flood ${i}`, LONG.subarray(0, 40_000));
-  inflateElsewhere({}, watched("taken back", deflateRawSync("x")), 1e6, () => {})();
+  inflateElsewhere(flood, watched("taken back", deflateRawSync("x")), 1e6, () => {})();
   inflate({}, "honest", LONG);
+  inflate(flood, "short", LONG.subarray(0, 100));
   await Promise.all(ends);
-  assert.deepEqual([begun.indexOf("honest") < 6, begun.includes("taken back")], [true, false]);
-  assert.ok(begun.includes("honest"));
+  assert.deepEqual(begun.slice(0, 3), ["flood 0", "honest", "short"]);
 });
 
 test("blocks that give nothing count as unpacked, so that a stranger cannot send them for ever", async (t) => {

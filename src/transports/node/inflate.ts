@@ -63,40 +63,56 @@ interface Job {
   readonly input: Uint8Array;
   readonly limit: number;
   readonly done: (inflated: Inflated) => void;
-  /** The lowest goes first: when it would end if all parties had the same number of bytes inflated side by side. */
+  /** The lowest of a party goes first: a short message passes long ones, but not for ever. */
   readonly due: number;
 }
 
-const waiting = new Set<Job>();
-const dueOf = new WeakMap<object, number>();
-let running = 0;
-let lastDue = 0;
+/** A party has one thread at most. */
+interface Share {
+  readonly waiting: Set<Job>;
+  lastDue: number;
+  isRunning: boolean;
+}
 
-/**
- * Calls `done` later, once. Parties take turns, and a party's messages keep their order. What is returned takes a message back
- * that has not begun.
- */
+/** Whose turn is next comes first. */
+const shares = new Map<object, Share>();
+let running = 0;
+
+/** Calls `done` later, once. Parties take turns. What is returned takes a message back that has not begun. */
 export function inflateElsewhere(
   party: object,
   input: Uint8Array,
   limit: number,
   done: Job["done"],
 ): () => void {
-  const job = { input, limit, done, due: Math.max(lastDue, dueOf.get(party) ?? 0) + input.length };
-  dueOf.set(party, job.due);
-  waiting.add(job);
+  const share = shares.get(party) ?? { waiting: new Set(), lastDue: 0, isRunning: false };
+  const job = { input, limit, done, due: share.lastDue + input.length };
+  shares.set(party, share);
+  share.waiting.add(job);
   runNext();
-  return () => void waiting.delete(job);
+  return () => void share.waiting.delete(job);
 }
 
 function runNext(): void {
-  if (running === AT_ONCE || waiting.size === 0) return;
-  const job = [...waiting].reduce((first, one) => (one.due < first.due ? one : first));
-  waiting.delete(job);
+  for (const [party, share] of shares) {
+    if (running === AT_ONCE) return;
+    if (share.isRunning) continue;
+    if (share.waiting.size === 0) shares.delete(party);
+    else run(party, share);
+  }
+}
+
+function run(party: object, share: Share): void {
+  const job = [...share.waiting].reduce((first, one) => (one.due < first.due ? one : first));
+  share.waiting.delete(job);
+  share.lastDue = job.due;
+  share.isRunning = true;
   running++;
-  lastDue = job.due;
   inflateRaw(job.input, optionsFor(job.input, job.limit, BUFFER_ELSEWHERE), (error, output) => {
     running--;
+    share.isRunning = false;
+    shares.delete(party);
+    shares.set(party, share);
     runNext();
     job.done(error === null ? output : faultOf(error));
   });
