@@ -20,7 +20,7 @@ import {
   type Work,
 } from "../core/index.ts";
 import type { Bound } from "../core/contract/bounds.ts";
-import { WebSocketWire, type Wire } from "../transports/node/index.ts";
+import { hasThreadPool, WebSocketWire, type Wire } from "../transports/node/index.ts";
 import { isQuiet } from "./listen/accept.ts";
 import { Authentication } from "./login/authentication.ts";
 import { authenticationHost } from "./node/authentication-host.ts";
@@ -169,6 +169,12 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
   }
 
   async #start(): Promise<void> {
+    if (!hasThreadPool())
+      this.log(
+        "warn",
+        "",
+        "No more threads can be started: all work is done in one, and host names cannot be looked up",
+      );
     try {
       await this.prepare();
       this.authentication.operator?.start();

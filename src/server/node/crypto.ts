@@ -11,6 +11,7 @@ import {
   verify,
   type KeyObject,
 } from "node:crypto";
+import { hasThreadPool } from "../../transports/node/index.ts";
 import type { Asker, Crypto } from "../../auth/index.ts";
 import type { Millis, WallTime } from "../../core/index.ts";
 import { date, now } from "../clock.ts";
@@ -43,6 +44,10 @@ export class NodeCrypto implements Crypto {
     data: Uint8Array,
     done: (ok: boolean) => void,
   ): void {
+    if (!hasThreadPool()) {
+      queueMicrotask(() => done(this.verifyEd25519(publicKey, signature, data)));
+      return;
+    }
     try {
       verify(null, data, publicKeyObject(publicKey), signature, (error, ok) => {
         done(error === null && ok);

@@ -2,9 +2,9 @@
  * Where a listener binds, as Go's does: a wildcard address of either family takes connections of both, and a name
  * stands for one of its addresses, IPv4 first.
  */
-import { lookup } from "node:dns/promises";
 import net, { isIP, type Server } from "node:net";
 import { isWildcard } from "../address.ts";
+import { lookUp } from "./threads.ts";
 
 export interface BindOptions {
   readonly host: string;
@@ -38,7 +38,7 @@ export async function bind(server: Server, options: BindOptions): Promise<BoundA
 
 async function addressOf(host: string): Promise<string> {
   if (isIP(host) !== 0) return host;
-  const all = await lookup(host, { all: true });
+  const all = await lookUp(host);
   return (all.find((one) => one.family === 4) ?? all[0])?.address ?? host;
 }
 

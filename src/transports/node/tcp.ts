@@ -3,13 +3,13 @@
  * read from yet): its owner wraps it with `wireFromSocket` and starts it. Dial errors carry the texts of the
  * reference's log lines.
  */
-import { lookup } from "node:dns/promises";
 import { connect, createServer, isIP, type Server, type Socket } from "node:net";
 import { bind, type BindOptions } from "./listen.ts";
 import { acceptShared, SocketWire } from "./socket-wire.ts";
 import type { WireHandler } from "../wire.ts";
 import { joinHostPort } from "../address.ts";
 import { clearTimeout, performanceNow, setImmediate, setTimeout } from "../timers.ts";
+import { lookUp } from "./threads.ts";
 
 export interface Listener {
   readonly host: string;
@@ -76,7 +76,7 @@ export async function dialTcp(options: DialOptions, handler: WireHandler): Promi
 export async function resolveHost(options: DialOptions): Promise<string> {
   if (isIP(options.host) !== 0) return options.host;
   const all = await withDeadline(
-    lookup(options.host, { all: true }).catch((error: unknown) => {
+    lookUp(options.host).catch((error: unknown) => {
       throw lookupError(options.host, error);
     }),
     options,
