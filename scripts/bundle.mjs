@@ -57,10 +57,15 @@ const whenUsed = {
 const withoutPaths = {
   name: "without-paths",
   renderChunk: (/** @type {string} */ code) => code.replaceAll(/^\/\/ dist\/src\/.*\n/gm, ""),
-  /** And the outermost indentation, a fortieth of all. No text in the sources has a tab. */
+  /** And the outermost indentation, a fortieth of all, and the blanks of imports and exports. No text in the sources has a tab. */
   generateBundle(/** @type {unknown} */ _, /** @type {import("rolldown").OutputBundle} */ files) {
     for (const file of Object.values(files))
-      if (file.type === "chunk") file.code = file.code.replaceAll(/^\t/gm, "");
+      if (file.type === "chunk")
+        file.code = file.code
+          .replaceAll(/^(?:import|export) \{ [\w$, ]+ \}(?: from )?/gm, (names) =>
+            names.replaceAll(/ ?([{},]) ?/g, "$1"),
+          )
+          .replaceAll(/^\t/gm, "");
   },
 };
 
