@@ -42,6 +42,8 @@ export function holdsBack(
 ): boolean {
   const { link } = sub;
   const rules = link.permissions?.subscribe;
+  if (link.reconsidering > 0 && rules?.allowsSubscription(sub.subject, sub.queue) === false)
+    return true;
   if (rules?.hasDeny !== true) return false;
   const shown = subjectOf(m);
   const subject = m.sentTo ?? shown;

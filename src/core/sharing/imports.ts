@@ -24,6 +24,8 @@ class AccountImports implements SubscriptionObserver {
   readonly #account: Account;
   readonly #services: readonly ServiceImport[];
   readonly #streams: readonly StreamImport[];
+  /** Of earlier definitions, as long as subscriptions still have shadows in them. */
+  #retired: readonly StreamImport[];
   readonly #shadows = new Map<Subscription, Shadow[]>();
   /** What these came in place of, as long as subscriptions still have shadows there. */
   #before: AccountImports | null;
@@ -33,38 +35,46 @@ class AccountImports implements SubscriptionObserver {
     engine: SharingHost,
     account: Account,
     spec: AccountSpec,
-    before: AccountImports | null,
+    old: AccountImports | null,
   ) {
     this.#engine = engine;
     this.#account = account;
-    this.#before = before;
+    this.#before = old?.isEmpty === false ? old : null;
+    // One that stays is the same: it sends a leaf node one copy, for its old shadows and its new ones.
+    const earlier = old === null ? [] : [...old.#streams, ...old.#retired];
+    const known = new Map(earlier.map((stream) => [JSON.stringify(stream.spec), stream]));
     const services: ServiceImport[] = [];
     const streams: StreamImport[] = [];
     for (const item of spec.imports) {
       const exporter = engine.accounts.of(item.account);
-      if (item.kind === "stream") streams.push(new StreamImport(engine, exporter, item));
-      else {
+      if (item.kind === "stream") {
+        const key = JSON.stringify(item);
+        streams.push(known.get(key) ?? new StreamImport(engine, exporter, item));
+        known.delete(key);
+      } else {
         const offer = coveringExport(exporter.exports, item.subject);
         services.push(new ServiceImport(engine, account, exporter, item, offer));
       }
     }
     this.#services = services;
     this.#streams = streams;
+    const kept = new Set(streams);
+    this.#retired = earlier.filter((stream) => !kept.has(stream));
+    for (const stream of streams) stream.isRevoked = false;
+    for (const stream of this.#retired) stream.isRevoked = true;
   }
 
   start(): void {
     const engine = this.#engine;
     for (const service of this.#services)
       service.subscription = engine.internal.receive(this.#account, service.pattern, service);
-    if (this.#streams.length > 0 || this.#before !== null)
-      engine.output.chores.add(this.#account, this.#take());
+    engine.output.chores.add(this.#account, this.#take());
   }
 
   /** Others come in place of these, and take over the subscriptions. */
   stop(): void {
     for (const service of this.#services) service.stop();
     this.#isReplaced = true;
-    if (this.isEmpty) this.end();
   }
 
   /** No subscription has shadows here. */
@@ -72,22 +82,19 @@ class AccountImports implements SubscriptionObserver {
     return this.#shadows.size === 0 && this.#before === null;
   }
 
-  end(): void {
-    for (const stream of this.#streams) stream.stop();
-    this.#before?.end();
-  }
-
   /** One by one, subscriptions lose their old shadows as they get new ones: no message comes twice. */
   *#take(): Work {
     const account = this.#account;
-    yield* some(account.sublist, (sub) => {
+    const subs = this.#streams.length > 0 || this.#before !== null ? account.sublist : [];
+    yield* some(subs, (sub) => {
       if (this.#isReplaced) return true;
       this.#before?.dropShadows(sub);
       if (this.#engine.output.subscriptionMemory.admitsChange(account)) this.added(sub);
       return false;
     });
     if (this.#isReplaced) return;
-    this.#before?.end();
+    for (const stream of this.#retired) stream.stop();
+    this.#retired = [];
     this.#before = null;
     if (this.#services.length + this.#streams.length === 0)
       account.imports = account.observer = null;
@@ -166,12 +173,9 @@ export function defineAccounts(engine: SharingHost, specs: readonly AccountSpec[
 
 function replaceImports(engine: SharingHost, account: Account): void {
   account.imports?.stop();
-  const { imports: old } = account;
-  const before = old instanceof AccountImports && !old.isEmpty ? old : null;
-  account.imports = account.observer = null;
-  if (before === null && (account.spec === null || account.spec.imports.length === 0)) return;
+  const old = account.imports instanceof AccountImports ? account.imports : null;
   const spec = account.spec ?? emptySpec(account.name);
-  const imports = new AccountImports(engine, account, spec, before);
+  const imports = new AccountImports(engine, account, spec, old);
   account.imports = imports;
   account.observer = imports;
   imports.start();

@@ -82,6 +82,9 @@ function leave({ router }: SharingHost, m: Message, view: Message): void {
 
 export class StreamImport {
   readonly exporter: Account;
+  readonly spec: StreamImportSpec;
+  /** Nothing passes any more, though its shadows go only little by little. */
+  isRevoked = false;
   /** Local subjects as local subscriptions see them. */
   readonly #pattern: readonly string[];
   readonly #from: Latin1;
@@ -92,6 +95,7 @@ export class StreamImport {
 
   constructor(engine: SharingHost, exporter: Account, spec: StreamImportSpec) {
     this.exporter = exporter;
+    this.spec = spec;
     this.#from = utf8ToLatin1(spec.subject);
     this.#allowTrace = spec.allowTrace;
     const { subject, to } = spec;
@@ -264,7 +268,7 @@ export class Shadow implements Receiver {
 
   receive(source: Link | null, m: Message, queue: Latin1): number {
     // What came in through a service import is no part of the stream.
-    if (m.isOfService || this.target.closed) return 0;
+    if (m.isOfService || this.target.closed || this.#from.isRevoked) return 0;
     return this.#from.pass(this.#engine, source, m, this, queue);
   }
 

@@ -12,7 +12,6 @@ import {
   isValidSubject,
   latin1,
   latin1ToUtf8,
-  utf8Bytes,
   type ClosedState,
   type Link,
   type TlsState,
@@ -34,9 +33,6 @@ const TURNS = 256;
 /** What a control line holds besides its two names: blanks and numbers. */
 const BESIDE_NAMES = 24;
 const EMPTY = new Uint8Array(0);
-const CONNECT =
-  `CONNECT {"verbose":false,"pedantic":false,"headers":true,"no_responders":true,"protocol":1,` +
-  `"name":"program","lang":"frond","version":""}`;
 const DEAF: WireHandler = { data: () => {}, drained: () => {}, closed: () => {} };
 
 export interface PublishOptions {
@@ -69,8 +65,6 @@ interface Sub {
   readonly handler: MessageHandler;
   /** Set where the subject has no wildcard: every message has this one. */
   readonly literal: string | null;
-  /** Its `SUB`. */
-  readonly line: string;
 }
 
 export class ProgramClient implements Wire {
@@ -80,7 +74,7 @@ export class ProgramClient implements Wire {
   handler: WireHandler = DEAF;
   readonly requests = new Requests(this);
   readonly #host: ClientHost;
-  #link: Link;
+  readonly #link: Link;
   readonly #out = new Encoder();
   readonly #subs = new Map<number, Sub>();
   readonly #reader = new Reader({
@@ -90,7 +84,7 @@ export class ProgramClient implements Wire {
   #incoming: Uint8Array[] = [];
   #incomingBytes = 0;
   /** `flush()`es that wait for their PONG. */
-  readonly #flushes: (() => void)[] = [];
+  #flushes: (() => void)[] = [];
   #lastSid = 0;
   /** Known to be in order. */
   #lastSubject: string | null = null;
@@ -103,7 +97,10 @@ export class ProgramClient implements Wire {
   constructor(host: ClientHost) {
     this.#host = host;
     this.#link = host.open(this);
-    this.#out.line(CONNECT);
+    this.#out.line(
+      `CONNECT {"verbose":false,"pedantic":false,"headers":true,"no_responders":true,"protocol":1,` +
+        `"name":"program","lang":"frond","version":""}`,
+    );
     this.#soon();
   }
 
@@ -143,9 +140,8 @@ export class ProgramClient implements Wire {
       );
     }
     const sid = ++this.#lastSid;
-    const line = `SUB ${subject}${queue === "" ? "" : ` ${queue}`} ${sid}`;
-    this.#subs.set(sid, { handler, literal: /[*>]/.test(subject) ? null : subject, line });
-    this.#out.line(line);
+    this.#subs.set(sid, { handler, literal: /[*>]/.test(subject) ? null : subject });
+    this.#out.line(`SUB ${subject}${queue === "" ? "" : ` ${queue}`} ${sid}`);
     // At once where it can be: what is published next finds it, whoever publishes.
     this.#send();
     const unsubscribe = (): void => {
@@ -212,37 +208,15 @@ export class ProgramClient implements Wire {
   }
 
   destroy(): void {
-    const { handler } = this;
-    if (handler === DEAF) return;
-    this.handler = DEAF;
-    this.#isPaused = true;
-    nextTick(() => handler.closed(null));
-    // As a client library would: a peer can make a burst, and nobody would know that the program hears nothing since.
-    if (this.#link.closedReason?.startsWith("Slow Consumer") === true)
-      nextTick(() => this.#reopen());
-    else this.#close();
-  }
-
-  /** What waited for handlers is lost; what was published since goes out. */
-  #reopen(): void {
-    this.#dropInput();
-    this.#link = this.#host.open(this);
-    const lines = [CONNECT, ...[...this.#subs.values()].map(({ line }) => line), ""];
-    this.handler.data(utf8Bytes(lines.join("\r\n")));
-  }
-
-  #close(): void {
+    if (this.#isClosed) return;
     this.#isClosed = true;
-    this.#subs.clear();
-    this.requests.close();
-    this.#dropInput();
-  }
-
-  #dropInput(): void {
     this.#incoming = [];
     this.#incomingBytes = 0;
-    this.#reader.reset();
-    for (const resolve of this.#flushes.splice(0)) resolve();
+    this.#subs.clear();
+    this.requests.close();
+    for (const resolve of this.#flushes) resolve();
+    this.#flushes = [];
+    nextTick(() => this.handler.closed(null));
   }
 
   whenClosed(then: () => void): void {

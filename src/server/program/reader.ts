@@ -35,11 +35,6 @@ export class Reader {
     this.#handler = handler;
   }
 
-  /** Forgets an unfinished frame. */
-  reset(): void {
-    this.#rest = null;
-  }
-
   /** `chunk` is the reader's from now on. */
   read(chunk: Uint8Array): void {
     const bytes = this.#rest === null ? chunk : joined(this.#rest, chunk);

@@ -11,7 +11,7 @@ import { TextMap } from "../../subject/text-map.ts";
 import { anyone } from "./anyone.ts";
 import { credentialsOf } from "../../model/credentials.ts";
 import { expireWithUser, firstPing } from "../../output/deadlines.ts";
-import { each } from "../../contract/work.ts";
+import { each, type Work } from "../../contract/work.ts";
 import { isBeyond } from "../../model/limit.ts";
 import { isOpen, type Link, type Subscription } from "../../model/link.ts";
 import { applyLimits, endOverfull } from "../../registry/link-limits.ts";
@@ -79,9 +79,7 @@ export class ClientLogin {
     link.permissions =
       user.permissions === null ? null : this.#engine.accounts.permissions.of(user.permissions);
     link.publishFilter = link.permissions?.publish ?? null;
-    link.checksDelivery =
-      user.permissions !== null &&
-      (user.permissions.subscribe.deny.length > 0 || user.permissions.responses !== null);
+    link.checksDelivery = checksDelivery(link);
     applyLimits(this.#engine, link);
     expireWithUser(this.#engine, link);
   }
@@ -138,10 +136,17 @@ export class ClientLogin {
     this.#applyUser(link, user);
     if (!engine.output.loginMemory.changed(link)) return;
     if (link.permissions !== null && link.subs !== null)
-      engine.output.chores.add(
-        link.account,
-        each(link.subs.values(), (sub) => this.#reconsider(link, sub)),
-      );
+      engine.output.chores.add(link.account, this.#reconsiderAll(link, link.subs.values()));
+    link.account.forgetResults();
+  }
+
+  /** The new rules hold at once: until the last subscription was looked at, each delivery is. */
+  *#reconsiderAll(link: Link, subs: Iterable<Subscription>): Work {
+    link.reconsidering++;
+    link.checksDelivery = true;
+    yield* each(subs, (sub) => this.#reconsider(link, sub));
+    link.reconsidering--;
+    link.checksDelivery = checksDelivery(link);
     link.account.forgetResults();
   }
 
@@ -279,4 +284,11 @@ function cut(name: string): string {
 
 function countOthers(links: Registry<Link>, self: Link): number {
   return links.has(self.id) ? links.size - 1 : links.size;
+}
+
+function checksDelivery({ permissions, reconsidering }: Link): boolean {
+  if (permissions === null) return false;
+  return (
+    reconsidering > 0 || permissions.subscribe.hasDeny || permissions.source.responses !== null
+  );
 }

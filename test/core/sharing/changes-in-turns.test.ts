@@ -1,0 +1,79 @@
+/** An account with many subscriptions takes up a change in turns. Meanwhile what is revoked holds, and what stays is as it was. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { defineAccounts, emptySpec, type Link } from "../../../src/core/index.ts";
+import { acceptedUser } from "../../../src/testing/fixtures.ts";
+import { PLACE, Rig } from "../rig.ts";
+
+const MANY = Array.from({ length: 20_000 }, (_, i) => `SUB s.${i} ${i}\r\n`).join("");
+
+function world(): Rig {
+  return new Rig({}, {}, { a: { account: "A" }, b: { account: "B" } });
+}
+
+function join(rig: Rig, kind: "client" | "leaf", user: string, text = ""): Link {
+  const link = rig.engine.open(kind, PLACE, rig.now);
+  rig.send(link, `CONNECT {"user":"${user}","verbose":false}\r\n${text}`);
+  rig.takeTurns();
+  return link;
+}
+
+function importing(rig: Rig, ...subjects: string[]): void {
+  const imports = subjects.map(
+    (subject) =>
+      ({ kind: "stream", account: "A", subject, to: subject, allowTrace: false }) as const,
+  );
+  defineAccounts(rig.engine, [emptySpec("A"), { ...emptySpec("B"), imports }]);
+}
+
+/** Publishes once in each turn that the change takes; returns how often. */
+function meanwhile(rig: Rig, publisher: Link): number {
+  let sent = 0;
+  for (; !rig.engine.output.chores.isEmpty; sent++) {
+    rig.send(publisher, "PUB s.last 0\r\n\r\n");
+    rig.engine.advance(rig.now);
+  }
+  assert.ok(sent > 3, "the change takes turns");
+  return sent;
+}
+
+test("nothing passes an import that is gone, and it works again when it is back", () => {
+  const rig = world();
+  importing(rig, "s.>");
+  const receiver = join(rig, "client", "b", `${MANY}SUB s.last x\r\n`);
+  const publisher = join(rig, "client", "a");
+  importing(rig);
+  rig.send(publisher, "PUB s.last 0\r\n\r\n");
+  assert.equal(receiver.outMsgs, 0);
+  importing(rig, "s.>");
+  assert.equal(meanwhile(rig, publisher), receiver.outMsgs);
+  importing(rig, "other");
+  const before = receiver.outMsgs;
+  meanwhile(rig, publisher);
+  assert.equal(receiver.outMsgs, before);
+});
+
+test("nothing reaches a subscription that the new allow list leaves out", () => {
+  const rig = world();
+  const receiver = join(rig, "client", "b", `${MANY}SUB s.last x\r\nSUB ok y\r\n`);
+  const publisher = join(rig, "client", "b", "PUB s.last 0\r\n\r\n");
+  const permissions = {
+    publish: { allow: null, deny: [] },
+    subscribe: { allow: ["ok"], deny: [] },
+    responses: null,
+  };
+  rig.engine.updateUser(receiver, acceptedUser("b", { account: "B", permissions }));
+  rig.send(publisher, "PUB ok 0\r\n\r\n");
+  meanwhile(rig, publisher);
+  assert.deepEqual([receiver.outMsgs, receiver.checksDelivery], [2, false]);
+});
+
+test("a leaf node gets one copy through an import while another one changes", () => {
+  const rig = world();
+  importing(rig, "s.>");
+  const leaf = join(rig, "leaf", "b", "LS+ s.last\r\nLS+ s.*\r\n");
+  join(rig, "client", "b", MANY);
+  const publisher = join(rig, "client", "a");
+  importing(rig, "s.>", "other");
+  assert.equal(meanwhile(rig, publisher), leaf.outMsgs);
+});
