@@ -113,7 +113,7 @@ export class Stalls {
     }
     const limit = engine.options.maxPending;
     const waiting = waitingFor(link);
-    if (waiting <= limit) return;
+    if (waiting <= limit || link.readsAtOnce) return;
     // As long as it takes output at all.
     const isWaitedFor = this.#deserves(link, link.backlog?.isShared === true);
     if (isWaitedFor && waiting <= limit + readAlready(engine, link)) return;

@@ -97,6 +97,7 @@ export class ProgramClient implements Wire {
   constructor(host: ClientHost) {
     this.#host = host;
     this.#link = host.open(this);
+    this.#link.readsAtOnce = true;
     this.#out.line(
       `CONNECT {"verbose":false,"pedantic":false,"headers":true,"no_responders":true,"protocol":1,` +
         `"name":"program","lang":"frond","version":""}`,

@@ -2,7 +2,7 @@
 import { deepEqual, equal, rejects, throws } from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { type Server, startServer, type StartOptions } from "../../../src/server/index.ts";
-import { dialPlain, logged } from "../peers.ts";
+import { dialPlain } from "../peers.ts";
 
 async function start(t: TestContext, options: StartOptions = {}): Promise<Server> {
   const server = await startServer({ port: null, ...options });
@@ -115,18 +115,14 @@ test("nor does what a request holds, if it is sent back", async (t) => {
   deepEqual(answered, [false, true]);
 });
 
-test("a burst that closes the program as a slow consumer does not end its subscriptions", async (t) => {
-  const log: string[] = [];
-  const server = await start(t, {
-    maxPayload: 100_000,
-    maxPending: 1_000_000,
-    log: (_, text) => void log.push(text),
-  });
-  for (let i = 0; i < 30; i++) server.subscribe("burst", () => {});
+test("a burst beyond max_pending reaches all subscriptions of the program, and ends none", async (t) => {
+  const server = await start(t, { maxPayload: 100_000, maxPending: 1_000_000 });
+  let heard = 0;
+  for (let i = 0; i < 30; i++) server.subscribe("burst", () => void heard++);
   server.subscribe("greet", (m) => void m.respond("hello"));
   server.publish("burst", new Uint8Array(100_000));
-  await logged(log, /Slow Consumer/);
   equal((await server.request("greet", "", { timeout: 60_000 })).string(), "hello");
+  equal(heard, 30);
 });
 
 test("arguments of programs without types are refused by name", async (t) => {
