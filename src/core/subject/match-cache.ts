@@ -33,6 +33,8 @@ export interface SubjectBytes {
 }
 
 const CHANGE_LOG = 64;
+/** The log is not weighed, so what stands in it is short. */
+const LOGGED_MOST = 96;
 const FIRST_SLOTS = 64;
 const FIRST_WORDS = 128;
 /** Tables are half full at most: honest subjects practically never need so many steps. */
@@ -246,7 +248,7 @@ export class MatchCache<V extends Weighed> implements Ageing {
     if (hasWildcard(pattern)) {
       if (this.#version === VERSION_MOST) this.clear();
       this.#version++;
-      this.#changes[this.#version % CHANGE_LOG] = latin1Bytes(pattern);
+      this.#changes[this.#version % CHANGE_LOG] = latin1Bytes(shortened(pattern));
       return;
     }
     const bytes = latin1Bytes(pattern);
@@ -299,4 +301,10 @@ export class MatchCache<V extends Weighed> implements Ageing {
     }
     return true;
   }
+}
+
+/** A pattern that matches as much or more. */
+function shortened(pattern: Latin1): Latin1 {
+  if (pattern.length <= LOGGED_MOST) return pattern;
+  return `${pattern.slice(0, pattern.lastIndexOf(".", LOGGED_MOST - 2) + 1)}>` as Latin1;
 }

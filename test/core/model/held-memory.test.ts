@@ -336,21 +336,29 @@ test("max_waiting_messages: what finds no room to wait is delivered at once, and
   assert.ok(receiver.outMsgs >= 3 * 5000);
 });
 
+function accounts(count: number): [Rig, string[]] {
+  const names = Array.from({ length: count }, (_, i) => `a${i}`);
+  const users = Object.fromEntries(names.map((name) => [name, { account: name }]));
+  return [new Rig({ maxCacheSize: LIMIT }, {}, users), names];
+}
+
 test("accounts that had many subjects keep nothing for them that is not counted", () => {
-  const names = Array.from({ length: 40 }, (_, i) => `a${i}`);
-  const rig = new Rig(
-    { maxCacheSize: LIMIT },
-    {},
-    Object.fromEntries(names.map((name) => [name, { account: name }])),
-  );
+  const [rig, names] = accounts(40);
   const text = Array.from({ length: 8700 }, (_, i) => `PUB ${i} 0\r\n\r\n`).join("");
   const before = held();
   for (const name of names) client(rig, name, "", text);
   const grown = held() - before;
-  assert.ok(
-    grown < 3 * LIMIT && rig.engine.links.size > 0,
-    `${(grown / MB).toFixed(1)} MB are held`,
-  );
+  assert.ok(grown < 3 * LIMIT && rig.engine.links.size > 0, `${grown} bytes are held`);
+});
+
+test("nor for long wildcards that came and went, which still make its answers stale", () => {
+  const [rig, names] = accounts(100);
+  const publish = `PUB a.${LONG}.b 0\r\n\r\n`;
+  const text = `${publish}SUB a.${LONG}.* 1\r\n${publish}UNSUB 1\r\n`.repeat(32);
+  const before = held();
+  for (const name of names) assert.equal(client(rig, name, "", text).outMsgs, 32);
+  const grown = held() - before;
+  assert.ok(grown < 2 * LIMIT && rig.engine.links.size > 0, `${grown} bytes are held`);
 });
 
 test("traces that wait for thousands of receivers count with their steps", () => {
