@@ -12,7 +12,7 @@ import {
   type LinkId,
   type Outlet,
 } from "../core/index.ts";
-import type { LastInput, Wire, WireHandler } from "../transports/wire.ts";
+import type { LastInput, Party, Wire, WireHandler } from "../transports/wire.ts";
 import { now } from "./clock.ts";
 
 /** How long a closing connection may take to send what is queued. */
@@ -45,9 +45,12 @@ export class Connection implements WireHandler {
     return this.link === null ? 0 : roomFor(this.#hub.engine, this.link, unpacked);
   }
 
-  /** All strangers are one. */
-  party(): object {
-    return this.link?.state === "active" ? this.link.account : this.#hub;
+  /** Strangers are one account, and their addresses its users. */
+  party(): Party {
+    const { link } = this;
+    return link?.state === "active"
+      ? [link.account, link.user?.identity ?? ""]
+      : [this.#hub, this.wire.remoteHost];
   }
 
   lastInput(): LastInput {

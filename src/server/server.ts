@@ -20,7 +20,7 @@ import {
   type Work,
 } from "../core/index.ts";
 import type { Bound } from "../core/contract/bounds.ts";
-import { hasThreadPool, WebSocketWire, type Wire } from "../transports/node/index.ts";
+import { poolThreads, WebSocketWire, type Wire } from "../transports/node/index.ts";
 import { isQuiet } from "./listen/accept.ts";
 import { Authentication } from "./login/authentication.ts";
 import { authenticationHost } from "./node/authentication-host.ts";
@@ -169,7 +169,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
   }
 
   async #start(): Promise<void> {
-    if (!hasThreadPool())
+    if (poolThreads() === 0)
       this.log(
         "warn",
         "",

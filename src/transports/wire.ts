@@ -36,6 +36,8 @@ export interface Wire {
 }
 
 /** How a wire reports. */
+export type Party = readonly [account: object, user: string];
+
 /** The bound on what is still read of sockets whose peers have left. */
 export interface LastInput {
   /** Bytes, of all such sockets at one moment. */
@@ -53,7 +55,7 @@ export interface WireHandler {
    */
   room?(unpacked: number): number;
   /** Whose share long work on its input counts towards. */
-  party?(): object;
+  party?(): Party;
   /** A block or message was refused for its size; the wire closes. */
   tooLarge?(): void;
   /** A write has failed, and what the peer sent before is read. Where this is missing, one buffer is. */

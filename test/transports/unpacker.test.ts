@@ -8,6 +8,7 @@ import { S2Encoder } from "../../src/core/bytes/s2-encode.ts";
 import { WebSocketWire, type SocketWire, type Wire } from "../../src/transports/node/index.ts";
 import { writeFrameHeader } from "../../src/transports/node/websocket-frames.ts";
 import { inflateElsewhere, inflateHere } from "../../src/transports/node/inflate.ts";
+import type { Party } from "../../src/transports/wire.ts";
 import { Recorder, socketPair } from "./wires.ts";
 
 /** A reader that says how much it takes, and may change its mind at any chunk. */
@@ -199,7 +200,9 @@ for (const how of ["it ends", "it is reset", "the link pauses", "it is too large
     else pair.server.ended();
     if (how === "the link pauses") {
       wire?.pause();
-      await new Promise((resolve) => void inflateElsewhere({}, deflateRawSync(LONG), 1e6, resolve));
+      await new Promise(
+        (resolve) => void inflateElsewhere([{}, ""], deflateRawSync(LONG), 1e6, resolve),
+      );
       await turns();
       assert.equal(saw.text, "a");
       wire?.resume();
@@ -217,17 +220,19 @@ test("one party's messages that wait for another thread keep no other's waiting,
     Object.defineProperty(bytes, "byteLength", {
       get: () => (begun.at(-1) === name || begun.push(name), bytes.length),
     });
-  const inflate = (party: object, name: string, bytes: Uint8Array): void => {
+  const inflate = (party: Party, name: string, bytes: Uint8Array): void => {
     const input = watched(name, deflateRawSync(bytes));
     ends.push(new Promise((resolve) => void inflateElsewhere(party, input, 1e6, resolve)));
   };
-  const flood = {};
+  const account = {};
+  const flood: Party = [account, "flood"];
   for (let i = 0; i < 30; i++) inflate(flood, `flood ${i}`, LONG.subarray(0, 40_000));
   inflateElsewhere(flood, watched("taken back", deflateRawSync("x")), 1e6, () => {})();
-  inflate({}, "honest", LONG);
-  inflate(flood, "short", LONG.subarray(0, 100));
+  inflate([{}, ""], "another account", LONG);
+  inflate([account, "honest"], "another user", LONG);
   await Promise.all(ends);
-  assert.deepEqual(begun.slice(0, 3), ["flood 0", "honest", "short"]);
+  assert.deepEqual(begun.slice(0, 4), ["flood 0", "another account", "flood 1", "another user"]);
+  assert.ok(!begun.includes("taken back"));
 });
 
 test("blocks that give nothing count as unpacked, so that a stranger cannot send them for ever", async (t) => {

@@ -11,7 +11,7 @@ import {
   verify,
   type KeyObject,
 } from "node:crypto";
-import { hasThreadPool } from "../../transports/node/index.ts";
+import { poolThreads } from "../../transports/node/index.ts";
 import type { Asker, Crypto } from "../../auth/index.ts";
 import type { Millis, WallTime } from "../../core/index.ts";
 import { date, now } from "../clock.ts";
@@ -44,7 +44,7 @@ export class NodeCrypto implements Crypto {
     data: Uint8Array,
     done: (ok: boolean) => void,
   ): void {
-    if (!hasThreadPool()) {
+    if (poolThreads() === 0) {
       queueMicrotask(() => done(this.verifyEd25519(publicKey, signature, data)));
       return;
     }

@@ -4,9 +4,11 @@
  */
 import { constants, createInflateRaw, inflateRaw, inflateRawSync } from "node:zlib";
 import { memberOf } from "./tcp-handle.ts";
+import { poolThreads } from "./threads.ts";
+import type { Party } from "../wire.ts";
 
 /** A longer message may take more than a turn. */
-export const INFLATE_HERE_MOST = 32 * 1024;
+const INFLATE_HERE_MOST = 32 * 1024;
 /** The usual buffer costs more than all that is in a small message. */
 const FACTOR = 8;
 const SHORT = 1024;
@@ -17,6 +19,10 @@ const BUFFER_ELSEWHERE = 1024 * 1024;
 const AT_ONCE = 2;
 
 export type Inflated = Uint8Array | "too large" | "invalid";
+
+export function isForElsewhere(input: Uint8Array): boolean {
+  return input.length > INFLATE_HERE_MOST && poolThreads() > AT_ONCE;
+}
 
 function faultOf(error: unknown): Inflated {
   return memberOf(error, "code") === "ERR_BUFFER_TOO_LARGE" ? "too large" : "invalid";
@@ -63,14 +69,12 @@ interface Job {
   readonly input: Uint8Array;
   readonly limit: number;
   readonly done: (inflated: Inflated) => void;
-  /** The lowest of a party goes first: a short message passes long ones, but not for ever. */
-  readonly due: number;
 }
 
-/** A party has one thread at most. */
+/** An account has one thread at most. */
 interface Share {
-  readonly waiting: Set<Job>;
-  lastDue: number;
+  /** By user; whose turn is next comes first. */
+  readonly waiting: Map<string, Set<Job>>;
   isRunning: boolean;
 }
 
@@ -78,41 +82,53 @@ interface Share {
 const shares = new Map<object, Share>();
 let running = 0;
 
-/** Calls `done` later, once. Parties take turns. What is returned takes a message back that has not begun. */
+/** Calls `done` later, once. Accounts take turns, and users within them. What is returned takes a message back that has not begun. */
 export function inflateElsewhere(
-  party: object,
+  [account, user]: Party,
   input: Uint8Array,
   limit: number,
   done: Job["done"],
 ): () => void {
-  const share = shares.get(party) ?? { waiting: new Set(), lastDue: 0, isRunning: false };
-  const job = { input, limit, done, due: share.lastDue + input.length };
-  shares.set(party, share);
-  share.waiting.add(job);
+  const share = shares.get(account) ?? { waiting: new Map<string, Set<Job>>(), isRunning: false };
+  const job = { input, limit, done };
+  const jobs = (share.waiting.get(user) ?? new Set()).add(job);
+  shares.set(account, share);
+  share.waiting.set(user, jobs);
   runNext();
-  return () => void share.waiting.delete(job);
+  return () => {
+    if (jobs.delete(job) && jobs.size === 0) share.waiting.delete(user);
+  };
 }
 
 function runNext(): void {
-  for (const [party, share] of shares) {
+  for (const [account, share] of shares) {
     if (running === AT_ONCE) return;
     if (share.isRunning) continue;
-    if (share.waiting.size === 0) shares.delete(party);
-    else run(party, share);
+    const job = nextOf(share);
+    if (job === undefined) shares.delete(account);
+    else run(account, share, job);
   }
 }
 
-function run(party: object, share: Share): void {
-  const job = [...share.waiting].reduce((first, one) => (one.due < first.due ? one : first));
-  share.waiting.delete(job);
-  share.lastDue = job.due;
+function nextOf({ waiting }: Share): Job | undefined {
+  for (const [user, jobs] of waiting) {
+    const [job] = jobs;
+    jobs.delete(job as Job);
+    waiting.delete(user);
+    if (jobs.size > 0) waiting.set(user, jobs);
+    return job;
+  }
+  return undefined;
+}
+
+function run(account: object, share: Share, job: Job): void {
   share.isRunning = true;
   running++;
   inflateRaw(job.input, optionsFor(job.input, job.limit, BUFFER_ELSEWHERE), (error, output) => {
     running--;
     share.isRunning = false;
-    shares.delete(party);
-    shares.set(party, share);
+    shares.delete(account);
+    shares.set(account, share);
     runNext();
     job.done(error === null ? output : faultOf(error));
   });

@@ -3,25 +3,24 @@ import type { LookupAddress } from "node:dns";
 import { lookup } from "node:dns/promises";
 import { access, readFileSync } from "node:fs";
 
-/** With room for so many more, the pool and the workers for bcrypt all fit. */
-const PLENTY = 16;
+const USUAL = 4;
 
-let hasPool: boolean | undefined;
+let size: number | undefined;
 
-/** Whether work may go to the pool. Under a tight limit the first call starts it with one thread, before others take the room. */
-export function hasThreadPool(): boolean {
-  if (hasPool !== undefined) return hasPool;
-  const left = threadsLeft();
-  if (left > 0 && left < PLENTY) {
-    process.env["UV_THREADPOOL_SIZE"] = "1";
-    access(".", () => {});
-  }
-  return (hasPool = left > 0);
+/** The first call starts the pool, with as many threads as there is room for, before others take that room. */
+export function poolThreads(): number {
+  if (size !== undefined) return size;
+  const wanted = Number(process.env["UV_THREADPOOL_SIZE"]) || USUAL;
+  size = Math.max(0, Math.min(wanted, threadsLeft()));
+  if (size === 0) return size;
+  if (size < wanted) process.env["UV_THREADPOOL_SIZE"] = String(size);
+  access(".", () => {});
+  return size;
 }
 
 /** A host name's addresses: the system's resolver runs in the pool. */
 export function lookUp(host: string): Promise<LookupAddress[]> {
-  return hasThreadPool()
+  return poolThreads() > 0
     ? lookup(host, { all: true })
     : Promise.reject(new Error("no thread is left for it"));
 }

@@ -9,8 +9,7 @@
  */
 import { constants, deflateRawSync } from "node:zlib";
 import { Gathered } from "../../core/bytes/gathered.ts";
-import { INFLATE_HERE_MOST, type Inflated, inflateHere } from "./inflate.ts";
-import { hasThreadPool } from "./threads.ts";
+import { type Inflated, inflateHere, isForElsewhere } from "./inflate.ts";
 
 export const OP_CONTINUATION = 0;
 const OP_TEXT = 1;
@@ -225,7 +224,7 @@ export class FrameReader {
   #inflate(sink: FrameSink, limit: number): FrameError | null {
     this.#collected.add(DEFLATE_TAIL);
     const input = this.#collected.take();
-    if (input.length > INFLATE_HERE_MOST && sink.inflateLater !== undefined && hasThreadPool()) {
+    if (sink.inflateLater !== undefined && isForElsewhere(input)) {
       sink.inflateLater(input, limit);
       return null;
     }

@@ -179,12 +179,17 @@ export class WebSocketWire implements Wire, FrameSink, Unpacking {
   inflateLater(input: Uint8Array, limit: number): void {
     this.#unpacker.suspend();
     this.worked(input.length);
-    const cancel = inflateElsewhere(this.handler.party?.() ?? this, input, limit, (inflated) => {
-      if (this.#long === null) return;
-      this.#long.inflated = inflated;
-      if (this.#tellClosed !== null) this.#handOver();
-      this.#unpacker.goOn();
-    });
+    const cancel = inflateElsewhere(
+      this.handler.party?.() ?? [this, ""],
+      input,
+      limit,
+      (inflated) => {
+        if (this.#long === null) return;
+        this.#long.inflated = inflated;
+        if (this.#tellClosed !== null) this.#handOver();
+        this.#unpacker.goOn();
+      },
+    );
     this.#long = { bytes: input.buffer.byteLength, cancel };
   }
 
