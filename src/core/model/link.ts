@@ -167,7 +167,7 @@ export class Link {
   isAnswering = false;
   /** Deliveries need a look: deny lists that overlap a subscription, tracked replies, a leaf's send filter. */
   checksDelivery = false;
-  /** The program itself: it takes all its output before any socket is read again, so it is never a slow consumer. */
+  /** The program itself: it takes all its output within a round of the event loop, so it is never a slow consumer. */
   readsAtOnce = false;
   /** How many walks hold its subscriptions against new rules. */
   reconsidering = 0;
