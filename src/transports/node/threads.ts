@@ -1,18 +1,21 @@
 /** Node starts its pool of threads at the first use, and ends the process if a limit such as `pids_limit` leaves no room. */
 import type { LookupAddress } from "node:dns";
 import { lookup } from "node:dns/promises";
-import { access, readFileSync } from "node:fs";
+import { access, readdirSync, readFileSync } from "node:fs";
 
 const USUAL = 4;
+/** A limit that leaves room for so many is not reached by accident. */
+const PLENTY = 1024;
 
 let size: number | undefined;
 
-/** The first call starts the pool, with as many threads as there is room for, before others take that room. */
+/** Under a tight limit the first call starts the pool, with as many threads as fit, before others take the room. */
 export function poolThreads(): number {
   if (size !== undefined) return size;
   const wanted = Number(process.env["UV_THREADPOOL_SIZE"]) || USUAL;
-  size = Math.max(0, Math.min(wanted, threadsLeft()));
-  if (size === 0) return size;
+  const left = threadsLeft();
+  size = Math.max(0, Math.min(wanted, left));
+  if (size === 0 || left >= PLENTY) return size;
   if (size < wanted) process.env["UV_THREADPOOL_SIZE"] = String(size);
   access(".", () => {});
   return size;
@@ -25,15 +28,25 @@ export function lookUp(host: string): Promise<LookupAddress[]> {
     : Promise.reject(new Error("no thread is left for it"));
 }
 
-/** By the container's limit, and by the user's. Linux only; the user's other processes are not seen. */
+/** By the container's limit, and by the user's. Linux only. */
 function threadsLeft(): number {
+  const ofUser = numberIn("/proc/self/limits", /^Max processes +(\d+)/m);
   const left = [
     numberIn("/sys/fs/cgroup/pids.max") - numberIn("/sys/fs/cgroup/pids.current"),
     numberIn("/sys/fs/cgroup/pids/pids.max") - numberIn("/sys/fs/cgroup/pids/pids.current"),
-    numberIn("/proc/self/limits", /^Max processes +(\d+)/m) -
-      numberIn("/proc/self/status", /^Threads:\s+(\d+)/m),
+    ofUser < PLENTY ? ofUser - threadsOfUser() : ofUser,
   ];
   return Math.min(...left.filter((one) => !Number.isNaN(one)));
+}
+
+function threadsOfUser(): number {
+  const own = new RegExp(`^Uid:\\s+${process.getuid?.()}\\s[^]*^Threads:\\s+(\\d+)`, "m");
+  try {
+    const processes = readdirSync("/proc").filter((name) => /^\d+$/.test(name));
+    return processes.reduce((sum, pid) => sum + (numberIn(`/proc/${pid}/status`, own) || 0), 0);
+  } catch {
+    return NaN;
+  }
 }
 
 function numberIn(file: string, pattern = /^(\d+)/): number {
