@@ -17,7 +17,7 @@ const REST = 10;
 /** The transport holds back what it was just given. */
 export function writeBegan(engine: OutputHost, link: Link): void {
   const { writeDeadline } = link.kind.options(engine.options);
-  if (writeDeadline <= 0) return;
+  if (writeDeadline <= 0 || link.readsAtOnce) return;
   link.writeSince = engine.now;
   link.writeAt = engine.now + writeDeadline;
   link.progress = progressOf(engine, link);

@@ -164,3 +164,13 @@ test("a leaf link is kept while some of it goes, and closed when none does", () 
   assert.match(bench.notices().join("\n"), /Detected: WriteDeadline of 500ms.*\n.*State/);
   assert.equal(bench.engine.counters.slowConsumers.leafs, 2);
 });
+
+test("the program's own link has no deadline: it may be busy, and reads afterwards", () => {
+  const bench = new Bench();
+  const program = bench.client('CONNECT {"verbose":false}\r\nSUB a 1\r\n');
+  program.readsAtOnce = true;
+  bench.stuck = program;
+  bench.send(program, "PUB a 0\r\n\r\n", START);
+  bench.engine.advance(START + 1000);
+  assert.deepEqual([bench.unsent > 0, program.state], [true, "active"]);
+});
