@@ -1,8 +1,9 @@
 /** Links and subscriptions come to an account and leave it; its leaf links hear of the interest. */
-import { latin1ToUtf8 } from "../bytes/ascii.ts";
+import { goQuote, latin1ToUtf8 } from "../bytes/ascii.ts";
 import type { Account } from "../model/account.ts";
-import { type Link, Subscription, type SubscriptionNames } from "../model/link.ts";
+import { isOpen, type Link, Subscription, type SubscriptionNames } from "../model/link.ts";
 import type { OutputHost } from "../output/host.ts";
+import { sendError } from "../output/send.ts";
 import { traceRemoval } from "../output/trace.ts";
 import { bytesOf } from "../output/subscription-memory.ts";
 
@@ -87,6 +88,25 @@ export function setWeight(engine: OutputHost, sub: Subscription, weight: number)
   account.interest.count(sub, weight);
   engine.output.announcer.changed(account);
   account.observer?.reweighed(sub, delta);
+}
+
+/** Takes a subscription away that its user may not have any more. */
+export function reconsider(engine: OutputHost, sub: Subscription): void {
+  const { link, subject, queue, sid } = sub;
+  if (
+    !isOpen(link) ||
+    sub.closed ||
+    link.permissions?.subscribe.allowsSubscription(subject, queue) !== false
+  )
+    return;
+  const what = goQuote(subject) + (queue === "" ? "" : ` using queue ${goQuote(queue)}`);
+  sendError(
+    engine,
+    link,
+    `Permissions Violation for Subscription to ${what} (sid ${goQuote(sid)})`,
+  );
+  engine.log("notice", link, `Removed sub ${what} - not authorized`);
+  removeSubscription(engine, sub);
 }
 
 export function autoUnsubscribe(engine: OutputHost, sub: Subscription): void {

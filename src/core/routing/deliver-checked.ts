@@ -10,6 +10,7 @@ import type { RoutingHost } from "./host.ts";
 import type { Link, Subscription } from "../model/link.ts";
 import type { Outbox } from "../model/outbox.ts";
 import { type Message, replyOf, subjectOf } from "../model/message.ts";
+import { reconsider } from "../registry/subscriptions.ts";
 import { copyBytes } from "../model/outbox.ts";
 
 /** A receiver's own rules: false holds the message back; a reply that it may answer to is remembered. */
@@ -42,8 +43,10 @@ export function holdsBack(
 ): boolean {
   const { link } = sub;
   const rules = link.permissions?.subscribe;
-  if (link.reconsidering > 0 && rules?.allowsSubscription(sub.subject, sub.queue) === false)
-    return true;
+  if (link.reconsidering > 0) {
+    reconsider(engine, sub);
+    if (sub.closed) return true;
+  }
   if (rules?.hasDeny !== true) return false;
   const shown = subjectOf(m);
   const subject = m.sentTo ?? shown;

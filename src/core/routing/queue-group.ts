@@ -108,9 +108,11 @@ function passOn(
   const origin = source.route?.origin;
   const isElsewhere = ({ link: { route, leaf } }: Subscription): boolean =>
     route !== null || leaf?.isSpoke === true;
-  for (const sub of subs)
-    if (!isElsewhere(sub) && (origin === "" || sub.link.leaf?.remoteCluster !== origin))
-      return null;
+  for (const sub of subs) {
+    // One that is revoked leaves as it refuses the message.
+    if (isElsewhere(sub) || (sub.closed && sub.counted === 0)) continue;
+    if (origin === "" || sub.link.leaf?.remoteCluster !== origin) return null;
+  }
   const others = subs.filter((sub) => isElsewhere(sub) && mayCross(engine, source, m, sub));
   // A server with plain subscribers has given them the message already, and cannot tell that it is the same.
   const had = others[0]?.account.resolve(m).result.leaves ?? [];

@@ -60,8 +60,8 @@ class AccountImports implements SubscriptionObserver {
     this.#streams = streams;
     const kept = new Set(streams);
     this.#retired = earlier.filter((stream) => !kept.has(stream));
-    for (const stream of streams) stream.isRevoked = false;
-    for (const stream of this.#retired) stream.isRevoked = true;
+    for (const stream of streams) stream.heirs = null;
+    for (const stream of this.#retired) stream.heirs = streams;
   }
 
   start(): void {

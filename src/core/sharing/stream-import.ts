@@ -25,7 +25,7 @@ import {
   numberWildcards,
   type SubjectTransform,
 } from "../subject/transform.ts";
-import { hasWildcard } from "../subject/subject.ts";
+import { hasWildcard, isSubset } from "../subject/subject.ts";
 import { type QueueGroup, queueGroup } from "../model/match.ts";
 import type { Account } from "../model/account.ts";
 import type { StreamImportSpec } from "../model/account-spec.ts";
@@ -83,8 +83,8 @@ function leave({ router }: SharingHost, m: Message, view: Message): void {
 export class StreamImport {
   readonly exporter: Account;
   readonly spec: StreamImportSpec;
-  /** Nothing passes any more, though its shadows go only little by little. */
-  isRevoked = false;
+  /** Once it is gone: the imports that there are now. Its shadows go only little by little, and pass what those would. */
+  heirs: readonly StreamImport[] | null = null;
   /** Local subjects as local subscriptions see them. */
   readonly #pattern: readonly string[];
   readonly #from: Latin1;
@@ -113,6 +113,19 @@ export class StreamImport {
 
   stop(): void {
     this.#rewrite?.clear();
+  }
+
+  /** The import of today that gives a message the same local subject. */
+  heirFor(m: Message): StreamImport | undefined {
+    const subject = subjectOf(m);
+    const local = this.#rewrite?.of(m).text ?? subject;
+    effort.steps += this.heirs?.length ?? 0;
+    return this.heirs?.find(
+      (heir) =>
+        heir.exporter === this.exporter &&
+        isSubset(subject, heir.#from) &&
+        (heir.#rewrite?.of(m).text ?? subject) === local,
+    );
   }
 
   /** The exporter's subjects that a local subscription takes through this import; null = none. */
@@ -268,8 +281,12 @@ export class Shadow implements Receiver {
 
   receive(source: Link | null, m: Message, queue: Latin1): number {
     // What came in through a service import is no part of the stream.
-    if (m.isOfService || this.target.closed || this.#from.isRevoked) return 0;
-    return this.#from.pass(this.#engine, source, m, this, queue);
+    if (m.isOfService || this.target.closed) return 0;
+    const from = this.#from.heirs === null ? this.#from : this.#from.heirFor(m);
+    if (from !== undefined) return from.pass(this.#engine, source, m, this, queue);
+    // Other servers would go on choosing it for their messages.
+    if (queue !== "") this.remove();
+    return 0;
   }
 
   /** The exporter's subjects that it stands for. */
@@ -286,6 +303,7 @@ export class Shadow implements Receiver {
   }
 
   reweigh(delta: number): void {
+    if (this.#sub.closed) return;
     this.#sub.weight += delta;
     this.#from.exporter.reweighed(this.#sub);
     this.#count(this.#sub.weight);

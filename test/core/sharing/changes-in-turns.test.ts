@@ -3,9 +3,16 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { defineAccounts, emptySpec, type Link } from "../../../src/core/index.ts";
 import { acceptedUser } from "../../../src/testing/fixtures.ts";
+import { type Member, Mesh } from "../links/route/mesh.ts";
 import { PLACE, Rig } from "../rig.ts";
 
 const MANY = Array.from({ length: 20_000 }, (_, i) => `SUB s.${i} ${i}\r\n`).join("");
+
+const ONLY_OK = {
+  publish: { allow: null, deny: [] },
+  subscribe: { allow: ["ok"], deny: [] },
+  responses: null,
+};
 
 function world(): Rig {
   return new Rig({}, {}, { a: { account: "A" }, b: { account: "B" } });
@@ -18,12 +25,12 @@ function join(rig: Rig, kind: "client" | "leaf", user: string, text = ""): Link 
   return link;
 }
 
-function importing(rig: Rig, ...subjects: string[]): void {
+function importing({ engine }: Pick<Rig, "engine">, ...subjects: string[]): void {
   const imports = subjects.map(
     (subject) =>
       ({ kind: "stream", account: "A", subject, to: subject, allowTrace: false }) as const,
   );
-  defineAccounts(rig.engine, [emptySpec("A"), { ...emptySpec("B"), imports }]);
+  defineAccounts(engine, [emptySpec("A"), { ...emptySpec("B"), imports }]);
 }
 
 /** Publishes once in each turn that the change takes; returns how often. */
@@ -57,12 +64,7 @@ test("nothing reaches a subscription that the new allow list leaves out", () => 
   const rig = world();
   const receiver = join(rig, "client", "b", `${MANY}SUB s.last x\r\nSUB ok y\r\n`);
   const publisher = join(rig, "client", "b", "PUB s.last 0\r\n\r\n");
-  const permissions = {
-    publish: { allow: null, deny: [] },
-    subscribe: { allow: ["ok"], deny: [] },
-    responses: null,
-  };
-  rig.engine.updateUser(receiver, acceptedUser("b", { account: "B", permissions }));
+  rig.engine.updateUser(receiver, acceptedUser("b", { account: "B", permissions: ONLY_OK }));
   rig.send(publisher, "PUB ok 0\r\n\r\n");
   meanwhile(rig, publisher);
   assert.deepEqual([receiver.outMsgs, receiver.checksDelivery], [2, false]);
@@ -77,3 +79,32 @@ test("a leaf node gets one copy through an import while another one changes", ()
   importing(rig, "s.>", "other");
   assert.equal(meanwhile(rig, publisher), leaf.outMsgs);
 });
+
+for (const [before, after] of [
+  ["s.*", "s.>"],
+  ["s.>", "s.last"],
+] as const)
+  test(`what both allow goes on, once, while an import of ${before} becomes one of ${after}`, () => {
+    const rig = world();
+    importing(rig, before);
+    const leaf = join(rig, "leaf", "b", "LS+ s.last\r\nLS+ s.*\r\n");
+    const client = join(rig, "client", "b", `${MANY}SUB s.last x\r\n`);
+    const publisher = join(rig, "client", "a");
+    importing(rig, after);
+    const sent = meanwhile(rig, publisher);
+    assert.deepEqual([client.outMsgs, leaf.outMsgs], [sent, sent]);
+  });
+
+for (const what of ["import", "right"])
+  test(`a queue group loses nothing to a member at another server whose ${what} is revoked`, () => {
+    const [here, there] = Mesh.of(2) as [Member, Member];
+    importing(here, "s.>");
+    const revoked = here.client(`${MANY}SUB s.last q x\r\n`, what === "import" ? "b" : "a");
+    const worker = there.client("SUB s.last q 1\r\n", "a");
+    const publisher = there.client("", "a");
+    there.feed(publisher, "PUB s.last 0\r\n\r\n".repeat(100));
+    if (what === "import") importing(here);
+    else here.engine.updateUser(revoked, acceptedUser("a", { account: "A", permissions: ONLY_OK }));
+    there.send(publisher, "PING\r\n");
+    assert.deepEqual([worker.outMsgs, revoked.outMsgs], [100, 0]);
+  });

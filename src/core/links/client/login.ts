@@ -1,5 +1,5 @@
 /** Who a client is: what CONNECT says, the verdict on it, and what becomes of the client when its user changes. */
-import { goQuote, quoteText } from "../../bytes/ascii.ts";
+import { quoteText } from "../../bytes/ascii.ts";
 import { loggable } from "../../bytes/secrets.ts";
 import type { AcceptedUser, AuthRequest, AuthVerdict } from "../../contract/contract.ts";
 import type { Registry } from "../../contract/registry.ts";
@@ -22,7 +22,7 @@ import {
   bind,
   newSubscription,
   addSubscription,
-  removeSubscription,
+  reconsider,
 } from "../../registry/subscriptions.ts";
 import { forgetRules } from "../../registry/lighten.ts";
 import { dropSubscriptions } from "../../registry/drop.ts";
@@ -144,26 +144,10 @@ export class ClientLogin {
   *#reconsiderAll(link: Link, subs: Iterable<Subscription>): Work {
     link.reconsidering++;
     link.checksDelivery = true;
-    yield* each(subs, (sub) => this.#reconsider(link, sub));
+    yield* each(subs, (sub) => reconsider(this.#engine, sub));
     link.reconsidering--;
     link.checksDelivery = checksDelivery(link);
     link.account.forgetResults();
-  }
-
-  /** Takes a subscription away that the user may not have any more. */
-  #reconsider(link: Link, sub: Subscription): void {
-    const engine = this.#engine;
-    if (!isOpen(link) || sub.closed) return;
-    if (link.permissions?.subscribe.allowsSubscription(sub.subject, sub.queue) === false) {
-      const byQueue = sub.queue === "" ? "" : ` using queue ${goQuote(sub.queue)}`;
-      sendError(
-        engine,
-        link,
-        `Permissions Violation for Subscription to ${goQuote(sub.subject)}${byQueue} (sid ${goQuote(sub.sid)})`,
-      );
-      engine.log("notice", link, `Removed sub ${goQuote(sub.subject)}${byQueue} - not authorized`);
-      removeSubscription(engine, sub);
-    }
   }
 
   /** CONNECT came, maybe not for the first time. Returns what is wrong with it. */
