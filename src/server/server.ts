@@ -20,7 +20,7 @@ import {
   type Work,
 } from "../core/index.ts";
 import type { Bound } from "../core/contract/bounds.ts";
-import { poolThreads, WebSocketWire, type Wire } from "../transports/node/index.ts";
+import { prepareThreads, WebSocketWire, type Wire } from "../transports/node/index.ts";
 import { isQuiet } from "./listen/accept.ts";
 import { Authentication } from "./login/authentication.ts";
 import { authenticationHost } from "./node/authentication-host.ts";
@@ -169,11 +169,11 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
   }
 
   async #start(): Promise<void> {
-    if (poolThreads() === 0)
+    if (!prepareThreads())
       this.log(
         "warn",
         "",
-        "No more threads can be started: all work is done in one, and host names cannot be looked up",
+        "No more threads can be started: all work is done in one, and host names are not looked up until there is room",
       );
     try {
       await this.prepare();

@@ -9,13 +9,17 @@ const PLENTY = 1024;
 
 let size: number | undefined;
 
-/** Under a tight limit the first call starts the pool, with as many threads as fit, before others take the room. */
+/** Starts the pool now if the limit is tight, before others take the room. False: there is no room. */
+export function prepareThreads(): boolean {
+  return (size === undefined && threadsLeft() >= PLENTY) || poolThreads() > 0;
+}
+
+/** Ask before each use. The first call starts the pool, with as many threads as fit. */
 export function poolThreads(): number {
   if (size !== undefined) return size;
   const wanted = Number(process.env["UV_THREADPOOL_SIZE"]) || USUAL;
-  const left = threadsLeft();
-  size = Math.max(0, Math.min(wanted, left));
-  if (size === 0 || left >= PLENTY) return size;
+  size = Math.max(0, Math.min(wanted, threadsLeft()));
+  if (size === 0) return size;
   if (size < wanted) process.env["UV_THREADPOOL_SIZE"] = String(size);
   access(".", () => {});
   return size;
@@ -23,6 +27,8 @@ export function poolThreads(): number {
 
 /** A host name's addresses: the system's resolver runs in the pool. */
 export function lookUp(host: string): Promise<LookupAddress[]> {
+  // There may be room by now.
+  if (size === 0) size = undefined;
   return poolThreads() > 0
     ? lookup(host, { all: true })
     : Promise.reject(new Error("no thread is left for it"));
@@ -30,13 +36,20 @@ export function lookUp(host: string): Promise<LookupAddress[]> {
 
 /** By the container's limit, and by the user's. Linux only. */
 function threadsLeft(): number {
-  const ofUser = numberIn("/proc/self/limits", /^Max processes +(\d+)/m);
   const left = [
     numberIn("/sys/fs/cgroup/pids.max") - numberIn("/sys/fs/cgroup/pids.current"),
     numberIn("/sys/fs/cgroup/pids/pids.max") - numberIn("/sys/fs/cgroup/pids/pids.current"),
-    ofUser < PLENTY ? ofUser - threadsOfUser() : ofUser,
+    leftToUser(),
   ];
   return Math.min(...left.filter((one) => !Number.isNaN(one)));
+}
+
+function leftToUser(): number {
+  // The machine's own root has no such limit.
+  if (process.getuid?.() === 0 && numberIn("/proc/self/uid_map", /^\s*0\s+(\d+)/) === 0) return NaN;
+  const most = numberIn("/proc/self/limits", /^Max processes +(\d+)/m);
+  const atLeast = most - numberIn("/proc/loadavg", /\/(\d+)/);
+  return atLeast < PLENTY ? most - threadsOfUser() : atLeast;
 }
 
 function threadsOfUser(): number {
