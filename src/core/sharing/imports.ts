@@ -88,8 +88,7 @@ class AccountImports implements SubscriptionObserver {
     const subs = this.#streams.length > 0 || this.#before !== null ? account.sublist : [];
     yield* some(subs, (sub) => {
       if (this.#isReplaced) return true;
-      this.#before?.dropShadows(sub);
-      if (this.#engine.output.subscriptionMemory.admitsChange(account)) this.added(sub);
+      this.renew(sub);
       return false;
     });
     if (this.#isReplaced) return;
@@ -98,6 +97,11 @@ class AccountImports implements SubscriptionObserver {
     this.#before = null;
     if (this.#services.length + this.#streams.length === 0)
       account.imports = account.observer = null;
+  }
+
+  renew(sub: Subscription): void {
+    this.#before?.dropShadows(sub);
+    if (this.#engine.output.subscriptionMemory.admitsChange(this.#account)) this.added(sub);
   }
 
   added(sub: Subscription): void {

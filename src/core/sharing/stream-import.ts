@@ -85,6 +85,12 @@ export class StreamImport {
   readonly spec: StreamImportSpec;
   /** Once it is gone: the imports that there are now. Its shadows go only little by little, and pass what those would. */
   heirs: readonly StreamImport[] | null = null;
+  /** One message asks for each of thousands of shadows. */
+  #asked: {
+    readonly subject: Latin1;
+    readonly of: unknown;
+    readonly heir: StreamImport | undefined;
+  } | null = null;
   /** Local subjects as local subscriptions see them. */
   readonly #pattern: readonly string[];
   readonly #from: Latin1;
@@ -118,14 +124,17 @@ export class StreamImport {
   /** The import of today that gives a message the same local subject. */
   heirFor(m: Message): StreamImport | undefined {
     const subject = subjectOf(m);
+    if (this.#asked?.subject === subject && this.#asked.of === this.heirs) return this.#asked.heir;
     const local = this.#rewrite?.of(m).text ?? subject;
     effort.steps += this.heirs?.length ?? 0;
-    return this.heirs?.find(
+    const found = this.heirs?.find(
       (heir) =>
         heir.exporter === this.exporter &&
         isSubset(subject, heir.#from) &&
         (heir.#rewrite?.of(m).text ?? subject) === local,
     );
+    this.#asked = { subject, of: this.heirs, heir: found };
+    return found;
   }
 
   /** The exporter's subjects that a local subscription takes through this import; null = none. */
@@ -285,7 +294,7 @@ export class Shadow implements Receiver {
     const from = this.#from.heirs === null ? this.#from : this.#from.heirFor(m);
     if (from !== undefined) return from.pass(this.#engine, source, m, this, queue);
     // Other servers would go on choosing it for their messages.
-    if (queue !== "") this.remove();
+    if (queue !== "") this.target.account.observer?.renew(this.target);
     return 0;
   }
 
@@ -303,7 +312,6 @@ export class Shadow implements Receiver {
   }
 
   reweigh(delta: number): void {
-    if (this.#sub.closed) return;
     this.#sub.weight += delta;
     this.#from.exporter.reweighed(this.#sub);
     this.#count(this.#sub.weight);

@@ -108,3 +108,13 @@ for (const what of ["import", "right"])
     there.send(publisher, "PING\r\n");
     assert.deepEqual([worker.outMsgs, revoked.outMsgs], [100, 0]);
   });
+
+test("a queue member that refuses what is revoked goes on getting what is not", () => {
+  const rig = world();
+  importing(rig, "s.*");
+  const member = join(rig, "client", "b", `${MANY}SUB s.* q x\r\n`);
+  const publisher = join(rig, "client", "a");
+  importing(rig, "s.last");
+  rig.send(publisher, "PUB s.other 0\r\n\r\n");
+  assert.equal(meanwhile(rig, publisher), member.outMsgs);
+});
