@@ -11,6 +11,7 @@ import { connect, isIPv6 } from "node:net";
 import { hostname } from "node:os";
 import type { Writable } from "node:stream";
 import { type LogLevel, redactedUrl } from "../../core/index.ts";
+import { prepareThreads } from "../../transports/node/index.ts";
 import { SinkLogger, type LogLevels, type Logger, entryText } from "../logger.ts";
 import { osErrorText } from "./os-error.ts";
 import { clearTimeout, setTimeout } from "../../transports/timers.ts";
@@ -121,6 +122,8 @@ async function openLocal(tag: string): Promise<Route> {
 }
 
 async function openUdp(target: { readonly host: string; readonly port: number }): Promise<Channel> {
+  // A name is looked up in the pool.
+  prepareThreads();
   const { createSocket } = await import("node:dgram");
   const socket = createSocket(isIPv6(target.host) ? "udp6" : "udp4");
   // A log that nobody receives is no reason to stop serving.
@@ -170,6 +173,7 @@ async function openStream(
         resolve(socket);
       });
     });
+  prepareThreads();
   let stream = await open();
   let reopening = false;
   return {

@@ -6,6 +6,7 @@
  */
 import { createReadStream, readlinkSync } from "node:fs";
 import { setTimeout, unref } from "../timers.ts";
+import { poolThreads } from "./threads.ts";
 
 const LOOK_EVERY = 1000;
 const LISTS = ["/proc/net/tcp", "/proc/net/tcp6"];
@@ -52,7 +53,7 @@ async function look(): Promise<void> {
     else if (taken === seen.taken) silent.set(inodeOf(queue), queue);
     else watched.set(queue, { taken, left: -1 });
   }
-  if (silent.size > 0) for (const list of LISTS) await read(list, silent);
+  if (silent.size > 0 && poolThreads() > 0) for (const list of LISTS) await read(list, silent);
   if (watched.size > 0) lookSoon();
 }
 
