@@ -239,8 +239,6 @@ interface OwedAnswer {
 export interface SubscriptionObserver {
   added(sub: Subscription): void;
   removed(sub: Subscription): void;
-  /** It gets the imports of today now, before its turn. */
-  renew(sub: Subscription): void;
   /** A leaf's queue group has another number of members; `delta` is the change. */
   reweighed(sub: Subscription, delta: number): void;
 }

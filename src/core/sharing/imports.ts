@@ -61,7 +61,11 @@ class AccountImports implements SubscriptionObserver {
     const kept = new Set(streams);
     this.#retired = earlier.filter((stream) => !kept.has(stream));
     for (const stream of streams) stream.heirs = null;
-    for (const stream of this.#retired) stream.heirs = streams;
+    const exporters = new Set(streams.map(({ exporter }) => exporter));
+    for (const stream of this.#retired) {
+      stream.heirs = streams;
+      stream.isInherited = exporters.has(stream.exporter);
+    }
   }
 
   start(): void {
@@ -88,7 +92,8 @@ class AccountImports implements SubscriptionObserver {
     const subs = this.#streams.length > 0 || this.#before !== null ? account.sublist : [];
     yield* some(subs, (sub) => {
       if (this.#isReplaced) return true;
-      this.renew(sub);
+      this.#before?.dropShadows(sub);
+      if (this.#engine.output.subscriptionMemory.admitsChange(account)) this.added(sub);
       return false;
     });
     if (this.#isReplaced) return;
@@ -99,13 +104,9 @@ class AccountImports implements SubscriptionObserver {
       account.imports = account.observer = null;
   }
 
-  renew(sub: Subscription): void {
-    this.#before?.dropShadows(sub);
-    if (this.#engine.output.subscriptionMemory.admitsChange(this.#account)) this.added(sub);
-  }
-
   added(sub: Subscription): void {
-    if (this.#streams.length === 0 || sub.link.kind === KIND_INTERNAL) return;
+    // A walk may come to one that has ended since, and nobody would take its shadows back.
+    if (this.#streams.length === 0 || sub.link.kind === KIND_INTERNAL || sub.closed) return;
     // What another member's clients want they import there.
     if (sub.link.route !== null || this.#shadows.has(sub)) return;
     // Loop detection is an account's own.

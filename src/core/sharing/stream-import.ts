@@ -85,6 +85,8 @@ export class StreamImport {
   readonly spec: StreamImportSpec;
   /** Once it is gone: the imports that there are now. Its shadows go only little by little, and pass what those would. */
   heirs: readonly StreamImport[] | null = null;
+  /** Some of those are of the same exporter. */
+  isInherited = false;
   /** One message asks for each of thousands of shadows. */
   #asked: {
     readonly subject: Latin1;
@@ -293,8 +295,8 @@ export class Shadow implements Receiver {
     if (m.isOfService || this.target.closed) return 0;
     const from = this.#from.heirs === null ? this.#from : this.#from.heirFor(m);
     if (from !== undefined) return from.pass(this.#engine, source, m, this, queue);
-    // Other servers would go on choosing it for their messages.
-    if (queue !== "") this.target.account.observer?.renew(this.target);
+    // Other servers would go on choosing it for their messages. One that may still pass others stays until its turn.
+    if (queue !== "" && !(this.#from.isInherited && hasWildcard(this.subject))) this.remove();
     return 0;
   }
 
@@ -312,6 +314,7 @@ export class Shadow implements Receiver {
   }
 
   reweigh(delta: number): void {
+    if (this.#sub.closed) return;
     this.#sub.weight += delta;
     this.#from.exporter.reweighed(this.#sub);
     this.#count(this.#sub.weight);

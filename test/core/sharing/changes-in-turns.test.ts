@@ -118,3 +118,16 @@ test("a queue member that refuses what is revoked goes on getting what is not", 
   rig.send(publisher, "PUB s.other 0\r\n\r\n");
   assert.equal(meanwhile(rig, publisher), member.outMsgs);
 });
+
+test("a subscription that ends while the walk is near it leaves no shadow", () => {
+  const rig = world();
+  importing(rig, "s.>");
+  const before = rig.engine.account("A").sublist.count;
+  // A walk takes the few subscriptions of one subject together, and may pause between them.
+  const subs = Array.from({ length: 20_000 }, (_, i) => `SUB s.${i % 2003} q ${i}\r\n`);
+  const client = join(rig, "client", "b", subs.join(""));
+  importing(rig, "s.>", "other");
+  rig.send(client, subs.map((_, i) => `UNSUB ${i}\r\n`).join(""));
+  rig.takeTurns();
+  assert.equal(rig.engine.account("A").sublist.count, before);
+});
