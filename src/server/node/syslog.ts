@@ -7,11 +7,11 @@
  */
 import { spawn } from "node:child_process";
 import { statSync } from "node:fs";
-import { connect, isIPv6 } from "node:net";
+import { connect, isIP, isIPv6 } from "node:net";
 import { hostname } from "node:os";
 import type { Writable } from "node:stream";
 import { type LogLevel, redactedUrl } from "../../core/index.ts";
-import { prepareThreads } from "../../transports/node/index.ts";
+import { poolThreads } from "../../transports/node/index.ts";
 import { SinkLogger, type LogLevels, type Logger, entryText } from "../logger.ts";
 import { osErrorText } from "./os-error.ts";
 import { clearTimeout, setTimeout } from "../../transports/timers.ts";
@@ -121,9 +121,13 @@ async function openLocal(tag: string): Promise<Route> {
   throw connectError("Unix syslog delivery error");
 }
 
+function checkLookUp(host: string): void {
+  if (isIP(host) === 0 && poolThreads() === 0)
+    throw connectError(`lookup ${host}: no thread is left for it`);
+}
+
 async function openUdp(target: { readonly host: string; readonly port: number }): Promise<Channel> {
-  // A name is looked up in the pool.
-  prepareThreads();
+  checkLookUp(target.host);
   const { createSocket } = await import("node:dgram");
   const socket = createSocket(isIPv6(target.host) ? "udp6" : "udp4");
   // A log that nobody receives is no reason to stop serving.
@@ -173,7 +177,7 @@ async function openStream(
         resolve(socket);
       });
     });
-  prepareThreads();
+  if ("host" in target) checkLookUp(target.host);
   let stream = await open();
   let reopening = false;
   return {
