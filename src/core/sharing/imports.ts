@@ -61,11 +61,7 @@ class AccountImports implements SubscriptionObserver {
     const kept = new Set(streams);
     this.#retired = earlier.filter((stream) => !kept.has(stream));
     for (const stream of streams) stream.heirs = null;
-    const exporters = new Set(streams.map(({ exporter }) => exporter));
-    for (const stream of this.#retired) {
-      stream.heirs = streams;
-      stream.isInherited = exporters.has(stream.exporter);
-    }
+    for (const stream of this.#retired) stream.heirs = streams;
   }
 
   start(): void {

@@ -85,8 +85,7 @@ export class StreamImport {
   readonly spec: StreamImportSpec;
   /** Once it is gone: the imports that there are now. Its shadows go only little by little, and pass what those would. */
   heirs: readonly StreamImport[] | null = null;
-  /** Some of those are of the same exporter. */
-  isInherited = false;
+  #overlap: { readonly of: unknown; readonly is: boolean } | null = null;
   /** One message asks for each of thousands of shadows. */
   #asked: {
     readonly subject: Latin1;
@@ -121,6 +120,16 @@ export class StreamImport {
 
   stop(): void {
     this.#rewrite?.clear();
+  }
+
+  /** Whether an import of today takes some of its subjects. */
+  get isInherited(): boolean {
+    if (this.#overlap?.of === this.heirs) return this.#overlap.is;
+    const own = this.#from.split(".");
+    const overlaps = (heir: StreamImport): boolean =>
+      heir.exporter === this.exporter && intersect(own, heir.#from.split(".")) !== null;
+    this.#overlap = { of: this.heirs, is: this.heirs?.some(overlaps) === true };
+    return this.#overlap.is;
   }
 
   /** The import of today that gives a message the same local subject. */

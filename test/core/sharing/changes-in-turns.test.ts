@@ -99,11 +99,11 @@ for (const what of ["import", "right"])
   test(`a queue group loses nothing to a member at another server whose ${what} is revoked`, () => {
     const [here, there] = Mesh.of(2) as [Member, Member];
     importing(here, "s.>");
-    const revoked = here.client(`${MANY}SUB s.last q x\r\n`, what === "import" ? "b" : "a");
+    const revoked = here.client(`${MANY}SUB s.* q x\r\n`, what === "import" ? "b" : "a");
     const worker = there.client("SUB s.last q 1\r\n", "a");
     const publisher = there.client("", "a");
     there.feed(publisher, "PUB s.last 0\r\n\r\n".repeat(100));
-    if (what === "import") importing(here);
+    if (what === "import") importing(here, "other");
     else here.engine.updateUser(revoked, acceptedUser("a", { account: "A", permissions: ONLY_OK }));
     there.send(publisher, "PING\r\n");
     assert.deepEqual([worker.outMsgs, revoked.outMsgs], [100, 0]);
