@@ -46,7 +46,7 @@ export function inflateHere(input: Uint8Array, limit: number): Inflated {
 
 let inflateShort: ((input: Uint8Array) => Uint8Array | null) | undefined;
 
-/** A new inflater takes ten times as long as a short message. Null: it is for the usual way to say. */
+/** A new inflater takes ten times as long as a short message. Null: bad or too long for its buffer; a new one decides. */
 function keptInflater(): (input: Uint8Array) => Uint8Array | null {
   const stream = createInflateRaw();
   // Neither is in node's types.

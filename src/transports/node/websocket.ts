@@ -33,7 +33,7 @@ import { mayPack } from "./packing.ts";
 const COPY_MAX_BYTES = 4096;
 /** Messages up to this length are sent uncompressed. */
 const COMPRESS_MIN_BYTES = 64;
-/** What a compressed message takes of a turn besides its bytes: zlib starts anew for each, and each packed byte may be slow. */
+/** What a compressed message takes of a turn besides its bytes: zlib is called for each, and each packed byte may be slow. */
 const INFLATE_BYTES = 16 * 1024;
 const PACKED_TIMES = 16;
 /** Browsers (Safari) get frames of at most this length. */
