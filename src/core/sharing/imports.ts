@@ -26,9 +26,9 @@ class AccountImports implements SubscriptionObserver {
   readonly #streams: readonly StreamImport[];
   /** Of earlier definitions, as long as subscriptions still have shadows in them. */
   #retired: readonly StreamImport[];
-  readonly #shadows = new Map<Subscription, Shadow[]>();
-  /** What these came in place of, as long as subscriptions still have shadows there. */
-  #before: AccountImports | null;
+  /** Handed on from definition to definition: some may still stand in earlier ones. */
+  readonly #shadows: Map<Subscription, Shadow[]>;
+  readonly #version: number;
   #isReplaced = false;
 
   constructor(
@@ -39,7 +39,8 @@ class AccountImports implements SubscriptionObserver {
   ) {
     this.#engine = engine;
     this.#account = account;
-    this.#before = old?.isEmpty === false ? old : null;
+    this.#shadows = old === null ? new Map() : old.#shadows;
+    this.#version = old === null ? 0 : old.#version + 1;
     // One that stays is the same: it sends a leaf node one copy, for its old shadows and its new ones.
     const earlier = old === null ? [] : [...old.#streams, ...old.#retired];
     const known = new Map(earlier.map((stream) => [JSON.stringify(stream.spec), stream]));
@@ -77,25 +78,19 @@ class AccountImports implements SubscriptionObserver {
     this.#isReplaced = true;
   }
 
-  /** No subscription has shadows here. */
-  get isEmpty(): boolean {
-    return this.#shadows.size === 0 && this.#before === null;
-  }
-
   /** One by one, subscriptions lose their old shadows as they get new ones: no message comes twice. */
   *#take(): Work {
     const account = this.#account;
-    const subs = this.#streams.length > 0 || this.#before !== null ? account.sublist : [];
+    const subs = this.#streams.length > 0 || this.#shadows.size > 0 ? account.sublist : [];
     yield* some(subs, (sub) => {
       if (this.#isReplaced) return true;
-      this.#before?.dropShadows(sub);
+      if (this.#shadows.get(sub)?.[0]?.version !== this.#version) this.#dropShadows(sub);
       if (this.#engine.output.subscriptionMemory.admitsChange(account)) this.added(sub);
       return false;
     });
     if (this.#isReplaced) return;
     for (const stream of this.#retired) stream.stop();
     this.#retired = [];
-    this.#before = null;
     if (this.#services.length + this.#streams.length === 0)
       account.imports = account.observer = null;
   }
@@ -115,7 +110,7 @@ class AccountImports implements SubscriptionObserver {
       const subject = stream.shadowSubject(tokens);
       if (subject === null) continue;
       shadows ??= [];
-      shadows.push(new Shadow(this.#engine, stream, sub, subject));
+      shadows.push(new Shadow(this.#engine, stream, sub, subject, this.#version));
       bytes += bytesOf({ subject, queue: sub.queue, sid: "" });
     }
     if (shadows === null) return;
@@ -126,18 +121,16 @@ class AccountImports implements SubscriptionObserver {
   }
 
   removed(sub: Subscription): void {
-    if (!this.isEmpty) this.dropShadows(sub);
+    if (this.#shadows.size > 0) this.#dropShadows(sub);
     const awaited = awaitedOf(this.#account);
     if (awaited.size > 0) awaited.lost(this.#engine, sub, !hasWildcard(sub.subject));
   }
 
   reweighed(sub: Subscription, delta: number): void {
-    this.#before?.reweighed(sub, delta);
     for (const shadow of this.#shadows.get(sub) ?? []) shadow.reweigh(delta);
   }
 
-  dropShadows(sub: Subscription): void {
-    this.#before?.dropShadows(sub);
+  #dropShadows(sub: Subscription): void {
     const shadows = this.#shadows.get(sub);
     if (shadows === undefined) return;
     if (!sub.closed) this.#engine.output.subscriptionMemory.weigh(sub, bytesOf(sub));

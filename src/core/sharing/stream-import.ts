@@ -281,12 +281,21 @@ export class StreamImport {
 /** Stands for one subscription of the importing account. */
 export class Shadow implements Receiver {
   readonly target: Subscription;
+  /** Which definition of the account made it. */
+  readonly version: number;
   readonly #from: StreamImport;
   readonly #sub: Subscription;
   readonly #engine: SharingHost;
 
-  constructor(engine: SharingHost, from: StreamImport, target: Subscription, subject: Latin1) {
+  constructor(
+    engine: SharingHost,
+    from: StreamImport,
+    target: Subscription,
+    subject: Latin1,
+    version: number,
+  ) {
     this.#engine = engine;
+    this.version = version;
     this.target = target;
     this.#from = from;
     this.#sub = engine.internal.prepare(from.exporter, subject, target.queue, this);

@@ -131,3 +131,16 @@ test("a subscription that ends while the walk is near it leaves no shadow", () =
   rig.takeTurns();
   assert.equal(rig.engine.account("A").sublist.count, before);
 });
+
+test("of any number of changes that overtake each other, the last one holds", () => {
+  const rig = world();
+  importing(rig, "s.>");
+  const client = join(rig, "client", "b", MANY);
+  const publisher = join(rig, "client", "a");
+  // As deep as no stack is.
+  for (let i = 0; i < 20_000; i++) importing(rig, i % 2 === 0 ? "other" : "s.*");
+  rig.send(client, "UNSUB 1\r\n");
+  rig.takeTurns();
+  rig.send(publisher, "PUB s.1 0\r\n\r\nPUB s.2 0\r\n\r\n");
+  assert.deepEqual([client.state, client.outMsgs], ["active", 1]);
+});
