@@ -475,14 +475,3 @@ test("process lists show no passwords", { skip: process.platform !== "linux" }, 
   assert.doesNotMatch(shown, /secret/);
   assert.equal(readFileSync(`/proc/${server.pid}/comm`, "utf8").slice(0, 12), "frond-server");
 });
-
-test("where no thread can be started, nothing is handed to Node's pool, which would end the process", async (t) => {
-  const dir = directory();
-  const full = `const fs = require("node:fs"), read = fs.readFileSync;
-    fs.readFileSync = (file, how) => (String(file).startsWith("/sys/fs/cgroup/pids.") ? "7" : read(file, how));`;
-  writeFileSync(join(dir, "full.cjs"), full);
-  const config = `listen: "127.0.0.1:-1", leafnodes { remotes: [{ url: "nats://localhost:1" }] }`;
-  const server = ServerProcess.start(t, [], config, dir, ["-r", join(dir, "full.cjs")]);
-  await until("the lookup's error", () => /lookup localhost.*no thread is left/.test(server.text));
-  assert.match(server.text, /\[WRN\] No more threads can be started/);
-});

@@ -2,12 +2,17 @@
 import type { LookupAddress } from "node:dns";
 import { lookup } from "node:dns/promises";
 import { access, readdirSync, readFileSync } from "node:fs";
+import { performanceNow } from "../timers.ts";
 
 const USUAL = 4;
 /** A limit that leaves room for so many is not reached by accident. */
 const PLENTY = 1024;
 
+/** Without room, it is looked for again after so many ms. */
+const LOOK_EVERY = 1000;
+
 let size: number | undefined;
+let lookedAt = 0;
 
 /** Starts the pool now if the limit is tight, before others take the room. False: there is no room. */
 export function prepareThreads(): boolean {
@@ -16,7 +21,8 @@ export function prepareThreads(): boolean {
 
 /** Ask before each use. The first call starts the pool, with as many threads as fit. */
 export function poolThreads(): number {
-  if (size !== undefined) return size;
+  if (size !== undefined && (size > 0 || performanceNow() < lookedAt + LOOK_EVERY)) return size;
+  lookedAt = performanceNow();
   const wanted = Number(process.env["UV_THREADPOOL_SIZE"]) || USUAL;
   size = Math.max(0, Math.min(wanted, threadsLeft()));
   if (size === 0) return size;
@@ -27,8 +33,6 @@ export function poolThreads(): number {
 
 /** A host name's addresses: the system's resolver runs in the pool. */
 export function lookUp(host: string): Promise<LookupAddress[]> {
-  // There may be room by now.
-  if (size === 0) size = undefined;
   return poolThreads() > 0
     ? lookup(host, { all: true })
     : Promise.reject(new Error("no thread is left for it"));

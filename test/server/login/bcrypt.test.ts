@@ -134,6 +134,16 @@ for (const [how, hire] of [
   });
 }
 
+test("a worker thread that ends without an error loses no login, and is logged", async (t) => {
+  const hire = (): Worker => new Worker("", { eval: true });
+  const pool = new BcryptPool({ workersMax: 1, waitingMax: 4096, hire });
+  t.after(() => pool.close());
+  const told: string[] = [];
+  pool.warn = (text) => told.push(text);
+  assert.equal(await login(pool, "right", "a"), true);
+  assert.deepEqual(told, ["A thread that hashes passwords has ended"]);
+});
+
 test("no kind of address is kept waiting for ever by another kind", async (t) => {
   const pool = new BcryptPool({ workersMax: 1, waitingMax: 4096 });
   t.after(() => pool.close());

@@ -1,0 +1,100 @@
+/** Node ends the process if its pool of threads finds no room, so whatever uses the pool looks first. */
+import assert from "node:assert/strict";
+import { readdirSync, renameSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { test, type TestContext } from "node:test";
+import { connect } from "@nats-io/transport-node";
+import { encodeAccount, encodeOperator, encodeUser } from "@nats-io/jwt";
+import { createAccount, createOperator, createUser } from "@nats-io/nkeys";
+import { directory } from "../../src/testing/directory.ts";
+import { ServerProcess, until } from "./server-process.ts";
+
+const LINUX = { skip: process.platform !== "linux" && "only Linux lists a process' threads" };
+const LISTEN = 'listen: "127.0.0.1:-1"';
+const LEAF = `${LISTEN}, leafnodes { reconnect: 1, remotes: [{ url: "nats://localhost:1" }] }`;
+
+/** Files of the system, by name; the server reads them from `system.json`. */
+type System = Readonly<Record<string, string>>;
+
+const PRETEND = `const fs = require("node:fs"), read = fs.readFileSync, list = fs.readdirSync;
+  const system = () => JSON.parse(read("system.json", "utf8"));
+  process.getuid = () => 1000;
+  fs.readFileSync = (file, how) => /^.(proc|sys)\\b/.test(file) ? system()[file] ?? "" : read(file, how);
+  fs.readdirSync = (dir, how) => (dir === "/proc" ? ["1", "2", "3"] : list(dir, how));`;
+
+const container = (left: number): System => ({
+  "/sys/fs/cgroup/pids.max": String(7 + left),
+  "/sys/fs/cgroup/pids.current": "7",
+});
+
+/** Two processes of the user have 30 threads between them; the third is somebody else's. */
+const user = (left: number): System => ({
+  "/proc/self/limits": `Max processes   ${30 + left}   ${30 + left}   processes`,
+  "/proc/loadavg": "0.1 0.1 0.1 1/130 5",
+  "/proc/1/status": "Uid:\t0\t0\nThreads:\t100\n",
+  "/proc/2/status": "Uid:\t1000\t1000\nThreads:\t20\n",
+  "/proc/3/status": "Uid:\t1000\t1000\nThreads:\t10\n",
+});
+
+function start(t: TestContext, system: System, config: string): ServerProcess {
+  const dir = directory();
+  writeFileSync(join(dir, "pretend.cjs"), PRETEND);
+  writeFileSync(join(dir, "system.json"), JSON.stringify(system));
+  return ServerProcess.start(t, [], config, dir, ["-r", join(dir, "pretend.cjs")]);
+}
+
+const threadsOf = ({ pid }: ServerProcess): number => readdirSync(`/proc/${pid}/task`).length;
+
+for (const limit of [container, user])
+  test(
+    `the pool has as many threads as the limit of the ${limit.name} leaves`,
+    LINUX,
+    async (t) => {
+      const servers = [0, 2, 9].map((left) => start(t, limit(left), LISTEN));
+      for (const server of servers) await server.ready();
+      const [none = 0, ...more] = servers.map(threadsOf);
+      assert.deepEqual(more, [none + 2, none + 4]);
+    },
+  );
+
+test("without a thread no host name is looked up, until there is room", LINUX, async (t) => {
+  const server = start(t, container(0), LEAF);
+  await server.logged(/lookup localhost.*no thread is left/);
+  assert.match(server.text, /\[WRN\] No more threads can be started/);
+  const before = threadsOf(server);
+  writeFileSync(server.path("next.json"), JSON.stringify(container(4)));
+  renameSync(server.path("next.json"), server.path("system.json"));
+  await until("a thread for the lookup", () => threadsOf(server) > before);
+});
+
+test("without a thread a syslog's host name is an error that says so", async (t) => {
+  const server = start(t, container(0), `${LISTEN}, remote_syslog: "udp://localhost:514"`);
+  assert.equal(await server.exited(), 1);
+  await server.logged(/lookup localhost: no thread is left/);
+});
+
+test("without a thread the main one checks the signature of a JWT's user", LINUX, async (t) => {
+  const [operator, account] = [createOperator(), createAccount()];
+  const [known, other] = [createUser(), createUser()];
+  const limits = { conn: -1, subs: -1, payload: -1 };
+  const accountJwt = await encodeAccount("A", account, { limits }, { signer: operator });
+  const jwt = await encodeUser("u", known, account, { subs: -1, payload: -1 });
+  const config = `${LISTEN}, operator: ${await encodeOperator("O", operator)}, authorization { timeout: 180 }
+    resolver: MEMORY, resolver_preload { ${account.getPublicKey()}: ${accountJwt} }`;
+  const server = start(t, container(0), config);
+  const [, servers = ""] = await server.logged(/client connections on (\S+)/);
+  await server.ready();
+  const before = threadsOf(server);
+  const signed =
+    (key: typeof known) =>
+    (nonce = "") => ({
+      jwt,
+      sig: Buffer.from(key.sign(Buffer.from(nonce))).toString("base64url"),
+    });
+  await (await connect({ servers, timeout: 180_000, authenticator: signed(known) })).close();
+  await assert.rejects(
+    connect({ servers, timeout: 180_000, authenticator: signed(other) }),
+    /Authorization/,
+  );
+  assert.equal(threadsOf(server), before);
+});
