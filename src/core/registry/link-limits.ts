@@ -21,9 +21,13 @@ export function applyLimits(engine: RegistryHost, link: Link): void {
   );
 }
 
-/** A client that may not subscribe (any more) is closed a little later. */
+/** A client that may not subscribe (any more) is closed a little later; so is a leaf node that may have none, or has too many. */
 export function endOverfull(engine: RegistryHost, link: Link): void {
-  if (link.kind !== KIND_CLIENT || !hasAllSubscriptions(link)) return;
+  const isOverfull =
+    link.kind === KIND_CLIENT
+      ? hasAllSubscriptions(link)
+      : link.leaf?.solicited === false && isBeyond(link.maxSubscriptions, link.subs?.size || 1);
+  if (!isOverfull) return;
   link.overfullAt = engine.now + OVERFULL_GRACE;
   schedule(engine, link);
 }

@@ -29,7 +29,7 @@ import {
 import type { LeafState } from "../../model/leaf-state.ts";
 import { isBeyond } from "../../model/limit.ts";
 import { isOpen, type Link } from "../../model/link.ts";
-import { applyLimits } from "../../registry/link-limits.ts";
+import { applyLimits, endOverfull } from "../../registry/link-limits.ts";
 import { describeConnect } from "../../output/peer-text.ts";
 import { traceOperation } from "../../output/trace.ts";
 import { sendUtf8, sendError, fail, refuse } from "../../output/send.ts";
@@ -168,6 +168,7 @@ export class LeafAcceptor {
     bind(engine, link, account);
     engine.output.loginMemory.count(link, login);
     applyLimits(engine, link);
+    endOverfull(engine, link);
     jetStreamDenies(engine, link);
     this.#sendInfo(link, { connectInfo: account.name });
     // At once: interest may be long, and the peer waits for this line with a deadline.
