@@ -161,9 +161,9 @@ function handshakeRules(tls: TlsOptions | null): unknown {
 /** Users and accounts are always set up anew: connections are judged again at every reload. */
 function diffAuthorization(before: Options, after: Options, diff: Draft): void {
   const [old, next] = [before.authorization, after.authorization];
-  if (!same(old?.authCallout ?? null, next?.authCallout ?? null)) {
-    refuse("AuthCallout", old?.authCallout?.issuer ?? "", next?.authCallout?.issuer ?? "", diff);
-  }
+  const callouts = [old?.authCallout ?? null, next?.authCallout ?? null] as const;
+  if (!same(...callouts))
+    refuse("AuthCallout", JSON.stringify(callouts[0]), JSON.stringify(callouts[1]), diff);
   const required = [old?.proxyRequired ?? false, next?.proxyRequired ?? false] as const;
   if (required[0] !== required[1]) refuse("ProxyRequired", ...required, diff);
   const log: string[] = [];
