@@ -1009,6 +1009,13 @@ declare class Message {
     }): boolean;
 }
 
+/** Why a program's message could not go out, or a request got no answer. Codes are listed in docs/errors.md. */
+type MessageErrorCode = "BAD_SUBJECT" | "BAD_ARGUMENT" | "NO_ACCOUNT" | "MAX_PAYLOAD" | "MAX_PENDING" | "NO_RESPONDERS" | "TIMEOUT" | "REFUSED" | "STOPPED";
+declare class MessageError extends Error {
+    readonly code: MessageErrorCode;
+    constructor(code: MessageErrorCode, message: string);
+}
+
 interface RequestOptions extends Omit<PublishOptions, "reply"> {
     /** Milliseconds until it rejects with `TIMEOUT`; 1,000 by default. */
     readonly timeout?: number | undefined;
@@ -1054,13 +1061,6 @@ declare class StartError extends Error {
  */
 declare const NATS_VERSION = "2.15.3";
 declare const FROND_VERSION = "0.1.0";
-
-/** Why a program's message could not go out, or a request got no answer. Codes are listed in docs/errors.md. */
-type MessageErrorCode = "BAD_SUBJECT" | "BAD_ARGUMENT" | "NO_ACCOUNT" | "MAX_PAYLOAD" | "MAX_PENDING" | "NO_RESPONDERS" | "TIMEOUT" | "STOPPED";
-declare class MessageError extends Error {
-    readonly code: MessageErrorCode;
-    constructor(code: MessageErrorCode, message: string);
-}
 
 interface InAccount {
     /** `$G` by default. */

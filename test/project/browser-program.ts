@@ -39,6 +39,7 @@ export function sendOne(text: string): Promise<string> {
   };
   const host = {
     open,
+    isStopping: false,
     isBusy: false,
     maxControlLine: 4096,
     maxPending: 1024,

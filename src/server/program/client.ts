@@ -55,6 +55,7 @@ export interface ClientHost {
   open(wire: Wire): Link;
   /** The engine is at work: nothing may be given to it now. */
   readonly isBusy: boolean;
+  readonly isStopping: boolean;
   readonly maxPending: number;
   readonly maxControlLine: number;
   /** A subject that nobody else knows, for answers. */
@@ -214,7 +215,7 @@ export class ProgramClient implements Wire {
     this.#incoming = [];
     this.#incomingBytes = 0;
     this.#subs.clear();
-    this.requests.close();
+    this.requests.close(this.#closedError());
     for (const resolve of this.#flushes) resolve();
     this.#flushes = [];
     nextTick(() => this.handler.closed(null));
@@ -233,7 +234,13 @@ export class ProgramClient implements Wire {
   }
 
   #checkOpen(): void {
-    if (this.#isClosed) throw new MessageError("STOPPED", "the server was stopped");
+    if (this.#isClosed) throw this.#closedError();
+  }
+
+  #closedError(): MessageError {
+    return this.#host.isStopping
+      ? new MessageError("STOPPED", "the server was stopped")
+      : new MessageError("REFUSED", "the server closed the program's connection; its log says why");
   }
 
   #check(subject: string, reply: string): void {

@@ -30,6 +30,9 @@ export class ProgramClients {
       get isBusy() {
         return engine.isGuarded;
       },
+      get isStopping() {
+        return server.isStopping;
+      },
       get maxControlLine() {
         return engine.options.maxControlLine;
       },

@@ -7,6 +7,7 @@ export type MessageErrorCode =
   | "MAX_PENDING"
   | "NO_RESPONDERS"
   | "TIMEOUT"
+  | "REFUSED"
   | "STOPPED";
 
 export class MessageError extends Error {

@@ -46,10 +46,10 @@ export class Requests {
     });
   }
 
-  close(): void {
+  close(why: MessageError): void {
     for (const { reject, timer } of this.#waiting.values()) {
       clearTimeout(timer);
-      reject(new MessageError("STOPPED", "the server was stopped"));
+      reject(why);
     }
     this.#waiting.clear();
   }

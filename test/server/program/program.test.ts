@@ -218,3 +218,14 @@ test("a remote's filter keeps, drops and changes messages in both directions", a
     );
   }
 });
+
+test("a full server refuses the program too, says so, and takes it once there is room", async (t) => {
+  const server = await start(t, { maxConnections: 1 });
+  const client = await server.connect();
+  throws(() => server.subscribe("a", () => {}), { code: "REFUSED" });
+  const events = server.events();
+  await client.close();
+  for await (const { type } of events) if (type === "client.closed") break;
+  server.subscribe("a", (message) => void message.respond("yes"));
+  equal((await server.request("a", "", { timeout: 180_000 })).string(), "yes");
+});
