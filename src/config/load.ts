@@ -8,7 +8,7 @@ import { accountFaults } from "./checks/accounts.ts";
 import { ConfigError, type ConfigProblem, problemAt } from "./config-error.ts";
 import type { Permissions } from "../core/index.ts";
 import type { ConfigHost } from "./config-host.ts";
-import { childOf, crossFaults } from "./checks/cross-check.ts";
+import { accountFault, childOf, crossFaults } from "./checks/cross-check.ts";
 import { resolveAccounts } from "./checks/account-hashes.ts";
 import { digestOf } from "./language/digest.ts";
 import type { Options, OptionsOrigin } from "./options.ts";
@@ -155,7 +155,11 @@ export function applyOverrides(
   for (const name of MERGED_BLOCKS) mergeBlock(draft, loaded.options, name, reading);
   const { digest, file, places, explicit } = loaded.origin;
   for (const name of explicit) reading.given(name);
-  // nats-server does not hold a command line against the blocks of a file either.
+  // In nats-server, a file's own `authorization` may hide the command line from this check.
+  for (const account of loaded.options.authorization === null ? (draft.accounts ?? []) : []) {
+    const fault = accountFault(account, draft.authorization);
+    if (fault !== null) throw new ConfigError([problemAt(null, fault)]);
+  }
   const result = finish(draft, null, reading, { digest, file, places });
   return { ...result, warnings: [...loaded.warnings, ...result.warnings] };
 }

@@ -431,3 +431,14 @@ test("what a template left empty was not given: a text without letters, a size o
   }
   assert.equal(load('tls { cert_file: "", key_file: "", ca_file: "" }').options.tls?.caFile, null);
 });
+
+test("a single login laid over accounts with users is refused: it would be ignored", () => {
+  const loaded = optionsFromObject({ accounts: { A: { users: [{ user: "a", password: "b" }] } } });
+  const over = (authorization: Record<string, string>) => () =>
+    applyOverrides(loaded, { authorization });
+  assert.throws(over({ token: "t" }), /Can not have a token and accounts/);
+  assert.throws(
+    over({ user: "u", password: "p" }),
+    /Can not have a single user\/pass and accounts/,
+  );
+});

@@ -47,7 +47,10 @@ function authorizationFault(auth: AuthorizationOptions, node: ConfigNode | null)
   return auth.token === "" ? null : "Can not have a token and a users array";
 }
 
-function accountFault(account: AccountOptions, auth: AuthorizationOptions | null): string | null {
+export function accountFault(
+  account: AccountOptions,
+  auth: AuthorizationOptions | null,
+): string | null {
   if (auth === null || (account.users.length === 0 && account.nkeys.length === 0)) return null;
   if (auth.user !== "") return "Can not have a single user/pass and accounts";
   return auth.token === "" ? null : "Can not have a token and accounts";
