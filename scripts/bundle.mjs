@@ -57,7 +57,7 @@ const whenUsed = {
 const withoutPaths = {
   name: "without-paths",
   renderChunk: (/** @type {string} */ code) => code.replaceAll(/^\/\/ dist\/src\/.*\n/gm, ""),
-  /** And the outermost indentation, a fortieth of all, and the blanks of imports and exports. No text in the sources has a tab. */
+  /** And the two outermost levels of indentation, a thirtieth of all, and the blanks of imports and exports. No text in the sources has a tab. */
   generateBundle(/** @type {unknown} */ _, /** @type {import("rolldown").OutputBundle} */ files) {
     for (const file of Object.values(files))
       if (file.type === "chunk")
@@ -65,7 +65,7 @@ const withoutPaths = {
           .replaceAll(/^(?:import|export) \{ [\w$, ]+ \}(?: from )?/gm, (names) =>
             names.replaceAll(/ ?([{},]) ?/g, "$1"),
           )
-          .replaceAll(/^\t/gm, "");
+          .replaceAll(/^\t\t?/gm, "");
   },
 };
 
