@@ -200,6 +200,11 @@ export class InterestTable {
 
   /** First of all what other members told has to be counted. */
   *#all(): Generator<InterestEntry | null> {
+    yield* this.#countRouted();
+    yield* this.#entries.values();
+  }
+
+  *#countRouted(): Generator<null> {
     while (this.#uncounted !== null) {
       const next = this.#uncounted.next();
       if (next.done === true) this.#uncounted = null;
@@ -210,7 +215,6 @@ export class InterestTable {
       }
       yield null;
     }
-    yield* this.#entries.values();
   }
 
   /** `tellSome` tells the link what it should know now, or takes back what it should not. */
@@ -258,6 +262,8 @@ export class InterestTable {
   *#sweep(): Work {
     try {
       while (this.#unclean.size > 0) {
+        // An iterator that rests keeps every table that its Map outgrows.
+        yield* each(this.#countRouted(), () => {});
         const slots = [...this.#unclean];
         const mask = maskOf(slots);
         yield* each(this.#entries.values(), (entry) => {

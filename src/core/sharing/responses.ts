@@ -369,7 +369,7 @@ export class Awaited implements Alarmed, Ageing {
   /** Mostly there is one response a reply. */
   readonly #responses = new LongTextMap<Response | Sharing>();
   readonly #requesters = new Requesters<Response>();
-  /** Goes round the replies, `#left` of which may have lost their last listener. */
+  /** Goes round the replies, `#left` of which may have lost their last listener. Null between rounds: an iterator that rests keeps every table that its Map outgrows. */
   #round: Iterator<Response | Sharing> | null = null;
   #left = 0;
   #paidFor = 0;
@@ -479,8 +479,8 @@ export class Awaited implements Alarmed, Ageing {
       if (this.#lost.concerns(reply, from)) this.#check(engine, reply);
     }
     if (effort.steps >= enough) this.#paidFor = 0;
-    if (this.#left === 0 || this.size === 0) return;
-    if (this.alarmAt === 0)
+    if (this.#left === 0 || this.size === 0) this.#round = null;
+    else if (this.alarmAt === 0)
       engine.output.alarms.set(this, engine.now + (this.#paidFor > 0 ? NEXT_TURN : SLOW_TURN));
   }
 

@@ -1,8 +1,6 @@
 /** What is cached, or awaited, keeps nothing alive that it is not counted for: the bound is one on the heap. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { setFlagsFromString } from "node:v8";
-import { runInNewContext } from "node:vm";
 import {
   type AcceptedUser,
   type AuthRequest,
@@ -14,6 +12,7 @@ import type { LatencySpec } from "../../../src/core/model/exports.ts";
 import { SubjectFilter } from "../../../src/core/model/permissions.ts";
 import { Sublist } from "../../../src/core/subject/sublist.ts";
 import { acceptedUser, TableAuthenticator, type TestUser } from "../../../src/testing/fixtures.ts";
+import { held } from "../heap.ts";
 import { PLACE, Rig } from "../rig.ts";
 import { goQuote, type Latin1, latin1ToUtf8, utf8ToLatin1 } from "../../../src/core/bytes/ascii.ts";
 
@@ -21,17 +20,6 @@ const MB = 1024 * 1024;
 const LONG = "n".repeat(3800);
 /** Twice that is allowed: the collector has its own ideas. */
 const LIMIT = 4 * MB;
-
-setFlagsFromString("--expose-gc");
-const collect = runInNewContext("gc") as () => void;
-
-function held(): number {
-  // What the first run finishes the second one frees.
-  collect();
-  collect();
-  const { heapUsed, arrayBuffers } = process.memoryUsage();
-  return heapUsed + arrayBuffers;
-}
 
 function client(rig: Rig, user: string, name: string, text: string): Link {
   const link = rig.engine.open("client", PLACE, rig.now);
