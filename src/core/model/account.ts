@@ -85,13 +85,12 @@ export class Account {
   spec: AccountSpec | null = null;
   /** Services that others may import. */
   exports: readonly ServiceExportSpec[] = [];
-  imports: { stop(): void } | null = null;
   /** Answers to requests of other accounts, and answers of others that requesters here wait for. */
   responses: OwedAnswers | null = null;
   awaited: { readonly size: number } | null = null;
   /** Replies of requests that came through a gateway: only they lead back there, and clients here may answer to them. */
   gatewayReplies: TrackedReplies | null = null;
-  /** Told of every subscription of a client or leaf, for stream imports; null = none. */
+  /** Told of every subscription of a client or leaf: its imports; null = none. */
   observer: SubscriptionObserver | null = null;
   readonly #cache: MatchCache<Match>;
   readonly #results: SharedResults;

@@ -11,7 +11,7 @@ import { effort } from "../contract/effort.ts";
 import { hasWildcard } from "../subject/subject.ts";
 import { type Account, type SubscriptionObserver } from "../model/account.ts";
 import { type AccountSpec, emptySpec } from "../model/account-spec.ts";
-import { some, type Work } from "../contract/work.ts";
+import { each, type Work } from "../contract/work.ts";
 import { coveringExport } from "../model/exports.ts";
 import { setMappings } from "./mappings.ts";
 import { awaitedOf } from "./responses.ts";
@@ -19,34 +19,38 @@ import { ServiceImport } from "./service-import.ts";
 import { Shadow, StreamImport } from "./stream-import.ts";
 import { bytesOf } from "../output/subscription-memory.ts";
 
+/** Subscriptions and their shadows, some of which may stand in imports that are gone. */
+class Shadowed extends Map<Subscription, Shadow[]> {
+  isWalked = false;
+}
+
 class AccountImports implements SubscriptionObserver {
   readonly #engine: SharingHost;
   readonly #account: Account;
-  readonly #services: readonly ServiceImport[];
-  readonly #streams: readonly StreamImport[];
-  /** Of earlier definitions, as long as subscriptions still have shadows in them. */
-  #retired: readonly StreamImport[];
-  /** Handed on from definition to definition: some may still stand in earlier ones. */
-  readonly #shadows: Map<Subscription, Shadow[]>;
-  readonly #version: number;
-  #isReplaced = false;
+  #services: readonly ServiceImport[] = [];
+  #streams: readonly StreamImport[] = [];
+  /** Counts the changes of `#streams`. */
+  #version = 0;
+  /** Imports that are gone, and since which version, as long as subscriptions still have shadows in them. */
+  readonly #retired = new Map<StreamImport, number>();
+  readonly #plain = new Shadowed();
+  /** They come first: other servers choose this one for a group's messages as long as an old shadow stands. */
+  readonly #queued = new Shadowed();
 
-  constructor(
-    engine: SharingHost,
-    account: Account,
-    spec: AccountSpec,
-    old: AccountImports | null,
-  ) {
+  constructor(engine: SharingHost, account: Account) {
     this.#engine = engine;
     this.#account = account;
-    this.#shadows = old === null ? new Map() : old.#shadows;
-    this.#version = old === null ? 0 : old.#version + 1;
+  }
+
+  define({ imports }: AccountSpec): void {
+    const [engine, account] = [this.#engine, this.#account];
+    for (const service of this.#services) service.stop();
     // One that stays is the same: it sends a leaf node one copy, for its old shadows and its new ones.
-    const earlier = old === null ? [] : [...old.#streams, ...old.#retired];
+    const earlier = [...this.#streams, ...this.#retired.keys()];
     const known = new Map(earlier.map((stream) => [JSON.stringify(stream.spec), stream]));
     const services: ServiceImport[] = [];
     const streams: StreamImport[] = [];
-    for (const item of spec.imports) {
+    for (const item of imports) {
       const exporter = engine.accounts.of(item.account);
       if (item.kind === "stream") {
         const key = JSON.stringify(item);
@@ -58,48 +62,73 @@ class AccountImports implements SubscriptionObserver {
       }
     }
     this.#services = services;
+    for (const service of services)
+      service.subscription = engine.internal.receive(account, service.pattern, service);
+    const old = this.#streams;
+    if (streams.length !== old.length || streams.some((stream, i) => stream !== old[i]))
+      this.#change(streams);
+    this.#leaveIfIdle();
+  }
+
+  #change(streams: readonly StreamImport[]): void {
+    this.#version++;
+    for (const stream of this.#streams) this.#retired.set(stream, this.#version);
+    for (const stream of streams) {
+      this.#retired.delete(stream);
+      stream.heirs = null;
+    }
+    for (const stream of this.#retired.keys()) stream.heirs = streams;
     this.#streams = streams;
-    const kept = new Set(streams);
-    this.#retired = earlier.filter((stream) => !kept.has(stream));
-    for (const stream of streams) stream.heirs = null;
-    for (const stream of this.#retired) stream.heirs = streams;
+    for (const table of [this.#queued, this.#plain])
+      if (!table.isWalked) this.#engine.output.chores.add(this.#account, this.#walk(table));
   }
 
-  start(): void {
-    const engine = this.#engine;
-    for (const service of this.#services)
-      service.subscription = engine.internal.receive(this.#account, service.pattern, service);
-    engine.output.chores.add(this.#account, this.#take());
+  /** A change does not send it back to its start: however often they come, every subscription has its turn. */
+  *#walk(table: Shadowed): Work {
+    table.isWalked = true;
+    try {
+      for (let version = -1; version !== this.#version;) {
+        version = this.#version;
+        const subs = table === this.#queued ? table.keys() : this.#account.sublist;
+        yield* each(subs, (sub) => this.#renew(sub));
+        if (table === this.#plain) this.#forget(version);
+      }
+    } finally {
+      table.isWalked = false;
+    }
+    this.#leaveIfIdle();
   }
 
-  /** Others come in place of these, and take over the subscriptions. */
-  stop(): void {
-    for (const service of this.#services) service.stop();
-    this.#isReplaced = true;
+  /** It loses its old shadows as it gets new ones: no message comes twice. */
+  #renew(sub: Subscription): void {
+    if (this.#tableOf(sub).get(sub)?.[0]?.version === this.#version) return;
+    this.#dropShadows(sub);
+    if (this.#engine.output.subscriptionMemory.admitsChange(this.#account)) this.added(sub);
   }
 
-  /** One by one, subscriptions lose their old shadows as they get new ones: no message comes twice. */
-  *#take(): Work {
-    const account = this.#account;
-    const subs = this.#streams.length > 0 || this.#shadows.size > 0 ? account.sublist : [];
-    yield* some(subs, (sub) => {
-      if (this.#isReplaced) return true;
-      if (this.#shadows.get(sub)?.[0]?.version !== this.#version) this.#dropShadows(sub);
-      if (this.#engine.output.subscriptionMemory.admitsChange(account)) this.added(sub);
-      return false;
-    });
-    if (this.#isReplaced) return;
-    for (const stream of this.#retired) stream.stop();
-    this.#retired = [];
-    if (this.#services.length + this.#streams.length === 0)
-      account.imports = account.observer = null;
+  /** No subscription has shadows in the imports that were gone by that version. */
+  #forget(version: number): void {
+    for (const [stream, since] of this.#retired) {
+      if (since > version) continue;
+      stream.stop();
+      this.#retired.delete(stream);
+    }
+  }
+
+  #leaveIfIdle(): void {
+    const isIdle = this.#services.length + this.#streams.length + this.#retired.size === 0;
+    if (isIdle && this.#account.observer === this) this.#account.observer = null;
+  }
+
+  #tableOf({ queue }: Subscription): Shadowed {
+    return queue === "" ? this.#plain : this.#queued;
   }
 
   added(sub: Subscription): void {
     // A walk may come to one that has ended since, and nobody would take its shadows back.
     if (this.#streams.length === 0 || sub.link.kind === KIND_INTERNAL || sub.closed) return;
     // What another member's clients want they import there.
-    if (sub.link.route !== null || this.#shadows.has(sub)) return;
+    if (sub.link.route !== null || this.#tableOf(sub).has(sub)) return;
     // Loop detection is an account's own.
     if (sub.subject.startsWith("$LDS.")) return;
     let shadows: Shadow[] | null = null;
@@ -114,28 +143,28 @@ class AccountImports implements SubscriptionObserver {
       bytes += bytesOf({ subject, queue: sub.queue, sid: "" });
     }
     if (shadows === null) return;
-    this.#shadows.set(sub, shadows);
+    this.#tableOf(sub).set(sub, shadows);
     this.#engine.output.subscriptionMemory.weigh(sub, bytes);
     // Only what is noted here enters the exporter's tables, and it is noted until it has left them: no error orphans it.
     for (const shadow of shadows) shadow.add();
   }
 
   removed(sub: Subscription): void {
-    if (this.#shadows.size > 0) this.#dropShadows(sub);
+    if (this.#tableOf(sub).size > 0) this.#dropShadows(sub);
     const awaited = awaitedOf(this.#account);
     if (awaited.size > 0) awaited.lost(this.#engine, sub, !hasWildcard(sub.subject));
   }
 
   reweighed(sub: Subscription, delta: number): void {
-    for (const shadow of this.#shadows.get(sub) ?? []) shadow.reweigh(delta);
+    for (const shadow of this.#tableOf(sub).get(sub) ?? []) shadow.reweigh(delta);
   }
 
   #dropShadows(sub: Subscription): void {
-    const shadows = this.#shadows.get(sub);
+    const shadows = this.#tableOf(sub).get(sub);
     if (shadows === undefined) return;
     if (!sub.closed) this.#engine.output.subscriptionMemory.weigh(sub, bytesOf(sub));
     for (const shadow of shadows) shadow.remove();
-    this.#shadows.delete(sub);
+    this.#tableOf(sub).delete(sub);
   }
 }
 
@@ -166,13 +195,11 @@ export function defineAccounts(engine: SharingHost, specs: readonly AccountSpec[
 }
 
 function replaceImports(engine: SharingHost, account: Account): void {
-  account.imports?.stop();
-  const old = account.imports instanceof AccountImports ? account.imports : null;
-  const spec = account.spec ?? emptySpec(account.name);
-  const imports = new AccountImports(engine, account, spec, old);
-  account.imports = imports;
+  const { observer } = account;
+  const imports =
+    observer instanceof AccountImports ? observer : new AccountImports(engine, account);
   account.observer = imports;
-  imports.start();
+  imports.define(account.spec ?? emptySpec(account.name));
 }
 
 function importersOf(engine: SharingHost, exporter: string): Account[] {

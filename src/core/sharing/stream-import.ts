@@ -122,12 +122,14 @@ export class StreamImport {
     this.#rewrite?.clear();
   }
 
-  /** Whether an import of today takes some of its subjects. */
+  /** Whether an import of today may give some of its subjects the same local ones. */
   get isInherited(): boolean {
     if (this.#overlap?.of === this.heirs) return this.#overlap.is;
     const own = this.#from.split(".");
     const overlaps = (heir: StreamImport): boolean =>
-      heir.exporter === this.exporter && intersect(own, heir.#from.split(".")) !== null;
+      heir.exporter === this.exporter &&
+      intersect(own, heir.#from.split(".")) !== null &&
+      intersect(this.#pattern, heir.#pattern) !== null;
     this.#overlap = { of: this.heirs, is: this.heirs?.some(overlaps) === true };
     return this.#overlap.is;
   }
@@ -281,7 +283,7 @@ export class StreamImport {
 /** Stands for one subscription of the importing account. */
 export class Shadow implements Receiver {
   readonly target: Subscription;
-  /** Which definition of the account made it. */
+  /** Which version of the account's stream imports made it. */
   readonly version: number;
   readonly #from: StreamImport;
   readonly #sub: Subscription;

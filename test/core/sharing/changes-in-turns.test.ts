@@ -144,3 +144,48 @@ test("of any number of changes that overtake each other, the last one holds", ()
   rig.send(publisher, "PUB s.1 0\r\n\r\nPUB s.2 0\r\n\r\n");
   assert.deepEqual([client.state, client.outMsgs], ["active", 1]);
 });
+
+test("changes that keep coming keep no subscription from a new import", () => {
+  const rig = world();
+  importing(rig, "s.>");
+  const client = join(rig, "client", "b", `${MANY}SUB z.last x\r\n`);
+  const publisher = join(rig, "client", "a");
+  for (let i = 0; i < 5000 && client.outMsgs === 0; i++) {
+    importing(rig, "s.>", "z.>", `other${i}`);
+    rig.engine.advance(rig.now);
+    rig.send(publisher, "PUB z.last 0\r\n\r\n");
+  }
+  assert.equal(client.outMsgs, 1);
+});
+
+test("a change of services alone costs subscriptions nothing", () => {
+  const rig = world();
+  importing(rig, "s.>");
+  join(rig, "client", "b", MANY);
+  const offer = {
+    subject: "svc",
+    responseType: "singleton",
+    threshold: 1,
+    latency: null,
+    allowTrace: false,
+  } as const;
+  defineAccounts(rig.engine, [{ ...emptySpec("A"), exports: [offer] }]);
+  assert.ok(rig.engine.output.chores.isEmpty);
+});
+
+for (const [what, subject, to] of [
+  ["renamed", "s.>", "q.>"],
+  ["narrowed", "s.other", "s.other"],
+] as const)
+  test(`a queue group loses nothing to a member at another server whose import is ${what}`, () => {
+    const [here, there] = Mesh.of(2) as [Member, Member];
+    importing(here, "s.>");
+    here.client(`${MANY}SUB s.* q x\r\n`, "b");
+    const worker = there.client("SUB s.last q 1\r\n", "a");
+    const publisher = there.client("", "a");
+    there.feed(publisher, "PUB s.last 0\r\n\r\n".repeat(100));
+    const imports = [{ kind: "stream", account: "A", subject, to, allowTrace: false }] as const;
+    defineAccounts(here.engine, [{ ...emptySpec("B"), imports }]);
+    there.send(publisher, "PING\r\n");
+    assert.equal(worker.outMsgs, 100);
+  });
