@@ -23,6 +23,7 @@ import type { Account, Mappings } from "../model/account.ts";
 import type { MappingSpec } from "../model/account-spec.ts";
 import { traceOperation } from "../output/trace.ts";
 import { takeFromPeer } from "../routing/stored-subject.ts";
+import { isJetStreamAction } from "../subject/jetstream.ts";
 
 const MAPPED_BYTES = 100;
 
@@ -90,6 +91,8 @@ export class AccountMappings implements Mappings {
       if (m.trace !== null) this.#traceKept(m.trace, m);
       return false;
     }
+    // The requester chose where an answer goes.
+    if (link.isAnswering && isJetStreamAction(subject.text)) return true;
     m.trace?.mapped(subject.text);
     if (engine.options.trace) {
       const from = latin1ToUtf8(latin1(m.bytes, m.subjectStart, m.subjectEnd));

@@ -151,6 +151,7 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
     if (match === null) return;
     if (leaf.filter === null) this.#deliver(link, m, match, match !== found);
     else this.#deliverFiltered(link, m, match, match !== found);
+    link.isAnswering = false;
   }
 
   #deliverFiltered(link: Link, m: Message, match: Match, isConfined: boolean): void {
@@ -255,7 +256,8 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
     if (isAwaitedHere(link, text)) return match;
     const servers = awaitedBy(link, text);
     if (servers.length > 0) return this.#only(servers);
-    if (!leaf.isSpoke && mayAnswer(engine, link, text)) return match;
+    link.isAnswering = !leaf.isSpoke && mayAnswer(engine, link, text);
+    if (link.isAnswering) return match;
     leaf.refusedIn++;
     if (filter === null || filter.allows(subject()))
       this.#engine.router.refusals.noteBorder(link, "in", text);
