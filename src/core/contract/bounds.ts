@@ -8,6 +8,7 @@ export const CONSEQUENCES = {
   http_headers: "HTTP requests with longer ones, or too many open ones that are long, are refused",
   http_requests_ahead: "connections that send more ahead to the monitor are closed",
   json_levels: "what is nested more deeply is refused",
+  "max_pending of a leaf link": "messages that its line is too slow for are dropped",
   max_answer: "an error is sent in place of a larger answer or trace",
   max_cache_size: "what was not asked for lately is forgotten",
   max_closing_pending: "what waited of connections that were reset is dropped",
