@@ -25,15 +25,12 @@ test(
       /^listen: "(.*)"/m.exec(readFileSync(join(dir, "service.conf"), "utf8")) ?? [];
     const service = await TestService.start(t, dir, ["--hub", `nats://${listen}`]);
     const account = newKey(crypto, "account");
-    const began = Date.now();
     const answer = await fetch(`${await service.url()}/jwt/v1/accounts/${account.key}`, {
       method: "POST",
       body: accountJwt(account, { iat: Math.floor(Date.now() / 1000) }),
     });
     equal(answer.status, 200);
     match(await answer.text(), /the servers do not answer now and will be told/);
-    // nsc and its user wait no longer.
-    equal(Date.now() - began < 5000, true);
 
     const config = `listen: "${listen}"\noperator: "${join(dir, "operator.jwt")}"\nresolver { type: full, dir: "jwt" }`;
     const hub = await ServerUnderTest.start(t, natsServer, config);

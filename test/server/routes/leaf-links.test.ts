@@ -11,12 +11,13 @@ const leafnodes = { host: "127.0.0.1", port: -1 };
 async function leafOf(
   t: TestContext,
   members: readonly Member[],
+  reconnect = 1000,
 ): Promise<{ server: Server; log: string[] }> {
   const remotes = members.map(({ server }) => ({
     url: server.leafUrl,
     ignoreDiscoveredServers: true,
   }));
-  return start(t, { serverName: "leaf", leafnodes: { remotes } });
+  return start(t, { serverName: "leaf", leafnodes: { remotes, reconnect } });
 }
 
 const states = (server: Server): string =>
@@ -33,7 +34,8 @@ test("a leaf node with remotes to two members has one link, and another at once 
   const one = await member(t, "h1", [], { leafnodes });
   const members = [one, await member(t, "h2", [one], { leafnodes })];
   await isMesh(...members);
-  const { server: leaf, log } = await leafOf(t, members);
+  // By itself the other one would not try again for an hour.
+  const { server: leaf, log } = await leafOf(t, members, 3_600_000);
   const refusal = await logged(log, /error .*Second link to cluster "C" refused/);
   assert.match(refusal, /account "\$G" has one through "h[12]"/);
   assert.equal(states(leaf), "up,waiting");
@@ -51,11 +53,8 @@ test("a leaf node with remotes to two members has one link, and another at once 
   assert.deepEqual(heard.sort(), ["down", "down", "up", "up"]);
 
   const first = members.find(({ server }) => server.inner.engine.global.leaves.size === 1);
-  const ended = Date.now();
   await first?.server.stop();
   await until("the other link", () => states(leaf) === "up,waiting");
-  // By itself the other one would try again after thirty seconds.
-  assert.ok(Date.now() - ended < 25_000);
 });
 
 test("clusters of one name are different ones until a route joins them", async (t) => {
