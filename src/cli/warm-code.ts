@@ -38,7 +38,8 @@ export function loadWarm(files: readonly string[]): void {
 }
 
 /** Keeps what is compiled by now. V8 takes it again only under the flags that are set at this moment. */
-export function keepWarm(): void {
+export function keepWarm(hasThreads: () => boolean): void {
+  if (missing.size === 0 || !hasThreads()) return;
   for (const [cache, script] of missing) {
     const part = `${cache}.${process.pid}`;
     // Whole on the disk before it has its name: V8 trusts what it reads. Without a cache all works as well.

@@ -4,6 +4,7 @@
  * All ways lead through the same tables, and end with the checks that concern several blocks. What can only
  * be judged when a server starts is `validate.ts`.
  */
+import { messageOf } from "../core/index.ts";
 import { accountFaults } from "./checks/accounts.ts";
 import { ConfigError, type ConfigProblem, problemAt } from "./config-error.ts";
 import type { Permissions } from "../core/index.ts";
@@ -72,7 +73,7 @@ function fromEntries(
     // A file with a block of ours has nobody who expects the reference's words.
     if (guest !== undefined && e instanceof SyntaxFault && e.at !== null)
       throw new ConfigError([problemAt(e.at, e.problem)]);
-    throw new ConfigError([problemAt(null, e instanceof Error ? e.message : String(e))]);
+    throw new ConfigError([problemAt(null, messageOf(e))]);
   }
   const reading = new Reading(host);
   const digest = digestOf(host, entries);

@@ -2,13 +2,14 @@
  * Work of the server that nobody waits for: timers, and the promises of accepting and dialling. What it throws costs
  * what it was for, is logged with its place, and never ends the process.
  */
+import { stackOf } from "../core/index.ts";
 import type { Engine, LogLevel } from "../core/index.ts";
 import { now } from "./clock.ts";
 
 type Log = (level: LogLevel, label: string, text: string) => void;
 
 export function logInternal(log: Log, place: string, error: unknown): void {
-  const text = error instanceof Error ? (error.stack ?? error.message) : String(error);
+  const text = stackOf(error);
   log("error", "", `Internal error in ${place}: ${text}`);
 }
 

@@ -18,6 +18,7 @@ import {
   type TlsState,
   type WireKind,
   type Work,
+  messageOf,
 } from "../core/index.ts";
 import type { Bound } from "../core/contract/bounds.ts";
 import { prepareThreads, WebSocketWire, type Wire } from "../transports/node/index.ts";
@@ -285,7 +286,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
   }
 
   tlsFailed(kind: WireKind, link: Link | null, where: string, error: unknown): void {
-    const text = error instanceof Error ? error.message : String(error);
+    const text = messageOf(error);
     const certificates = (error as { certificates?: string }).certificates ?? "";
     const what = `${KINDS[kind].tlsName} handshake error`;
     const label = link?.label ?? where;

@@ -4,6 +4,7 @@
  *
  * It knows neither files, sockets nor timers: those are given to it.
  */
+import { messageOf } from "../core/index.ts";
 import {
   decodeAs,
   decodeWhole,
@@ -271,7 +272,7 @@ export class AccountBook {
         try {
           await work(account);
         } catch (error) {
-          const reason = error instanceof Error ? error.message : String(error);
+          const reason = messageOf(error);
           this.#deps.log("error", `Account ${account} could not be signed: ${reason}`);
         }
       }

@@ -6,6 +6,7 @@
  * asked for it. Files and index follow later, and a start after a crash makes them anew from the journal. Changes
  * that wait for the disk at the same time share one write.
  */
+import { messageOf } from "../core/index.ts";
 import type { Millis } from "../core/index.ts";
 import type { AccountRow, JournalRecord } from "./account-row.ts";
 import type { ServiceDisk } from "./disk.ts";
@@ -275,8 +276,4 @@ function* take<T>(items: Iterable<T>, count: number): Generator<T> {
     if (left-- <= 0) return;
     yield item;
   }
-}
-
-function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }

@@ -9,7 +9,7 @@ import { originOf, plainAddress } from "./origin.ts";
 import { Refusal } from "./refusal.ts";
 import { boundRequests } from "../transports/node/http-input.ts";
 import { NumberedRequest } from "../transports/node/numbered-request.ts";
-import { Gathered } from "../core/index.ts";
+import { Gathered, stackOf } from "../core/index.ts";
 
 export interface HttpRequest {
   readonly method: string;
@@ -132,7 +132,7 @@ async function serve(
   } catch (error) {
     // Nobody waits any more, or it is our fault: the log says which, the client does not need to know.
     if (!request.complete) return void response.destroy();
-    const reason = error instanceof Error ? (error.stack ?? error.message) : String(error);
+    const reason = stackOf(error);
     options.log("error", `Account service: ${request.method ?? ""} failed: ${reason}`);
     answer = FAILED;
   }

@@ -3,6 +3,7 @@
  * whenever it has reached a hub, and asks what moves in the accounts. While there is no hub it keeps trying.
  */
 import type { NatsConnection } from "@nats-io/nats-core";
+import { messageOf } from "../core/index.ts";
 import {
   listOf,
   readStruct,
@@ -141,7 +142,7 @@ export class HubLink {
         await connection.closed();
         if (!this.#stopped) this.#deps.log("warn", "The service has lost the hub; trying again");
       } catch (error) {
-        const reason = error instanceof Error ? error.message : String(error);
+        const reason = messageOf(error);
         if (!told) this.#deps.log("warn", `The hub does not answer yet: ${reason}`);
         told = true;
         // Nobody waits for a hub that is not there.

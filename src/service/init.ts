@@ -13,6 +13,7 @@ import {
 } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { createSecureContext } from "node:tls";
+import { messageOf } from "../core/index.ts";
 import {
   encodePublicKey,
   encodeSeed,
@@ -88,7 +89,7 @@ function checkCertificate({ cert, key }: NonNullable<InitOptions["tls"]>): void 
   try {
     createSecureContext({ cert: readFileSync(cert), key: readFileSync(key) });
   } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error);
+    const reason = messageOf(error);
     throw new Error(`--tls-cert and --tls-key: ${reason}`, { cause: error });
   }
 }

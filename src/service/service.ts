@@ -4,6 +4,7 @@
  */
 import { join } from "node:path";
 import type { NatsConnection } from "@nats-io/nats-core";
+import { messageOf } from "../core/index.ts";
 import type { Crypto } from "../auth/index.ts";
 import { AccountBook, type BookSettings } from "./account-book.ts";
 import { AccountStore, type ServiceLog } from "./account-store.ts";
@@ -204,7 +205,7 @@ export class AccountService {
   #send(mail: Mail): Promise<void> {
     const { mail: options, store } = this.#folder.service;
     return sendMail(options, join(store, "mail"), mail).catch((error: unknown) => {
-      const reason = error instanceof Error ? error.message : String(error);
+      const reason = messageOf(error);
       this.#deps.log("error", `A mail could not be sent: ${reason}`);
       throw error;
     });

@@ -2,6 +2,7 @@
  * Asks the servers every few seconds what moved, writes it down a file a day, and acts where an account has used
  * most or all of its month's data.
  */
+import { messageOf } from "../core/index.ts";
 import type { Millis } from "../core/index.ts";
 import type { AccountRow } from "./account-row.ts";
 import type { AccountBook } from "./account-book.ts";
@@ -58,7 +59,7 @@ export class UsageMeter {
   async ask(): Promise<void> {
     this.#asking ??= this.#ask()
       .catch((error: unknown) => {
-        const reason = error instanceof Error ? error.message : String(error);
+        const reason = messageOf(error);
         this.#deps.log("warn", `Usage could not be read or written: ${reason}`);
       })
       .finally(() => {

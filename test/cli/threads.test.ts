@@ -27,6 +27,12 @@ const container = (left: number): System => ({
   "/sys/fs/cgroup/pids.current": "7",
 });
 
+const service = (left: number): System => ({
+  "/proc/self/cgroup": "0::/system.slice/frond.service\n",
+  "/sys/fs/cgroup/system.slice/frond.service/pids.max": String(7 + left),
+  "/sys/fs/cgroup/system.slice/frond.service/pids.current": "7",
+});
+
 /** Two processes of the user have 30 threads between them; the third is somebody else's. */
 const user = (left: number): System => ({
   "/proc/self/limits": `Max processes   ${30 + left}   ${30 + left}   processes`,
@@ -45,7 +51,7 @@ function start(t: TestContext, system: System, config: string): ServerProcess {
 
 const threadsOf = ({ pid }: ServerProcess): number => readdirSync(`/proc/${pid}/task`).length;
 
-for (const limit of [container, user])
+for (const limit of [container, service, user])
   test(
     `the pool has as many threads as the limit of the ${limit.name} leaves`,
     LINUX,
@@ -71,6 +77,16 @@ test("without a thread a syslog's host name is an error that says so", async (t)
   const server = start(t, container(0), `${LISTEN}, remote_syslog: "udp://localhost:514"`);
   assert.equal(await server.exited(), 1);
   await server.logged(/lookup localhost: no thread is left/);
+});
+
+test("without a thread a resolver's host name is an error that says so", async (t) => {
+  const operator = await encodeOperator("O", createOperator());
+  const server = start(
+    t,
+    container(0),
+    `${LISTEN}, operator: ${operator}, resolver: URL("http://localhost:1/")`,
+  );
+  await server.logged(/no thread is left/);
 });
 
 test("without a thread the main one checks the signature of a JWT's user", LINUX, async (t) => {

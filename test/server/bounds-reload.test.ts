@@ -1,16 +1,18 @@
-/** Every bound that SECURITY.md names with an option follows a reload, or a reload says that it needs a restart. */
+/** Every bound that SECURITY.md names with an option follows a reload; those that nats-server does not reload, with `reload_bounds`. */
 import { deepEqual, equal, match, rejects } from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import type { StartOptions } from "../../src/server/index.ts";
 import type { ClosedRing } from "../../src/server/monitor/closed-ring.ts";
 import type { FrondServer } from "../../src/server/server.ts";
-import { dialPlain, dialWebSocket, start } from "./peers.ts";
+import { dialPlain, dialWebSocket, logged, start } from "./peers.ts";
 
 interface Bound {
   readonly low: StartOptions;
-  /** The number where the bound is enforced; null: a reload refuses to change it, as that of nats-server. */
-  readonly inForce: ((server: FrondServer) => number) | null;
+  /** The number where the bound is enforced. */
+  readonly inForce: (server: FrondServer) => number;
+  /** nats-server refuses to reload it. */
+  readonly isFrozen?: boolean;
 }
 
 const BOUNDS: Readonly<Record<string, Bound>> = {
@@ -48,8 +50,16 @@ const BOUNDS: Readonly<Record<string, Bound>> = {
     inForce: ({ engine }) => engine.options.maxControlLine,
   },
   max_payload: { low: { maxPayload: 7 }, inForce: ({ engine }) => engine.options.maxPayload },
-  max_sub_tokens: { low: { maxSubTokens: 7 }, inForce: null },
-  max_pending: { low: { maxPending: 2_000_000 }, inForce: null },
+  max_sub_tokens: {
+    low: { maxSubTokens: 7 },
+    inForce: ({ engine }) => engine.options.maxSubTokens,
+    isFrozen: true,
+  },
+  max_pending: {
+    low: { maxPending: 7, maxPayload: 7 },
+    inForce: ({ engine }) => engine.options.maxPending,
+    isFrozen: true,
+  },
   write_deadline: {
     low: { writeDeadline: 7 },
     inForce: ({ engine }) => engine.options.writeDeadline,
@@ -93,17 +103,14 @@ test("the table has every option that SECURITY.md names", () => {
   );
 });
 
-for (const [option, { low, inForce }] of Object.entries(BOUNDS)) {
-  test(`${option} ${inForce === null ? "needs a restart" : "follows a reload, down and up again"}`, async (t) => {
+for (const [option, { low, inForce, isFrozen = false }] of Object.entries(BOUNDS)) {
+  test(`${option} follows a reload, down and up again${isFrozen ? ", with reload_bounds" : ""}`, async (t) => {
     const { server } = await start(t);
-    if (inForce === null) {
-      await rejects(server.reload(low), /not supported/);
-      return;
-    }
+    if (isFrozen) await rejects(server.reload(low), /not supported/);
     const before = inForce(server.inner);
-    await server.reload(low);
+    await server.reload({ ...low, reloadBounds: isFrozen });
     equal(inForce(server.inner), 7);
-    await server.reload({});
+    await server.reload({ reloadBounds: isFrozen });
     equal(inForce(server.inner), before);
   });
 }
@@ -133,4 +140,49 @@ test("connections that stand follow max_payload, down and up again", async (t) =
   await server.reload(options(100));
   leaf.send(`LMSG a 900\r\n${text}\r\n`);
   match(await leaf.until(/-ERR/), /Maximum Payload Violation/);
+});
+
+test("with reload_bounds, clients that are there follow max_subscriptions and max_sub_tokens", async (t) => {
+  const { server } = await start(t);
+  const client = dialPlain(t, server.inner.clientPort);
+  client.send('CONNECT {"verbose":false}\r\nSUB a 1\r\nPING\r\n');
+  await client.until(/PONG/);
+  await server.reload({ reloadBounds: true, maxSubscriptions: 2, maxSubTokens: 2 });
+  client.send("SUB a.b.c 2\r\nSUB b 3\r\nSUB c 4\r\n");
+  await client.until(/too many tokens'\r\n-ERR 'maximum subscriptions exceeded/);
+});
+
+test("with reload_bounds, the bounds of the blocks follow too, and nothing else does", async (t) => {
+  const options = (time: number): StartOptions => ({
+    reloadBounds: true,
+    leafnodes: {
+      host: "127.0.0.1",
+      port: -1,
+      writeDeadline: time,
+      maxPending: time,
+      authorization: { timeout: time },
+    },
+    websocket: {
+      host: "127.0.0.1",
+      port: -1,
+      noTls: true,
+      handshakeTimeout: time,
+      authorization: { timeout: time },
+    },
+  });
+  const { server, log } = await start(t, options(3_600_000));
+  await server.reload(options(7));
+  const { leaf, websocket } = server.inner.engine.options;
+  deepEqual(
+    [leaf.writeDeadline, leaf.maxPending, leaf.authTimeout, websocket?.authTimeout],
+    [7, 7, 7, 7],
+  );
+  await logged(log, /Reloaded: websocket handshake_timeout = 7ms/);
+  dialPlain(t, server.inner.websocketPort);
+  await logged(log, /reached handshake_timeout/);
+  const other = options(7);
+  await rejects(
+    server.reload({ ...other, websocket: { ...other.websocket, compression: true } }),
+    /Websocket.*\(compression\)/,
+  );
 });

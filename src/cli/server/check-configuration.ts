@@ -1,4 +1,5 @@
 /** `-t`: would a server start with this configuration, and could a running one take over another? */
+import { messageOf } from "../../core/index.ts";
 import {
   type LoadedOptions,
   type Options,
@@ -12,7 +13,6 @@ import { checkAdvertised, checkReloadedAdvertise } from "../../server/listen/adv
 import { NodeCrypto } from "../../server/node/crypto.ts";
 import { nodeHost } from "../../server/node/host.ts";
 import { operatorSettings } from "../../server/accounts/operator-settings.ts";
-import { messageOf } from "../../server/node/os-error.ts";
 import { complain, say } from "./complain.ts";
 import { OptionsSource } from "./options-source.ts";
 import { isFatalAtStart } from "./run.ts";

@@ -3,6 +3,7 @@
  * things. Everything about serving is the server's own.
  */
 import { setFlagsFromString } from "node:v8";
+import { messageOf, stackOf } from "../../core/index.ts";
 import {
   type LoadedOptions,
   type Options,
@@ -12,8 +13,8 @@ import {
 } from "../../config/index.ts";
 import { FrondServer } from "../../server/server.ts";
 import { dateText } from "../../server/logger.ts";
-import { messageOf } from "../../server/node/os-error.ts";
 import { nodeHost } from "../../server/node/host.ts";
+import { poolThreads } from "../../transports/node/index.ts";
 import { keepWarm } from "../warm-code.ts";
 import { bannerLines } from "./banner.ts";
 import { complain, say } from "./complain.ts";
@@ -104,7 +105,7 @@ class ServerProcess {
       return this.#stopping ? null : this.#fatal(messageOf(error));
     }
     this.#writePorts(options);
-    keepWarm();
+    keepWarm(() => poolThreads() > 0);
     // Not earlier: the code of node's own modules that are loaded after this is compiled anew.
     setFlagsFromString(GARBAGE_MOST);
     setFlagsFromString(NEW_SPACE_AS_IT_IS);
@@ -127,7 +128,7 @@ class ServerProcess {
         this.#reloading = this.#reloading.then(() => this.#tryReload(server));
       },
       crashed: (error) => {
-        const text = error instanceof Error ? (error.stack ?? error.message) : String(error);
+        const text = stackOf(error);
         void this.#exit(this.#fatal(text));
       },
     });

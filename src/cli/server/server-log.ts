@@ -4,7 +4,7 @@
  */
 import { fstatSync } from "node:fs";
 import type { Options } from "../../config/index.ts";
-import { type LogLevel, loggableLines } from "../../core/index.ts";
+import { type LogLevel, loggableLines, messageOf } from "../../core/index.ts";
 import { LogFile } from "../../server/node/log-file.ts";
 import { type LineFormat, type Logger, StreamLogger } from "../../server/logger.ts";
 import { STDERR } from "../../server/node/standard-error.ts";
@@ -81,7 +81,7 @@ export class ServerLog implements Logger {
       file.reopen();
       this.say("notice", "File log re-opened");
     } catch (error) {
-      const reason = error instanceof Error ? error.message : String(error);
+      const reason = messageOf(error);
       this.say("error", `Unable to re-open the log file: ${reason}`);
     }
   }
@@ -133,7 +133,7 @@ function openFile(path: string, options: LogOptions, format: LineFormat): LogFil
     const { logSizeLimit: sizeLimit, logMaxNum: maxFiles } = options;
     return new LogFile(path, { sizeLimit, maxFiles, format });
   } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error);
+    const reason = messageOf(error);
     throw new Error(`error opening file: ${reason}`, { cause: error });
   }
 }

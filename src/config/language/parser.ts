@@ -5,6 +5,7 @@
  * around it, innermost first, among what is defined by then; afterwards in the environment, whose text is
  * parsed as a value of its own. The first fault is thrown as a `SyntaxFault`, whose text is complete.
  */
+import { messageOf } from "../../core/index.ts";
 import type { Place } from "../config-error.ts";
 import type { ConfigHost } from "../config-host.ts";
 import type { Token } from "./cursor.ts";
@@ -210,10 +211,6 @@ class Parser {
 function put(map: Entries, key: string, node: ConfigNode): void {
   map.delete(key);
   map.set(key, node);
-}
-
-function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }
 
 /** null: a number with an unknown suffix, which is dropped without a word. */

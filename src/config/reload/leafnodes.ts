@@ -37,6 +37,9 @@ export function diffLeafNodes(before: LeafNodesOptions, after: LeafNodesOptions)
     const value = showCompression(after.compression);
     log.push(`Reloaded: LeafNode Compression value is: ${value}`);
   }
+  for (const member of ["maxPending", "pendingPolicy", "maxLag"] as const)
+    if (before[member] !== after[member])
+      log.push(`Reloaded: LeafNode ${goName(member)} value is: ${showMember(member, after)}`);
   const remotes = diffRemotes(before.remotes, after.remotes);
   if (log.length > 0 || after.tls !== null) changes.push({ name: "leafnodes", log });
   return {
@@ -149,6 +152,7 @@ function showMember(member: keyof LeafNodesOptions, options: LeafNodesOptions): 
     case "reconnect":
     case "dialTimeout":
     case "pingInterval":
+    case "maxLag":
     case "writeDeadline":
       return showMillis(options[member]);
     default:

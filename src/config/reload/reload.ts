@@ -7,6 +7,7 @@
 import { formatDuration } from "../../core/index.ts";
 import type { Options, TlsOptions } from "../options.ts";
 import { type OptionChange, type OptionsDiff, diffLeafNodes } from "./leafnodes.ts";
+import { boundsLog, withoutBounds } from "./bounds.ts";
 import { diffCluster } from "./cluster.ts";
 import { effective } from "./effective.ts";
 import { showMillis, showOption } from "./show.ts";
@@ -71,13 +72,17 @@ const SPECIAL = new Set<Member>([
 
 /** Compares all options of two configurations. */
 export function diffOptions(old: Options, next: Options): OptionsDiff {
-  const [before, after] = [effective(old), effective(next)];
+  const compared = (options: Options): Options =>
+    effective(next.reloadBounds ? withoutBounds(options) : options);
+  const [before, after] = [compared(old), compared(next)];
   const diff = { changes: new Array<OptionChange>(), refusals: new Array<string>() };
   for (const name of OPTIONS.members.keys()) {
     if (!SPECIAL.has(name) && !same(before[name], after[name])) {
       diffMember(name, before, after, diff);
     }
   }
+  const log = next.reloadBounds ? boundsLog(old, next) : [];
+  if (log.length > 0) diff.changes.push({ name: "bounds", log });
   diffTls(before.tls, after.tls, diff);
   diffAuthorization(before, after, diff);
   diffProxies(before, after, diff);
@@ -90,9 +95,16 @@ export function diffOptions(old: Options, next: Options): OptionsDiff {
   const cluster = diffCluster(before, after);
   diff.changes.push(...cluster.changes);
   diff.refusals.push(...cluster.refusals);
-  const plain = (o: Options): unknown => o.websocket && { ...o.websocket, tls: null };
-  if (!same(plain(before), plain(after))) {
-    refuse("Websocket", before.websocket?.port ?? "", after.websocket?.port ?? "", diff);
+  const plain = ({ websocket }: Options) => websocket && { ...websocket, tls: null };
+  const [was, is] = [plain(before), plain(after)];
+  if (!same(was, is)) {
+    // By name alone: some are passwords.
+    const changed = Object.entries(is ?? {}).filter(
+      ([name, value]) => was !== null && !same(Reflect.get(was, name), value),
+    );
+    const which =
+      changed.length === 0 ? "" : ` (${changed.map(([name]) => snakeCase(name)).join(", ")})`;
+    refuse("Websocket", was?.port ?? "", `${is?.port ?? ""}${which}`, diff);
   } else if (after.websocket?.tls) {
     diff.changes.push({ name: "websocket.tls", log: [] });
   }

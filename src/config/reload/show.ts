@@ -38,15 +38,15 @@ export function authorizationDifference(
   if ((old?.nkey ?? "") !== (next?.nkey ?? "")) {
     return line("Nkey", old?.nkey ?? "", next?.nkey ?? "");
   }
-  if ((old?.account ?? "") !== (next?.account ?? "")) {
-    return line("Account", old?.account ?? "", next?.account ?? "");
-  }
   if ((old?.timeout ?? 0) !== (next?.timeout ?? 0)) {
     return line(
       "AuthTimeout",
       String((old?.timeout ?? 0) / 1000),
       String((next?.timeout ?? 0) / 1000),
     );
+  }
+  if ((old?.account ?? "") !== (next?.account ?? "")) {
+    return line("Account", old?.account ?? "", next?.account ?? "");
   }
   return line("Authorization", "", "");
 }

@@ -2,6 +2,7 @@
  * The options of operator mode: operators, trusted keys, and the account resolver in its forms (`MEMORY`,
  * `URL(...)`, a directory).
  */
+import { messageOf } from "../../core/index.ts";
 import { parseDuration } from "../language/duration.ts";
 import { text } from "./kinds.ts";
 import { isPublicNkey } from "../checks/nkey-format.ts";
@@ -36,7 +37,7 @@ function operatorJwt(given: string, node: ConfigNode, reading: Reading): string 
     try {
       content = reading.host?.readFile(given) ?? given;
     } catch (e) {
-      return reading.error(node, `${prefix}: ${e instanceof Error ? e.message : String(e)}`);
+      return reading.error(node, `${prefix}: ${messageOf(e)}`);
     }
   }
   const jwt = JWT_LINE.exec(content)?.[0];

@@ -421,6 +421,12 @@ export const OPTIONS = defineSchema<Options, "httpHost">({
       "hot",
       "Bytes of rules that a scoped signing key's template may make for one user. Only Frond.",
     ),
+    reload_bounds: row(
+      flag,
+      false,
+      "hot",
+      "A reload may change the bounds that nats-server reads only at a start, such as `max_pending`. Only Frond.",
+    ),
     max_log_lines: row(
       notNegative(unlessZero(integer)),
       128,

@@ -1,4 +1,5 @@
 /** A defect of ours, or of a program's handler, costs the connection at hand: never another one, never the server. */
+import { stackOf } from "../bytes/thrown.ts";
 import type { OutputHost } from "./host.ts";
 import type { Link } from "../model/link.ts";
 
@@ -14,7 +15,7 @@ export function logFailure(
   place: string,
   error: unknown,
 ): void {
-  const text = error instanceof Error ? (error.stack ?? error.message) : String(error);
+  const text = stackOf(error);
   try {
     engine.log("error", link, `Internal error in ${place}: ${text}`);
   } catch {

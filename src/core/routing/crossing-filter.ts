@@ -1,4 +1,5 @@
 /** A program's filter at the border to a remote's server: the message goes on as it is, changed, or not at all. */
+import { messageOf } from "../bytes/thrown.ts";
 import { copyOf, latin1, latin1Bytes } from "../bytes/ascii.ts";
 import type { RoutingHost } from "./host.ts";
 import type { Link } from "../model/link.ts";
@@ -57,7 +58,7 @@ function ask(
     if (isValidLiteral(verdict.subject)) return verdict;
     engine.log("error", link, `filter: "${verdict.subject}" is not a valid subject`);
   } catch (error) {
-    const text = error instanceof Error ? error.message : String(error);
+    const text = messageOf(error);
     engine.log("error", link, `filter: ${text}`);
   }
   return "drop";

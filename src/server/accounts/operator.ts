@@ -2,6 +2,7 @@
  * Operator mode in a running server: accounts come through a resolver when somebody first needs them, and what
  * their claims say is applied to the engine's accounts and to live links, also when they change.
  */
+import { messageOf } from "../../core/index.ts";
 import {
   ClaimsService,
   JwtStore,
@@ -435,7 +436,7 @@ function openDirectory(host: OperatorHost, path: string): JwtFolder {
   try {
     return host.openDirectory(path);
   } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error);
+    const reason = messageOf(error);
     throw new StartError("BAD_OPTIONS", reason, error);
   }
 }

@@ -5,18 +5,14 @@
  */
 import type { IncomingMessage, Server as HttpServer } from "node:http";
 import type { Socket } from "node:net";
+import { messageOf } from "../../core/index.ts";
 import type { AcceptedUser } from "../../core/index.ts";
 import { acceptUpgrade, SocketWire, type WebSocketSettings } from "../../transports/node/index.ts";
 import { addressOf } from "./accept.ts";
 import { Connection } from "../connection.ts";
 import type { FrondServer } from "../server.ts";
 import { openWebSocket } from "./websocket-listener.ts";
-import {
-  type HttpHeaders,
-  type Identity,
-  type ProgramUsers,
-  textOf,
-} from "../program/authenticate.ts";
+import { type HttpHeaders, type Identity, type ProgramUsers } from "../program/authenticate.ts";
 import { nextTick } from "../../transports/timers.ts";
 
 /** A server of `node:http` or `node:https`, or what has its upgrade events. */
@@ -144,7 +140,7 @@ async function upgrade(
     if (!decision) return refuse(socket, "401 Unauthorized");
     if (decision !== true) user = await program.accept(decision);
   } catch (error) {
-    server.log("error", "", `authenticate: ${textOf(error)}`);
+    server.log("error", "", `authenticate: ${messageOf(error)}`);
     return refuse(socket, "401 Unauthorized");
   }
   if (socket.destroyed) return undefined;
@@ -163,7 +159,7 @@ async function upgrade(
     if (link === null || link.state === "closed") return undefined;
     if (user !== null) program.identities.set(link.id, user);
   } catch (error) {
-    server.log("error", addressOf(wire), `websocket handshake error: ${textOf(error)}`);
+    server.log("error", addressOf(wire), `websocket handshake error: ${messageOf(error)}`);
   }
   return undefined;
 }

@@ -2,6 +2,7 @@
  * The sockets a server accepts on: clients, leaf nodes, WebSockets. Their TLS is read once at start and again at
  * a reload; a connection uses what is there when it comes.
  */
+import { messageOf } from "../../core/index.ts";
 import { joinHostPort } from "../../transports/address.ts";
 import type { HandshakeFirst, Options } from "../../config/index.ts";
 import type { ListenerView } from "../../monitoring/index.ts";
@@ -40,6 +41,7 @@ export class Listeners {
   clientTls: ServerTls | null = null;
   leafTls: ServerTls | null = null;
   websocketTls: ServerTls | null = null;
+  #rate = 0;
   routeTls: ServerTls | null = null;
   readonly #host: ListenersHost;
   readonly #open = new Map<Name, Listener>();
@@ -63,11 +65,7 @@ export class Listeners {
       this.leafTls = leaf;
       this.websocketTls = ws;
     } catch (error) {
-      throw new StartError(
-        "BAD_TLS",
-        error instanceof Error ? error.message : String(error),
-        error,
-      );
+      throw new StartError("BAD_TLS", messageOf(error), error);
     }
   }
 
@@ -132,15 +130,8 @@ export class Listeners {
   }
 
   async #listenClients(): Promise<void> {
-    const { host, port, tls } = this.#host.options;
+    const { host, port } = this.#host.options;
     if (!this.#host.takesClients) return;
-    const rate = tls?.connectionRateLimit ?? 0;
-    if (rate > 0) {
-      this.#handshakes = new RateLimit(rate, (rejected) => {
-        this.#host.log("warn", "", `Rejected ${rejected} connections due to TLS rate limiting`);
-        this.#host.reached("connection_rate_limit", rejected);
-      });
-    }
     const at = joinHostPort(host, Math.max(port, 0));
     await this.#listen(
       "clients",
@@ -228,8 +219,22 @@ export class Listeners {
     return name === "leaves" && this.leafTls === null;
   }
 
+  #limitHandshakes(rate: number): void {
+    if (rate === this.#rate) return;
+    this.#rate = rate;
+    this.#handshakes?.close();
+    this.#handshakes =
+      rate <= 0
+        ? null
+        : new RateLimit(rate, (rejected) => {
+            this.#host.log("warn", "", `Rejected ${rejected} connections due to TLS rate limiting`);
+            this.#host.reached("connection_rate_limit", rejected);
+          });
+  }
+
   #clientRules(): AcceptRules {
     const { tls, allowNonTls, proxyProtocol } = this.#host.options;
+    this.#limitHandshakes(tls?.connectionRateLimit ?? 0);
     return {
       kind: "client",
       tls: this.clientTls,
@@ -269,6 +274,7 @@ export class Listeners {
   #websocketRules(acceptor: WebSocketAcceptor): WebSocketRules {
     const { websocket, maxPayload, leafnodes } = this.#host.options;
     const none = { jwtCookie: null, userCookie: null, passCookie: null, tokenCookie: null };
+    if (websocket !== null && acceptor === this.#acceptor) acceptor.settings = websocket;
     return {
       acceptor,
       tls: this.websocketTls,

@@ -4,6 +4,7 @@
  *
  * A client certificate is never asked for, whatever the client listener demands.
  */
+import { stackOf } from "../../core/index.ts";
 import { joinHostPort } from "../../transports/address.ts";
 import {
   createServer,
@@ -291,7 +292,7 @@ function* pageOf(options: MonitorOptions, path: string, search: string): Work<Pa
     const { status, headers } = reply;
     return { status, headers, body: yield* encoded(reply.body), madeAt };
   } catch (error) {
-    const text = error instanceof Error ? (error.stack ?? error.message) : String(error);
+    const text = stackOf(error);
     options.log("error", `monitoring: ${path}: ${text}`);
     return { status: 500, headers: {}, body: new Uint8Array(0), madeAt };
   }

@@ -3,7 +3,7 @@
  * and who is behind it: a client, or a leaf node by the path it asked for.
  */
 import type { WebSocketOptions } from "../../config/index.ts";
-import { type Cookies, detached, type Link } from "../../core/index.ts";
+import { type Cookies, detached, type Link, messageOf } from "../../core/index.ts";
 import {
   upgradeServerTls,
   type AcceptedWebSocket,
@@ -43,7 +43,7 @@ export async function acceptWebSocket(
       await upgradeServerTls(wire, rules.tls, rules.tlsTimeout);
     } catch (error) {
       noteBound(host, error);
-      const text = error instanceof Error ? error.message : String(error);
+      const text = messageOf(error);
       const from = addressOf(wire);
       host.log("error", "", `websocket: TLS handshake error from ${from}: ${text}`);
       wire.destroy();

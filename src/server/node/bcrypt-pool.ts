@@ -15,7 +15,7 @@ import { Worker } from "node:worker_threads";
 import type { BcryptAnswer, BcryptJob } from "./bcrypt-worker.ts";
 import { compareHash } from "./bcrypt-compare.ts";
 import { now } from "../clock.ts";
-import { networkOf } from "../../core/index.ts";
+import { networkOf, messageOf } from "../../core/index.ts";
 import { queueMicrotask, setTimeout } from "../../transports/timers.ts";
 import { sweeper } from "../../auth/index.ts";
 
@@ -261,7 +261,7 @@ export class BcryptPool {
 
   #fail(error: unknown): void {
     this.#workersAgainAt = now() + WITHOUT_WORKERS;
-    const why = error instanceof Error ? error.message : String(error);
+    const why = messageOf(error);
     this.warn(`Passwords are hashed in the main thread, since a worker thread failed: ${why}`);
   }
 

@@ -5,6 +5,7 @@
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { dirname, posix } from "node:path";
+import { messageOf } from "../../core/index.ts";
 import {
   type Decoded,
   type OperatorClaims,
@@ -15,7 +16,7 @@ import {
 import { type ConfigHost, textOfBytes, type TlsOptions } from "../../config/index.ts";
 import { buildClientTls, buildServerTls, unreadableFiles } from "../../transports/node/index.ts";
 import { NodeCrypto } from "./crypto.ts";
-import { fileErrorText, messageOf } from "./os-error.ts";
+import { fileErrorText } from "./os-error.ts";
 import { makeDirectory } from "./resolver-files.ts";
 
 const CRYPTO = new NodeCrypto();

@@ -1,4 +1,5 @@
 /** What went wrong with a file, in the words that nats-server prints: Go's, without Node's codes and quotes. */
+import { messageOf } from "../../core/index.ts";
 import { joinHostPort } from "../../transports/address.ts";
 
 /** Where libuv's text differs from the system's. */
@@ -37,9 +38,4 @@ export function listenErrorText(host: string, port: number, error: unknown): str
   if (syscall === "getaddrinfo") return `listen tcp: lookup ${host}: no such host`;
   if (syscall !== "listen" && syscall !== "bind") return messageOf(error);
   return `listen tcp ${joinHostPort(host, port)}: bind: ${osErrorText(error)}`;
-}
-
-/** The text of whatever was thrown. */
-export function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }

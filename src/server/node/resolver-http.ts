@@ -4,7 +4,7 @@ import { Agent, get as httpsGet } from "node:https";
 import type { ConnectionOptions } from "node:tls";
 import type { HttpGet } from "../../auth/index.ts";
 import { redactedUrl } from "../../core/index.ts";
-import { clientSocket, type ClientTls } from "../../transports/node/index.ts";
+import { clientSocket, type ClientTls, lookUpForSocket } from "../../transports/node/index.ts";
 import { osErrorText } from "./os-error.ts";
 import { clearTimeout, setImmediate, setTimeout } from "../../transports/timers.ts";
 
@@ -38,9 +38,10 @@ export function accountGet(tls: ClientTls | null): HttpGet {
       return;
     }
     const receive = (response: IncomingMessage): void => collect(response, finish, failed);
+    const options = { signal: abort.signal, lookup: lookUpForSocket };
     const request = secure
-      ? httpsGet(parsed, { agent, signal: abort.signal }, receive)
-      : httpGet(parsed, { signal: abort.signal }, receive);
+      ? httpsGet(parsed, { ...options, agent }, receive)
+      : httpGet(parsed, options, receive);
     request.on("error", (error) => failed(dialText(error)));
   };
 }

@@ -81,19 +81,24 @@ const remoteHeader: Header = (priority, tag, pid) => {
 async function openRemote(url: string): Promise<Route> {
   const [, scheme = "", rest = ""] = /^([a-z][a-z0-9+.-]*):\/\/(.*)$/i.exec(url) ?? [];
   if (scheme === "unix") {
-    return { channel: await openStream({ path: rest }, `unix ${rest}`), header: localHeader };
+    return {
+      channel: await openStream({ path: rest }, `unix ${redactedUrl(rest)}`),
+      header: localHeader,
+    };
   }
   if (scheme !== "udp" && scheme !== "tcp") {
     throw new Error(`error invalid network type: "${scheme}"`);
   }
-  const [, bracketed, plain, port] = /^(?:\[(.*)\]|([^:/]*)):(\d+)/.exec(rest) ?? [];
+  // As in nats-server, a user and a path say nothing.
+  const [address = "", bracketed, plain, port] =
+    /^(?:\[(.*)\]|([^:/]*)):(\d+)/.exec(rest.slice(rest.lastIndexOf("@") + 1)) ?? [];
   const host = bracketed ?? plain;
   if (host === undefined || port === undefined) {
     throw connectError(`dial ${scheme}: address ${redactedUrl(rest)}: missing port in address`);
   }
   const target = { host: host === "" ? "localhost" : host, port: Number(port) };
   const channel =
-    scheme === "udp" ? await openUdp(target) : await openStream(target, `tcp ${rest}`);
+    scheme === "udp" ? await openUdp(target) : await openStream(target, `tcp ${address}`);
   return { channel, header: remoteHeader };
 }
 
@@ -136,10 +141,12 @@ async function openUdp(target: { readonly host: string; readonly port: number })
   let done = (): void => {};
   await new Promise<void>((resolve, reject) => {
     const failed = (error: Error): void => {
+      socket.close();
       reject(connectError(`dial udp ${target.host}:${target.port}: ${osErrorText(error)}`));
     };
     socket.once("error", failed);
-    socket.connect(target.port, target.host, () => {
+    socket.connect(target.port, target.host, (error?: Error) => {
+      if (error) return failed(error);
       socket.off("error", failed);
       socket.unref();
       resolve();
@@ -179,19 +186,19 @@ async function openStream(
     });
   if ("host" in target) checkLookUp(target.host);
   let stream = await open();
-  let reopening = false;
+  /** What is logged while the stream is opened again. */
+  let held: string | null = null;
   return {
     send(message) {
-      if (stream.writable && stream.writableLength < MOST_WAITING) stream.write(`${message}\n`);
-      if (stream.writable || reopening) return;
-      reopening = true;
-      void open()
-        .then((fresh) => {
-          stream = fresh;
-          stream.write(`${message}\n`);
-        })
-        .catch(() => {})
-        .finally(() => (reopening = false));
+      if (held !== null) {
+        if (held.length < MOST_WAITING) held += `${message}\n`;
+      } else if (!stream.writable) {
+        held = `${message}\n`;
+        void open()
+          .then((fresh) => (stream = fresh).write(held))
+          .catch(() => {})
+          .finally(() => (held = null));
+      } else if (stream.writableLength < MOST_WAITING) stream.write(`${message}\n`);
     },
     close: () => ended(stream),
   };

@@ -16,6 +16,7 @@ import {
   type Millis,
   type Permissions,
   type WallTime,
+  messageOf,
 } from "../../core/index.ts";
 import { clearTimeout, setTimeout, unref, type Timer } from "../../transports/timers.ts";
 
@@ -116,7 +117,7 @@ export class ProgramUsers {
       const decision = await this.limited(request.link, () => this.#decide(request));
       return decision ? await this.accept(decision === true ? {} : decision) : refused;
     } catch (error) {
-      this.#host.log(`authenticate: ${textOf(error)}`, request.link);
+      this.#host.log(`authenticate: ${messageOf(error)}`, request.link);
       return refused;
     }
   }
@@ -189,9 +190,6 @@ export class ProgramUsers {
     return fault === null && (nkey === "" || nkey === key);
   }
 }
-
-export const textOf = (error: unknown): string =>
-  error instanceof Error ? error.message : String(error);
 
 class ProgramAuthenticator implements Authenticator {
   readonly #users: ProgramUsers;

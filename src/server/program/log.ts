@@ -1,4 +1,5 @@
 /** The log of a server in a program: its lines go to a function of the program, which may fail. */
+import { messageOf } from "../../core/index.ts";
 import type { Options } from "../../config/index.ts";
 import type { LogLevel } from "../../core/index.ts";
 import { entryText, type Logger } from "../logger.ts";
@@ -34,12 +35,20 @@ export class ProgramLog implements Logger {
     if (level === "debug" && !this.debugEnabled) return;
     if (level === "trace" && !this.traceEnabled) return;
     try {
-      this.#sink(level, entryText(label, text));
+      const said: unknown = this.#sink(level, entryText(label, text));
+      if (said instanceof Promise) said.catch((error: unknown) => this.#failed(error));
     } catch (error) {
-      this.#sink = null;
-      this.failure = error instanceof Error ? error : new Error(String(error));
-      if (!this.isRunning) return;
-      this.#warn(`frond: the log function threw and is not called again: ${this.failure}`);
+      this.#failed(error);
     }
+  }
+
+  #failed(error: unknown): void {
+    if (this.#sink === null) return;
+    this.#sink = null;
+    this.failure = error instanceof Error ? error : new Error(messageOf(error));
+    if (this.isRunning)
+      this.#warn(
+        `frond: the log function threw and is not called again: Error: ${messageOf(error)}`,
+      );
   }
 }

@@ -3,6 +3,7 @@
  * or token from the URL.
  */
 import { readFileSync, statSync } from "node:fs";
+import { messageOf } from "../../core/index.ts";
 import { publicKeyOfSeed, sections, signNonce, type Crypto } from "../../auth/index.ts";
 import type { LeafRemoteOptions, ServerUrl } from "../../config/index.ts";
 import type { Credentials } from "../../core/index.ts";
@@ -69,7 +70,7 @@ export function credentialsFault({ credentials }: LeafRemoteOptions): string | n
     contentOf(credentials);
     return null;
   } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error);
+    const reason = messageOf(error);
     return `Error reading LeafNode Remote Credentials file "${credentials}": ${reason}`;
   }
 }

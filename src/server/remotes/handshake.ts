@@ -2,6 +2,7 @@
  * What a remote's connection goes through before the first INFO: TLS where it comes first, and the upgrade to a
  * WebSocket. The link is open already, so that its log lines name it.
  */
+import { messageOf } from "../../core/index.ts";
 import { joinHostPort } from "../../transports/address.ts";
 import type { LeafRemoteOptions, ServerUrl } from "../../config/index.ts";
 import type { Link } from "../../core/index.ts";
@@ -81,7 +82,7 @@ export async function earlyHandshake(
       timeoutMs: Math.max(1, options.firstInfoTimeout - EARLIER_MS),
     });
   } catch (error) {
-    throw new WebSocketDialError(error instanceof Error ? error.message : String(error), {
+    throw new WebSocketDialError(messageOf(error), {
       cause: error,
     });
   }

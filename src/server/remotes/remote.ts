@@ -13,6 +13,7 @@ import {
   type ClosedState,
   type Link,
   type Millis,
+  messageOf,
 } from "../../core/index.ts";
 import { TlsHandshakeError, upgradeClientTls } from "../../transports/node/index.ts";
 import type { ClientTls, SocketWire } from "../../transports/node/index.ts";
@@ -279,7 +280,7 @@ export class Remote {
 
   #unreachable(where: string, error: unknown): void {
     const { dialler } = this;
-    const text = error instanceof Error ? error.message : String(error);
+    const text = messageOf(error);
     dialler.failed(now(), text);
     this.#arm();
     const every = dialler.wasEverUp
@@ -400,7 +401,7 @@ export class Remote {
   }
 
   tlsFailed(link: Link | null, error: unknown): void {
-    const text = error instanceof Error ? error.message : String(error);
+    const text = messageOf(error);
     this.#linkError = text;
     const certificates = error instanceof TlsHandshakeError ? error.certificates : "";
     // A remembered name that does not fit is forgotten for the next attempt.

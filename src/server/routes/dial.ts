@@ -3,7 +3,13 @@
  * becomes of a route that ends is decided anew (`routes.ts`), since another one may have taken its place.
  */
 import type { ServerUrl } from "../../config/index.ts";
-import { Dialler, type DialPolicy, type GossipMode, type Link } from "../../core/index.ts";
+import {
+  Dialler,
+  type DialPolicy,
+  type GossipMode,
+  type Link,
+  messageOf,
+} from "../../core/index.ts";
 import { joinHostPort } from "../../transports/address.ts";
 import {
   dialTcp,
@@ -163,7 +169,7 @@ export class RouteDial {
 
   #unreachable(error: unknown): void {
     const dialler = this.#dialler;
-    const text = error instanceof Error ? error.message : String(error);
+    const text = messageOf(error);
     dialler.failed(now(), text);
     const attempt = dialler.refusals;
     const isLoud = this.#routes.isReported(attempt, !this.target.isAgain);

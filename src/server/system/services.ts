@@ -17,6 +17,7 @@ import {
   type Latin1,
   type Link,
   type Work,
+  messageOf,
 } from "../../core/index.ts";
 import {
   accountDetail,
@@ -282,8 +283,7 @@ export class SystemServices {
     if (!isMeant(this.#bus.state(), body)) return;
     this.#host.requestReload().then(
       () => this.#succeed(request),
-      (error: unknown) =>
-        this.#fail(request, error instanceof Error ? error.message : String(error)),
+      (error: unknown) => this.#fail(request, messageOf(error)),
     );
   }
 

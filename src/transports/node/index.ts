@@ -4,7 +4,7 @@ export { bind } from "./listen.ts";
 export type { BoundAddress } from "./listen.ts";
 export { plainAddress, SocketWire, wireFromSocket } from "./socket-wire.ts";
 export type { Wire, WireHandler } from "../wire.ts";
-export { poolThreads, prepareThreads } from "./threads.ts";
+export { lookUpForSocket, poolThreads, prepareThreads } from "./threads.ts";
 export { peek } from "./peek.ts";
 export {
   clientSocket,

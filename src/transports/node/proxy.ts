@@ -2,6 +2,7 @@
  * Dialling through an HTTP proxy (`CONNECT`), as a leaf node's remote with `proxy {}` does. The wire that
  * results speaks to the target as if connected directly.
  */
+import { messageOf } from "../../core/bytes/thrown.ts";
 import type { SocketWire } from "./socket-wire.ts";
 import { joinHostPort } from "../address.ts";
 import { dialTcp } from "./tcp.ts";
@@ -102,6 +103,6 @@ async function openTunnel(wire: SocketWire, options: ProxyDialOptions): Promise<
 }
 
 function prefixed(prefix: string, error: unknown): Error {
-  const text = error instanceof Error ? error.message : String(error);
+  const text = messageOf(error);
   return new Error(`${prefix}: ${text}`, { cause: error });
 }

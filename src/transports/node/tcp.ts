@@ -4,6 +4,7 @@
  * reference's log lines.
  */
 import { connect, createServer, isIP, type Server, type Socket } from "node:net";
+import { messageOf } from "../../core/bytes/thrown.ts";
 import { bind, type BindOptions } from "./listen.ts";
 import { acceptShared, SocketWire } from "./socket-wire.ts";
 import type { WireHandler } from "../wire.ts";
@@ -172,5 +173,5 @@ function errorCode(error: unknown): string {
 }
 
 function toError(error: unknown): Error {
-  return error instanceof Error ? error : new Error(String(error));
+  return error instanceof Error ? error : new Error(messageOf(error));
 }

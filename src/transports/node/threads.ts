@@ -1,10 +1,14 @@
 /** Node starts its pool of threads at the first use, and ends the process if a limit such as `pids_limit` leaves no room. */
 import type { LookupAddress } from "node:dns";
 import { lookup } from "node:dns/promises";
+import type { LookupFunction } from "node:net";
 import { access, readdirSync, readFileSync } from "node:fs";
 import { performanceNow } from "../timers.ts";
 
 const USUAL = 4;
+/** Those that Node starts by itself. */
+const NODES_OWN = 7;
+const GROUPS = "/proc/self/cgroup";
 /** A limit that leaves room for so many is not reached by accident. */
 const PLENTY = 1024;
 
@@ -14,9 +18,9 @@ const LOOK_EVERY = 1000;
 let size: number | undefined;
 let lookedAt = 0;
 
-/** Starts the pool now if the limit is tight, before others take the room. False: there is no room. */
+/** Starts the pool now if the limit is tight or unknown, so that no peer decides when. False: there is no room. */
 export function prepareThreads(): boolean {
-  return (size === undefined && threadsLeft() >= PLENTY) || poolThreads() > 0;
+  return (size === undefined && !isBlind() && threadsLeft() >= PLENTY) || poolThreads() > 0;
 }
 
 /** Ask before each use. The first call starts the pool, with as many threads as fit. */
@@ -38,22 +42,49 @@ export function lookUp(host: string): Promise<LookupAddress[]> {
     : Promise.reject(new Error("no thread is left for it"));
 }
 
-/** By the container's limit, and by the user's. Linux only. */
+/** For the option `lookup` of a socket. */
+export const lookUpForSocket: LookupFunction = (host, { all }, done) => {
+  lookUp(host).then(
+    (found) =>
+      all === true ? done(null, found) : done(null, found[0]?.address ?? "", found[0]?.family),
+    (error: NodeJS.ErrnoException) => done(error, ""),
+  );
+};
+
+/** By the limits of the control groups that the process is in, and by the user's. Linux only. */
 function threadsLeft(): number {
-  const left = [
-    numberIn("/sys/fs/cgroup/pids.max") - numberIn("/sys/fs/cgroup/pids.current"),
-    numberIn("/sys/fs/cgroup/pids/pids.max") - numberIn("/sys/fs/cgroup/pids/pids.current"),
-    leftToUser(),
-  ];
+  const left = [leftToUser()];
+  const own = /^\d+:pids:(.*)/m.exec(textIn(GROUPS)) ?? /^0::(.*)/m.exec(textIn(GROUPS));
+  for (const root of ["/sys/fs/cgroup", "/sys/fs/cgroup/pids"]) {
+    let group = "";
+    for (const name of ["", ...(own?.[1]?.split("/").filter(Boolean) ?? [])]) {
+      group += `${name}/`;
+      left.push(numberIn(`${root}${group}pids.max`) - numberIn(`${root}${group}pids.current`));
+    }
+  }
   return Math.min(...left.filter((one) => !Number.isNaN(one)));
 }
 
 function leftToUser(): number {
+  if (isBlind()) return reportedLimit() - NODES_OWN;
   // The machine's own root has no such limit.
   if (process.getuid?.() === 0 && numberIn("/proc/self/uid_map", /^\s*0\s+(\d+)/) === 0) return NaN;
   const most = numberIn("/proc/self/limits", /^Max processes +(\d+)/m);
   const atLeast = most - numberIn("/proc/loadavg", /\/(\d+)/);
   return atLeast < PLENTY ? most - threadsOfUser() : atLeast;
+}
+
+/** Node's permission flag may hide the files. */
+const isBlind = (): boolean =>
+  process.platform === "linux" &&
+  "permission" in process &&
+  !process.permission.has("fs.read", GROUPS);
+
+function reportedLimit(): number {
+  const { userLimits } = process.report.getReport() as {
+    userLimits?: Record<string, { soft: unknown }>;
+  };
+  return process.getuid?.() === 0 ? NaN : Number(userLimits?.["max_user_processes"]?.soft);
 }
 
 function threadsOfUser(): number {
@@ -66,10 +97,13 @@ function threadsOfUser(): number {
   }
 }
 
-function numberIn(file: string, pattern = /^(\d+)/): number {
+const numberIn = (file: string, pattern = /^(\d+)/): number =>
+  Number(pattern.exec(textIn(file))?.[1]);
+
+function textIn(file: string): string {
   try {
-    return Number(pattern.exec(readFileSync(file, "latin1"))?.[1]);
+    return readFileSync(file, "latin1");
   } catch {
-    return NaN;
+    return "";
   }
 }

@@ -11,6 +11,7 @@ import {
   type SecureContext,
   type SecureContextOptions,
 } from "node:tls";
+import { messageOf } from "../../core/bytes/thrown.ts";
 
 /** The part of a `tls {}` block that matters here; the configuration's `TlsOptions` has this shape. */
 export interface TlsSettings {
@@ -262,10 +263,6 @@ function fileErrorText(error: unknown): string {
   if (code === "EACCES") return "permission denied";
   if (code === "EISDIR") return "is a directory";
   return messageOf(error);
-}
-
-function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }
 
 const TLS13_SUITES = "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256";

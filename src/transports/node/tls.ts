@@ -6,6 +6,7 @@
 import { X509Certificate } from "node:crypto";
 import { isIP, type Socket } from "node:net";
 import { connect, TLSSocket, type ConnectionOptions } from "node:tls";
+import { messageOf } from "../../core/bytes/thrown.ts";
 import type { PeerCertificate, TlsState } from "../../core/index.ts";
 import { chainToRoot, describeCertificate, peerCertificate, tlsStateOf } from "./certificates.ts";
 import { memberOf } from "./tcp-handle.ts";
@@ -231,7 +232,7 @@ function handshake(
 }
 
 function toError(error: unknown): Error {
-  return error instanceof Error ? error : new Error(String(error));
+  return error instanceof Error ? error : new Error(messageOf(error));
 }
 
 function ignore(): void {}

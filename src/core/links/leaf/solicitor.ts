@@ -2,6 +2,7 @@
  * The soliciting side of a leaf link's handshake: what is checked in INFO, TLS and compression on the way, CONNECT,
  * and the permissions that the hub's answer brings.
  */
+import { messageOf } from "../../bytes/thrown.ts";
 import { SubjectFilter } from "../../model/permissions.ts";
 import type { CompressionMode } from "../../contract/contract.ts";
 import type { LinksHost } from "../host.ts";
@@ -183,7 +184,7 @@ export class LeafSolicitor {
     try {
       credentials = remote.credentials(link.nonce);
     } catch (error) {
-      const text = error instanceof Error ? error.message : String(error);
+      const text = messageOf(error);
       leaf.lastError = text;
       engine.log("error", link, text);
       engine.close(link, "Authentication Failure");
