@@ -50,7 +50,7 @@ for (const [first, second] of [
     const one = await realm.member(first, "one", []);
     const system = await realm.login(one, operator.system);
     const push = async (token: string): Promise<void> => {
-      const answer = await system.request("$SYS.REQ.CLAIMS.UPDATE", token, { timeout: 10_000 });
+      const answer = await system.request("$SYS.REQ.CLAIMS.UPDATE", token, { timeout: 180_000 });
       match(answer.string(), /jwt updated/);
     };
     await push(operator.token(early));

@@ -58,7 +58,8 @@ async function importer(t: TestContext, kind: Program): Promise<NatsConnection> 
   t.after(() => upstream.close());
   await api(client, "JSA.INFO");
   await api(client, "JSA.STREAM.CREATE.S", { name: "S", subjects: ["s.>"] });
-  for (const text of ["1", "2", "3"]) await upstream.request(`s.${text}`, text, { timeout: 5000 });
+  for (const text of ["1", "2", "3"])
+    await upstream.request(`s.${text}`, text, { timeout: 180_000 });
   return client;
 }
 

@@ -81,11 +81,14 @@ export function redactedUrl(text: string): string {
   return text
     .split(NEXT_URL)
     .map((url, at) => redactOne(at === 0 ? url.trimEnd() : url.trim()))
+    .map((url, at, all) => (at < all.length - 1 ? url.replace(NO_PORT, `$1${HIDDEN}`) : url))
     .join(",");
 }
 
 /** A comma before any other scheme may be a part of a password. */
 const NEXT_URL = /,(?=\s*(?:nats(?:-[a-z]+)?|tls|wss?|https?):\/\/)/i;
+/** What is no port may be the beginning of a password with a comma in it. */
+const NO_PORT = /^([^:]*:\/\/[^:/@[]*:)(?!-?\d+(?:$|[/?]))[^@]+$/;
 const QUERY = /\?[^\s"'()[\]<>,]+/;
 
 function redactOne(url: string): string {

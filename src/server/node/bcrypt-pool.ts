@@ -38,7 +38,6 @@ interface Waiting extends BcryptJob {
 type Round = Map<string, Waiting[]>;
 
 interface BusyWorker {
-  hasFailed: boolean;
   readonly worker: Worker;
   job: Waiting | null;
 }
@@ -246,13 +245,10 @@ export class BcryptPool {
       this.#fail(error);
       return null;
     }
-    const slot: BusyWorker = { worker, job: null, hasFailed: false };
+    const slot: BusyWorker = { worker, job: null };
     this.#workers.push(slot);
     worker.on("message", (answer: BcryptAnswer) => this.#finish(slot, answer.ok));
-    worker.on("error", (error) => {
-      slot.hasFailed = true;
-      this.#fail(error);
-    });
+    worker.on("error", (error) => this.#fail(error));
     worker.on("exit", () => this.#lost(slot));
     // After the listeners: adding one would hold the process again.
     worker.unref();
@@ -270,7 +266,7 @@ export class BcryptPool {
     this.#workers.splice(this.#workers.indexOf(slot), 1);
     const { job } = slot;
     slot.job = null;
-    if (!this.#isClosed && !slot.hasFailed) this.warn("A thread that hashes passwords has ended");
+    if (!this.#isClosed && now() >= this.#workersAgainAt) this.#fail("it has ended");
     if (this.#isClosed) job?.done(false);
     else if (job !== null) this.#hash(job);
     else this.#dispatch();

@@ -10,7 +10,7 @@ import { statSync } from "node:fs";
 import { connect, isIP, isIPv6 } from "node:net";
 import { hostname } from "node:os";
 import type { Writable } from "node:stream";
-import { type LogLevel, redactedUrl } from "../../core/index.ts";
+import type { LogLevel } from "../../core/index.ts";
 import { poolThreads } from "../../transports/node/index.ts";
 import { SinkLogger, type LogLevels, type Logger, entryText } from "../logger.ts";
 import { osErrorText } from "./os-error.ts";
@@ -79,22 +79,23 @@ const remoteHeader: Header = (priority, tag, pid) => {
 };
 
 async function openRemote(url: string): Promise<Route> {
-  const [, scheme = "", rest = ""] = /^([a-z][a-z0-9+.-]*):\/\/(.*)$/i.exec(url) ?? [];
+  // As in nats-server, a user says nothing. It goes first, so that no error can show its password.
+  const [, written = "", rest = ""] =
+    /^([a-z][a-z0-9+.-]*):\/\/(?:[^/].*@)?(.*)$/is.exec(url) ?? [];
+  const scheme = written.toLowerCase();
   if (scheme === "unix") {
     return {
-      channel: await openStream({ path: rest }, `unix ${redactedUrl(rest)}`),
+      channel: await openStream({ path: rest }, `unix ${rest}`),
       header: localHeader,
     };
   }
   if (scheme !== "udp" && scheme !== "tcp") {
     throw new Error(`error invalid network type: "${scheme}"`);
   }
-  // As in nats-server, a user and a path say nothing.
-  const [address = "", bracketed, plain, port] =
-    /^(?:\[(.*)\]|([^:/]*)):(\d+)/.exec(rest.slice(rest.lastIndexOf("@") + 1)) ?? [];
+  const [address = "", bracketed, plain, port] = /^(?:\[(.*)\]|([^:/]*)):(\d+)/.exec(rest) ?? [];
   const host = bracketed ?? plain;
   if (host === undefined || port === undefined) {
-    throw connectError(`dial ${scheme}: address ${redactedUrl(rest)}: missing port in address`);
+    throw connectError(`dial ${scheme}: address ${rest}: missing port in address`);
   }
   const target = { host: host === "" ? "localhost" : host, port: Number(port) };
   const channel =

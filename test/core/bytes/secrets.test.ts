@@ -102,3 +102,11 @@ test("a traced payload hides its secrets also behind the escapes of the trace", 
   for (const rest of [String.raw`:\n\t \"secret\"`, String.raw`\r:\"a\xffsecret\"`])
     assert.doesNotMatch(loggable(String.raw`["{\"pass\"${rest}}"]`), /secret/);
 });
+
+test("a password that looks like the end of a URL in a list is hidden too", () => {
+  assert.equal(redactedUrl("nats://u:SECRET,nats://a@h:x"), "nats://u:xxxxx,nats://xxxxx@h:x");
+  assert.equal(
+    redactedUrl("nats://h:1,nats://[::1]:2,ws://h:3/x,tls://h"),
+    "nats://h:1,nats://[::1]:2,ws://h:3/x,tls://h",
+  );
+});

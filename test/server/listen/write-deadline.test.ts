@@ -1,10 +1,11 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { connect as connectTcp, type Socket } from "node:net";
+import { monitorEventLoopDelay } from "node:perf_hooks";
 import { type TestContext, test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { connect as connectTls } from "node:tls";
-import type { Server } from "../../../src/server/index.ts";
+import type { Server, StartOptions } from "../../../src/server/index.ts";
 import { logged, makeCertificate, skipTls, start } from "../peers.ts";
 
 const SUBSCRIBE = 'CONNECT {"verbose":false}\r\nSUB flood 1\r\nPING\r\n';
@@ -61,24 +62,33 @@ test("a client that reads nothing is closed at the write deadline", async (t) =>
   await logged(log, /Client connection closed: Slow Consumer \(Write Deadline\)/);
 });
 
-test("a client that reads slowly stays", async (t) => {
-  const { server, log } = await start(t, { writeDeadline: 3000 });
-  const socket = connectTcp(server.inner.clientPort, "127.0.0.1");
-  await subscribe(t, socket);
-  await flood(server);
-  assert.ok((await readSlowly(socket)) >= MESSAGES * PAYLOAD.length, log.join("\n"));
-});
+/** A try in which the machine held this process up for long says nothing, and is made again. */
+async function stays(
+  t: TestContext,
+  options: StartOptions,
+  dial: (port: number) => Socket,
+): Promise<void> {
+  const { server, log } = await start(t, { ...options, writeDeadline: 3000 });
+  for (let tries = 1; ; tries++) {
+    const socket = dial(server.inner.clientPort);
+    await subscribe(t, socket);
+    const delays = monitorEventLoopDelay();
+    delays.enable();
+    await flood(server);
+    const read = await readSlowly(socket);
+    delays.disable();
+    if (read >= MESSAGES * PAYLOAD.length) return;
+    assert.ok(delays.max > 1e9 && tries < 20, log.join("\n"));
+  }
+}
 
-test("a client that reads slowly over TLS stays", { skip: skipTls }, async (t) => {
+test("a client that reads slowly stays", (t) =>
+  stays(t, {}, (port) => connectTcp(port, "127.0.0.1")));
+
+test("a client that reads slowly over TLS stays", { skip: skipTls }, (t) => {
   const tls = makeCertificate();
-  const { server, log } = await start(t, {
-    writeDeadline: 3000,
-    tls: { ...tls, handshakeFirst: true },
-  });
-  const { clientPort } = server.inner;
   const ca = readFileSync(tls.certFile);
-  const socket = connectTls({ port: clientPort, host: "127.0.0.1", ca, servername: "localhost" });
-  await subscribe(t, socket);
-  await flood(server);
-  assert.ok((await readSlowly(socket)) >= MESSAGES * PAYLOAD.length, log.join("\n"));
+  const dial = (port: number): Socket =>
+    connectTls({ port, host: "127.0.0.1", ca, servername: "localhost" });
+  return stays(t, { tls: { ...tls, handshakeFirst: true } }, dial);
 });

@@ -141,7 +141,9 @@ test("a worker thread that ends without an error loses no login, and is logged",
   const told: string[] = [];
   pool.warn = (text) => told.push(text);
   assert.equal(await login(pool, "right", "a"), true);
-  assert.deepEqual(told, ["A thread that hashes passwords has ended"]);
+  assert.equal(await login(pool, "wrong", "a"), false);
+  // No other one is started for a while.
+  assert.match(told.join("\n"), /^[^\n]*main thread.*it has ended$/);
 });
 
 test("no kind of address is kept waiting for ever by another kind", async (t) => {
