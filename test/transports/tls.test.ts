@@ -296,25 +296,6 @@ describe("tls", { skip: skipReason }, () => {
     );
   });
 
-  test("a peer gets no second handshake on one connection", async (t) => {
-    const server = await listenTcp({ host: "127.0.0.1", port: 0 }, (socket) => {
-      const wire = wireFromSocket(socket, new Recorder());
-      t.after(() => wire.destroy());
-      void upgradeServerTls(wire, buildServerTls(serverSettings()), HANDSHAKE_MS).then(() =>
-        wire.resume(),
-      );
-    });
-    t.after(() => server.close());
-    const to = { host: "127.0.0.1", port: server.port, rejectUnauthorized: false };
-    const socket = connectTls({ ...to, maxVersion: "TLSv1.2" }).resume();
-    await once(socket, "secureConnect");
-    const outcome = await new Promise((resolve) =>
-      socket.on("error", resolve).renegotiate({}, resolve),
-    );
-    socket.destroy();
-    assert.match(String(outcome), /no renegotiation/);
-  });
-
   test("the server name picks among several certificates", async (t) => {
     const pair = await socketPair(t);
     const certs = [

@@ -4,7 +4,7 @@
  * reference's log lines.
  */
 import { connect, createServer, isIP, type Server, type Socket } from "node:net";
-import { messageOf } from "../../core/bytes/thrown.ts";
+import { errorOf } from "../../core/bytes/thrown.ts";
 import { bind, type BindOptions } from "./listen.ts";
 import { acceptShared, SocketWire } from "./socket-wire.ts";
 import type { WireHandler } from "../wire.ts";
@@ -106,7 +106,7 @@ function withDeadline<T>(work: Promise<T>, options: DialOptions, late: () => Err
     options.signal?.addEventListener("abort", abort);
     work.then(
       (value) => settle(() => resolve(value)),
-      (error: unknown) => settle(() => reject(toError(error))),
+      (error: unknown) => settle(() => reject(errorOf(error))),
     );
   });
 }
@@ -159,7 +159,7 @@ function dialError(where: string, error: Error): Error {
 
 function lookupError(host: string, error: unknown): Error {
   const code = errorCode(error);
-  const text = code === "ENOTFOUND" ? "no such host" : toError(error).message;
+  const text = code === "ENOTFOUND" ? "no such host" : errorOf(error).message;
   return Object.assign(new Error(`lookup ${host}: ${text}`, { cause: error }), { code });
 }
 
@@ -170,8 +170,4 @@ function abortError(): Error {
 function errorCode(error: unknown): string {
   if (typeof error !== "object" || error === null || !("code" in error)) return "";
   return String(error.code);
-}
-
-function toError(error: unknown): Error {
-  return error instanceof Error ? error : new Error(messageOf(error));
 }

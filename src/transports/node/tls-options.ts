@@ -233,12 +233,7 @@ function loadRoots(file: string): Buffer {
 }
 
 /** Older OpenSSLs lack the post-quantum groups; the classical ones that were asked for remain. */
-function makeContext(given: SecureContextOptions): SecureContext {
-  // As Go: a peer may not ask for one costly handshake after the other.
-  const options = {
-    ...given,
-    secureOptions: (given.secureOptions ?? 0) | constants.SSL_OP_NO_RENEGOTIATION,
-  };
+function makeContext(options: SecureContextOptions): SecureContext {
   try {
     return createSecureContext(options);
   } catch (error) {

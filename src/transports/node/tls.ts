@@ -6,10 +6,11 @@
 import { X509Certificate } from "node:crypto";
 import { isIP, type Socket } from "node:net";
 import { connect, TLSSocket, type ConnectionOptions } from "node:tls";
-import { messageOf } from "../../core/bytes/thrown.ts";
+import { errorOf } from "../../core/bytes/thrown.ts";
 import type { PeerCertificate, TlsState } from "../../core/index.ts";
 import { chainToRoot, describeCertificate, peerCertificate, tlsStateOf } from "./certificates.ts";
 import { memberOf } from "./tcp-handle.ts";
+import { allowOneHandshake } from "./one-handshake.ts";
 import { peek } from "./peek.ts";
 import type { SocketWire } from "./socket-wire.ts";
 import type { ClientTls, ServerTls } from "./tls-options.ts";
@@ -89,7 +90,7 @@ export function serverSocket(
   });
   const presentFirst = (): void => present(secure, tls, "");
   if (tls.identities.length < 2 || !whenNameless(secure, presentFirst)) presentFirst();
-  return secure;
+  return secure.once("secure", () => allowOneHandshake(secure));
 }
 
 /**
@@ -147,6 +148,7 @@ export function clientSocket(tls: ClientTls, to: ConnectionOptions): TLSSocket {
   };
   const native = own?.context as { addRootCerts?: () => void } | undefined;
   const socket = connect(options).once("OCSPResponse", () => native?.addRootCerts?.());
+  socket.once("secureConnect", () => allowOneHandshake(socket));
   // Node's long form follows issuers among the roots, for ever where two authorities have signed each other.
   const describe = socket.getPeerCertificate.bind(socket);
   return Object.assign(socket, { getPeerCertificate: () => describe(false) });
@@ -225,14 +227,10 @@ function handshake(
         wire.giveBack(socket, state);
         resolve(state);
       } catch (error) {
-        fail(error instanceof TlsHandshakeError ? error : translate(toError(error), socket));
+        fail(error instanceof TlsHandshakeError ? error : translate(errorOf(error), socket));
       }
     });
   });
-}
-
-function toError(error: unknown): Error {
-  return error instanceof Error ? error : new Error(messageOf(error));
 }
 
 function ignore(): void {}
