@@ -6,6 +6,7 @@
 import { latin1, latin1ToUtf8 } from "../core/bytes/ascii.ts";
 import { readAccount, type AccountClaims } from "./claims/account.ts";
 import { accountIssues } from "./claims/account-check.ts";
+import { mappingFault } from "./claims/account-view.ts";
 import { isBlocking } from "./claims/issues.ts";
 import { decodeAs, decodeWhole, type WholeToken } from "./claims/token.ts";
 import type { OperatorClaims } from "./claims/operator.ts";
@@ -158,7 +159,7 @@ export class ClaimsService {
 
   #invalid(claims: AccountClaims): string | null {
     const issues = accountIssues(this.#crypto, claims, this.#crypto.now());
-    if (!isBlocking(issues, false)) return null;
+    if (!isBlocking(issues, false)) return mappingFault(claims);
     const texts = issues.filter((issue) => issue.level === "error").map((issue) => issue.text);
     return `validation errors: [${texts.join(" ")}]`;
   }

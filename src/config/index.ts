@@ -23,6 +23,8 @@ export type * from "./link-filter.ts";
 export type * from "./server-address.ts";
 export type * from "./options-input.ts";
 export { type Shape, SHAPES } from "./tables/shapes.ts";
+export { type Accepted, serviceCircle } from "./checks/accounts.ts";
+export { patternOf } from "./checks/transform.ts";
 export { allNkeys, allUsers, validateOptions } from "./checks/validate.ts";
 export { keepPorts } from "./reload/effective.ts";
 export { calloutInputsChanged, diffOptions } from "./reload/reload.ts";

@@ -92,7 +92,7 @@ export {
   utf8Bytes,
   utf8ToLatin1,
 } from "./bytes/ascii.ts";
-export { messageOf, stackOf } from "./bytes/thrown.ts";
+export { errorOf, messageOf, stackOf } from "./bytes/thrown.ts";
 export { parseJson } from "./bytes/json.ts";
 export { loggable, loggableLines, printable, redactedUrl } from "./bytes/secrets.ts";
 export {

@@ -91,7 +91,10 @@ function reauthorize(server: FrondServer, askAgain: boolean): void {
         else engine.reauthorize(link);
         if (isOpen(link)) server.system.events.connected(link);
       } else if (link.leaf?.solicited === false) engine.refreshLimits(link);
-      else if (link.leaf !== null) link.maxPayload = engine.options.maxPayload;
+      else if (link.leaf !== null) {
+        link.maxPayload = engine.options.maxPayload;
+        link.maxSubscriptions = engine.options.maxSubscriptions || -1;
+      }
     }
   });
 }

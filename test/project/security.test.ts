@@ -134,6 +134,11 @@ const BOUNDS: readonly Promised[] = [
     test: ["core/routing/large-headers.test.ts", "behind too many headers"],
   },
   {
+    what: "service imports that a request passes behind its first one",
+    number: ["src/core/routing/rewrite.ts", "CROSSINGS_MOST = 256;", "256"],
+    test: ["core/sharing/branching.test.ts", "imports that branch and meet again"],
+  },
+  {
     what: "the name of a queue group",
     number: ["src/core/subject/long-text-map.ts", "HASHED_MOST = 16_383;", "16,383 bytes"],
     test: ["core/subject/long-text-map.test.ts", "no long name of a peer"],

@@ -186,3 +186,13 @@ test("with reload_bounds, the bounds of the blocks follow too, and nothing else 
     /Websocket.*\(compression\)/,
   );
 });
+
+test("with reload_bounds, a link that this server dialled follows max_subscriptions", async (t) => {
+  const { server: hub } = await start(t, { leafnodes: { host: "127.0.0.1", port: -1 } });
+  const leafnodes = { remotes: [{ url: hub.leafUrl }] };
+  const { server } = await start(t, { leafnodes, maxSubscriptions: 20 });
+  await server.ready({ links: true, timeout: 180_000 });
+  await server.reload({ leafnodes, reloadBounds: true, maxSubscriptions: 1000 });
+  for (let i = 0; i < 100; i++) hub.subscribe(`s${i}`, () => {});
+  await server.ready({ interest: "s99", timeout: 180_000 });
+});

@@ -3,6 +3,7 @@
  * account: what it shares, maps and limits. Whether a token activates an import is asked in `activation.ts`.
  */
 import {
+  compileTransform,
   withAccountHashes,
   type HashedAccounts,
   type Millis,
@@ -56,6 +57,11 @@ interface ViewedServiceImport {
   readonly claim: ImportClaim;
 }
 
+/** `fault`: why one of its subjects cannot be resolved. */
+type ResolvedImport = (ViewedStreamImport | ViewedServiceImport) & {
+  readonly fault: string | null;
+};
+
 export interface AccountClaimsView {
   /** The account's public key. */
   readonly name: string;
@@ -66,7 +72,7 @@ export interface AccountClaimsView {
   /** When the whole account ends; null = never. */
   readonly expires: Millis | null;
   readonly exports: readonly (ViewedStreamExport | ViewedServiceExport)[];
-  readonly imports: readonly (ViewedStreamImport | ViewedServiceImport)[];
+  readonly imports: readonly ResolvedImport[];
   readonly mappings: readonly {
     readonly subject: string;
     readonly destinations: readonly {
@@ -136,11 +142,35 @@ function literal(subject: string, accounts: HashedAccounts): string {
 function resolvedImport(
   view: ViewedStreamImport | ViewedServiceImport,
   account: string,
-): ViewedStreamImport | ViewedServiceImport {
+): ResolvedImport {
   const accounts = { account, imported: view.account };
-  const common = { subject: literal(view.subject, accounts), to: literal(view.to, accounts) };
+  const texts = [view.subject, view.to, view.kind === "stream" ? view.prefix : ""];
+  const [fault = null] = texts
+    .map((text) => withAccountHashes(text, accounts))
+    .flatMap((made) => (typeof made === "string" ? [] : made.fault));
+  const common = {
+    subject: literal(view.subject, accounts),
+    to: literal(view.to, accounts),
+    fault,
+  };
   if (view.kind === "service") return { ...view, ...common };
   return { ...view, ...common, prefix: literal(view.prefix, accounts) };
+}
+
+/** The first mapping that could not work. A token that is pushed with one is refused, as in nats-server. */
+export function mappingFault({ mappings, subject: account }: AccountClaims): string | null {
+  for (const [source, destinations] of mappings) {
+    const from = withAccountHashes(source, { account });
+    if (typeof from !== "string") return `mapping "${source}": ${from.fault}`;
+    for (const { subject } of destinations) {
+      const to = withAccountHashes(subject, { account });
+      const made =
+        typeof to !== "string" ? to : to === from ? null : compileTransform(from, to, false);
+      if (made !== null && "fault" in made)
+        return `mapping "${from}" -> "${subject}": ${made.fault}`;
+    }
+  }
+  return null;
 }
 
 /** As nats-server: what is no percentage stands for all. */

@@ -23,7 +23,7 @@ import { quote } from "../language/value.ts";
 const MAX_DEPTH = 1024;
 
 /** An import that has been accepted: what later ones must not form a circle with. */
-interface Accepted {
+export interface Accepted {
   readonly account: string;
   /** What is imported, and what it is locally. */
   readonly remote: string;
@@ -159,7 +159,8 @@ function serviceImportFault(
     return fault("service import not authorized");
   }
   const pattern = hasWildcard(subject) ? patternOf(local) : local;
-  const circle = serviceCircle(world, exporter.name, pattern, new Set([importer.name]));
+  const importsOf = (name: string): readonly Accepted[] => acceptedBy(world.services, name);
+  const circle = serviceCircle(importsOf, exporter.name, pattern, new Set([importer.name]));
   if (circle !== null) return fault(circle);
   if (hasWildcard(subject) && subject !== local) {
     const problem = transformFault(patternOf(subject), numbered(local), true);
@@ -167,6 +168,16 @@ function serviceImportFault(
       const what = `from ${quote(local)} to ${quote(patternOf(subject))}: ${problem}`;
       return fault(`failed to create mapping transform for service import subject ${what}`);
     }
+  }
+  // Only now can two be compared that name an account by its hash.
+  const same = importer.imports.find(
+    (other) => other.kind === "service" && other.to === local && other.account === item.account,
+  );
+  if (same !== undefined && same !== item) {
+    const previous = `account ${quote(same.account)}, subject ${quote(same.subject)}`;
+    return fault(
+      `duplicate service import subject ${quote(local)}, previously used in import for ${previous}`,
+    );
   }
   acceptedBy(world.services, importer.name).push({
     account: exporter.name,
@@ -236,19 +247,20 @@ function streamCircle(
   return null;
 }
 
-function serviceCircle(
-  world: World,
+/** Why a service of `account` may not be imported as `subject` by those who are `visited`, or null. */
+export function serviceCircle(
+  importsOf: (account: string) => readonly Accepted[],
   account: string,
   subject: string,
   visited: Set<string>,
 ): string | null {
   if (visited.size >= MAX_DEPTH) return TOO_DEEP;
-  for (const item of world.services.get(account) ?? []) {
+  for (const item of importsOf(account)) {
     if (!textsCollide(subject, item.remote)) continue;
     if (visited.has(item.account)) return CIRCLE;
     visited.add(account);
     const narrowed = isTextSubset(item.local, subject) ? item.local : subject;
-    const found = serviceCircle(world, item.account, narrowed, visited);
+    const found = serviceCircle(importsOf, item.account, narrowed, visited);
     if (found !== null) return found;
   }
   return null;

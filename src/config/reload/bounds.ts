@@ -17,7 +17,7 @@ const SHOWN: Readonly<Record<string, (options: Options) => string>> = {
 export function boundsLog(before: Options, after: Options): string[] {
   return Object.entries(SHOWN)
     .filter(([, show]) => show(before) !== show(after))
-    .map(([name, show]) => `Reloaded: ${name} = ${show(after)}`);
+    .map(([name, show]) => `Reloaded: ${name} = ${show(after).replace(/^0s?$/, "default")}`);
 }
 
 /** In this form, two configurations do not differ by them. */

@@ -14,3 +14,13 @@ function textOf(error: unknown, member: "message" | "stack"): string {
     return "a value without a text";
   }
 }
+
+/** Itself, if it is an error. */
+export function errorOf(error: unknown): Error {
+  try {
+    if (error instanceof Error) return error;
+  } catch {
+    // A proxy that was revoked.
+  }
+  return new Error(messageOf(error));
+}

@@ -13,6 +13,10 @@ import { IMPORTED_AS_ANSWER, IMPORTED_AS_REQUEST, Message } from "../model/messa
 
 /** Chains of imports are refused by configuration long before; this is the last line of defence. */
 const DEPTH_MAX = 32;
+/** Imports that branch and meet again double a message at each step: so many may follow a first one, on all ways together. */
+const CROSSINGS_MOST = 256;
+/** Each of those may cause a metric, which so has fewer. */
+const METRIC_CROSSINGS_MOST = 4;
 /** As for outboxes: from here on receivers keep slices. */
 const SLICE_MIN = 32 * 1024;
 const FIRST_SIZE = 4096;
@@ -51,6 +55,7 @@ export class Rewriter {
   readonly #pool: BufferPool;
   readonly #views: View[] = [];
   #first: Message | null = null;
+  #crossings = 0;
   /** How many rewritten messages are being delivered, one inside the other. */
   depth = 0;
 
@@ -70,7 +75,10 @@ export class Rewriter {
     offer: ServiceExportSpec | null = null,
   ): Message | null {
     if (this.depth >= DEPTH_MAX) return null;
-    if (this.depth === 0) this.#first = m;
+    if (this.depth === 0) {
+      this.#first = m;
+      this.#crossings = 0;
+    }
     let view = this.#views[this.depth];
     if (view === undefined) this.#views.push((view = new View()));
     this.depth++;
@@ -93,6 +101,15 @@ export class Rewriter {
   cameThrough(offer: ServiceExportSpec): boolean {
     for (let i = 0; i < this.depth; i++) if (this.#views[i]?.offer === offer) return true;
     return false;
+  }
+
+  /** Counts a service import that `m` is about to pass. False: it has passed too many. */
+  mayCross(m: Message): boolean {
+    for (let i = 0; i < this.depth; i++)
+      if (this.#views[i]?.offer !== null)
+        return ++this.#crossings <= (m.isMetric ? METRIC_CROSSINGS_MOST : CROSSINGS_MOST);
+    this.#crossings = 0;
+    return true;
   }
 
   /** The message at hand as its sender wrote it, before all mappings and imports. */

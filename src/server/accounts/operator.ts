@@ -83,6 +83,7 @@ export class OperatorMode {
   /** Timers of accounts: the end of their claims, and of activations that their imports rest on. */
   readonly #timers = new Map<string, Timer>();
   /** Accounts by those that they import from. */
+  readonly #held = new Map<string, HeldImports>();
   readonly #importers = new Map<string, Set<string>>();
   #bootstrap: Timer | null = null;
   #built = false;
@@ -214,7 +215,7 @@ export class OperatorMode {
     const loaded = this.accounts.loaded(key);
     const spec = this.#host.engine.accounts.get(key)?.spec ?? null;
     if (loaded === null || spec === null) return null;
-    return accountFacts(loaded, this.accounts, this.#held(loaded.view).imports, spec);
+    return accountFacts(loaded, this.accounts, this.#held.get(key)?.imports ?? [], spec);
   }
 
   /**
@@ -358,13 +359,16 @@ export class OperatorMode {
   #apply(view: AccountClaimsView): void {
     for (const key of new Set(view.imports.map((each) => each.account)))
       this.#needExporter(view, key);
-    const held = this.#held(view);
+    const held = heldImports(
+      view,
+      (key) => this.accounts.loaded(key),
+      this.#host.crypto,
+      (key) => this.#held.get(key),
+    );
+    if (held.fault !== null) this.#log("error", held.fault);
+    this.#held.set(view.name, held);
     this.#host.applyAccount({ ...view, imports: held.imports });
     this.#schedule(view, held.until);
-  }
-
-  #held(view: AccountClaimsView): HeldImports {
-    return heldImports(view, (key) => this.accounts.loaded(key), this.#host.crypto);
   }
 
   /** An exporter that comes later applies its importers anew. */

@@ -1,6 +1,6 @@
 /**
  * Which imports of an account by token hold: the exporter must be known, export the subject, and (where an
- * export is private) have signed an activation that still counts.
+ * export is private) have signed an activation that still counts. None holds twice, and no service that leads back to its importer.
  */
 import {
   activatedUntil,
@@ -8,33 +8,66 @@ import {
   type Crypto,
   type LoadedAccount,
 } from "../../auth/index.ts";
-import { isTextSubset, type Millis } from "../../core/index.ts";
+import { type Accepted, patternOf, serviceCircle } from "../../config/index.ts";
+import { hasWildcard, isTextSubset, type Millis } from "../../core/index.ts";
 
 type ImportView = AccountClaimsView["imports"][number];
 
+/** So many imports of others are looked at for one token. A circle that is not found meets the core's bound. */
+const LOOKS_MOST = 20_000;
+
 export interface HeldImports {
   readonly imports: readonly ImportView[];
+  /** The services among them. */
+  readonly services: readonly Accepted[];
+  /** For the log: the first that does not hold though its exporter allows it. */
+  readonly fault: string | null;
   /** When the first activation among them ends; null = never. */
   readonly until: Millis | null;
 }
 
+/** `inForce`: what held of an account when it was last applied. */
 export function heldImports(
   view: AccountClaimsView,
   exporter: (key: string) => LoadedAccount | null,
   crypto: Crypto,
+  inForce: (key: string) => HeldImports | undefined,
 ): HeldImports {
   const imports: ImportView[] = [];
+  const services: Accepted[] = [];
+  const [taken, before] = [new Set<string>(), new Set(inForce(view.name)?.imports.map(keyOf))];
+  let looks = 0;
+  let first: string | null = null;
+  const servicesOf = (key: string): readonly Accepted[] => {
+    const known = key === view.name ? services : (inForce(key)?.services ?? []);
+    return (looks += known.length) > LOOKS_MOST ? [] : known;
+  };
   let until: Millis | null = null;
   for (const entry of view.imports) {
-    const from = exporter(entry.account);
-    if (from === null) continue;
-    const ends = heldUntil(view, entry, from, crypto);
+    const { account, kind, subject, to } = entry;
+    const from = exporter(account);
+    const ends = from && heldUntil(view, entry, from, crypto);
     if (ends === null) continue;
+    const key = keyOf(entry);
+    const local = hasWildcard(subject) ? patternOf(to) : to;
+    let fault = taken.has(key) ? `${kind} import already exists` : entry.fault;
+    // As in nats-server, the import that closes a circle is refused: not one that held before.
+    if (kind === "service" && !before.has(key))
+      fault ??= serviceCircle(servicesOf, account, local, new Set([view.name]));
+    if (fault !== null) {
+      first ??= `Error adding ${kind} import "${subject}" from account ${account} to account ${view.name}: ${fault}`;
+      continue;
+    }
+    taken.add(key);
     imports.push(entry);
+    if (kind === "service") services.push({ account, remote: subject, local });
     if (ends !== "always") until = Math.min(until ?? Infinity, ends);
   }
-  return { imports, until };
+  return { imports, services, until, fault: first };
 }
+
+const keyOf = ({ kind, account, subject, to }: ImportView): string =>
+  `${kind} ${account} ${kind === "service" ? to : subject}`;
 
 function heldUntil(
   view: AccountClaimsView,
@@ -46,8 +79,14 @@ function heldUntil(
   const candidates = from.view.exports.filter(
     (each) => each.kind === kind && isTextSubset(subject, each.subject),
   );
-  const exported = candidates.find((each) => each.subject === subject) ?? candidates[0];
-  if (exported === undefined) return null;
+  const named = candidates.find((each) => each.subject === subject) ?? candidates[0];
+  if (named === undefined) return null;
+  // Hashes can make two exports of one subject: a public one opens nothing then.
+  const exported =
+    candidates.find(
+      (each) =>
+        each.subject === named.subject && (each.accounts !== null || each.accountTokenPosition > 0),
+    ) ?? named;
   const { accountTokenPosition } = exported;
   if (accountTokenPosition > 0) {
     return subject.split(".")[accountTokenPosition - 1] === view.name ? "always" : null;

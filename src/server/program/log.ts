@@ -1,7 +1,6 @@
 /** The log of a server in a program: its lines go to a function of the program, which may fail. */
-import { messageOf } from "../../core/index.ts";
 import type { Options } from "../../config/index.ts";
-import type { LogLevel } from "../../core/index.ts";
+import { errorOf, type LogLevel, messageOf } from "../../core/index.ts";
 import { entryText, type Logger } from "../logger.ts";
 import type { LogSink } from "./start-options.ts";
 
@@ -45,7 +44,7 @@ export class ProgramLog implements Logger {
   #failed(error: unknown): void {
     if (this.#sink === null) return;
     this.#sink = null;
-    this.failure = error instanceof Error ? error : new Error(messageOf(error));
+    this.failure = errorOf(error);
     if (this.isRunning)
       this.#warn(
         `frond: the log function threw and is not called again: Error: ${messageOf(error)}`,
