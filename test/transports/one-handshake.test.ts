@@ -72,14 +72,10 @@ test("so is a server", { skip }, async (t) => {
 test("new keys now and then are fine, a flood of them is not", { skip }, async (t) => {
   const { port, ended } = await listen(t);
   const upstream = connectTcp(port, "127.0.0.1").on("error", () => {});
-  let passed = 0;
   const proxy = await listenTcp({ host: "127.0.0.1", port: 0 }, (socket) => {
     t.after(() => socket.destroy());
     upstream.pipe(socket.on("error", () => {}));
-    socket.resume().on("data", (data: Uint8Array) => {
-      passed += data.length;
-      upstream.write(data);
-    });
+    socket.resume().on("data", (data: Uint8Array) => upstream.write(data));
   });
   t.after(() => proxy.close());
   // A line with a lone K asks for new keys.
@@ -100,7 +96,7 @@ test("new keys now and then are fine, a flood of them is not", { skip }, async (
   assert.equal(peer.exitCode, null);
   // They arrive together, however slow the machine is.
   upstream.cork();
-  for (const before = passed; passed < before + 200 * KEY_UPDATE_BYTES && peer.exitCode === null;)
+  while (upstream.writableLength < 200 * KEY_UPDATE_BYTES && peer.exitCode === null)
     await say("K", "KEYUPDATE");
   upstream.end();
   assert.match(String(await ended), /too many non-advancing records/);
