@@ -90,6 +90,9 @@ export class Connection implements WireHandler {
   }
 }
 
+export const isOfTlsRecords = (error: Error | null): boolean =>
+  error !== null && "bound" in error && error.bound === "tls_records";
+
 function reasonOf(error: Error | null): ClosedState {
   return error === null ? "Client Closed" : "Read Error";
 }
@@ -154,6 +157,9 @@ export class ConnectionHub implements Outlet {
 
   gone(id: LinkId, error: Error | null): void {
     this.#connections.delete(id);
+    const account = this.engine.links.get(id)?.account;
+    if (account !== undefined && isOfTlsRecords(error))
+      this.engine.output.bounds.tell("tls_records", account.name);
     this.engine.closed(id, reasonOf(error), now());
     this.afterCall();
   }

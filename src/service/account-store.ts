@@ -6,8 +6,7 @@
  * asked for it. Files and index follow later, and a start after a crash makes them anew from the journal. Changes
  * that wait for the disk at the same time share one write.
  */
-import { messageOf } from "../core/index.ts";
-import type { Millis } from "../core/index.ts";
+import { messageOf, type Millis } from "../core/index.ts";
 import type { AccountRow, JournalRecord } from "./account-row.ts";
 import type { ServiceDisk } from "./disk.ts";
 import { decodeIndex, encodeIndex, Interned } from "./store-index.ts";

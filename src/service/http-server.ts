@@ -8,7 +8,7 @@ import type { ServiceLog } from "./account-store.ts";
 import { originOf, plainAddress } from "./origin.ts";
 import { Refusal } from "./refusal.ts";
 import { boundRequests } from "../transports/node/http-input.ts";
-import { allowOneHandshake } from "../transports/node/one-handshake.ts";
+import { guardTls } from "../transports/node/tls-guard.ts";
 import { NumberedRequest } from "../transports/node/numbered-request.ts";
 import { Gathered, stackOf } from "../core/index.ts";
 
@@ -85,7 +85,7 @@ export class HttpServer {
             handle,
           );
     boundRequests(server, certificate === null ? "connection" : "secureConnection");
-    server.on("secureConnection", allowOneHandshake);
+    server.on("secureConnection", guardTls);
     const port = await new Promise<number>((resolve, reject) => {
       server.once("error", reject);
       server.listen(Math.max(options.port, 0), host, () => {

@@ -3,7 +3,6 @@
  * whenever it has reached a hub, and asks what moves in the accounts. While there is no hub it keeps trying.
  */
 import type { NatsConnection } from "@nats-io/nats-core";
-import { messageOf } from "../core/index.ts";
 import {
   listOf,
   readStruct,
@@ -12,7 +11,7 @@ import {
   uint,
   type ValueOf,
 } from "../core/bytes/json-struct.ts";
-import type { Millis } from "../core/index.ts";
+import { messageOf, type Millis } from "../core/index.ts";
 import type { ServiceLog } from "./account-store.ts";
 import { Asker } from "./asker.ts";
 import type { Pace } from "./pace.ts";

@@ -2,8 +2,7 @@
  * Asks the servers every few seconds what moved, writes it down a file a day, and acts where an account has used
  * most or all of its month's data.
  */
-import { messageOf } from "../core/index.ts";
-import type { Millis } from "../core/index.ts";
+import { messageOf, type Millis } from "../core/index.ts";
 import type { AccountRow } from "./account-row.ts";
 import type { AccountBook } from "./account-book.ts";
 import type { ServiceLog } from "./account-store.ts";

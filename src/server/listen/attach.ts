@@ -5,9 +5,14 @@
  */
 import type { IncomingMessage, Server as HttpServer } from "node:http";
 import type { Socket } from "node:net";
-import { messageOf } from "../../core/index.ts";
-import type { AcceptedUser } from "../../core/index.ts";
-import { acceptUpgrade, SocketWire, type WebSocketSettings } from "../../transports/node/index.ts";
+import type { TLSSocket } from "node:tls";
+import { type AcceptedUser, messageOf } from "../../core/index.ts";
+import {
+  acceptUpgrade,
+  guardTls,
+  SocketWire,
+  type WebSocketSettings,
+} from "../../transports/node/index.ts";
 import { addressOf } from "./accept.ts";
 import { Connection } from "../connection.ts";
 import type { FrondServer } from "../server.ts";
@@ -153,6 +158,7 @@ async function upgrade(
   const { websocket, maxPayload } = server.options;
   try {
     const settings = websocket ?? SETTINGS;
+    if ("encrypted" in request.socket) guardTls(request.socket as TLSSocket);
     const accepted = acceptUpgrade(wire, { message: request, head }, settings, maxPayload);
     const rules = { cookies: websocket ?? NO_COOKIES, acceptsLeaves: true, tlsOptional: true };
     const link = openWebSocket(server, connection, accepted, rules);

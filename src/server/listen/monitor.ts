@@ -4,7 +4,6 @@
  *
  * A client certificate is never asked for, whatever the client listener demands.
  */
-import { stackOf } from "../../core/index.ts";
 import { joinHostPort } from "../../transports/address.ts";
 import {
   createServer,
@@ -16,7 +15,7 @@ import {
 } from "node:http";
 import { createServer as createTcpServer, type Server as TcpServer, type Socket } from "node:net";
 import type { Duplex } from "node:stream";
-import type { LogLevel, Millis, Work } from "../../core/index.ts";
+import { type LogLevel, type Millis, stackOf, type Work } from "../../core/index.ts";
 import { answer, countRequest, normalBasePath, type MonitorState } from "../../monitoring/index.ts";
 import {
   bind,
@@ -32,6 +31,7 @@ import { clearTimeout, performanceNow, setImmediate, setTimeout } from "../../tr
 import { boundRequests, MAX_HEADER_BYTES } from "../../transports/node/http-input.ts";
 import { NumberedRequest } from "../../transports/node/numbered-request.ts";
 import type { Bound } from "../../core/contract/bounds.ts";
+import { isOfTlsRecords } from "../connection.ts";
 
 /** For the TLS handshake, and for the headers of each request. */
 const HANDSHAKE_TIMEOUT = 5000;
@@ -225,6 +225,9 @@ function tlsFront(server: Server, tls: () => ServerTls, options: MonitorOptions)
     secure.once("secure", () => {
       clearTimeout(timer);
       secure.removeListener("error", failed);
+      secure.once("error", (error) => {
+        if (isOfTlsRecords(error)) tell(options, "tls_records");
+      });
       server.emit("connection", secure);
     });
   });

@@ -5,6 +5,7 @@ export type { BoundAddress } from "./listen.ts";
 export { plainAddress, SocketWire, wireFromSocket } from "./socket-wire.ts";
 export type { Wire, WireHandler } from "../wire.ts";
 export { lookUpForSocket, poolThreads, prepareThreads } from "./threads.ts";
+export { guardTls } from "./tls-guard.ts";
 export { peek } from "./peek.ts";
 export {
   clientSocket,

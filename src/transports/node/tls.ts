@@ -10,7 +10,7 @@ import { errorOf } from "../../core/bytes/thrown.ts";
 import type { PeerCertificate, TlsState } from "../../core/index.ts";
 import { chainToRoot, describeCertificate, peerCertificate, tlsStateOf } from "./certificates.ts";
 import { memberOf } from "./tcp-handle.ts";
-import { allowOneHandshake } from "./one-handshake.ts";
+import { guardTls } from "./tls-guard.ts";
 import { peek } from "./peek.ts";
 import type { SocketWire } from "./socket-wire.ts";
 import type { ClientTls, ServerTls } from "./tls-options.ts";
@@ -90,7 +90,7 @@ export function serverSocket(
   });
   const presentFirst = (): void => present(secure, tls, "");
   if (tls.identities.length < 2 || !whenNameless(secure, presentFirst)) presentFirst();
-  return secure.once("secure", () => allowOneHandshake(secure));
+  return secure.once("secure", () => guardTls(secure));
 }
 
 /**
@@ -148,7 +148,7 @@ export function clientSocket(tls: ClientTls, to: ConnectionOptions): TLSSocket {
   };
   const native = own?.context as { addRootCerts?: () => void } | undefined;
   const socket = connect(options).once("OCSPResponse", () => native?.addRootCerts?.());
-  socket.once("secureConnect", () => allowOneHandshake(socket));
+  socket.once("secureConnect", () => guardTls(socket));
   // Node's long form follows issuers among the roots, for ever where two authorities have signed each other.
   const describe = socket.getPeerCertificate.bind(socket);
   return Object.assign(socket, { getPeerCertificate: () => describe(false) });

@@ -77,6 +77,7 @@ export class WebSocketHandshakeError extends Error {
   /** The bound that the request ran into, if that is why. */
   get bound(): Bound | null {
     if (this.status === HEADERS_TOO_LARGE) return "http_headers";
+    if (this.message.startsWith("tls: ")) return "tls_records";
     return this.message === TOO_LATE ? "handshake_timeout" : null;
   }
 }
@@ -118,7 +119,11 @@ export class WebSocketAcceptor {
       });
     this.#http.on("clientError", (error: NodeJS.ErrnoException, socket) => {
       const status = error.code === "HPE_HEADER_OVERFLOW" ? HEADERS_TOO_LARGE : 400;
-      this.#pending.get(socket)?.refused(new WebSocketHandshakeError(status, "", false));
+      this.#pending
+        .get(socket)
+        ?.refused(
+          new WebSocketHandshakeError(status, "bound" in error ? error.message : "", false),
+        );
     });
   }
 
