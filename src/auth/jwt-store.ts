@@ -4,8 +4,7 @@
  *
  * Invariant: the index holds a row for each readable file, and `hash` is the XOR of the rows' hashes.
  */
-import { messageOf } from "../core/index.ts";
-import type { Millis } from "../core/index.ts";
+import { messageOf, type Millis } from "../core/index.ts";
 import { latin1, utf8Bytes } from "../core/bytes/ascii.ts";
 import type { Token } from "./claims/token.ts";
 import { decodeAs, stated } from "./claims/token.ts";

@@ -4,10 +4,9 @@
  * All ways lead through the same tables, and end with the checks that concern several blocks. What can only
  * be judged when a server starts is `validate.ts`.
  */
-import { messageOf } from "../core/index.ts";
 import { accountFaults } from "./checks/accounts.ts";
 import { ConfigError, type ConfigProblem, problemAt } from "./config-error.ts";
-import type { Permissions } from "../core/index.ts";
+import { messageOf, type Permissions } from "../core/index.ts";
 import type { ConfigHost } from "./config-host.ts";
 import { accountFault, childOf, crossFaults } from "./checks/cross-check.ts";
 import { resolveAccounts } from "./checks/account-hashes.ts";

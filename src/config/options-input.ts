@@ -170,6 +170,8 @@ export interface OptionsInput {
   readonly maxWaitingMessages?: number | undefined;
   /** Bytes of rules that a scoped signing key's template may make for one user. Only Frond. Default: `4194304`. */
   readonly maxTemplateSize?: number | undefined;
+  /** Service imports that one message may pass, on all its ways together. Only Frond. Default: `1024`. */
+  readonly maxImportCrossings?: number | undefined;
   /** A reload may change the bounds that nats-server reads only at a start, such as `max_pending`. Only Frond. Default: `false`. */
   readonly reloadBounds?: boolean | undefined;
   /** Lines a minute that are logged about one connection; further ones are counted. Only Frond. Default: `128`. */

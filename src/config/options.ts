@@ -101,6 +101,7 @@ export interface Options {
   /** 0: a quarter of `maxSubscriptionMemory`. */
   readonly maxWaitingMessages: number;
   readonly maxTemplateSize: number;
+  readonly maxImportCrossings: number;
   readonly reloadBounds: boolean;
   readonly maxRequestOptions: number;
   readonly maxWaitingRequests: number;

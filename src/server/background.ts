@@ -2,8 +2,7 @@
  * Work of the server that nobody waits for: timers, and the promises of accepting and dialling. What it throws costs
  * what it was for, is logged with its place, and never ends the process.
  */
-import { stackOf } from "../core/index.ts";
-import type { Engine, LogLevel } from "../core/index.ts";
+import { type Engine, type LogLevel, stackOf } from "../core/index.ts";
 import { now } from "./clock.ts";
 
 type Log = (level: LogLevel, label: string, text: string) => void;

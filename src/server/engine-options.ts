@@ -46,6 +46,7 @@ export function engineOptions(serverId: string, options: Options, bound: Bound):
     maxLogLines: options.maxLogLines,
     maxClosingPending: options.maxClosingPending,
     maxWaitingMessages: options.maxWaitingMessages,
+    maxImportCrossings: options.maxImportCrossings,
     maxRequestOptions: options.maxRequestOptions,
     maxWaitingRequests: options.maxWaitingRequests,
     // As in nats-server, 0 is no interval but stands for the default.

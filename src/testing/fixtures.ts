@@ -33,6 +33,7 @@ export const OWN_BOUNDS = {
   maxLogLines: 128,
   maxClosingPending: 67_108_864,
   maxWaitingMessages: 0,
+  maxImportCrossings: 1024,
   maxRequestOptions: 8192,
   maxWaitingRequests: 1_048_576,
 };

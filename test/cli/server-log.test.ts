@@ -219,6 +219,8 @@ const UNREACHABLE: readonly (readonly [string, RegExp])[] = [
   ["tcp://u:1/SECRET@127.0.0.1:1", /"dial tcp 127\.0\.0\.1:1: connect: connection refused"$/],
   ["unix://u:SECRET@/x", /^(?!.*SECRET).*"dial unix \/x: connect: /],
   ["udp://nope.invalid:514", /"dial udp nope\.invalid:514: /],
+  ["udp:///u:SECRET@h", /^(?!.*SECRET).*missing port/],
+  ["udp://h?token=SECRET", /^(?!.*SECRET).*missing port/],
   ["udp://nowhere", /^error connecting to syslog: ".*missing port in address"$/],
   ["udp://u:p@h", /^error connecting to syslog: "dial udp: address h: missing port in address"$/],
 ];

@@ -314,6 +314,7 @@ testErrors(
     "max_closing_pending",
     "max_waiting_messages",
     "max_template_size",
+    "max_import_crossings",
     "max_connection_memory",
     "max_log_lines",
     "max_request_options",

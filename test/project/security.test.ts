@@ -134,8 +134,8 @@ const BOUNDS: readonly Promised[] = [
     test: ["core/routing/large-headers.test.ts", "behind too many headers"],
   },
   {
-    what: "service imports that a request passes behind its first one",
-    number: ["src/core/routing/rewrite.ts", "CROSSINGS_MOST = 256;", "256"],
+    what: "service imports that one message passes, on all its ways",
+    number: schema("max_import_crossings", "1024", "1,024"),
     test: ["core/sharing/branching.test.ts", "imports that branch and meet again"],
   },
   {

@@ -41,6 +41,10 @@ const BOUNDS: Readonly<Record<string, Bound>> = {
     inForce: ({ engine }) => engine.options.maxRequestOptions,
   },
   max_answer: { low: { maxAnswer: 7 }, inForce: ({ engine }) => engine.options.maxAnswer },
+  max_import_crossings: {
+    low: { maxImportCrossings: 7 },
+    inForce: ({ engine }) => engine.options.maxImportCrossings,
+  },
   max_closing_pending: {
     low: { maxClosingPending: 7 },
     inForce: ({ engine }) => engine.options.maxClosingPending,

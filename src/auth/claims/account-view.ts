@@ -162,8 +162,11 @@ export function mappingFault({ mappings, subject: account }: AccountClaims): str
   for (const [source, destinations] of mappings) {
     const from = withAccountHashes(source, { account });
     if (typeof from !== "string") return `mapping "${source}": ${from.fault}`;
-    for (const { subject } of destinations) {
+    const seen = new Set<string>();
+    for (const { subject, cluster } of destinations) {
       const to = withAccountHashes(subject, { account });
+      if (typeof to === "string" && seen.size === seen.add(`${cluster} ${to}`).size)
+        return `mapping "${from}": duplicate entry for "${to}"`;
       const made =
         typeof to !== "string" ? to : to === from ? null : compileTransform(from, to, false);
       if (made !== null && "fault" in made)

@@ -4,7 +4,7 @@
  *
  * Whether an option may change is said by its row in the table of options.
  */
-import { formatDuration } from "../../core/index.ts";
+import { formatDuration, redactedUrl } from "../../core/index.ts";
 import type { Options, TlsOptions } from "../options.ts";
 import { type OptionChange, type OptionsDiff, diffLeafNodes } from "./leafnodes.ts";
 import { boundsLog, withoutBounds } from "./bounds.ts";
@@ -42,6 +42,7 @@ const SHOWN: Partial<Record<Member, (options: Options) => string>> = {
 /** Options whose line is `Reloaded: <text>`; the rest of the hot ones show `<name> = <value>`. */
 const LINES: Partial<Record<Member, (options: Options) => readonly string[]>> = {
   clientAdvertise: (o) => [`Reload: client_advertise = ${o.clientAdvertise ?? ""}`],
+  remoteSyslog: (o) => [`Reloaded: remote_syslog = ${redactedUrl(o.remoteSyslog ?? "")}`],
   serverTags: () => ["Reloaded: tags"],
   serverMetadata: () => ["Reloaded: metadata"],
   pingInterval: (o) => [`Reloaded: ping_interval = ${formatDuration(o.pingInterval)}`],

@@ -421,6 +421,12 @@ export const OPTIONS = defineSchema<Options, "httpHost">({
       "hot",
       "Bytes of rules that a scoped signing key's template may make for one user. Only Frond.",
     ),
+    max_import_crossings: row(
+      notNegative(unlessZero(integer)),
+      1024,
+      "hot",
+      "Service imports that one message may pass, on all its ways together. Only Frond.",
+    ),
     reload_bounds: row(
       flag,
       false,

@@ -7,7 +7,6 @@ export const CONSEQUENCES = {
     "connections that have not finished a PROXY header, HTTP headers, or a TLS or WebSocket handshake, by then are closed",
   http_headers: "HTTP requests with longer ones, or too many open ones that are long, are refused",
   http_requests_ahead: "connections that send more ahead to the monitor are closed",
-  import_crossings: "a request that service imports have multiplied goes through no more of them",
   json_levels: "what is nested more deeply is refused",
   "max_pending of a leaf link": "messages that its line is too slow for are dropped",
   max_answer: "an error is sent in place of a larger answer or trace",
@@ -16,6 +15,8 @@ export const CONSEQUENCES = {
   max_connection_memory: "accounts that hold much get no more connections",
   max_connections: "further ones are refused",
   max_control_line: "connections that send a longer line are closed",
+  max_import_crossings:
+    "a request that service imports have multiplied goes through no more of them",
   max_log_lines: "what a connection repeats is counted, not logged",
   max_payload: "connections that send a larger message are closed",
   max_pending: "connections for which more waits are closed",
@@ -33,6 +34,8 @@ export const CONSEQUENCES = {
   queue_name_length: "subscriptions with a longer one, or such a sid, are refused",
   server_line:
     "messages, interest and queue groups whose names do not fit into one line do not go to other servers",
+  tls_records:
+    "connections that ask for a second TLS handshake, or flood with keys or tickets, are closed",
   traced_headers: "messages with more headers are not traced",
   write_deadline: "connections that take nothing for so long are closed",
 } as const;

@@ -27,6 +27,8 @@ export interface EngineOptions {
   maxSubscriptions: number;
   /** 0 = unlimited. */
   maxSubTokens: number;
+  /** Service imports that one message may come to, on all its ways together. */
+  maxImportCrossings: number;
   pingInterval: Millis;
   pingMax: number;
   authTimeout: Millis;

@@ -27,6 +27,8 @@ export class Message extends Frame {
   trace: MessageTrace | null = null;
   /** A latency metric. It is never measured itself, or two services could measure each other without end. */
   isMetric = false;
+  /** Service imports that it and its copies came to, since its delivery began. */
+  crossings = 0;
   /** The server's own, made at the word of a hub: no import takes it to another one. */
   isOfHub = false;
   /** The message as a peer sent it, where this one has the subject that JetStream stored it under. */

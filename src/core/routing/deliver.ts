@@ -72,6 +72,7 @@ export function deliver(
   const result = match.result;
   const isWide = result.singles.length + result.queues.length + result.leaves.length > MANY;
   if (isWide || hasLongLine(m)) m.subjectText = subjectOf(m);
+  (m.wire ?? m).crossings = 0;
   let delivered = 0;
   if (m.trace === null) {
     const { singles, fans } = result;

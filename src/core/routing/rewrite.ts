@@ -13,10 +13,8 @@ import { IMPORTED_AS_ANSWER, IMPORTED_AS_REQUEST, Message } from "../model/messa
 
 /** Chains of imports are refused by configuration long before; this is the last line of defence. */
 const DEPTH_MAX = 32;
-/** Imports that branch and meet again double a message at each step: so many may follow a first one, on all ways together. */
-const CROSSINGS_MOST = 256;
-/** Each of those may cause a metric, which so has fewer. */
-const METRIC_CROSSINGS_MOST = 4;
+/** Each service import that a request passes may cause a metric, which so passes few. */
+const METRIC_CROSSINGS_MOST = 8;
 /** As for outboxes: from here on receivers keep slices. */
 const SLICE_MIN = 32 * 1024;
 const FIRST_SIZE = 4096;
@@ -42,6 +40,8 @@ class View {
   slab = new Slab(new Uint8Array(FIRST_SIZE));
   /** The service that the message came through, as a request or as an answer. */
   offer: ServiceExportSpec | null = null;
+  /** What it was made of. */
+  source = this.message;
 
   room(length: number): Slab {
     if (length > this.slab.bytes.length) {
@@ -55,7 +55,6 @@ export class Rewriter {
   readonly #pool: BufferPool;
   readonly #views: View[] = [];
   #first: Message | null = null;
-  #crossings = 0;
   /** How many rewritten messages are being delivered, one inside the other. */
   depth = 0;
 
@@ -75,16 +74,14 @@ export class Rewriter {
     offer: ServiceExportSpec | null = null,
   ): Message | null {
     if (this.depth >= DEPTH_MAX) return null;
-    if (this.depth === 0) {
-      this.#first = m;
-      this.#crossings = 0;
-    }
+    if (this.depth === 0) this.#first = m;
     let view = this.#views[this.depth];
     if (view === undefined) this.#views.push((view = new View()));
     this.depth++;
     const out = view.message;
     layOut(this.#pool, view, m, subject, reply, header);
     view.offer = offer;
+    view.source = m;
     out.imported = offer === null ? m.imported : IMPORTED_AS_REQUEST;
     out.trace = m.trace;
     out.isMetric = m.isMetric;
@@ -103,13 +100,17 @@ export class Rewriter {
     return false;
   }
 
-  /** Counts a service import that `m` is about to pass. False: it has passed too many. */
-  mayCross(m: Message): boolean {
-    for (let i = 0; i < this.depth; i++)
-      if (this.#views[i]?.offer !== null)
-        return ++this.#crossings <= (m.isMetric ? METRIC_CROSSINGS_MOST : CROSSINGS_MOST);
-    this.#crossings = 0;
-    return true;
+  /**
+   * Counts a service import that `m` comes to. False: one too many, on all ways of the message at hand together. Imports
+   * that branch and meet again double it at each step.
+   */
+  mayCross(m: Message, most: number): boolean {
+    let first = m;
+    for (let i = this.depth - 1; i >= 0; i--) {
+      const { offer, source } = this.#views[i] as View;
+      if (offer !== null) first = source;
+    }
+    return ++first.crossings <= (m.isMetric ? METRIC_CROSSINGS_MOST : most);
   }
 
   /** The message at hand as its sender wrote it, before all mappings and imports. */
@@ -133,7 +134,9 @@ export class Rewriter {
   leave(): void {
     if (this.depth === 0) throw new Error("no rewritten message is being delivered");
     this.depth--;
-    (this.#views[this.depth] as View).message.release();
+    const view = this.#views[this.depth] as View;
+    view.source = view.message;
+    view.message.release();
   }
 
   /** After an error nothing is being delivered any more. */

@@ -79,11 +79,11 @@ export class ServiceImport implements Receiver {
     const engine = this.#engine;
     // The member that the request came to has passed it on already.
     if (source !== null && source.route !== null && m.imported === IMPORTED_NOT) return 0;
-    if (engine.router.rewriter.cameThrough(this.#offer)) return 0;
-    if (!engine.router.rewriter.mayCross(m)) {
-      engine.output.bounds.tell("import_crossings", this.#importer.name);
+    if (!engine.router.rewriter.mayCross(m, engine.options.maxImportCrossings)) {
+      engine.output.bounds.tell("max_import_crossings", this.#importer.name);
       return 0;
     }
+    if (engine.router.rewriter.cameThrough(this.#offer)) return 0;
     const exporter = this.#exporter;
     let subject = this.#target ?? (this.#targets as RewriteCache).of(m);
     subject = mappingsOf(exporter)?.choose(subject) ?? subject;

@@ -2,7 +2,6 @@
  * Operator mode in a running server: accounts come through a resolver when somebody first needs them, and what
  * their claims say is applied to the engine's accounts and to live links, also when they change.
  */
-import { messageOf } from "../../core/index.ts";
 import {
   ClaimsService,
   JwtStore,
@@ -24,7 +23,7 @@ import {
   type OperatorAuthOptions,
 } from "../../auth/index.ts";
 import type { Options } from "../../config/index.ts";
-import type { Account, Engine, Millis } from "../../core/index.ts";
+import { type Account, type Engine, messageOf, type Millis } from "../../core/index.ts";
 import type { AccountFacts } from "../../monitoring/index.ts";
 import type { SharedAccount } from "./accounts.ts";
 import { heldImports, type HeldImports } from "./token-imports.ts";

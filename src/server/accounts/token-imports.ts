@@ -20,6 +20,8 @@ export interface HeldImports {
   readonly imports: readonly ImportView[];
   /** The services among them. */
   readonly services: readonly Accepted[];
+  /** Those of the token that held at some time, also if their export is gone for now. */
+  readonly passed: ReadonlySet<string>;
   /** For the log: the first that does not hold though its exporter allows it. */
   readonly fault: string | null;
   /** When the first activation among them ends; null = never. */
@@ -35,7 +37,9 @@ export function heldImports(
 ): HeldImports {
   const imports: ImportView[] = [];
   const services: Accepted[] = [];
-  const [taken, before] = [new Set<string>(), new Set(inForce(view.name)?.imports.map(keyOf))];
+  const taken = new Set<string>();
+  const before = inForce(view.name)?.passed;
+  const passed = new Set(view.imports.map(wayOf).filter((way) => before?.has(way) === true));
   let looks = 0;
   let first: string | null = null;
   const servicesOf = (key: string): readonly Accepted[] => {
@@ -52,20 +56,25 @@ export function heldImports(
     const local = hasWildcard(subject) ? patternOf(to) : to;
     let fault = taken.has(key) ? `${kind} import already exists` : entry.fault;
     // As in nats-server, the import that closes a circle is refused: not one that held before.
-    if (kind === "service" && !before.has(key))
+    if (kind === "service" && !passed.has(wayOf(entry)))
       fault ??= serviceCircle(servicesOf, account, local, new Set([view.name]));
     if (fault !== null) {
       first ??= `Error adding ${kind} import "${subject}" from account ${account} to account ${view.name}: ${fault}`;
       continue;
     }
     taken.add(key);
+    passed.add(wayOf(entry));
     imports.push(entry);
     if (kind === "service") services.push({ account, remote: subject, local });
     if (ends !== "always") until = Math.min(until ?? Infinity, ends);
   }
-  return { imports, services, until, fault: first };
+  return { imports, services, passed, until, fault: first };
 }
 
+const wayOf = ({ kind, account, subject, to }: ImportView): string =>
+  `${kind} ${account} ${subject} ${to}`;
+
+/** What may be imported only once. */
 const keyOf = ({ kind, account, subject, to }: ImportView): string =>
   `${kind} ${account} ${kind === "service" ? to : subject}`;
 

@@ -10,7 +10,7 @@ import { statSync } from "node:fs";
 import { connect, isIP, isIPv6 } from "node:net";
 import { hostname } from "node:os";
 import type { Writable } from "node:stream";
-import type { LogLevel } from "../../core/index.ts";
+import { type LogLevel, redactedUrl } from "../../core/index.ts";
 import { poolThreads } from "../../transports/node/index.ts";
 import { SinkLogger, type LogLevels, type Logger, entryText } from "../logger.ts";
 import { osErrorText } from "./os-error.ts";
@@ -95,7 +95,7 @@ async function openRemote(url: string): Promise<Route> {
   const [address = "", bracketed, plain, port] = /^(?:\[(.*)\]|([^:/]*)):(\d+)/.exec(rest) ?? [];
   const host = bracketed ?? plain;
   if (host === undefined || port === undefined) {
-    throw connectError(`dial ${scheme}: address ${rest}: missing port in address`);
+    throw connectError(`dial ${scheme}: address ${redactedUrl(rest)}: missing port in address`);
   }
   const target = { host: host === "" ? "localhost" : host, port: Number(port) };
   const channel =

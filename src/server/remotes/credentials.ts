@@ -3,10 +3,9 @@
  * or token from the URL.
  */
 import { readFileSync, statSync } from "node:fs";
-import { messageOf } from "../../core/index.ts";
 import { publicKeyOfSeed, sections, signNonce, type Crypto } from "../../auth/index.ts";
 import type { LeafRemoteOptions, ServerUrl } from "../../config/index.ts";
-import type { Credentials } from "../../core/index.ts";
+import { type Credentials, messageOf } from "../../core/index.ts";
 import { fileErrorText } from "../node/os-error.ts";
 
 /** Null stands for a malformed file: no CONNECT is sent. Throws with the text for the log. */

@@ -2,10 +2,9 @@
  * What a remote's connection goes through before the first INFO: TLS where it comes first, and the upgrade to a
  * WebSocket. The link is open already, so that its log lines name it.
  */
-import { messageOf } from "../../core/index.ts";
 import { joinHostPort } from "../../transports/address.ts";
 import type { LeafRemoteOptions, ServerUrl } from "../../config/index.ts";
-import type { Link } from "../../core/index.ts";
+import { type Link, messageOf } from "../../core/index.ts";
 import {
   dialWebSocket,
   TlsHandshakeError,

@@ -38,6 +38,7 @@ function copies(specs: readonly AccountSpec[]): { counts: number[]; bounds: stri
   const counts = [1, 2].map(() => {
     const before = takers.reduce((sum, { outMsgs }) => sum + outMsgs, 0);
     rig.send(publisher, "PUB u 0\r\n\r\n");
+    rig.takeTurns();
     return takers.reduce((sum, { outMsgs }) => sum + outMsgs, 0) - before;
   });
   return { counts, bounds: [...rig.engine.output.bounds.reached].map(({ bound }) => bound) };
@@ -49,8 +50,8 @@ test("imports that branch and meet again make a bounded number of copies", () =>
     layer(i).map((name) => passingTo(name, layer(i + 1))),
   );
   const { counts, bounds } = copies([passingTo("$G", ["a0"]), ...layers.flat()]);
-  deepEqual(counts, [257, 257]);
-  equal(bounds[0], "import_crossings");
+  deepEqual(counts, [1024, 1024]);
+  equal(bounds[0], "max_import_crossings");
 });
 
 test("so do imports of everybody from everybody", () => {
@@ -60,17 +61,17 @@ test("so do imports of everybody from everybody", () => {
     ...names.map((name) => passingTo(name, names)),
   ]);
   ok(
-    counts.every((count) => count === names.length * 257),
+    counts.every((count) => count > names.length && count <= 1024),
     counts.join(),
   );
 });
 
-test("a request that one account passes on to two hundred reaches them all", () => {
-  const names = Array.from({ length: 200 }, (_, i) => `a${i}`);
+test("a request that one account passes on to a thousand reaches them all", () => {
+  const names = Array.from({ length: 1000 }, (_, i) => `a${i}`);
   const specs = [
     passingTo("$G", ["hub"]),
     passingTo("hub", names),
     ...names.map((name) => passingTo(name, [])),
   ];
-  deepEqual(copies(specs), { counts: [201, 201], bounds: [] });
+  deepEqual(copies(specs), { counts: [1001, 1001], bounds: [] });
 });

@@ -111,3 +111,30 @@ test("a file that imports a service under two spellings is refused", () => {
   const accounts = { A: { exports: [{ service: "u.*" }] }, B: { imports } };
   assert.throws(() => optionsFromObject({ accounts }), /duplicate service import subject/);
 });
+
+test("an import that held is checked anew when it leads elsewhere", async (t) => {
+  const { a, b, define, copies } = await world(t);
+  const exports = ["u", "v"].map((subject) => ({ subject, type: "service" }));
+  const importing = ({ public: account }: Key, subject: string): Json => ({
+    exports,
+    imports: [{ subject, local_subject: "u", type: "service", account }],
+  });
+  await define(b, { exports });
+  await define(a, importing(b, "v"));
+  await define(b, importing(a, "u"));
+  assert.equal(await copies(b, a, "u"), 1);
+  await define(a, importing(b, "u"));
+  assert.equal(await copies(b, b, "u"), 1);
+});
+
+test("an import holds again when its export is back, whatever the exporter has imported since", async (t) => {
+  const { a, b, define, copies } = await world(t);
+  const service = { subject: "u", type: "service" };
+  const imports = [{ ...service, account: a.public, local_subject: "alias" }];
+  await define(a, { exports: [service] });
+  await define(b, { imports: [{ ...service, account: a.public }] });
+  assert.equal(await copies(b, a, "u"), 1);
+  for (const nats of [{ exports: [service], imports }, {}, { exports: [service], imports }])
+    await define(a, nats);
+  assert.equal(await copies(b, a, "u"), 1);
+});
