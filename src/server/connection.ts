@@ -157,9 +157,8 @@ export class ConnectionHub implements Outlet {
 
   gone(id: LinkId, error: Error | null): void {
     this.#connections.delete(id);
-    const account = this.engine.links.get(id)?.account;
-    if (account !== undefined && isOfTlsRecords(error))
-      this.engine.output.bounds.tell("tls_records", account.name);
+    const link = isOfTlsRecords(error) ? this.engine.links.get(id) : undefined;
+    if (link !== undefined) this.engine.output.bounds.tell("tls_records", link.account.name);
     this.engine.closed(id, reasonOf(error), now());
     this.afterCall();
   }
