@@ -139,6 +139,11 @@ const BOUNDS: readonly Promised[] = [
     test: ["core/sharing/branching.test.ts", "imports that branch and meet again"],
   },
   {
+    what: "service imports in a row, mappings among them",
+    number: ["src/core/routing/rewrite.ts", "DEPTH_MAX = 32;", "32"],
+    test: ["core/sharing/branching.test.ts", "a chain of imports ends"],
+  },
+  {
     what: "the name of a queue group",
     number: ["src/core/subject/long-text-map.ts", "HASHED_MOST = 16_383;", "16,383 bytes"],
     test: ["core/subject/long-text-map.test.ts", "no long name of a peer"],

@@ -7,6 +7,7 @@ export const CONSEQUENCES = {
     "connections that have not finished a PROXY header, HTTP headers, or a TLS or WebSocket handshake, by then are closed",
   http_headers: "HTTP requests with longer ones, or too many open ones that are long, are refused",
   http_requests_ahead: "connections that send more ahead to the monitor are closed",
+  import_depth: "a request goes through no more service imports in a row",
   json_levels: "what is nested more deeply is refused",
   "max_pending of a leaf link": "messages that its line is too slow for are dropped",
   max_answer: "an error is sent in place of a larger answer or trace",

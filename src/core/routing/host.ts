@@ -17,7 +17,7 @@ interface SharedRouter {
   readonly run: Repeats;
   readonly owed: OwedCopy[];
   readonly waiting: WaitingReceivers;
-  readonly queue: { add(message: ServerMessage): void };
+  readonly queue: { readonly isDelivering: boolean; add(message: ServerMessage): void };
   readonly refusals: {
     note(link: Link, what: "out" | "in" | "interest", subject: Latin1): void;
     noteBorder(link: Link, what: "out" | "in", subject: Latin1): void;

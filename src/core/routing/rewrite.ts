@@ -11,10 +11,8 @@ import { copyBytes } from "../model/outbox.ts";
 import type { ServiceExportSpec } from "../model/exports.ts";
 import { IMPORTED_AS_ANSWER, IMPORTED_AS_REQUEST, Message } from "../model/message.ts";
 
-/** Chains of imports are refused by configuration long before; this is the last line of defence. */
+/** Imports and mappings in a row: each is a level of the stack. */
 const DEPTH_MAX = 32;
-/** Each service import that a request passes may cause a metric, which so passes few. */
-const METRIC_CROSSINGS_MOST = 8;
 /** As for outboxes: from here on receivers keep slices. */
 const SLICE_MIN = 32 * 1024;
 const FIRST_SIZE = 4096;
@@ -73,7 +71,7 @@ export class Rewriter {
     header: Uint8Array | null,
     offer: ServiceExportSpec | null = null,
   ): Message | null {
-    if (this.depth >= DEPTH_MAX) return null;
+    if (this.isFull) return null;
     if (this.depth === 0) this.#first = m;
     let view = this.#views[this.depth];
     if (view === undefined) this.#views.push((view = new View()));
@@ -110,7 +108,12 @@ export class Rewriter {
       const { offer, source } = this.#views[i] as View;
       if (offer !== null) first = source;
     }
-    return ++first.crossings <= (m.isMetric ? METRIC_CROSSINGS_MOST : most);
+    return ++first.crossings <= most;
+  }
+
+  /** `enter` would refuse. */
+  get isFull(): boolean {
+    return this.depth >= DEPTH_MAX;
   }
 
   /** The message at hand as its sender wrote it, before all mappings and imports. */

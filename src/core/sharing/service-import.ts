@@ -25,6 +25,10 @@ import { TraceCrossing } from "./trace-crossing.ts";
 import { removeSubscription } from "../registry/subscriptions.ts";
 import { permittedAs } from "../subject/gateway.ts";
 
+/** A message of the server itself has this part of `max_import_crossings`, or so many. */
+const OWN_PART = 64;
+const OWN_LEAST = 16;
+
 export class ServiceImport implements Receiver {
   /** The local subjects that are imported. */
   readonly pattern: Latin1;
@@ -79,10 +83,7 @@ export class ServiceImport implements Receiver {
     const engine = this.#engine;
     // The member that the request came to has passed it on already.
     if (source !== null && source.route !== null && m.imported === IMPORTED_NOT) return 0;
-    if (!engine.router.rewriter.mayCross(m, engine.options.maxImportCrossings)) {
-      engine.output.bounds.tell("max_import_crossings", this.#importer.name);
-      return 0;
-    }
+    if (!this.#mayCross(m)) return 0;
     if (engine.router.rewriter.cameThrough(this.#offer)) return 0;
     const exporter = this.#exporter;
     let subject = this.#target ?? (this.#targets as RewriteCache).of(m);
@@ -126,6 +127,20 @@ export class ServiceImport implements Receiver {
       responsesOf(engine, exporter).remove(response);
     }
     return delivered;
+  }
+
+  #mayCross(m: Message): boolean {
+    const { options, output, router } = this.#engine;
+    const most = options.maxImportCrossings;
+    // Each crossing may cause a metric or an answer of the server's, and so those have fewer.
+    const isOwn = router.queue.isDelivering;
+    const may = router.rewriter.mayCross(
+      m,
+      isOwn ? Math.min(most, Math.max(OWN_LEAST, most / OWN_PART)) : most,
+    );
+    if (may && !router.rewriter.isFull) return true;
+    output.bounds.tell(may ? "import_depth" : "max_import_crossings", this.#importer.name);
+    return false;
   }
 
   #cross(trace: MessageTrace, m: Message, subject: RewrittenSubject): TraceCrossing {

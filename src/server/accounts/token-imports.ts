@@ -18,7 +18,7 @@ const LOOKS_MOST = 20_000;
 
 export interface HeldImports {
   readonly imports: readonly ImportView[];
-  /** The services among them. */
+  /** The services among them, and among `passed`. */
   readonly services: readonly Accepted[];
   /** Those of the token that held at some time, also if their export is gone for now. */
   readonly passed: ReadonlySet<string>;
@@ -51,9 +51,14 @@ export function heldImports(
     const { account, kind, subject, to } = entry;
     const from = exporter(account);
     const ends = from && heldUntil(view, entry, from, crypto);
-    if (ends === null) continue;
-    const key = keyOf(entry);
     const local = hasWildcard(subject) ? patternOf(to) : to;
+    const service = kind === "service" ? [{ account, remote: subject, local }] : [];
+    if (ends === null) {
+      // It may come back unchecked, so nobody may close a circle with it meanwhile.
+      if (passed.has(wayOf(entry))) services.push(...service);
+      continue;
+    }
+    const key = keyOf(entry);
     let fault = taken.has(key) ? `${kind} import already exists` : entry.fault;
     // As in nats-server, the import that closes a circle is refused: not one that held before.
     if (kind === "service" && !passed.has(wayOf(entry)))
@@ -65,7 +70,7 @@ export function heldImports(
     taken.add(key);
     passed.add(wayOf(entry));
     imports.push(entry);
-    if (kind === "service") services.push({ account, remote: subject, local });
+    services.push(...service);
     if (ends !== "always") until = Math.min(until ?? Infinity, ends);
   }
   return { imports, services, passed, until, fault: first };

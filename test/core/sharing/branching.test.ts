@@ -1,7 +1,12 @@
 /** What no check of a configuration found must not multiply a message without a bound. */
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { type AccountSpec, defineAccounts, emptySpec } from "../../../src/core/index.ts";
+import {
+  type AccountSpec,
+  defineAccounts,
+  emptySpec,
+  utf8ToLatin1,
+} from "../../../src/core/index.ts";
 import { PLACE, Rig } from "../rig.ts";
 
 const OFFER = {
@@ -74,4 +79,29 @@ test("a request that one account passes on to a thousand reaches them all", () =
     ...names.map((name) => passingTo(name, [])),
   ];
   deepEqual(copies(specs), { counts: [1001, 1001], bounds: [] });
+});
+
+test("a chain of imports ends after 32, and that is counted", () => {
+  const chain = Array.from({ length: 40 }, (_, i) =>
+    passingTo(`a${i}`, i < 39 ? [`a${i + 1}`] : []),
+  );
+  deepEqual(copies(chain), { counts: [32, 32], bounds: ["import_depth"] });
+});
+
+test("a message of the server itself has fewer crossings, since each of a request's may cause one", () => {
+  const names = Array.from({ length: 100 }, (_, i) => `a${i}`);
+  const rig = new Rig();
+  defineAccounts(rig.engine, [passingTo("$G", names), ...names.map((name) => passingTo(name, []))]);
+  const empty = {
+    reply: "",
+    header: null,
+    payload: new Uint8Array(0),
+    source: null,
+    queues: null,
+  } as const;
+  rig.engine.publish({ ...empty, account: rig.engine.global, subject: utf8ToLatin1("u") }, rig.now);
+  deepEqual(
+    [...rig.engine.output.bounds.reached].map(({ times }) => times),
+    [100 - 16],
+  );
 });

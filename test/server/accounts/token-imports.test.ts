@@ -138,3 +138,15 @@ test("an import holds again when its export is back, whatever the exporter has i
     await define(a, nats);
   assert.equal(await copies(b, a, "u"), 1);
 });
+
+test("no circle closes with an import whose export is gone for a while", async (t) => {
+  const { a, b, define, copies } = await world(t);
+  const exports = [{ subject: "u", type: "service" }];
+  const from = ({ public: account }: Key): Json[] => [{ ...exports[0], account }];
+  await define(a, { exports });
+  await define(b, { exports, imports: from(a) });
+  assert.equal(await copies(b, a, "u"), 1);
+  for (const nats of [{}, { imports: from(b) }, { exports, imports: from(b) }])
+    await define(a, nats);
+  assert.deepEqual([await copies(b, a, "u"), await copies(a, a, "u")], [1, 1]);
+});
