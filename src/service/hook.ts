@@ -32,13 +32,29 @@ export async function askHook(
     log("error", `The hook ${url.origin} does not answer: ${reasonOf(error)}`);
     return "the change could not be approved now: nothing was changed, try again later";
   }
+  const isText = answer.headers.get("content-type")?.startsWith("text/plain") === true;
+  const text = await beginningOf(answer, !answer.ok && isText ? REASON_MOST : 0);
   if (answer.ok) return null;
-  const text = answer.headers.get("content-type")?.startsWith("text/plain")
-    ? (await answer.text().catch(() => "")).trim().slice(0, REASON_MOST)
-    : "";
   return text === ""
     ? "the change of plan was not approved"
     : `the change of plan was refused: ${text}`;
+}
+
+/** The rest is not read: unpacked, it may have any size. */
+async function beginningOf({ body }: Response, most: number): Promise<string> {
+  const reader = body?.pipeThrough(new TextDecoderStream()).getReader();
+  let text = "";
+  try {
+    while (text.length < most) {
+      const { value } = (await reader?.read()) ?? {};
+      if (value === undefined) break;
+      text += value;
+    }
+    await reader?.cancel();
+  } catch {
+    // The status has said what matters.
+  }
+  return text.trim().slice(0, most);
 }
 
 /** What `fetch` says is only that it failed; the cause says why. */

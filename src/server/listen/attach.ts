@@ -18,7 +18,7 @@ import { Connection } from "../connection.ts";
 import type { FrondServer } from "../server.ts";
 import { openWebSocket } from "./websocket-listener.ts";
 import { type HttpHeaders, type Identity, type ProgramUsers } from "../program/authenticate.ts";
-import { nextTick } from "../../transports/timers.ts";
+import { clearTimeout, nextTick, setTimeout, unref } from "../../transports/timers.ts";
 
 /** A server of `node:http` or `node:https`, or what has its upgrade events. */
 export interface UpgradeSource {
@@ -57,6 +57,8 @@ type Emit = (event: string | symbol, ...details: unknown[]) => boolean;
 /** Listeners of ours; what they serve never comes to them. */
 const OURS = Symbol("frond");
 
+/** For a peer that takes no answer. */
+const REFUSAL_MS = 2000;
 const NO_COOKIES = { jwtCookie: null, userCookie: null, passCookie: null, tokenCookie: null };
 const SETTINGS: WebSocketSettings = {
   sameOrigin: false,
@@ -137,6 +139,7 @@ async function upgrade(
   if (Number(length) > 0 || coding !== undefined) return refuse(socket, "400 Bad Request");
   const onError = (): void => void socket.destroy();
   socket.on("error", onError);
+  if ("encrypted" in socket) guardTls(socket as TLSSocket);
   socket.setTimeout(0);
   socket.setNoDelay(true);
   let user: AcceptedUser | null = null;
@@ -158,7 +161,6 @@ async function upgrade(
   const { websocket, maxPayload } = server.options;
   try {
     const settings = websocket ?? SETTINGS;
-    if ("encrypted" in request.socket) guardTls(request.socket as TLSSocket);
     const accepted = acceptUpgrade(wire, { message: request, head }, settings, maxPayload);
     const rules = { cookies: websocket ?? NO_COOKIES, acceptsLeaves: true, tlsOptional: true };
     const link = openWebSocket(server, connection, accepted, rules);
@@ -190,7 +192,11 @@ async function decide(
   }
 }
 
+/** Nobody reads from the socket, so its peer's leaving would never close it. */
 function refuse(socket: Socket, status: string): undefined {
   socket.on("error", () => {});
-  socket.end(`HTTP/1.1 ${status}\r\nConnection: close\r\nContent-Length: 0\r\n\r\n`);
+  const close = (): void => void socket.destroy();
+  const timer = unref(setTimeout(close, REFUSAL_MS));
+  socket.once("close", () => clearTimeout(timer));
+  socket.end(`HTTP/1.1 ${status}\r\nConnection: close\r\nContent-Length: 0\r\n\r\n`, close);
 }

@@ -1,10 +1,15 @@
 /** `GET` of account tokens from an HTTP server, for the URL resolver. Reasons are in nats-server's words. */
 import { get as httpGet, type IncomingMessage } from "node:http";
 import { Agent, get as httpsGet } from "node:https";
-import type { ConnectionOptions } from "node:tls";
+import type { ConnectionOptions, TLSSocket } from "node:tls";
 import type { HttpGet } from "../../auth/index.ts";
 import { redactedUrl } from "../../core/index.ts";
-import { clientSocket, type ClientTls, lookUpForSocket } from "../../transports/node/index.ts";
+import {
+  clientSocket,
+  type ClientTls,
+  guardTls,
+  lookUpForSocket,
+} from "../../transports/node/index.ts";
 import { osErrorText } from "./os-error.ts";
 import { clearTimeout, setImmediate, setTimeout } from "../../transports/timers.ts";
 
@@ -42,6 +47,12 @@ export function accountGet(tls: ClientTls | null): HttpGet {
     const request = secure
       ? httpsGet(parsed, { ...options, agent }, receive)
       : httpGet(parsed, options, receive);
+    // Those of our own agent are guarded from the start.
+    if (agent === undefined)
+      request.once("socket", (socket) => {
+        if (secure && !request.reusedSocket)
+          socket.once("secureConnect", () => guardTls(socket as TLSSocket));
+      });
     request.on("error", (error) => failed(dialText(error)));
   };
 }
@@ -60,7 +71,8 @@ function collect(
 ): void {
   const { statusCode = 0, statusMessage = "" } = response;
   if (statusCode !== 200) {
-    response.resume();
+    // Its body may never end.
+    response.destroy();
     finish({ reason: `${statusCode} ${statusMessage}` });
     return;
   }
