@@ -38,9 +38,9 @@ function aheadOfNow(): Millis {
 }
 
 /** Each server of a process notices the same sleep. */
-function noteSleep(after: Millis, length: Millis): void {
+function noteSleep(after: Millis, until: Millis, length: Millis): void {
   if (length < SLEEP_LEAST || (sleeps.at(-1)?.until ?? -Infinity) > after) return;
-  if (sleeps.push({ after, until: now(), length }) > SLEEPS_MOST) sleeps.shift();
+  if (sleeps.push({ after, until, length }) > SLEEPS_MOST) sleeps.shift();
 }
 
 /** Calls `changed` after the machine's clock was set, or the machine slept; returns what ends that. */
@@ -57,7 +57,7 @@ export function watchClock(changed: () => void, uptime: () => Millis): () => voi
       known = found;
       const length = uptime() - looked - asleep;
       asleep += length;
-      noteSleep(before, length);
+      noteSleep(before, looked, length);
       changed();
     }, WATCH_EVERY),
   );

@@ -37,3 +37,20 @@ test("what happened before the machine slept keeps its date", async (t) => {
   watchClock(() => {}, uptime)();
   assert.ok(Math.abs(date(start) - Date.now()) < NIGHT / 10, "a server that starts after a sleep");
 });
+
+test("so it does after two sleeps, one right behind the other", async (t) => {
+  const real = Date.now;
+  const awake = setInterval(() => {}, 1000);
+  t.after(() => clearInterval(awake));
+  t.after(() => (Date.now = real));
+  const before = now();
+  const then = date(before);
+  let slept = 0;
+  Date.now = () => real() + slept;
+  await new Promise<void>((done) => {
+    const woke = (): void => (slept < 2 * NIGHT ? void (slept += NIGHT) : done());
+    t.after(watchClock(woke, () => now() + slept));
+    slept += NIGHT;
+  });
+  assert.ok(Math.abs(date(before) - then) < NIGHT / 10);
+});
