@@ -43,6 +43,8 @@ export interface HttpOptions {
   readonly port: number;
   readonly certificate: Certificate | null;
   readonly log: ServiceLog;
+  /** Milliseconds; for tests. */
+  readonly answerWithin?: number;
   trustedProxies(): readonly string[];
   answer(request: HttpRequest): Promise<HttpAnswer>;
 }
@@ -55,6 +57,9 @@ const SMALL_BODY = 16 * 1024;
 const REST_MOST = 16 * BODY_MOST;
 const REQUEST_WITHIN = 15_000;
 const HEADERS_WITHIN = 5000;
+/** From a request's headers until its peer has taken the answer. */
+const ANSWER_WITHIN = 60_000;
+const CONNECTIONS_MOST = 8192;
 
 export class HttpServer {
   readonly port: number;
@@ -74,6 +79,11 @@ export class HttpServer {
     };
     const bodies = { memory: 0 };
     const handle = (request: IncomingMessage, response: ServerResponse): void => {
+      const late = setTimeout(
+        () => request.socket.destroy(),
+        options.answerWithin ?? ANSWER_WITHIN,
+      ).unref();
+      response.once("close", () => clearTimeout(late));
       void serve(options, bodies, request, response);
     };
     const { certificate, host } = options;
@@ -86,6 +96,7 @@ export class HttpServer {
           );
     boundRequests(server, certificate === null ? "connection" : "secureConnection");
     server.on("secureConnection", guardTls);
+    server.maxConnections = CONNECTIONS_MOST;
     const port = await new Promise<number>((resolve, reject) => {
       server.once("error", reject);
       server.listen(Math.max(options.port, 0), host, () => {

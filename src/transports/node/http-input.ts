@@ -4,11 +4,14 @@
  */
 import type { IncomingMessage, Server } from "node:http";
 import type { Socket } from "node:net";
+import { clearTimeout, setTimeout, type Timer, unref } from "../timers.ts";
 import type { NumberedRequest } from "./numbered-request.ts";
 
 /** Requests that may wait behind another one: of a connection, and of all of a server. */
 const AHEAD_MOST = 64;
 const ALL_AHEAD_MOST = 4096;
+/** Between two requests. Node's own limit begins anew with each empty line. */
+const IDLE_MOST = 20_000;
 const HEAD_END = /[^\r\n]\r\n\r\n/g;
 
 /** The headers of one request; cookies with tokens in them are long. */
@@ -105,23 +108,28 @@ export function parseOneRequest(socket: Socket, scale: Scale): () => void {
 }
 
 /**
- * Closes connections that send too many requests ahead of their answers, or whose open requests find no room. `event`: that
- * with which the server takes them.
+ * Closes connections that send too many requests ahead of their answers, whose open requests find no room, or that stay
+ * without a request. `event`: that with which the server takes them.
  */
 export function boundRequests(
   server: Server<typeof NumberedRequest>,
   event: "connection" | "secureConnection",
   closed?: (bound: "http_requests_ahead" | "http_headers") => void,
+  idleMost = IDLE_MOST,
 ): void {
   const open = new Map<Socket, number>();
   const requests = new OpenRequests();
   const scales = new WeakMap<Socket, Scale>();
+  const idle = new WeakMap<Socket, Timer>();
   let allAhead = 0;
   const count = (socket: Socket, more: number): void => {
     const before = open.get(socket);
     if (before === undefined) return;
     open.set(socket, before + more);
     allAhead += Math.max(1, before + more) - Math.max(1, before);
+    clearTimeout(idle.get(socket));
+    if (before + more === 0 && !socket.destroyed)
+      idle.set(socket, unref(setTimeout(() => socket.destroy(), idleMost)));
   };
   server.prependListener("request", (request, response) => {
     const { socket } = request;
@@ -133,6 +141,7 @@ export function boundRequests(
   });
   server.on(event, (socket: Socket) => {
     open.set(socket, 0);
+    count(socket, 0);
     socket.once("close", () => {
       count(socket, -(open.get(socket) ?? 0));
       open.delete(socket);
