@@ -32,6 +32,7 @@ export const CONSEQUENCES = {
   max_waiting_logins: "logins with a password are refused",
   max_waiting_messages: "messages to thousands of receivers are delivered at once, and others wait",
   max_waiting_requests: "requests to this server are refused",
+  monitor_write_deadline: "connections that take nothing of an answer for ten seconds are closed",
   queue_name_length: "subscriptions with a longer one, or such a sid, are refused",
   server_line:
     "messages, interest and queue groups whose names do not fit into one line do not go to other servers",

@@ -31,12 +31,15 @@ import { clearTimeout, performanceNow, setImmediate, setTimeout } from "../../tr
 import { boundRequests, MAX_HEADER_BYTES } from "../../transports/node/http-input.ts";
 import { NumberedRequest } from "../../transports/node/numbered-request.ts";
 import type { Bound } from "../../core/contract/bounds.ts";
+import { watchSendQueue } from "../../transports/node/send-queues.ts";
+import { memberOf } from "../../transports/node/tcp-handle.ts";
 import { isOfTlsRecords } from "../connection.ts";
 
 /** For the TLS handshake, and for the headers of each request. */
 const HANDSHAKE_TIMEOUT = 5000;
 /** A peer that takes nothing of its answer for so long is gone. */
 const STALLED_MS = 10_000;
+const KEPT_MS = 20_000;
 /** What a request holds while it waits, besides its URL. */
 const REQUEST_BYTES = 1024;
 
@@ -74,7 +77,11 @@ export async function startMonitor(options: MonitorOptions): Promise<Monitor> {
     },
     inTurn((request, response, came, others) => handle(options, request, response, came, others)),
   );
-  server.setTimeout(STALLED_MS);
+  server.keepAliveTimeout = KEPT_MS;
+  server.setTimeout(STALLED_MS, (socket: Socket) => {
+    if (socket.writableLength > 0) tell(options, "monitor_write_deadline");
+    socket.destroy();
+  });
   boundRequests(server, "connection", (bound) => tell(options, bound));
   server.on("clientError", (error: NodeJS.ErrnoException, socket) => {
     if (error.code === "HPE_HEADER_OVERFLOW") tell(options, "http_headers");
@@ -112,6 +119,20 @@ export async function startMonitor(options: MonitorOptions): Promise<Monitor> {
         for (const socket of sockets) socket.destroy();
       }),
   };
+}
+
+/** Node hears nothing of a peer that reads a long answer slowly. */
+function watchReader(socket: Socket): void {
+  watchSendQueue({
+    get queued() {
+      return socket.writableLength;
+    },
+    taken: 0,
+    get descriptor() {
+      return socket.destroyed ? -1 : Number(memberOf(Reflect.get(socket, "_handle"), "fd") ?? -1);
+    },
+    acknowledged: () => socket.setTimeout(STALLED_MS),
+  });
 }
 
 /** The monitor has no account of its own. */
@@ -267,6 +288,7 @@ function handle(
   const send = ({ status, headers, body }: Page): void => {
     response.writeHead(status, { ...headers, "Content-Length": body.length });
     response.end(request.method === "HEAD" ? undefined : body);
+    if (request.socket.writableLength > 0) watchReader(request.socket);
   };
   if (latest.has(url, came)) {
     send(latest.answer as Page);
