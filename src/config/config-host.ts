@@ -14,8 +14,8 @@ export interface ConfigHost {
   /** Lower-case hex SHA-256 of the UTF-8 text. */
   sha256(text: string): string;
 
-  /** Everything that is wrong with the files of a TLS block. */
-  checkTls?(tls: TlsOptions): readonly string[];
+  /** Everything that is wrong with the files of a TLS block. Of one that is not `isSound`, only those that cannot be read. */
+  checkTls?(tls: TlsOptions, isSound: boolean): readonly string[];
   /** What is wrong with an operator JWT, or null. */
   checkOperatorJwt?(jwt: string): string | null;
   /** Whether an account JWT decodes. */

@@ -33,7 +33,7 @@ export function hostBelow(root: string, host: ConfigHost): ConfigHost {
   return {
     ...host,
     readFile: (path) => host.readFile(resolve(root, path)),
-    checkTls: (tls) => host.checkTls?.(withPathsBelow(root, tls)) ?? [],
+    checkTls: (tls, isSound) => host.checkTls?.(withPathsBelow(root, tls), isSound) ?? [],
     makeDirectory: (path) => host.makeDirectory?.(resolve(root, path)) ?? null,
   };
 }

@@ -11,5 +11,5 @@ export function joinHostPort(host: string, port: number): string {
 
 /** Whether a listener at this host answers on all addresses of the machine. */
 export function isWildcard(host: string): boolean {
-  return ["", "0.0.0.0", "::", "::ffff:0.0.0.0"].includes(host);
+  return /^(?:|0\.0\.0\.0|[0:]*:[0:]*(?::0\.0\.0\.0|:ffff:(?:0+:0+|0\.0\.0\.0))?)$/i.test(host);
 }

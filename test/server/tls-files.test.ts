@@ -43,3 +43,9 @@ for (const [tls, faults] of BLOCKS) {
     });
   }
 }
+
+test("another error of the block hides no missing file", () => {
+  const read = (): unknown =>
+    optionsFromObject({ tls: { certFile: "/no/c", caFile: "/no/ca" } }, nodeHost());
+  assert.throws(read, /missing 'key_file'[^]*open \/no\/c:[^]*open \/no\/ca:/);
+});

@@ -425,8 +425,9 @@ export const tlsBlockOf = (schema: Schema<TlsOptions>): Kind<TlsOptions> => ({
   read(node, reading) {
     const before = reading.errors.length;
     const tls = readBlock(schema, node, reading);
-    if (tls === undefined || reading.errors.length > before) return undefined;
-    for (const fault of reading.host?.checkTls?.(tls) ?? []) reading.error(node, fault);
+    if (tls === undefined) return undefined;
+    for (const fault of reading.host?.checkTls?.(tls, reading.errors.length === before) ?? [])
+      reading.error(node, fault);
     return reading.errors.length > before ? undefined : tls;
   },
 });

@@ -57,9 +57,9 @@ export function decodeOperator(jwt: string): Decoded<OperatorClaims> {
 }
 
 /** Loads the files as a listener, or a remote without a certificate of its own, would. */
-function tlsFaults(tls: TlsOptions): readonly string[] {
+function tlsFaults(tls: TlsOptions, isSound: boolean): readonly string[] {
   const unreadable = unreadableFiles(tls);
-  if (unreadable.length > 0) return unreadable;
+  if (unreadable.length > 0 || !isSound) return unreadable;
   try {
     if (tls.certFile === null && tls.certs.length === 0) buildClientTls(tls);
     else buildServerTls(tls);

@@ -1,0 +1,19 @@
+import { deepEqual } from "node:assert/strict";
+import { test } from "node:test";
+import { isWildcard } from "../../src/transports/address.ts";
+
+test("a wildcard is one in every spelling", () => {
+  const all = [
+    "",
+    "0.0.0.0",
+    "::",
+    "::0",
+    "0::0",
+    "0:0:0:0:0:0:0:0",
+    "::0.0.0.0",
+    "::ffff:0.0.0.0",
+    "::FFFF:0:0",
+  ];
+  const others = ["0", "::1", "10.0.0.0", "::ffff:0.0.0.1", "::ffff:0", "100::", "localhost"];
+  deepEqual([...all, ...others].filter(isWildcard), all);
+});
