@@ -31,8 +31,7 @@ import { clearTimeout, performanceNow, setImmediate, setTimeout } from "../../tr
 import { boundRequests, MAX_HEADER_BYTES } from "../../transports/node/http-input.ts";
 import { NumberedRequest } from "../../transports/node/numbered-request.ts";
 import type { Bound } from "../../core/contract/bounds.ts";
-import { watchSendQueue } from "../../transports/node/send-queues.ts";
-import { memberOf } from "../../transports/node/tcp-handle.ts";
+import { AnswerDeadline } from "../../transports/node/answer-deadline.ts";
 import { isOfTlsRecords } from "../connection.ts";
 
 /** For the TLS handshake, and for the headers of each request. */
@@ -75,12 +74,15 @@ export async function startMonitor(options: MonitorOptions): Promise<Monitor> {
       headersTimeout: HANDSHAKE_TIMEOUT,
       connectionsCheckingInterval: 1000,
     },
-    inTurn((request, response, came, others) => handle(options, request, response, came, others)),
+    inTurn((request, response, came, others) => {
+      response.once("prefinish", () => watchReader(options, request.socket));
+      handle(options, request, response, came, others);
+    }),
   );
   server.keepAliveTimeout = KEPT_MS;
   server.setTimeout(STALLED_MS, (socket: Socket) => {
-    if (socket.writableLength > 0) tell(options, "monitor_write_deadline");
-    socket.destroy();
+    // An answer that waits has a deadline of its own.
+    if (socket.writableLength === 0) socket.destroy();
   });
   boundRequests(server, "connection", (bound) => tell(options, bound));
   server.on("clientError", (error: NodeJS.ErrnoException, socket) => {
@@ -121,18 +123,16 @@ export async function startMonitor(options: MonitorOptions): Promise<Monitor> {
   };
 }
 
-/** Node hears nothing of a peer that reads a long answer slowly. */
-function watchReader(socket: Socket): void {
-  watchSendQueue({
-    get queued() {
-      return socket.writableLength;
-    },
-    taken: 0,
-    get descriptor() {
-      return socket.destroyed ? -1 : Number(memberOf(Reflect.get(socket, "_handle"), "fd") ?? -1);
-    },
-    acknowledged: () => socket.setTimeout(STALLED_MS),
-  });
+const deadlines = new WeakMap<Socket, AnswerDeadline>();
+
+function watchReader(options: MonitorOptions, socket: Socket): void {
+  const missed = (): void => {
+    tell(options, "monitor_write_deadline");
+    socket.destroy();
+  };
+  const deadline = deadlines.get(socket) ?? new AnswerDeadline(socket, STALLED_MS, missed);
+  deadlines.set(socket, deadline);
+  deadline.watch();
 }
 
 /** The monitor has no account of its own. */
@@ -288,7 +288,6 @@ function handle(
   const send = ({ status, headers, body }: Page): void => {
     response.writeHead(status, { ...headers, "Content-Length": body.length });
     response.end(request.method === "HEAD" ? undefined : body);
-    if (request.socket.writableLength > 0) watchReader(request.socket);
   };
   if (latest.has(url, came)) {
     send(latest.answer as Page);
