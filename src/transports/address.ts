@@ -11,5 +11,7 @@ export function joinHostPort(host: string, port: number): string {
 
 /** Whether a listener at this host answers on all addresses of the machine. */
 export function isWildcard(host: string): boolean {
-  return /^(?:|0\.0\.0\.0|[0:]*:[0:]*(?::0\.0\.0\.0|:ffff:(?:0+:0+|0\.0\.0\.0))?)$/i.test(host);
+  if (!/^[\da-f.]*:[\da-f:.]*$/i.test(host)) return host === "" || host === "0.0.0.0";
+  const url = `http://[${host}]`;
+  return URL.canParse(url) && ["[::]", "[::ffff:0:0]"].includes(new URL(url).hostname);
 }

@@ -49,3 +49,11 @@ test("another error of the block hides no missing file", () => {
     optionsFromObject({ tls: { certFile: "/no/c", caFile: "/no/ca" } }, nodeHost());
   assert.throws(read, /missing 'key_file'[^]*open \/no\/c:[^]*open \/no\/ca:/);
 });
+
+test("half a pair keeps its number, and so do the others", () => {
+  const text = '{"tls":{"certs":[{"cert_file":"/no/1"},{"cert_file":"/no/2","key_file":"/no/3"}]}}';
+  assert.throws(
+    () => optionsFromObject(JSON.parse(text), nodeHost()),
+    /1\/2: open \/no\/1[^]*2\/2: open \/no\/2/,
+  );
+});

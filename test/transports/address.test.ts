@@ -13,7 +13,19 @@ test("a wildcard is one in every spelling", () => {
     "::0.0.0.0",
     "::ffff:0.0.0.0",
     "::FFFF:0:0",
+    "0:0:0:0:0:ffff::",
   ];
-  const others = ["0", "::1", "10.0.0.0", "::ffff:0.0.0.1", "::ffff:0", "100::", "localhost"];
+  const others = [
+    "0",
+    "::1",
+    "10.0.0.0",
+    "::ffff:0.0.0.1",
+    "::ffff:0",
+    "100::",
+    "localhost",
+    "0:0",
+    ":",
+    ":::",
+  ];
   deepEqual([...all, ...others].filter(isWildcard), all);
 });

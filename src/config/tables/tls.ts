@@ -218,8 +218,9 @@ const certificates: Kind<readonly CertificateFiles[]> = {
         else if (key === "key_file" || key === "keyFile") files.keyFile = file.value.text;
         else reading.error(file, `error parsing tls certs config, unknown field ${quote(key)}`);
       }
-      if (files.certFile !== "" && files.keyFile !== "") pairs.push(files);
-      else if (reading.errors.length === before) {
+      // Also half a pair, which is an error: the others keep their numbers.
+      pairs.push(files);
+      if ((files.certFile === "" || files.keyFile === "") && reading.errors.length === before) {
         reading.error(
           last,
           "error parsing certificates config: both 'cert_file' and 'cert_key' options are required",

@@ -158,7 +158,7 @@ export function unreadableFiles(settings: TlsSettings): readonly string[] {
   const pairs = [...settings.certs, { certFile: settings.certFile, keyFile: settings.keyFile }];
   const faults = pairs.flatMap(({ certFile, keyFile }, i) =>
     [certFile, keyFile].flatMap((file) => {
-      const fault = file === null ? null : readFault(file);
+      const fault = file === null || file === "" ? null : readFault(file);
       return fault === null ? [] : [pairError(fault, numberOf(settings, i)).message];
     }),
   );
@@ -201,7 +201,7 @@ function parseCertificate(pem: Buffer): X509Certificate {
 }
 
 function numberOf({ certs }: TlsSettings, at: number): string {
-  return certs.length > 0 ? `${at + 1}/${certs.length}` : "";
+  return at < certs.length ? `${at + 1}/${certs.length}` : "";
 }
 
 function pairError(text: string, number = ""): Error {
