@@ -206,6 +206,7 @@ const certificates: Kind<readonly CertificateFiles[]> = {
     for (const item of node.value.items) {
       if (item.value.kind !== "map") {
         unsupported(item);
+        pairs.push({ certFile: "", keyFile: "" });
         continue;
       }
       const files = { certFile: "", keyFile: "" };

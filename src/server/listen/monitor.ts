@@ -83,8 +83,11 @@ export async function startMonitor(options: MonitorOptions): Promise<Monitor> {
   server.setTimeout(STALLED_MS, (socket: Socket) => {
     // An answer that waits has a deadline of its own.
     if (socket.writableLength === 0) socket.destroy();
+    else watchReader(options, socket);
   });
   boundRequests(server, "connection", (bound) => tell(options, bound));
+  // Node answers some requests by itself, and input puts off the time limit above.
+  server.on("connection", (socket) => socket.on("data", () => watchReader(options, socket)));
   server.on("clientError", (error: NodeJS.ErrnoException, socket) => {
     if (error.code === "HPE_HEADER_OVERFLOW") tell(options, "http_headers");
     if (error.code === "ERR_HTTP_REQUEST_TIMEOUT") tell(options, "handshake_timeout");
