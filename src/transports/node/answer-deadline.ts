@@ -23,9 +23,11 @@ export class AnswerDeadline implements SendQueue {
     return this.#socket.writableLength;
   }
 
-  /** Grows with each write that ends, and within one that is plain. */
+  /** By the TCP handle, which under TLS is the parent: only there does it grow within one write. */
   get taken(): number {
-    return this.#socket.bytesWritten - this.queued - Number(this.#ofHandle("writeQueueSize") ?? 0);
+    const handle = this.#ofHandle("_parent") ?? Reflect.get(this.#socket, "_handle");
+    const count = (name: string): number => Number(memberOf(handle, name) ?? 0);
+    return count("bytesWritten") - count("writeQueueSize");
   }
 
   get descriptor(): number {
