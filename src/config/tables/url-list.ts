@@ -13,7 +13,9 @@ export function serverUrls(
 ): Kind<readonly ServerUrl[]> {
   const readUrl = (node: ConfigNode, input: string, reading: Reading): ServerUrl | undefined => {
     const url = parseServerUrl(input, defaultPort);
-    return url ?? reading.error(node, `error parsing ${what} url [${quote(shown(input))}]`);
+    return (
+      url ?? reading.error(node, `error parsing ${what} url [${quote(redactedUrl(input.trim()))}]`)
+    );
   };
   return {
     label: "URL or list of URLs",
@@ -45,12 +47,4 @@ export function serverUrls(
       return result;
     },
   };
-}
-
-/** A port that is no number may be a password whose `@` is missing, or escaped. */
-function shown(input: string): string {
-  return redactedUrl(input.trim()).replace(
-    /^(\w[\w+.-]*:\/\/[^:/@[]*:)(?!\d*(?:[/?#]|$))[^@]*$/,
-    "$1xxxxx",
-  );
 }

@@ -55,7 +55,7 @@ const TOKEN = new RegExp(
  * wherever they stand in it.
  */
 export function loggable(text: string): string {
-  const mayHaveUrl = text.includes("://") && /[@?]/.test(text);
+  const mayHaveUrl = text.includes("://") && /[@?]|%40/.test(text);
   const shown = mayHaveUrl
     ? text.replace(WORD, (word) => (word.includes("://") ? redactedUrl(word) : word))
     : text;
@@ -81,14 +81,14 @@ export function redactedUrl(text: string): string {
   return text
     .split(NEXT_URL)
     .map((url, at) => redactOne(at === 0 ? url.trimEnd() : url.trim()))
-    .map((url, at, all) => (at < all.length - 1 ? url.replace(NO_PORT, `$1${HIDDEN}`) : url))
+    .map((url) => url.replace(NO_PORT, `$1${HIDDEN}`))
     .join(",");
 }
 
 /** A comma before any other scheme may be a part of a password. */
 const NEXT_URL = /,(?=\s*(?:nats(?:-[a-z]+)?|tls|wss?|https?):\/\/)/i;
-/** What is no port may be the beginning of a password with a comma in it. */
-const NO_PORT = /^([^:]*:\/\/[^:/@[]*:)(?!-?\d+(?:$|[/?]))[^@]+$/;
+/** What is no port may be a password: its `@` is escaped or missing, or it has a comma in it. */
+const NO_PORT = /^([^:]*:\/\/[^:/@[]*:)(?!-?\d*(?:[/?#]|\W*$))[^@]+$/;
 const QUERY = /\?[^\s"'()[\]<>,]+/;
 
 function redactOne(url: string): string {

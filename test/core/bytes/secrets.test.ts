@@ -110,3 +110,11 @@ test("a password that looks like the end of a URL in a list is hidden too", () =
     "nats://h:1,nats://[::1]:2,ws://h:3/x,tls://h",
   );
 });
+
+test("so is one whose @ is escaped or missing", () => {
+  for (const url of ["nats://u:sekret%40h:7422", "http://u:sekret", "ws://u:1sekret%40h/"])
+    assert.doesNotMatch(redactedUrl(url), /sekret/);
+  assert.doesNotMatch(loggable('could not fetch <"http://u:sekret%40h:9090/">'), /sekret/);
+  const plain = 'a@b: dial "nats://h:4222", (ws://h:80/x)';
+  assert.equal(loggable(plain), plain);
+});
