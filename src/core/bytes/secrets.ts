@@ -81,15 +81,25 @@ export function redactedUrl(text: string): string {
   return text
     .split(NEXT_URL)
     .map((url, at) => redactOne(at === 0 ? url.trimEnd() : url.trim()))
-    .map((url) => url.replace(NO_PORT, `$1${HIDDEN}`))
+    .map(redactNoPort)
     .join(",");
 }
 
 /** A comma before any other scheme may be a part of a password. */
 const NEXT_URL = /,(?=\s*(?:nats(?:-[a-z]+)?|tls|wss?|https?):\/\/)/i;
-/** What is no port may be a password: its `@` is escaped or missing, or it has a comma in it. */
-const NO_PORT = /^([^:]*:\/\/[^:/@[]*:)(?!-?\d*(?:[/?#]|\W*$))[^@]+$/;
 const QUERY = /\?[^\s"'()[\]<>,]+/;
+
+/** What is no port may be a password: its `@` is escaped or missing, or it has a comma in it. */
+function redactNoPort(url: string): string {
+  const host = Math.max(url.lastIndexOf("@") + 1, /^[^/]*:\/\/?/.exec(url)?.[0].length ?? 0);
+  const rest = url.slice(host);
+  const name = /^[^:/[%]+:/.exec(rest)?.[0] ?? "";
+  const isEscaped = /^[^/?]*%40/.test(rest);
+  const hasPassword = url.includes(`:${HIDDEN}@`);
+  const isPort = /^(?:$|[/?#]|-?\d+(?![\w%]))/.test(rest.slice(name.length));
+  if (!isEscaped && (name === "" || hasPassword || isPort)) return url;
+  return `${url.slice(0, host)}${name}${HIDDEN}`;
+}
 
 function redactOne(url: string): string {
   const at = url.lastIndexOf("@");

@@ -104,7 +104,7 @@ test("a traced payload hides its secrets also behind the escapes of the trace", 
 });
 
 test("a password that looks like the end of a URL in a list is hidden too", () => {
-  assert.equal(redactedUrl("nats://u:SECRET,nats://a@h:x"), "nats://u:xxxxx,nats://xxxxx@h:x");
+  assert.equal(redactedUrl("nats://u:SECRET,nats://a@h:x"), "nats://u:xxxxx,nats://xxxxx@h:xxxxx");
   assert.equal(
     redactedUrl("nats://h:1,nats://[::1]:2,ws://h:3/x,tls://h"),
     "nats://h:1,nats://[::1]:2,ws://h:3/x,tls://h",
@@ -112,9 +112,19 @@ test("a password that looks like the end of a URL in a list is hidden too", () =
 });
 
 test("so is one whose @ is escaped or missing", () => {
-  for (const url of ["nats://u:sekret%40h:7422", "http://u:sekret", "ws://u:1sekret%40h/"])
+  for (const url of [
+    "nats://u:sekret%40h:7422",
+    "http://u:sekret",
+    "ws://u:1!sekret%40h/",
+    "nats://me@corp.com:sekret",
+    "u:sekret%40h:1",
+    "nats://u:a@sekret%40h:x",
+    "nats://sekret%40h:1",
+    "nats:/u:sekret",
+    "nats://u:!sekret",
+  ])
     assert.doesNotMatch(redactedUrl(url), /sekret/);
   assert.doesNotMatch(loggable('could not fetch <"http://u:sekret%40h:9090/">'), /sekret/);
-  const plain = 'a@b: dial "nats://h:4222", (ws://h:80/x)';
+  const plain = 'a@b: dial "nats://h:4222", (ws://h:80/a%40b) to:nats://a:1,b:2 tls://[::1]:4';
   assert.equal(loggable(plain), plain);
 });
