@@ -93,10 +93,12 @@ const QUERY = /\?[^\s"'()[\]<>,]+/;
 function redactNoPort(url: string): string {
   const host = Math.max(url.lastIndexOf("@") + 1, /^[^/]*:\/\/?/.exec(url)?.[0].length ?? 0);
   const rest = url.slice(host);
-  const name = /^[^:/[%]+:/.exec(rest)?.[0] ?? "";
+  // Without a scheme it may be an IPv6 address.
+  if (host === 0 && /^:|^[\da-f]*:[\da-f:]*:[\da-f]*$/i.test(rest)) return url;
+  const name = /^(?![^:]*%40)[^:/[]*:/.exec(rest)?.[0] ?? "";
   const isEscaped = /^[^/?]*%40/.test(rest);
   const hasPassword = url.includes(`:${HIDDEN}@`);
-  const isPort = /^(?:$|[/?#]|-?\d+(?![\w%]))/.test(rest.slice(name.length));
+  const isPort = /^(?:$|[/?#]|-?\d+(?:[/?#,;"\\\s]|\W*$))/.test(rest.slice(name.length));
   if (!isEscaped && (name === "" || hasPassword || isPort)) return url;
   return `${url.slice(0, host)}${name}${HIDDEN}`;
 }
