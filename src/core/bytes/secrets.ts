@@ -57,7 +57,7 @@ const TOKEN = new RegExp(
 export function loggable(text: string): string {
   const mayHaveUrl = text.includes("://") && /[@?]|%40/.test(text);
   const shown = mayHaveUrl
-    ? text.replace(WORD, (word) => (word.includes("://") ? redactedUrl(word) : word))
+    ? text.replace(WORD, (word) => (word.includes("://") ? redactList(word, PORT_IN_TEXT) : word))
     : text;
   return printable(
     shown
@@ -78,28 +78,34 @@ export function loggableLines(text: string): string {
  * the last `@` may be a password with an unescaped `/` or `@` in it.
  */
 export function redactedUrl(text: string): string {
+  return redactList(text, PORT);
+}
+
+function redactList(text: string, port: RegExp): string {
   return text
     .split(NEXT_URL)
     .map((url, at) => redactOne(at === 0 ? url.trimEnd() : url.trim()))
-    .map(redactNoPort)
+    .map((url) => redactNoPort(url, port))
     .join(",");
 }
 
 /** A comma before any other scheme may be a part of a password. */
 const NEXT_URL = /,(?=\s*(?:nats(?:-[a-z]+)?|tls|wss?|https?):\/\/)/i;
+/** All that may follow a host's colon: further hosts and a path too. In a text, something else may go on behind the port. */
+const PORT = /^(?:-?\d+(?:,[\w.-]+:\d+)*)?(?:[/?]|$)/;
+const PORT_IN_TEXT = /^(?:$|[/?#]|-?\d+(?![\w%]))/;
 const QUERY = /\?[^\s"'()[\]<>,]+/;
 
 /** What is no port may be a password: its `@` is escaped or missing, or it has a comma in it. */
-function redactNoPort(url: string): string {
+function redactNoPort(url: string, port: RegExp): string {
   const host = Math.max(url.lastIndexOf("@") + 1, /^[^/]*:\/\/?/.exec(url)?.[0].length ?? 0);
   const rest = url.slice(host);
   // Without a scheme it may be an IPv6 address.
-  if (host === 0 && /^:|^[\da-f]*:[\da-f:]*:[\da-f]*$/i.test(rest)) return url;
-  const name = /^(?![^:]*%40)[^:/[]*:/.exec(rest)?.[0] ?? "";
+  if (host === 0 && /^[\da-f]*:[\da-f:]*:[\da-f]*$/i.test(rest)) return url;
+  const name = /^(?!\[|[^:]*%40)[^:/]*:/.exec(rest)?.[0] ?? "";
   const isEscaped = /^[^/?]*%40/.test(rest);
   const hasPassword = url.includes(`:${HIDDEN}@`);
-  const isPort = /^(?:$|[/?#]|-?\d+(?:[/?#,;"\\\s]|\W*$))/.test(rest.slice(name.length));
-  if (!isEscaped && (name === "" || hasPassword || isPort)) return url;
+  if (!isEscaped && (name === "" || hasPassword || port.test(rest.slice(name.length)))) return url;
   return `${url.slice(0, host)}${name}${HIDDEN}`;
 }
 

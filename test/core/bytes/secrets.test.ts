@@ -118,6 +118,11 @@ test("so is one whose @ is escaped or missing", () => {
     "ws://u:1!sekret%40h/",
     "nats://me@corp.com:sekret",
     "u:sekret%40h:1",
+    ":sekret%40h",
+    "nats://u[1:sekret",
+    "nats://u:12,sekret",
+    "nats://u:12;sekret",
+    "nats://u:12#sekret",
     "nats://u:2024-sekret",
     "nats://:sekret",
     "nats://u%20v:sekret",
@@ -130,6 +135,7 @@ test("so is one whose @ is escaped or missing", () => {
     assert.doesNotMatch(redactedUrl(url), /sekret/);
   assert.doesNotMatch(loggable('could not fetch <"http://u:sekret%40h:9090/">'), /sekret/);
   assert.equal(redactedUrl("fe80::1"), "fe80::1");
+  assert.equal(redactedUrl("nats://a:1,b:2"), "nats://a:1,b:2");
   const plain = 'a@b: dial "nats://h:4222", (ws://h:80/a%40b) to:nats://a:1,b:2 tls://[::1]:4';
   assert.equal(loggable(plain), plain);
 });
