@@ -92,7 +92,7 @@ function redactList(text: string, port: RegExp): string {
 /** A comma before any other scheme may be a part of a password. */
 const NEXT_URL = /,(?=\s*(?:nats(?:-[a-z]+)?|tls|wss?|https?):\/\/)/i;
 /** All that may follow a host's colon: further hosts and a path too. In a text, something else may go on behind the port. */
-const PORT = /^(?:-?\d+(?:,[\w.-]+:\d+)*)?(?:[/?]|$)/;
+const PORT = /^(?:-?\d+(?:,[\w.-]+:\d+){0,1024})?(?:[/?]|$)/;
 const PORT_IN_TEXT = /^(?:$|[/?#]|-?\d+(?![\w%]))/;
 const QUERY = /\?[^\s"'()[\]<>,]+/;
 

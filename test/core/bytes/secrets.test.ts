@@ -139,3 +139,7 @@ test("so is one whose @ is escaped or missing", () => {
   const plain = 'a@b: dial "nats://h:4222", (ws://h:80/a%40b) to:nats://a:1,b:2 tls://[::1]:4';
   assert.equal(loggable(plain), plain);
 });
+
+test("a list of millions of hosts needs no deep stack", () => {
+  assert.equal(redactedUrl(`u:1${",a:1".repeat(3_000_000)}`), "u:xxxxx");
+});
