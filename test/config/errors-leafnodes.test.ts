@@ -113,7 +113,7 @@ testErrors([
   },
   {
     config: 'leafnodes { remotes: [ {url: ":x"} ] }',
-    error: '2:25: error parsing leafnode url [":xxxxx"]',
+    error: '2:25: error parsing leafnode url [":x"]',
   },
   {
     config: 'leafnodes { remotes: [ {url: "127.0.0.1:7422"} ] }',

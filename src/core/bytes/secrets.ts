@@ -92,7 +92,7 @@ function redactList(text: string, port: RegExp): string {
 /** A comma before any other scheme may be a part of a password. */
 const NEXT_URL = /,(?=\s*(?:nats(?:-[a-z]+)?|tls|wss?|https?):\/\/)/i;
 /** All that may follow a host's colon: further hosts and a path too. In a text, something else may go on behind the port. */
-const PORT = /^(?:-?\d+(?:,[\w.-]+:\d+){0,1024})?(?:[/?]|$)/;
+const PORT = /^(?:-?\d+(?:,[\w.-]+:\d+){0,1024})?(?:[/?]|\}?$)/;
 const PORT_IN_TEXT = /^(?:$|[/?#]|-?\d+(?![\w%]))/;
 const QUERY = /\?[^\s"'()[\]<>,]+/;
 
@@ -100,12 +100,14 @@ const QUERY = /\?[^\s"'()[\]<>,]+/;
 function redactNoPort(url: string, port: RegExp): string {
   const host = Math.max(url.lastIndexOf("@") + 1, /^[^/]*:\/\/?/.exec(url)?.[0].length ?? 0);
   const rest = url.slice(host);
-  // Without a scheme it may be an IPv6 address.
-  if (host === 0 && /^[\da-f]*:[\da-f:]*:[\da-f]*$/i.test(rest)) return url;
   const name = /^(?!\[|[^:]*%40)[^:/]*:/.exec(rest)?.[0] ?? "";
   const isEscaped = /^[^/?]*%40/.test(rest);
   const hasPassword = url.includes(`:${HIDDEN}@`);
-  if (!isEscaped && (name === "" || hasPassword || port.test(rest.slice(name.length)))) return url;
+  if (
+    !isEscaped &&
+    (host === 0 || name === "" || hasPassword || port.test(rest.slice(name.length)))
+  )
+    return url;
   return `${url.slice(0, host)}${name}${HIDDEN}`;
 }
 

@@ -141,5 +141,10 @@ test("so is one whose @ is escaped or missing", () => {
 });
 
 test("a list of millions of hosts needs no deep stack", () => {
-  assert.equal(redactedUrl(`u:1${",a:1".repeat(3_000_000)}`), "u:xxxxx");
+  assert.equal(redactedUrl(`ws://u:1${",a:1".repeat(3_000_000)}`), "ws://u:xxxxx");
+});
+
+test("a shell's default in place of a URL is shown as nats-server shows it", () => {
+  for (const text of ["${URL:-nats://127.0.0.1:4222}", "${HOST:-localhost}"])
+    assert.equal(redactedUrl(text), text);
 });
