@@ -139,7 +139,8 @@ async function upgrade(
   if (Number(length) > 0 || coding !== undefined) return refuse(socket, "400 Bad Request");
   const onError = (): void => void socket.destroy();
   socket.on("error", onError);
-  if ("encrypted" in socket) guardTls(socket as TLSSocket);
+  // Sockets of Bun's HTTP server say `encrypted` too, and are no TLS sockets.
+  if ("getProtocol" in socket) guardTls(socket as TLSSocket);
   socket.setTimeout(0);
   socket.setNoDelay(true);
   let user: AcceptedUser | null = null;
