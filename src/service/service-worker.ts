@@ -3,7 +3,7 @@
  * do by messages, and answers each.
  */
 import { MessageChannel, parentPort, workerData, type MessagePort } from "node:worker_threads";
-import { messageOf } from "../core/index.ts";
+import { errorOf } from "../core/index.ts";
 import { stated } from "../auth/index.ts";
 import { NodeCrypto } from "../server/node/crypto.ts";
 import { doorThrough } from "../server/node/thread-door.ts";
@@ -96,7 +96,7 @@ parentPort?.on("message", (order: ServiceOrder | TokenTaken) => {
   obey(what).then(
     () => say({ done: id, error: null }),
     (cause: unknown) => {
-      const error = cause instanceof Error ? cause : new Error(messageOf(cause));
+      const error = errorOf(cause);
       say({ done: id, error });
     },
   );
