@@ -14,6 +14,7 @@ import {
   type WebSocketSettings,
 } from "../../transports/node/index.ts";
 import { addressOf } from "./accept.ts";
+import { inBackground } from "../background.ts";
 import { Connection } from "../connection.ts";
 import type { FrondServer } from "../server.ts";
 import { openWebSocket } from "./websocket-listener.ts";
@@ -88,7 +89,9 @@ export function attach(
   source.on("upgrade", Object.assign(others, { [OURS]: true }));
   const take: Taker = (asked) => {
     const isOurs = paths.includes((asked.request.url ?? "/").replace(/[?#].*$/s, ""));
-    if (isOurs) void upgrade(server, asked, authenticate);
+    const close = (): void => void asked.socket.destroy();
+    if (isOurs)
+      inBackground(server.log.bind(server), "accept", upgrade(server, asked, authenticate), close);
     return isOurs;
   };
   const all = takersOf(from as Emitter);

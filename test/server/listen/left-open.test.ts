@@ -43,3 +43,16 @@ test("an error of an account server whose body does not end", async (t) => {
   await new Promise((done) => accountGet(null)(`http://127.0.0.1:${port}/A`, done));
   await until("the close", () => sockets.every(({ destroyed }) => destroyed));
 });
+
+test("an upgrade that fails inside the server", async (t) => {
+  const { http, port, sockets } = await listen(t, () => {});
+  const { server, log } = await start(t);
+  server.attach(http);
+  // As a socket of another runtime may.
+  http.on("connection", (socket) => Object.assign(socket, { getProtocol: null }));
+  const peer = connect(port, "127.0.0.1").on("error", () => {});
+  t.after(() => peer.destroy());
+  peer.write("GET /nats HTTP/1.1\r\nHost: x\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\n");
+  await until("the close", () => sockets[0]?.destroyed === true);
+  match(log.join("\n"), /Internal error in accept/);
+});
