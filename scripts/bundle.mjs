@@ -18,6 +18,7 @@ import {
 } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { rolldown } from "rolldown";
+import { parseAst } from "rolldown/parseAst";
 
 const COMMANDS = ["frond", "frond-server"];
 const LIBRARY = { frond: "server/index", service: "service/index", testing: "testing/public" };
@@ -53,21 +54,35 @@ const whenUsed = {
   },
 };
 
-/** Each file's own path, at its top. */
-const withoutPaths = {
-  name: "without-paths",
-  renderChunk: (/** @type {string} */ code) => code.replaceAll(/^\/\/ dist\/src\/.*\n/gm, ""),
-  /** And the two outermost levels of indentation, a thirtieth of all, and the blanks of imports and exports. No text in the sources has a tab. */
+/** Minified code gets a line for each statement again, indented: stack traces lead to code that one can read. */
+const inLines = {
+  name: "in-lines",
   generateBundle(/** @type {unknown} */ _, /** @type {import("rolldown").OutputBundle} */ files) {
-    for (const file of Object.values(files))
-      if (file.type === "chunk")
-        file.code = file.code
-          .replaceAll(/^(?:import|export) \{ [\w$, ]+ \}(?: from )?/gm, (names) =>
-            names.replaceAll(/ ?([{},]) ?/g, "$1"),
-          )
-          .replaceAll(/^\t\t?/gm, "");
+    for (const file of Object.values(files)) {
+      if (file.type !== "chunk") continue;
+      const { code } = file;
+      const starts = [...statementsIn(parseAst(code), 0)].toSorted((a, b) => a.start - b.start);
+      file.code = starts
+        .map(({ start, depth }, i) => "\t".repeat(depth) + code.slice(start, starts[i + 1]?.start))
+        .join("\n");
+    }
   },
 };
+
+/**
+ * Where statements, cases and members of classes begin.
+ * @param {unknown} node
+ * @param {number} depth
+ * @returns {Generator<{ start: number, depth: number }>}
+ */
+function* statementsIn(node, depth) {
+  if (typeof node !== "object" || node === null) return;
+  for (const [name, part] of Object.entries(node)) {
+    const isList = Array.isArray(part) && ["body", "cases", "consequent"].includes(name);
+    if (isList) for (const { start } of part) yield { start, depth };
+    yield* statementsIn(part, isList ? depth + 1 : depth);
+  }
+}
 
 /**
  * @param {Record<string, string>} entries Name -> path below `dist/src`.
@@ -84,7 +99,7 @@ async function bundle(entries, external, output) {
     // No file of ours is imported for its effects alone: a module need not load one that it takes nothing from.
     treeshake: output.format === "cjs" || { moduleSideEffects: false },
     checks: { ineffectiveDynamicImport: false },
-    plugins: [output.format === "cjs" ? whenUsed : withoutPaths],
+    plugins: [output.format === "cjs" ? whenUsed : inLines],
     external: (id) => id.startsWith("node:") || external.some((name) => id.startsWith(name)),
   });
   rmSync(`${output.dir}`, { recursive: true, force: true });
@@ -102,11 +117,11 @@ await bundle(
     preserveModules: true,
     preserveModulesRoot: `${root}/dist/src`,
     comments: false,
-    // Shorter, but with its names and a line for each statement: stack traces lead to code that one can read.
+    // Shorter, but with its names and its statements.
     minify: {
       mangle: false,
       compress: { joinVars: false, sequences: false },
-      codegen: { removeWhitespace: false },
+      codegen: { removeWhitespace: true },
     },
   },
 );
