@@ -19,6 +19,7 @@ type System = Readonly<Record<string, string>>;
 const PRETEND = `const fs = require("node:fs"), read = fs.readFileSync, list = fs.readdirSync;
   const system = () => JSON.parse(read("system.json", "utf8"));
   process.getuid = () => 1000;
+  require("node:child_process").spawnSync = (_, more) => ({ status: more.length >= system().room ? 1 : 0 });
   fs.readFileSync = (file, how) => /^.(proc|sys)\\b/.test(file) ? system()[file] ?? "" : read(file, how);
   fs.readdirSync = (dir, how) => (dir === "/proc" ? ["1", "2", "3"] : list(dir, how));`;
 
@@ -42,6 +43,9 @@ const user = (left: number): System => ({
   "/proc/3/status": "Uid:\t1000\t1000\nThreads:\t10\n",
 });
 
+/** The user's threads in another container have taken what seems to be left. */
+const neighbour = (left: number): System => ({ ...user(50), room: String(left) });
+
 function start(t: TestContext, system: System, config: string): ServerProcess {
   const dir = directory();
   writeFileSync(join(dir, "pretend.cjs"), PRETEND);
@@ -51,7 +55,7 @@ function start(t: TestContext, system: System, config: string): ServerProcess {
 
 const threadsOf = ({ pid }: ServerProcess): number => readdirSync(`/proc/${pid}/task`).length;
 
-for (const limit of [container, service, user])
+for (const limit of [container, service, user, neighbour])
   test(
     `the pool has as many threads as the limit of the ${limit.name} leaves`,
     LINUX,

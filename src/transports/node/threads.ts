@@ -1,4 +1,5 @@
 /** Node starts its pool of threads at the first use, and ends the process if a limit such as `pids_limit` leaves no room. */
+import { spawnSync } from "node:child_process";
 import type { LookupAddress } from "node:dns";
 import { lookup } from "node:dns/promises";
 import type { LookupFunction } from "node:net";
@@ -29,6 +30,8 @@ export function poolThreads(): number {
   lookedAt = performanceNow();
   const wanted = Number(process.env["UV_THREADPOOL_SIZE"]) || USUAL;
   size = Math.max(0, Math.min(wanted, threadsLeft()));
+  // Threads in another container count towards the user's limit too, and only a trial shows them.
+  if (!isBlind() && leftToUser() < PLENTY) while (size > 0 && !canStart(size)) size--;
   if (size === 0) return size;
   if (size < wanted) process.env["UV_THREADPOOL_SIZE"] = String(size);
   access(".", () => {});
@@ -72,6 +75,17 @@ function leftToUser(): number {
   const most = numberIn("/proc/self/limits", /^Max processes +(\d+)/m);
   const atLeast = most - numberIn("/proc/loadavg", /\/(\d+)/);
   return atLeast < PLENTY ? most - threadsOfUser() : atLeast;
+}
+
+/** Whether so many processes can run at once: each `xargs` starts the next, and waits. Without a way to try: true. */
+function canStart(count: number): boolean {
+  const [first = "", ...others] = [...Array<string>(count - 1).fill("xargs"), "true"];
+  try {
+    const { status, error } = spawnSync(first, others, { stdio: "ignore" });
+    return error === undefined ? status === 0 : !error.message.includes("EAGAIN");
+  } catch {
+    return true;
+  }
 }
 
 /** Node's permission flag may hide the files. */
