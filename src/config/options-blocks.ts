@@ -227,6 +227,35 @@ export interface ClusterInput {
   readonly writeTimeout?: "default" | "close" | "retry" | undefined;
 }
 
+export interface BoundsInput {
+  /** The headers of a monitoring request or a WebSocket upgrade. Default: `65536`. */
+  readonly httpHeaders?: number | undefined;
+  /** Large HTTP requests that are open, of all connections to one port. Default: `33554432`. */
+  readonly httpOpenRequests?: number | undefined;
+  /** Requests that one connection may send to the monitor ahead of their answers. Default: `64`. */
+  readonly httpRequestsAhead?: number | undefined;
+  /** Time for a TLS handshake at the monitor, and for the headers of each request. Default: `5s`. */
+  readonly httpHeaderTimeout?: number | string | undefined;
+  /** How long a connection to the monitor may bring no request. Default: `20s`. */
+  readonly httpIdleTimeout?: number | string | undefined;
+  /** How long a connection may take nothing of the monitor's answer. Default: `10s`. */
+  readonly monitorWriteDeadline?: number | string | undefined;
+  /** Time for a PROXY header. Default: `5s`. */
+  readonly proxyHeaderTimeout?: number | string | undefined;
+  /** New keys and session tickets that a TLS peer may send in a second. Default: `64`. */
+  readonly tlsRecords?: number | undefined;
+  /** Service imports and mappings that a message may pass in a row. Default: `32`. */
+  readonly importDepth?: number | undefined;
+  /** Levels of JSON in CONNECT, INFO and requests to the server itself. It can only be lowered. Default: `1000`. */
+  readonly jsonLevels?: number | undefined;
+  /** Bytes in the name of a queue group. It can only be lowered. Default: `16383`. */
+  readonly queueNameLength?: number | undefined;
+  /** Headers of a message that is to be traced. Default: `1024`. */
+  readonly tracedHeaders?: number | undefined;
+  /** Subscriptions that monitoring remembers of connections that are still ending. Default: `8388608`. */
+  readonly endingSubscriptions?: number | undefined;
+}
+
 export interface AuthCalloutInput {
   /** The account key that signs the answers of the service. Required. */
   readonly issuer?: string | undefined;

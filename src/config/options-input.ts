@@ -7,6 +7,7 @@
 import type {
   AccountInput,
   AuthorizationInput,
+  BoundsInput,
   ClusterInput,
   LeafNodesInput,
   ProxiesInput,
@@ -172,6 +173,8 @@ export interface OptionsInput {
   readonly maxTemplateSize?: number | undefined;
   /** Service imports that one message may pass, on all its ways together. Only Frond. Default: `1024`. */
   readonly maxImportCrossings?: number | undefined;
+  /** Bounds that few need to change. Only Frond. */
+  readonly bounds?: BoundsInput | undefined;
   /** A reload may change the bounds that nats-server reads only at a start, such as `max_pending`. Only Frond. Default: `false`. */
   readonly reloadBounds?: boolean | undefined;
   /** Lines a minute that are logged about one connection; further ones are counted. Only Frond. Default: `128`. */

@@ -6,6 +6,7 @@
  * The tables in `schema-*.ts` are typed against these interfaces, so neither can forget a member.
  */
 import type { ConnectionType, Millis, Permissions } from "../core/index.ts";
+import type { FineBounds } from "../core/contract/bounds.ts";
 import type { LinkFilter } from "./link-filter.ts";
 import type { ConfigPlaces } from "./places.ts";
 
@@ -102,6 +103,7 @@ export interface Options {
   readonly maxWaitingMessages: number;
   readonly maxTemplateSize: number;
   readonly maxImportCrossings: number;
+  readonly bounds: FineBounds;
   readonly reloadBounds: boolean;
   readonly maxRequestOptions: number;
   readonly maxWaitingRequests: number;

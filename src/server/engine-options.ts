@@ -47,6 +47,7 @@ export function engineOptions(serverId: string, options: Options, bound: Bound):
     maxClosingPending: options.maxClosingPending,
     maxWaitingMessages: options.maxWaitingMessages,
     maxImportCrossings: options.maxImportCrossings,
+    bounds: options.bounds,
     maxRequestOptions: options.maxRequestOptions,
     maxWaitingRequests: options.maxWaitingRequests,
     // As in nats-server, 0 is no interval but stands for the default.

@@ -13,6 +13,7 @@ import {
   type OptionsOrigin,
 } from "../config/index.ts";
 import { isOpen, KIND_CLIENT, type Link } from "../core/index.ts";
+import { serverSubscriptions } from "../core/registry/link-limits.ts";
 import { checkReloadedAdvertise } from "./listen/advertise.ts";
 import { hasAccount } from "./login/callout.ts";
 import { endRevokedLeaves } from "./login/revoked-leaves.ts";
@@ -93,7 +94,7 @@ function reauthorize(server: FrondServer, askAgain: boolean): void {
       } else if (link.leaf?.solicited === false) engine.refreshLimits(link);
       else if (link.leaf !== null) {
         link.maxPayload = engine.options.maxPayload;
-        link.maxSubscriptions = engine.options.maxSubscriptions || -1;
+        link.maxSubscriptions = serverSubscriptions(engine.options.maxSubscriptions);
       }
     }
   });

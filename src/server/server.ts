@@ -127,7 +127,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
         this.#monitoring.closed.refused(link, verdict);
         this.system.events.refused(link, verdict);
       },
-      closing: (link) => this.#monitoring.closed.closing(link),
+      closing: (link) => this.#monitoring.closing(link),
       measured: (link) => this.remotes.of(link)?.measured(link.rtt),
       closed: (link, reason) => this.#closed(link, reason),
       gossip: (link, urls, websocketUrls) => {

@@ -9,6 +9,8 @@ export interface ApiDeps {
   readonly desk: PlanDesk;
   readonly meter: UsageMeter;
   readonly challenges: Challenges;
+  /** Bound of the HTTP server -> connections that it has closed. */
+  readonly boundsReached: ReadonlyMap<string, number>;
   operatorJwt(): string;
   systemAccount(): { readonly id: string; readonly jwt: string };
   hubIsUp(): boolean;

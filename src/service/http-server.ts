@@ -4,7 +4,9 @@
  */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import { createServer as createSecureServer, type Server as SecureServer } from "node:https";
+import type { TLSSocket } from "node:tls";
 import type { ServiceLog } from "./account-store.ts";
+import type { HttpBounds } from "./options.ts";
 import { originOf, plainAddress } from "./origin.ts";
 import { Refusal } from "./refusal.ts";
 import { boundRequests } from "../transports/node/http-input.ts";
@@ -43,8 +45,7 @@ export interface HttpOptions {
   readonly port: number;
   readonly certificate: Certificate | null;
   readonly log: ServiceLog;
-  /** Milliseconds; for tests. */
-  readonly answerWithin?: number;
+  bounds(): HttpBounds;
   trustedProxies(): readonly string[];
   answer(request: HttpRequest): Promise<HttpAnswer>;
 }
@@ -57,15 +58,30 @@ const SMALL_BODY = 16 * 1024;
 const REST_MOST = 16 * BODY_MOST;
 const REQUEST_WITHIN = 15_000;
 const HEADERS_WITHIN = 5000;
-/** From a request's headers until its peer has taken the answer. */
-const ANSWER_WITHIN = 60_000;
-const CONNECTIONS_MOST = 8192;
+/** A bound that is reached again and again is logged so often. */
+const TOLD_EVERY = 600_000;
+
+/** How often each bound took effect. */
+class Reached extends Map<string, number> {
+  readonly #toldAt = new Map<string, number>();
+
+  tell(bound: string, log: ServiceLog): void {
+    this.set(bound, (this.get(bound) ?? 0) + 1);
+    const now = performance.now();
+    if (now - (this.#toldAt.get(bound) ?? -Infinity) < TOLD_EVERY) return;
+    this.#toldAt.set(bound, now);
+    log("notice", `Account service reached ${bound}: a connection was closed`);
+  }
+}
 
 export class HttpServer {
   readonly port: number;
+  /** Bound -> connections that it has closed. */
+  readonly reached: ReadonlyMap<string, number>;
   readonly #server: Server | SecureServer;
 
-  private constructor(server: Server | SecureServer, port: number) {
+  private constructor(server: Server | SecureServer, port: number, reached: Reached) {
+    this.reached = reached;
     this.#server = server;
     this.port = port;
   }
@@ -78,11 +94,13 @@ export class HttpServer {
       connectionsCheckingInterval: 1000,
     };
     const bodies = { memory: 0 };
+    const reached = new Reached();
+    const tell = (bound: string): void => reached.tell(bound, options.log);
     const handle = (request: IncomingMessage, response: ServerResponse): void => {
-      const late = setTimeout(
-        () => request.socket.destroy(),
-        options.answerWithin ?? ANSWER_WITHIN,
-      ).unref();
+      const late = setTimeout(() => {
+        tell("answer_timeout");
+        request.socket.destroy();
+      }, options.bounds().answerTimeout).unref();
       response.once("close", () => clearTimeout(late));
       void serve(options, bodies, request, response);
     };
@@ -94,9 +112,15 @@ export class HttpServer {
             { ...limits, handshakeTimeout: HEADERS_WITHIN, ...certificate },
             handle,
           );
-    boundRequests(server, certificate === null ? "connection" : "secureConnection");
-    server.on("secureConnection", guardTls);
-    server.maxConnections = CONNECTIONS_MOST;
+    const event = certificate === null ? "connection" : "secureConnection";
+    boundRequests(server, event, () => options.bounds(), tell);
+    server.on("secureConnection", (socket: TLSSocket) => {
+      socket.once("error", (error) => "bound" in error && tell("tls_records"));
+      guardTls(socket, options.bounds().tlsRecords);
+    });
+    // Node asks at each connection.
+    Object.defineProperty(server, "maxConnections", { get: () => options.bounds().connections });
+    server.on("drop", () => tell("connections"));
     const port = await new Promise<number>((resolve, reject) => {
       server.once("error", reject);
       server.listen(Math.max(options.port, 0), host, () => {
@@ -105,7 +129,7 @@ export class HttpServer {
       });
     });
     server.on("error", (error) => options.log("error", `Account service: ${error.message}`));
-    return new HttpServer(server, port);
+    return new HttpServer(server, port, reached);
   }
 
   /** New connections are shown this one from now on. */

@@ -31,6 +31,10 @@ export function metrics(
     "# TYPE frond_service_pushes_total counter",
     `frond_service_pushes_total{result="taken"} ${counts.pushed}`,
     `frond_service_pushes_total{result="refused"} ${counts.refused}`,
+    "# TYPE frond_service_bound_reached_total counter",
+    ...[...deps.boundsReached].map(
+      ([bound, times]) => `frond_service_bound_reached_total{bound="${bound}"} ${times}`,
+    ),
     "# TYPE frond_service_accounts gauge",
     ...[...accounts].map(([label, count]) => `frond_service_accounts{${label}} ${count}`),
     ...used.sort(),

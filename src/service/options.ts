@@ -24,6 +24,8 @@ import {
   type Row,
 } from "../config/tables/rows.ts";
 import { type ConfigNode, quote, typeName } from "../config/language/value.ts";
+import { timeKind } from "../config/tables/bounds.ts";
+import { FINE_BOUNDS } from "../core/contract/bounds.ts";
 import { redactedUrl, type Millis } from "../core/index.ts";
 import {
   completeLimits,
@@ -48,6 +50,16 @@ export interface MailOptions {
   readonly dir: string | null;
 }
 
+/** Bounds of the service's HTTP server. */
+export interface HttpBounds {
+  readonly connections: number;
+  readonly answerTimeout: Millis;
+  readonly httpIdleTimeout: Millis;
+  readonly httpOpenRequests: number;
+  readonly httpRequestsAhead: number;
+  readonly tlsRecords: number;
+}
+
 export interface ServiceOptions {
   readonly listen: { readonly host: string; readonly port: number };
   /** What users are told; null: where it listens. */
@@ -61,6 +73,7 @@ export interface ServiceOptions {
   readonly trustedProxies: readonly string[];
   /** Plain HTTP although the hub has certificates, for a proxy that has its own. */
   readonly noTls: boolean;
+  readonly bounds: HttpBounds;
   readonly plans: readonly Plan[];
 }
 
@@ -244,6 +257,41 @@ const plans: Kind<readonly Plan[]> = {
 /** People type names of plans in any case. */
 export const sameName = (a: string, b: string): boolean => a.toLowerCase() === b.toLowerCase();
 
+const BOUNDS = defineSchema<HttpBounds>({
+  name: "bounds",
+  computed: {},
+  rows: {
+    connections: row(atLeastOne, 8192, "HTTP connections at once."),
+    answer_timeout: row(
+      timeKind("answer_timeout"),
+      60_000,
+      "From a request's headers until its peer has taken the answer.",
+    ),
+    http_idle_timeout: row(
+      timeKind("http_idle_timeout"),
+      FINE_BOUNDS.httpIdleTimeout,
+      "Between two requests.",
+    ),
+    http_open_requests: row(
+      atLeastOne,
+      FINE_BOUNDS.httpOpenRequests,
+      "Bytes of all large requests that are open.",
+    ),
+    http_requests_ahead: row(
+      atLeastOne,
+      FINE_BOUNDS.httpRequestsAhead,
+      "Requests sent ahead on one connection.",
+    ),
+    tls_records: row(
+      atLeastOne,
+      FINE_BOUNDS.tlsRecords,
+      "New keys that a TLS peer may send in a second.",
+    ),
+  },
+});
+
+export const HTTP_BOUNDS: HttpBounds = defaultsOf(BOUNDS);
+
 const SERVICE = defineSchema<ServiceOptions>({
   name: "service",
   computed: {},
@@ -260,6 +308,7 @@ const SERVICE = defineSchema<ServiceOptions>({
       "Addresses whose `X-Forwarded-For` is believed.",
     ),
     no_tls: row(flag, false, "Plain HTTP although there are certificates."),
+    bounds: row(block(BOUNDS), HTTP_BOUNDS, "Bounds of the HTTP server."),
     plans: row(plans, DEFAULT_PLANS, "What accounts may choose from."),
   },
 });

@@ -112,6 +112,7 @@ export class AccountService {
       challenges: new Challenges(crypto),
       operatorJwt: () => this.#folder.operatorJwt,
       systemAccount: () => this.#system,
+      boundsReached: http.reached,
       hubIsUp: () => this.#hub.isUp,
       now: () => crypto.now(),
     });
@@ -122,12 +123,15 @@ export class AccountService {
     const { log, crypto } = deps;
     const { listen, store: dir } = folder.service;
     let service: AccountService | null = null;
+    const inForce = (): ServiceFolder["service"] =>
+      (service === null ? folder : service.#folder).service;
     // First of all, as the address is what two services of one folder would fight for.
     const http = await HttpServer.listen({
       ...listen,
       certificate: folder.certificate,
       log,
-      trustedProxies: () => (service === null ? folder : service.#folder).service.trustedProxies,
+      bounds: () => inForce().bounds,
+      trustedProxies: () => inForce().trustedProxies,
       answer: (request) =>
         service === null ? Promise.resolve(STARTING) : service.#answer(request),
     });

@@ -17,6 +17,7 @@ import {
   type RouteOptions,
   type World,
 } from "../core/index.ts";
+import { FINE_BOUNDS } from "../core/contract/bounds.ts";
 import { Random } from "./random.ts";
 
 export interface EngineOptionsInput extends Partial<Omit<EngineOptions, "leaf">> {
@@ -34,6 +35,7 @@ export const OWN_BOUNDS = {
   maxClosingPending: 67_108_864,
   maxWaitingMessages: 0,
   maxImportCrossings: 1024,
+  bounds: FINE_BOUNDS,
   maxRequestOptions: 8192,
   maxWaitingRequests: 1_048_576,
 };

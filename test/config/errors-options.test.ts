@@ -307,6 +307,21 @@ testErrors([
   { config: "logfile: 5", error: "2:1: interface conversion: interface {} is int64, not string" },
 ]);
 
+testErrors([
+  {
+    config: "bounds { json_levels: 1001 }",
+    error: "2:10: json_levels must be above 0, and 1000 at most",
+  },
+  {
+    config: "bounds { http_headers: -1 }",
+    error: "2:10: http_headers must be above 0, and 1048576 at most",
+  },
+  {
+    config: 'bounds { http_idle_timeout: "6m" }',
+    error: "2:10: http_idle_timeout must be above 0, and 5m0s at most",
+  },
+]);
+
 testErrors(
   [
     "max_answer",

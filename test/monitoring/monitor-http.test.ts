@@ -38,6 +38,7 @@ async function start(t: TestContext, changes: Partial<MonitorOptions> = {}): Pro
     ),
     requests: state.requests,
     connectionsMost: () => 0,
+    bounds: () => state.engine.options.bounds,
     state: () => state,
     log: (level: LogLevel, text: string) => {
       lines.push(`${level} ${text}`);
@@ -251,7 +252,7 @@ test("over TLS it answers without a client certificate, and logs what is no TLS"
     .resume();
   await new Promise((resolve) => silent.once("close", resolve));
   const reached = [...monitor.state.engine.output.bounds.reached].map(({ bound }) => bound);
-  assert.deepEqual(reached, ["handshake_timeout"]);
+  assert.deepEqual(reached, ["http_header_timeout"]);
 });
 
 const AHEAD = "GET /varz HTTP/1.1\r\nHost: x\r\n\r\n";

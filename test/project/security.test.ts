@@ -19,6 +19,12 @@ const schema = (option: string, value: string, shown: string): Shown => [
   shown,
 ];
 
+const fine = (member: string, value: string, shown: string): Shown => [
+  "src/core/contract/bounds.ts",
+  ` ${member}: ${value},`,
+  shown,
+];
+
 const BOUNDS: readonly Promised[] = [
   {
     what: "connections",
@@ -53,12 +59,12 @@ const BOUNDS: readonly Promised[] = [
   },
   {
     what: "time for a TLS handshake or a request's headers at the monitor",
-    number: ["src/server/listen/monitor.ts", "HANDSHAKE_TIMEOUT = 5000;", "5 s"],
+    number: fine("httpHeaderTimeout", "5000", "5 s"),
     test: ["server/listen/before-authentication.test.ts", "whose headers take too long"],
   },
   {
     what: "time for a PROXY header",
-    number: ["src/transports/node/proxy-protocol.ts", "PROXY_PROTOCOL_TIMEOUT_MS = 5000;", "5 s"],
+    number: fine("proxyHeaderTimeout", "5000", "5 s"),
     test: [
       "server/listen/before-authentication.test.ts",
       "without a PROXY header a client is itself",
@@ -68,31 +74,6 @@ const BOUNDS: readonly Promised[] = [
     what: "what clients send before they know whether they may",
     number: schema("max_unauthenticated_pending", "67_108_864", "64 MiB"),
     test: ["core/links/before-verdict.test.ts", "all links together keep 64 megabytes"],
-  },
-  {
-    what: "what one connection unpacks before others have a turn",
-    number: ["src/transports/node/unpacker.ts", "TURN_BYTES = 1024 \\* 1024;", "1 MiB"],
-    test: ["transports/unpacker.test.ts", "leave the thread to others in between"],
-  },
-  {
-    what: "a packed WebSocket message that the main thread inflates",
-    number: ["src/transports/node/inflate.ts", "INFLATE_HERE_MOST = 32 \\* 1024;", "32 KiB"],
-    test: ["transports/unpacker.test.ts", "is inflated in another thread"],
-  },
-  {
-    what: "output that is compressed before others have a turn",
-    number: ["src/transports/node/packing.ts", "ROUND_BYTES = 8 \\* 1024 \\* 1024;", "8 MiB"],
-    test: ["transports/packing.test.ts", "beyond the budget of a round"],
-  },
-  {
-    what: "time that one connection's input takes before others have a turn",
-    number: ["src/server/node/world.ts", "TURN_MS = 5;", "5 ms"],
-    test: ["core/output/turns.test.ts", "others have their turn while a"],
-  },
-  {
-    what: "time that long answers take before others have a turn",
-    number: ["src/server/slices.ts", "TURN_MS = 1;", "1 ms"],
-    test: ["server/slices.test.ts", "who asks for much holds up nobody else's answers"],
   },
   {
     what: "requests to the server itself that wait, of one account",
@@ -111,26 +92,37 @@ const BOUNDS: readonly Promised[] = [
   },
   {
     what: "the headers of a monitoring request or a WebSocket upgrade",
-    number: ["src/transports/node/http-input.ts", "MAX_HEADER_BYTES = 64 \\* 1024;", "64 KiB"],
+    number: fine("httpHeaders", "65_536", "64 KiB"),
     test: ["monitoring/monitor-http.test.ts", "headers that are too long are refused"],
   },
   {
     what: "large HTTP requests that are open, of all connections to one port",
-    number: [
-      "src/transports/node/http-input.ts",
-      "ALL_WEIGHT_MOST = 32 \\* 1024 \\* 1024;",
-      "32 MiB",
-    ],
+    number: fine("httpOpenRequests", "33_554_432", "32 MiB"),
     test: ["server/listen/pipelined.test.ts", "have a bound for all together"],
   },
   {
     what: "HTTP requests sent ahead on one connection",
-    number: ["src/transports/node/http-input.ts", " AHEAD_MOST = 64;", "64"],
+    number: fine("httpRequestsAhead", "64", "64"),
     test: ["server/listen/pipelined.test.ts", "few of the requests with"],
   },
   {
+    what: "time between two requests to the monitor",
+    number: fine("httpIdleTimeout", "20_000", "20 s"),
+    test: ["server/fine-bounds.test.ts", "httpIdleTimeout: {"],
+  },
+  {
+    what: "time in which a peer takes nothing of the monitor's answer",
+    number: fine("monitorWriteDeadline", "10_000", "10 s"),
+    test: ["server/fine-bounds.test.ts", "monitorWriteDeadline: {"],
+  },
+  {
+    what: "new TLS keys and session tickets in a second",
+    number: fine("tlsRecords", "64", "64"),
+    test: ["transports/tls-guard.test.ts", "key updates"],
+  },
+  {
     what: "headers of a message that is to be traced",
-    number: ["src/core/protocol/header-block.ts", "HEADERS_MOST = 1024;", "1,024"],
+    number: fine("tracedHeaders", "1024", "1,024"),
     test: ["core/routing/large-headers.test.ts", "behind too many headers"],
   },
   {
@@ -140,12 +132,12 @@ const BOUNDS: readonly Promised[] = [
   },
   {
     what: "service imports in a row, mappings among them",
-    number: ["src/core/routing/rewrite.ts", "DEPTH_MAX = 32;", "32"],
+    number: fine("importDepth", "32", "32"),
     test: ["core/sharing/branching.test.ts", "a chain of imports ends"],
   },
   {
     what: "the name of a queue group",
-    number: ["src/core/subject/long-text-map.ts", "HASHED_MOST = 16_383;", "16,383 bytes"],
+    number: fine("queueNameLength", "16_383", "16,383 bytes"),
     test: ["core/subject/long-text-map.test.ts", "no long name of a peer"],
   },
   {
@@ -168,7 +160,7 @@ const BOUNDS: readonly Promised[] = [
   },
   {
     what: "levels of JSON",
-    number: ["src/core/bytes/json-text.ts", "DEPTH_MOST = 1000;", "1,000"],
+    number: fine("jsonLevels", "1000", "1,000"),
     test: ["core/bytes/json-struct.test.ts", "/nested too deeply/"],
   },
   {
@@ -223,11 +215,7 @@ const BOUNDS: readonly Promised[] = [
   },
   {
     what: "subscriptions remembered of connections that are still ending",
-    number: [
-      "src/server/monitor/closed-ring.ts",
-      "HELD_BYTES_MOST = 8 \\* 1024 \\* 1024;",
-      "8 MiB",
-    ],
+    number: fine("endingSubscriptions", "8_388_608", "8 MiB"),
     test: ["monitoring/connz.test.ts", "connections that take long to end"],
   },
   {
@@ -239,6 +227,31 @@ const BOUNDS: readonly Promised[] = [
     what: "log lines about one connection",
     number: schema("max_log_lines", "128", "128 a minute"),
     test: ["core/output/log-lines.test.ts", "whatever a peer repeats, the log hears"],
+  },
+  {
+    what: "what one connection unpacks before others have a turn",
+    number: ["src/transports/node/unpacker.ts", "TURN_BYTES = 1024 \\* 1024;", "1 MiB"],
+    test: ["transports/unpacker.test.ts", "leave the thread to others in between"],
+  },
+  {
+    what: "a packed WebSocket message that the main thread inflates",
+    number: ["src/transports/node/inflate.ts", "INFLATE_HERE_MOST = 32 \\* 1024;", "32 KiB"],
+    test: ["transports/unpacker.test.ts", "is inflated in another thread"],
+  },
+  {
+    what: "output that is compressed before others have a turn",
+    number: ["src/transports/node/packing.ts", "ROUND_BYTES = 8 \\* 1024 \\* 1024;", "8 MiB"],
+    test: ["transports/packing.test.ts", "beyond the budget of a round"],
+  },
+  {
+    what: "time that one connection's input takes before others have a turn",
+    number: ["src/server/node/world.ts", "TURN_MS = 5;", "5 ms"],
+    test: ["core/output/turns.test.ts", "others have their turn while a"],
+  },
+  {
+    what: "time that long answers take before others have a turn",
+    number: ["src/server/slices.ts", "TURN_MS = 1;", "1 ms"],
+    test: ["server/slices.test.ts", "who asks for much holds up nobody else's answers"],
   },
 ];
 
@@ -307,7 +320,7 @@ const PROMISES: readonly Promised[] = [
 const DOCUMENT = textOf("SECURITY.md");
 
 test("SECURITY.md lists each bound with the number that the code has", () => {
-  const rows = [...DOCUMENT.matchAll(/^\| (?!what peers |-)(.+?) +\| (.+?) +\|/gm)];
+  const rows = [...DOCUMENT.matchAll(/^\| (?!what peers |what is done |-)(.+?) +\| (.+?) +\|/gm)];
   deepEqual(
     rows.map(([, what, shown]) => [what, shown]),
     BOUNDS.map(({ what, number }) => [what, number?.[2]]),
@@ -317,6 +330,14 @@ test("SECURITY.md lists each bound with the number that the code has", () => {
     const [file, code] = number;
     ok(new RegExp(code).test(textOf(file)), `${what}: ${file} has another number`);
   }
+});
+
+test("every bound of SECURITY.md has an option", () => {
+  const rows = DOCUMENT.split("\n").map((line) => line.split("|").slice(1, -1));
+  deepEqual(
+    rows.filter((cells) => cells.length === 4 && !/`|option|---/.test(cells[3] ?? "")),
+    [],
+  );
 });
 
 test("SECURITY.md promises nothing without a test", () => {

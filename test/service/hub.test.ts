@@ -8,6 +8,7 @@ import { test } from "node:test";
 import { connect as connectTls } from "node:tls";
 import { connect } from "@nats-io/transport-node";
 import { HttpServer } from "../../src/service/http-server.ts";
+import { HTTP_BOUNDS } from "../../src/service/options.ts";
 import { newKey } from "../../src/service/init.ts";
 import { natsServer, ServerUnderTest, skipWithout, until } from "../interop/servers.ts";
 import { makeCertificates, skipReason } from "../transports/certificates.ts";
@@ -91,6 +92,7 @@ test(
         port: -1,
         certificate,
         log: () => undefined,
+        bounds: () => HTTP_BOUNDS,
         trustedProxies: () => [],
         answer: () => Promise.reject(new Error("nobody asked")),
       });
@@ -109,6 +111,7 @@ test("bodies that never end share a bound, and a small request is answered besid
     port: -1,
     certificate: null,
     log: () => undefined,
+    bounds: () => HTTP_BOUNDS,
     trustedProxies: () => [],
     answer: () => Promise.resolve({ status: 200, type: "text/plain", body: "" }),
   });

@@ -1,14 +1,12 @@
 /** A socket that nobody wants any more is closed, whatever its peer does. */
-import { rejects } from "node:assert/strict";
+import { deepEqual, rejects } from "node:assert/strict";
 import { once } from "node:events";
-import { createServer as createHttpServer } from "node:http";
 import { type AddressInfo, connect as connectTcp, createServer, type Socket } from "node:net";
 import { test, type TestContext } from "node:test";
 import { connect } from "@nats-io/transport-node";
 import { HttpServer } from "../../src/service/http-server.ts";
 import { leavingNoSocket } from "../../src/service/hub-connection.ts";
-import { boundRequests } from "../../src/transports/node/http-input.ts";
-import { NumberedRequest } from "../../src/transports/node/numbered-request.ts";
+import { HTTP_BOUNDS, type HttpBounds } from "../../src/service/options.ts";
 
 /** Asks once, reads nothing, and sends empty lines until the server closes the connection. */
 async function drip(t: TestContext, port: number): Promise<void> {
@@ -19,31 +17,51 @@ async function drip(t: TestContext, port: number): Promise<void> {
   await new Promise((closed) => peer.once("close", closed));
 }
 
-test("a peer that takes no answer", { timeout: 180_000 }, async (t) => {
-  const answer = { status: 200, type: "text/plain", body: "x".repeat(32 << 20) };
+async function listen(t: TestContext, body: string, bounds: () => Partial<HttpBounds>) {
+  const lines: string[] = [];
   const server = await HttpServer.listen({
     host: "127.0.0.1",
     port: -1,
     certificate: null,
-    answerWithin: 50,
-    log() {},
+    log: (_, text) => lines.push(text),
+    bounds: () => ({ ...HTTP_BOUNDS, ...bounds() }),
     trustedProxies: () => [],
-    answer: () => Promise.resolve(answer),
+    answer: () => Promise.resolve({ status: 200, type: "text/plain", body }),
   });
   t.after(() => server.close());
+  return { server, lines };
+}
+
+test("a peer that takes no answer", { timeout: 180_000 }, async (t) => {
+  const { server, lines } = await listen(t, "x".repeat(32 << 20), () => ({ answerTimeout: 50 }));
   await drip(t, server.port);
+  deepEqual([...server.reached], [["answer_timeout", 1]]);
+  deepEqual(lines, ["Account service reached answer_timeout: a connection was closed"]);
 });
 
 test("a peer that sends empty lines in place of a request", { timeout: 180_000 }, async (t) => {
-  const server = createHttpServer(
-    { IncomingMessage: NumberedRequest, headersTimeout: 0, requestTimeout: 0, keepAliveTimeout: 0 },
-    (_, response) => response.end(),
-  );
-  boundRequests(server, "connection", undefined, 50);
-  await once(server.listen(0, "127.0.0.1"), "listening");
-  t.after(() => server.close());
-  await drip(t, (server.address() as AddressInfo).port);
+  const { server } = await listen(t, "", () => ({ httpIdleTimeout: 50 }));
+  // On a busy machine a peer may stay silent for that long, which is not counted.
+  while (!server.reached.has("http_idle_timeout")) await drip(t, server.port);
 });
+
+test(
+  "a peer beyond the number of connections, as it is at that moment",
+  { timeout: 180_000 },
+  async (t) => {
+    let connections = 8192;
+    const { server } = await listen(t, "", () => ({ connections, httpIdleTimeout: 300_000 }));
+    const first = connectTcp(server.port, "127.0.0.1");
+    first.write("GET / HTTP/1.1\r\nHost: x\r\n\r\n");
+    await once(first, "data");
+    const timer = setInterval(() => first.write("\r\n"), 5);
+    t.after(() => clearInterval(timer));
+    connections = 1;
+    await drip(t, server.port);
+    deepEqual([...server.reached], [["connections", 1]]);
+    first.destroy();
+  },
+);
 
 test("a hub that says nothing", { timeout: 180_000 }, async (t) => {
   const closed: Promise<unknown>[] = [];

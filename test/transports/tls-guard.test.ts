@@ -8,6 +8,7 @@ import { Duplex } from "node:stream";
 import { test, type TestContext } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { connect, createServer } from "node:tls";
+import { FINE_BOUNDS } from "../../src/core/contract/bounds.ts";
 import {
   buildClientTls,
   buildServerTls,
@@ -35,9 +36,10 @@ function relay(socket: Socket): Duplex {
 /** A listener, and why its first connection ended. */
 async function listen(
   t: TestContext,
+  tlsRecords = FINE_BOUNDS.tlsRecords,
 ): Promise<{ port: number; ended: Promise<unknown>; accepted: Promise<Sockets> }> {
   const { serverCert: certFile, serverKey: keyFile } = makeCertificates();
-  const tls = buildServerTls(tlsSettings({ certFile, keyFile }));
+  const tls = buildServerTls(tlsSettings({ certFile, keyFile }), { ...FINE_BOUNDS, tlsRecords });
   let end: (why: unknown) => void = () => {};
   const ended = new Promise((resolve) => (end = resolve));
   let accept: (sockets: Sockets) => void = () => {};
@@ -53,6 +55,19 @@ async function listen(
   });
   t.after(() => listener.close());
   return { port: listener.port, ended, accepted };
+}
+
+/** A client whose first words have come back, and the plain socket under it. */
+async function greet(t: TestContext, port: number): Promise<{ upstream: Socket; socket: Socket }> {
+  const upstream = connectTcp(port, "127.0.0.1").on("error", () => {});
+  const socket = connect({ socket: relay(upstream), rejectUnauthorized: false }).on(
+    "error",
+    () => {},
+  );
+  t.after(() => upstream.destroy());
+  socket.write("hello");
+  await once(socket, "data");
+  return { upstream, socket };
 }
 
 test("a client that asks for a second handshake is closed", { skip }, async (t) => {
@@ -90,28 +105,14 @@ test("so is a server", { skip }, async (t) => {
 
 test("a bad record ends the connection", { skip }, async (t) => {
   const { port, ended } = await listen(t);
-  const upstream = connectTcp(port, "127.0.0.1").on("error", () => {});
-  const socket = connect({ socket: relay(upstream), rejectUnauthorized: false }).on(
-    "error",
-    () => {},
-  );
-  t.after(() => upstream.destroy());
-  socket.write("hello");
-  await once(socket, "data");
+  const { upstream } = await greet(t, port);
   upstream.write(Buffer.concat([Buffer.from([23, 3, 3, 0, 32]), Buffer.alloc(32)]));
   assert.match(String(await ended), /bad record mac/);
 });
 
 test("nothing is read behind the peer's last record", { skip }, async (t) => {
   const { port, accepted } = await listen(t);
-  const upstream = connectTcp(port, "127.0.0.1").on("error", () => {});
-  const socket = connect({ socket: relay(upstream), rejectUnauthorized: false }).on(
-    "error",
-    () => {},
-  );
-  t.after(() => upstream.destroy());
-  socket.write("hello");
-  await once(socket, "data");
+  const { upstream, socket } = await greet(t, port);
   // As for a peer that waits for a verdict, or for its receivers.
   const { raw, secure } = await accepted;
   secure.pause();
@@ -164,15 +165,16 @@ class Records {
   }
 }
 
-for (const [count, outcome] of [
-  [20, /^data$/],
-  [2000, /too many non-advancing records/],
+for (const [count, most, outcome] of [
+  [20, 64, /^data$/],
+  [2000, 64, /too many non-advancing records/],
+  [2000, 4096, /^data$/],
 ] as const)
   test(
-    `${count} key updates ${count === 20 ? "are fine" : "end the connection"}`,
+    `${count} key updates ${count < most ? "are fine" : "end the connection"} where ${most} may come`,
     { skip },
     async (t) => {
-      const { port, ended, accepted } = await listen(t);
+      const { port, ended, accepted } = await listen(t, most);
       const upstream = connectTcp(port, "127.0.0.1").on("error", () => {});
       t.after(() => upstream.destroy());
       const socket = connect({

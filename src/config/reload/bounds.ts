@@ -1,5 +1,7 @@
 /** The bounds that nats-server refuses to reload. So does Frond, unless the new configuration says `reload_bounds`. */
 import type { Options } from "../options.ts";
+import { BOUNDS } from "../tables/bounds.ts";
+import { snakeCase } from "../tables/rows.ts";
 import { showMillis, showOption } from "./show.ts";
 
 const SHOWN: Readonly<Record<string, (options: Options) => string>> = {
@@ -18,6 +20,16 @@ export function boundsLog(before: Options, after: Options): string[] {
   return Object.entries(SHOWN)
     .filter(([, show]) => show(before) !== show(after))
     .map(([name, show]) => `Reloaded: ${name} = ${show(after).replace(/^0s?$/, "default")}`);
+}
+
+/** The same for the `bounds` block, which any reload may change. */
+export function fineBoundsLog(after: Options, before: Options): string[] {
+  return [...BOUNDS.members]
+    .filter(([name]) => after.bounds[name] !== before.bounds[name])
+    .map(([name, { kind }]) => {
+      const show = kind.label === "duration" ? showMillis : showOption;
+      return `Reloaded: bounds ${snakeCase(name)} = ${show(after.bounds[name])}`;
+    });
 }
 
 /** In this form, two configurations do not differ by them. */

@@ -7,7 +7,7 @@
 import { formatDuration, redactedUrl } from "../../core/index.ts";
 import type { Options, TlsOptions } from "../options.ts";
 import { type OptionChange, type OptionsDiff, diffLeafNodes } from "./leafnodes.ts";
-import { boundsLog, withoutBounds } from "./bounds.ts";
+import { boundsLog, fineBoundsLog, withoutBounds } from "./bounds.ts";
 import { diffCluster } from "./cluster.ts";
 import { effective } from "./effective.ts";
 import { showMillis, showOption } from "./show.ts";
@@ -40,7 +40,8 @@ const SHOWN: Partial<Record<Member, (options: Options) => string>> = {
 };
 
 /** Options whose line is `Reloaded: <text>`; the rest of the hot ones show `<name> = <value>`. */
-const LINES: Partial<Record<Member, (options: Options) => readonly string[]>> = {
+const LINES: Partial<Record<Member, (options: Options, before: Options) => readonly string[]>> = {
+  bounds: fineBoundsLog,
   clientAdvertise: (o) => [`Reload: client_advertise = ${o.clientAdvertise ?? ""}`],
   remoteSyslog: (o) => [`Reloaded: remote_syslog = ${redactedUrl(o.remoteSyslog ?? "")}`],
   serverTags: () => ["Reloaded: tags"],
@@ -136,7 +137,9 @@ function diffMember(name: Member, before: Options, after: Options, diff: Draft):
     refuse(title, show(before), show(after), diff);
     return;
   }
-  const log = LINES[name]?.(after) ?? [`Reloaded: ${snakeCase(name)} = ${showOption(after[name])}`];
+  const log = LINES[name]?.(after, before) ?? [
+    `Reloaded: ${snakeCase(name)} = ${showOption(after[name])}`,
+  ];
   diff.changes.push({ name, log });
 }
 

@@ -24,6 +24,7 @@ import { type Directive, type Kind, type Row, block, defaultsOf, defineSchema } 
 import { accounts } from "./accounts.ts";
 import { AUTHORIZATION } from "./authorization.ts";
 import { ANY_HOST, LEAFNODES, listenDirective, writeTimeout } from "./leafnodes.ts";
+import { BOUNDS } from "./bounds.ts";
 import { cluster } from "./cluster.ts";
 import { keyList, operators, preload, resolver, trustedKeys } from "./resolver.ts";
 import { tlsRow } from "./tls.ts";
@@ -426,6 +427,12 @@ export const OPTIONS = defineSchema<Options, "httpHost">({
       1024,
       "hot",
       "Service imports that one message may pass, on all its ways together. Only Frond.",
+    ),
+    bounds: row(
+      block(BOUNDS),
+      defaultsOf(BOUNDS),
+      "hot",
+      "Bounds that few need to change. Only Frond.",
     ),
     reload_bounds: row(
       flag,

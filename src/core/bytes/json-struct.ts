@@ -34,15 +34,25 @@ export type ReadStruct<T> =
   | { readonly ok: true; readonly value: T }
   | { readonly ok: false; readonly error: string };
 
-/** What is in a text, or what is wrong with it in the words of nats-server. */
-export function readStruct<T>(text: string, type: JsonType<T>): ReadStruct<T> {
-  return parseJson(text).ok ? readParsed(text, type) : { ok: false, error: INVALID_JSON };
+/** What is in a text, or what is wrong with it in the words of nats-server. `levels`: fewer than the usual may nest. */
+export function readStruct<T>(text: string, type: JsonType<T>, levels?: number): ReadStruct<T> {
+  return parseJson(text).ok
+    ? readParsed(text, type, false, levels)
+    : { ok: false, error: INVALID_JSON };
 }
 
 /** The same of a text that was read before. `rest`: members that the struct does not have stay as they came. */
-export function readParsed<T>(text: string, type: JsonType<T>, rest = false): ReadStruct<T> {
+export function readParsed<T>(
+  text: string,
+  type: JsonType<T>,
+  rest = false,
+  levels?: number,
+): ReadStruct<T> {
   try {
-    return { ok: true, value: type.read(new JsonText(text, rest), undefined) ?? type.zero() };
+    return {
+      ok: true,
+      value: type.read(new JsonText(text, rest, levels), undefined) ?? type.zero(),
+    };
   } catch (cause) {
     if (cause instanceof JsonFault) return { ok: false, error: cause.message };
     throw cause;

@@ -27,14 +27,16 @@ export class JsonText {
   /** Whether structs keep members that they do not have. */
   readonly rest: boolean;
   readonly #text: string;
+  readonly #levels: number;
   /** The members that lead to the value at hand, and the struct that has the last. */
   readonly #path: string[] = [];
   #struct = "";
   #at = 0;
   #depth = 0;
 
-  constructor(text: string, rest: boolean) {
+  constructor(text: string, rest: boolean, levels = DEPTH_MOST) {
     this.#text = text;
+    this.#levels = levels;
     this.rest = rest;
   }
 
@@ -68,7 +70,7 @@ export class JsonText {
   open(): void {
     this.#next();
     this.#at++;
-    if (++this.#depth > DEPTH_MOST) throw new JsonFault(TOO_DEEP);
+    if (++this.#depth > this.#levels) throw new JsonFault(TOO_DEEP);
   }
 
   /** Whether the open object or list goes on; if not, it is left. */

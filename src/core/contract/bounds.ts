@@ -1,11 +1,51 @@
-/** The bounds that operators hear of, mostly by their option, and what happens when one is reached. */
+import type { Millis } from "./contract.ts";
+
+/** The `bounds` block: what few operators need to change. Sizes are bytes. Its table says what each means. */
+export interface FineBounds {
+  readonly httpHeaders: number;
+  readonly httpOpenRequests: number;
+  readonly httpRequestsAhead: number;
+  readonly httpHeaderTimeout: Millis;
+  readonly httpIdleTimeout: Millis;
+  readonly monitorWriteDeadline: Millis;
+  readonly proxyHeaderTimeout: Millis;
+  readonly tlsRecords: number;
+  readonly importDepth: number;
+  readonly jsonLevels: number;
+  readonly queueNameLength: number;
+  readonly tracedHeaders: number;
+  readonly endingSubscriptions: number;
+}
+
+export const FINE_BOUNDS: FineBounds = {
+  httpHeaders: 65_536,
+  httpOpenRequests: 33_554_432,
+  httpRequestsAhead: 64,
+  httpHeaderTimeout: 5000,
+  httpIdleTimeout: 20_000,
+  monitorWriteDeadline: 10_000,
+  proxyHeaderTimeout: 5000,
+  tlsRecords: 64,
+  importDepth: 32,
+  jsonLevels: 1000,
+  queueNameLength: 16_383,
+  tracedHeaders: 1024,
+  endingSubscriptions: 8_388_608,
+};
+
+/** The bounds that operators hear of, by their option, and what happens when one is reached. */
 export const CONSEQUENCES = {
   "authorization.timeout": "connections that have not said who they are by then are closed",
   "connections of the account": "further ones are refused",
   connection_rate_limit: "further TLS handshakes of that second are refused",
+  ending_subscriptions: "further closed connections are remembered without their subscriptions",
   handshake_timeout:
-    "connections that have not finished a PROXY header, HTTP headers, or a TLS or WebSocket handshake, by then are closed",
-  http_headers: "HTTP requests with longer ones, or too many open ones that are long, are refused",
+    "connections that have not finished a TLS or WebSocket handshake by then are closed",
+  http_header_timeout:
+    "connections to the monitor that have not finished TLS or their headers by then are closed",
+  http_headers: "HTTP requests with longer ones are refused",
+  http_idle_timeout: "connections that send for so long, but no request, are closed",
+  http_open_requests: "the oldest connections with long unfinished HTTP requests are closed",
   http_requests_ahead: "connections that send more ahead to the monitor are closed",
   import_depth: "a request goes through no more service imports in a row",
   json_levels: "what is nested more deeply is refused",
@@ -32,7 +72,8 @@ export const CONSEQUENCES = {
   max_waiting_logins: "logins with a password are refused",
   max_waiting_messages: "messages to thousands of receivers are delivered at once, and others wait",
   max_waiting_requests: "requests to this server are refused",
-  monitor_write_deadline: "connections that take nothing of an answer for ten seconds are closed",
+  monitor_write_deadline: "connections that take nothing of an answer for so long are closed",
+  proxy_header_timeout: "connections that have not finished a PROXY header by then are closed",
   queue_name_length: "subscriptions with a longer one, or such a sid, are refused",
   server_line:
     "messages, interest and queue groups whose names do not fit into one line do not go to other servers",

@@ -2,6 +2,7 @@
  * What one engine is told about itself. The server layer makes it from the configuration and replaces members
  * on reload; the engine reads it anew each time and keeps no copies.
  */
+import type { FineBounds } from "./bounds.ts";
 import type { Millis, SubjectRules, TlsState } from "./contract.ts";
 
 export interface EngineOptions {
@@ -29,6 +30,7 @@ export interface EngineOptions {
   maxSubTokens: number;
   /** Service imports that one message may come to, on all its ways together. */
   maxImportCrossings: number;
+  bounds: FineBounds;
   pingInterval: Millis;
   pingMax: number;
   authTimeout: Millis;

@@ -10,7 +10,7 @@ import { addSubscription, newSubscription, setWeight } from "../registry/subscri
 import { hasWildcard, isValidInterest, MAX_TOKENS } from "../subject/subject.ts";
 import { TextMap } from "../subject/text-map.ts";
 import type { LinksHost } from "./host.ts";
-import { HASHED_MOST } from "../subject/long-text-map.ts";
+import type { OutputHost } from "../output/host.ts";
 
 export abstract class BaseProtocol {
   readonly hashKey: HashKey;
@@ -65,8 +65,8 @@ export abstract class BaseProtocol {
       setWeight(engine, known, weight);
       return;
     }
-    if (!isValidInterest(subject) || names.queue.length > HASHED_MOST) {
-      const bound = boundBeyond(names);
+    if (!isValidInterest(subject) || names.queue.length > engine.options.bounds.queueNameLength) {
+      const bound = boundBeyond(engine, names);
       if (bound !== null) engine.output.bounds.tell(bound, account.name);
       engine.log("error", link, "Could not insert subscription: sublist: invalid subject");
       // A member ends the route at an error, and says the same again when it is back: it has no such bounds.
@@ -93,7 +93,10 @@ export abstract class BaseProtocol {
 }
 
 /** The bound for which a subscription is not valid, if it is one. */
-export function boundBeyond({ subject, queue }: SubscriptionNames): Bound | null {
-  if (queue.length > HASHED_MOST) return "queue_name_length";
+export function boundBeyond(
+  { options }: OutputHost,
+  { subject, queue }: SubscriptionNames,
+): Bound | null {
+  if (queue.length > options.bounds.queueNameLength) return "queue_name_length";
   return subject.split(".", MAX_TOKENS + 1).length > MAX_TOKENS ? "max_sub_tokens" : null;
 }

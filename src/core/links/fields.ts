@@ -13,7 +13,7 @@ export function readFields(
   type: JsonStruct,
 ): Fields | string {
   link.saidBytes = Math.max(link.saidBytes, json.length);
-  const fields = parseFields(json, type);
+  const fields = parseFields(json, type, engine.options.bounds.jsonLevels);
   if (fields === TOO_DEEP) engine.output.bounds.tell("json_levels", link.account.name);
   return fields;
 }

@@ -168,7 +168,7 @@ export class Fields {
 }
 
 /** The members of a JSON object by this struct (`null` has none), or the error's text. */
-export function parseFields(json: string, type: JsonStruct): Fields | string {
-  const read = readStruct(json, type);
+export function parseFields(json: string, type: JsonStruct, levels?: number): Fields | string {
+  const read = readStruct(json, type, levels);
   return read.ok ? new Fields(read.value) : read.error;
 }

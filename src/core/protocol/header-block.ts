@@ -4,17 +4,18 @@ import type { Latin1 } from "../bytes/ascii.ts";
 const [LF, CR] = [10, 13];
 
 export const VERSION_LINE = "NATS/1.0\r\n";
-/** So many headers of a message are read where the server itself has a use for them. All are delivered. */
-export const HEADERS_MOST = 1024;
 
 /**
  * Names and values in their order, empty ones left out; null if this is no header block. A name is all there is
- * up to the next colon, and what follows a line without its end is not read. Nor is what follows the first one too many.
+ * up to the next colon, and what follows a line without its end is not read. Nor is what follows the first one beyond `most`.
  */
-export function headerEntries(block: Latin1): readonly (readonly [Latin1, Latin1])[] | null {
+export function headerEntries(
+  block: Latin1,
+  most: number,
+): readonly (readonly [Latin1, Latin1])[] | null {
   if (!block.startsWith(VERSION_LINE)) return null;
   const entries: (readonly [Latin1, Latin1])[] = [];
-  for (let at = VERSION_LINE.length; at < block.length && entries.length <= HEADERS_MOST;) {
+  for (let at = VERSION_LINE.length; at < block.length && entries.length <= most;) {
     const colon = block.indexOf(":", at);
     if (colon < 0) break;
     let start = colon + 1;

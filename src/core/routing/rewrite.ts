@@ -7,12 +7,11 @@
  */
 import { copyOf } from "../bytes/ascii.ts";
 import { type BufferPool, Slab } from "../bytes/pool.ts";
+import type { EngineOptions } from "../contract/options.ts";
 import { copyBytes } from "../model/outbox.ts";
 import type { ServiceExportSpec } from "../model/exports.ts";
 import { IMPORTED_AS_ANSWER, IMPORTED_AS_REQUEST, Message } from "../model/message.ts";
 
-/** Imports and mappings in a row: each is a level of the stack. */
-const DEPTH_MAX = 32;
 /** As for outboxes: from here on receivers keep slices. */
 const SLICE_MIN = 32 * 1024;
 const FIRST_SIZE = 4096;
@@ -51,12 +50,14 @@ class View {
 
 export class Rewriter {
   readonly #pool: BufferPool;
+  readonly #options: Pick<EngineOptions, "bounds">;
   readonly #views: View[] = [];
   #first: Message | null = null;
   /** How many rewritten messages are being delivered, one inside the other. */
   depth = 0;
 
-  constructor(pool: BufferPool) {
+  constructor(pool: BufferPool, options: Pick<EngineOptions, "bounds">) {
+    this.#options = options;
     this.#pool = pool;
   }
 
@@ -111,9 +112,9 @@ export class Rewriter {
     return ++first.crossings <= most;
   }
 
-  /** `enter` would refuse. */
+  /** `enter` would refuse: each import and mapping in a row is a level of the stack. */
   get isFull(): boolean {
-    return this.depth >= DEPTH_MAX;
+    return this.depth >= this.#options.bounds.importDepth;
   }
 
   /** The message at hand as its sender wrote it, before all mappings and imports. */

@@ -6,7 +6,7 @@ import { goQuote, latin1, type Latin1, latin1Bytes, utf8ToLatin1 } from "../byte
 import type { RoutingHost } from "./host.ts";
 import { KIND_CLIENT } from "../model/kinds.ts";
 import type { Link } from "../model/link.ts";
-import { headerEntries, HEADERS_MOST, VERSION_LINE, withHeader } from "../protocol/header-block.ts";
+import { headerEntries, VERSION_LINE, withHeader } from "../protocol/header-block.ts";
 import type { Message } from "../model/message.ts";
 import { isValidLiteral } from "../subject/subject.ts";
 import { MessageTrace, TRACE_DEST, TRACE_DISABLED, TRACE_HOP } from "../model/message-trace.ts";
@@ -112,9 +112,10 @@ function decide(
   m: Message,
   given: { readonly block: Latin1; readonly error: string },
 ): Decision {
-  const entries = headerEntries(given.block) ?? [];
+  const most = engine.options.bounds.tracedHeaders;
+  const entries = headerEntries(given.block, most) ?? [];
   // Other servers must not trace to a destination that was not checked here.
-  if (entries.length > HEADERS_MOST) {
+  if (entries.length > most) {
     engine.output.bounds.tell("traced_headers", link.account.name);
     return ONLY_LINE.test(given.block) ? "drop" : "disable";
   }

@@ -20,7 +20,6 @@ import type { ServerMessage } from "../model/server-message.ts";
 import type { Account } from "../model/account.ts";
 import type { LatencySpec } from "../model/exports.ts";
 import { clientInfoJson, type InfoDetail } from "./request-info.ts";
-import { HEADERS_MOST } from "../protocol/header-block.ts";
 
 const TYPE = "io.nats.server.metric.v1.service_latency";
 
@@ -139,7 +138,7 @@ function nanos(duration: Millis): number {
 
 /** Whether a request is measured; the tracing headers that say so as JSON, "" without them, null = not. */
 export function sampled(engine: SharingHost, spec: LatencySpec, m: Message): string | null {
-  if (spec.sampling === "headers") return tracingHeaders(m);
+  if (spec.sampling === "headers") return tracingHeaders(m, engine.options.bounds.tracedHeaders);
   if (spec.sampling >= 100) return "";
   return engine.world.random() * 100 < spec.sampling ? "" : null;
 }
@@ -148,11 +147,11 @@ export function sampled(engine: SharingHost, spec: LatencySpec, m: Message): str
 const NAME_MOST = 64;
 
 /** Headers of Jaeger, Zipkin and the W3C, if one of them says that the request is traced. */
-function tracingHeaders(m: Message): string | null {
+function tracingHeaders(m: Message, most: number): string | null {
   if (m.headerEnd === 0) return null;
   const text = latin1(m.bytes, m.payloadStart, m.payloadStart + m.headerLength);
   const headers = new Map<string, string>();
-  for (const line of text.split("\r\n", HEADERS_MOST + 1).slice(1)) {
+  for (const line of text.split("\r\n", most + 1).slice(1)) {
     const colon = line.indexOf(":");
     if (colon > 0 && colon < NAME_MOST)
       headers.set(

@@ -18,7 +18,6 @@ import {
   peek,
   peekForTls,
   PROXY_PROTOCOL_ERRORS,
-  PROXY_PROTOCOL_TIMEOUT_MS,
   TlsHandshakeError,
   upgradeServerTls,
   WebSocketHandshakeError,
@@ -136,7 +135,8 @@ async function readProxyHeader(
   wire: SocketWire,
   link: Link | null,
 ): Promise<boolean> {
-  const header = await peek<ProxyHeader>(wire, PROXY_PROTOCOL_TIMEOUT_MS, (bytes) => {
+  const { proxyHeaderTimeout } = host.hub.engine.options.bounds;
+  const header = await peek<ProxyHeader>(wire, proxyHeaderTimeout, (bytes) => {
     const parsed = parseProxyHeader(bytes);
     return parsed === null ? null : { answer: parsed, skip: "bytes" in parsed ? parsed.bytes : 0 };
   });
@@ -147,7 +147,7 @@ async function readProxyHeader(
   if (header === "timeout" || header.kind === "malformed") {
     const text = header === "timeout" ? PROXY_PROTOCOL_ERRORS.timeout : header.error;
     const from = addressOf(wire);
-    if (header === "timeout") host.reached("handshake_timeout");
+    if (header === "timeout") host.reached("proxy_header_timeout");
     host.log("warn", "", `Error reading PROXY protocol header from ${from}: ${text}`);
     if (link !== null && isOpen(link)) host.transportFailed(link, "Protocol Violation");
     else wire.destroy();

@@ -143,7 +143,7 @@ async function upgrade(
   const onError = (): void => void socket.destroy();
   socket.on("error", onError);
   // Sockets of Bun's HTTP server say `encrypted` too, and are no TLS sockets.
-  if ("getProtocol" in socket) guardTls(socket as TLSSocket);
+  if ("getProtocol" in socket) guardTls(socket as TLSSocket, server.options.bounds.tlsRecords);
   socket.setTimeout(0);
   socket.setNoDelay(true);
   let user: AcceptedUser | null = null;

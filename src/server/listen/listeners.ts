@@ -53,9 +53,9 @@ export class Listeners {
   }
 
   /** Reads certificates; throws a StartError, and then nothing has changed. */
-  loadTls({ tls, leafnodes, websocket, cluster }: Options): void {
+  loadTls({ tls, leafnodes, websocket, cluster, bounds }: Options): void {
     const load = (from: typeof tls): ServerTls | null =>
-      from === null ? null : buildServerTls(from);
+      from === null ? null : buildServerTls(from, bounds);
     try {
       const [client, leaf, ws] = [load(tls), load(leafnodes.tls), load(websocket?.tls ?? null)];
       // Members always show each other their certificates.
@@ -163,7 +163,7 @@ export class Listeners {
   async #listenWebsocket(): Promise<void> {
     const { websocket } = this.#host.options;
     if (websocket === null || websocket.port === 0) return;
-    this.#acceptor = new WebSocketAcceptor(websocket);
+    this.#acceptor = new WebSocketAcceptor(websocket, () => this.#host.options.bounds);
     const failed = (text: string): string => `Unable to listen for websocket connections: ${text}`;
     await this.#listen("websocket", websocket.host, websocket.port, failed);
   }

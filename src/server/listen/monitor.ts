@@ -28,17 +28,12 @@ import { listenErrorText } from "../node/os-error.ts";
 import { encoded, Latest, type Slices } from "../slices.ts";
 import { StartError } from "../start-error.ts";
 import { clearTimeout, performanceNow, setImmediate, setTimeout } from "../../transports/timers.ts";
-import { boundRequests, MAX_HEADER_BYTES } from "../../transports/node/http-input.ts";
+import { boundRequests, followBounds } from "../../transports/node/http-input.ts";
 import { NumberedRequest } from "../../transports/node/numbered-request.ts";
-import type { Bound } from "../../core/contract/bounds.ts";
+import type { Bound, FineBounds } from "../../core/contract/bounds.ts";
 import { AnswerDeadline } from "../../transports/node/answer-deadline.ts";
 import { isOfTlsRecords } from "../connection.ts";
 
-/** For the TLS handshake, and for the headers of each request. */
-const HANDSHAKE_TIMEOUT = 5000;
-/** A peer that takes nothing of its answer for so long is gone. */
-const STALLED_MS = 10_000;
-const KEPT_MS = 20_000;
 /** What a request holds while it waits, besides its URL. */
 const REQUEST_BYTES = 1024;
 
@@ -55,6 +50,7 @@ export interface MonitorOptions {
   readonly requests: Map<string, number>;
   /** Nobody logs in here. Beyond so many connections the oldest is closed; 0: no bound. */
   connectionsMost(): number;
+  bounds(): FineBounds;
   state(): MonitorState;
   log(level: LogLevel, text: string): void;
 }
@@ -70,8 +66,6 @@ export async function startMonitor(options: MonitorOptions): Promise<Monitor> {
     {
       IncomingMessage: NumberedRequest,
       ServerResponse: Answer as typeof ServerResponse,
-      maxHeaderSize: MAX_HEADER_BYTES,
-      headersTimeout: HANDSHAKE_TIMEOUT,
       connectionsCheckingInterval: 1000,
     },
     inTurn((request, response, came, others) => {
@@ -79,18 +73,27 @@ export async function startMonitor(options: MonitorOptions): Promise<Monitor> {
       handle(options, request, response, came, others);
     }),
   );
-  server.keepAliveTimeout = KEPT_MS;
-  server.setTimeout(STALLED_MS, (socket: Socket) => {
-    // An answer that waits has a deadline of its own.
-    if (socket.writableLength === 0) socket.destroy();
-    else watchReader(options, socket);
+  // Who has said all that it wants (`nc -N`) still gets its answer. The member is not in node's types.
+  Object.assign(server, { httpAllowHalfOpen: true });
+  server.prependListener("connection", () => {
+    followBounds(server, options.bounds());
+    server.timeout = options.bounds().monitorWriteDeadline;
   });
-  boundRequests(server, "connection", (bound) => tell(options, bound));
+  server.on("timeout", (socket: Socket) => {
+    // An idle connection has a deadline of its own.
+    watchReader(options, socket);
+  });
+  boundRequests(
+    server,
+    "connection",
+    () => options.bounds(),
+    (bound) => tell(options, bound),
+  );
   // Node answers some requests by itself, and input puts off the time limit above.
   server.on("connection", (socket) => socket.on("data", () => watchReader(options, socket)));
   server.on("clientError", (error: NodeJS.ErrnoException, socket) => {
     if (error.code === "HPE_HEADER_OVERFLOW") tell(options, "http_headers");
-    if (error.code === "ERR_HTTP_REQUEST_TIMEOUT") tell(options, "handshake_timeout");
+    if (error.code === "ERR_HTTP_REQUEST_TIMEOUT") tell(options, "http_header_timeout");
     refuseUnread(error, socket);
   });
   const { tls } = options;
@@ -133,7 +136,9 @@ function watchReader(options: MonitorOptions, socket: Socket): void {
     tell(options, "monitor_write_deadline");
     socket.destroy();
   };
-  const deadline = deadlines.get(socket) ?? new AnswerDeadline(socket, STALLED_MS, missed);
+  const deadline =
+    deadlines.get(socket) ??
+    new AnswerDeadline(socket, options.bounds().monitorWriteDeadline, missed);
   deadlines.set(socket, deadline);
   deadline.watch();
 }
@@ -227,12 +232,12 @@ async function listen(listener: TcpServer, options: MonitorOptions): Promise<Bou
 function tlsFront(server: Server, tls: () => ServerTls, options: MonitorOptions): TcpServer {
   // An HTTP server enforces its header timeout only from this event on, and this one never listens itself.
   server.emit("listening");
-  return createTcpServer((socket) => {
+  return createTcpServer({ allowHalfOpen: true }, (socket) => {
     const secure = serverSocket(socket, tls(), false);
     const timer = setTimeout(() => {
-      tell(options, "handshake_timeout");
+      tell(options, "http_header_timeout");
       secure.destroy(new Error("i/o timeout"));
-    }, HANDSHAKE_TIMEOUT);
+    }, options.bounds().httpHeaderTimeout);
     const from = joinHostPort(plainAddress(socket.remoteAddress), socket.remotePort ?? 0);
     const failed = (error: Error): void => {
       clearTimeout(timer);

@@ -3,6 +3,7 @@
  * engine's observer; `/connz?state=closed` and the totals of varz and accstatz read it. What is kept of an account's
  * connections counts into its caches, so that long names and lists of subscriptions have a bound too.
  */
+import { FINE_BOUNDS } from "../../core/contract/bounds.ts";
 import {
   each,
   finish,
@@ -40,8 +41,6 @@ interface AccountTotals {
 const NO_TOTALS = { all: NO_TRAFFIC, leafs: NO_TRAFFIC, slowConsumers: 0 };
 /** A subscription without its texts. */
 const SUBSCRIPTION_BYTES = 100;
-/** A link that has ended may take long to close. While such links had more subscriptions than this, none are kept of others. */
-const HELD_BYTES_MOST = 8 * 1024 * 1024;
 
 /** A connection that is remembered, unless its account had to forget it. */
 interface Kept {
@@ -158,13 +157,17 @@ export class ClosedRing implements ClosedConnections, ClosedTotals {
     if (user !== "") this.#refused.set(link.id, { user });
   }
 
-  /** Before a link drops its subscriptions, which are shown of it afterwards. */
-  closing(link: Link): void {
-    if (this.#max <= 0 || link.route !== null || (link.subs?.size ?? 0) === 0) return;
-    if (this.#held.has(link.id)) return;
-    if (link.state !== "closing" && this.#heldBytes > HELD_BYTES_MOST) return;
+  /**
+   * Before a link drops its subscriptions, which are shown of it afterwards. A link that has ended may take long to close:
+   * while such links had more than `bytesMost` of subscriptions, none are kept of others, and the answer is false.
+   */
+  closing(link: Link, bytesMost = FINE_BOUNDS.endingSubscriptions): boolean {
+    if (this.#max <= 0 || link.route !== null || (link.subs?.size ?? 0) === 0) return true;
+    if (this.#held.has(link.id)) return true;
+    if (link.state !== "closing" && this.#heldBytes > bytesMost) return false;
     this.#held.set(link.id, { subs: this.#copyOf(link), bytes: link.subscriptionBytes });
     this.#heldBytes += link.subscriptionBytes;
+    return true;
   }
 
   /** Many subscriptions become copies little by little; until then they are what they were. */

@@ -38,8 +38,11 @@ export function authenticationHost(server: Served): OperatorHost {
       server.log(level, label, text);
     },
     accountGet: () => {
-      const { resolverTls } = server.options;
-      return accountGet(resolverTls === null ? null : buildClientTls(resolverTls));
+      const { resolverTls, bounds } = server.options;
+      return accountGet(
+        resolverTls === null ? null : buildClientTls(resolverTls, bounds),
+        bounds.tlsRecords,
+      );
     },
     openDirectory: (path) => new JwtDirectory(path, server.sharedTokens),
     serverInfo: () => server.system.bus.info(),

@@ -1,4 +1,5 @@
 /** The monitoring of one server: its listener, and the state that every answer is made from. */
+import type { Link } from "../../core/index.ts";
 import { remoteIdentity } from "../../config/index.ts";
 import type { MonitorState } from "../../monitoring/index.ts";
 import type { ServerTls } from "../../transports/node/index.ts";
@@ -31,6 +32,13 @@ export class Monitoring {
     return urlsOf(this.#server.options.httpsPort === 0 ? "http" : "https", this.#monitor);
   }
 
+  /** A link is about to drop its subscriptions. */
+  closing(link: Link): void {
+    const { options, output } = this.#server.engine;
+    if (!this.closed.closing(link, options.bounds.endingSubscriptions))
+      output.bounds.tell("ending_subscriptions", link.account.name);
+  }
+
   async start(): Promise<void> {
     const { options, listeners } = this.#server;
     const https = options.httpsPort !== 0;
@@ -44,6 +52,7 @@ export class Monitoring {
       slices: this.#server.slices,
       requests: this.#requests,
       connectionsMost: () => this.#server.options.maxUnauthenticated,
+      bounds: () => this.#server.options.bounds,
       state: () => this.state(),
       log: (level, text) => this.#server.log(level, "", text),
     });

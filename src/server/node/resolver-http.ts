@@ -18,7 +18,7 @@ const IDLE_MS = 5000;
 const BODY_MAX = 1024 * 1024;
 
 /** `tls` holds the `resolver_tls` block; null: the system's roots. */
-export function accountGet(tls: ClientTls | null): HttpGet {
+export function accountGet(tls: ClientTls | null, recordsMost?: number): HttpGet {
   const agent = tls === null ? undefined : agentOf(tls);
   return (url, done) => {
     let over = false;
@@ -51,7 +51,7 @@ export function accountGet(tls: ClientTls | null): HttpGet {
     if (agent === undefined)
       request.once("socket", (socket) => {
         if (secure && !request.reusedSocket)
-          socket.once("secureConnect", () => guardTls(socket as TLSSocket));
+          socket.once("secureConnect", () => guardTls(socket as TLSSocket, recordsMost));
       });
     request.on("error", (error) => failed(dialText(error)));
   };

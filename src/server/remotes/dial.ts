@@ -1,4 +1,5 @@
 /** From a remote's URL to an open TCP connection: directly, or through the remote's HTTP proxy. */
+import type { FineBounds } from "../../core/contract/bounds.ts";
 import type { LeafRemoteOptions, ServerUrl } from "../../config/index.ts";
 import {
   buildClientTls,
@@ -12,6 +13,7 @@ import {
 export interface DialContext {
   readonly signal: AbortSignal;
   readonly timeoutMs: number;
+  readonly bounds: FineBounds;
 }
 
 /** Until the engine's connection takes over, nobody listens. */
@@ -36,7 +38,7 @@ export async function dialRemote(
       targetHost: url.host,
       targetPort: url.port,
       timeoutMs: proxy.timeout > 0 ? proxy.timeout : timeoutMs,
-      tls: buildClientTls(proxy.tls),
+      tls: buildClientTls(proxy.tls, context.bounds),
       signal,
     },
     DEAF,

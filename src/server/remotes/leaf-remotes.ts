@@ -115,14 +115,14 @@ export class LeafRemotes implements RemoteHost {
 
   clientTls(remote: LeafRemoteOptions): ClientTls | null {
     if (remote.tls === null) return null;
-    const tls = buildClientTls(remote.tls);
+    const tls = buildClientTls(remote.tls, this.#server.options.bounds);
     // The block's list holds for solicited links too, as in nats-server.
     const pinned = this.#server.options.leafnodes.tls?.pinnedCerts ?? [];
     return pinned.length === 0 ? tls : { ...tls, pinnedCerts: new Set(pinned) };
   }
 
   defaultTls(): ClientTls | null {
-    return buildClientTls(null);
+    return buildClientTls(null, this.#server.options.bounds);
   }
 
   accountFault(account: string): Promise<string | null> {

@@ -265,7 +265,8 @@ export class Remote {
     let wire: SocketWire;
     try {
       const timeoutMs = this.options.dialTimeout ?? this.#host.dialTimeout;
-      wire = await dialRemote(this.options, url, { signal, timeoutMs });
+      const { bounds } = this.#host.hub.engine.options;
+      wire = await dialRemote(this.options, url, { signal, timeoutMs, bounds });
     } catch (error) {
       if (!signal.aborted) this.#unreachable(where, error);
       return;

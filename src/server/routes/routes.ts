@@ -123,7 +123,7 @@ export class Routes {
 
   loadTls(): void {
     const tls = this.options?.tls ?? null;
-    this.tls = tls && buildClientTls(tls);
+    this.tls = tls && buildClientTls(tls, this.#host.options.bounds);
     if (tls?.insecure !== true) return;
     const what = "TLS certificate chain and hostname of solicited routes will not be verified";
     this.log("warn", "", `${what}. DO NOT USE IN PRODUCTION!`);

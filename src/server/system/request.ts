@@ -1,4 +1,5 @@
 /** The body of a request to a system service: options as JSON, and filters that say which servers answer. */
+import type { EngineOptions } from "../../core/contract/options.ts";
 import { INVALID_JSON } from "../../core/bytes/json.ts";
 import { TOO_DEEP } from "../../core/bytes/json-text.ts";
 import {
@@ -63,8 +64,11 @@ export interface BadBody {
 /** Operators may list many accounts. */
 const OPERATORS_TIMES = 8;
 
-/** The members of the body; an empty body has none. It is read in one go, so it may have `bytes` at most. */
-export function readBody(request: InternalMessage, bytes: number): Members | BadBody {
+/** The members of the body; an empty body has none. It is read in one go, so its length has a bound. */
+export function readBody(
+  request: InternalMessage,
+  { maxRequestOptions: bytes, bounds }: EngineOptions,
+): Members | BadBody {
   const { payload, source, account } = request;
   const isOperator = source === null || source.account === account;
   const most = isOperator ? OPERATORS_TIMES * bytes : bytes;
@@ -72,7 +76,7 @@ export function readBody(request: InternalMessage, bytes: number): Members | Bad
     return { fault: `more than ${most} bytes`, bound: "max_request_options" };
   const text = latin1ToUtf8(latin1(payload, 0, payload.length));
   if (text.trim() === "") return {};
-  const read = readStruct(text, REQUEST);
+  const read = readStruct(text, REQUEST, bounds.jsonLevels);
   if (read.ok) return read.value;
   const fault = read.error === INVALID_JSON ? jsonFault(text) : read.error;
   return { fault, bound: read.error === TOO_DEEP ? "json_levels" : null };

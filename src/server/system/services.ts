@@ -121,7 +121,7 @@ export class SystemServices {
   }
 
   #read(request: InternalMessage): Members | BadBody {
-    const body = readBody(request, this.#bus.engine.options.maxRequestOptions);
+    const body = readBody(request, this.#bus.engine.options);
     const { account } = request.source ?? request;
     if (isBad(body) && body.bound !== null)
       this.#bus.engine.output.bounds.tell(body.bound, account.name);

@@ -4,26 +4,23 @@
  */
 import type { IncomingMessage, Server } from "node:http";
 import type { Socket } from "node:net";
+import type { FineBounds } from "../../core/contract/bounds.ts";
 import { clearTimeout, setTimeout, type Timer, unref } from "../timers.ts";
 import type { NumberedRequest } from "./numbered-request.ts";
 
-/** Requests that may wait behind another one: of a connection, and of all of a server. */
-const AHEAD_MOST = 64;
-const ALL_AHEAD_MOST = 4096;
-/** Between two requests. Node's own limit begins anew with each empty line. */
-const IDLE_MOST = 20_000;
+/** Requests that may wait behind another one, of all connections of a server: so many times those of one. */
+const ALL_AHEAD_TIMES = 64;
 const HEAD_END = /[^\r\n]\r\n\r\n/g;
 
-/** The headers of one request; cookies with tokens in them are long. */
-export const MAX_HEADER_BYTES = 64 * 1024;
-/** What the open requests of one connection may weigh without being counted, and what all heavier ones of a server may. */
+/** What the open requests of one connection may weigh without being counted. */
 const WEIGHT_FREE = 4096;
-const ALL_WEIGHT_MOST = 32 * 1024 * 1024;
 /** The parser makes two texts of each line. */
 const LINE_BYTES = 96;
 const TAB = 9;
 const LF = 10;
 const BLANK = 32;
+
+type OpenBounds = Pick<FineBounds, "httpOpenRequests">;
 
 /** The scale of one connection. */
 interface Scale {
@@ -37,7 +34,12 @@ interface Scale {
 /** Requests that have not ended or are not answered, which stay on the heap. Beyond the bound the oldest heavy one goes. */
 export class OpenRequests {
   readonly #heavy = new Map<() => void, number>();
+  readonly #bounds: () => OpenBounds;
   #weight = 0;
+
+  constructor(bounds: () => OpenBounds) {
+    this.#bounds = bounds;
+  }
 
   /** `crowdedOut` must end the connection. */
   scaleOf(socket: Socket, crowdedOut: () => void): Scale {
@@ -65,11 +67,12 @@ export class OpenRequests {
   #weigh(one: () => void, weight: number): void {
     this.#weight += weight - (this.#heavy.get(one) ?? 0);
     this.#heavy.set(one, weight);
-    if (this.#weight <= ALL_WEIGHT_MOST) return;
+    const most = this.#bounds().httpOpenRequests;
+    if (this.#weight <= most) return;
     for (const oldest of this.#heavy.keys()) {
       this.#forget(oldest);
       oldest();
-      if (this.#weight <= ALL_WEIGHT_MOST) return;
+      if (this.#weight <= most) return;
     }
   }
 
@@ -107,6 +110,21 @@ export function parseOneRequest(socket: Socket, scale: Scale): () => void {
   };
 }
 
+/** Node reads these members of a server anew for each connection. */
+export function followBounds(
+  server: Server<typeof NumberedRequest> | Server,
+  bounds: FineBounds,
+): void {
+  const { httpHeaders, httpHeaderTimeout, httpIdleTimeout } = bounds;
+  Object.assign(server, {
+    maxHeaderSize: httpHeaders,
+    headersTimeout: httpHeaderTimeout,
+    keepAliveTimeout: httpIdleTimeout,
+  });
+}
+
+type HttpBound = "http_requests_ahead" | "http_open_requests" | "http_idle_timeout";
+
 /**
  * Closes connections that send too many requests ahead of their answers, whose open requests find no room, or that stay
  * without a request. `event`: that with which the server takes them.
@@ -114,11 +132,11 @@ export function parseOneRequest(socket: Socket, scale: Scale): () => void {
 export function boundRequests(
   server: Server<typeof NumberedRequest>,
   event: "connection" | "secureConnection",
-  closed?: (bound: "http_requests_ahead" | "http_headers") => void,
-  idleMost = IDLE_MOST,
+  bounds: () => OpenBounds & Pick<FineBounds, "httpIdleTimeout" | "httpRequestsAhead">,
+  closed: (bound: HttpBound) => void,
 ): void {
   const open = new Map<Socket, number>();
-  const requests = new OpenRequests();
+  const requests = new OpenRequests(bounds);
   const scales = new WeakMap<Socket, Scale>();
   const idle = new WeakMap<Socket, Timer>();
   let allAhead = 0;
@@ -128,8 +146,14 @@ export function boundRequests(
     open.set(socket, before + more);
     allAhead += Math.max(1, before + more) - Math.max(1, before);
     clearTimeout(idle.get(socket));
-    if (before + more === 0 && !socket.destroyed)
-      idle.set(socket, unref(setTimeout(() => socket.destroy(), idleMost)));
+    if (before + more > 0 || socket.destroyed) return;
+    const { bytesRead } = socket;
+    // Node's own limit begins anew with each empty line. To stay silent and be closed is usual, and worth no word.
+    const end = (): void => {
+      if (socket.bytesRead > bytesRead) closed("http_idle_timeout");
+      socket.destroy();
+    };
+    idle.set(socket, unref(setTimeout(end, bounds().httpIdleTimeout)));
   };
   server.prependListener("request", (request, response) => {
     const { socket } = request;
@@ -148,16 +172,17 @@ export function boundRequests(
     });
     const scale = requests.scaleOf(socket, () => {
       socket.destroy();
-      closed?.("http_headers");
+      closed("http_open_requests");
     });
     scales.set(socket, scale);
     screen(socket, (chunk) => {
       scale.took(chunk);
-      const ahead = (open.get(socket) ?? 0) + headEnds(chunk, AHEAD_MOST + 2).length - 1;
+      const most = bounds().httpRequestsAhead;
+      const ahead = (open.get(socket) ?? 0) + headEnds(chunk, most + 2).length - 1;
       // The next request may come before the answer to the last one is known to have left.
-      if (ahead > (allAhead < ALL_AHEAD_MOST ? AHEAD_MOST : 1)) {
+      if (ahead > (allAhead < ALL_AHEAD_TIMES * most ? most : 1)) {
         socket.destroy();
-        closed?.("http_requests_ahead");
+        closed("http_requests_ahead");
       }
       return chunk;
     });

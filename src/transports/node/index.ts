@@ -23,9 +23,5 @@ export type { AcceptedWebSocket, WebSocketRequest, WebSocketSettings } from "./w
 export { dialWebSocket } from "./websocket-dial.ts";
 export { dialThroughProxy } from "./proxy.ts";
 export type { ProxyDialOptions } from "./proxy.ts";
-export {
-  parseProxyHeader,
-  PROXY_PROTOCOL_ERRORS,
-  PROXY_PROTOCOL_TIMEOUT_MS,
-} from "./proxy-protocol.ts";
+export { parseProxyHeader, PROXY_PROTOCOL_ERRORS } from "./proxy-protocol.ts";
 export type { ProxyHeader } from "./proxy-protocol.ts";

@@ -19,9 +19,6 @@ export const PROXY_PROTOCOL_ERRORS = {
   unrecognized: "unrecognized PROXY protocol format",
 } as const;
 
-/** How long the server waits for a header. */
-export const PROXY_PROTOCOL_TIMEOUT_MS = 5000;
-
 export type ProxyHeader =
   /** A header of `bytes` that names the true source. */
   | {

@@ -3,19 +3,20 @@
  * it or answers. So, as in Go, the connection ends with an error of TLS, a second handshake, or a flood of keys or tickets.
  */
 import type { TLSSocket } from "node:tls";
+import { FINE_BOUNDS } from "../../core/contract/bounds.ts";
 import { performanceNow } from "../timers.ts";
 import { memberOf } from "./tcp-handle.ts";
-
-/** In a second. A key update that is answered counts twice. */
-const RECORDS_MOST = 64;
 
 /** The peer sent more than one handshake, or too many records without data. */
 class TlsRecordsError extends Error {
   readonly bound = "tls_records";
 }
 
-/** For a socket whose handshake is done. `_handle` and `_tlsError` are not in node's types. */
-export function guardTls(socket: TLSSocket): void {
+/**
+ * For a socket whose handshake is done. `recordsMost` is of a second; a key update that is answered counts twice.
+ * `_handle` and `_tlsError` are not in node's types.
+ */
+export function guardTls(socket: TLSSocket, recordsMost = FINE_BOUNDS.tlsRecords): void {
   const handle: unknown = Reflect.get(socket, "_handle");
   const end = (error: Error): void => {
     if (!socket.destroyed) socket.destroy(error);
@@ -39,7 +40,7 @@ export function guardTls(socket: TLSSocket): void {
   const count = (): void => {
     const now = performanceNow();
     if (now - since > 1000) [since, records] = [now, 0];
-    if (++records > RECORDS_MOST) end(new TlsRecordsError("tls: too many non-advancing records"));
+    if (++records > recordsMost) end(new TlsRecordsError("tls: too many non-advancing records"));
   };
   socket.on("keylog", count).on("session", count);
 }

@@ -11,6 +11,7 @@ import {
   type SecureContext,
   type SecureContextOptions,
 } from "node:tls";
+import { FINE_BOUNDS } from "../../core/contract/bounds.ts";
 import { messageOf } from "../../core/bytes/thrown.ts";
 
 /** The part of a `tls {}` block that matters here; the configuration's `TlsOptions` has this shape. */
@@ -49,6 +50,8 @@ export interface ServerTls {
   /** Client certificates are required and verified; `optional`: verified where there is one. */
   readonly verify: boolean | "optional";
   readonly pinnedCerts: ReadonlySet<string>;
+  /** `tls_records` of the `bounds` block. */
+  readonly recordsMost: number;
 }
 
 export interface ClientTls {
@@ -62,10 +65,12 @@ export interface ClientTls {
   /** Neither chain nor host name is checked. */
   readonly insecure: boolean;
   readonly pinnedCerts: ReadonlySet<string>;
+  /** `tls_records` of the `bounds` block. */
+  readonly recordsMost: number;
 }
 
 /** Loads a listener's certificates; throws an Error with the reference's text. */
-export function buildServerTls(settings: TlsSettings): ServerTls {
+export function buildServerTls(settings: TlsSettings, bounds = FINE_BOUNDS): ServerTls {
   const common = commonOptions(settings);
   const identities = loadPairs(settings).map((pair, i) => {
     try {
@@ -85,15 +90,17 @@ export function buildServerTls(settings: TlsSettings): ServerTls {
     identities,
     roots: () => (roots ??= certificatesIn(common.ca ?? rootCertificates)),
     verify,
+    recordsMost: bounds.tlsRecords,
     pinnedCerts: new Set(settings.pinnedCerts),
   };
 }
 
 /** Loads a dialler's certificates; null settings stand for the defaults (system roots, TLS 1.2 and up). */
-export function buildClientTls(settings: TlsSettings | null): ClientTls {
+export function buildClientTls(settings: TlsSettings | null, bounds = FINE_BOUNDS): ClientTls {
+  const recordsMost = bounds.tlsRecords;
   if (settings === null) {
     const context = makeContext({ minVersion: "TLSv1.2" });
-    return { context, ownContext: null, insecure: false, pinnedCerts: new Set() };
+    return { context, ownContext: null, insecure: false, pinnedCerts: new Set(), recordsMost };
   }
   // Node lets the side that dials choose no certificate by what its peer accepts.
   const [first] = loadPairs(settings);
@@ -103,6 +110,7 @@ export function buildClientTls(settings: TlsSettings | null): ClientTls {
     context: make(),
     ownContext: first !== undefined && isCompleted(first.cert, options.ca) ? make : null,
     insecure: settings.insecure,
+    recordsMost,
     pinnedCerts: new Set(settings.pinnedCerts),
   };
 }

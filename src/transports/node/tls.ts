@@ -90,7 +90,7 @@ export function serverSocket(
   });
   const presentFirst = (): void => present(secure, tls, "");
   if (tls.identities.length < 2 || !whenNameless(secure, presentFirst)) presentFirst();
-  return secure.once("secure", () => guardTls(secure));
+  return secure.once("secure", () => guardTls(secure, tls.recordsMost));
 }
 
 /**
@@ -136,7 +136,8 @@ export function upgradeClientTls(
  *
  * OpenSSL completes that chain from the roots that it verifies with, and node's `setKeyCert` does nothing on this side. But
  * OpenSSL reports the server's OCSP answer, or that there is none, after it has verified the server and before it sends our
- * certificate. At that moment the roots of `ca_file` give way to the system's.
+ * certificate. At that moment the roots of `ca_file` give way to the system's. Nothing may be added to these afterwards: Node would
+ * write to the store that it has just freed.
  */
 export function clientSocket(tls: ClientTls, to: ConnectionOptions): TLSSocket {
   const own = tls.ownContext?.();
@@ -148,7 +149,7 @@ export function clientSocket(tls: ClientTls, to: ConnectionOptions): TLSSocket {
   };
   const native = own?.context as { addRootCerts?: () => void } | undefined;
   const socket = connect(options).once("OCSPResponse", () => native?.addRootCerts?.());
-  socket.once("secureConnect", () => guardTls(socket));
+  socket.once("secureConnect", () => guardTls(socket, tls.recordsMost));
   // Node's long form follows issuers among the roots, for ever where two authorities have signed each other.
   const describe = socket.getPeerCertificate.bind(socket);
   return Object.assign(socket, { getPeerCertificate: () => describe(false) });

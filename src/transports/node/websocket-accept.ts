@@ -13,11 +13,11 @@ import {
 } from "node:http";
 import { isIP } from "node:net";
 import { redactedUrl } from "../../core/bytes/secrets.ts";
-import type { Bound } from "../../core/contract/bounds.ts";
+import { type Bound, FINE_BOUNDS, type FineBounds } from "../../core/contract/bounds.ts";
 import type { SocketWire } from "./socket-wire.ts";
 import { WebSocketWire } from "./websocket.ts";
 import { clearTimeout, setTimeout } from "../timers.ts";
-import { headerBytes, MAX_HEADER_BYTES, parseOneRequest, OpenRequests } from "./http-input.ts";
+import { followBounds, headerBytes, parseOneRequest, OpenRequests } from "./http-input.ts";
 
 /** RFC 6455's constant that is hashed with the key. */
 const ACCEPT_GUID = "258EAFA5-E914-47DA-95CA-C5AB0DC85B11";
@@ -27,6 +27,7 @@ const DEFLATE_RESPONSE =
 const HANDSHAKE_MS = 10_000;
 const HEADERS_TOO_LARGE = 431;
 const NO_UPGRADE = "invalid value for header 'Connection'";
+const CROWDED_OUT = "no room for open requests";
 const TOO_LATE = "i/o timeout";
 /** How long a refusal may take to leave. */
 const REFUSAL_FLUSH_MS = 1000;
@@ -76,6 +77,7 @@ export class WebSocketHandshakeError extends Error {
 
   /** The bound that the request ran into, if that is why. */
   get bound(): Bound | null {
+    if (this.message === CROWDED_OUT) return "http_open_requests";
     if (this.status === HEADERS_TOO_LARGE) return "http_headers";
     if (this.message.startsWith("tls: ")) return "tls_records";
     return this.message === TOO_LATE ? "handshake_timeout" : null;
@@ -91,17 +93,16 @@ interface Pending {
 export class WebSocketAcceptor {
   settings: WebSocketSettings;
   readonly #http: Server;
-  readonly #requests = new OpenRequests();
+  readonly #bounds: () => FineBounds;
+  readonly #requests: OpenRequests;
   readonly #pending = new WeakMap<object, Pending>();
 
-  constructor(settings: WebSocketSettings) {
+  constructor(settings: WebSocketSettings, bounds = (): FineBounds => FINE_BOUNDS) {
     this.settings = settings;
+    this.#bounds = bounds;
+    this.#requests = new OpenRequests(bounds);
     // Never listens: it is a parser for sockets handed to it, with the time limit kept here.
-    this.#http = createServer({
-      requireHostHeader: false,
-      insecureHTTPParser: false,
-      maxHeaderSize: MAX_HEADER_BYTES,
-    });
+    this.#http = createServer({ requireHostHeader: false, insecureHTTPParser: false });
     this.#http.on("upgrade", (request, socket, head) => {
       const pending = this.#pending.get(request.socket);
       if (socket === request.socket) return pending?.upgraded(request, head);
@@ -161,9 +162,10 @@ export class WebSocketAcceptor {
         },
       });
       socket.on("close", onClose);
+      followBounds(this.#http, this.#bounds());
       this.#http.emit("connection", socket);
       const crowdedOut = (): void =>
-        refuse(new WebSocketHandshakeError(HEADERS_TOO_LARGE, "", false));
+        refuse(new WebSocketHandshakeError(HEADERS_TOO_LARGE, CROWDED_OUT, false));
       const stopParsing = parseOneRequest(socket, this.#requests.scaleOf(socket, crowdedOut));
       socket.resume();
     });

@@ -447,12 +447,15 @@ for (const [asker, hop] of [
 }
 
 test("header blocks are read as far as they are whole", () => {
-  const entries = headerEntries(utf8ToLatin1("NATS/1.0\r\nA: 1 \r\nB:\r\n: x\r\nC:\t2\r\nD: cut"));
+  const entries = headerEntries(
+    utf8ToLatin1("NATS/1.0\r\nA: 1 \r\nB:\r\n: x\r\nC:\t2\r\nD: cut"),
+    9,
+  );
   assert.deepEqual(entries, [
     ["A", "1"],
     ["C", "2"],
   ]);
-  assert.equal(headerEntries(utf8ToLatin1("NATS/1.0 404\r\nA: 1\r\n\r\n")), null);
+  assert.equal(headerEntries(utf8ToLatin1("NATS/1.0 404\r\nA: 1\r\n\r\n"), 9), null);
 });
 
 test("a header that is set stands last, once", () => {

@@ -105,7 +105,7 @@ test("a request to the monitor whose headers take too long is ended, and counted
   const peer = dialPlain(t, Number(new URL(server.monitoringUrl ?? "").port));
   peer.send("GET / HT");
   await peer.until(/408/);
-  await logged(log, /reached handshake_timeout/);
+  await logged(log, /reached http_header_timeout/);
 });
 
 test("beyond max_unauthenticated the oldest goes, and who authenticated stays", async (t) => {

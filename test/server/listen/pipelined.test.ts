@@ -68,7 +68,7 @@ for (const [port, what, before, end] of [
         .resume()
         .write(head);
     }
-    await logged(log, /reached http_headers/);
+    await logged(log, /reached http_open_requests/);
   });
 
 test("a connection that asks the monitor again and again does not grow heavy", async (t) => {
@@ -78,6 +78,6 @@ test("a connection that asks the monitor again and again does not grow heavy", a
   for (let i = 0; i < 300; i++) {
     socket.write(`HEAD /healthz HTTP/1.1\r\nHost: x\r\n${HEAVY}\r\n`);
     await once(socket, "data");
-    assert.doesNotMatch(log.join(), /http_headers/);
+    assert.doesNotMatch(log.join(), /http_open_requests/);
   }
 });

@@ -246,9 +246,13 @@ export class ClientProtocol extends BaseProtocol implements Protocol {
     link.subs ??= new TextMap();
     // A SID in use keeps its subscription, whatever the new subject.
     if (!link.subs.has(sid)) {
-      if (!isValidInterest(subject) || Math.max(queue.length, sid.length) > HASHED_MOST) {
+      const isLong =
+        queue.length > engine.options.bounds.queueNameLength || sid.length > HASHED_MOST;
+      if (!isValidInterest(subject) || isLong) {
         const bound =
-          sid.length > HASHED_MOST ? "queue_name_length" : boundBeyond({ subject, queue, sid });
+          sid.length > HASHED_MOST
+            ? "queue_name_length"
+            : boundBeyond(engine, { subject, queue, sid });
         if (bound !== null) engine.output.bounds.tell(bound, link.account.name);
         refuse(engine, link, "invalidSubject");
         return;

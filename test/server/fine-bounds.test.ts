@@ -1,0 +1,169 @@
+/** Each option of the `bounds` block follows a reload, and the log and `/linkz` name it when it takes effect. */
+import { deepEqual, match, ok } from "node:assert/strict";
+import { connect as connectTcp } from "node:net";
+import { test, type TestContext } from "node:test";
+import { connect as connectTls } from "node:tls";
+import { BOUNDS } from "../../src/config/tables/bounds.ts";
+import { snakeCase } from "../../src/config/tables/rows.ts";
+import type { FineBounds } from "../../src/core/contract/bounds.ts";
+import type { Server, StartOptions } from "../../src/server/index.ts";
+import { dialPlain, logged, makeCertificate, skipTls, start, until } from "./peers.ts";
+
+interface Case {
+  readonly low: number;
+  readonly options?: () => StartOptions;
+  readonly skip?: string | false;
+  /** Does what the usual bound allows, and the low one does not. */
+  provoke(t: TestContext, server: Server): unknown;
+}
+
+/** Longer than any test waits. */
+const LONG = 300_000;
+const PATIENT = {
+  httpHeaderTimeout: LONG,
+  httpIdleTimeout: LONG,
+  monitorWriteDeadline: LONG,
+  proxyHeaderTimeout: LONG,
+};
+
+const CONNECT = 'CONNECT {"verbose":false,"headers":true}\r\n';
+const GET = "GET /healthz HTTP/1.1\r\nHost: x\r\n";
+
+const monitorPort = (server: Server): number => Number(new URL(server.monitoringUrl).port);
+const toClientPort = (text: string) => (t: TestContext, server: Server) =>
+  dialPlain(t, server.inner.clientPort).send(text);
+const toMonitor = (text: string) => (t: TestContext, server: Server) =>
+  dialPlain(t, monitorPort(server)).send(text);
+
+/** Again and again, until the test ends. */
+function keep(t: TestContext, every: number, work: () => void): void {
+  const timer = setInterval(work, every);
+  t.after(() => clearInterval(timer));
+}
+
+const TRACED = "NATS/1.0\r\nNats-Trace-Dest: d\r\nA: 1\r\nB: 2\r\n\r\n";
+
+const passing = (from: string) => ({
+  exports: [{ service: "u" }],
+  imports: from === "" ? [] : [{ service: { account: from, subject: "u" } }],
+});
+
+const CASES: Readonly<Record<keyof FineBounds, Case>> = {
+  httpHeaders: { low: 100, provoke: toMonitor(`${GET}A: ${"a".repeat(200)}\r\n\r\n`) },
+  httpOpenRequests: { low: 5000, provoke: toMonitor(`${GET}A: ${"a".repeat(6000)}`) },
+  httpRequestsAhead: { low: 2, provoke: toMonitor(`${GET}\r\n`.repeat(8)) },
+  httpHeaderTimeout: { low: 50, provoke: toMonitor(GET) },
+  httpIdleTimeout: {
+    low: 200,
+    provoke: (t, server) => keep(t, 100, () => toMonitor("\r\n")(t, server)),
+  },
+  monitorWriteDeadline: {
+    low: 50,
+    async provoke(t, server) {
+      const client = dialPlain(t, server.inner.clientPort);
+      const subs = Array.from({ length: 3000 }, (_, i) => `SUB ${i}${"s".repeat(3000)} ${i}\r\n`);
+      client.send(`${CONNECT}${subs.join("")}PING\r\n`);
+      await client.until(/PONG/);
+      const reader = connectTcp(monitorPort(server), "127.0.0.1").on("error", () => {});
+      t.after(() => reader.destroy());
+      reader.write("GET /connz?subs=1 HTTP/1.1\r\nHost: x\r\n\r\n".repeat(4));
+    },
+  },
+  proxyHeaderTimeout: {
+    low: 50,
+    options: () => ({ proxyProtocol: true }),
+    provoke: toClientPort("PROXY TCP4 "),
+  },
+  tlsRecords: {
+    low: 1,
+    skip: skipTls,
+    // A hub sends two session tickets.
+    async provoke(t, server) {
+      const leafnodes = { host: "127.0.0.1", port: -1, tls: makeCertificate() };
+      const { server: hub } = await start(t, { leafnodes });
+      server.remotes.add({ url: hub.leafUrl, tls: { insecure: true, timeout: LONG } });
+    },
+  },
+  importDepth: {
+    low: 2,
+    options: () => ({
+      accounts: {
+        A: { ...passing("B"), users: [{ user: "a", password: "a" }] },
+        B: passing("C"),
+        C: passing("D"),
+        D: passing(""),
+      },
+      noAuthUser: "a",
+    }),
+    provoke: toClientPort(`${CONNECT}PUB u 0\r\n\r\n`),
+  },
+  jsonLevels: { low: 2, provoke: toClientPort('CONNECT {"x":[[]]}\r\n') },
+  queueNameLength: { low: 2, provoke: toClientPort(`${CONNECT}SUB a abc 1\r\n`) },
+  tracedHeaders: {
+    low: 2,
+    provoke: toClientPort(`${CONNECT}HPUB a ${TRACED.length} ${TRACED.length}\r\n${TRACED}\r\n`),
+  },
+  endingSubscriptions: {
+    low: 1,
+    async provoke(t, server) {
+      for (const client of [1, 2].map(() => dialPlain(t, server.inner.clientPort))) {
+        client.send(`${CONNECT}SUB a 1\r\nPING\r\n`);
+        await client.until(/PONG/);
+      }
+      // As when both have ended, and their closing takes long.
+      const { links, observer } = server.inner.engine;
+      for (const link of links.values()) if (link.connected) observer.closing?.(link);
+    },
+  },
+};
+
+test("the table has every option of the block", () => {
+  deepEqual(Object.keys(CASES), [...BOUNDS.members.keys()]);
+});
+
+for (const [member, one] of Object.entries(CASES)) {
+  const name = snakeCase(member);
+  test(`${name} follows a reload`, { skip: one.skip ?? false }, async (t) => {
+    const options = { httpPort: -1, authorization: { timeout: LONG }, ...one.options?.() };
+    const { server, log } = await start(t, { ...options, bounds: PATIENT });
+    await server.reload({ ...options, bounds: { ...PATIENT, [member]: one.low } });
+    await logged(log, new RegExp(`Reloaded: bounds ${name} = ${one.low}(ms)?$`));
+    await one.provoke(t, server);
+    await logged(log, new RegExp(`Account ".+" reached ${name}: `));
+    ok([...server.inner.engine.output.bounds.reached].some(({ bound }) => bound === name));
+  });
+}
+
+test("the WebSocket listener follows http_headers, up as well", async (t) => {
+  const websocket = { host: "127.0.0.1", port: -1, noTls: true };
+  const { server } = await start(t, { websocket });
+  const ask = (): Promise<string> => {
+    const peer = dialPlain(t, server.inner.websocketPort);
+    peer.send(`${GET}A: ${"a".repeat(66_000)}\r\n\r\n`);
+    return peer.until(/^HTTP\/1.1 \d+/);
+  };
+  match(await ask(), / 431 /);
+  await server.reload({ websocket, bounds: { httpHeaders: 100_000 } });
+  match(await ask(), / 400 /);
+});
+
+for (const isSecure of [false, true]) {
+  const skip = isSecure && skipTls;
+  test(
+    `who has sent all it will gets a long answer${isSecure ? ", under TLS" : ""}`,
+    { skip },
+    async (t) => {
+      const options = isSecure ? { httpsPort: -1, tls: makeCertificate() } : { httpPort: -1 };
+      const { server } = await start(t, { ...options, bounds: PATIENT });
+      for (let i = 0; i < 20_000; i++) server.subscribe(`s${i}`, () => {});
+      await server.flush();
+      const to = { host: "127.0.0.1", port: monitorPort(server), rejectUnauthorized: false };
+      const socket = isSecure ? connectTls(to) : connectTcp(to);
+      let answer = "";
+      socket.on("data", (chunk: Buffer) => (answer += chunk.toString()));
+      socket.end("GET /connz?subs=1 HTTP/1.1\r\nHost: x\r\n\r\n");
+      await until("the end", () => socket.destroyed);
+      ok(answer.includes('"s19999"'), answer.slice(0, 100));
+    },
+  );
+}
