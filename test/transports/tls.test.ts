@@ -257,6 +257,20 @@ describe("tls", { skip: skipReason }, () => {
     assert.throws(() => buildServerTls(tlsSettings({ certs })), /pair 2\/2: tls: private key/);
   });
 
+  test("an authority in a block that nats-server does not read is not trusted, and so not sent", async (t) => {
+    const { serverCert, serverKey, ca } = certificates;
+    const caFile = join(certificates.folder, "labelled.pem");
+    const labelled = readFileSync(ca, "utf8").replaceAll(" CERTIFICATE", " X509 CERTIFICATE");
+    writeFileSync(caFile, readFileSync(makeCertificates().clientCert, "utf8") + labelled);
+    const server = createServer({ cert: readFileSync(serverCert), key: readFileSync(serverKey) });
+    t.after(() => server.close());
+    await once(server.listen(0, "127.0.0.1"), "listening");
+    const to = { host: "127.0.0.1", port: (server.address() as AddressInfo).port };
+    const socket = clientSocket(buildClientTls(clientSettings({ caFile })), to);
+    t.after(() => socket.destroy());
+    await assert.rejects(once(socket, "secureConnect"), { code: /^UNABLE_TO/ });
+  });
+
   test("a server sends the chain that is configured, and nothing more", async (t) => {
     const withAuthority = join(certificates.folder, "chain.pem");
     const files = [certificates.serverCert, certificates.ca].map((file) => readFileSync(file));

@@ -154,7 +154,7 @@ function loadPairs(settings: TlsSettings): CertificatePair[] {
   }
   return files.map((file) => {
     try {
-      return { cert: readFile(file.certFile), key: readFile(file.keyFile) };
+      return { cert: onlyCertificates(readFile(file.certFile)), key: readFile(file.keyFile) };
     } catch (error) {
       throw pairError(messageOf(error));
     }
@@ -237,7 +237,13 @@ function loadRoots(file: string): Buffer {
   if (certificatesIn(pem).length === 0) {
     throw new Error("failed to parse root ca certificate");
   }
-  return pem;
+  return onlyCertificates(pem);
+}
+
+/** Go reads the blocks called `CERTIFICATE` and no others; OpenSSL would also trust and send a `TRUSTED CERTIFICATE`. */
+function onlyCertificates(pem: Buffer): Buffer {
+  const found = certificatesIn(pem);
+  return found.length === 0 ? pem : Buffer.from(found.join(""));
 }
 
 /** Older OpenSSLs lack the post-quantum groups; the classical ones that were asked for remain. */
