@@ -1,4 +1,6 @@
 /** The URLs by which a listener can be reached from this machine, and those of a wildcard by all its addresses. */
+import { readFileSync } from "node:fs";
+import { SocketAddress } from "node:net";
 import { networkInterfaces, type NetworkInterfaceInfo } from "node:os";
 import { isWildcard, joinHostPort } from "../../transports/address.ts";
 import { type BoundAddress } from "../../transports/node/index.ts";
@@ -31,11 +33,36 @@ export function addressesToSelf(port: number): ReadonlySet<string> {
 function interfaces(withIpv6: boolean): NetworkInterfaceInfo[] {
   return Object.values(networkInterfaces())
     .flatMap((list) => list ?? [])
-    .filter((one) => one.family === "IPv4" || (withIpv6 && !one.address.startsWith("fe80:")));
+    .filter((one) => one.family === "IPv4" || (withIpv6 && !/^fe[89ab].:/.test(one.address)));
+}
+
+/** Linux's `IFA_F_TENTATIVE` and `IFA_F_DADFAILED`; with `IFA_F_OPTIMISTIC` a tentative address answers. */
+const [TENTATIVE, FAILED, OPTIMISTIC] = [0x40, 0x08, 0x04];
+
+/** IPv6 addresses that do not answer: Linux still asks whether a neighbour has them, or one has. */
+export function unreadyAddresses(table = addressTable()): string[] {
+  return [...table.matchAll(/^([\da-f]{32})(?: +\w+){3} +(\w+)/gm)].flatMap(
+    ([, hex = "", word = ""]) => {
+      const flags = Number.parseInt(word, 16);
+      if ((flags & FAILED) === 0 && (flags & (TENTATIVE | OPTIMISTIC)) !== TENTATIVE) return [];
+      return [
+        new SocketAddress({ address: hex.replaceAll(/.{4}(?!$)/g, "$&:"), family: "ipv6" }).address,
+      ];
+    },
+  );
+}
+
+function addressTable(): string {
+  try {
+    return readFileSync("/proc/net/if_inet6", "latin1");
+  } catch {
+    return "";
+  }
 }
 
 function ownAddresses(withIpv6: boolean): string[] {
-  const all = interfaces(withIpv6);
+  const unready = withIpv6 ? unreadyAddresses() : [];
+  const all = interfaces(withIpv6).filter(({ address }) => !unready.includes(address));
   const local = all.filter((one) => one.internal && one.address !== "127.0.0.1");
   const others = all.filter((one) => !one.internal);
   return ["127.0.0.1", ...[...local, ...others].map((one) => one.address)];

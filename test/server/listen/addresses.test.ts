@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { createServer, connect } from "node:net";
 import { test } from "node:test";
 import { startServer } from "../../../src/server/index.ts";
+import { unreadyAddresses } from "../../../src/server/listen/urls.ts";
 
 const KINDS = ["nats", "leafnodes", "websocket", "monitoring"] as const;
 
@@ -69,4 +70,11 @@ test("an address or a name answers there and nowhere else", async (t) => {
       assert.equal(await answers("::1", Number(new URL(url).port)), false, `${kind} of ${host}`);
     }
   }
+});
+
+test("an address that is still being tried, or that a neighbour has, is not named", () => {
+  const table = ["80", "c0", "c8", "c4"].map(
+    (flags, i) => `fd01000000000000000000000000000${i + 1} 03 40 00 ${flags}       v0\n`,
+  );
+  assert.deepEqual(unreadyAddresses(table.join("")), ["fd01::2", "fd01::3"]);
 });
