@@ -18,12 +18,16 @@ export async function tlsRefusal(
 ): Promise<string | undefined> {
   const host = url.hostname.replace(/^\[|\]$/g, "");
   const socket = connectTcp({ host, port: Number(url.port || "4222") });
+  let isReached = false;
+  socket.once("connect", () => (isReached = true));
   socket.setTimeout(waitMs, () => {
     socket.destroy();
   });
   try {
     if (tls?.handshakeFirst !== true) {
       const info = await firstLine(socket);
+      // Why a server cannot be reached, the client library tells.
+      if (!isReached) return undefined;
       if (info === undefined)
         return "no INFO from the server; if it wants TLS first, use --tlsfirst";
       if (!/"tls_(?:required|available)":true/.test(info)) return undefined;
