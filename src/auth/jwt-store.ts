@@ -46,6 +46,9 @@ interface Row {
 }
 
 const HASH_BYTES = 32;
+/** The two clocks may drift so far apart without the machine's having been set. */
+const CLOCK_STEP = 60_000;
+const CLOCK_TRUSTED_AFTER = 86_400_000;
 
 /** Tokens by account, in order of use (the least recent first). */
 export class JwtStore {
@@ -54,12 +57,15 @@ export class JwtStore {
   readonly #crypto: Crypto;
   readonly #events: JwtStoreEvents;
   readonly #rows = new Map<string, Row>();
+  /** Since when the machine's clock has not been set, by both clocks. */
+  #steady: { readonly date: Millis; readonly elapsed: Millis };
 
   constructor(options: JwtStoreOptions, files: JwtFiles, crypto: Crypto, events: JwtStoreEvents) {
     this.options = options;
     this.#files = files;
     this.#crypto = crypto;
     this.#events = events;
+    this.#steady = { date: crypto.now(), elapsed: crypto.elapsed() };
     for (const account of files.list()) {
       const jwt = files.read(account);
       if (jwt !== null && isPublicKey(account)) this.#track(account, jwt);
@@ -167,15 +173,31 @@ export class JwtStore {
     }
   }
 
-  /** Drops what has gone out of date; the driver calls it now and then. */
+  /**
+   * Drops what has gone out of date; the driver calls it now and then. A clock that was wrong at the start, or was just set, may
+   * be corrected, and nobody would send the tokens again. So one that expired before that stays until the clock has run for a day.
+   */
   expire(): void {
+    const [date, elapsed] = [this.#crypto.now(), this.#crypto.elapsed()];
+    const steady = this.#steady;
+    const drift = date - steady.date - (elapsed - steady.elapsed);
+    if (Math.abs(drift) > CLOCK_STEP) this.#steady = { date, elapsed };
+    const isTrusted =
+      this.options.ttl !== 0 || elapsed - this.#steady.elapsed > CLOCK_TRUSTED_AFTER;
+    this.#expire(isTrusted ? -Infinity : this.#steady.date);
+  }
+
+  #expire(since: Millis): void {
     const now = this.options.ttl === 0 ? this.#crypto.now() : this.#crypto.elapsed();
-    for (const [account, row] of this.#rows) if (row.goesAt <= now) this.#forget(account);
+    for (const [account, { goesAt }] of this.#rows)
+      if (goesAt > since && goesAt <= now) this.#forget(account);
   }
 
   #write(account: string, jwt: string, expires?: number): string | null {
     const row = this.#rows.get(account);
     const hash = this.#hashOf(jwt);
+    // Those that were spared take nobody's place.
+    if (row === undefined && this.#rows.size === this.options.limit) this.#expire(-Infinity);
     if (row !== undefined) {
       this.#touch(account, row);
       if (row.hash === hash) return null;

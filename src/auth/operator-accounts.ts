@@ -4,7 +4,7 @@
  *
  * Invariant: every loaded account was signed by a trusted key and had no blocking issue when it was loaded.
  */
-import type { Millis, WallTime } from "../core/index.ts";
+import type { Millis } from "../core/index.ts";
 import { readAccount, type AccountClaims, type UserScope } from "./claims/account.ts";
 import { accountIssues } from "./claims/account-check.ts";
 import { viewAccount, type AccountClaimsView } from "./claims/account-view.ts";
@@ -24,8 +24,7 @@ export interface LoadedAccount {
   readonly view: AccountClaimsView;
   /** "" for the placeholder of a system account that is not to be had yet. */
   readonly jwt: string;
-  readonly updated: WallTime | null;
-  /** The same on the clock that nobody sets. */
+  /** When it was loaded, on the clock that nobody sets. */
   readonly since: Millis;
 }
 
@@ -158,7 +157,7 @@ export class OperatorAccounts {
   addPlaceholder(key: string, operator: string): void {
     const claims: AccountClaims = { ...PLACEHOLDER, subject: key, issuer: operator };
     const view = viewAccount(claims);
-    this.#loaded.set(key, { claims, view, jwt: "", updated: null, since: 0 });
+    this.#loaded.set(key, { claims, view, jwt: "", since: 0 });
     this.#changed(view, null);
   }
 
@@ -197,8 +196,7 @@ export class OperatorAccounts {
 
   #set(key: string, claims: AccountClaims, jwt: string): LoadedAccount {
     const before = this.#loaded.get(key)?.view ?? null;
-    const times = { updated: this.#crypto.now(), since: this.#crypto.elapsed() };
-    const account = { claims, view: viewAccount(claims), jwt, ...times };
+    const account = { claims, view: viewAccount(claims), jwt, since: this.#crypto.elapsed() };
     this.#loaded.set(key, account);
     this.#log("debug", null, `Updating account claims: ${key}/${claims.name}`);
     this.#changed(account.view, before);

@@ -44,7 +44,7 @@ export function* accountDetail(state: MonitorState, account: Account): Work<Json
   );
   return {
     account_name: account.name,
-    update_time: rfc3339(facts?.updateTime ?? state.engine.world.date(state.configLoadTime)),
+    update_time: dated(state, facts?.updateTime ?? state.configLoadTime),
     is_system: omit(account.name === state.engine.options.systemAccount),
     expired: facts?.expired ?? false,
     complete: facts?.complete ?? true,

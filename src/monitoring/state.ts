@@ -193,7 +193,8 @@ export interface RemoteView {
 export interface AccountFacts {
   /** "" if the account has none. */
   readonly nameTag: string;
-  readonly updateTime: WallTime | null;
+  /** On the engine's clock: a date that is kept would stay wrong after the machine's is set. */
+  readonly updateTime: Millis | null;
   readonly expired: boolean;
   /** False while the account's claims refer to something unresolved. */
   readonly complete: boolean;

@@ -148,6 +148,29 @@ describe("the store of tokens", () => {
     assert.deepEqual(cache.files.list(), [a[0]]);
   });
 
+  test("a clock that is wrong for a while costs no token", () => {
+    const { jwts, crypto } = store({ limit: 2 });
+    const DAY = 86_400_000;
+    let elapsed = crypto.elapsed();
+    crypto.elapsed = (): number => elapsed;
+    const sizeAfter = (set: number, run: number): number => {
+      crypto.time += set + run;
+      elapsed += run;
+      jwts.expire();
+      return jwts.size;
+    };
+    jwts.save(...account({ exp: SECONDS + 3600 }));
+    assert.deepEqual(
+      [sizeAfter(7 * DAY, 0), sizeAfter(0, 60_000), sizeAfter(-7 * DAY, 0)],
+      [1, 1, 1],
+    );
+    // The machine slept, and its clock is right.
+    assert.deepEqual([sizeAfter(7 * DAY, 0), sizeAfter(0, DAY + 1)], [1, 0]);
+    jwts.save(...account({ exp: SECONDS + 9 * 86_400 }));
+    assert.equal(sizeAfter(7 * DAY, 0), 1);
+    assert.deepEqual([jwts.save(...account()), jwts.save(...account())], [null, null]);
+  });
+
   test("setting the machine's clock uses up no ttl", () => {
     const cache = store({ ttl: 1000, evict: true });
     cache.crypto.elapsed = (): number => 0;

@@ -55,6 +55,25 @@ test("what a user is told of the rest of its time follows the machine's clock", 
   assert.ok(Math.abs(told.data.expires / 1e9 - 3600) < 600, String(told.data.expires));
 });
 
+test("no date of the past that monitoring shows stays behind when the clock is set", async (t) => {
+  const operator = new Operator();
+  const account = operator.account();
+  const { server } = await operator.start(t, { httpPort: -1 });
+  await user(t, server, account);
+  const real = Date.now;
+  t.after(() => (Date.now = real));
+  Date.now = () => real() + WEEK;
+  for (const page of ["varz", "connz", "linkz", `accountz?acc=${account.public}`]) {
+    const text = await (await fetch(`${server.monitoringUrl}/${page}`)).text();
+    const dates = text.match(/\b2\d{3}-\d\d-\d\dT[\d:.]+(Z|[+-][\d:]+)/g) ?? assert.fail(text);
+    assert.deepEqual(
+      dates.filter((one) => Date.parse(one) < real() + WEEK / 2),
+      [],
+      page,
+    );
+  }
+});
+
 for (const [what, corrected] of [
   ["outside of them", "2030-01-01T20:00:00Z"],
   ["at another date", "2030-01-01T10:00:00Z"],

@@ -20,12 +20,12 @@ export function accountFacts(
   imports: Imports,
   spec: AccountSpec,
 ): AccountFacts {
-  const { view, jwt, updated } = loaded;
+  const { view, jwt, since } = loaded;
   const taken = takenFacts(spec);
   const revoked = [...view.revocations].map(([key, at]) => [key, wallTime(at * 1000)] as const);
   return {
     nameTag: view.nameTag,
-    updateTime: updated,
+    updateTime: jwt === "" ? null : since,
     expired: accounts.isExpired(loaded),
     complete: view.imports.every(({ account }) => accounts.loaded(account) !== null),
     jwt,
