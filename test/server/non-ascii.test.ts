@@ -25,7 +25,13 @@ async function say(peer: Peer, word: string, ...lines: readonly string[]): Promi
   const text = lines.map((line) => `${line}\r\n`).join("");
   peer.send(`${text.replaceAll("W", onWire(word))}PING\r\n`);
   await peer.until(/PONG\r\n$/);
-  const received = peer.received.replace(/PONG\r\n$/, "").replaceAll(onWire(word), "W");
+  const received = peer.received
+    .replace(/PONG\r\n$/, "")
+    // An error shows blanks of other scripts as escapes, as Go does.
+    .replaceAll(/\\u([\da-f]{4})/g, (_, code: string) =>
+      onWire(String.fromCharCode(Number.parseInt(code, 16))),
+    )
+    .replaceAll(onWire(word), "W");
   peer.received = "";
   return received.replaceAll("\r\n", "|");
 }

@@ -187,6 +187,7 @@ export function goQuote(latin1Text: Latin1): string {
     const code = decodeOne(latin1Text, i, length, first);
     const letter = ESCAPES.get(code);
     if (letter !== undefined) out.add(BACKSLASH).addText(letter);
+    else if (code > 127 && !PRINTABLE.test(String.fromCodePoint(code))) out.addText(escapeOf(code));
     else if (code >= 32 && code !== 127) out.addCodePoint(code);
     else
       out
@@ -199,6 +200,11 @@ export function goQuote(latin1Text: Latin1): string {
   return `"${out.text()}"`;
 }
 
+const PRINTABLE = /[\p{L}\p{M}\p{N}\p{P}\p{S}]/u;
+const escapeOf = (code: number): string =>
+  code > 0xffff
+    ? `\\U${code.toString(16).padStart(8, "0")}`
+    : `\\u${code.toString(16).padStart(4, "0")}`;
 const [BACKSLASH, LOWER_X] = [92, 120];
 const HEX = "0123456789abcdef";
 const ESCAPES = new Map([

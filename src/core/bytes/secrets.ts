@@ -78,7 +78,8 @@ export function loggableLines(text: string): string {
  * the last `@` may be a password with an unescaped `/` or `@` in it.
  */
 export function redactedUrl(text: string): string {
-  return redactList(text, PORT);
+  // No scheme has a colon: this `://` is a part of a password.
+  return redactList(text.replace(/^([^:/$]*:)[^/@]*:\/\/.*@/s, `$1${HIDDEN}@`), PORT);
 }
 
 function redactList(text: string, port: RegExp): string {

@@ -15,5 +15,6 @@ test("text of any length becomes the bytes that Node makes of it, and comes back
 
 test("bytes that are no character are quoted one by one, as Go does", () => {
   const bytes = `${utf8ToLatin1('ü😀"\\\t\n\r')}\x01\x7f\xff\xed\xa0\x80\xc3` as Latin1;
+  assert.equal(goQuote(utf8ToLatin1("\u00ad\ufeff\u{e0001}")), '"\\u00ad\\ufeff\\U000e0001"');
   assert.equal(goQuote(bytes), String.raw`"ü😀\"\\\t\n\r\x01\x7f\xff\xed\xa0\x80\xc3"`);
 });

@@ -11,6 +11,7 @@ const URLS: readonly [url: string, shown: string][] = [
   ["nats://u:12/34@hub", "nats://u:xxxxx@hub"],
   ["nats://u:%zz@hub:port", "nats://u:xxxxx@hub:port"],
   ["u:p@hub", "u:xxxxx@hub"],
+  ["u:p://w@hub", "u:xxxxx@hub"],
   ["p@ss://hub", "xxxxx"],
   ["wss://u:p@hub/path?token=s", "wss://u:xxxxx@hub/path?xxxxx"],
   ["https://hub/jwt?key=a&b=c", "https://hub/jwt?xxxxx"],
