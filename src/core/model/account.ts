@@ -223,6 +223,8 @@ export interface OwedAnswers {
   readonly size: number;
   /** Whether a message on this subject would be an answer. */
   awaits(subject: string): boolean;
+  /** Whether the message only looks like an answer to this account on this server. */
+  disowns(m: Message): boolean;
   /** The answers that have not come yet, oldest first. */
   owed(): IterableIterator<OwedAnswer>;
 }

@@ -136,6 +136,21 @@ export class Responses implements Receiver, Alarmed, OwedAnswers {
     return latin1(bytes, 0, bytes.length) === subject;
   }
 
+  disowns(m: Message): boolean {
+    const prefix = this.#prefix;
+    for (let i = 0; i < prefix.length; i++)
+      if (m.bytes[m.subjectStart + i] !== prefix[i]) return false;
+    return this.#answeredBy(m) === undefined;
+  }
+
+  /** For a message with our prefix. */
+  #answeredBy(m: Message): Response | undefined {
+    const at = m.subjectStart + this.#prefix.length;
+    const response = this.#entries.get(keyAt(m.bytes, at, m.subjectEnd));
+    if (response === undefined) return undefined;
+    return m.subjectEnd === at + BLOCK + this.#suffixOf(response).length ? response : undefined;
+  }
+
   owed(): IterableIterator<Response> {
     return this.#entries.values();
   }
@@ -214,11 +229,9 @@ export class Responses implements Receiver, Alarmed, OwedAnswers {
   /** Hands an answer over to the requester. */
   #pass(source: Link | null, m: Message): void {
     const engine = this.#engine;
-    const at = m.subjectStart + this.#prefix.length;
-    const response = this.#entries.get(keyAt(m.bytes, at, m.subjectEnd));
+    const response = this.#answeredBy(m);
     // Too late, or one too many.
     if (response === undefined) return;
-    if (m.subjectEnd !== at + BLOCK + this.#suffixOf(response).length) return;
     const { importer, offer } = response;
     if (engine.router.rewriter.cameThrough(offer)) return;
     const { trace } = m;

@@ -93,6 +93,25 @@ test("an answer that an import waits for passes deny_imports, once", () => {
   assert.equal(rig.textOf(requester.id).split("MSG box 1 1\r\nr\r\n").length, 2);
 });
 
+test("what another server passes on as our answer reaches nobody unless it is awaited", () => {
+  const rig = new Rig({}, {}, { g: { account: "$G" }, b: { account: "B" } });
+  const imports = [
+    { kind: "service", account: "$G", subject: "svc", to: "svc", share: false },
+  ] as const;
+  defineAccounts(rig.engine, [emptySpec("$G"), { ...emptySpec("B"), imports }]);
+  const listener = rig.engine.open("client", PLACE, rig.now);
+  rig.send(listener, 'CONNECT {"user":"g"}\r\nSUB > 1\r\n');
+  const link = spoke(rig, {});
+  rig.send(
+    rig.engine.open("client", PLACE, rig.now),
+    `CONNECT {"user":"b"}\r\nSUB box 1\r\nPUB svc box 0\r\n\r\n`,
+  );
+  const [reply = "", block = ""] = /(_R_\.\w+\.)\S+/.exec(rig.textOf(listener.id)) ?? [];
+  const sent = [`${block}AAAAAA`, `${reply}.forged`, reply, reply];
+  rig.send(link, sent.map((subject) => `LMSG ${subject} 0\r\n\r\n`).join(""));
+  assert.deepEqual(rig.textOf(listener.id).match(/(?<=MSG )_R_\S+/g), [reply]);
+});
+
 test("who announces interest in answers opens no way for others without rights to anybody else", () => {
   const rig = new Rig({}, {}, { "": { account: "$G" }, low: restricted(["ok.>"]) });
   const listener = rig.client("SUB > 1\r\nSUB *.*.* q 2\r\n");
