@@ -136,6 +136,11 @@ const BOUNDS: readonly Promised[] = [
     test: ["core/sharing/branching.test.ts", "a chain of imports ends"],
   },
   {
+    what: "what a mapping or import uses to rename, beyond twice the subject",
+    number: fine("mappingGrowth", "16_384", "16 KiB"),
+    test: ["core/sharing/growth.test.ts", "makes no subject without a bound"],
+  },
+  {
     what: "the name of a queue group",
     number: fine("queueNameLength", "16_383", "16,383 bytes"),
     test: ["core/subject/long-text-map.test.ts", "no long name of a peer"],

@@ -35,6 +35,11 @@ const BANS: readonly Ban[] = [
     what: /\.trim(Start|End)?\(\)/,
     instead: "trimBlanks() leaves bytes alone that are white space to JavaScript",
   },
+  {
+    where: /^src\/core\//,
+    what: /\.(push|unshift|splice|concat|min|max|fromC\w+)\((.*, )?\.\.\./,
+    instead: "arguments go onto the stack, and peers make long lists: use a loop",
+  },
   { where: /^src\/core\//, what: /\bprocess\./, instead: "the core knows no process" },
   { where: /^src\/core\//, what: /\b(async|await|Promise)\b/, instead: "waiting is a state" },
   {

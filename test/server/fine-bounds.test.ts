@@ -97,6 +97,11 @@ const CASES: Readonly<Record<keyof FineBounds, Case>> = {
     }),
     provoke: toClientPort(`${CONNECT}PUB u 0\r\n\r\n`),
   },
+  mappingGrowth: {
+    low: 2,
+    options: () => ({ mappings: { "*": "$1.$1.$1.$1" } }),
+    provoke: toClientPort(`${CONNECT}PUB abc 0\r\n\r\n`),
+  },
   jsonLevels: { low: 2, provoke: toClientPort('CONNECT {"x":[[]]}\r\n') },
   queueNameLength: { low: 2, provoke: toClientPort(`${CONNECT}SUB a abc 1\r\n`) },
   tracedHeaders: {

@@ -102,6 +102,8 @@ function renamingIssues(local: string, subject: string): readonly Issue[] {
     else if (index !== undefined) {
       const where = `in "${local}" reference * in "${subject}"`;
       issues.push(error(`Reference $${index} ${where} that do not exist`));
+      // Each would quote the whole subject again.
+      break;
     }
   }
   if (references !== wildcards) {

@@ -80,6 +80,11 @@ export const BOUNDS = defineSchema<FineBounds>({
       upTo(integer, 128),
       "Service imports and mappings that a message may pass in a row.",
     ),
+    mapping_growth: bound(
+      "mappingGrowth",
+      upTo(size, MIB),
+      "Bytes that a mapping or import may use to rename one message, beyond twice its subject.",
+    ),
     json_levels: lowerOnly(
       "jsonLevels",
       "Levels of JSON in CONNECT, INFO and requests to the server itself.",

@@ -74,7 +74,8 @@ export class S2Encoder {
     const out = new Uint8Array(copies ? HEADER_BYTES + length : HEADER_BYTES);
     let at = this.#chunkHeader(out, CHUNK_UNCOMPRESSED, length, crc);
     if (!copies) {
-      pieces.push(out.subarray(0, at), ...block);
+      pieces.push(out.subarray(0, at));
+      for (const frame of block) pieces.push(frame);
       return;
     }
     for (const frame of block) {

@@ -1,3 +1,4 @@
+/** Bounds on what peers use up: the numbers of the finer ones, and what operators hear of all. */
 import type { Millis } from "./contract.ts";
 
 /** The `bounds` block: what few operators need to change. Sizes are bytes. Its table says what each means. */
@@ -11,6 +12,7 @@ export interface FineBounds {
   readonly proxyHeaderTimeout: Millis;
   readonly tlsRecords: number;
   readonly importDepth: number;
+  readonly mappingGrowth: number;
   readonly jsonLevels: number;
   readonly queueNameLength: number;
   readonly tracedHeaders: number;
@@ -27,6 +29,7 @@ export const FINE_BOUNDS: FineBounds = {
   proxyHeaderTimeout: 5000,
   tlsRecords: 64,
   importDepth: 32,
+  mappingGrowth: 16_384,
   jsonLevels: 1000,
   queueNameLength: 16_383,
   tracedHeaders: 1024,
@@ -49,6 +52,7 @@ export const CONSEQUENCES = {
   http_requests_ahead: "connections that send more ahead to the monitor are closed",
   import_depth: "a request goes through no more service imports in a row",
   json_levels: "what is nested more deeply is refused",
+  mapping_growth: "messages of whose subject a mapping or import would make more are dropped",
   "max_pending of a leaf link": "messages that its line is too slow for are dropped",
   max_answer: "an error is sent in place of a larger answer or trace",
   max_cache_size: "what was not asked for lately is forgotten",

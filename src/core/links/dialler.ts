@@ -122,7 +122,7 @@ export class Dialler<Url extends DialUrl> {
     if (deadline === null || deadline > now) return null;
     const urls = this.#urls;
     const wasTried = this.wasEverUp || this.attempts > 0;
-    if (wasTried && urls[0] === this.currentUrl) urls.push(...urls.splice(0, 1));
+    if (wasTried && urls[0] === this.currentUrl) urls.push(urls.shift() as Url);
     this.currentUrl = urls[0] ?? this.currentUrl;
     this.#hurries = false;
     this.#enter("dial", now);

@@ -11,5 +11,5 @@ export function isBeyond(limit: number, count: number): boolean {
 /** The smallest of these limits. */
 export function leastOf(...limits: readonly number[]): number {
   const set = limits.filter((limit) => limit !== NO_LIMIT);
-  return set.length === 0 ? NO_LIMIT : Math.min(...set);
+  return set.length === 0 ? NO_LIMIT : set.reduce((a, b) => Math.min(a, b));
 }

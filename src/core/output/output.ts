@@ -83,8 +83,12 @@ export class Output implements SharedOutput {
 
   /** When `advance` must next be called; null = never. */
   nextDeadline(): Millis | null {
-    const deadlines = [this.timers.next, this.alarms.next, this.announcer.deadline || null];
-    const next = Math.min(...deadlines.map((at) => at ?? Infinity));
+    const { timers, alarms, announcer } = this;
+    const next = Math.min(
+      timers.next ?? Infinity,
+      alarms.next ?? Infinity,
+      announcer.deadline || Infinity,
+    );
     return next === Infinity ? null : next;
   }
 

@@ -29,7 +29,7 @@ export function deliverPlainTraced(
   result: MatchResult,
 ): number {
   const { singles, fans } = result;
-  const subs = (): Subscription[] => singles.concat(...fans.map((fan) => fan.subs));
+  const subs = (): Subscription[] => singles.concat(fans.flatMap((fan) => fan.subs));
   const count = fans.reduce((sum, fan) => sum + fan.subs.length, singles.length);
   if (count > FRAMES_AT_ONCE && source === engine.output.current && source !== null)
     return deliverInTurns(engine, source, m, engine.router.waiting.of(result, subs));

@@ -32,7 +32,7 @@ export class RewriteCache {
   readonly #key: HashKey;
   readonly #cache: MatchCache<RewrittenSubject>;
 
-  /** `rewrite` must always give the same result for the same subject. */
+  /** `rewrite` must always give the same result for the same subject, or none: "" is not remembered. */
   constructor(key: HashKey, share: CacheShare, rewrite: (subject: Latin1) => Latin1) {
     this.#rewrite = rewrite;
     this.#key = key;
@@ -45,7 +45,7 @@ export class RewriteCache {
     if (known !== null) return known;
     const subject = this.#rewrite(latin1(m.bytes, m.subjectStart, m.subjectEnd));
     const made = new RewrittenSubject(subject, this.#key);
-    this.#cache.set(m, made);
+    if (subject !== "") this.#cache.set(m, made);
     return made;
   }
 

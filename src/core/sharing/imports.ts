@@ -54,7 +54,7 @@ class AccountImports implements SubscriptionObserver {
       const exporter = engine.accounts.of(item.account);
       if (item.kind === "stream") {
         const key = JSON.stringify(item);
-        streams.push(known.get(key) ?? new StreamImport(engine, exporter, item));
+        streams.push(known.get(key) ?? new StreamImport(engine, account, exporter, item));
         known.delete(key);
       } else {
         const offer = coveringExport(exporter.exports, item.subject);

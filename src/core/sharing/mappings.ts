@@ -13,7 +13,6 @@ import type { Message } from "../model/message.ts";
 import type { MessageTrace } from "../model/message-trace.ts";
 import { admit } from "../routing/publish.ts";
 import { KEEP_REPLY } from "../routing/rewrite.ts";
-import type { CacheShare } from "../subject/cache-budget.ts";
 import { MatchCache, type SubjectBytes, type Weighed } from "../subject/match-cache.ts";
 import { RewrittenSubject } from "../routing/rewrite-cache.ts";
 import { isSubset } from "../subject/subject.ts";
@@ -59,13 +58,15 @@ class Mapped implements Weighed {
 
 export class AccountMappings implements Mappings {
   readonly #engine: SharingHost;
+  readonly #account: string;
   readonly #mappings: readonly Mapping[];
   /** Their places by source. */
   readonly #places = new Sublist<number>();
   readonly #cache: MatchCache<Mapped>;
   readonly #dropped: RewrittenSubject;
 
-  constructor(engine: SharingHost, caches: CacheShare, specs: readonly MappingSpec[]) {
+  constructor(engine: SharingHost, { name, caches }: Account, specs: readonly MappingSpec[]) {
+    this.#account = name;
     this.#engine = engine;
     this.#mappings = specs.flatMap(
       (spec) => compileMapping(spec, engine.options.clusterName) ?? [],
@@ -129,11 +130,17 @@ export class AccountMappings implements Mappings {
     if (transform === null) return null;
     const known = results[chosen] ?? null;
     if (known !== null) return known;
-    const { accounts, world } = this.#engine;
-    const made = new RewrittenSubject(
-      transform.apply(mapped.subject, () => world.random()),
-      accounts.hashKey,
+    const { accounts, options, output, world } = this.#engine;
+    const text = transform.apply(
+      mapped.subject,
+      () => world.random(),
+      options.bounds.mappingGrowth,
     );
+    if (text === null) {
+      output.bounds.tell("mapping_growth", this.#account);
+      return this.#dropped;
+    }
+    const made = new RewrittenSubject(text, accounts.hashKey);
     if (transform.isConstant) {
       results[chosen] = made;
       this.#cache.grow(made.weigh());
@@ -197,7 +204,7 @@ export function setMappings(
   specs: readonly MappingSpec[],
 ): void {
   const old = mappingsOf(account);
-  const next = specs.length === 0 ? null : new AccountMappings(engine, account.caches, specs);
+  const next = specs.length === 0 ? null : new AccountMappings(engine, account, specs);
   for (const source of next?.sources ?? []) account.interest.addLocal(source, "", 1);
   for (const source of old?.sources ?? []) account.interest.addLocal(source, "", -1);
   old?.forget();

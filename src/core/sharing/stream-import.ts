@@ -100,7 +100,7 @@ export class StreamImport {
   readonly #rewrite: RewriteCache | null;
   #passage: Passage | null = null;
 
-  constructor(engine: SharingHost, exporter: Account, spec: StreamImportSpec) {
+  constructor(engine: SharingHost, importer: Account, exporter: Account, spec: StreamImportSpec) {
     this.exporter = exporter;
     this.spec = spec;
     this.#from = utf8ToLatin1(spec.subject);
@@ -112,8 +112,13 @@ export class StreamImport {
     const made =
       subject === to || !wild ? null : compileTransform(subject, numberWildcards(to), true);
     this.#transform = made === null || "fault" in made ? null : made;
-    // Imports know no `{{random}}`.
-    const rewrite = (text: Latin1): Latin1 => this.#transform?.apply(text, () => 0) ?? local;
+    const rewrite = (text: Latin1): Latin1 => {
+      if (this.#transform === null) return local;
+      // Imports know no `{{random}}`.
+      const renamed = this.#transform.apply(text, () => 0, engine.options.bounds.mappingGrowth);
+      if (renamed === null) engine.output.bounds.tell("mapping_growth", importer.name);
+      return renamed ?? "";
+    };
     this.#rewrite =
       subject === to ? null : new RewriteCache(engine.accounts.hashKey, exporter.caches, rewrite);
   }
@@ -185,6 +190,7 @@ export class StreamImport {
     const passage = m.size < SLICE_MIN ? null : (known ?? this.#passageOf(engine, m));
     if (passage !== null && passage.renamed !== null) return passage.renamed;
     const local = this.#rewrite.of(m);
+    if (local.subjectEnd === 0) return null;
     const view = engine.router.rewriter.enter(m, local, KEEP_REPLY, null);
     if (view !== null) view.subjectText = local.text;
     return passage === null ? view : passage.keep("renamed", view);
@@ -192,8 +198,9 @@ export class StreamImport {
 
   #enterStored(engine: SharingHost, m: Message, { subject, reply }: StoredNames): Message | null {
     const enter = (): Message | null => {
-      const view = engine.router.rewriter.enter(m, subject, reply, null);
-      if (view !== null) view.sentTo = this.#rewrite?.of(m).text ?? subjectOf(m);
+      const sentTo = this.#rewrite?.of(m).text ?? subjectOf(m);
+      const view = sentTo === "" ? null : engine.router.rewriter.enter(m, subject, reply, null);
+      if (view !== null) view.sentTo = sentTo;
       return view;
     };
     if (m.size < SLICE_MIN) return enter();

@@ -35,12 +35,34 @@ export class SubjectTransform {
     this.isConstant = to.every((token) => token.kind !== "random");
   }
 
-  /** What a subject that matches the source becomes. */
-  apply(subject: Latin1, random: () => number): Latin1 {
+  /**
+   * What a subject that matches the source becomes. A destination may use one token again and again: null if that takes
+   * more than `growth` bytes beyond twice the subject, where each token counts with what it reads or writes.
+   */
+  apply(subject: Latin1, random: () => number, growth: number): Latin1 | null {
     const tokens = subject.split(".");
-    return this.#to
-      .map((token) => this.#expand(token, subject, tokens, random))
-      .join(".") as Latin1;
+    const made: string[] = [];
+    let left = growth + 2 * subject.length;
+    for (const token of this.#to) {
+      const read = this.#readBy(token, subject, tokens);
+      if (read > left) return null;
+      const text = this.#expand(token, subject, tokens, random);
+      left -= Math.max(read, text.length) + 1;
+      made.push(text);
+    }
+    return left < 0 ? null : (made.join(".") as Latin1);
+  }
+
+  /** Bytes that a function goes through, although its result may be short. */
+  #readBy(token: TransformToken, subject: string, tokens: readonly string[]): number {
+    if (token.kind === "split") return this.#wildcard(token.at, tokens).length;
+    if (token.kind !== "partition") return 0;
+    if (this.#takesWhole(token.of)) return subject.length;
+    return token.of.reduce((sum, number) => sum + this.#wildcard(number, tokens).length, 0);
+  }
+
+  #takesWhole(of: readonly number[]): boolean {
+    return of.length === 0 || this.#wildcards.length === 0;
   }
 
   /**
@@ -52,7 +74,8 @@ export class SubjectTransform {
     const found = [...this.#from];
     for (const [i, token] of this.#to.entries()) {
       if (token.kind === "rest") {
-        found.splice(found.length - 1, 1, ...tokens.slice(i));
+        found.pop();
+        if (i < tokens.length) found.push(tokens.slice(i).join("."));
         break;
       }
       if (token.kind !== "wildcard") continue;
@@ -105,8 +128,9 @@ export class SubjectTransform {
     tokens: readonly string[],
   ): string {
     if (buckets <= 0) return "0";
-    const whole = of.length === 0 || this.#wildcards.length === 0;
-    const key = whole ? subject : of.map((number) => this.#wildcard(number, tokens)).join("");
+    const key = this.#takesWhole(of)
+      ? subject
+      : of.map((number) => this.#wildcard(number, tokens)).join("");
     return String(fnv1a(latin1Bytes(key)) % buckets);
   }
 }

@@ -1,4 +1,5 @@
 /** What a `Remote` needs of the server it belongs to. */
+import type { FineBounds } from "../../core/contract/bounds.ts";
 import type { Crypto } from "../../auth/index.ts";
 import type { LeafRemoteOptions } from "../../config/index.ts";
 import type {
@@ -16,6 +17,7 @@ import type { Remote } from "./remote.ts";
 export interface RemoteHost {
   readonly hub: ConnectionHub;
   readonly crypto: Crypto;
+  readonly bounds: FineBounds;
   /** Milliseconds. */
   readonly reconnect: number;
   readonly dialTimeout: number;

@@ -1,4 +1,5 @@
 /** The remotes of a server: how they come and go, which link is whose, and what they ask of the server. */
+import type { FineBounds } from "../../core/contract/bounds.ts";
 import type { Crypto } from "../../auth/index.ts";
 import { type LeafRemoteOptions, remoteIdentity, remoteName } from "../../config/index.ts";
 import type {
@@ -97,6 +98,10 @@ export class LeafRemotes implements RemoteHost {
     return this.#server.options.leafnodes.reconnect;
   }
 
+  get bounds(): FineBounds {
+    return this.#server.options.bounds;
+  }
+
   get dialTimeout(): number {
     return this.#server.options.leafnodes.dialTimeout;
   }
@@ -115,14 +120,14 @@ export class LeafRemotes implements RemoteHost {
 
   clientTls(remote: LeafRemoteOptions): ClientTls | null {
     if (remote.tls === null) return null;
-    const tls = buildClientTls(remote.tls, this.#server.options.bounds);
+    const tls = buildClientTls(remote.tls, this.bounds);
     // The block's list holds for solicited links too, as in nats-server.
     const pinned = this.#server.options.leafnodes.tls?.pinnedCerts ?? [];
     return pinned.length === 0 ? tls : { ...tls, pinnedCerts: new Set(pinned) };
   }
 
   defaultTls(): ClientTls | null {
-    return buildClientTls(null, this.#server.options.bounds);
+    return buildClientTls(null, this.bounds);
   }
 
   accountFault(account: string): Promise<string | null> {

@@ -265,8 +265,7 @@ export class Remote {
     let wire: SocketWire;
     try {
       const timeoutMs = this.options.dialTimeout ?? this.#host.dialTimeout;
-      const { bounds } = this.#host.hub.engine.options;
-      wire = await dialRemote(this.options, url, { signal, timeoutMs, bounds });
+      wire = await dialRemote(this.options, url, { signal, timeoutMs, bounds: this.#host.bounds });
     } catch (error) {
       if (!signal.aborted) this.#unreachable(where, error);
       return;

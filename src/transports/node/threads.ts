@@ -79,7 +79,7 @@ function leftToUser(): number {
 
 /** Whether so many processes can run at once: each `xargs` starts the next, and waits. Without a way to try: true. */
 function canStart(count: number): boolean {
-  const [first = "", ...others] = [...Array<string>(count - 1).fill("xargs"), "true"];
+  const [first, ...others] = [...Array<string>(count - 1).fill("xargs"), "true"];
   try {
     const { status, error } = spawnSync(first, others, { stdio: "ignore" });
     return error === undefined ? status === 0 : !error.message.includes("EAGAIN");

@@ -44,7 +44,7 @@ const RESULTS: readonly (readonly [string, string, string, string])[] = [
 for (const [source, destination, subject, expected] of RESULTS) {
   test(`${source || "(all)"} -> ${destination} makes ${expected} of ${subject}`, () => {
     assert.equal(
-      compiled(source, destination).apply(utf8ToLatin1(subject), () => 0.5),
+      compiled(source, destination).apply(utf8ToLatin1(subject), () => 0.5, 16_384),
       expected,
     );
   });
@@ -60,7 +60,7 @@ test("partitions are FNV-1a of the wildcards without a separator", () => {
     let hash = 2_166_136_261;
     for (const byte of Buffer.from(left + right)) hash = Math.imul(hash ^ byte, 16_777_619) >>> 0;
     assert.equal(
-      transform.apply(utf8ToLatin1(`o.${left}.${right}`), () => 0),
+      transform.apply(utf8ToLatin1(`o.${left}.${right}`), () => 0, 16_384),
       `o.${hash % 10}`,
     );
   }
@@ -70,11 +70,11 @@ test("only a random token makes results differ", () => {
   const dice = compiled("a.*", "b.{{random(6)}}");
   assert.equal(dice.isConstant, false);
   assert.equal(
-    dice.apply(utf8ToLatin1("a.x"), () => 0),
+    dice.apply(utf8ToLatin1("a.x"), () => 0, 16_384),
     "b.0",
   );
   assert.equal(
-    dice.apply(utf8ToLatin1("a.x"), () => 0.999),
+    dice.apply(utf8ToLatin1("a.x"), () => 0.999, 16_384),
     "b.5",
   );
   assert.equal(compiled("a.*", "b.$1").isConstant, true);

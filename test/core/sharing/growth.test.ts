@@ -1,0 +1,56 @@
+/** What a peer sends is multiplied by no mapping or import, and lands on no stack. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { type AccountSpec, defineAccounts, emptySpec } from "../../../src/core/index.ts";
+import { PLACE, Rig } from "../rig.ts";
+
+/** The subjects that `$G` hears when `from` publishes, and the bounds that were reached. */
+function heard(spec: Partial<AccountSpec>, from: string, ...subjects: string[]): unknown {
+  const users = { g: { account: "$G" }, a: { account: "A" } };
+  const rig = new Rig({ maxControlLine: 1 << 20 }, {}, users);
+  defineAccounts(rig.engine, [emptySpec("A"), { ...emptySpec("$G"), ...spec }]);
+  const listener = rig.engine.open("client", PLACE, rig.now);
+  rig.send(listener, 'CONNECT {"user":"g"}\r\nSUB > 1\r\n');
+  const lines = subjects.map((subject) => `PUB ${subject} 0\r\n\r\n`).join("");
+  rig.send(rig.engine.open("client", PLACE, rig.now), `CONNECT {"user":"${from}"}\r\n${lines}`);
+  rig.takeTurns();
+  return [
+    rig.textOf(listener.id).match(/^MSG /gm)?.length ?? 0,
+    [...rig.engine.output.bounds.reached].map(({ bound, account }) => `${account} ${bound}`),
+  ];
+}
+
+const times = (token: string): string => Array<string>(1000).fill(token).join(".");
+const LONG = `m.${"a".repeat(4000)}`;
+
+for (const [what, subject] of [
+  ["a wildcard", times("$1")],
+  ["slices", times("{{SliceFromLeft(1,1)}}")],
+  ["splits that leave nothing", times("{{split(1,a)}}")],
+  ["partitions", times("{{partition(3)}}")],
+  ["one partition's arguments", `{{partition(3${",1".repeat(1000)})}}`],
+] as const)
+  test(`a mapping that repeats ${what} makes no subject without a bound`, () => {
+    const mappings = [{ source: "m.*", destinations: [{ subject, weight: 100, cluster: "" }] }];
+    assert.deepEqual(heard({ mappings }, "g", LONG, "m.b"), [1, ["$G mapping_growth"]]);
+  });
+
+test("nor does a stream import", () => {
+  const imports = [
+    { kind: "stream", account: "A", subject: "m.*", to: times("$1"), allowTrace: false },
+  ] as const;
+  assert.deepEqual(heard({ imports }, "a", LONG, "m.b"), [1, ["$G mapping_growth"]]);
+});
+
+test("a subject may be as long as a line, and be cut into its bytes", () => {
+  const destinations = [{ subject: "{{SliceFromLeft(1,1)}}", weight: 100, cluster: "" }];
+  const mappings = [{ source: "m.*", destinations }];
+  assert.deepEqual(heard({ mappings }, "g", `m.${"a".repeat(200_000)}`), [1, []]);
+});
+
+test("a service import renames more tokens than a stack holds", () => {
+  const imports = [
+    { kind: "service", account: "A", subject: "svc.>", to: "x.>", share: false },
+  ] as const;
+  assert.deepEqual(heard({ imports }, "g", `x${".a".repeat(300_000)}`, "after"), [2, []]);
+});
