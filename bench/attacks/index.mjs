@@ -331,4 +331,55 @@ export const ATTACKS = [
         many(60_000, (i) => `UNSUB ${59_999 - i}\r\n`),
       ]),
   },
+  {
+    name: "requests to a responder under allow_responses that never answers",
+    port: "client",
+    accounts: `authorization { users: [{ user: u, password: p,
+      permissions: { publish: "ask", allow_responses: { max: 1, expires: "2m" } } }] }`,
+    opening: CONNECT,
+    send: () =>
+      Buffer.concat([
+        Buffer.from("SUB ask 1\r\n"),
+        many(50_000, (i) => `PUB ask r.${i} 0\r\n\r\n`),
+      ]),
+    times: 3,
+  },
+  {
+    name: "messages that their sender may not publish",
+    port: "client",
+    accounts: `authorization { users: [{ user: u, password: p, permissions: { publish: "ok" } }] }`,
+    opening: CONNECT,
+    send: () => many(50_000, (i) => `PUB no.${i} 0\r\n\r\n`),
+    times: 3,
+  },
+  {
+    name: "wrong passwords for a bcrypt hash",
+    port: "client",
+    accounts: `authorization { user: u, password: "$2a$10$${"a".repeat(21)}e${"b".repeat(31)}" }`,
+    send: () => Buffer.from(CONNECT),
+    times: 20,
+  },
+  {
+    name: "questions about ten thousand subscriptions of the sender's own",
+    port: "client",
+    accounts: "accounts { A { users: [{ user: u, password: p }] } }",
+    opening: CONNECT,
+    send: () => {
+      const question = 'PUB $SYS.REQ.ACCOUNT.PING.CONNZ box 22\r\n{"subscriptions":true}\r\n';
+      return Buffer.concat([
+        many(10_000, (i) => `SUB s.${i} ${i}\r\n`),
+        Buffer.from(`SUB box x\r\n${question.repeat(200)}`),
+      ]);
+    },
+    times: 3,
+  },
+  {
+    name: "subjects of which a mapping makes a thousand copies",
+    port: "client",
+    accounts: `authorization { user: u, password: p }
+      mappings { "m.*": "x${".{{SliceFromLeft(1,1)}}".repeat(1000)}" }`,
+    opening: CONNECT,
+    send: () => many(500, (i) => `PUB m.${String(i).padEnd(i % 2 === 0 ? 6 : 500, "a")} 0\r\n\r\n`),
+    times: 3,
+  },
 ];
