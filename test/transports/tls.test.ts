@@ -257,19 +257,30 @@ describe("tls", { skip: skipReason }, () => {
     assert.throws(() => buildServerTls(tlsSettings({ certs })), /pair 2\/2: tls: private key/);
   });
 
-  test("an authority in a block that nats-server does not read is not trusted, and so not sent", async (t) => {
-    const { serverCert, serverKey, ca } = certificates;
-    const caFile = join(certificates.folder, "labelled.pem");
-    const labelled = readFileSync(ca, "utf8").replaceAll(" CERTIFICATE", " X509 CERTIFICATE");
-    writeFileSync(caFile, readFileSync(makeCertificates().clientCert, "utf8") + labelled);
-    const server = createServer({ cert: readFileSync(serverCert), key: readFileSync(serverKey) });
-    t.after(() => server.close());
-    await once(server.listen(0, "127.0.0.1"), "listening");
-    const to = { host: "127.0.0.1", port: (server.address() as AddressInfo).port };
-    const socket = clientSocket(buildClientTls(clientSettings({ caFile })), to);
-    t.after(() => socket.destroy());
-    await assert.rejects(once(socket, "secureConnect"), { code: /^UNABLE_TO/ });
-  });
+  for (const [how, from, to] of [
+    ["has another label", / CERTIFICATE/g, " X509 CERTIFICATE"],
+    ["is commented out", /^-/g, "# -"],
+    ["ends with more", /-\s*$/g, "- old\n"],
+    ["has a header", /^.*\n/g, "$&Comment: old\n\n"],
+  ] as const)
+    test(`an authority whose block ${how} is not trusted, as in nats-server`, async (t) => {
+      const { serverCert, serverKey, clientCert, ca } = certificates;
+      const caFile = join(certificates.folder, "odd.pem");
+      writeFileSync(
+        caFile,
+        readFileSync(clientCert, "utf8") + readFileSync(ca, "utf8").replaceAll(from, to),
+      );
+      const server = createServer({ cert: readFileSync(serverCert), key: readFileSync(serverKey) });
+      t.after(() => server.close());
+      await once(server.listen(0, "127.0.0.1"), "listening");
+      const { port } = server.address() as AddressInfo;
+      const socket = clientSocket(buildClientTls(clientSettings({ caFile })), {
+        host: "127.0.0.1",
+        port,
+      });
+      t.after(() => socket.destroy());
+      await assert.rejects(once(socket, "secureConnect"), { code: /^UNABLE_TO/ });
+    });
 
   test("a server sends the chain that is configured, and nothing more", async (t) => {
     const withAuthority = join(certificates.folder, "chain.pem");

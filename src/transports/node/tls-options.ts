@@ -123,11 +123,26 @@ function isCompleted(chain: Buffer, roots: Pem | undefined): boolean {
 }
 
 type Pem = NonNullable<SecureContextOptions["ca"]> | readonly string[];
-const CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g;
+/** As Go's `pem.Decode` reads: whole lines, then headers if any, then the body. */
+const CERTIFICATE =
+  /(?<=^|\n)-----BEGIN CERTIFICATE-----[ \t\r]*\n((?:[^:\n]*:.*\r?\n)*)([\w+/=\s]*?)(?<=\n)-----END CERTIFICATE-----[ \t\r]*(?=\n|$)/g;
+
+/**
+ * The blocks that nats-server reads, each as plain PEM. OpenSSL would also trust and send a `TRUSTED CERTIFICATE`.
+ * Go takes a block with headers for a part of a chain, but for no root.
+ */
+function blocksIn(pem: Pem, use: "chain" | "roots"): string[] {
+  return [...[pem].flat().join("\n").matchAll(CERTIFICATE)]
+    .filter(([, headers]) => use === "chain" || headers === "")
+    .map(
+      ([, , body = ""]) =>
+        `-----BEGIN CERTIFICATE-----\n${body.replaceAll(/\s/g, "").replaceAll(/.{1,64}/g, "$&\n")}-----END CERTIFICATE-----\n`,
+    );
+}
 
 /** Those that can be read. */
 function certificatesIn(pem: Pem): X509Certificate[] {
-  return (String(pem).match(CERTIFICATE) ?? []).flatMap((one) => {
+  return blocksIn(pem, "roots").flatMap((one) => {
     try {
       return new X509Certificate(one);
     } catch {
@@ -154,7 +169,7 @@ function loadPairs(settings: TlsSettings): CertificatePair[] {
   }
   return files.map((file) => {
     try {
-      return { cert: onlyCertificates(readFile(file.certFile)), key: readFile(file.keyFile) };
+      return { cert: loadChain(file.certFile), key: readFile(file.keyFile) };
     } catch (error) {
       throw pairError(messageOf(error));
     }
@@ -233,17 +248,16 @@ function commonOptions(settings: TlsSettings): SecureContextOptions {
 }
 
 function loadRoots(file: string): Buffer {
-  const pem = readFile(file);
-  if (certificatesIn(pem).length === 0) {
-    throw new Error("failed to parse root ca certificate");
-  }
-  return onlyCertificates(pem);
+  const roots = certificatesIn(readFile(file));
+  if (roots.length === 0) throw new Error("failed to parse root ca certificate");
+  return Buffer.from(roots.join(""));
 }
 
-/** Go reads the blocks called `CERTIFICATE` and no others; OpenSSL would also trust and send a `TRUSTED CERTIFICATE`. */
-function onlyCertificates(pem: Buffer): Buffer {
-  const found = certificatesIn(pem);
-  return found.length === 0 ? pem : Buffer.from(found.join(""));
+/** A file without a block is left as it is, for its error. */
+function loadChain(file: string): Buffer {
+  const pem = readFile(file);
+  const blocks = blocksIn(pem, "chain");
+  return blocks.length === 0 ? pem : Buffer.from(blocks.join(""));
 }
 
 /** Older OpenSSLs lack the post-quantum groups; the classical ones that were asked for remain. */
