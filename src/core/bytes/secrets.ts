@@ -78,18 +78,22 @@ export function loggableLines(text: string): string {
  * the last `@` may be a password with an unescaped `/` or `@` in it.
  */
 export function redactedUrl(text: string): string {
-  // No scheme has a colon: this `://` is a part of a password.
-  return redactList(text.replace(/^([^:/$]*:)[^/@]*:\/\/.*@/s, `$1${HIDDEN}@`), PORT);
+  return redactList(text, PORT);
 }
 
 function redactList(text: string, port: RegExp): string {
-  return text
-    .split(NEXT_URL)
-    .map((url, at) => redactOne(at === 0 ? url.trimEnd() : url.trim()))
-    .map((url) => redactNoPort(url, port))
-    .join(",");
+  return (
+    text
+      .split(NEXT_URL)
+      .map((url, at) => (at === 0 ? url.trimEnd() : url.trim()))
+      // In a text, anything may stand before a scheme. Else a `://` behind a colon is a part of a password.
+      .map((url) => redactOne(port === PORT ? url.replace(NO_SCHEME, `$1${HIDDEN}@`) : url))
+      .map((url) => redactNoPort(url, port))
+      .join(",")
+  );
 }
 
+const NO_SCHEME = /^([^:]*:)(?!\/\/)(?=.*:\/\/).*@/s;
 /** A comma before any other scheme may be a part of a password. */
 const NEXT_URL = /,(?=\s*(?:nats(?:-[a-z]+)?|tls|wss?|https?):\/\/)/i;
 /** All that may follow a host's colon: further hosts and a path too. In a text, something else may go on behind the port. */

@@ -12,6 +12,8 @@ const URLS: readonly [url: string, shown: string][] = [
   ["nats://u:%zz@hub:port", "nats://u:xxxxx@hub:port"],
   ["u:p@hub", "u:xxxxx@hub"],
   ["u:p://w@hub", "u:xxxxx@hub"],
+  ["u:p/@x://w@hub", "u:xxxxx@hub"],
+  ["//u$:p://w@hub", "//u$:xxxxx@hub"],
   ["p@ss://hub", "xxxxx"],
   ["wss://u:p@hub/path?token=s", "wss://u:xxxxx@hub/path?xxxxx"],
   ["https://hub/jwt?key=a&b=c", "https://hub/jwt?xxxxx"],
