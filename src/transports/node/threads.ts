@@ -7,6 +7,7 @@ import { access, readdirSync, readFileSync } from "node:fs";
 import { performanceNow } from "../timers.ts";
 
 const USUAL = 4;
+const POOL_MOST = 1024;
 /** Those that Node starts by itself. */
 const NODES_OWN = 7;
 const GROUPS = "/proc/self/cgroup";
@@ -28,7 +29,9 @@ export function prepareThreads(): boolean {
 export function poolThreads(): number {
   if (size !== undefined && (size > 0 || performanceNow() < lookedAt + LOOK_EVERY)) return size;
   lookedAt = performanceNow();
-  const wanted = Number(process.env["UV_THREADPOOL_SIZE"]) || USUAL;
+  // As libuv reads it.
+  const given = Number.parseInt(process.env["UV_THREADPOOL_SIZE"] ?? `${USUAL}`, 10) || 1;
+  const wanted = given < 0 ? POOL_MOST : Math.min(given, POOL_MOST);
   size = Math.max(0, Math.min(wanted, threadsLeft()));
   // Threads in another container count towards the user's limit too, and only a trial shows them.
   if (!isBlind() && leftToUser() < PLENTY) while (size > 0 && !canStart(size)) size--;
