@@ -244,9 +244,9 @@ export interface BoundsInput {
   readonly proxyHeaderTimeout?: number | string | undefined;
   /** New keys and session tickets that a TLS peer may send in a second. Default: `64`. */
   readonly tlsRecords?: number | undefined;
-  /** Service imports and mappings that a message may pass in a row. Default: `32`. */
+  /** Imports and mappings that a message may pass in a row. Default: `32`. */
   readonly importDepth?: number | undefined;
-  /** Bytes that a mapping or import may use to rename one message, beyond twice its subject. Default: `16384`. */
+  /** Bytes that a mapping or import may use to rename one message, beyond twice its subject. Names that are cached stay. Default: `16384`. */
   readonly mappingGrowth?: number | undefined;
   /** Levels of JSON in CONNECT, INFO and requests to the server itself. It can only be lowered. Default: `1000`. */
   readonly jsonLevels?: number | undefined;

@@ -9,7 +9,7 @@ export interface ApiDeps {
   readonly desk: PlanDesk;
   readonly meter: UsageMeter;
   readonly challenges: Challenges;
-  /** Bound of the HTTP server -> connections that it has closed. */
+  /** Bound of the HTTP server -> how often it took effect. */
   readonly boundsReached: ReadonlyMap<string, number>;
   operatorJwt(): string;
   systemAccount(): { readonly id: string; readonly jwt: string };

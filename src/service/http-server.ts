@@ -4,12 +4,14 @@
  */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import { createServer as createSecureServer, type Server as SecureServer } from "node:https";
+import type { Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
 import type { ServiceLog } from "./account-store.ts";
 import type { HttpBounds } from "./options.ts";
 import { originOf, plainAddress } from "./origin.ts";
 import { Refusal } from "./refusal.ts";
-import { boundRequests } from "../transports/node/http-input.ts";
+import { Answer, refuseUnread } from "../transports/node/http-errors.ts";
+import { boundRequests, followBounds } from "../transports/node/http-input.ts";
 import { guardTls } from "../transports/node/tls-guard.ts";
 import { NumberedRequest } from "../transports/node/numbered-request.ts";
 import { Gathered, stackOf } from "../core/index.ts";
@@ -50,14 +52,16 @@ export interface HttpOptions {
   answer(request: HttpRequest): Promise<HttpAnswer>;
 }
 
-const BODY_MOST = 1024 * 1024;
-/** Memory of all bodies that are still coming. Beyond it only small ones are taken, as nearly all tokens are. */
-const BODIES_MOST = 32 * BODY_MOST;
+const MIB = 1024 * 1024;
+/** All bodies that are still coming may take as much memory as so many of the largest. Beyond it only small ones are taken, as nearly all tokens are. */
+const BODIES_TIMES = 32;
 const SMALL_BODY = 16 * 1024;
 /** What is read, and thrown away, of a body after its answer. */
-const REST_MOST = 16 * BODY_MOST;
-const REQUEST_WITHIN = 15_000;
-const HEADERS_WITHIN = 5000;
+const REST_MOST = 16 * MIB;
+/** A whole request has so many times the time of its headers. */
+const REQUEST_TIMES = 3;
+/** For requests that have begun when the server closes. */
+const CLOSE_WITHIN = 5000;
 /** A bound that is reached again and again is logged so often. */
 const TOLD_EVERY = 600_000;
 
@@ -70,13 +74,13 @@ class Reached extends Map<string, number> {
     const now = performance.now();
     if (now - (this.#toldAt.get(bound) ?? -Infinity) < TOLD_EVERY) return;
     this.#toldAt.set(bound, now);
-    log("notice", `Account service reached ${bound}: a connection was closed`);
+    log("notice", `Account service reached ${bound}: a connection or a request was refused`);
   }
 }
 
 export class HttpServer {
   readonly port: number;
-  /** Bound -> connections that it has closed. */
+  /** Bound -> how often it took effect. */
   readonly reached: ReadonlyMap<string, number>;
   readonly #server: Server | SecureServer;
 
@@ -89,13 +93,12 @@ export class HttpServer {
   static async listen(options: HttpOptions): Promise<HttpServer> {
     const limits = {
       IncomingMessage: NumberedRequest,
-      requestTimeout: REQUEST_WITHIN,
-      headersTimeout: HEADERS_WITHIN,
+      ServerResponse: Answer as typeof ServerResponse,
       connectionsCheckingInterval: 1000,
     };
-    const bodies = { memory: 0 };
     const reached = new Reached();
     const tell = (bound: string): void => reached.tell(bound, options.log);
+    const bodies = { memory: 0, tell };
     const handle = (request: IncomingMessage, response: ServerResponse): void => {
       const late = setTimeout(() => {
         tell("answer_timeout");
@@ -108,10 +111,13 @@ export class HttpServer {
     const server =
       certificate === null
         ? createServer(limits, handle)
-        : createSecureServer(
-            { ...limits, handshakeTimeout: HEADERS_WITHIN, ...certificate },
-            handle,
-          );
+        : createSecureServer({ ...limits, handshakeTimeout: 0x7fffffff, ...certificate }, handle);
+    server.prependListener("connection", () => {
+      followBounds(server, options.bounds());
+      server.requestTimeout = REQUEST_TIMES * server.headersTimeout;
+    });
+    refuseUnread(server, tell);
+    if (certificate !== null) timeHandshakes(server, tell);
     const event = certificate === null ? "connection" : "secureConnection";
     boundRequests(server, event, () => options.bounds(), tell);
     server.on("secureConnection", (socket: TLSSocket) => {
@@ -144,13 +150,34 @@ export class HttpServer {
     await new Promise<void>((resolve) => {
       this.#server.close(() => resolve());
       this.#server.closeIdleConnections();
-      setTimeout(() => this.#server.closeAllConnections(), HEADERS_WITHIN).unref();
+      setTimeout(() => this.#server.closeAllConnections(), CLOSE_WITHIN).unref();
     });
   }
 }
 
+/** Node's own limit is fixed at the start. Only its address tells which socket a secure one stands on. */
+function timeHandshakes(server: Server | SecureServer, tell: (bound: string) => void): void {
+  const timers = new Map<string, NodeJS.Timeout>();
+  const placeOf = (socket: Socket): string =>
+    `${socket.localAddress} ${socket.remoteAddress} ${socket.remotePort}`;
+  server.on("connection", (socket: Socket) => {
+    const place = placeOf(socket);
+    const timer = setTimeout(() => {
+      tell("http_header_timeout");
+      socket.destroy();
+    }, server.headersTimeout).unref();
+    timers.set(place, timer);
+    socket.once("close", () => {
+      clearTimeout(timer);
+      if (timers.get(place) === timer) timers.delete(place);
+    });
+  });
+  server.on("secureConnection", (socket: Socket) => clearTimeout(timers.get(placeOf(socket))));
+}
+
 interface Bodies {
   memory: number;
+  tell(bound: string): void;
 }
 
 async function serve(
@@ -161,7 +188,8 @@ async function serve(
 ): Promise<void> {
   let answer: HttpAnswer;
   try {
-    const body = await readBody(request, bodies);
+    const body = await readBody(request, bodies, options.bounds().body);
+    if (typeof body !== "string") bodies.tell("body");
     answer =
       typeof body === "string"
         ? await options.answer(requestOf(request, body, options.trustedProxies()))
@@ -199,13 +227,21 @@ const text = (status: number, body: string): HttpAnswer => ({
   type: "text/plain; charset=utf-8",
   body,
 });
-const TOO_LARGE = text(413, "the request is larger than 1 MiB\n");
+const tooLarge = (most: number): HttpAnswer =>
+  text(
+    413,
+    `the request is larger than ${most % MIB === 0 ? `${most / MIB} MiB` : `${most} bytes`}\n`,
+  );
 const BUSY = text(503, "too many large requests are under way: try again in a moment\n");
 const FAILED = text(500, "the service has failed: its log says why\n");
 
 /** The text, or the answer that refuses it. Rejects if the rest never comes. */
-async function readBody(request: IncomingMessage, all: Bodies): Promise<string | HttpAnswer> {
-  if (Number(request.headers["content-length"] ?? 0) > BODY_MOST) return TOO_LARGE;
+async function readBody(
+  request: IncomingMessage,
+  all: Bodies,
+  most: number,
+): Promise<string | HttpAnswer> {
+  if (Number(request.headers["content-length"] ?? 0) > most) return tooLarge(most);
   const body = new Gathered();
   try {
     return await new Promise((resolve, reject) => {
@@ -213,9 +249,10 @@ async function readBody(request: IncomingMessage, all: Bodies): Promise<string |
         all.memory -= body.memory;
         body.add(chunk);
         all.memory += body.memory;
-        if (body.length <= (all.memory > BODIES_MOST ? SMALL_BODY : BODY_MOST)) return;
+        if (body.length <= (all.memory > BODIES_TIMES * most ? Math.min(SMALL_BODY, most) : most))
+          return;
         request.off("data", take);
-        resolve(body.length > BODY_MOST ? TOO_LARGE : BUSY);
+        resolve(body.length > most ? tooLarge(most) : BUSY);
       };
       request.on("data", take);
       request.once("end", () => resolve(Buffer.from(body.bytes).toString()));

@@ -54,6 +54,9 @@ export interface MailOptions {
 export interface HttpBounds {
   readonly connections: number;
   readonly answerTimeout: Millis;
+  readonly body: number;
+  readonly httpHeaders: number;
+  readonly httpHeaderTimeout: Millis;
   readonly httpIdleTimeout: Millis;
   readonly httpOpenRequests: number;
   readonly httpRequestsAhead: number;
@@ -266,6 +269,17 @@ const BOUNDS = defineSchema<HttpBounds>({
       timeKind("answer_timeout"),
       60_000,
       "From a request's headers until its peer has taken the answer.",
+    ),
+    body: row(
+      atLeastOne,
+      1_048_576,
+      "Bytes in a request's body; all that are still coming may have 32 times as many.",
+    ),
+    http_headers: row(atLeastOne, 16_384, "Bytes in a request's headers."),
+    http_header_timeout: row(
+      timeKind("http_header_timeout"),
+      FINE_BOUNDS.httpHeaderTimeout,
+      "For a TLS handshake, and for headers; a whole request has three times as long.",
     ),
     http_idle_timeout: row(
       timeKind("http_idle_timeout"),

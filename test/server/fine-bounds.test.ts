@@ -152,6 +152,12 @@ test("the WebSocket listener follows http_headers, up as well", async (t) => {
   match(await ask(), / 400 /);
 });
 
+test("who leaves before its TLS handshake is gone at once", { skip: skipTls }, async (t) => {
+  const { server } = await start(t, { httpsPort: -1, tls: makeCertificate(), bounds: PATIENT });
+  const socket = connectTcp(monitorPort(server), "127.0.0.1").resume().end();
+  await until("the end", () => socket.destroyed);
+});
+
 for (const isSecure of [false, true]) {
   const skip = isSecure && skipTls;
   test(

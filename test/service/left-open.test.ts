@@ -1,5 +1,5 @@
 /** A socket that nobody wants any more is closed, whatever its peer does. */
-import { deepEqual, rejects } from "node:assert/strict";
+import { deepEqual, match, rejects } from "node:assert/strict";
 import { once } from "node:events";
 import { type AddressInfo, connect as connectTcp, createServer, type Socket } from "node:net";
 import { test, type TestContext } from "node:test";
@@ -36,7 +36,9 @@ test("a peer that takes no answer", { timeout: 180_000 }, async (t) => {
   const { server, lines } = await listen(t, "x".repeat(32 << 20), () => ({ answerTimeout: 50 }));
   await drip(t, server.port);
   deepEqual([...server.reached], [["answer_timeout", 1]]);
-  deepEqual(lines, ["Account service reached answer_timeout: a connection was closed"]);
+  deepEqual(lines, [
+    "Account service reached answer_timeout: a connection or a request was refused",
+  ]);
 });
 
 test("a peer that sends empty lines in place of a request", { timeout: 180_000 }, async (t) => {
@@ -62,6 +64,22 @@ test(
     first.destroy();
   },
 );
+
+for (const [bound, low, request, status] of [
+  ["http_headers", { httpHeaders: 50 }, `A: ${"a".repeat(99)}\r\n\r\n`, 431],
+  ["http_header_timeout", { httpHeaderTimeout: 50 }, "A", 408],
+  ["body", { body: 5 }, "Content-Length: 6\r\n\r\n", 413],
+] as const)
+  test(`a request beyond ${bound}, as it is at that moment`, { timeout: 180_000 }, async (t) => {
+    let bounds: Partial<HttpBounds> = { httpHeaderTimeout: 300_000 };
+    const { server } = await listen(t, "", () => ({ httpIdleTimeout: 300_000, ...bounds }));
+    bounds = { ...bounds, ...low };
+    const peer = connectTcp(server.port, "127.0.0.1").on("error", () => {});
+    peer.write(`POST / HTTP/1.1\r\nHost: x\r\n${request}`);
+    match(String(await once(peer, "data")), new RegExp(`^HTTP/1.1 ${status} [^]*nosniff`));
+    peer.destroy();
+    deepEqual([...server.reached], [[bound, 1]]);
+  });
 
 test("a hub that says nothing", { timeout: 180_000 }, async (t) => {
   const closed: Promise<unknown>[] = [];

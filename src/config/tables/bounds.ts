@@ -78,12 +78,12 @@ export const BOUNDS = defineSchema<FineBounds>({
     import_depth: bound(
       "importDepth",
       upTo(integer, 128),
-      "Service imports and mappings that a message may pass in a row.",
+      "Imports and mappings that a message may pass in a row.",
     ),
     mapping_growth: bound(
       "mappingGrowth",
       upTo(size, MIB),
-      "Bytes that a mapping or import may use to rename one message, beyond twice its subject.",
+      "Bytes that a mapping or import may use to rename one message, beyond twice its subject. Names that are cached stay.",
     ),
     json_levels: lowerOnly(
       "jsonLevels",

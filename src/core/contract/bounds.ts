@@ -50,7 +50,7 @@ export const CONSEQUENCES = {
   http_idle_timeout: "connections that send for so long, but no request, are closed",
   http_open_requests: "the oldest connections with long unfinished HTTP requests are closed",
   http_requests_ahead: "connections that send more ahead to the monitor are closed",
-  import_depth: "a request goes through no more service imports in a row",
+  import_depth: "a message goes through no more imports and mappings in a row",
   json_levels: "what is nested more deeply is refused",
   mapping_growth: "messages of whose subject a mapping or import would make more are dropped",
   "max_pending of a leaf link": "messages that its line is too slow for are dropped",

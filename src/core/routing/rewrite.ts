@@ -7,7 +7,7 @@
  */
 import { copyOf } from "../bytes/ascii.ts";
 import { type BufferPool, Slab } from "../bytes/pool.ts";
-import type { EngineOptions } from "../contract/options.ts";
+import type { OutputHost } from "../output/host.ts";
 import { copyBytes } from "../model/outbox.ts";
 import type { ServiceExportSpec } from "../model/exports.ts";
 import { IMPORTED_AS_ANSWER, IMPORTED_AS_REQUEST, Message } from "../model/message.ts";
@@ -50,15 +50,15 @@ class View {
 
 export class Rewriter {
   readonly #pool: BufferPool;
-  readonly #options: Pick<EngineOptions, "bounds">;
+  readonly #host: OutputHost;
   readonly #views: View[] = [];
   #first: Message | null = null;
   /** How many rewritten messages are being delivered, one inside the other. */
   depth = 0;
 
-  constructor(pool: BufferPool, options: Pick<EngineOptions, "bounds">) {
-    this.#options = options;
-    this.#pool = pool;
+  constructor(host: OutputHost) {
+    this.#host = host;
+    this.#pool = host.output.pool;
   }
 
   /**
@@ -72,7 +72,7 @@ export class Rewriter {
     header: Uint8Array | null,
     offer: ServiceExportSpec | null = null,
   ): Message | null {
-    if (this.isFull) return null;
+    if (this.isFull) return this.#refuse();
     if (this.depth === 0) this.#first = m;
     let view = this.#views[this.depth];
     if (view === undefined) this.#views.push((view = new View()));
@@ -88,6 +88,15 @@ export class Rewriter {
     out.asker = m.asker;
     out.wire = out.sentTo = out.subjectText = null;
     return out;
+  }
+
+  #refuse(): null {
+    const { output, options } = this.#host;
+    output.bounds.tell(
+      "import_depth",
+      output.current?.account.name ?? (options.systemAccount || "$G"),
+    );
+    return null;
   }
 
   /**
@@ -114,7 +123,7 @@ export class Rewriter {
 
   /** `enter` would refuse: each import and mapping in a row is a level of the stack. */
   get isFull(): boolean {
-    return this.depth >= this.#options.bounds.importDepth;
+    return this.depth >= this.#host.options.bounds.importDepth;
   }
 
   /** The message at hand as its sender wrote it, before all mappings and imports. */

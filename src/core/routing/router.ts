@@ -20,7 +20,7 @@ export class Router {
   readonly waiting = new WaitingReceivers();
 
   constructor(host: RoutingHost) {
-    this.rewriter = new Rewriter(host.output.pool, host.options);
+    this.rewriter = new Rewriter(host);
     this.run = new Run(host);
     this.queue = new PublishQueue(host);
     this.refusals = new Refusals(host);

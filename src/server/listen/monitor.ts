@@ -10,11 +10,9 @@ import {
   type IncomingMessage,
   type OutgoingHttpHeaders,
   type Server,
-  ServerResponse,
-  STATUS_CODES,
+  type ServerResponse,
 } from "node:http";
 import { createServer as createTcpServer, type Server as TcpServer, type Socket } from "node:net";
-import type { Duplex } from "node:stream";
 import { type LogLevel, type Millis, stackOf, type Work } from "../../core/index.ts";
 import { answer, countRequest, normalBasePath, type MonitorState } from "../../monitoring/index.ts";
 import {
@@ -29,6 +27,7 @@ import { encoded, Latest, type Slices } from "../slices.ts";
 import { StartError } from "../start-error.ts";
 import { clearTimeout, performanceNow, setImmediate, setTimeout } from "../../transports/timers.ts";
 import { boundRequests, followBounds } from "../../transports/node/http-input.ts";
+import { Answer, refuseUnread } from "../../transports/node/http-errors.ts";
 import { NumberedRequest } from "../../transports/node/numbered-request.ts";
 import type { Bound, FineBounds } from "../../core/contract/bounds.ts";
 import { AnswerDeadline } from "../../transports/node/answer-deadline.ts";
@@ -91,11 +90,7 @@ export async function startMonitor(options: MonitorOptions): Promise<Monitor> {
   );
   // Node answers some requests by itself, and input puts off the time limit above.
   server.on("connection", (socket) => socket.on("data", () => watchReader(options, socket)));
-  server.on("clientError", (error: NodeJS.ErrnoException, socket) => {
-    if (error.code === "HPE_HEADER_OVERFLOW") tell(options, "http_headers");
-    if (error.code === "ERR_HTTP_REQUEST_TIMEOUT") tell(options, "http_header_timeout");
-    refuseUnread(error, socket);
-  });
+  refuseUnread(server, (bound) => tell(options, bound));
   const { tls } = options;
   const listener = tls === null ? server : tlsFront(server, tls, options);
   const sockets = new Set<Socket>();
@@ -147,28 +142,6 @@ function watchReader(options: MonitorOptions, socket: Socket): void {
 function tell(options: MonitorOptions, bound: Bound): void {
   const { engine } = options.state();
   engine.output.bounds.tell(bound, engine.options.systemAccount || "$G");
-}
-
-/** Also the errors that Node writes by itself, such as that of a missing `Host`, say `nosniff`. */
-class Answer extends ServerResponse {
-  override writeHead(status: number, ...rest: unknown[]): this {
-    if (status >= 400) this.setHeader("X-Content-Type-Options", "nosniff");
-    return super.writeHead(status, ...(rest as [string, OutgoingHttpHeaders]));
-  }
-}
-
-const UNREAD: Readonly<Record<string, number>> = {
-  HPE_HEADER_OVERFLOW: 431,
-  ERR_HTTP_REQUEST_TIMEOUT: 408,
-};
-
-/** What Node answers to a request that it cannot read, with the header that all errors have here. */
-function refuseUnread({ code = "" }: NodeJS.ErrnoException, socket: Duplex): void {
-  const status = UNREAD[code] ?? 400;
-  const headers = "Connection: close\r\nX-Content-Type-Options: nosniff";
-  if (socket.writable)
-    socket.write(`HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\n${headers}\r\n\r\n`);
-  socket.destroy();
 }
 
 /** What a connection has sent ahead. */
@@ -232,7 +205,7 @@ async function listen(listener: TcpServer, options: MonitorOptions): Promise<Bou
 function tlsFront(server: Server, tls: () => ServerTls, options: MonitorOptions): TcpServer {
   // An HTTP server enforces its header timeout only from this event on, and this one never listens itself.
   server.emit("listening");
-  return createTcpServer({ allowHalfOpen: true }, (socket) => {
+  return createTcpServer((socket) => {
     const secure = serverSocket(socket, tls(), false);
     const timer = setTimeout(() => {
       tell(options, "http_header_timeout");
@@ -254,6 +227,7 @@ function tlsFront(server: Server, tls: () => ServerTls, options: MonitorOptions)
     secure.once("secure", () => {
       clearTimeout(timer);
       secure.removeListener("error", failed);
+      secure.allowHalfOpen = true;
       secure.once("error", (error) => {
         if (isOfTlsRecords(error)) tell(options, "tls_records");
       });

@@ -112,8 +112,8 @@ export function parseOneRequest(socket: Socket, scale: Scale): () => void {
 
 /** Node reads these members of a server anew for each connection. */
 export function followBounds(
-  server: Server<typeof NumberedRequest> | Server,
-  bounds: FineBounds,
+  server: object,
+  bounds: Pick<FineBounds, "httpHeaders" | "httpHeaderTimeout" | "httpIdleTimeout">,
 ): void {
   const { httpHeaders, httpHeaderTimeout, httpIdleTimeout } = bounds;
   Object.assign(server, {

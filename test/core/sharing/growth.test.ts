@@ -2,12 +2,17 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type AccountSpec, defineAccounts, emptySpec } from "../../../src/core/index.ts";
+import { FINE_BOUNDS } from "../../../src/core/contract/bounds.ts";
 import { PLACE, Rig } from "../rig.ts";
 
 /** The subjects that `$G` hears when `from` publishes, and the bounds that were reached. */
 function heard(spec: Partial<AccountSpec>, from: string, ...subjects: string[]): unknown {
   const users = { g: { account: "$G" }, a: { account: "A" } };
-  const rig = new Rig({ maxControlLine: 1 << 20 }, {}, users);
+  const rig = new Rig(
+    { maxControlLine: 1 << 20, bounds: { ...FINE_BOUNDS, importDepth: 1 } },
+    {},
+    users,
+  );
   defineAccounts(rig.engine, [emptySpec("A"), { ...emptySpec("$G"), ...spec }]);
   const listener = rig.engine.open("client", PLACE, rig.now);
   rig.send(listener, 'CONNECT {"user":"g"}\r\nSUB > 1\r\n');
@@ -40,6 +45,14 @@ test("nor does a stream import", () => {
     { kind: "stream", account: "A", subject: "m.*", to: times("$1"), allowTrace: false },
   ] as const;
   assert.deepEqual(heard({ imports }, "a", LONG, "m.b"), [1, ["$G mapping_growth"]]);
+});
+
+test("whatever renames a message once too often says so", () => {
+  const mappings = [{ source: "m", destinations: [{ subject: "n", weight: 100, cluster: "" }] }];
+  const imports = [
+    { kind: "stream", account: "$G", subject: "n", to: "o", allowTrace: false },
+  ] as const;
+  assert.deepEqual(heard({ mappings, imports }, "g", "m"), [1, ["$G import_depth"]]);
 });
 
 test("a subject may be as long as a line, and be cut into its bytes", () => {

@@ -1,0 +1,30 @@
+/** The errors that Node's HTTP server answers by itself: they say `nosniff` like all others, and their bounds are told. */
+import { type OutgoingHttpHeaders, ServerResponse, STATUS_CODES } from "node:http";
+import type { Server, Socket } from "node:net";
+
+/** For those that it writes to a request, such as that of a missing `Host`. */
+export class Answer extends ServerResponse {
+  override writeHead(status: number, ...rest: unknown[]): this {
+    if (status >= 400) this.setHeader("X-Content-Type-Options", "nosniff");
+    return super.writeHead(status, ...(rest as [string, OutgoingHttpHeaders]));
+  }
+}
+
+type UnreadBound = "http_headers" | "http_header_timeout";
+
+const UNREAD: Readonly<Record<string, readonly [status: number, bound: UnreadBound]>> = {
+  HPE_HEADER_OVERFLOW: [431, "http_headers"],
+  ERR_HTTP_REQUEST_TIMEOUT: [408, "http_header_timeout"],
+};
+
+/** For requests that it cannot read. */
+export function refuseUnread(server: Server, reached: (bound: UnreadBound) => void): void {
+  server.on("clientError", ({ code = "" }: NodeJS.ErrnoException, socket: Socket) => {
+    const [status, bound] = UNREAD[code] ?? [400];
+    if (bound !== undefined) reached(bound);
+    const headers = "Connection: close\r\nX-Content-Type-Options: nosniff";
+    if (socket.writable)
+      socket.write(`HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\n${headers}\r\n\r\n`);
+    socket.destroy();
+  });
+}
