@@ -184,24 +184,27 @@ export class JwtStore {
     if (Math.abs(drift) > CLOCK_STEP) this.#steady = { date, elapsed };
     const isTrusted =
       this.options.ttl !== 0 || elapsed - this.#steady.elapsed > CLOCK_TRUSTED_AFTER;
-    this.#expire(isTrusted ? -Infinity : this.#steady.date);
-  }
-
-  #expire(since: Millis): void {
-    const now = this.options.ttl === 0 ? this.#crypto.now() : this.#crypto.elapsed();
+    const since = isTrusted ? -Infinity : this.#steady.date;
+    const now = this.options.ttl === 0 ? date : elapsed;
     for (const [account, { goesAt }] of this.#rows)
       if (goesAt > since && goesAt <= now) this.#forget(account);
+  }
+
+  /** Tokens that `expire` spares take nobody's place. */
+  #isFull(): boolean {
+    const { limit, evict } = this.options;
+    if (limit < 0 || this.#rows.size < limit) return false;
+    const now = this.#crypto.now();
+    return evict || [...this.#rows.values()].filter(({ goesAt }) => goesAt > now).length >= limit;
   }
 
   #write(account: string, jwt: string, expires?: number): string | null {
     const row = this.#rows.get(account);
     const hash = this.#hashOf(jwt);
-    // Those that were spared take nobody's place.
-    if (row === undefined && this.#rows.size === this.options.limit) this.#expire(-Infinity);
     if (row !== undefined) {
       this.#touch(account, row);
       if (row.hash === hash) return null;
-    } else if (this.options.limit >= 0 && this.#rows.size >= this.options.limit) {
+    } else if (this.#isFull()) {
       if (!this.options.evict) return "jwt store is full";
       const [oldest] = this.#rows.keys();
       if (oldest !== undefined) this.#forget(oldest);

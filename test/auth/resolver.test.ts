@@ -168,7 +168,10 @@ describe("the store of tokens", () => {
     assert.deepEqual([sizeAfter(7 * DAY, 0), sizeAfter(0, DAY + 1)], [1, 0]);
     jwts.save(...account({ exp: SECONDS + 9 * 86_400 }));
     assert.equal(sizeAfter(7 * DAY, 0), 1);
-    assert.deepEqual([jwts.save(...account()), jwts.save(...account())], [null, null]);
+    assert.deepEqual(
+      [jwts.save(...account()), jwts.save(...account()), jwts.size],
+      [null, null, 3],
+    );
   });
 
   test("setting the machine's clock uses up no ttl", () => {
