@@ -4,12 +4,14 @@
  */
 import type { Latin1 } from "../bytes/ascii.ts";
 import type { Link, Subscription } from "../model/link.ts";
+import type { Message } from "../model/message.ts";
 import { serversOf } from "../model/match.ts";
 import { summaryOf } from "../model/shared-results.ts";
 import { GATEWAY_ANSWERS, permittedAs } from "../subject/gateway.ts";
-import { hasEmptyToken } from "../subject/subject.ts";
 
-const BLOCK = /^(_R_\.[0-9A-Za-z]{6}\.)[0-9A-Za-z]{6}/;
+/** Where latency is measured, a server's hash and `T` follow. */
+const BLOCK = /^(_R_\.[0-9A-Za-z]{6}\.)[0-9A-Za-z]{6}(?:(?:\.[0-9A-Za-z]{8})?\.T)?$/;
+const UNDERSCORE = 95;
 
 /** An answer to a request through a service import, which may come when nobody awaits it any more. */
 export function isAnswer(subject: Latin1): boolean {
@@ -19,6 +21,14 @@ export function isAnswer(subject: Latin1): boolean {
 /** Whether a message from `link` answers a request that this server has made, or passed on for another server. */
 export function isAwaited(link: Link, subject: Latin1): boolean {
   return isAwaitedHere(link, subject) || awaitedBy(link, subject).length > 0;
+}
+
+/**
+ * HOT PATH. Whether what another server sends only looks like an answer to this one. A server on the way lets that pass the
+ * sender's rules, as it cannot tell. Ask before anything renames the message.
+ */
+export function isDisowned({ account }: Link, m: Message): boolean {
+  return m.bytes[m.subjectStart] === UNDERSCORE && account.responses?.disowns(m) === true;
 }
 
 export function isAwaitedHere(link: Link, subject: Latin1): boolean {
@@ -32,7 +42,7 @@ export function isAwaitedHere(link: Link, subject: Latin1): boolean {
 export function awaitedBy(link: Link, full: Latin1): readonly Subscription[] {
   const subject = permittedAs(full);
   const block = BLOCK.exec(subject)?.[1];
-  if (block === undefined || hasEmptyToken(subject)) return [];
+  if (block === undefined) return [];
   return interestOf(link, `${block}>` as Latin1);
 }
 

@@ -17,7 +17,6 @@ const PREFIX = "$JS.ACK.";
 const DOLLAR = 36;
 const DOT = 46;
 const AT = 64;
-const UNDERSCORE = 95;
 /** `$JS.ACK.<stream>.<consumer>.<delivered>.<sseq>.<cseq>.<time>.` */
 const DOTS_BEFORE = 8;
 
@@ -29,8 +28,6 @@ export interface StoredNames {
 
 /** HOT PATH. The last step for whatever another server sends. Interest that changed is announced before `m` can overtake it. */
 export function takeFromPeer(engine: RoutingHost, link: Link, m: Message, match: Match): void {
-  // A server on the way lets what looks like our answer pass the sender's rules, as it cannot tell.
-  if (m.bytes[m.subjectStart] === UNDERSCORE && link.account.responses?.disowns(m) === true) return;
   if (m.replyEnd !== 0 && m.bytes[m.replyStart] === DOLLAR) {
     engine.output.announcer.announceNow();
     deliverFromPeer(engine, link, m, match);

@@ -1,4 +1,7 @@
 /** The random parts of `_R_.<block>.<key>`: numbers, written as six digits of base 62. */
+import { latin1Bytes } from "../bytes/ascii.ts";
+import type { Message } from "../model/message.ts";
+import { GATEWAY_PREFIX, GATEWAY_PREFIX_LENGTH } from "../subject/gateway.ts";
 import type { SharingHost } from "./host.ts";
 
 export const DIGITS = "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";
@@ -37,3 +40,17 @@ export function digits(key: number): string {
   }
   return text;
 }
+
+/** Whether these bytes stand in the subject from `at` on. */
+export function subjectHolds(m: Message, at: number, bytes: Uint8Array): boolean {
+  const start = m.subjectStart + at;
+  if (start + bytes.length > m.subjectEnd) return false;
+  for (let i = 0; i < bytes.length; i++) if (m.bytes[start + i] !== bytes[i]) return false;
+  return true;
+}
+
+const GATEWAYS = latin1Bytes(GATEWAY_PREFIX);
+
+/** The same behind a gateway's prefix. */
+export const isBehindGateway = (m: Message, bytes: Uint8Array): boolean =>
+  subjectHolds(m, 0, GATEWAYS) && subjectHolds(m, GATEWAY_PREFIX_LENGTH, bytes);

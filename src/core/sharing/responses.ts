@@ -27,7 +27,15 @@ import { mappingsOf } from "./mappings.ts";
 import { type ExpectedTraces, TraceCrossing } from "./trace-crossing.ts";
 import { LostWildcards } from "./lost-wildcards.ts";
 import { LongTextMap } from "../subject/long-text-map.ts";
-import { BLOCK, DIGITS, digits, keyAt, randomKey } from "./reply-key.ts";
+import {
+  BLOCK,
+  DIGITS,
+  digits,
+  isBehindGateway,
+  keyAt,
+  randomKey,
+  subjectHolds,
+} from "./reply-key.ts";
 import { isJetStreamAction } from "../subject/jetstream.ts";
 import { effort } from "../contract/effort.ts";
 
@@ -137,10 +145,9 @@ export class Responses implements Receiver, Alarmed, OwedAnswers {
   }
 
   disowns(m: Message): boolean {
-    const prefix = this.#prefix;
-    for (let i = 0; i < prefix.length; i++)
-      if (m.bytes[m.subjectStart + i] !== prefix[i]) return false;
-    return this.#answeredBy(m) === undefined;
+    if (subjectHolds(m, 0, this.#prefix)) return this.#answeredBy(m) === undefined;
+    // A gateway takes its prefix off before an answer comes back.
+    return isBehindGateway(m, this.#prefix);
   }
 
   /** For a message with our prefix. */

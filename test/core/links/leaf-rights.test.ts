@@ -98,7 +98,13 @@ test("what another server passes on as our answer reaches nobody unless it is aw
   const imports = [
     { kind: "service", account: "$G", subject: "svc", to: "svc", share: false },
   ] as const;
-  defineAccounts(rig.engine, [emptySpec("$G"), { ...emptySpec("B"), imports }]);
+  const mappings = [
+    { source: "*.*.*.forged", destinations: [{ subject: "cmd", weight: 100, cluster: "" }] },
+  ];
+  defineAccounts(rig.engine, [
+    { ...emptySpec("$G"), mappings },
+    { ...emptySpec("B"), imports },
+  ]);
   const listener = rig.engine.open("client", PLACE, rig.now);
   rig.send(listener, 'CONNECT {"user":"g"}\r\nSUB > 1\r\n');
   const link = spoke(rig, {});
@@ -107,9 +113,9 @@ test("what another server passes on as our answer reaches nobody unless it is aw
     `CONNECT {"user":"b"}\r\nSUB box 1\r\nPUB svc box 0\r\n\r\n`,
   );
   const [reply = "", block = ""] = /(_R_\.\w+\.)\S+/.exec(rig.textOf(listener.id)) ?? [];
-  const sent = [`${block}AAAAAA`, `${reply}.forged`, reply, reply];
+  const sent = [`${block}AAAAAA`, `${reply}.forged`, `_GR_.aaaaaa.bbbbbb.${reply}`, reply, reply];
   rig.send(link, sent.map((subject) => `LMSG ${subject} 0\r\n\r\n`).join(""));
-  assert.deepEqual(rig.textOf(listener.id).match(/(?<=MSG )_R_\S+/g), [reply]);
+  assert.deepEqual(rig.textOf(listener.id).match(/(?<=MSG )\S+/g), ["svc", reply]);
 });
 
 test("who announces interest in answers opens no way for others without rights to anybody else", () => {
@@ -118,6 +124,8 @@ test("who announces interest in answers opens no way for others without rights t
   const other = acceptedLeaf(rig, "low");
   rig.send(other, "LS+ _R_.abcdef.>\r\n");
   const link = acceptedLeaf(rig, "low");
+  rig.send(link, "LMSG _R_.abcdef.ghijkl.more 1\r\nx\r\n");
+  assert.doesNotMatch(rig.textOf(other.id), /more/);
   rig.send(link, "LMSG _R_.abcdef.ghijkl 1\r\nx\r\nLMSG ok.1 1\r\ny\r\n");
   assert.match(rig.textOf(other.id), /LMSG _R_\.abcdef\.ghijkl 1\r\nx/);
   assert.match(rig.textOf(listener.id), /MSG ok\.1 1 1\r\ny/);

@@ -32,7 +32,13 @@ import { logPeerError } from "../../output/peer-text.ts";
 import { USUAL_LINE } from "../../routing/server-frame.ts";
 import { takeFromPeer } from "../../routing/stored-subject.ts";
 import { LeafHandshake } from "./handshake.ts";
-import { awaitedBy, gatewaysOf, isAnswer, isAwaitedHere } from "../../routing/awaited.ts";
+import {
+  awaitedBy,
+  gatewaysOf,
+  isAnswer,
+  isAwaitedHere,
+  isDisowned,
+} from "../../routing/awaited.ts";
 import { loopText, reactToError } from "./errors.ts";
 import { hasAllSubscriptions } from "../../registry/link-limits.ts";
 import { LeafState } from "../../model/leaf-state.ts";
@@ -149,8 +155,10 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
     const found = isFiltered ? account.resolveForFilters(m) : account.resolve(m);
     const match = isFiltered ? this.#receivers(link, m, found) : found;
     if (match === null) return;
-    if (leaf.filter === null) this.#deliver(link, m, match, match !== found);
-    else this.#deliverFiltered(link, m, match, match !== found);
+    if (!isDisowned(link, m)) {
+      if (leaf.filter === null) this.#deliver(link, m, match, match !== found);
+      else this.#deliverFiltered(link, m, match, match !== found);
+    }
     link.isAnswering = false;
   }
 

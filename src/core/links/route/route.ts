@@ -32,6 +32,7 @@ import { describeFault, NO_QUEUES, readMessageLine } from "../../protocol/messag
 import { ROUTE_VERBS, type Verb } from "../../protocol/verbs.ts";
 import { trackGatewayReply } from "../../routing/answers.ts";
 import { acceptTraced, mayAskForTrace } from "../../routing/trace-request.ts";
+import { isDisowned } from "../../routing/awaited.ts";
 import { takeFromPeer } from "../../routing/stored-subject.ts";
 import { RouteHandshake } from "./handshake.ts";
 import { removeSubscription } from "../../registry/subscriptions.ts";
@@ -130,6 +131,7 @@ export class RouteProtocol extends BaseProtocol implements Protocol {
     link.inBytes += m.size;
     link.lastActivity = engine.now;
     if (engine.options.trace) traceMessage(engine, link, m, this.#namesOf(link, m));
+    if (isDisowned(link, m)) return;
     const match = link.account.resolve(m);
     if (m.replyEnd !== 0) trackGatewayReply(engine, link, m);
     takeFromPeer(engine, link, m, match);
