@@ -136,8 +136,8 @@ const BOUNDS: readonly Promised[] = [
     test: ["core/sharing/branching.test.ts", "a chain of imports ends"],
   },
   {
-    what: "what a mapping or import uses to rename, beyond twice the subject",
-    number: fine("mappingGrowth", "16_384", "16 KiB"),
+    what: "a subject that a mapping or import makes",
+    number: fine("renamedSubject", "16_384", "16 KiB"),
     test: ["core/sharing/growth.test.ts", "makes no subject without a bound"],
   },
   {

@@ -97,7 +97,7 @@ const CASES: Readonly<Record<keyof FineBounds, Case>> = {
     }),
     provoke: toClientPort(`${CONNECT}PUB u 0\r\n\r\n`),
   },
-  mappingGrowth: {
+  renamedSubject: {
     low: 2,
     options: () => ({ mappings: { "*": "$1.$1.$1.$1" } }),
     provoke: toClientPort(`${CONNECT}PUB abc 0\r\n\r\n`),

@@ -80,10 +80,10 @@ export const BOUNDS = defineSchema<FineBounds>({
       upTo(integer, 128),
       "Imports and mappings that a message may pass in a row.",
     ),
-    mapping_growth: bound(
-      "mappingGrowth",
+    renamed_subject: bound(
+      "renamedSubject",
       upTo(size, MIB),
-      "Bytes that a mapping or import may use to rename one message, beyond twice its subject. Names that are cached stay.",
+      "The longest subject that a mapping or import makes; a longer one may gain a 16th of this. Names that are cached stay.",
     ),
     json_levels: lowerOnly(
       "jsonLevels",

@@ -12,7 +12,7 @@ export interface FineBounds {
   readonly proxyHeaderTimeout: Millis;
   readonly tlsRecords: number;
   readonly importDepth: number;
-  readonly mappingGrowth: number;
+  readonly renamedSubject: number;
   readonly jsonLevels: number;
   readonly queueNameLength: number;
   readonly tracedHeaders: number;
@@ -29,7 +29,7 @@ export const FINE_BOUNDS: FineBounds = {
   proxyHeaderTimeout: 5000,
   tlsRecords: 64,
   importDepth: 32,
-  mappingGrowth: 16_384,
+  renamedSubject: 16_384,
   jsonLevels: 1000,
   queueNameLength: 16_383,
   tracedHeaders: 1024,
@@ -52,7 +52,7 @@ export const CONSEQUENCES = {
   http_requests_ahead: "connections that send more ahead to the monitor are closed",
   import_depth: "a message goes through no more imports and mappings in a row",
   json_levels: "what is nested more deeply is refused",
-  mapping_growth: "messages of whose subject a mapping or import would make more are dropped",
+  renamed_subject: "messages that a mapping or import would give a longer subject are dropped",
   "max_pending of a leaf link": "messages that its line is too slow for are dropped",
   max_answer: "an error is sent in place of a larger answer or trace",
   max_cache_size: "what was not asked for lately is forgotten",

@@ -109,7 +109,7 @@ export class Rewriter {
   }
 
   /**
-   * Counts a service import that `m` comes to. False: one too many, on all ways of the message at hand together. Imports
+   * Counts a service import that `m` comes to, once more for each 4 KiB of its subject. False: one too many, on all ways of the message at hand together. Imports
    * that branch and meet again double it at each step.
    */
   mayCross(m: Message, most: number): boolean {
@@ -118,7 +118,8 @@ export class Rewriter {
       const { offer, source } = this.#views[i] as View;
       if (offer !== null) first = source;
     }
-    return ++first.crossings <= most;
+    first.crossings += 1 + ((m.subjectEnd - m.subjectStart) >> 12);
+    return first.crossings <= most;
   }
 
   /** `enter` would refuse: each import and mapping in a row is a level of the stack. */

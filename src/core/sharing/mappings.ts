@@ -134,10 +134,10 @@ export class AccountMappings implements Mappings {
     const text = transform.apply(
       mapped.subject,
       () => world.random(),
-      options.bounds.mappingGrowth,
+      options.bounds.renamedSubject,
     );
     if (text === null) {
-      output.bounds.tell("mapping_growth", this.#account);
+      output.bounds.tell("renamed_subject", this.#account);
       return this.#dropped;
     }
     const made = new RewrittenSubject(text, accounts.hashKey);

@@ -13,7 +13,12 @@ import { KEEP_REPLY } from "../routing/rewrite.ts";
 import { isJetStreamAction, JETSTREAM_PREFIX } from "../subject/jetstream.ts";
 import { RewriteCache, RewrittenSubject } from "../routing/rewrite-cache.ts";
 import { hasWildcard } from "../subject/subject.ts";
-import { compileTransform, destinationPattern, numberWildcards } from "../subject/transform.ts";
+import {
+  compileTransform,
+  destinationPattern,
+  longestRenamed,
+  numberWildcards,
+} from "../subject/transform.ts";
 import type { Account } from "../model/account.ts";
 import type { ServiceImportSpec } from "../model/account-spec.ts";
 import type { LatencySpec, ServiceExportSpec } from "../model/exports.ts";
@@ -40,6 +45,8 @@ export class ServiceImport implements Receiver {
   readonly #offer: ServiceExportSpec;
   readonly #target: RewrittenSubject | null;
   readonly #targets: RewriteCache | null;
+  /** Bytes that the exporter's subject has more than the local one, at most. */
+  readonly #gain: number;
   readonly #share: boolean;
   readonly #info: RequestInfo;
   /** For requests that have come through another import. */
@@ -59,6 +66,7 @@ export class ServiceImport implements Receiver {
     this.#share = spec.share;
     const wild = hasWildcard(spec.subject);
     this.pattern = utf8ToLatin1(wild ? destinationPattern(numberWildcards(spec.to)) : spec.to);
+    this.#gain = utf8ToLatin1(spec.subject).length - this.pattern.length;
     this.#target = wild
       ? null
       : new RewrittenSubject(utf8ToLatin1(spec.subject), engine.accounts.hashKey);
@@ -83,7 +91,7 @@ export class ServiceImport implements Receiver {
     const engine = this.#engine;
     // The member that the request came to has passed it on already.
     if (source !== null && source.route !== null && m.imported === IMPORTED_NOT) return 0;
-    if (!this.#mayCross(m)) return 0;
+    if (!this.#mayCross(m) || !this.#fits(m)) return 0;
     if (engine.router.rewriter.cameThrough(this.#offer)) return 0;
     const exporter = this.#exporter;
     let subject = this.#target ?? (this.#targets as RewriteCache).of(m);
@@ -140,6 +148,14 @@ export class ServiceImport implements Receiver {
     );
     if (may && !router.rewriter.isFull) return true;
     output.bounds.tell(may ? "import_depth" : "max_import_crossings", this.#importer.name);
+    return false;
+  }
+
+  #fits({ subjectStart, subjectEnd }: Message): boolean {
+    const { options, output } = this.#engine;
+    const length = subjectEnd - subjectStart;
+    if (length + this.#gain <= longestRenamed(length, options.bounds.renamedSubject)) return true;
+    output.bounds.tell("renamed_subject", this.#importer.name);
     return false;
   }
 

@@ -22,6 +22,7 @@ import { RewriteCache } from "../routing/rewrite-cache.ts";
 import {
   compileTransform,
   destinationPattern,
+  longestRenamed,
   numberWildcards,
   type SubjectTransform,
 } from "../subject/transform.ts";
@@ -113,10 +114,12 @@ export class StreamImport {
       subject === to || !wild ? null : compileTransform(subject, numberWildcards(to), true);
     this.#transform = made === null || "fault" in made ? null : made;
     const rewrite = (text: Latin1): Latin1 => {
-      if (this.#transform === null) return local;
+      const bound = engine.options.bounds.renamedSubject;
+      const literal = local.length > longestRenamed(text.length, bound) ? null : local;
       // Imports know no `{{random}}`.
-      const renamed = this.#transform.apply(text, () => 0, engine.options.bounds.mappingGrowth);
-      if (renamed === null) engine.output.bounds.tell("mapping_growth", importer.name);
+      const renamed =
+        this.#transform === null ? literal : this.#transform.apply(text, () => 0, bound);
+      if (renamed === null) engine.output.bounds.tell("renamed_subject", importer.name);
       return renamed ?? "";
     };
     this.#rewrite =

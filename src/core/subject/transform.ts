@@ -16,6 +16,13 @@ import {
   type TransformToken,
 } from "./transform-token.ts";
 
+/**
+ * How long a subject of `length` may become under `renamed_subject`. One that is longer already may get a prefix, but is
+ * never multiplied: the result of one step is the input of the next.
+ */
+export const longestRenamed = (length: number, bound: number): number =>
+  Math.max(bound, length + (bound >> 4));
+
 export class SubjectTransform {
   readonly source: string;
   readonly destination: string;
@@ -36,21 +43,23 @@ export class SubjectTransform {
   }
 
   /**
-   * What a subject that matches the source becomes. A destination may use one token again and again: null if that takes
-   * more than `growth` bytes beyond twice the subject, where each token counts with what it reads or writes.
+   * What a subject that matches the source becomes. A destination may use one token again and again: null if the result
+   * is too long for `bound`, or if its functions would go through twice as many bytes.
    */
-  apply(subject: Latin1, random: () => number, growth: number): Latin1 | null {
+  apply(subject: Latin1, random: () => number, bound: number): Latin1 | null {
     const tokens = subject.split(".");
     const made: string[] = [];
-    let left = growth + 2 * subject.length;
+    let room = longestRenamed(subject.length, bound) + 1;
+    let toRead = 2 * room;
     for (const token of this.#to) {
-      const read = this.#readBy(token, subject, tokens);
-      if (read > left) return null;
+      toRead -= this.#readBy(token, subject, tokens);
+      if (toRead < 0) return null;
       const text = this.#expand(token, subject, tokens, random);
-      left -= Math.max(read, text.length) + 1;
+      room -= text.length + 1;
+      if (room < 0) return null;
       made.push(text);
     }
-    return left < 0 ? null : (made.join(".") as Latin1);
+    return made.join(".") as Latin1;
   }
 
   /** Bytes that a function goes through, although its result may be short. */

@@ -37,14 +37,14 @@ for (const [what, subject] of [
 ] as const)
   test(`a mapping that repeats ${what} makes no subject without a bound`, () => {
     const mappings = [{ source: "m.*", destinations: [{ subject, weight: 100, cluster: "" }] }];
-    assert.deepEqual(heard({ mappings }, "g", LONG, "m.b"), [1, ["$G mapping_growth"]]);
+    assert.deepEqual(heard({ mappings }, "g", LONG, "m.b"), [1, ["$G renamed_subject"]]);
   });
 
 test("nor does a stream import", () => {
   const imports = [
     { kind: "stream", account: "A", subject: "m.*", to: times("$1"), allowTrace: false },
   ] as const;
-  assert.deepEqual(heard({ imports }, "a", LONG, "m.b"), [1, ["$G mapping_growth"]]);
+  assert.deepEqual(heard({ imports }, "a", LONG, "m.b"), [1, ["$G renamed_subject"]]);
 });
 
 test("whatever renames a message once too often says so", () => {
@@ -55,11 +55,25 @@ test("whatever renames a message once too often says so", () => {
   assert.deepEqual(heard({ mappings, imports }, "g", "m"), [1, ["$G import_depth"]]);
 });
 
-test("a subject may be as long as a line, and be cut into its bytes", () => {
-  const destinations = [{ subject: "{{SliceFromLeft(1,1)}}", weight: 100, cluster: "" }];
-  const mappings = [{ source: "m.*", destinations }];
-  assert.deepEqual(heard({ mappings }, "g", `m.${"a".repeat(200_000)}`), [1, []]);
-});
+for (const [subject, outcome] of [
+  ["prefix.$1", [1, []]],
+  ["$1.$1", [0, ["$G renamed_subject"]]],
+] as const)
+  test(`a subject that is long already may gain a little, and is never multiplied: ${subject}`, () => {
+    const mappings = [{ source: "m.*", destinations: [{ subject, weight: 100, cluster: "" }] }];
+    assert.deepEqual(heard({ mappings }, "g", `m.${"a".repeat(200_000)}`), outcome);
+  });
+
+const HUGE = "s".repeat(20_000);
+for (const [from, copies, one] of [
+  ["g", 1, { kind: "service", subject: HUGE, to: "m.b", share: false }],
+  ["g", 1, { kind: "service", subject: `${HUGE}.*`, to: "m.$1", share: false }],
+  ["a", 0, { kind: "stream", subject: "m.b", to: HUGE, allowTrace: false }],
+] as const)
+  test(`nor does a ${one.kind} import with a long name of its own (${one.subject.slice(-3)})`, () => {
+    const imports = [{ ...one, account: "A" }];
+    assert.deepEqual(heard({ imports }, from, "m.b"), [copies, ["$G renamed_subject"]]);
+  });
 
 test("a service import renames more tokens than a stack holds", () => {
   const imports = [
