@@ -56,8 +56,8 @@ const MIB = 1024 * 1024;
 /** All bodies that are still coming may take as much memory as so many of the largest. Beyond it only small ones are taken, as nearly all tokens are. */
 const BODIES_TIMES = 32;
 const SMALL_BODY = 16 * 1024;
-/** What is read, and thrown away, of a body after its answer. */
-const REST_MOST = 16 * MIB;
+/** Of a body that was refused, so many times the largest is still read, and thrown away. */
+const REST_TIMES = 16;
 /** A whole request has so many times the time of its headers. */
 const REQUEST_TIMES = 3;
 /** For requests that have begun when the server closes. */
@@ -100,11 +100,7 @@ export class HttpServer {
     const tell = (bound: string): void => reached.tell(bound, options.log);
     const bodies = { memory: 0, tell };
     const handle = (request: IncomingMessage, response: ServerResponse): void => {
-      const late = setTimeout(() => {
-        tell("answer_timeout");
-        request.socket.destroy();
-      }, options.bounds().answerTimeout).unref();
-      response.once("close", () => clearTimeout(late));
+      limitAnswer(request.socket, response, options.bounds().answerTimeout, tell);
       void serve(options, bodies, request, response);
     };
     const { certificate, host } = options;
@@ -153,6 +149,32 @@ export class HttpServer {
       setTimeout(() => this.#server.closeAllConnections(), CLOSE_WITHIN).unref();
     });
   }
+}
+
+const answerTimers = new WeakMap<Socket, Set<NodeJS.Timeout>>();
+
+/** An answer that waits behind another does not hear that its socket has closed, and its timer would keep both. */
+function limitAnswer(
+  socket: Socket,
+  response: ServerResponse,
+  within: number,
+  tell: (bound: string) => void,
+): void {
+  const known = answerTimers.get(socket);
+  const timers = known ?? new Set();
+  if (known === undefined) {
+    answerTimers.set(socket, timers);
+    socket.once("close", () => timers.forEach(clearTimeout));
+  }
+  const timer = setTimeout(() => {
+    if (!socket.destroyed) tell("answer_timeout");
+    socket.destroy();
+  }, within).unref();
+  timers.add(timer);
+  response.once("close", () => {
+    clearTimeout(timer);
+    timers.delete(timer);
+  });
 }
 
 /** Node's own limit is fixed at the start. Only its address tells which socket a secure one stands on. */
@@ -210,12 +232,12 @@ async function serve(
     ...answer.headers,
   });
   response.end(request.method === "HEAD" ? undefined : body);
-  dropRest(request);
+  dropRest(request, REST_TIMES * options.bounds().body);
 }
 
 /** Most clients hear an answer only once all that they send is taken. A body without end is cut off. */
-function dropRest(request: IncomingMessage): void {
-  let left = REST_MOST;
+function dropRest(request: IncomingMessage, most: number): void {
+  let left = most;
   request.on("data", (chunk: Buffer) => {
     left -= chunk.length;
     if (left < 0) request.destroy();

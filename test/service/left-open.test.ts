@@ -1,5 +1,5 @@
 /** A socket that nobody wants any more is closed, whatever its peer does. */
-import { deepEqual, match, rejects } from "node:assert/strict";
+import { deepEqual, equal, match, rejects } from "node:assert/strict";
 import { once } from "node:events";
 import { type AddressInfo, connect as connectTcp, createServer, type Socket } from "node:net";
 import { test, type TestContext } from "node:test";
@@ -7,6 +7,7 @@ import { connect } from "@nats-io/transport-node";
 import { HttpServer } from "../../src/service/http-server.ts";
 import { leavingNoSocket } from "../../src/service/hub-connection.ts";
 import { HTTP_BOUNDS, type HttpBounds } from "../../src/service/options.ts";
+import { until } from "../server/peers.ts";
 
 /** Asks once, reads nothing, and sends empty lines until the server closes the connection. */
 async function drip(t: TestContext, port: number): Promise<void> {
@@ -80,6 +81,25 @@ for (const [bound, low, request, status] of [
     peer.destroy();
     deepEqual([...server.reached], [[bound, 1]]);
   });
+
+test(
+  "a peer that leaves with requests unanswered leaves nothing behind",
+  { timeout: 180_000 },
+  async (t) => {
+    const { server } = await listen(t, "x".repeat(8 << 20), () => ({ answerTimeout: 299_999 }));
+    const set = t.mock.method(globalThis, "setTimeout");
+    const peer = connectTcp(server.port, "127.0.0.1").on("error", () => {});
+    peer.write("GET / HTTP/1.1\r\nHost: x\r\n\r\n".repeat(5));
+    await once(peer, "data");
+    peer.destroy();
+    const timers = set.mock.calls.filter((call) => call.arguments[1] === 299_999);
+    equal(timers.length, 5);
+    // Node marks a timer that was cleared.
+    await until("no timer is left", () =>
+      timers.every(({ result }) => Reflect.get(result ?? {}, "_destroyed") === true),
+    );
+  },
+);
 
 test("a hub that says nothing", { timeout: 180_000 }, async (t) => {
   const closed: Promise<unknown>[] = [];
