@@ -88,7 +88,7 @@ function redactList(text: string, port: RegExp): string {
       .map((url, at) => (at === 0 ? url.trimEnd() : url.trim()))
       // In a text, anything may stand before a scheme. Else a `://` behind a colon is a part of a password.
       .map((url) => redactOne(port === PORT ? url.replace(NO_SCHEME, `$1${HIDDEN}@`) : url))
-      .map((url) => redactNoPort(url, port))
+      .map((url, at, all) => redactNoPort(url, port, port === PORT && at < all.length - 1))
       .join(",")
   );
 }
@@ -101,8 +101,8 @@ const PORT = /^(?:-?\d+(?:,[\w.-]+:\d+){0,1024})?(?:[/?]|\}?$)/;
 const PORT_IN_TEXT = /^(?:$|[/?#]|-?\d+(?![\w%]))/;
 const QUERY = /\?[^\s"'()[\]<>,]+/;
 
-/** What is no port may be a password: its `@` is escaped or missing, or it has a comma in it. */
-function redactNoPort(url: string, port: RegExp): string {
+/** What is no port may be a password: its `@` is escaped or missing, or it has a comma in it. `isCut`: a comma followed. */
+function redactNoPort(url: string, port: RegExp, isCut: boolean): string {
   const host = Math.max(url.lastIndexOf("@") + 1, /^[^/]*:\/\/?/.exec(url)?.[0].length ?? 0);
   const rest = url.slice(host);
   const name = /^(?!\[|[^:]*%40)[^:/]*:/.exec(rest)?.[0] ?? "";
@@ -110,7 +110,7 @@ function redactNoPort(url: string, port: RegExp): string {
   const hasPassword = url.includes(`:${HIDDEN}@`);
   if (
     !isEscaped &&
-    (host === 0 || name === "" || hasPassword || port.test(rest.slice(name.length)))
+    ((host === 0 && !isCut) || name === "" || hasPassword || port.test(rest.slice(name.length)))
   )
     return url;
   return `${url.slice(0, host)}${name}${HIDDEN}`;
@@ -118,6 +118,10 @@ function redactNoPort(url: string, port: RegExp): string {
 
 function redactOne(url: string): string {
   const at = url.lastIndexOf("@");
+  // That `@` may as well stand in a value of the query.
+  const mark = url.indexOf("?");
+  const equals = mark < 0 ? -1 : url.indexOf("=", mark);
+  if (equals >= 0 && equals < at) return `${redactUser(url.slice(0, at + 1), at)}${HIDDEN}`;
   const query = QUERY.exec(url.slice(at + 1));
   if (query !== null) {
     const from = at + 1 + query.index;

@@ -125,7 +125,7 @@ function isCompleted(chain: Buffer, roots: Pem | undefined): boolean {
 type Pem = NonNullable<SecureContextOptions["ca"]> | readonly string[];
 /** As Go's `pem.Decode` reads: whole lines, then headers if any, then the body. */
 const CERTIFICATE =
-  /(?<=^|\n)-----BEGIN CERTIFICATE-----[ \t\r]*\n((?:[^:\n]*:.*\r?\n)*)([\w+/=\s]*?)(?<=\n)-----END CERTIFICATE-----[ \t\r]*(?=\n|$)/g;
+  /(?<=^|\n)-----BEGIN CERTIFICATE-----[ \t]*\r?\n((?:[^:\n]*:.*\r?\n)*)([A-Za-z\d+/= \t\r\n]*?)(?<=\n)-----END CERTIFICATE-----[ \t]*(?=\r?\n|$)/g;
 
 /**
  * The blocks that nats-server reads, each as plain PEM. OpenSSL would also trust and send a `TRUSTED CERTIFICATE`.

@@ -14,6 +14,8 @@ const URLS: readonly [url: string, shown: string][] = [
   ["u:p://w@hub", "u:xxxxx@hub"],
   ["u:p/@x://w@hub", "u:xxxxx@hub"],
   ["//u$:p://w@hub", "//u$:xxxxx@hub"],
+  ["u:p,nats://w@hub", "u:xxxxx,nats://xxxxx@hub"],
+  ["ws://hub/?token=a@b", "ws://xxxxx@xxxxx"],
   ["p@ss://hub", "xxxxx"],
   ["wss://u:p@hub/path?token=s", "wss://u:xxxxx@hub/path?xxxxx"],
   ["https://hub/jwt?key=a&b=c", "https://hub/jwt?xxxxx"],
