@@ -439,7 +439,7 @@ interface BoundsInput {
     readonly tlsRecords?: number | undefined;
     /** Imports and mappings that a message may pass in a row. Default: `32`. */
     readonly importDepth?: number | undefined;
-    /** The longest subject that a mapping or import makes; a longer one may gain a 16th of this. Names that are cached stay. Default: `16384`. */
+    /** The longest subject that a mapping or import makes; a longer one may gain a quarter of this. Names that are cached stay. Default: `16384`. */
     readonly renamedSubject?: number | undefined;
     /** Levels of JSON in CONNECT, INFO and requests to the server itself. It can only be lowered. Default: `1000`. */
     readonly jsonLevels?: number | undefined;

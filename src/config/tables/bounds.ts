@@ -83,7 +83,7 @@ export const BOUNDS = defineSchema<FineBounds>({
     renamed_subject: bound(
       "renamedSubject",
       upTo(size, MIB),
-      "The longest subject that a mapping or import makes; a longer one may gain a 16th of this. Names that are cached stay.",
+      "The longest subject that a mapping or import makes; a longer one may gain a quarter of this. Names that are cached stay.",
     ),
     json_levels: lowerOnly(
       "jsonLevels",

@@ -52,7 +52,8 @@ export const CONSEQUENCES = {
   http_requests_ahead: "connections that send more ahead to the monitor are closed",
   import_depth: "a message goes through no more imports and mappings in a row",
   json_levels: "what is nested more deeply is refused",
-  renamed_subject: "messages that a mapping or import would give a longer subject are dropped",
+  renamed_subject:
+    "messages and interest that a mapping or import would give a longer subject are dropped",
   "max_pending of a leaf link": "messages that its line is too slow for are dropped",
   max_answer: "an error is sent in place of a larger answer or trace",
   max_cache_size: "what was not asked for lately is forgotten",

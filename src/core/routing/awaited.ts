@@ -43,7 +43,9 @@ export function awaitedBy(link: Link, full: Latin1): readonly Subscription[] {
   const subject = permittedAs(full);
   const block = BLOCK.exec(subject)?.[1];
   if (block === undefined) return [];
-  return interestOf(link, `${block}>` as Latin1);
+  const servers = interestOf(link, `${block}>` as Latin1);
+  // nats-server 2.9 announces each reply by itself.
+  return servers.length > 0 ? servers : interestOf(link, subject);
 }
 
 /** The interest of servers that take answers with a prefix towards a gateway. */

@@ -155,7 +155,11 @@ export class Responses implements Receiver, Alarmed, OwedAnswers {
     const at = m.subjectStart + this.#prefix.length;
     const response = this.#entries.get(keyAt(m.bytes, at, m.subjectEnd));
     if (response === undefined) return undefined;
-    return m.subjectEnd === at + BLOCK + this.#suffixOf(response).length ? response : undefined;
+    const suffix = this.#suffixOf(response);
+    if (m.subjectEnd !== at + BLOCK + suffix.length) return undefined;
+    return suffix === "" || latin1(m.bytes, at + BLOCK, m.subjectEnd) === suffix
+      ? response
+      : undefined;
   }
 
   owed(): IterableIterator<Response> {

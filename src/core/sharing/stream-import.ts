@@ -99,6 +99,8 @@ export class StreamImport {
   readonly #allowTrace: boolean;
   readonly #transform: SubjectTransform | null;
   readonly #rewrite: RewriteCache | null;
+  /** What was made of a subject of `length`; null, and told, if it is too long. */
+  readonly #fitting: (renamed: Latin1 | null, length: number) => Latin1 | null;
   #passage: Passage | null = null;
 
   constructor(engine: SharingHost, importer: Account, exporter: Account, spec: StreamImportSpec) {
@@ -113,14 +115,21 @@ export class StreamImport {
     const made =
       subject === to || !wild ? null : compileTransform(subject, numberWildcards(to), true);
     this.#transform = made === null || "fault" in made ? null : made;
+    this.#fitting = (renamed, length) => {
+      if (
+        renamed !== null &&
+        renamed.length <= longestRenamed(length, engine.options.bounds.renamedSubject)
+      )
+        return renamed;
+      engine.output.bounds.tell("renamed_subject", importer.name);
+      return null;
+    };
     const rewrite = (text: Latin1): Latin1 => {
       const bound = engine.options.bounds.renamedSubject;
-      const literal = local.length > longestRenamed(text.length, bound) ? null : local;
       // Imports know no `{{random}}`.
       const renamed =
-        this.#transform === null ? literal : this.#transform.apply(text, () => 0, bound);
-      if (renamed === null) engine.output.bounds.tell("renamed_subject", importer.name);
-      return renamed ?? "";
+        this.#transform === null ? local : this.#transform.apply(text, () => 0, bound);
+      return this.#fitting(renamed, text.length) ?? "";
     };
     this.#rewrite =
       subject === to ? null : new RewriteCache(engine.accounts.hashKey, exporter.caches, rewrite);
@@ -162,8 +171,10 @@ export class StreamImport {
   shadowSubject(subscribed: readonly string[]): Latin1 | null {
     const common = intersect(subscribed, this.#pattern);
     if (common === null) return null;
-    if (this.#transform !== null) return this.#transform.reverse(common);
-    return this.#rewrite === null ? common : this.#from;
+    if (this.#rewrite === null) return common;
+    const theirs = this.#transform === null ? this.#from : this.#transform.reverse(common);
+    // The exporter's links are told of it.
+    return theirs === null ? null : this.#fitting(theirs, common.length);
   }
 
   /** Passes a message of the exporting account on to the subscription of ours that `shadow` stands for. */

@@ -21,7 +21,7 @@ import {
  * never multiplied: the result of one step is the input of the next.
  */
 export const longestRenamed = (length: number, bound: number): number =>
-  Math.max(bound, length + (bound >> 4));
+  Math.max(bound, length + (bound >> 2));
 
 export class SubjectTransform {
   readonly source: string;

@@ -98,8 +98,12 @@ test("what another server passes on as our answer reaches nobody unless it is aw
   const imports = [
     { kind: "service", account: "$G", subject: "svc", to: "svc", share: false },
   ] as const;
+  const latency = { sampling: 100, subject: "metric" };
+  const exports = [
+    { subject: "svc", responseType: "singleton", threshold: 9000, latency, allowTrace: false },
+  ] as const;
   const mappings = [
-    { source: "*.*.*.forged", destinations: [{ subject: "cmd", weight: 100, cluster: "" }] },
+    { source: "*.*.*.shutdown.T", destinations: [{ subject: "cmd", weight: 100, cluster: "" }] },
   ];
   defineAccounts(rig.engine, [
     { ...emptySpec("$G"), mappings },
@@ -113,9 +117,16 @@ test("what another server passes on as our answer reaches nobody unless it is aw
     `CONNECT {"user":"b"}\r\nSUB box 1\r\nPUB svc box 0\r\n\r\n`,
   );
   const [reply = "", block = ""] = /(_R_\.\w+\.)\S+/.exec(rig.textOf(listener.id)) ?? [];
-  const sent = [`${block}AAAAAA`, `${reply}.forged`, `_GR_.aaaaaa.bbbbbb.${reply}`, reply, reply];
+  const sent = [
+    `${block}AAAAAA`,
+    `${reply}.forged`,
+    reply.replace(/\w+\.T$/, "shutdown.T"),
+    `_GR_.aaaaaa.bbbbbb.${reply}`,
+    reply,
+    reply,
+  ];
   rig.send(link, sent.map((subject) => `LMSG ${subject} 0\r\n\r\n`).join(""));
-  assert.deepEqual(rig.textOf(listener.id).match(/(?<=MSG )\S+/g), ["svc", reply]);
+  assert.deepEqual(rig.textOf(listener.id).match(/(?<=MSG )\S+/g), ["svc", reply, "metric"]);
 });
 
 test("who announces interest in answers opens no way for others without rights to anybody else", () => {
@@ -142,6 +153,17 @@ test("answers to a hub's requests pass through, past the rights of the responder
   assert.match(rig.textOf(low.id), /LMSG svc _R_\.abcdef\.ghijkl 1\r\nq/);
   rig.send(low, "LMSG _R_.abcdef.ghijkl 1\r\nr\r\n");
   assert.match(rig.textOf(up.id), /LMSG _R_\.abcdef\.ghijkl 1\r\nr/);
+});
+
+test("so do those that a hub announces one by one, as nats-server 2.9 does", () => {
+  const rig = new Rig({}, {}, { "": { account: "$G" }, low: restricted(["ok.>"]) });
+  const up = spoke(rig, {});
+  rig.send(up, "LS+ _R_.abcdef.ghijkl\r\nLS+ >\r\n");
+  rig.send(
+    acceptedLeaf(rig, "low"),
+    "LMSG _R_.abcdef.others 0\r\n\r\nLMSG _R_.abcdef.ghijkl 0\r\n\r\n",
+  );
+  assert.deepEqual(rig.textOf(up.id).match(/LMSG \S+/g), ["LMSG _R_.abcdef.ghijkl"]);
 });
 
 test("an answer passes through however many requests came since, also to a link that is new", () => {
@@ -203,7 +225,7 @@ test("no mapping brings to clients what may go to servers alone", () => {
   const rig = new Rig({}, {}, { "": { account: "$G" }, low: restricted(["ok.>"]) });
   const destinations = [{ subject: "admin.>", weight: 100, cluster: "" }];
   const mappings = [{ source: "*.device.>", destinations }];
-  defineAccounts(rig.engine, [{ ...emptySpec("$G"), mappings }]);
+  defineAccounts(rig.engine, [{ ...emptySpec("$G"), mappings, exports }]);
   const listener = rig.client("SUB admin.> 1\r\n");
   rig.send(acceptedLeaf(rig, "low"), "LS+ _R_.device.>\r\n");
   const lines = "LMSG _R_.device.reboot.now 0\r\n\r\nLMSG _GR_.device.abcdef.ok.1 0\r\n\r\n";

@@ -68,6 +68,7 @@ const HUGE = "s".repeat(20_000);
 for (const [from, copies, one] of [
   ["g", 1, { kind: "service", subject: HUGE, to: "m.b", share: false }],
   ["g", 1, { kind: "service", subject: `${HUGE}.*`, to: "m.$1", share: false }],
+  ["a", 0, { kind: "stream", subject: `${HUGE}.*`, to: "x.$1", allowTrace: false }],
   ["a", 0, { kind: "stream", subject: "m.b", to: HUGE, allowTrace: false }],
 ] as const)
   test(`nor does a ${one.kind} import with a long name of its own (${one.subject.slice(-3)})`, () => {
