@@ -57,6 +57,8 @@ export class JwtStore {
   readonly #crypto: Crypto;
   readonly #events: JwtStoreEvents;
   readonly #rows = new Map<string, Row>();
+  /** Those that `expire` has left in their files. They are not handed out, and take nobody's place. */
+  readonly #spared = new Set<string>();
   /** Since when the machine's clock has not been set, by both clocks. */
   #steady: { readonly date: Millis; readonly elapsed: Millis };
 
@@ -79,6 +81,7 @@ export class JwtStore {
   load(account: string): string | null {
     const row = this.#rows.get(account);
     if (row === undefined) return null;
+    if (this.#spared.has(account) && row.goesAt <= this.#crypto.now()) return null;
     this.#touch(account, row);
     return this.#files.read(account);
   }
@@ -182,20 +185,24 @@ export class JwtStore {
     const steady = this.#steady;
     const drift = date - steady.date - (elapsed - steady.elapsed);
     if (Math.abs(drift) > CLOCK_STEP) this.#steady = { date, elapsed };
+    // A cache can ask again.
     const isTrusted =
-      this.options.ttl !== 0 || elapsed - this.#steady.elapsed > CLOCK_TRUSTED_AFTER;
+      this.options.evict ||
+      this.options.ttl !== 0 ||
+      elapsed - this.#steady.elapsed > CLOCK_TRUSTED_AFTER;
     const since = isTrusted ? -Infinity : this.#steady.date;
     const now = this.options.ttl === 0 ? date : elapsed;
-    for (const [account, { goesAt }] of this.#rows)
-      if (goesAt > since && goesAt <= now) this.#forget(account);
+    this.#spared.clear();
+    for (const [account, { goesAt }] of this.#rows) {
+      if (goesAt > now) continue;
+      if (goesAt > since) this.#forget(account);
+      else this.#spared.add(account);
+    }
   }
 
-  /** Tokens that `expire` spares take nobody's place. */
   #isFull(): boolean {
-    const { limit, evict } = this.options;
-    if (limit < 0 || this.#rows.size < limit) return false;
-    const now = this.#crypto.now();
-    return evict || [...this.#rows.values()].filter(({ goesAt }) => goesAt > now).length >= limit;
+    const { limit } = this.options;
+    return limit >= 0 && this.#rows.size - this.#spared.size >= limit;
   }
 
   #write(account: string, jwt: string, expires?: number): string | null {
@@ -220,6 +227,7 @@ export class JwtStore {
   }
 
   #track(account: string, jwt: string, hash = this.#hashOf(jwt), expiry?: number): void {
+    this.#spared.delete(account);
     const row = { hash, goesAt: Infinity };
     const expires = this.options.ttl === 0 ? (expiry ?? stated(jwt).expires) : 0;
     if (expires > 0) row.goesAt = expires * 1000;

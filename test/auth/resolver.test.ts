@@ -166,8 +166,12 @@ describe("the store of tokens", () => {
     );
     // The machine slept, and its clock is right.
     assert.deepEqual([sizeAfter(7 * DAY, 0), sizeAfter(0, DAY + 1)], [1, 0]);
-    jwts.save(...account({ exp: SECONDS + 9 * 86_400 }));
-    assert.equal(sizeAfter(7 * DAY, 0), 1);
+    const [key, jwt] = account({ exp: SECONDS + 9 * 86_400 });
+    jwts.save(key, jwt);
+    // Other servers may have a newer one, and are asked only for what is not here.
+    assert.deepEqual([sizeAfter(7 * DAY, 0), jwts.load(key)], [1, null]);
+    crypto.time -= 7 * DAY;
+    assert.equal(jwts.load(key), jwt);
     assert.deepEqual(
       [jwts.save(...account()), jwts.save(...account()), jwts.size],
       [null, null, 3],
