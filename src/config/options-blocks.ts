@@ -236,11 +236,11 @@ export interface BoundsInput {
   readonly httpRequestsAhead?: number | undefined;
   /** Time for a TLS handshake at the monitor, and for the headers of each request. Default: `5s`. */
   readonly httpHeaderTimeout?: number | string | undefined;
-  /** How long a connection to the monitor may bring no request. Default: `20s`. */
+  /** How long a connection to the monitor may bring no whole headers, from its start or its last answer. Default: `20s`. */
   readonly httpIdleTimeout?: number | string | undefined;
   /** How long a connection may take nothing of the monitor's answer. Default: `10s`. */
   readonly monitorWriteDeadline?: number | string | undefined;
-  /** Time for a PROXY header. Default: `5s`. */
+  /** Time for a PROXY header. The time to authenticate runs meanwhile. Default: `5s`. */
   readonly proxyHeaderTimeout?: number | string | undefined;
   /** New keys and session tickets that a TLS peer may send in a second. Default: `64`. */
   readonly tlsRecords?: number | undefined;

@@ -63,13 +63,16 @@ export const BOUNDS = defineSchema<FineBounds>({
     ),
     http_idle_timeout: time(
       "httpIdleTimeout",
-      "How long a connection to the monitor may bring no request.",
+      "How long a connection to the monitor may bring no whole headers, from its start or its last answer.",
     ),
     monitor_write_deadline: time(
       "monitorWriteDeadline",
       "How long a connection may take nothing of the monitor's answer.",
     ),
-    proxy_header_timeout: time("proxyHeaderTimeout", "Time for a PROXY header."),
+    proxy_header_timeout: time(
+      "proxyHeaderTimeout",
+      "Time for a PROXY header. The time to authenticate runs meanwhile.",
+    ),
     tls_records: bound(
       "tlsRecords",
       upTo(integer, 4096),

@@ -9,7 +9,7 @@
  * Invariant (checked by the simulator): after `announce`, each link has exactly the keys a fresh link would get.
  */
 import { type Latin1, latin1Bytes } from "../bytes/ascii.ts";
-import { KIND_LEAF, KIND_ROUTE } from "./kinds.ts";
+import { KIND_CLIENT, KIND_LEAF, KIND_ROUTE } from "./kinds.ts";
 import { type LeafState, mayBeTold } from "./leaf-state.ts";
 import type { Link, Subscription } from "./link.ts";
 import type { MemberInterest } from "./member-interest.ts";
@@ -122,8 +122,9 @@ export class InterestTable {
     const before = Math.abs(sub.counted);
     const delta = weight - before;
     if (delta === 0) return;
+    const subject = announcedFor(sub, from);
     // Entries are found and marked before any number changes: an error on the way leaves `counted` true.
-    const member = this.members?.changing(sub, delta, from) ?? null;
+    const member = this.members?.changing(sub, subject, delta, from) ?? null;
     if (from.kind === KIND_ROUTE) {
       if (!this.#countsRouted) {
         sub.counted = -weight;
@@ -132,9 +133,10 @@ export class InterestTable {
       const entry = this.#entry(sub.subject, sub.queue);
       this.#mark(entry);
       addRouted(entry, sub.origin, sub.counted < 0 ? weight : delta);
-    } else if (from.kind === KIND_LEAF && from !== sub.link) this.#addImported(from, sub, delta);
+    } else if (from.kind === KIND_LEAF && from !== sub.link)
+      this.#addImported(from, subject, sub.queue, delta);
     else if (from.kind === KIND_LEAF) this.#addLeaf(from, sub.subject, sub.queue, delta);
-    else this.addLocal(sub.subject, sub.queue, delta);
+    else this.addLocal(subject, sub.queue, delta);
     if (member !== null) member.weight += delta;
     sub.counted = weight;
   }
@@ -160,7 +162,7 @@ export class InterestTable {
    * Interest behind a leaf link of an account that imports from this one. Its cluster does not count: links of this
    * account to the same cluster have not heard of it.
    */
-  #addImported({ leaf }: Link, { subject, queue }: Subscription, delta: number): void {
+  #addImported({ leaf }: Link, subject: Latin1, queue: Latin1, delta: number): void {
     const entry = this.#entry(subject, queue);
     this.#mark(entry);
     entry.imported += delta;
@@ -388,4 +390,13 @@ function routedFor(leaf: LeafState, routed: Sums<string>): number {
   if (!leaf.isolated)
     for (const [origin, weight] of routed) if (origin !== leaf.remoteCluster) n += weight;
   return n;
+}
+
+/**
+ * Who announces a block of answers gets what looks like them past their senders' rules (`routing/awaited.ts`). That is for
+ * servers: in place of such a subscription of anybody else, a wider one is announced.
+ */
+function announcedFor({ subject, link }: Subscription, from: Link): Latin1 {
+  const isBlock = subject.length === 12 && /^_R_\.\w{6}\.>$/.test(subject);
+  return isBlock && (from.kind === KIND_CLIENT || from !== link) ? ("_R_.>" as Latin1) : subject;
 }

@@ -38,14 +38,14 @@ export class MemberInterest {
     return this.#byOrigin.size;
   }
 
-  /** The entry of `sub` behind the link `from`, to whose weight the caller adds `delta`; null: members do not hear of it. */
-  changing(sub: Subscription, delta: number, from: Link): MemberEntry | null {
+  /** The entry of `sub`, as `subject`, behind the link `from`, to whose weight the caller adds `delta`; null: members do not hear of it. */
+  changing(sub: Subscription, subject: Latin1, delta: number, from: Link): MemberEntry | null {
     if (from.route !== null || from.leaf?.isSpoke === true || sub.receiver?.isLocal === true)
       return null;
     // Interest that comes through an import is news also to the links of its own cluster in this account.
     const cluster = from === sub.link ? from.leaf?.remoteCluster : "";
     const origin = from.leaf === null ? "" : utf8ToLatin1(cluster || NO_CLUSTER);
-    const entry = this.#entry(origin, sub);
+    const entry = this.#entry(origin, subject, sub.queue);
     if (entry.isDirty || wanted(entry, delta) === entry.told) return entry;
     this.#dirty.push(entry);
     entry.isDirty = true;
@@ -87,7 +87,7 @@ export class MemberInterest {
     return sum;
   }
 
-  #entry(origin: Latin1, { subject, queue }: Subscription): MemberEntry {
+  #entry(origin: Latin1, subject: Latin1, queue: Latin1): MemberEntry {
     let entries = this.#byOrigin.get(origin);
     if (entries === undefined) this.#byOrigin.set(origin, (entries = new TextMap()));
     const key = keyOf({ subject, queue });

@@ -24,11 +24,11 @@ function spoke(rig: Rig, deny: { denyExports?: string[]; denyImports?: string[] 
   return link;
 }
 
-function acceptedLeaf(rig: Rig, user: string): Link {
+function acceptedLeaf(rig: Rig, user: string, version = "2.15.3"): Link {
   const link = rig.engine.open("leaf", { ...PLACE, connectionType: "LEAFNODE" }, rig.now);
   rig.send(
     link,
-    `CONNECT {"user":"${user}","headers":true,"version":"2.15.3","name":"${user}"}\r\n`,
+    `CONNECT {"user":"${user}","headers":true,"version":"${version}","name":"${user}"}\r\n`,
   );
   return link;
 }
@@ -106,7 +106,7 @@ test("what another server passes on as our answer reaches nobody unless it is aw
     { source: "*.*.*.shutdown.T", destinations: [{ subject: "cmd", weight: 100, cluster: "" }] },
   ];
   defineAccounts(rig.engine, [
-    { ...emptySpec("$G"), mappings },
+    { ...emptySpec("$G"), mappings, exports },
     { ...emptySpec("B"), imports },
   ]);
   const listener = rig.engine.open("client", PLACE, rig.now);
@@ -155,15 +155,28 @@ test("answers to a hub's requests pass through, past the rights of the responder
   assert.match(rig.textOf(up.id), /LMSG _R_\.abcdef\.ghijkl 1\r\nr/);
 });
 
-test("so do those that a hub announces one by one, as nats-server 2.9 does", () => {
-  const rig = new Rig({}, {}, { "": { account: "$G" }, low: restricted(["ok.>"]) });
-  const up = spoke(rig, {});
-  rig.send(up, "LS+ _R_.abcdef.ghijkl\r\nLS+ >\r\n");
-  rig.send(
-    acceptedLeaf(rig, "low"),
-    "LMSG _R_.abcdef.others 0\r\n\r\nLMSG _R_.abcdef.ghijkl 0\r\n\r\n",
-  );
-  assert.deepEqual(rig.textOf(up.id).match(/LMSG \S+/g), ["LMSG _R_.abcdef.ghijkl"]);
+for (const [version, passed] of [
+  ["2.9.10", ["LMSG _R_.abcdef.ghijkl"]],
+  ["2.10.0", null],
+] as const)
+  test(`one by one, only nats-server 2.9 announces answers: ${version}`, () => {
+    const rig = new Rig({}, {}, { edge: { account: "$G" }, low: restricted(["ok.>"]) });
+    const edge = acceptedLeaf(rig, "edge", version);
+    rig.send(edge, "LS+ _R_.abcdef.ghijkl\r\nLS+ >\r\n");
+    rig.send(
+      acceptedLeaf(rig, "low"),
+      "LMSG _R_.abcdef.others 0\r\n\r\nLMSG _R_.abcdef.ghijkl 0\r\n\r\n",
+    );
+    assert.deepEqual(rig.textOf(edge.id).match(/LMSG \S+/g), passed);
+  });
+
+test("no client makes its server seem to await a block of answers", () => {
+  const rig = new Rig({ clusterName: "C", route: routeOptions() });
+  const others = [spoke(rig, {}), memberOf(rig)];
+  const client = rig.client("SUB _R_.abcdef.> 1\r\n");
+  rig.send(client, "UNSUB 1\r\n");
+  for (const { id } of others)
+    assert.deepEqual(rig.textOf(id).match(/(?<=S[+-] .*)_R_\S+/g), ["_R_.>", "_R_.>"]);
 });
 
 test("an answer passes through however many requests came since, also to a link that is new", () => {
@@ -225,7 +238,7 @@ test("no mapping brings to clients what may go to servers alone", () => {
   const rig = new Rig({}, {}, { "": { account: "$G" }, low: restricted(["ok.>"]) });
   const destinations = [{ subject: "admin.>", weight: 100, cluster: "" }];
   const mappings = [{ source: "*.device.>", destinations }];
-  defineAccounts(rig.engine, [{ ...emptySpec("$G"), mappings, exports }]);
+  defineAccounts(rig.engine, [{ ...emptySpec("$G"), mappings }]);
   const listener = rig.client("SUB admin.> 1\r\n");
   rig.send(acceptedLeaf(rig, "low"), "LS+ _R_.device.>\r\n");
   const lines = "LMSG _R_.device.reboot.now 0\r\n\r\nLMSG _GR_.device.abcdef.ok.1 0\r\n\r\n";
