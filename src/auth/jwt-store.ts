@@ -121,6 +121,7 @@ export class JwtStore {
       return messageOf(cause);
     }
     this.#rows.delete(account);
+    this.#spared.delete(account);
     this.#events.deleted(account);
     return null;
   }
@@ -165,6 +166,7 @@ export class JwtStore {
   reload(): void {
     const known = new Map(this.#rows);
     this.#rows.clear();
+    this.#spared.clear();
     for (const account of this.#files.list()) {
       const jwt = this.#files.read(account);
       if (jwt === null || !isPublicKey(account)) continue;
@@ -185,11 +187,8 @@ export class JwtStore {
     const steady = this.#steady;
     const drift = date - steady.date - (elapsed - steady.elapsed);
     if (Math.abs(drift) > CLOCK_STEP) this.#steady = { date, elapsed };
-    // A cache can ask again.
     const isTrusted =
-      this.options.evict ||
-      this.options.ttl !== 0 ||
-      elapsed - this.#steady.elapsed > CLOCK_TRUSTED_AFTER;
+      this.options.ttl !== 0 || elapsed - this.#steady.elapsed > CLOCK_TRUSTED_AFTER;
     const since = isTrusted ? -Infinity : this.#steady.date;
     const now = this.options.ttl === 0 ? date : elapsed;
     this.#spared.clear();
@@ -243,6 +242,7 @@ export class JwtStore {
   #forget(account: string): void {
     this.#files.remove(account);
     this.#rows.delete(account);
+    this.#spared.delete(account);
   }
 
   #decode(jwt: string): Token | null {
