@@ -122,7 +122,12 @@ export class InterestTable {
     const before = Math.abs(sub.counted);
     const delta = weight - before;
     if (delta === 0) return;
-    const subject = announcedFor(sub, from);
+    const disguises = disguisesOf(sub, from);
+    if (disguises === null) this.#count(sub, sub.subject, weight, delta, from);
+    else for (const subject of disguises) this.#count(sub, subject, weight, delta, from);
+  }
+
+  #count(sub: Subscription, subject: Latin1, weight: number, delta: number, from: Link): void {
     // Entries are found and marked before any number changes: an error on the way leaves `counted` true.
     const member = this.members?.changing(sub, subject, delta, from) ?? null;
     if (from.kind === KIND_ROUTE) {
@@ -392,11 +397,17 @@ function routedFor(leaf: LeafState, routed: Sums<string>): number {
   return n;
 }
 
+const UNDERSCORE = 95;
+
 /**
- * Who announces a block of answers gets what looks like them past their senders' rules (`routing/awaited.ts`). That is for
- * servers: in place of such a subscription of anybody else, a wider one is announced.
+ * Who announces answers, or a gateway's prefix, gets what looks like them past their senders' rules (`routing/awaited.ts`). That is
+ * for servers: such a subscription of anybody else is announced in other words, which cover it. Null: it is none of them.
  */
-function announcedFor({ subject, link }: Subscription, from: Link): Latin1 {
-  const isBlock = subject.length === 12 && /^_R_\.\w{6}\.>$/.test(subject);
-  return isBlock && (from.kind === KIND_CLIENT || from !== link) ? ("_R_.>" as Latin1) : subject;
+function disguisesOf({ subject, queue, link }: Subscription, from: Link): readonly Latin1[] | null {
+  if (subject.charCodeAt(0) !== UNDERSCORE || queue !== "") return null;
+  if (from.kind !== KIND_CLIENT && from === link) return null;
+  if (/^(?:_R_\.\w{6}|_GR_)\.>$/.test(subject))
+    return [subject.replace(">", "*"), subject.replace(">", "*.>")] as Latin1[];
+  const wider = subject.replace(/^(_R_\.\w{6}\.)\w{6}(?=$|\.)/, "$1*");
+  return wider === subject ? null : [wider as Latin1];
 }

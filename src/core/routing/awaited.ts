@@ -44,9 +44,8 @@ export function awaitedBy(link: Link, full: Latin1): readonly Subscription[] {
   const block = BLOCK.exec(subject)?.[1];
   if (block === undefined) return [];
   const servers = interestOf(link, `${block}>` as Latin1);
-  if (servers.length > 0) return servers;
-  // Before 2.10, nats-server announces each reply by itself. Of any other server that is a client's subscription.
-  return interestOf(link, subject).filter((sub) => /^2\.\d\./.test(sub.link.peer?.version ?? ""));
+  // Before 2.10, nats-server announces each reply by itself.
+  return servers.length > 0 ? servers : interestOf(link, subject);
 }
 
 /** The interest of servers that take answers with a prefix towards a gateway. */
@@ -54,7 +53,7 @@ export function gatewaysOf(link: Link): readonly Subscription[] {
   return interestOf(link, GATEWAY_ANSWERS);
 }
 
-/** The servers other than `link` that want this very pattern. No other pattern is looked at, and no client. */
+/** The servers other than `link` that want this very pattern. No other pattern is looked at, no queue group and no client. */
 function interestOf(link: Link, pattern: Latin1): Subscription[] {
   const bucket = link.account.sublist.bucket(pattern);
   return bucket === null ? [] : serversOf(summaryOf(bucket)).filter((sub) => sub.link !== link);

@@ -24,11 +24,11 @@ function spoke(rig: Rig, deny: { denyExports?: string[]; denyImports?: string[] 
   return link;
 }
 
-function acceptedLeaf(rig: Rig, user: string, version = "2.15.3"): Link {
+function acceptedLeaf(rig: Rig, user: string): Link {
   const link = rig.engine.open("leaf", { ...PLACE, connectionType: "LEAFNODE" }, rig.now);
   rig.send(
     link,
-    `CONNECT {"user":"${user}","headers":true,"version":"${version}","name":"${user}"}\r\n`,
+    `CONNECT {"user":"${user}","headers":true,"version":"2.15.3","name":"${user}"}\r\n`,
   );
   return link;
 }
@@ -155,29 +155,34 @@ test("answers to a hub's requests pass through, past the rights of the responder
   assert.match(rig.textOf(up.id), /LMSG _R_\.abcdef\.ghijkl 1\r\nr/);
 });
 
-for (const [version, passed] of [
-  ["2.9.10", ["LMSG _R_.abcdef.ghijkl"]],
-  ["2.10.0", null],
-] as const)
-  test(`one by one, only nats-server 2.9 announces answers: ${version}`, () => {
-    const rig = new Rig({}, {}, { edge: { account: "$G" }, low: restricted(["ok.>"]) });
-    const edge = acceptedLeaf(rig, "edge", version);
-    rig.send(edge, "LS+ _R_.abcdef.ghijkl\r\nLS+ >\r\n");
-    rig.send(
-      acceptedLeaf(rig, "low"),
-      "LMSG _R_.abcdef.others 0\r\n\r\nLMSG _R_.abcdef.ghijkl 0\r\n\r\n",
-    );
-    assert.deepEqual(rig.textOf(edge.id).match(/LMSG \S+/g), passed);
-  });
-
-test("no client makes its server seem to await a block of answers", () => {
-  const rig = new Rig({ clusterName: "C", route: routeOptions() });
-  const others = [spoke(rig, {}), memberOf(rig)];
-  const client = rig.client("SUB _R_.abcdef.> 1\r\n");
-  rig.send(client, "UNSUB 1\r\n");
-  for (const { id } of others)
-    assert.deepEqual(rig.textOf(id).match(/(?<=S[+-] .*)_R_\S+/g), ["_R_.>", "_R_.>"]);
+test("so do those that a hub announces one by one, as nats-server 2.9 does; a queue group awaits none", () => {
+  const rig = new Rig({}, {}, { "": { account: "$G" }, low: restricted(["ok.>"]) });
+  const up = spoke(rig, {});
+  rig.send(up, "LS+ _R_.abcdef.ghijkl\r\nLS+ >\r\nLS+ _R_.abcdef.> q 1\r\n");
+  rig.send(
+    acceptedLeaf(rig, "low"),
+    "LMSG _R_.abcdef.others 0\r\n\r\nLMSG _R_.abcdef.ghijkl 0\r\n\r\n",
+  );
+  assert.deepEqual(rig.textOf(up.id).match(/LMSG \S+/g), ["LMSG _R_.abcdef.ghijkl"]);
 });
+
+for (const [subject, ...announced] of [
+  ["_R_.abcdef.>", "_R_.abcdef.*", "_R_.abcdef.*.>"],
+  ["_R_.abcdef.ghijkl", "_R_.abcdef.*"],
+  ["_R_.abcdef.ghijkl.12345678.T", "_R_.abcdef.*.12345678.T"],
+  ["_GR_.>", "_GR_.*", "_GR_.*.>"],
+  ["_R_.abcdef.> q", "_R_.abcdef.>"],
+])
+  test(`no client makes its server seem to await answers: ${subject}`, () => {
+    const rig = new Rig({ clusterName: "C", route: routeOptions() });
+    const others = [spoke(rig, {}), memberOf(rig)];
+    rig.send(rig.client(`SUB ${subject} 1\r\n`), "UNSUB 1\r\n");
+    for (const { id } of others)
+      assert.deepEqual(rig.textOf(id).match(/(?<=S[+-] .*)_G?R_\S+/g), [
+        ...announced,
+        ...announced,
+      ]);
+  });
 
 test("an answer passes through however many requests came since, also to a link that is new", () => {
   const users = { "": { account: "$G" }, low: restricted(["ok.>"]) };
