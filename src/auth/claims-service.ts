@@ -166,7 +166,7 @@ export class ClaimsService {
 
   #lookup(store: JwtStore, account: string): readonly ClaimsReply[] {
     if (isPublicKey(account)) {
-      const jwt = store.load(account);
+      const jwt = store.lookUp(account);
       if (jwt === null)
         this.#log("debug", null, `DirResolver - Could not find account "${account}"`);
       return [jwt ?? ""];

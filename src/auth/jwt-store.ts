@@ -57,7 +57,7 @@ export class JwtStore {
   readonly #crypto: Crypto;
   readonly #events: JwtStoreEvents;
   readonly #rows = new Map<string, Row>();
-  /** Those that `expire` has left in their files. They are not handed out, and take nobody's place. */
+  /** Those that `expire` has left in their files. No look-up finds them, and they take nobody's place. */
   readonly #spared = new Set<string>();
   /** Since when the machine's clock has not been set, by both clocks. */
   #steady: { readonly date: Millis; readonly elapsed: Millis };
@@ -81,9 +81,14 @@ export class JwtStore {
   load(account: string): string | null {
     const row = this.#rows.get(account);
     if (row === undefined) return null;
-    if (this.#spared.has(account) && row.goesAt <= this.#crypto.now()) return null;
     this.#touch(account, row);
     return this.#files.read(account);
+  }
+
+  /** For who would ask other servers otherwise: one that is only spared must not hide their newer one. */
+  lookUp(account: string): string | null {
+    const goesAt = this.#spared.has(account) ? this.#rows.get(account)?.goesAt : undefined;
+    return (goesAt ?? Infinity) <= this.#crypto.now() ? null : this.load(account);
   }
 
   /** Keeps the token, whatever was there. Who has read it says when it expires, in Unix seconds; 0: never. */

@@ -99,7 +99,7 @@ export class StoreResolver implements AccountResolver {
   }
 
   fetch(account: string, later: (fetched: Fetched) => void): Fetched | null {
-    const jwt = this.tokens.load(account);
+    const jwt = this.tokens.lookUp(account);
     if (jwt !== null) return { ok: true, jwt };
     this.#remote(account, (fetched) => {
       const fault = fetched.ok ? this.tokens.saveIfNewer(account, fetched.jwt) : null;

@@ -169,9 +169,11 @@ describe("the store of tokens", () => {
     const [key, jwt] = account({ exp: SECONDS + 9 * 86_400 });
     jwts.save(key, jwt);
     // Other servers may have a newer one, and are asked only for what is not here.
-    assert.deepEqual([sizeAfter(7 * DAY, 0), jwts.load(key)], [1, null]);
-    crypto.time -= 7 * DAY;
+    assert.deepEqual([sizeAfter(7 * DAY, 0), jwts.lookUp(key)], [1, null]);
+    // An older one that is pushed is still compared with it.
     assert.equal(jwts.load(key), jwt);
+    crypto.time -= 7 * DAY;
+    assert.equal(jwts.lookUp(key), jwt);
     assert.deepEqual(
       [jwts.save(...account()), jwts.save(...account()), jwts.size],
       [null, null, 3],
