@@ -215,10 +215,14 @@ export class JwtStore {
     if (row !== undefined) {
       this.#touch(account, row);
       if (row.hash === hash) return null;
-    } else if (this.#isFull()) {
+    }
+    // One that was spared needs a place again.
+    if ((row === undefined || this.#spared.has(account)) && this.#isFull()) {
       if (!this.options.evict) return "jwt store is full";
-      const [oldest] = this.#rows.keys();
-      if (oldest !== undefined) this.#forget(oldest);
+      for (const oldest of this.#rows.keys()) {
+        if (!this.#isFull()) break;
+        this.#forget(oldest);
+      }
     }
     this.#files.write(account, jwt);
     this.#track(account, jwt, hash, expires);

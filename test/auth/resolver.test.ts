@@ -180,6 +180,15 @@ describe("the store of tokens", () => {
     );
   });
 
+  test("an expired token keeps no place beyond the limit for its renewal", () => {
+    const { jwts } = store({ limit: 1 });
+    const key = new Key("account");
+    jwts.save(...account({ exp: SECONDS - 10 }, key));
+    jwts.expire();
+    assert.deepEqual([jwts.save(...account()), jwts.size], [null, 2]);
+    assert.equal(jwts.save(...account({}, key)), "jwt store is full");
+  });
+
   test("setting the machine's clock uses up no ttl", () => {
     const cache = store({ ttl: 1000, evict: true });
     cache.crypto.elapsed = (): number => 0;
