@@ -29,6 +29,10 @@ test("a new link does not overtake the last turns of the old one, at the hub or 
   for (const seed of [17, 206, 980]) assert.deepEqual(runDeliveries({ seed }).faults, []);
 });
 
+test("subscribers on other servers get the second answers to a request", () => {
+  assert.deepEqual(runDeliveries({ seed: 106 }).faults, []);
+});
+
 test("the same seed gives the same run", () => {
   assert.deepEqual(runDeliveries({ seed: 5 }), runDeliveries({ seed: 5 }));
 });

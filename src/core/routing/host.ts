@@ -1,4 +1,5 @@
 /** What finding the receivers of a message asks of the engine. */
+import type { EndedKeys } from "./ended-keys.ts";
 import type { Latin1 } from "../bytes/ascii.ts";
 import type { Link } from "../model/link.ts";
 import type { Message } from "../model/message.ts";
@@ -11,6 +12,7 @@ import type { Rewriter } from "./rewrite.ts";
 
 /** What the files of this folder, and those above, ask of each other. */
 interface SharedRouter {
+  readonly endedKeys: EndedKeys;
   /** The view of what is parsed. */
   readonly incoming: Message;
   readonly rewriter: Rewriter;

@@ -1,5 +1,6 @@
 /** What messages are routed with: the view of the one at hand, its rewritten forms, and those that wait. */
 import { Message } from "../model/message.ts";
+import { EndedKeys } from "./ended-keys.ts";
 import type { RoutingHost } from "./host.ts";
 import type { OwedCopy } from "./owed.ts";
 import { PublishQueue } from "./publish-queue.ts";
@@ -17,6 +18,7 @@ export class Router {
   readonly queue: PublishQueue;
   readonly refusals: Refusals;
   readonly owed: OwedCopy[] = [];
+  readonly endedKeys = new EndedKeys();
   readonly waiting = new WaitingReceivers();
 
   constructor(host: RoutingHost) {

@@ -145,9 +145,15 @@ export class Responses implements Receiver, Alarmed, OwedAnswers {
   }
 
   disowns(m: Message): boolean {
-    if (subjectHolds(m, 0, this.#prefix)) return this.#answeredBy(m) === undefined;
     // A gateway takes its prefix off before an answer comes back.
-    return isBehindGateway(m, this.#prefix);
+    if (!subjectHolds(m, 0, this.#prefix)) return isBehindGateway(m, this.#prefix);
+    if (this.#answeredBy(m) !== undefined) return false;
+    const at = m.subjectStart + this.#prefix.length;
+    const key = keyAt(m.bytes, at, m.subjectEnd);
+    if (key < 0) return true;
+    const suffix = latin1(m.bytes, at + BLOCK, m.subjectEnd);
+    const isOurs = suffix === "" || suffix === this.#measuredSuffix;
+    return !isOurs || !this.#engine.router.endedKeys.has(key);
   }
 
   /** For a message with our prefix. */
@@ -215,6 +221,7 @@ export class Responses implements Receiver, Alarmed, OwedAnswers {
   /** Forgets one; those that were asked on behalf of it are still there. */
   #drop(response: Response): Response[] {
     if (!this.#entries.delete(response.key)) return [];
+    this.#engine.router.endedKeys.add(response.key);
     this.#stopWaiting(response);
     const asked = latin1(response.bytes, 0, response.bytes.length);
     awaitedOf(response.importer).remove(asked, response);
@@ -335,7 +342,11 @@ export class Responses implements Receiver, Alarmed, OwedAnswers {
   }
 
   #suffixOf({ measurement }: Response): string {
-    return measurement === null ? "" : `.${this.#engine.options.serverId.slice(-8)}.T`;
+    return measurement === null ? "" : this.#measuredSuffix;
+  }
+
+  get #measuredSuffix(): string {
+    return `.${this.#engine.options.serverId.slice(-8)}.T`;
   }
 
   subjectOf(response: Response): Uint8Array {
