@@ -400,14 +400,12 @@ function routedFor(leaf: LeafState, routed: Sums<string>): number {
 const UNDERSCORE = 95;
 
 /**
- * Who announces answers, or a gateway's prefix, gets what looks like them past their senders' rules (`routing/awaited.ts`). That is
- * for servers: such a subscription of anybody else is announced in other words, which cover it. Null: it is none of them.
+ * Who announces a block of answers, or a gateway's prefix, gets what looks like them past their senders' rules (`routing/awaited.ts`). That is
+ * for servers: such a subscription of anybody else is announced in other words that mean the same. Null: it is none of them.
  */
 function disguisesOf({ subject, queue, link }: Subscription, from: Link): readonly Latin1[] | null {
   if (subject.charCodeAt(0) !== UNDERSCORE || queue !== "") return null;
   if (from.kind !== KIND_CLIENT && from === link) return null;
-  if (/^(?:_R_\.\w{6}|_GR_)\.>$/.test(subject))
-    return [subject.replace(">", "*"), subject.replace(">", "*.>")] as Latin1[];
-  const wider = subject.replace(/^(_R_\.\w{6}\.)\w{6}(?=$|\.)/, "$1*");
-  return wider === subject ? null : [wider as Latin1];
+  if (!/^(?:_R_\.\w{6}|_GR_)\.>$/.test(subject)) return null;
+  return [subject.replace(">", "*"), subject.replace(">", "*.>")] as Latin1[];
 }

@@ -11,6 +11,8 @@ import type { CrossingFilter, RemoteSpec } from "../contract/remote-spec.ts";
 const ERROR_MOST = 1024;
 
 export class LeafState extends ServerState {
+  /** The peer announces each reply of a service import by itself, not their block. */
+  announcesReplies = false;
   /** Looks at every message in both directions; null = nobody does. */
   readonly filter: CrossingFilter | null;
   /** We dialled (true) or accepted (false). */
@@ -81,3 +83,6 @@ export function mayBeTold(leaf: LeafState, subject: Latin1): boolean {
   if (subject.startsWith("$") && leaf.quietReceive?.coversDenied(subject) === true) return false;
   return leaf.receiveFilter === null || leaf.receiveFilter.allowsAnnouncement(subject);
 }
+
+/** Whether a nats-server of this version is older than 2.10. */
+export const isBeforeBlocks = (version: string): boolean => /^2\.\d\./.test(version);

@@ -93,7 +93,7 @@ test("an answer that an import waits for passes deny_imports, once", () => {
   assert.equal(rig.textOf(requester.id).split("MSG box 1 1\r\nr\r\n").length, 2);
 });
 
-test("what another server passes on as our answer reaches nobody unless it is awaited", () => {
+test("what another server passes on as our answer reaches nobody unless we asked for it", () => {
   const rig = new Rig({}, {}, { g: { account: "$G" }, b: { account: "B" } });
   const imports = [
     { kind: "service", account: "$G", subject: "svc", to: "svc", share: false },
@@ -126,7 +126,7 @@ test("what another server passes on as our answer reaches nobody unless it is aw
     reply,
   ];
   rig.send(link, sent.map((subject) => `LMSG ${subject} 0\r\n\r\n`).join(""));
-  assert.deepEqual(rig.textOf(listener.id).match(/(?<=MSG )\S+/g), ["svc", reply, "metric"]);
+  assert.deepEqual(rig.textOf(listener.id).match(/(?<=MSG )\S+/g), ["svc", reply, reply, "metric"]);
 });
 
 test("who announces interest in answers opens no way for others without rights to anybody else", () => {
@@ -155,21 +155,24 @@ test("answers to a hub's requests pass through, past the rights of the responder
   assert.match(rig.textOf(up.id), /LMSG _R_\.abcdef\.ghijkl 1\r\nr/);
 });
 
-test("so do those that a hub announces one by one, as nats-server 2.9 does; a queue group awaits none", () => {
-  const rig = new Rig({}, {}, { "": { account: "$G" }, low: restricted(["ok.>"]) });
-  const up = spoke(rig, {});
-  rig.send(up, "LS+ _R_.abcdef.ghijkl\r\nLS+ >\r\nLS+ _R_.abcdef.> q 1\r\n");
-  rig.send(
-    acceptedLeaf(rig, "low"),
-    "LMSG _R_.abcdef.others 0\r\n\r\nLMSG _R_.abcdef.ghijkl 0\r\n\r\n",
-  );
-  assert.deepEqual(rig.textOf(up.id).match(/LMSG \S+/g), ["LMSG _R_.abcdef.ghijkl"]);
-});
+for (const [version, passed] of [
+  ["2.9.10", ["LMSG _R_.abcdef.ghijkl"]],
+  ["2.10.0", null],
+] as const)
+  test(`answers one by one are awaited by nats-server 2.9 alone, and none by a queue group: ${version}`, () => {
+    const rig = new Rig({}, {}, { "": { account: "$G" }, low: restricted(["ok.>"]) });
+    const up = rig.remote({});
+    rig.send(up, HUB_INFO.replace("{", `{"version":"${version}",`) + ANSWER);
+    rig.send(up, "LS+ _R_.abcdef.ghijkl\r\nLS+ >\r\nLS+ _R_.abcdef.> q 1\r\n");
+    rig.send(
+      acceptedLeaf(rig, "low"),
+      "LMSG _R_.abcdef.others 0\r\n\r\nLMSG _R_.abcdef.ghijkl 0\r\n\r\n",
+    );
+    assert.deepEqual(rig.textOf(up.id).match(/LMSG \S+/g), passed);
+  });
 
 for (const [subject, ...announced] of [
   ["_R_.abcdef.>", "_R_.abcdef.*", "_R_.abcdef.*.>"],
-  ["_R_.abcdef.ghijkl", "_R_.abcdef.*"],
-  ["_R_.abcdef.ghijkl.12345678.T", "_R_.abcdef.*.12345678.T"],
   ["_GR_.>", "_GR_.*", "_GR_.*.>"],
   ["_R_.abcdef.> q", "_R_.abcdef.>"],
 ])

@@ -18,7 +18,7 @@ const NAMES = [
   "$LDS.x",
   "$LDS.0123456789012345678901",
   "_R_.>",
-  "_R_.abcdef.*",
+  "_R_.abcdef.ghijkl",
   "_SR_.x",
   "$GNR.x",
   "_INBOX.>",

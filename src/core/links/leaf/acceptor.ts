@@ -26,7 +26,7 @@ import {
   register,
   refuseHandshake,
 } from "./handshake-common.ts";
-import type { LeafState } from "../../model/leaf-state.ts";
+import { isBeforeBlocks, type LeafState } from "../../model/leaf-state.ts";
 import { isBeyond } from "../../model/limit.ts";
 import { isOpen, type Link } from "../../model/link.ts";
 import { applyLimits, endOverfull } from "../../registry/link-limits.ts";
@@ -205,6 +205,7 @@ export class LeafAcceptor {
     link.headers = this.#engine.options.headers && fields.bool("headers") === true;
     leaf.remoteName = fields.string("name");
     leaf.remoteId = fields.string("server_id");
+    leaf.announcesReplies = isBeforeBlocks(fields.string("version"));
     leaf.remoteCluster = fields.string("cluster");
     leaf.remoteDomain = fields.string("domain");
     leaf.remoteAccount = fields.string("remote_account");

@@ -2,6 +2,7 @@
  * The soliciting side of a leaf link's handshake: what is checked in INFO, TLS and compression on the way, CONNECT,
  * and the permissions that the hub's answer brings.
  */
+import { isBeforeBlocks } from "../../model/leaf-state.ts";
 import { messageOf } from "../../bytes/thrown.ts";
 import { SubjectFilter } from "../../model/permissions.ts";
 import type { CompressionMode } from "../../contract/contract.ts";
@@ -138,6 +139,7 @@ export class LeafSolicitor {
     link.headers = engine.options.headers && fields.bool("headers") === true;
     leaf.remoteName = fields.string("server_name") || fields.string("server_id");
     leaf.remoteId = fields.string("server_id");
+    leaf.announcesReplies = isBeforeBlocks(fields.string("version"));
     leaf.remoteCluster = cluster;
     leaf.remoteDomain = fields.string("domain");
     leaf.proto = fields.int("proto");
