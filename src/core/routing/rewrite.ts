@@ -124,7 +124,8 @@ export class Rewriter {
 
   /** `enter` would refuse: each import and mapping in a row is a level of the stack. */
   get isFull(): boolean {
-    return this.depth >= this.#host.options.bounds.importDepth;
+    // The bound is 1 at least, and most messages are renamed once.
+    return this.depth > 0 && this.depth >= this.#host.options.bounds.importDepth;
   }
 
   /** The message at hand as its sender wrote it, before all mappings and imports. */
