@@ -357,7 +357,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
 
   #applyOptions(): void {
     Object.assign(this.engine.options, this.#engineOptions());
-    this.engine.accounts.caches.enforce();
+    this.slices.add(this.engine.accounts.caches.follow());
     this.#monitoring.closed.max = this.options.maxClosedClients;
     this.crypto.passwords.options.waitingMax = this.options.maxWaitingLogins;
     this.remotes.lendName();

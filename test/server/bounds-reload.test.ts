@@ -5,7 +5,7 @@ import { test } from "node:test";
 import type { StartOptions } from "../../src/server/index.ts";
 import type { ClosedRing } from "../../src/server/monitor/closed-ring.ts";
 import type { FrondServer } from "../../src/server/server.ts";
-import { dialPlain, dialWebSocket, logged, start } from "./peers.ts";
+import { dialPlain, dialWebSocket, logged, start, until } from "./peers.ts";
 
 interface Bound {
   readonly low: StartOptions;
@@ -199,4 +199,17 @@ test("with reload_bounds, a link that this server dialled follows max_subscripti
   await server.reload({ leafnodes, reloadBounds: true, maxSubscriptions: 1000 });
   for (let i = 0; i < 100; i++) hub.subscribe(`s${i}`, () => {});
   await server.ready({ interest: "s99", timeout: 180_000 });
+});
+
+test("after a reload the caches sink to a lower max_cache_size, though nobody sends", async (t) => {
+  const { server } = await start(t);
+  const client = dialPlain(t, server.inner.clientPort);
+  client.send('CONNECT {"verbose":false}\r\n');
+  for (let i = 0; i < 1000; i++) client.send(`PUB ${"x".repeat(2000)}.${i} 0\r\n\r\n`.repeat(3));
+  client.send("PING\r\n");
+  await client.until(/PONG/);
+  const { caches } = server.inner.engine.accounts;
+  const maxCacheSize = Math.floor(caches.used / 4);
+  await server.reload({ maxCacheSize });
+  await until("the caches have sunk", () => caches.used <= maxCacheSize / 2);
 });

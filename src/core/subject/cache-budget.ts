@@ -5,10 +5,13 @@
  *
  * What can be worked out again goes first, however it is spread. Open requests cannot, and give way only to each other.
  */
+import type { Work } from "../contract/work.ts";
 import { SeenOnce } from "./seen-once.ts";
 
 /** The part of a bound that open requests may fill before they give way. */
 const OWED_PART = 3 / 4;
+/** By so many bytes the room sinks in one step: a few hundred open requests. */
+const SINK_STEP = 128 * 1024;
 
 /** A cache that can be made smaller. */
 export interface Ageing {
@@ -64,10 +67,14 @@ export class CacheShare {
     const budget = this.#budget;
     this.#caches.add(cache);
     this.#count(cache, bytes);
-    const most = budget.limit / 2;
-    if (cache.youngWeight > most / 2) this.#age(cache);
+    const { room } = budget;
+    if (cache.youngWeight > room / 4) this.#age(cache);
+    this.fit(room / 2);
+    if (budget.used > room) budget.enforce();
+  }
+
+  fit(most: number): void {
     while (this.used > most && this.#caches.size > 0) this.giveWay(this.owed > most * OWED_PART);
-    if (budget.used > budget.limit) budget.enforce();
   }
 
   /** The heavier ones forget something: of its caches with open requests, or of the others. */
@@ -112,6 +119,8 @@ export class CacheBudget {
   /** The engine's time, for caches whose entries expire. */
   readonly now: () => number;
   readonly #limit: () => number;
+  /** The room on its way down to a limit that was lowered. */
+  #sinking = 0;
 
   /** `limit` is asked each time, as a reload may change it. */
   constructor(limit: () => number, tell: (share: CacheShare) => void, now = (): number => 0) {
@@ -130,10 +139,43 @@ export class CacheBudget {
     return share;
   }
 
-  /** The accounts that hold most give way; also after the limit was lowered. */
+  /** What may be held now. */
+  get room(): number {
+    return Math.max(this.limit, this.#sinking);
+  }
+
+  /** To be called as soon as the limit may be lower: what is held does not give way at once, but with the steps of this work. */
+  follow(): Work {
+    this.#sinking = this.#needed();
+    return this.#sink();
+  }
+
+  *#sink(): Work {
+    try {
+      while (this.#sinking > this.limit) {
+        this.#sinking = Math.min(this.#sinking, this.#needed()) - SINK_STEP;
+        const most = this.room / 2;
+        for (const share of this.shares.values()) share.fit(most);
+        this.enforce();
+        yield;
+      }
+    } finally {
+      this.#sinking = 0;
+    }
+  }
+
+  /** The least room in which nobody has to give way. */
+  #needed(): number {
+    let needed = this.used;
+    for (const { used } of this.shares.values()) needed = Math.max(needed, 2 * used);
+    return needed;
+  }
+
+  /** The accounts that hold most give way. */
   enforce(): void {
-    while (this.used > this.limit) {
-      const isOwed = this.owed > this.limit * OWED_PART;
+    const { room } = this;
+    while (this.used > room) {
+      const isOwed = this.owed > room * OWED_PART;
       const weightOf = ({ used, owed }: CacheShare): number => (isOwed ? owed : used - owed);
       const holding = [...this.shares.values()].filter((share) => weightOf(share) > 0);
       const heavy = heavyFrom(holding.map(weightOf));

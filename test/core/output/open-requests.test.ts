@@ -36,3 +36,28 @@ test("a responder that leaves gives up its open requests in turns", () => {
   rig.takeTurns();
   assert.equal(caches.owed, 0);
 });
+
+test("a lower max_cache_size ends open requests in steps, also while new ones come", () => {
+  const rig = new Rig();
+  const { engine } = rig;
+  const imports = [{ kind: "service", account: "S", subject: "s", to: "s", share: false }] as const;
+  defineAccounts(engine, [emptySpec("S"), { ...emptySpec("$G"), imports }]);
+  engine.subscribeInternal(engine.account("S"), utf8ToLatin1("s"), "", () => {});
+  const requester = rig.client();
+  let sent = 0;
+  const ask = (): void => rig.send(requester, `PUB s box.${sent++} 0\r\n\r\n`);
+  while (sent < 20_000) ask();
+  const { caches } = engine.accounts;
+  const [held, limit] = [caches.owed, 1024 * 1024];
+  assert.ok(held > 8 * limit, `${held} bytes`);
+  engine.options.maxCacheSize = limit;
+  const sinking = caches.follow();
+  for (let isDone = false; !isDone;) {
+    const before = caches.owed;
+    ask();
+    isDone = sinking.next().done === true;
+    assert.ok(before - caches.owed < held / 16, `${before - caches.owed} bytes in one step`);
+  }
+  assert.equal(caches.room, limit);
+  assert.ok(caches.owed > 0 && caches.owed <= limit / 2, `${caches.owed} bytes`);
+});
