@@ -37,6 +37,8 @@ if (!flags.some((flag) => flag.startsWith("--test-reporter"))) flags.push("--tes
 const cores = availableParallelism();
 // One more than there are cores, as tests also wait.
 flags.push(`--test-concurrency=${cores + 1}`);
+// A process that ends while V8 compiles in another thread may hang for ever (nodejs/node#54918).
+flags.push("--no-concurrent-recompilation", "--no-concurrent-sparkplug");
 
 /**
  * Two files a core that import the others, neighbours apart, as they take alike.
