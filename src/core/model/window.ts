@@ -176,11 +176,8 @@ export class SendWindow {
     const isBusy = received - probe.received >= LEAST_BYTES;
     const memory = this.rate * Math.max(0, 1 - (now - this.#ratedAt) / RATE_MEMORY);
     let rate = Math.max(sample, memory);
-    // The peer's own output may delay its PONG by as much as ours may take.
-    const least = Math.max(FAST_TIME, LONG_PART * this.#delay);
-    const share = isBusy ? SLOW_TIME : clamp(SLOW_BYTES / rate, least, SLOW_TIME);
-    const allowed = share + this.#delay;
-    if (time > 2 * Math.max(allowed, NOISE)) rate = sample;
+    if (time > 2 * Math.max(this.#allowed(rate, isBusy), NOISE)) rate = sample;
+    const allowed = this.#allowed(rate, isBusy);
     this.rate = rate;
     this.#ratedAt = now;
     if (time > allowed) {
@@ -192,6 +189,12 @@ export class SendWindow {
       this.bytes = Math.max(this.bytes, Math.min(2 * this.bytes, rate * allowed));
     }
     this.#limited = false;
+  }
+
+  /** How long a PONG may take at this rate. A peer that `isBusy` may delay it by its own output, as much as ours may take. */
+  #allowed(rate: number, isBusy: boolean): Millis {
+    const least = Math.max(FAST_TIME, LONG_PART * this.#delay);
+    return this.#delay + (isBusy ? SLOW_TIME : clamp(SLOW_BYTES / rate, least, SLOW_TIME));
   }
 
   /** What a PING behind nothing would take. */

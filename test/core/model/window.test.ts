@@ -63,6 +63,20 @@ test("a PONG acknowledges what was sent before its PING, and one that was not as
   assert.equal(window.inFlight, 500);
 });
 
+test("one late answer of a busy peer leaves as much room as a line of that rate has", () => {
+  const window = new SendWindow();
+  const { bytes } = window;
+  for (const [sentAt, time] of [
+    [0, 0.5],
+    [10, 100],
+  ] as const) {
+    window.sent(bytes - PING);
+    window.pinged(sentAt, 0, PING);
+    window.ponged(sentAt + time, 0);
+  }
+  assert.equal(window.bytes, bytes);
+});
+
 test("an answer that does not come stops the output, unless what arrives explains the delay", () => {
   const window = new SendWindow();
   window.sent(1000);
