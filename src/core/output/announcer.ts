@@ -20,6 +20,8 @@ const MANY_LEAVES = 32;
 const DELAY: Millis = 5;
 /** Keys that a new link is told of at once; others have their turn before the next ones. */
 const KEYS_AT_ONCE = 1024;
+/** Links that are told in one turn, if there is time (bench row "1000 leaves storm"). */
+const LINKS_AT_ONCE = 16;
 const NEXT_TURN: Millis = 1;
 
 export class Announcer implements Alarmed {
@@ -58,14 +60,16 @@ export class Announcer implements Alarmed {
     this.#tellSome(link, Infinity);
   }
 
-  alarm(): void {
+  alarm(now: Millis): void {
+    const { output, world } = this.#engine;
+    let left = Math.min(this.#opening.size, LINKS_AT_ONCE);
     for (const link of this.#opening) {
       // Behind the others, if there is more.
       this.#opening.delete(link);
       this.#tellSome(link, KEYS_AT_ONCE);
-      break;
+      if (--left === 0 || world.isTurnOver?.(now) === true) break;
     }
-    if (this.#opening.size > 0) this.#engine.output.alarms.set(this, this.#engine.now + NEXT_TURN);
+    if (this.#opening.size > 0) output.alarms.set(this, now + NEXT_TURN);
   }
 
   #tellSome(link: Link, most: number): void {

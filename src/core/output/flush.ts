@@ -14,6 +14,7 @@
  * Messages keep their order. At a boundary between frames a link can always be interrupted; a frame larger
  * than the window goes out whole.
  */
+import { Slab } from "../bytes/pool.ts";
 import type { Work } from "../contract/work.ts";
 import { ANYWHERE, FrameWalk } from "../model/frame-walk.ts";
 import { isOpen, type Link } from "../model/link.ts";
@@ -35,7 +36,7 @@ const BYTES_AT_ONCE = 32 * 1024 * 1024;
 const FEW_LINKS = 16;
 const PONG_BYTES = 6;
 const PONGS = frame("PONG\r\n".repeat(1024));
-const PING = frame("PING\r\n");
+const PING = new Slab(frame("PING\r\n"));
 
 /** Sends what this call produced; `source`: the link whose input it was. */
 export function flushAll(engine: OutputHost, source: Link | null): void {
@@ -112,7 +113,7 @@ export function flushInTurns(engine: OutputHost, source: Link, links: readonly L
 /** One link's output goes to its transport now; before a change of framing. */
 export function flushNow(engine: OutputHost, link: Link): void {
   if (link.gone !== null) return;
-  if (link.paced !== null) handOverAll(engine, link, link.paced);
+  if (link.paced !== null) handOverAll(engine, link, link.paced, false);
   else if (link.out.bytes > 0) link.queued = link.out.flush(engine.outlet, link.id);
   if (link.queued > 0 && link.writeAt === 0) writeBegan(engine, link);
 }
@@ -191,7 +192,7 @@ function flushPaced(engine: OutputHost, link: Link, output: PacedOutput): void {
     // While the link is not read, answers to PINGs are not seen: the transport alone paces it.
     const isPaced = link.server?.registered === true && !link.stalled;
     const room = isPaced ? window.room(engine.now, link.inBytes) : Number.POSITIVE_INFINITY;
-    if (waiting <= room) handOverAll(engine, link, output);
+    if (waiting <= room) handOverAll(engine, link, output, true);
     else handOverParts(engine, link, output, room);
     if (link.queued === 0) link.lastDrain = engine.now;
   }
@@ -204,8 +205,8 @@ function flushPaced(engine: OutputHost, link: Link, output: PacedOutput): void {
   engine.output.stalls.relieved(link);
 }
 
-/** Hands over everything, whatever the window says: before a change of framing, and at the end. */
-function handOverAll(engine: OutputHost, link: Link, output: PacedOutput): void {
+/** Hands over everything, whatever the window says. `mayPing`: one that is due shares the system call. */
+function handOverAll(engine: OutputHost, link: Link, output: PacedOutput, mayPing: boolean): void {
   const { lane, window } = output;
   if (link.queued > 0) output.forcedControl += output.waitingControl(link);
   if (lane !== null && lane.bytes > 0) {
@@ -216,6 +217,8 @@ function handOverAll(engine: OutputHost, link: Link, output: PacedOutput): void 
   if (bytes === 0) return;
   window.sent(bytes);
   output.handedOver += bytes;
+  if (mayPing && beginPing(engine, link, output, false))
+    link.out.append(PING, 0, PING.bytes.length);
   link.queued = link.out.flush(engine.outlet, link.id);
 }
 
@@ -258,13 +261,18 @@ function sendPongs(engine: OutputHost, link: Link, output: PacedOutput): void {
 }
 
 function ping(engine: OutputHost, link: Link, output: PacedOutput, held: boolean): void {
+  if (beginPing(engine, link, output, held)) link.queued = engine.outlet.write(link.id, PING.bytes);
+}
+
+/** Whether a PING is due. It counts as sent then. */
+function beginPing(engine: OutputHost, link: Link, output: PacedOutput, held: boolean): boolean {
   const { window } = output;
-  if (link.server?.registered !== true) return;
-  if (!window.wantsProbe(engine.now, held) && !output.pingWanted) return;
+  if (link.server?.registered !== true) return false;
+  if (!window.wantsProbe(engine.now, held) && !output.pingWanted) return false;
   output.pingWanted = false;
-  window.pinged(engine.now, link.inBytes, PING.length);
-  link.queued = engine.outlet.write(link.id, PING);
+  window.pinged(engine.now, link.inBytes, PING.bytes.length);
   if (engine.options.trace) traceOperation(engine, link, "->>", "PING");
+  return true;
 }
 
 /** Shared by all links; nobody writes to it. */

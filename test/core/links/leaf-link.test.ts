@@ -83,6 +83,18 @@ test("the answer to CONNECT leaves before the interest, however long that is", (
   assert.match(frames.slice(answer + 1).join(""), /LS\+ \$LDS/);
 });
 
+test("leaves that come together share their turns, a few at a time", () => {
+  const rig = new Rig({}, {}, USERS);
+  const client = rig.engine.open("client", PLACE, rig.now);
+  const subjects = Array.from({ length: 1500 }, (_, i) => `SUB many.${i} ${i}\r\n`).join("");
+  rig.send(client, `CONNECT {"user":"a","verbose":false}\r\n${subjects}`);
+  const leaves = Array.from({ length: 40 }, () => accepted(rig));
+  const done = (): number => leaves.filter(({ leaf }) => leaf?.untold === null).length;
+  assert.equal(done(), 0);
+  rig.engine.advance((rig.now += 1));
+  assert.ok(done() > 4 && done() < leaves.length, `${done()} in one turn`);
+});
+
 test("a hub with very much interest tells it in turns, and all of it before the first message", () => {
   const rig = new Rig({}, {}, USERS);
   const client = rig.engine.open("client", PLACE, rig.now);
