@@ -5,7 +5,7 @@
  * generator, a warm-up, a measurement. What counts is the median of the rounds and the ratio of the medians.
  *
  *   node bench/run.mjs [--rounds 5] [--only NAME,…] [--side frond|nats-server] [--node PATH]
- *                      [--against COMMIT] [--node-args "…"] [--quick] [--json FILE] [--readme] [--list]
+ *                      [--against COMMIT] [--node-args="…"] [--quick] [--json FILE] [--readme] [--list]
  *
  * `--only` takes parts of row names; a part that is a whole name means that row alone. `--quick` is a smoke
  * test: one short round. The exit code tells whether everything ran, not whether the targets were met; with
