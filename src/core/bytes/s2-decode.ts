@@ -81,6 +81,8 @@ export class S2Decoder {
       if (whole) this.#error = this.#endChunk(chunk, at - take, at, sink);
       else this.#error = this.#endHeld(sink);
     }
+    // Its buffer serves the next chunk only if that has begun (bench rows with s2).
+    if (this.#held.length === 0) this.#held.take();
     this.taken = at;
     return this.#error;
   }
@@ -105,7 +107,8 @@ export class S2Decoder {
 
   #endHeld(sink: S2Sink): S2Error | null {
     if (this.#held.length === 0) return null;
-    const body = this.#held.take();
+    const body = this.#held.bytes;
+    this.#held.length = 0;
     return this.#endChunk(body, 0, body.length, sink);
   }
 
