@@ -46,7 +46,7 @@ test("a lower max_cache_size ends open requests in steps, also while new ones co
   const requester = rig.client();
   let sent = 0;
   const ask = (): void => rig.send(requester, `PUB s box.${sent++} 0\r\n\r\n`);
-  while (sent < 20_000) ask();
+  for (let i = 0; i < 20_000; i++) ask();
   const { caches } = engine.accounts;
   const [held, limit] = [caches.owed, 1024 * 1024];
   assert.ok(held > 8 * limit, `${held} bytes`);
