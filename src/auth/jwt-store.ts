@@ -72,6 +72,7 @@ export class JwtStore {
       const jwt = files.read(account);
       if (jwt !== null && isPublicKey(account)) this.#track(account, jwt);
     }
+    this.expire();
   }
 
   get size(): number {
@@ -181,6 +182,7 @@ export class JwtStore {
       const news = this.options.evict || before !== this.#rows.get(account)?.hash;
       if (news) this.#events.changed(account);
     }
+    this.expire();
   }
 
   /**
@@ -209,6 +211,13 @@ export class JwtStore {
     return limit >= 0 && this.#rows.size - this.#spared.size >= limit;
   }
 
+  #makeRoom(): void {
+    for (const oldest of this.#rows.keys()) {
+      if (!this.#isFull()) return;
+      if (!this.#spared.has(oldest)) this.#forget(oldest);
+    }
+  }
+
   #write(account: string, jwt: string, expires?: number): string | null {
     const row = this.#rows.get(account);
     const hash = this.#hashOf(jwt);
@@ -216,14 +225,10 @@ export class JwtStore {
       this.#touch(account, row);
       if (row.hash === hash) return null;
     }
-    // One that was spared needs a place again.
-    if ((row === undefined || this.#spared.has(account)) && this.#isFull()) {
-      if (!this.options.evict) return "jwt store is full";
-      for (const oldest of this.#rows.keys()) {
-        if (!this.#isFull()) break;
-        this.#forget(oldest);
-      }
-    }
+    // A token that is there is always replaced, also one that was only spared: the new one may revoke users.
+    if (this.options.evict) {
+      if (row === undefined || this.#spared.has(account)) this.#makeRoom();
+    } else if (row === undefined && this.#isFull()) return "jwt store is full";
     this.#files.write(account, jwt);
     this.#track(account, jwt, hash, expires);
     this.#events.changed(account);

@@ -180,14 +180,33 @@ describe("the store of tokens", () => {
     );
   });
 
-  test("an expired token keeps no place beyond the limit for its renewal", () => {
+  test("a token that is there is replaced also when the store is full: the new one may revoke", () => {
     const { jwts } = store({ limit: 1 });
     const key = new Key("account");
     jwts.save(...account({ exp: SECONDS - 10 }, key));
     jwts.expire();
     assert.deepEqual([jwts.save(...account()), jwts.size], [null, 2]);
-    assert.equal(jwts.save(...account({}, key)), "jwt store is full");
+    const [name, renewed] = account({}, key);
+    assert.deepEqual([jwts.save(name, renewed), jwts.load(name)], [null, renewed]);
+    assert.equal(jwts.save(...account()), "jwt store is full");
   });
+
+  for (const evict of [false, true]) {
+    test(`expired files take nobody's place in a ${evict ? "cache" : "full"} store that has just read them`, () => {
+      const files = new Files();
+      const valid = [account(), account(), account()] as const;
+      files.write(...valid[0]);
+      for (let i = 0; i < 5; i++) files.write(...account({ exp: SECONDS - 10 }));
+      const { jwts } = store({ limit: 3, evict }, files);
+      assert.equal(jwts.save(...valid[1]), null);
+      jwts.reload();
+      assert.equal(jwts.save(...valid[2]), null);
+      for (const [name, jwt] of valid) assert.equal(jwts.lookUp(name), jwt);
+      // Nor does dropping them make room.
+      jwts.save(...account());
+      assert.equal(files.list().length, 8);
+    });
+  }
 
   test("setting the machine's clock uses up no ttl", () => {
     const cache = store({ ttl: 1000, evict: true });
