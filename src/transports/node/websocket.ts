@@ -33,6 +33,11 @@ import { mayPack } from "./packing.ts";
 const COPY_MAX_BYTES = 4096;
 /** Messages up to this length are sent uncompressed. */
 const COMPRESS_MIN_BYTES = 64;
+/**
+ * A peer closes the link if a message inflates to more than its `max_payload`, however many NATS messages that is. So output is cut
+ * into messages of this length, or of our own `max_payload`. Where that is tiny, longer output is not compressed.
+ */
+const PACKED_BYTES = { most: 16 * 1024, least: 1024 };
 /** What a compressed message takes of a turn besides its bytes: zlib is called for each, and each packed byte may be slow. */
 const INFLATE_BYTES = 16 * 1024;
 const PACKED_TIMES = 16;
@@ -62,6 +67,7 @@ export class WebSocketWire implements Wire, FrameSink, Unpacking {
   /** We mask what we send. */
   readonly masks: boolean;
   readonly #browser: boolean;
+  readonly #packedBytes: number;
   readonly #reader: FrameReader;
   readonly #unpacker = new Unpacker(this);
   #paused = true;
@@ -85,9 +91,11 @@ export class WebSocketWire implements Wire, FrameSink, Unpacking {
     this.compression = options.compression;
     this.masks = options.role === "client" && !options.noMasking;
     this.#browser = options.browser;
+    const { maxPayload } = options;
+    this.#packedBytes = Math.min(PACKED_BYTES.most, maxPayload > 0 ? maxPayload : Infinity);
     const masked = options.role === "server" && !options.noMasking;
     const { compression } = options;
-    this.#reader = new FrameReader({ masked, compression }, options.maxPayload || Infinity);
+    this.#reader = new FrameReader({ masked, compression }, maxPayload || Infinity);
     inner.handler = {
       data: (chunk) => this.#unpacker.feed(chunk),
       room: (unpacked) => (this.#unpacker.isHolding ? 0 : this.readerRoom(unpacked)),
@@ -135,10 +143,9 @@ export class WebSocketWire implements Wire, FrameSink, Unpacking {
     let length = 0;
     for (const frame of frames) length += frame.length;
     if (length === 0) return this.inner.queued;
-    if (this.compression && length > COMPRESS_MIN_BYTES && mayPack("deflate", length)) {
-      const message = deflateMessage(frames);
-      return this.#frame(OP_BINARY | FRAME_FINAL | FRAME_COMPRESSED, [message], message.length);
-    }
+    const isWorthIt =
+      length > COMPRESS_MIN_BYTES && this.#packedBytes >= Math.min(length, PACKED_BYTES.least);
+    if (this.compression && isWorthIt && mayPack("deflate", length)) return this.#packed(frames);
     if (this.#browser && length > BROWSER_FRAME_BYTES) return this.#fragments(frames);
     return this.#frame(OP_BINARY | FRAME_FINAL, frames, length);
   }
@@ -286,6 +293,18 @@ export class WebSocketWire implements Wire, FrameSink, Unpacking {
     return queued > 0;
   }
 
+  #packed(frames: readonly Uint8Array[]): number {
+    const all = frames.length === 1 ? (frames[0] as Uint8Array) : Buffer.concat(frames);
+    const messages: Uint8Array[] = [];
+    for (let at = 0; at < all.length; at += this.#packedBytes) {
+      const packed = deflateMessage([all.subarray(at, at + this.#packedBytes)]);
+      messages.push(
+        this.#copied(OP_BINARY | FRAME_FINAL | FRAME_COMPRESSED, [packed], packed.length),
+      );
+    }
+    return this.inner.writev(messages);
+  }
+
   #fragments(frames: readonly Uint8Array[]): number {
     const all = Buffer.concat(frames);
     let queued = 0;
@@ -299,13 +318,16 @@ export class WebSocketWire implements Wire, FrameSink, Unpacking {
   }
 
   #frame(firstByte: number, payload: readonly Uint8Array[], length: number): number {
+    if (this.masks || length <= COPY_MAX_BYTES)
+      return this.inner.write(this.#copied(firstByte, payload, length));
+    const header = new Uint8Array(MAX_FRAME_HEADER_BYTES);
+    const end = writeFrameHeader(header, firstByte, length, null);
+    return this.inner.writev([header.subarray(0, end), ...payload]);
+  }
+
+  /** A frame in one buffer. Payloads may be shared with other links, so masking needs a copy in any case. */
+  #copied(firstByte: number, payload: readonly Uint8Array[], length: number): Uint8Array {
     const mask = this.masks ? randomMask() : null;
-    if (mask === null && length > COPY_MAX_BYTES) {
-      const header = new Uint8Array(MAX_FRAME_HEADER_BYTES);
-      const end = writeFrameHeader(header, firstByte, length, null);
-      return this.inner.writev([header.subarray(0, end), ...payload]);
-    }
-    // Payloads may be shared with other links, so masking needs a copy in any case.
     const frame = Buffer.allocUnsafe(MAX_FRAME_HEADER_BYTES + length);
     const start = writeFrameHeader(frame, firstByte, length, mask);
     let at = start;
@@ -314,7 +336,7 @@ export class WebSocketWire implements Wire, FrameSink, Unpacking {
       at += piece.length;
     }
     if (mask !== null) applyMask(frame.subarray(start, at), mask);
-    return this.inner.write(frame.subarray(0, at));
+    return frame.subarray(0, at);
   }
 
   #closed(error: Error | null): void {

@@ -55,6 +55,25 @@ test("a remote over ws with compression and without masking", async (t) => {
   await crosses(hub, leaf);
 });
 
+for (const maxPayload of [1024 * 1024, 4096, 200])
+  test(`no compressed write is longer than max_payload (${maxPayload}), whatever it holds`, async (t) => {
+    const websocket = { host: "127.0.0.1", port: -1, noTls: true, compression: true };
+    const leafnodes = { host: "127.0.0.1", port: -1 };
+    const { server: hub } = await start(t, { maxPayload, websocket, leafnodes });
+    const remotes = [{ url: `ws://127.0.0.1:${hub.inner.websocketPort}`, wsCompression: true }];
+    const { server: leaf } = await start(t, { maxPayload, leafnodes: { remotes } });
+    for (const [from, to, subject] of [
+      [leaf, hub, "up"],
+      [hub, leaf, "down"],
+    ] as const) {
+      let got = 0;
+      to.subscribe(subject, ({ data }) => void (got += data.length));
+      await from.ready({ interest: subject, timeout: 180_000 });
+      for (let i = 0; i < 3; i++) from.publish(subject, "x".repeat(maxPayload));
+      await until(`all ${subject}`, () => got === 3 * maxPayload);
+    }
+  });
+
 test("a remote over ws, masked, with S2 around its frames", async (t) => {
   const { server: hub } = await startHub(t);
   const { server: leaf, log } = await startLeaf(t, {
