@@ -374,6 +374,7 @@ export function askerOf(link: Link | null): Asker {
   const identity = link.user?.identity ?? "";
   return (link.asker = {
     account: link.account.name,
+    share: link.route === null ? link.account.caches : null,
     user: identity.length > IDENTITY_MOST ? sha256(utf8Bytes(identity)).join() : identity,
     network: networkOf(link.host),
     isGone: false,

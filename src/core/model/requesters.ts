@@ -2,7 +2,7 @@
  * Open requests by who made them. Where there is no room for all, whoever holds more than others gives up its own oldest
  * ones, a bounded number at a time: everybody waits for it.
  */
-import { heavyFrom } from "../subject/cache-budget.ts";
+import { type CacheShare, heavyFrom } from "../subject/cache-budget.ts";
 import { type Place, Queue } from "./queue.ts";
 
 /** The part that gives way in one go, and how many requests at most, unless it took longer to find them. */
@@ -12,6 +12,8 @@ const STEP_MOST = 512;
 /** One login of a link. */
 export interface Asker {
   readonly account?: string;
+  /** Where its requests count. A route has none: it speaks for all accounts. */
+  readonly share?: CacheShare | null;
   readonly user: string;
   readonly network?: string;
   isGone?: boolean;

@@ -1,6 +1,6 @@
 /**
  * `allow_responses`: the reply subjects that were delivered to a link, and how often and how long it may answer them.
- * They count into the caches of the account, and give way fairly: whoever asks more than others loses its own oldest
+ * They count into the caches of the requester's account, and give way fairly: whoever asks more than others loses its own oldest
  * request, never somebody else's.
  */
 import type { Latin1 } from "../bytes/ascii.ts";
@@ -28,16 +28,18 @@ export interface TrackedReply {
 
 interface Kept {
   readonly by: TrackedReplies;
+  readonly ledger: Ledger;
   readonly reply: Latin1;
   readonly from: Asker;
   readonly at: Millis;
   readonly lifetime: Millis;
 }
 
-/** Who asked for the replies of all links of one account: a flood that is spread over many responders is still one flood. */
+/** The replies that one account has asked for, at all links: a flood that is spread over many responders is still one flood. */
 class Ledger implements Ageing {
   readonly isOwed = true;
-  readonly requesters = new Requesters<Kept>();
+  #isAgeing = false;
+  readonly #requesters = new Requesters<Kept>();
   /** By how long they may be answered, the oldest first. */
   readonly #expiring = new Map<Millis, Queue<Kept>>();
   readonly #share: CacheShare;
@@ -47,7 +49,7 @@ class Ledger implements Ageing {
   }
 
   get weight(): number {
-    return this.requesters.weight;
+    return this.#requesters.weight;
   }
 
   get youngWeight(): number {
@@ -58,9 +60,30 @@ class Ledger implements Ageing {
   age(): number {
     const before = this.weight;
     let left = EXPIRE_AT_ONCE;
-    for (const lifetime of this.#expiring.keys()) left -= this.expire(lifetime, left);
-    if (left === EXPIRE_AT_ONCE) this.requesters.makeRoom((kept) => kept.by.giveUp(kept));
+    this.#isAgeing = true;
+    try {
+      for (const lifetime of this.#expiring.keys()) left -= this.expire(lifetime, left);
+      if (left === EXPIRE_AT_ONCE) this.#requesters.makeRoom((kept) => kept.by.giveUp(kept));
+    } finally {
+      this.#isAgeing = false;
+    }
     return before - this.weight;
+  }
+
+  /** Must be followed by `grew`. */
+  claim(kept: Kept, responder: Asker): Claim<Kept> {
+    return this.#requesters.add(kept.from, kept, REPLY_BYTES + kept.reply.length, responder);
+  }
+
+  /** Others may give way now, or this very claim. */
+  grew({ weight }: Claim<Kept>): void {
+    this.#share.grew(this, weight);
+  }
+
+  release(claim: Claim<Kept>): void {
+    const { weight } = claim;
+    this.#requesters.remove(claim);
+    if (!this.#isAgeing) this.#share.shrank(this, weight);
   }
 
   enter(kept: Kept): Place<Kept> | null {
@@ -70,8 +93,7 @@ class Ledger implements Ageing {
     return queue.add(kept);
   }
 
-  leave({ place }: TrackedReply): void {
-    if (place === null) return;
+  leave(place: Place<Kept>): void {
     const queue = this.#expiring.get(place.item.lifetime);
     queue?.remove(place);
     if (queue?.isEmpty === true) this.#expiring.delete(place.item.lifetime);
@@ -84,7 +106,7 @@ class Ledger implements Ageing {
     for (; count < most; count++) {
       const oldest = queue?.oldest;
       if (oldest === undefined || this.#share.now - oldest.at <= lifetime) break;
-      oldest.by.forget(oldest.reply);
+      oldest.by.delete(oldest.reply);
     }
     return count;
   }
@@ -92,19 +114,22 @@ class Ledger implements Ageing {
 
 const ledgers = new WeakMap<CacheShare, Ledger>();
 
+function ledgerOf(share: CacheShare): Ledger {
+  let ledger = ledgers.get(share);
+  if (ledger === undefined) ledgers.set(share, (ledger = new Ledger(share)));
+  return ledger;
+}
+
 export class TrackedReplies {
   weight = 0;
   readonly #share: CacheShare;
-  readonly #ledger: Ledger;
   readonly #responder: Asker;
   readonly #replies = new LongTextMap<TrackedReply>();
 
-  /** `responder`: whose link may answer them. Without one they still give way apart from all others. */
+  /** `share`: for requesters that have none. `responder`: whose link may answer them. Without one they still give way apart from all others. */
   constructor(share: CacheShare, responder: Asker = { user: "" }) {
     this.#responder = responder;
     this.#share = share;
-    this.#ledger = ledgers.get(share) ?? new Ledger(share);
-    ledgers.set(share, this.#ledger);
   }
 
   get size(): number {
@@ -117,25 +142,26 @@ export class TrackedReplies {
 
   /** `lifetime`: for how long it may be answered; negative = for ever. */
   add(reply: Latin1, from: Asker, now: Millis, lifetime: Millis = -1): void {
-    const ledger = this.#ledger;
-    const before = ledger.weight;
+    const ledger = ledgerOf(from.share ?? this.#share);
     // More go than come.
     ledger.expire(lifetime, 2);
     const claims = this.#renew(from, reply);
-    if (ledger.weight < before) this.#share.shrank(ledger, before - ledger.weight);
-    const weight = REPLY_BYTES + reply.length;
-    const kept = { by: this, reply, from, at: now, lifetime };
-    const claim = ledger.requesters.add(from, kept, weight, this.#responder);
+    const kept = { by: this, ledger, reply, from, at: now, lifetime };
+    const claim = ledger.claim(kept, this.#responder);
     claims?.set(from, claim);
     this.#replies.set(reply, { count: 0, at: now, claim, claims, place: ledger.enter(kept) });
-    this.weight += weight;
-    this.#share.grew(ledger, weight);
+    this.weight += claim.weight;
+    ledger.grew(claim);
   }
 
+  /** The reply goes, whoever named it. */
   delete(reply: Latin1): void {
-    const { weight } = this;
-    this.forget(reply);
-    if (this.weight < weight) this.#share.shrank(this.#ledger, weight - this.weight);
+    const tracked = this.#replies.get(reply);
+    if (tracked === undefined) return;
+    this.#replies.delete(reply);
+    tracked.place?.item.ledger.leave(tracked.place);
+    if (tracked.claims === null) this.#release(tracked.claim);
+    else for (const claim of tracked.claims.values()) this.#release(claim);
   }
 
   /** The link has closed, or is another user now. */
@@ -147,21 +173,13 @@ export class TrackedReplies {
     if (isMany) yield;
   }
 
-  /** For the ledger, which tells the account's caches itself: the reply goes, whoever named it. */
-  forget(reply: Latin1): void {
-    const tracked = this.#replies.get(reply);
-    if (tracked === undefined) return;
-    this.#replies.delete(reply);
-    this.#end(tracked);
-  }
-
   /** For the ledger: one requester loses its claim, and the reply goes with the last one. */
   giveUp({ reply, from }: Kept): void {
     const tracked = this.#replies.get(reply);
     const claims = tracked?.claims ?? null;
     const own = claims?.get(from);
     if (tracked === undefined || claims === null || own === undefined || claims.size === 1) {
-      this.forget(reply);
+      this.delete(reply);
       return;
     }
     this.#release(own);
@@ -173,21 +191,15 @@ export class TrackedReplies {
   #renew(from: Asker, reply: Latin1): Map<Asker, Claim<Kept>> | null {
     const known = this.#replies.get(reply);
     if (known === undefined) return null;
-    this.#ledger.leave(known);
+    known.place?.item.ledger.leave(known.place);
     const { claim, claims } = known;
     const own = claim.by.asker === from ? claim : claims?.get(from);
     if (own !== undefined) this.#release(own);
     return claims ?? (own === undefined ? new Map([[claim.by.asker, claim]]) : null);
   }
 
-  #end(tracked: TrackedReply): void {
-    this.#ledger.leave(tracked);
-    if (tracked.claims === null) this.#release(tracked.claim);
-    else for (const claim of tracked.claims.values()) this.#release(claim);
-  }
-
   #release(claim: Claim<Kept>): void {
     this.weight -= claim.weight;
-    this.#ledger.requesters.remove(claim);
+    claim.place.item.ledger.release(claim);
   }
 }

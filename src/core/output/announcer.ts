@@ -7,6 +7,7 @@ import { latin1ToUtf8 } from "../bytes/ascii.ts";
 import type { Alarmed } from "../contract/alarms.ts";
 import type { Account } from "../model/account.ts";
 import type { Millis } from "../contract/contract.ts";
+import { effort } from "../contract/effort.ts";
 import type { OutputHost } from "./host.ts";
 import { tellMembers } from "./route-interest.ts";
 import { failed } from "./failure.ts";
@@ -134,6 +135,8 @@ export class Announcer implements Alarmed {
     const line = isKept ? announcementLine(entry, weight) : null;
     const text = line === null ? `${announcementText(entry, weight)}\r\n` : "";
     const length = line?.bytes.length ?? text.length;
+    // Long subjects count for more of a turn's keys.
+    effort.steps += length >> 4;
     const output = link.paced;
     const out = output === null ? link.out : output.controlBox(link, engine.output.pool);
     const slab = out.reserve(length);

@@ -1,7 +1,7 @@
 /** Whatever ends open requests does so a few at a time, also where their subjects are long. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { defineAccounts, emptySpec, utf8ToLatin1 } from "../../../src/core/index.ts";
+import { defineAccounts, emptySpec, type Link, utf8ToLatin1 } from "../../../src/core/index.ts";
 import { LostWildcards } from "../../../src/core/sharing/lost-wildcards.ts";
 import { PLACE, Rig } from "../rig.ts";
 
@@ -35,6 +35,38 @@ test("a responder that leaves gives up its open requests in turns", () => {
   assert.ok(caches.owed > 0);
   rig.takeTurns();
   assert.equal(caches.owed, 0);
+});
+
+test("a permission to answer counts where the request was made, so many importers do not crowd out one", () => {
+  const rules = { allow: [], deny: [] };
+  const responses = { max: 1, expires: 120_000 };
+  const permissions = { publish: rules, subscribe: { allow: null, deny: [] }, responses };
+  const names = Array.from({ length: 60 }, (_, i) => `I${i}`);
+  const users = Object.fromEntries(names.map((account) => [account, { account }]));
+  const rig = new Rig(
+    { maxCacheSize: 4 * 1024 * 1024 },
+    {},
+    { ...users, S: { account: "S", permissions } },
+  );
+  const imports = [{ kind: "service", account: "S", subject: "s", to: "s", share: false }] as const;
+  defineAccounts(rig.engine, [
+    emptySpec("S"),
+    ...names.map((name) => ({ ...emptySpec(name), imports })),
+  ]);
+  const login = (user: string, text: string): Link => {
+    const link = rig.engine.open("client", PLACE, rig.now);
+    rig.send(link, `CONNECT {"user":"${user}","verbose":false}\r\n${text}`);
+    return link;
+  };
+  const asks = (count: number): string =>
+    `SUB box.* 1\r\n${Array.from({ length: count }, (_, i) => `PUB s box.${i} 0\r\n\r\n`).join("")}`;
+  const service = login("S", "SUB s 1\r\n");
+  const honest = login("I0", asks(10));
+  const replies = rig.textOf(service.id).match(/_R_\S+/g) ?? [];
+  for (const name of names.slice(1)) login(name, asks(200));
+  assert.ok(rig.log.some((line) => line.includes("reached max_cache_size")));
+  for (const reply of replies) rig.send(service, `PUB ${reply} 2\r\nok\r\n`);
+  assert.equal(rig.textOf(honest.id).match(/\r\nok\r\n/g)?.length, 10);
 });
 
 test("a lower max_cache_size ends open requests in steps, also while new ones come", () => {
