@@ -44,9 +44,11 @@ export function awaitedBy(link: Link, full: Latin1): readonly Subscription[] {
   const block = BLOCK.exec(subject)?.[1];
   if (block === undefined) return [];
   const servers = interestOf(link, `${block}>` as Latin1);
-  if (servers.length > 0) return servers;
   // Before 2.10, nats-server announces each reply by itself. Of any other server that is a client's subscription.
-  return interestOf(link, subject).filter((sub) => sub.link.leaf?.announcesReplies === true);
+  for (const sub of interestOf(link, subject))
+    if (sub.link.leaf?.announcesReplies === true && !servers.some((one) => one.link === sub.link))
+      servers.push(sub);
+  return servers;
 }
 
 /** The interest of servers that take answers with a prefix towards a gateway. */

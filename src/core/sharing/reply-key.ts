@@ -32,6 +32,9 @@ export function randomKey(engine: SharingHost): number {
   return key % KEYS;
 }
 
+/** A multiple of the number of keys, by which blocks differ. With a key added it is still exact. */
+export const keyBaseOf = (block: number): number => (block % 2 ** 17) * KEYS;
+
 export function digits(key: number): string {
   let text = "";
   for (let i = 0; i < BLOCK; i++) {

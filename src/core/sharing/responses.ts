@@ -12,7 +12,7 @@ import type { Millis } from "../contract/contract.ts";
 import { each } from "../contract/work.ts";
 import type { SharingHost } from "./host.ts";
 import { askerOf, type Link, type Receiver, type Subscription } from "../model/link.ts";
-import { deliverFromPeer } from "../routing/stored-subject.ts";
+import { deliverFromPeer, storedAt } from "../routing/stored-subject.ts";
 import { IMPORTED_AS_ANSWER, type Message } from "../model/message.ts";
 import type { MessageTrace } from "../model/message-trace.ts";
 import { type Place, Queue } from "../model/queue.ts";
@@ -33,6 +33,7 @@ import {
   digits,
   isBehindGateway,
   keyAt,
+  keyBaseOf,
   randomKey,
   subjectHolds,
 } from "./reply-key.ts";
@@ -117,6 +118,8 @@ export class Responses implements Receiver, Alarmed, OwedAnswers {
   readonly #engine: SharingHost;
   readonly #account: Account;
   readonly #prefix: Uint8Array;
+  /** Added to our keys where they stand among those of other accounts. */
+  readonly #keyBase: number;
   readonly #entries = new Map<number, Response>();
   /** By how long they wait: those that wait equally long expire in the order of their last activity. */
   readonly #waiting = new Map<Millis, Queue<Response>>();
@@ -124,7 +127,9 @@ export class Responses implements Receiver, Alarmed, OwedAnswers {
   constructor(engine: SharingHost, account: Account) {
     this.#engine = engine;
     this.#account = account;
-    const prefix = `_R_.${digits(randomKey(engine))}.`;
+    const block = randomKey(engine);
+    this.#keyBase = keyBaseOf(block);
+    const prefix = `_R_.${digits(block)}.`;
     this.#prefix = latin1Bytes(prefix);
     const subject = utf8ToLatin1(`${prefix}>`);
     engine.internal.receive(account, subject, this);
@@ -153,7 +158,9 @@ export class Responses implements Receiver, Alarmed, OwedAnswers {
     if (key < 0) return true;
     const suffix = latin1(m.bytes, at + BLOCK, m.subjectEnd);
     const isOurs = suffix === "" || suffix === this.#measuredSuffix;
-    return !isOurs || !this.#engine.router.endedKeys.has(key);
+    // A stored subject would have subscribers get it under any name.
+    if (!isOurs || storedAt(m) >= 0) return true;
+    return !this.#engine.router.endedKeys.takes(this.#keyBase + key);
   }
 
   /** For a message with our prefix. */
@@ -221,7 +228,7 @@ export class Responses implements Receiver, Alarmed, OwedAnswers {
   /** Forgets one; those that were asked on behalf of it are still there. */
   #drop(response: Response): Response[] {
     if (!this.#entries.delete(response.key)) return [];
-    this.#engine.router.endedKeys.add(response.key);
+    this.#engine.router.endedKeys.add(this.#keyBase + response.key);
     this.#stopWaiting(response);
     const asked = latin1(response.bytes, 0, response.bytes.length);
     awaitedOf(response.importer).remove(asked, response);

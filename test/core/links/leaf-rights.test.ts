@@ -129,6 +129,49 @@ test("what another server passes on as our answer reaches nobody unless we asked
   assert.deepEqual(rig.textOf(listener.id).match(/(?<=MSG )\S+/g), ["svc", reply, reply, "metric"]);
 });
 
+test("a request that is over lets few answers in, in its own account, and under no other name", () => {
+  const rig = new Rig({}, {}, { g: { account: "$G" }, b: { account: "B" }, c: { account: "C" } });
+  const imports = ["$G", "C"].map(
+    (account) => ({ kind: "service", account, subject: "svc", to: account, share: false }) as const,
+  );
+  defineAccounts(rig.engine, [emptySpec("$G"), emptySpec("C"), { ...emptySpec("B"), imports }]);
+  const client = (user: string, text: string): Link => {
+    const one = rig.engine.open("client", PLACE, rig.now);
+    rig.send(one, `CONNECT {"user":"${user}"}\r\n${text}`);
+    return one;
+  };
+  const listeners = [client("g", "SUB > 1\r\n"), client("c", "SUB > 1\r\n")] as const;
+  const link = spoke(rig, {});
+  client("b", "SUB box 1\r\nPUB $G box 0\r\n\r\nPUB C box 0\r\n\r\n");
+  const [own = "", foreign = ""] = listeners.map((listener) => {
+    const [reply] = /_R_\S+/.exec(rig.textOf(listener.id)) ?? [];
+    rig.send(listener, `PUB ${reply} 0\r\n\r\n`);
+    return reply;
+  });
+  const heard = (line: string, times = 1): number => {
+    rig.written.clear();
+    rig.send(link, `LMSG ${line} 0\r\n\r\n`.repeat(times));
+    return rig.textOf(listeners[0].id).split("MSG ").length - 1;
+  };
+  assert.equal(heard(own.slice(0, -6) + foreign.slice(-6)), 0);
+  assert.equal(heard(`${own} $JS.ACK.a.b.1.1.1.1.1@door.open`), 0);
+  assert.equal(heard(own, 100), 16);
+});
+
+test("who announces the block of a nats-server 2.9 takes none of its answers away", () => {
+  const rig = new Rig({}, {}, { "": { account: "$G" }, low: restricted(["ok.>"]) });
+  const [old, other] = ["2.9.10", "2.15.3"].map((version) => {
+    const up = rig.remote({});
+    const info = HUB_INFO.replace('"H"', `"H${version}","version":"${version}"`);
+    rig.send(up, info + ANSWER);
+    return up;
+  }) as [Link, Link];
+  rig.send(old, "LS+ _R_.abcdef.ghijkl\r\n");
+  rig.send(other, "LS+ _R_.abcdef.>\r\n");
+  rig.send(acceptedLeaf(rig, "low"), "LMSG _R_.abcdef.ghijkl 0\r\n\r\n");
+  assert.match(rig.textOf(old.id), /LMSG _R_/);
+});
+
 test("who announces interest in answers opens no way for others without rights to anybody else", () => {
   const rig = new Rig({}, {}, { "": { account: "$G" }, low: restricted(["ok.>"]) });
   const listener = rig.client("SUB > 1\r\nSUB *.*.* q 2\r\n");
