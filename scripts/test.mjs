@@ -3,7 +3,7 @@
  * those that play with other programs (nats-server, nsc, Go's libraries), which take minutes.
  */
 import { spawnSync } from "node:child_process";
-import { mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { fileURLToPath } from "node:url";
 
@@ -22,6 +22,8 @@ const holds = (/** @type {string[]} */ some) => (/** @type {string} */ file) =>
   some.some((part) => file.includes(part));
 const files = readdirSync(root, { recursive: true, encoding: "utf8" })
   .filter((file) => file.endsWith(".test.js"))
+  // The compiler leaves what it made of a file that has been renamed.
+  .filter((file) => existsSync(new URL(`../test/${file.replace(/js$/, "ts")}`, import.meta.url)))
   .filter(parts.length === 0 ? (file) => !holds(WITH_OTHERS)(file) : holds(parts))
   .sort();
 if (files.length === 0) {
@@ -37,8 +39,6 @@ if (!flags.some((flag) => flag.startsWith("--test-reporter"))) flags.push("--tes
 const cores = availableParallelism();
 // One more than there are cores, as tests also wait.
 flags.push(`--test-concurrency=${cores + 1}`);
-// A process that ends while V8 compiles in another thread may hang for ever (nodejs/node#54918).
-flags.push("--no-concurrent-recompilation", "--no-concurrent-sparkplug");
 
 /**
  * Two files a core that import the others, neighbours apart, as they take alike.
