@@ -35,9 +35,9 @@ const COPY_MAX_BYTES = 4096;
 const COMPRESS_MIN_BYTES = 64;
 /**
  * A peer closes the link if a message inflates to more than its `max_payload`, however many NATS messages that is. So output is cut
- * into messages of this length, or of our own `max_payload`. Where that is tiny, longer output is not compressed.
+ * into messages of this length. What is longer than a smaller `max_payload` of ours is not compressed: each piece is a call of zlib.
  */
-const PACKED_BYTES = { most: 16 * 1024, least: 1024 };
+const PACKED_BYTES = 16 * 1024;
 /** What a compressed message takes of a turn besides its bytes: zlib is called for each, and each packed byte may be slow. */
 const INFLATE_BYTES = 16 * 1024;
 const PACKED_TIMES = 16;
@@ -67,7 +67,8 @@ export class WebSocketWire implements Wire, FrameSink, Unpacking {
   /** We mask what we send. */
   readonly masks: boolean;
   readonly #browser: boolean;
-  readonly #packedBytes: number;
+  /** The longest output that is compressed. */
+  readonly #packsUpTo: number;
   readonly #reader: FrameReader;
   readonly #unpacker = new Unpacker(this);
   #paused = true;
@@ -92,7 +93,7 @@ export class WebSocketWire implements Wire, FrameSink, Unpacking {
     this.masks = options.role === "client" && !options.noMasking;
     this.#browser = options.browser;
     const { maxPayload } = options;
-    this.#packedBytes = Math.min(PACKED_BYTES.most, maxPayload > 0 ? maxPayload : Infinity);
+    this.#packsUpTo = maxPayload > 0 && maxPayload < PACKED_BYTES ? maxPayload : Infinity;
     const masked = options.role === "server" && !options.noMasking;
     const { compression } = options;
     this.#reader = new FrameReader({ masked, compression }, maxPayload || Infinity);
@@ -143,8 +144,7 @@ export class WebSocketWire implements Wire, FrameSink, Unpacking {
     let length = 0;
     for (const frame of frames) length += frame.length;
     if (length === 0) return this.inner.queued;
-    const isWorthIt =
-      length > COMPRESS_MIN_BYTES && this.#packedBytes >= Math.min(length, PACKED_BYTES.least);
+    const isWorthIt = length > COMPRESS_MIN_BYTES && length <= this.#packsUpTo;
     if (this.compression && isWorthIt && mayPack("deflate", length)) return this.#packed(frames);
     if (this.#browser && length > BROWSER_FRAME_BYTES) return this.#fragments(frames);
     return this.#frame(OP_BINARY | FRAME_FINAL, frames, length);
@@ -296,8 +296,8 @@ export class WebSocketWire implements Wire, FrameSink, Unpacking {
   #packed(frames: readonly Uint8Array[]): number {
     const all = frames.length === 1 ? (frames[0] as Uint8Array) : Buffer.concat(frames);
     const messages: Uint8Array[] = [];
-    for (let at = 0; at < all.length; at += this.#packedBytes) {
-      const packed = deflateMessage([all.subarray(at, at + this.#packedBytes)]);
+    for (let at = 0; at < all.length; at += PACKED_BYTES) {
+      const packed = deflateMessage([all.subarray(at, at + PACKED_BYTES)]);
       messages.push(
         this.#copied(OP_BINARY | FRAME_FINAL | FRAME_COMPRESSED, [packed], packed.length),
       );
