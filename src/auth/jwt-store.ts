@@ -4,7 +4,7 @@
  *
  * Invariant: the index holds a row for each readable file, and `hash` is the XOR of the rows' hashes.
  */
-import { messageOf, type Millis } from "../core/index.ts";
+import { messageOf, type Millis, type Work } from "../core/index.ts";
 import { latin1, utf8Bytes } from "../core/bytes/ascii.ts";
 import type { Token } from "./claims/token.ts";
 import { decodeAs, stated } from "./claims/token.ts";
@@ -169,20 +169,25 @@ export class JwtStore {
   }
 
   /** Reads the directory again, after someone else may have changed it. */
-  reload(): void {
-    const known = new Map(this.#rows);
-    this.#rows.clear();
-    this.#spared.clear();
-    for (const account of this.#files.list()) {
-      const jwt = this.#files.read(account);
-      if (jwt === null || !isPublicKey(account)) continue;
-      this.#track(account, jwt);
-      const before = known.get(account)?.hash;
-      // A cache may have lost the file of an account that is still in use: it always tells.
-      const news = this.options.evict || before !== this.#rows.get(account)?.hash;
-      if (news) this.#events.changed(account);
+  *reload(): Work {
+    for (const account of new Set([...this.#rows.keys(), ...this.#files.list()])) {
+      if (isPublicKey(account)) this.#reread(account);
+      yield;
     }
     this.expire();
+  }
+
+  #reread(account: string): void {
+    const jwt = this.#files.read(account);
+    if (jwt === null) {
+      this.#rows.delete(account);
+      this.#spared.delete(account);
+      return;
+    }
+    const hash = this.#hashOf(jwt);
+    if (hash === this.#rows.get(account)?.hash) return;
+    this.#track(account, jwt, hash);
+    this.#events.changed(account);
   }
 
   /**

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
+import { finish } from "../../src/core/contract/work.ts";
 import {
   ClaimsService,
   JwtStore,
@@ -199,7 +200,7 @@ describe("the store of tokens", () => {
       for (let i = 0; i < 5; i++) files.write(...account({ exp: SECONDS - 10 }));
       const { jwts } = store({ limit: 3, evict }, files);
       assert.equal(jwts.save(...valid[1]), null);
-      jwts.reload();
+      finish(jwts.reload());
       assert.equal(jwts.save(...valid[2]), null);
       for (const [name, jwt] of valid) assert.equal(jwts.lookUp(name), jwt);
       // Nor does dropping them make room.
@@ -245,7 +246,7 @@ describe("the store of tokens", () => {
     const key = new Key("account");
     jwts.save(...account({}, key));
     files.write(...account({ jti: "new" }, key));
-    jwts.reload();
+    finish(jwts.reload());
     assert.equal(events.length, 2);
     assert.equal(jwts.size, 1);
   });

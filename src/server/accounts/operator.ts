@@ -218,10 +218,11 @@ export class OperatorMode {
   }
 
   /**
-   * After a reload: the preload of a resolver in memory is read anew. Accounts that are gone lose their users
+   * After a reload: a directory, or the preload of a resolver in memory, is read anew. Accounts that left the preload lose their users
    * when these are asked again who they are.
    */
   reloaded(): void {
+    if (this.#store !== null) this.#host.slices.add(this.#store.reload());
     if (!(this.#resolver instanceof MemoryResolver)) return;
     const preload = new Map(Object.entries(this.#host.options.resolverPreload ?? {}));
     this.#resolver.replace(preload);

@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
-import { readdirSync, statSync } from "node:fs";
+import { readdirSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { atOnce } from "../../../src/core/contract/work.ts";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Key } from "../../auth/fixtures.ts";
 import {
@@ -276,6 +277,23 @@ test("without its system account, a server lets that account's users in to bring
   const system = await user(t, server, operator.system);
   assert.equal(await push(system, operator.token(operator.system)), "jwt updated");
   await logged(log, /System account fetched and updated/);
+});
+
+test("a reload reads the directory of a resolver anew", async (t) => {
+  const operator = new Operator();
+  const [account, dir] = [new Key("account"), directory()];
+  const { server } = await operator.startFull(t, dir);
+  const put = async (more = {}): Promise<void> => {
+    writeFileSync(join(dir, `${account.public}.jwt`), operator.token(account, more));
+    const resolver = { type: "full", dir, allowDelete: true } as const;
+    await server.reload({ ...operator.options(), resolver, resolverPreload: {} });
+    await new Promise((resolve) => server.inner.slices.add(atOnce(() => resolve(null))));
+  };
+  await put();
+  const client = await user(t, server, account);
+  await put({ revocations: { "*": Math.floor(Date.now() / 1000) + 3600 } });
+  await client.end();
+  assert.match(client.received, /Authentication Revoked/);
 });
 
 test("a reload reads the preload of a resolver in memory anew", async (t) => {
