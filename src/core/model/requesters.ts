@@ -12,7 +12,7 @@ const STEP_MOST = 512;
 /** One login of a link. */
 export interface Asker {
   readonly account?: string;
-  /** Where its requests count. A route has none: it speaks for all accounts. */
+  /** Its account's caches. A route has none: it speaks for all accounts. */
   readonly share?: CacheShare | null;
   readonly user: string;
   readonly network?: string;
@@ -146,6 +146,18 @@ export class Requesters<T> {
   /** Those without a request stay until they are the majority: V8 is slow with a key that comes and goes (`long-text-map.ts`). */
   readonly #all = new Map<Asker, Requester<T>>();
   #idle = 0;
+
+  /** Of the user who holds most. */
+  get userWeight(): number {
+    const users = new Map<string, number>();
+    let most = 0;
+    for (const { asker, weight } of this.#all.values()) {
+      const sum = (users.get(asker.user) ?? 0) + weight;
+      users.set(asker.user, sum);
+      most = Math.max(most, sum);
+    }
+    return most;
+  }
 
   /** Returns what `remove` takes, once. */
   add(from: Asker, request: T, weight: number, responder: Asker | null = null): Claim<T> {

@@ -1,6 +1,6 @@
 /**
  * `allow_responses`: the reply subjects that were delivered to a link, and how often and how long it may answer them.
- * They count into the caches of the requester's account, and give way fairly: whoever asks more than others loses its own oldest
+ * They count into the caches of an account (`#ledgerFor`), and give way fairly: whoever asks more than others loses its own oldest
  * request, never somebody else's.
  */
 import type { Latin1 } from "../bytes/ascii.ts";
@@ -35,9 +35,11 @@ interface Kept {
   readonly lifetime: Millis;
 }
 
-/** The replies that one account has asked for, at all links: a flood that is spread over many responders is still one flood. */
+/** The replies that count in one account, of all links: a flood that is spread over many responders is still one flood. */
 class Ledger implements Ageing {
   readonly isOwed = true;
+  /** The reply of this account's last request to another one. */
+  lastAsked: Latin1 = "";
   #isAgeing = false;
   readonly #requesters = new Requesters<Kept>();
   /** By how long they may be answered, the oldest first. */
@@ -50,6 +52,10 @@ class Ledger implements Ageing {
 
   get weight(): number {
     return this.#requesters.weight;
+  }
+
+  get userWeight(): number {
+    return this.#requesters.userWeight;
   }
 
   get youngWeight(): number {
@@ -126,7 +132,7 @@ export class TrackedReplies {
   readonly #responder: Asker;
   readonly #replies = new LongTextMap<TrackedReply>();
 
-  /** `share`: for requesters that have none. `responder`: whose link may answer them. Without one they still give way apart from all others. */
+  /** `responder`: whose link may answer them. Without one they still give way apart from all others. */
   constructor(share: CacheShare, responder: Asker = { user: "" }) {
     this.#responder = responder;
     this.#share = share;
@@ -142,7 +148,7 @@ export class TrackedReplies {
 
   /** `lifetime`: for how long it may be answered; negative = for ever. */
   add(reply: Latin1, from: Asker, now: Millis, lifetime: Millis = -1): void {
-    const ledger = ledgerOf(from.share ?? this.#share);
+    const ledger = this.#ledgerFor(reply, from);
     // More go than come.
     ledger.expire(lifetime, 2);
     const claims = this.#renew(from, reply);
@@ -185,6 +191,19 @@ export class TrackedReplies {
     this.#release(own);
     claims.delete(from);
     if (tracked.claim === own) [tracked.claim = own] = claims.values();
+  }
+
+  /**
+   * A request of another account counts there while that holds little, or an exporter's share would be split among all its importers.
+   * Further copies count in ours: our listeners decide how many there are.
+   */
+  #ledgerFor(reply: Latin1, { share = null }: Asker): Ledger {
+    const own = this.#share;
+    if (share === null || share === own) return ledgerOf(own);
+    const theirs = ledgerOf(share);
+    const isFirst = theirs.lastAsked !== reply;
+    theirs.lastAsked = reply;
+    return isFirst && share.owesLittle ? theirs : ledgerOf(own);
   }
 
   /** The reply is named again, and `from` is about to get a new claim. Returns where several are kept. */

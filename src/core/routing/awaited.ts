@@ -45,10 +45,9 @@ export function awaitedBy(link: Link, full: Latin1): readonly Subscription[] {
   if (block === undefined) return [];
   const servers = interestOf(link, `${block}>` as Latin1);
   // Before 2.10, nats-server announces each reply by itself. Of any other server that is a client's subscription.
-  for (const sub of interestOf(link, subject))
-    if (sub.link.leaf?.announcesReplies === true && !servers.some((one) => one.link === sub.link))
-      servers.push(sub);
-  return servers;
+  const old = interestOf(link, subject).filter((sub) => sub.link.leaf?.announcesReplies === true);
+  if (old.length === 0) return servers;
+  return [...new Map([...old, ...servers].map((sub) => [sub.link, sub])).values()];
 }
 
 /** The interest of servers that take answers with a prefix towards a gateway. */

@@ -69,7 +69,7 @@ export function storedNames(
 }
 
 /** Where the `@` stands before the stored subject, or -1. */
-export function storedAt(m: Message): number {
+function storedAt(m: Message): number {
   const { bytes, replyStart, replyEnd } = m;
   if (replyEnd === 0 || bytes[replyStart] !== DOLLAR) return -1;
   if (latin1(bytes, replyStart, Math.min(replyEnd, replyStart + PREFIX.length)) !== PREFIX)

@@ -12,7 +12,7 @@ import type { Millis } from "../contract/contract.ts";
 import { each } from "../contract/work.ts";
 import type { SharingHost } from "./host.ts";
 import { askerOf, type Link, type Receiver, type Subscription } from "../model/link.ts";
-import { deliverFromPeer, storedAt } from "../routing/stored-subject.ts";
+import { deliverFromPeer } from "../routing/stored-subject.ts";
 import { IMPORTED_AS_ANSWER, type Message } from "../model/message.ts";
 import type { MessageTrace } from "../model/message-trace.ts";
 import { type Place, Queue } from "../model/queue.ts";
@@ -158,8 +158,9 @@ export class Responses implements Receiver, Alarmed, OwedAnswers {
     if (key < 0) return true;
     const suffix = latin1(m.bytes, at + BLOCK, m.subjectEnd);
     const isOurs = suffix === "" || suffix === this.#measuredSuffix;
-    // A stored subject would have subscribers get it under any name.
-    if (!isOurs || storedAt(m) >= 0) return true;
+    // Subscribers would get it under a stored subject, which nats-server 2.9 takes from behind any `@`.
+    if (!isOurs || (m.replyEnd !== 0 && latin1(m.bytes, m.replyStart, m.replyEnd).includes("@")))
+      return true;
     return !this.#engine.router.endedKeys.takes(this.#keyBase + key);
   }
 
@@ -428,6 +429,10 @@ export class Awaited implements Alarmed, Ageing {
 
   get weight(): number {
     return this.#requesters.weight;
+  }
+
+  get userWeight(): number {
+    return this.#requesters.userWeight;
   }
 
   get youngWeight(): number {

@@ -20,6 +20,8 @@ export interface Ageing {
   readonly youngWeight: number;
   /** It holds open requests: what it drops, somebody misses. */
   readonly isOwed?: true;
+  /** Of open requests: what the user holds who holds most. It looks at all of them. */
+  readonly userWeight?: number;
   /** Drops what is oldest, so that calls enough leave nothing; returns the weight that was dropped. */
   age(): number;
 }
@@ -58,6 +60,10 @@ export class CacheShare {
     return this.#budget.seen;
   }
 
+  get owesLittle(): boolean {
+    return this.owed < this.#budget.room / 16;
+  }
+
   get now(): number {
     return this.#budget.now();
   }
@@ -82,8 +88,11 @@ export class CacheShare {
     const all = [...this.#caches];
     const first = all.filter((cache) => (cache.isOwed ?? false) === isOwed);
     const caches = first.length > 0 ? first : all;
-    const heavy = heavyFrom(caches.map(({ weight }) => weight));
-    for (const cache of caches) if (cache.weight >= heavy) this.#age(cache);
+    // Many users who hold little do not make way for one who holds much of another kind.
+    const isByUser = isOwed && first.length > 1;
+    const weights = caches.map((cache) => (isByUser ? cache.userWeight : null) ?? cache.weight);
+    const heavy = heavyFrom(weights);
+    for (const [i, cache] of caches.entries()) if ((weights[i] ?? 0) >= heavy) this.#age(cache);
   }
 
   /** `cache` dropped so many bytes by itself. */

@@ -155,6 +155,7 @@ test("a request that is over lets few answers in, in its own account, and under 
   };
   assert.equal(heard(own.slice(0, -6) + foreign.slice(-6)), 0);
   assert.equal(heard(`${own} $JS.ACK.a.b.1.1.1.1.1@door.open`), 0);
+  assert.equal(heard(`${own} $JS.ACK.x@door.open`), 0);
   assert.equal(heard(own, 100), 16);
 });
 

@@ -5,6 +5,15 @@ import { defineAccounts, emptySpec, type Link, utf8ToLatin1 } from "../../../src
 import { LostWildcards } from "../../../src/core/sharing/lost-wildcards.ts";
 import { PLACE, Rig } from "../rig.ts";
 
+function login(rig: Rig, user: string, text: string): Link {
+  const link = rig.engine.open("client", PLACE, rig.now);
+  rig.send(link, `CONNECT {"user":"${user}","verbose":false}\r\n${text}`);
+  return link;
+}
+
+const asks = (count: number, subject = "s"): string =>
+  `SUB box.* 1\r\n${Array.from({ length: count }, (_, i) => `PUB ${subject} box.${i} 0\r\n\r\n`).join("")}`;
+
 test("a turn compares few long replies with lost wildcards", (t) => {
   const rig = new Rig();
   const { engine } = rig;
@@ -37,11 +46,11 @@ test("a responder that leaves gives up its open requests in turns", () => {
   assert.equal(caches.owed, 0);
 });
 
-test("a permission to answer counts where the request was made, so many importers do not crowd out one", () => {
-  const rules = { allow: [], deny: [] };
+test("permissions to answer many importers do not crowd out those to answer one", () => {
+  const rules = { allow: null, deny: [">"] };
   const responses = { max: 1, expires: 120_000 };
   const permissions = { publish: rules, subscribe: { allow: null, deny: [] }, responses };
-  const names = Array.from({ length: 60 }, (_, i) => `I${i}`);
+  const names = Array.from({ length: 150 }, (_, i) => `I${i}`);
   const users = Object.fromEntries(names.map((account) => [account, { account }]));
   const rig = new Rig(
     { maxCacheSize: 4 * 1024 * 1024 },
@@ -53,21 +62,53 @@ test("a permission to answer counts where the request was made, so many importer
     emptySpec("S"),
     ...names.map((name) => ({ ...emptySpec(name), imports })),
   ]);
-  const login = (user: string, text: string): Link => {
-    const link = rig.engine.open("client", PLACE, rig.now);
-    rig.send(link, `CONNECT {"user":"${user}","verbose":false}\r\n${text}`);
-    return link;
-  };
-  const asks = (count: number): string =>
-    `SUB box.* 1\r\n${Array.from({ length: count }, (_, i) => `PUB s box.${i} 0\r\n\r\n`).join("")}`;
-  const service = login("S", "SUB s 1\r\n");
-  const honest = login("I0", asks(10));
+  const service = login(rig, "S", "SUB s 1\r\n");
+  const honest = login(rig, "I0", asks(10));
   const replies = rig.textOf(service.id).match(/_R_\S+/g) ?? [];
-  for (const name of names.slice(1)) login(name, asks(200));
+  for (const name of names.slice(1)) login(rig, name, asks(60));
   assert.ok(rig.log.some((line) => line.includes("reached max_cache_size")));
   for (const reply of replies) rig.send(service, `PUB ${reply} 2\r\nok\r\n`);
   assert.equal(rig.textOf(honest.id).match(/\r\nok\r\n/g)?.length, 10);
 });
+
+for (const account of ["X", "E"])
+  test(`silent listeners in ${account} cost nobody in X an answer through an import`, () => {
+    const rules = { allow: null, deny: [] };
+    const permissions = {
+      publish: rules,
+      subscribe: rules,
+      responses: { max: 1, expires: 120_000 },
+    };
+    const askers = Array.from({ length: 20 }, (_, i) => `a${i}`);
+    const users = Object.fromEntries([...askers, "talker"].map((name) => [name, { account: "X" }]));
+    const rig = new Rig(
+      { maxCacheSize: 4 * 1024 * 1024 },
+      {},
+      { ...users, silent: { account, permissions } },
+    );
+    const { engine } = rig;
+    const service = { kind: "service", account: "S", subject: "s", to: "s", share: false } as const;
+    const stream = {
+      kind: "stream",
+      account: "X",
+      subject: "news",
+      to: "news",
+      allowTrace: false,
+    } as const;
+    defineAccounts(engine, [
+      emptySpec("S"),
+      { ...emptySpec("X"), imports: [service] },
+      { ...emptySpec("E"), imports: [stream] },
+    ]);
+    engine.subscribeInternal(engine.account("S"), utf8ToLatin1("s"), "", () => {});
+    for (let i = 0; i < 50; i++) login(rig, "silent", "SUB news 1\r\n");
+    login(rig, "talker", asks(1, "news"));
+    if (account === "E") assert.ok(engine.account("X").caches.owed < 1000, "one copy counts in X");
+    for (const name of askers) login(rig, name, asks(100));
+    login(rig, "talker", asks(300, "news"));
+    assert.ok(rig.log.some((line) => line.includes("reached max_cache_size")));
+    assert.equal(engine.account("S").responses?.size, 2000);
+  });
 
 test("a lower max_cache_size ends open requests in steps, also while new ones come", () => {
   const rig = new Rig();
