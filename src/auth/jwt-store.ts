@@ -168,10 +168,14 @@ export class JwtStore {
     return null;
   }
 
-  /** Reads the directory again, after someone else may have changed it. */
-  *reload(): Work {
+  /** Reads the directory again, after someone else may have changed it. A file that cannot be read keeps no other from it. */
+  *reload(failed: (account: string, fault: string) => void = () => {}): Work {
     for (const account of new Set([...this.#rows.keys(), ...this.#files.list()])) {
-      if (isPublicKey(account)) this.#reread(account);
+      try {
+        if (isPublicKey(account)) this.#reread(account);
+      } catch (cause) {
+        failed(account, messageOf(cause));
+      }
       yield;
     }
     this.expire();

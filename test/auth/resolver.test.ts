@@ -241,6 +241,17 @@ describe("the store of tokens", () => {
     assert.equal(no.jwts.delete(a), "store is not set up to for delete");
   });
 
+  test("a file that cannot be read keeps no other from being read again", (t) => {
+    const { jwts, files, events } = store();
+    const [bad, good] = [account(), account()];
+    for (const one of [bad, good]) files.write(...one);
+    t.mock.method(files, "read", (name: string) =>
+      name === bad[0] ? assert.fail("EACCES") : good[1],
+    );
+    finish(jwts.reload((name, fault) => events.push(`${fault} ${name}`)));
+    assert.deepEqual(events, [`EACCES ${bad[0]}`, `changed ${good[0]}`]);
+  });
+
   test("reads the directory again", () => {
     const { jwts, files, events } = store();
     const key = new Key("account");

@@ -152,8 +152,9 @@ export class Requesters<T> {
     const users = new Map<string, number>();
     let most = 0;
     for (const { asker, weight } of this.#all.values()) {
-      const sum = (users.get(asker.user) ?? 0) + weight;
-      users.set(asker.user, sum);
+      const user = `${asker.account} ${asker.user}`;
+      const sum = (users.get(user) ?? 0) + weight;
+      users.set(user, sum);
       most = Math.max(most, sum);
     }
     return most;

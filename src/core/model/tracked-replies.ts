@@ -148,7 +148,7 @@ export class TrackedReplies {
 
   /** `lifetime`: for how long it may be answered; negative = for ever. */
   add(reply: Latin1, from: Asker, now: Millis, lifetime: Millis = -1): void {
-    const ledger = this.#ledgerFor(reply, from);
+    const ledger = this.#ledgerFor(reply, from, lifetime);
     // More go than come.
     ledger.expire(lifetime, 2);
     const claims = this.#renew(from, reply);
@@ -195,12 +195,13 @@ export class TrackedReplies {
 
   /**
    * A request of another account counts there while that holds little, or an exporter's share would be split among all its importers.
-   * Further copies count in ours: our listeners decide how many there are.
+   * Further copies, which name the same reply, count in ours: our listeners decide how many there are.
    */
-  #ledgerFor(reply: Latin1, { share = null }: Asker): Ledger {
+  #ledgerFor(reply: Latin1, { share = null }: Asker, lifetime: Millis): Ledger {
     const own = this.#share;
     if (share === null || share === own) return ledgerOf(own);
     const theirs = ledgerOf(share);
+    theirs.expire(lifetime, 2);
     const isFirst = theirs.lastAsked !== reply;
     theirs.lastAsked = reply;
     return isFirst && share.owesLittle ? theirs : ledgerOf(own);

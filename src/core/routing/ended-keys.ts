@@ -4,7 +4,7 @@
  */
 const KEPT = 16_384;
 const LATE_ANSWERS = 16;
-/** Keys are random, and there are as many chains as keys. The end of a chain may lead anywhere. */
+/** Chains are short, as keys are random. This ends one that leads into overwritten places, and may circle there. */
 const CHAIN_MOST = 16;
 
 /** Keys in the order of their ends; those with the same low bits are chained, the newest first. */

@@ -173,7 +173,7 @@ export class CacheBudget {
     }
   }
 
-  /** The least room in which nobody has to give way. */
+  /** The least room that holds all, with no account above half of it. */
   #needed(): number {
     let needed = this.used;
     for (const { used } of this.shares.values()) needed = Math.max(needed, 2 * used);

@@ -222,7 +222,9 @@ export class OperatorMode {
    * when these are asked again who they are.
    */
   reloaded(): void {
-    if (this.#store !== null) this.#host.slices.add(this.#store.reload());
+    const failed = (account: string, fault: string): void =>
+      this.#log("error", `Account ${account} not reloaded: ${fault}`);
+    if (this.#store !== null) this.#host.slices.add(this.#store.reload(failed));
     if (!(this.#resolver instanceof MemoryResolver)) return;
     const preload = new Map(Object.entries(this.#host.options.resolverPreload ?? {}));
     this.#resolver.replace(preload);

@@ -2,6 +2,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { defineAccounts, emptySpec, type Link, utf8ToLatin1 } from "../../../src/core/index.ts";
+import { TrackedReplies } from "../../../src/core/model/tracked-replies.ts";
+import { CacheBudget } from "../../../src/core/subject/cache-budget.ts";
 import { LostWildcards } from "../../../src/core/sharing/lost-wildcards.ts";
 import { PLACE, Rig } from "../rig.ts";
 
@@ -109,6 +111,21 @@ for (const account of ["X", "E"])
     assert.ok(rig.log.some((line) => line.includes("reached max_cache_size")));
     assert.equal(engine.account("S").responses?.size, 2000);
   });
+
+test("permissions to answer expire also in a sender's account that holds too many for new ones", () => {
+  const budget = new CacheBudget(
+    () => 1024 * 1024,
+    () => {},
+    () => now,
+  );
+  let now = 1;
+  const share = budget.share("X");
+  const [replies, from] = [new TrackedReplies(budget.share("S")), { user: "", share }];
+  for (let i = 0; i < 500; i++) replies.add(utf8ToLatin1(`burst.${i}`), from, now, 1000);
+  assert.ok(!share.owesLittle);
+  for (let i = 0; i < 500; i++) replies.add(utf8ToLatin1(`later.${i}`), from, (now += 2000), 1000);
+  assert.ok(share.owed < 1000, `${share.owed} bytes`);
+});
 
 test("a lower max_cache_size ends open requests in steps, also while new ones come", () => {
   const rig = new Rig();
