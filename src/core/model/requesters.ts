@@ -8,6 +8,8 @@ import { type Place, Queue } from "./queue.ts";
 /** The part that gives way in one go, and how many requests at most, unless it took longer to find them. */
 const STEP = 1 / 16;
 const STEP_MOST = 512;
+/** So many bytes of requests pay for a look at one requester. */
+const LOOK_BYTES = 64;
 
 /** One login of a link. */
 export interface Asker {
@@ -146,18 +148,23 @@ export class Requesters<T> {
   /** Those without a request stay until they are the majority: V8 is slow with a key that comes and goes (`long-text-map.ts`). */
   readonly #all = new Map<Asker, Requester<T>>();
   #idle = 0;
+  /** As it was last worked out, and the bytes that have come and gone since. */
+  #heaviest = 0;
+  #changed = 0;
 
-  /** Of the user who holds most. */
-  get userWeight(): number {
-    const users = new Map<string, number>();
-    let most = 0;
+  /** What the heaviest holder has, about: a user of the account `home`, or another account as a whole. */
+  heaviest(home: string): number {
+    // Looking at all is paid for by what has come and gone since.
+    if (this.#changed < this.#all.size * LOOK_BYTES) return this.#heaviest;
+    const holders = new Map<string, number>();
+    this.#heaviest = this.#changed = 0;
     for (const { asker, weight } of this.#all.values()) {
-      const user = `${asker.account} ${asker.user}`;
-      const sum = (users.get(user) ?? 0) + weight;
-      users.set(user, sum);
-      most = Math.max(most, sum);
+      const holder = asker.account === home ? asker.user : `\0${asker.account}`;
+      const sum = (holders.get(holder) ?? 0) + weight;
+      holders.set(holder, sum);
+      this.#heaviest = Math.max(this.#heaviest, sum);
     }
-    return most;
+    return this.#heaviest;
   }
 
   /** Returns what `remove` takes, once. */
@@ -178,6 +185,7 @@ export class Requesters<T> {
     claim.lane.weight += bytes;
     claim.by.weight += bytes;
     this.weight += bytes;
+    this.#changed += Math.abs(bytes);
   }
 
   remove(claim: Claim<T>): void {

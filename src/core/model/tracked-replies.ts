@@ -54,8 +54,8 @@ class Ledger implements Ageing {
     return this.#requesters.weight;
   }
 
-  get userWeight(): number {
-    return this.#requesters.userWeight;
+  get heaviest(): number {
+    return this.#requesters.heaviest(this.#share.account);
   }
 
   get youngWeight(): number {

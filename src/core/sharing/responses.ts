@@ -431,8 +431,8 @@ export class Awaited implements Alarmed, Ageing {
     return this.#requesters.weight;
   }
 
-  get userWeight(): number {
-    return this.#requesters.userWeight;
+  get heaviest(): number {
+    return this.#requesters.heaviest(this.#account.name);
   }
 
   get youngWeight(): number {

@@ -20,8 +20,8 @@ export interface Ageing {
   readonly youngWeight: number;
   /** It holds open requests: what it drops, somebody misses. */
   readonly isOwed?: true;
-  /** Of open requests: what the user holds who holds most. It looks at all of them. */
-  readonly userWeight?: number;
+  /** Of open requests: what the heaviest user or other account holds. */
+  readonly heaviest?: number;
   /** Drops what is oldest, so that calls enough leave nothing; returns the weight that was dropped. */
   age(): number;
 }
@@ -90,7 +90,7 @@ export class CacheShare {
     const caches = first.length > 0 ? first : all;
     // Many users who hold little do not make way for one who holds much of another kind.
     const isByUser = isOwed && first.length > 1;
-    const weights = caches.map((cache) => (isByUser ? cache.userWeight : null) ?? cache.weight);
+    const weights = caches.map((cache) => (isByUser ? cache.heaviest : null) ?? cache.weight);
     const heavy = heavyFrom(weights);
     for (const [i, cache] of caches.entries()) if ((weights[i] ?? 0) >= heavy) this.#age(cache);
   }

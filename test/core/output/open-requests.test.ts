@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { defineAccounts, emptySpec, type Link, utf8ToLatin1 } from "../../../src/core/index.ts";
+import { Requesters } from "../../../src/core/model/requesters.ts";
 import { TrackedReplies } from "../../../src/core/model/tracked-replies.ts";
 import { CacheBudget } from "../../../src/core/subject/cache-budget.ts";
 import { LostWildcards } from "../../../src/core/sharing/lost-wildcards.ts";
@@ -125,6 +126,29 @@ test("permissions to answer expire also in a sender's account that holds too man
   assert.ok(!share.owesLittle);
   for (let i = 0; i < 500; i++) replies.add(utf8ToLatin1(`later.${i}`), from, (now += 2000), 1000);
   assert.ok(share.owed < 1000, `${share.owed} bytes`);
+});
+
+test("the heaviest holder is a user at home or a whole other account, and is not looked for at each request", () => {
+  const requesters = new Requesters<number>();
+  for (let i = 0; i < 1000; i++) {
+    requesters.add({ account: "home", user: `u${i}` }, i, 900);
+    requesters.add({ account: "other", user: `u${i}` }, i, 500);
+  }
+  assert.equal(requesters.heaviest("home"), 500_000);
+  let looks = 0;
+  const watched = {
+    account: "home",
+    get user(): string {
+      looks++;
+      return "watched";
+    },
+  };
+  for (let i = 0; i < 2000; i++) {
+    requesters.add(watched, i, 500);
+    requesters.heaviest("home");
+  }
+  assert.ok(looks < 20, `${looks} looks`);
+  assert.ok(requesters.heaviest("home") > 800_000);
 });
 
 test("a lower max_cache_size ends open requests in steps, also while new ones come", () => {
