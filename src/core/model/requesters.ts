@@ -3,6 +3,7 @@
  * ones, a bounded number at a time: everybody waits for it.
  */
 import { type CacheShare, heavyFrom } from "../subject/cache-budget.ts";
+import { Holdings } from "../subject/holdings.ts";
 import { type Place, Queue } from "./queue.ts";
 
 /** The part that gives way in one go, and how many requests at most, unless it took longer to find them. */
@@ -149,22 +150,15 @@ export class Requesters<T> {
   readonly #all = new Map<Asker, Requester<T>>();
   #idle = 0;
   /** As it was last worked out, and the bytes that have come and gone since. */
-  #heaviest = 0;
+  #holdings: Holdings | null = null;
   #changed = 0;
 
-  /** What the heaviest holder has, about: a user of the account `home`, or another account as a whole. */
-  heaviest(home: string): number {
-    // Looking at all is paid for by what has come and gone since.
-    if (this.#changed < this.#all.size * LOOK_BYTES) return this.#heaviest;
-    const holders = new Map<string, number>();
-    this.#heaviest = this.#changed = 0;
-    for (const { asker, weight } of this.#all.values()) {
-      const holder = asker.account === home ? asker.user : `\0${asker.account}`;
-      const sum = (holders.get(holder) ?? 0) + weight;
-      holders.set(holder, sum);
-      this.#heaviest = Math.max(this.#heaviest, sum);
-    }
-    return this.#heaviest;
+  /** Who holds how much, about. Looking at all is paid for by what has come and gone since. */
+  get holdings(): Holdings {
+    if (this.#holdings !== null && this.#changed < this.#all.size * LOOK_BYTES)
+      return this.#holdings;
+    this.#changed = 0;
+    return (this.#holdings = new Holdings(this.#all.values()));
   }
 
   /** Returns what `remove` takes, once. */
@@ -194,6 +188,7 @@ export class Requesters<T> {
     lane.remove(place);
     by.count--;
     by.tidy();
+    if (this.weight === 0) this.#holdings = null;
     if (by.count === 0 && ++this.#idle * 2 > this.#all.size) this.#sweep();
   }
 
@@ -208,10 +203,13 @@ export class Requesters<T> {
    *
    * Shares are those of accounts first, then of users, networks and links: connecting again, or from elsewhere, gains nothing.
    * Of a link's requests those go that pile up at a responder, such as a listener that never answers; there too by these levels.
+   * `account`: it is known to hold most, with what it has elsewhere.
    */
-  makeRoom(giveUp: (request: T) => void): void {
+  makeRoom(giveUp: (request: T) => void, account?: string): void {
     if (this.#idle > 0) this.#sweep();
-    const requesters = new Shares([...this.#all.values()]);
+    const all = [...this.#all.values()];
+    const named = account === undefined ? [] : all.filter(({ asker }) => asker.account === account);
+    const requesters = new Shares(named.length > 0 ? named : all);
     const most = this.weight * (1 - STEP);
     let looked = this.#all.size;
     let given = 0;

@@ -9,6 +9,7 @@ import { each, type Work } from "../contract/work.ts";
 import type { Ageing, CacheShare } from "../subject/cache-budget.ts";
 import { type Place, Queue } from "./queue.ts";
 import { type Asker, type Claim, Requesters } from "./requesters.ts";
+import type { Holdings } from "../subject/holdings.ts";
 import { LongTextMap } from "../subject/long-text-map.ts";
 
 /** A reply without its subject. */
@@ -54,8 +55,8 @@ class Ledger implements Ageing {
     return this.#requesters.weight;
   }
 
-  get heaviest(): number {
-    return this.#requesters.heaviest(this.#share.account);
+  get holdings(): Holdings {
+    return this.#requesters.holdings;
   }
 
   get youngWeight(): number {
@@ -63,13 +64,14 @@ class Ledger implements Ageing {
   }
 
   /** What has expired goes before anything that may still be answered. */
-  age(): number {
+  age(account?: string): number {
     const before = this.weight;
     let left = EXPIRE_AT_ONCE;
     this.#isAgeing = true;
     try {
       for (const lifetime of this.#expiring.keys()) left -= this.expire(lifetime, left);
-      if (left === EXPIRE_AT_ONCE) this.#requesters.makeRoom((kept) => kept.by.giveUp(kept));
+      if (left === EXPIRE_AT_ONCE)
+        this.#requesters.makeRoom((kept) => kept.by.giveUp(kept), account);
     } finally {
       this.#isAgeing = false;
     }
@@ -103,6 +105,16 @@ class Ledger implements Ageing {
     const queue = this.#expiring.get(place.item.lifetime);
     queue?.remove(place);
     if (queue?.isEmpty === true) this.#expiring.delete(place.item.lifetime);
+  }
+
+  /** Two of one lifetime; the lifetimes take turns. */
+  expireSome(): void {
+    for (const [lifetime, queue] of this.#expiring) {
+      if (this.#expiring.size > 1 && this.#expiring.delete(lifetime))
+        this.#expiring.set(lifetime, queue);
+      this.expire(lifetime, 2);
+      return;
+    }
   }
 
   /** Forgets at most so many that are older than their `lifetime`; returns how many. */
@@ -148,7 +160,7 @@ export class TrackedReplies {
 
   /** `lifetime`: for how long it may be answered; negative = for ever. */
   add(reply: Latin1, from: Asker, now: Millis, lifetime: Millis = -1): void {
-    const ledger = this.#ledgerFor(reply, from, lifetime);
+    const ledger = this.#ledgerFor(reply, from);
     // More go than come.
     ledger.expire(lifetime, 2);
     const claims = this.#renew(from, reply);
@@ -197,11 +209,11 @@ export class TrackedReplies {
    * A request of another account counts there while that holds little, or an exporter's share would be split among all its importers.
    * Further copies, which name the same reply, count in ours: our listeners decide how many there are.
    */
-  #ledgerFor(reply: Latin1, { share = null }: Asker, lifetime: Millis): Ledger {
+  #ledgerFor(reply: Latin1, { share = null }: Asker): Ledger {
     const own = this.#share;
     if (share === null || share === own) return ledgerOf(own);
     const theirs = ledgerOf(share);
-    theirs.expire(lifetime, 2);
+    theirs.expireSome();
     const isFirst = theirs.lastAsked !== reply;
     theirs.lastAsked = reply;
     return isFirst && share.owesLittle ? theirs : ledgerOf(own);

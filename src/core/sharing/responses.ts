@@ -26,6 +26,7 @@ import type { Measurement } from "./latency.ts";
 import { mappingsOf } from "./mappings.ts";
 import { type ExpectedTraces, TraceCrossing } from "./trace-crossing.ts";
 import { LostWildcards } from "./lost-wildcards.ts";
+import type { Holdings } from "../subject/holdings.ts";
 import { LongTextMap } from "../subject/long-text-map.ts";
 import {
   BLOCK,
@@ -431,8 +432,8 @@ export class Awaited implements Alarmed, Ageing {
     return this.#requesters.weight;
   }
 
-  get heaviest(): number {
-    return this.#requesters.heaviest(this.#account.name);
+  get holdings(): Holdings {
+    return this.#requesters.holdings;
   }
 
   get youngWeight(): number {
@@ -440,10 +441,10 @@ export class Awaited implements Alarmed, Ageing {
   }
 
   /** Whoever holds more with open requests than others gives up its oldest ones. */
-  age(): number {
+  age(account?: string): number {
     const before = this.weight;
     this.#isAgeing = true;
-    this.#requesters.makeRoom((response) => response.owner.abandon(response));
+    this.#requesters.makeRoom((response) => response.owner.abandon(response), account);
     this.#isAgeing = false;
     return before - this.weight;
   }

@@ -6,6 +6,7 @@
  * What can be worked out again goes first, however it is spread. Open requests cannot, and give way only to each other.
  */
 import type { Work } from "../contract/work.ts";
+import { heaviestOf, type Holdings } from "./holdings.ts";
 import { SeenOnce } from "./seen-once.ts";
 
 /** The part of a bound that open requests may fill before they give way. */
@@ -20,10 +21,10 @@ export interface Ageing {
   readonly youngWeight: number;
   /** It holds open requests: what it drops, somebody misses. */
   readonly isOwed?: true;
-  /** Of open requests: what the heaviest user or other account holds. */
-  readonly heaviest?: number;
-  /** Drops what is oldest, so that calls enough leave nothing; returns the weight that was dropped. */
-  age(): number;
+  /** Of open requests: whose they are. */
+  readonly holdings?: Holdings;
+  /** Drops what is oldest, so that calls enough leave nothing; returns the weight that was dropped. `account`: whose, if it has any. */
+  age(account?: string): number;
 }
 
 /**
@@ -88,11 +89,17 @@ export class CacheShare {
     const all = [...this.#caches];
     const first = all.filter((cache) => (cache.isOwed ?? false) === isOwed);
     const caches = first.length > 0 ? first : all;
-    // Many users who hold little do not make way for one who holds much of another kind.
-    const isByUser = isOwed && first.length > 1;
-    const weights = caches.map((cache) => (isByUser ? cache.heaviest : null) ?? cache.weight);
+    const holdings = caches.length > 1 ? caches.flatMap((cache) => cache.holdings ?? []) : [];
+    // Open requests of several kinds: accounts are compared first, over all kinds, then that account's users.
+    const account =
+      holdings.length > 1 && holdings.length === caches.length ? heaviestOf(holdings) : undefined;
+    const weights =
+      account === undefined
+        ? caches.map(({ weight }) => weight)
+        : holdings.map((one) => one.of(account).user);
     const heavy = heavyFrom(weights);
-    for (const [i, cache] of caches.entries()) if ((weights[i] ?? 0) >= heavy) this.#age(cache);
+    for (const [i, cache] of caches.entries())
+      if ((weights[i] ?? 0) >= heavy) this.#age(cache, account);
   }
 
   /** `cache` dropped so many bytes by itself. */
@@ -109,8 +116,8 @@ export class CacheShare {
     this.#budget.owed += bytes;
   }
 
-  #age(cache: Ageing): void {
-    const dropped = cache.age();
+  #age(cache: Ageing, account?: string): void {
+    const dropped = cache.age(account);
     this.shrank(cache, dropped);
     if (dropped === 0) return;
     this.evictions++;

@@ -124,32 +124,58 @@ test("permissions to answer expire also in a sender's account that holds too man
   const [replies, from] = [new TrackedReplies(budget.share("S")), { user: "", share }];
   for (let i = 0; i < 500; i++) replies.add(utf8ToLatin1(`burst.${i}`), from, now, 1000);
   assert.ok(!share.owesLittle);
-  for (let i = 0; i < 500; i++) replies.add(utf8ToLatin1(`later.${i}`), from, (now += 2000), 1000);
+  for (let i = 0; i < 500; i++) replies.add(utf8ToLatin1(`later.${i}`), from, (now += 2000), 1500);
   assert.ok(share.owed < 1000, `${share.owed} bytes`);
 });
 
-test("the heaviest holder is a user at home or a whole other account, and is not looked for at each request", () => {
+test("who holds most is not looked for at each request", () => {
   const requesters = new Requesters<number>();
-  for (let i = 0; i < 1000; i++) {
-    requesters.add({ account: "home", user: `u${i}` }, i, 900);
-    requesters.add({ account: "other", user: `u${i}` }, i, 500);
-  }
-  assert.equal(requesters.heaviest("home"), 500_000);
-  let looks = 0;
-  const watched = {
-    account: "home",
-    get user(): string {
-      looks++;
-      return "watched";
-    },
-  };
+  for (let i = 0; i < 2000; i++) requesters.add({ account: "many", user: `u${i}` }, i, 250);
+  assert.deepEqual(requesters.holdings.of("many"), { all: 500_000, user: 250 });
+  const one = { account: "one", user: "" };
+  const seen = new Set<unknown>();
   for (let i = 0; i < 2000; i++) {
-    requesters.add(watched, i, 500);
-    requesters.heaviest("home");
+    requesters.add(one, i, 500);
+    seen.add(requesters.holdings);
   }
-  assert.ok(looks < 20, `${looks} looks`);
-  assert.ok(requesters.heaviest("home") > 800_000);
+  assert.ok(seen.size < 20, `${seen.size} looks`);
+  assert.equal(requesters.holdings.heaviest, "one");
 });
+
+for (const [flooder, honest] of [
+  ["E", "M"],
+  ["M", "E"],
+] as const)
+  test(`a crowd of users in ${flooder} takes no answer from ${honest}, though they share an exporter's room`, () => {
+    const rules = { allow: null, deny: [">"] };
+    const permissions = {
+      publish: rules,
+      subscribe: { allow: null, deny: [] },
+      responses: { max: 1, expires: 120_000 },
+    };
+    const crowd = Array.from({ length: 100 }, (_, i) => `f${i}`);
+    const users = Object.fromEntries(crowd.map((name) => [name, { account: flooder }]));
+    const more = {
+      honest: { account: honest },
+      E: { account: "E", permissions },
+      S: { account: "S" },
+    };
+    const rig = new Rig({ maxCacheSize: 4 * 1024 * 1024 }, {}, { ...users, ...more });
+    const asking = (name: string, account: string) => ({
+      ...emptySpec(name),
+      imports: [{ kind: "service", account, subject: "s", to: "ask", share: false }] as const,
+    });
+    defineAccounts(rig.engine, [emptySpec("S"), asking("E", "S"), asking("M", "E")]);
+    // The second listener of E holds copies in its own account.
+    const [, inE, inS] = ["E", "E", "S"].map((user) => login(rig, user, "SUB s 1\r\n"));
+    const service = (honest === "M" ? inE : inS) as Link;
+    const asker = login(rig, "honest", asks(200, "ask"));
+    const replies = rig.textOf(service.id).match(/_R_\S+/g) ?? [];
+    for (const name of crowd) login(rig, name, asks(60, "ask"));
+    assert.ok(rig.log.some((line) => line.includes('"E" reached max_cache_size')));
+    for (const reply of replies) rig.send(service, `PUB ${reply} 2\r\nok\r\n`);
+    assert.equal(rig.textOf(asker.id).match(/\r\nok\r\n/g)?.length, 200);
+  });
 
 test("a lower max_cache_size ends open requests in steps, also while new ones come", () => {
   const rig = new Rig();
