@@ -209,9 +209,10 @@ export class Requesters<T> {
     if (this.#idle > 0) this.#sweep();
     const all = [...this.#all.values()];
     const named = account === undefined ? [] : all.filter(({ asker }) => asker.account === account);
-    const requesters = new Shares(named.length > 0 ? named : all);
+    const asked = named.length > 0 ? named : all;
+    const requesters = new Shares(asked);
     const most = this.weight * (1 - STEP);
-    let looked = this.#all.size;
+    let looked = asked.length;
     let given = 0;
     for (const round of ROUNDS) {
       for (const { lanes } of requesters.heavy(round)) {

@@ -66,16 +66,19 @@ class Ledger implements Ageing {
   /** What has expired goes before anything that may still be answered. */
   age(account?: string): number {
     const before = this.weight;
-    let left = EXPIRE_AT_ONCE;
     this.#isAgeing = true;
     try {
-      for (const lifetime of this.#expiring.keys()) left -= this.expire(lifetime, left);
-      if (left === EXPIRE_AT_ONCE)
-        this.#requesters.makeRoom((kept) => kept.by.giveUp(kept), account);
+      if (!this.dropExpired()) this.#requesters.makeRoom((kept) => kept.by.giveUp(kept), account);
     } finally {
       this.#isAgeing = false;
     }
     return before - this.weight;
+  }
+
+  dropExpired(): boolean {
+    let left = EXPIRE_AT_ONCE;
+    for (const lifetime of this.#expiring.keys()) left -= this.expire(lifetime, left);
+    return left < EXPIRE_AT_ONCE;
   }
 
   /** Must be followed by `grew`. */

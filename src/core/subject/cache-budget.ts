@@ -23,6 +23,8 @@ export interface Ageing {
   readonly isOwed?: true;
   /** Of open requests: whose they are. */
   readonly holdings?: Holdings;
+  /** Of a cache that leaves what has expired until room is needed: drops some of that. False: there is none. */
+  dropExpired?(): boolean;
   /** Drops what is oldest, so that calls enough leave nothing; returns the weight that was dropped. `account`: whose, if it has any. */
   age(account?: string): number;
 }
@@ -89,6 +91,7 @@ export class CacheShare {
     const all = [...this.#caches];
     const first = all.filter((cache) => (cache.isOwed ?? false) === isOwed);
     const caches = first.length > 0 ? first : all;
+    if (caches.length > 1 && caches.some((cache) => cache.dropExpired?.())) return;
     const holdings = caches.length > 1 ? caches.flatMap((cache) => cache.holdings ?? []) : [];
     // Open requests of several kinds: accounts are compared first, over all kinds, then that account's users.
     const account =

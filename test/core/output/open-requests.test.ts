@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { defineAccounts, emptySpec, type Link, utf8ToLatin1 } from "../../../src/core/index.ts";
-import { Requesters } from "../../../src/core/model/requesters.ts";
+import { type Asker, type Claim, Requesters } from "../../../src/core/model/requesters.ts";
 import { TrackedReplies } from "../../../src/core/model/tracked-replies.ts";
 import { CacheBudget } from "../../../src/core/subject/cache-budget.ts";
 import { LostWildcards } from "../../../src/core/sharing/lost-wildcards.ts";
@@ -176,6 +176,47 @@ for (const [flooder, honest] of [
     for (const reply of replies) rig.send(service, `PUB ${reply} 2\r\nok\r\n`);
     assert.equal(rig.textOf(asker.id).match(/\r\nok\r\n/g)?.length, 200);
   });
+
+test("permissions to answer that have expired go before any request through an import", () => {
+  const rules = { allow: null, deny: [] };
+  const permissions = { publish: rules, subscribe: rules, responses: { max: 1, expires: 1000 } };
+  const names = Array.from({ length: 50 }, (_, i) => `u${i}`);
+  const users = Object.fromEntries(names.map((name) => [name, { account: "X" }]));
+  const rig = new Rig(
+    { maxCacheSize: 4 * 1024 * 1024 },
+    {},
+    { ...users, silent: { account: "X", permissions } },
+  );
+  const { engine } = rig;
+  const imports = [{ kind: "service", account: "S", subject: "s", to: "s", share: false }] as const;
+  defineAccounts(engine, [emptySpec("S"), { ...emptySpec("X"), imports }]);
+  engine.subscribeInternal(engine.account("S"), utf8ToLatin1("s"), "", () => {});
+  login(rig, "silent", "SUB news 1\r\n");
+  for (const name of names) login(rig, name, asks(85, "news").replaceAll(" box.", ` ${name}.`));
+  rig.now += 2000;
+  login(rig, "u0", asks(1500));
+  assert.equal(engine.account("S").responses?.size, 1500);
+});
+
+test("one account's many connections do not make another's light users give way", () => {
+  const requesters = new Requesters<string>();
+  const claims = new Map<string, Claim<string>>();
+  const add = (asker: Asker, name: string): unknown =>
+    claims.set(name, requesters.add(asker, name, 500));
+  const [heavy, light] = ["heavy", "light"].map((user) => ({ account: "E", user })) as [
+    Asker,
+    Asker,
+  ];
+  for (let i = 0; i < 1200; i++) add({ account: "M", user: "m" }, `m${i}`);
+  for (let i = 0; i < 40; i++) add(heavy, `heavy${i}`);
+  add(light, "light");
+  const given: string[] = [];
+  requesters.makeRoom((name) => {
+    given.push(name);
+    requesters.remove(claims.get(name) as Claim<string>);
+  }, "E");
+  assert.ok(given.length > 0 && given.every((name) => name.startsWith("heavy")), given.join());
+});
 
 test("a lower max_cache_size ends open requests in steps, also while new ones come", () => {
   const rig = new Rig();
