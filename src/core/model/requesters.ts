@@ -209,7 +209,12 @@ export class Requesters<T> {
     if (this.#idle > 0) this.#sweep();
     const all = [...this.#all.values()];
     const named = account === undefined ? [] : all.filter(({ asker }) => asker.account === account);
-    const asked = named.length > 0 ? named : all;
+    const held = named.reduce((sum, { weight }) => sum + weight, 0);
+    // It has given way since all were last looked at, and may be light by now.
+    const isStale =
+      account !== undefined && held < (this.#holdings?.of(account).all ?? 0) * (3 / 4);
+    if (isStale) this.#holdings = null;
+    const asked = named.length > 0 && !isStale ? named : all;
     const requesters = new Shares(asked);
     const most = this.weight * (1 - STEP);
     let looked = asked.length;

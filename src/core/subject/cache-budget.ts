@@ -14,6 +14,9 @@ const OWED_PART = 3 / 4;
 /** By so many bytes the room sinks in one step: a few hundred open requests. */
 const SINK_STEP = 128 * 1024;
 
+/** So many bytes that have expired are worth the look at all accounts: no open request need go with them. */
+const EXPIRED_STEP = 64 * 1024;
+
 /** A cache that can be made smaller. */
 export interface Ageing {
   readonly weight: number;
@@ -86,12 +89,17 @@ export class CacheShare {
     while (this.used > most && this.#caches.size > 0) this.giveWay(this.owed > most * OWED_PART);
   }
 
+  dropExpired(): boolean {
+    for (const cache of this.#caches) if (cache.dropExpired?.() === true) return true;
+    return false;
+  }
+
   /** The heavier ones forget something: of its caches with open requests, or of the others. */
   giveWay(isOwed: boolean): void {
     const all = [...this.#caches];
     const first = all.filter((cache) => (cache.isOwed ?? false) === isOwed);
     const caches = first.length > 0 ? first : all;
-    if (caches.length > 1 && caches.some((cache) => cache.dropExpired?.())) return;
+    if (caches.length > 1 && this.dropExpired()) return;
     const holdings = caches.length > 1 ? caches.flatMap((cache) => cache.holdings ?? []) : [];
     // Open requests of several kinds: accounts are compared first, over all kinds, then that account's users.
     const account =
@@ -190,11 +198,20 @@ export class CacheBudget {
     return needed;
   }
 
+  /** Returns whether that made much room. */
+  #dropExpired(): boolean {
+    const enough = this.used - EXPIRED_STEP;
+    for (const share of this.shares.values())
+      if (share.dropExpired() && this.used <= enough) return true;
+    return false;
+  }
+
   /** The accounts that hold most give way. */
   enforce(): void {
     const { room } = this;
     while (this.used > room) {
       const isOwed = this.owed > room * OWED_PART;
+      if (isOwed && this.#dropExpired()) continue;
       const weightOf = ({ used, owed }: CacheShare): number => (isOwed ? owed : used - owed);
       const holding = [...this.shares.values()].filter((share) => weightOf(share) > 0);
       const heavy = heavyFrom(holding.map(weightOf));

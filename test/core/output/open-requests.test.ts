@@ -218,6 +218,41 @@ test("one account's many connections do not make another's light users give way"
   assert.ok(given.length > 0 && given.every((name) => name.startsWith("heavy")), given.join());
 });
 
+test("what has expired in other accounts goes before anything that may be answered", () => {
+  let now = 1;
+  const budget = new CacheBudget(
+    () => 4 * 1024 * 1024,
+    () => {},
+    () => now,
+  );
+  const fill = (account: string, count: number): TrackedReplies => {
+    const [replies, from] = [new TrackedReplies(budget.share(account)), { user: "" }];
+    for (let i = 0; i < count; i++) replies.add(utf8ToLatin1(`box.${i}`), from, now, 1000);
+    return replies;
+  };
+  for (let i = 0; i < 32; i++) fill(`idle${i}`, 280);
+  now += 2000;
+  assert.equal(fill("live", 2000).size, 2000);
+});
+
+test("an account that has given way is not taken for the heaviest again and again", () => {
+  const requesters = new Requesters<number>();
+  const claims: Claim<number>[] = [];
+  const add = (asker: Asker, count: number): void => {
+    for (let i = 0; i < count; i++) claims.push(requesters.add(asker, claims.length, 500));
+  };
+  add({ account: "first", user: "heavy" }, 40);
+  for (let i = 0; i < 4000; i++) add({ account: `other${i % 200}`, user: `u${i}` }, 1);
+  const giveUp = (at: number): void => requesters.remove(claims[at] as Claim<number>);
+  let left = 40;
+  for (let step = 0; step < 8; step++)
+    requesters.makeRoom((at) => {
+      if (at < 40) left--;
+      giveUp(at);
+    }, requesters.holdings.heaviest);
+  assert.ok(left >= 5, `${left} are left`);
+});
+
 test("a lower max_cache_size ends open requests in steps, also while new ones come", () => {
   const rig = new Rig();
   const { engine } = rig;
