@@ -42,6 +42,8 @@ class Ledger implements Ageing {
   /** The reply of this account's last request to another one. */
   lastAsked: Latin1 = "";
   #isAgeing = false;
+  /** Nothing expires before then. */
+  #dueAt: Millis = Infinity;
   readonly #requesters = new Requesters<Kept>();
   /** By how long they may be answered, the oldest first. */
   readonly #expiring = new Map<Millis, Queue<Kept>>();
@@ -76,8 +78,13 @@ class Ledger implements Ageing {
   }
 
   dropExpired(): boolean {
+    if (this.#share.now <= this.#dueAt) return false;
     let left = EXPIRE_AT_ONCE;
-    for (const lifetime of this.#expiring.keys()) left -= this.expire(lifetime, left);
+    this.#dueAt = Infinity;
+    for (const [lifetime, queue] of this.#expiring) {
+      left -= this.expire(lifetime, left);
+      this.#dueAt = Math.min(this.#dueAt, (queue.oldest?.at ?? Infinity) + lifetime);
+    }
     return left < EXPIRE_AT_ONCE;
   }
 
@@ -99,6 +106,7 @@ class Ledger implements Ageing {
 
   enter(kept: Kept): Place<Kept> | null {
     if (kept.lifetime < 0) return null;
+    this.#dueAt = Math.min(this.#dueAt, kept.at + kept.lifetime);
     let queue = this.#expiring.get(kept.lifetime);
     if (queue === undefined) this.#expiring.set(kept.lifetime, (queue = new Queue()));
     return queue.add(kept);
@@ -170,7 +178,15 @@ export class TrackedReplies {
     const kept = { by: this, ledger, reply, from, at: now, lifetime };
     const claim = ledger.claim(kept, this.#responder);
     claims?.set(from, claim);
-    this.#replies.set(reply, { count: 0, at: now, claim, claims, place: ledger.enter(kept) });
+    // A reply that several have named expires in our ledger, where most of their claims are.
+    const timed = claims === null ? kept : { ...kept, ledger: ledgerOf(this.#share) };
+    this.#replies.set(reply, {
+      count: 0,
+      at: now,
+      claim,
+      claims,
+      place: timed.ledger.enter(timed),
+    });
     this.weight += claim.weight;
     ledger.grew(claim);
   }

@@ -200,7 +200,7 @@ export class CacheBudget {
 
   /** Returns whether that made much room. */
   #dropExpired(): boolean {
-    const enough = this.used - EXPIRED_STEP;
+    const enough = this.used - Math.min(EXPIRED_STEP, this.room / 64);
     for (const share of this.shares.values())
       if (share.dropExpired() && this.used <= enough) return true;
     return false;

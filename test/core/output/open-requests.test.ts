@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { defineAccounts, emptySpec, type Link, utf8ToLatin1 } from "../../../src/core/index.ts";
 import { type Asker, type Claim, Requesters } from "../../../src/core/model/requesters.ts";
+import { Queue } from "../../../src/core/model/queue.ts";
 import { TrackedReplies } from "../../../src/core/model/tracked-replies.ts";
 import { CacheBudget } from "../../../src/core/subject/cache-budget.ts";
 import { LostWildcards } from "../../../src/core/sharing/lost-wildcards.ts";
@@ -251,6 +252,34 @@ test("an account that has given way is not taken for the heaviest again and agai
       giveUp(at);
     }, requesters.holdings.heaviest);
   assert.ok(left >= 5, `${left} are left`);
+});
+
+test("no queue is looked at for what has expired before its time", (t) => {
+  const budget = new CacheBudget(
+    () => 64 * 1024 * 1024,
+    () => {},
+    () => 50,
+  );
+  const share = budget.share("A");
+  for (let lifetime = 100; lifetime < 400; lifetime++)
+    new TrackedReplies(share).add(utf8ToLatin1("box"), { user: "" }, 1, lifetime);
+  const { mock } = t.mock.getter(Queue.prototype, "oldest");
+  assert.deepEqual([share.dropExpired(), mock.callCount()], [false, 0]);
+});
+
+test("a shared reply expires where its claims weigh, whoever named it last", () => {
+  let now = 1;
+  const budget = new CacheBudget(
+    () => 64 * 1024 * 1024,
+    () => {},
+    () => now,
+  );
+  const share = budget.share("E");
+  const replies = new TrackedReplies(share);
+  for (const from of [{ user: "a" }, { user: "b" }, { user: "y", share: budget.share("Y") }])
+    replies.add(utf8ToLatin1("box"), from, now, 1000);
+  now += 2000;
+  assert.deepEqual([share.dropExpired(), budget.used], [true, 0]);
 });
 
 test("a lower max_cache_size ends open requests in steps, also while new ones come", () => {
