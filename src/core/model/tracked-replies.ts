@@ -23,8 +23,6 @@ export interface TrackedReply {
   claim: Claim<Kept>;
   /** Where several requesters named this reply, each has a claim of its own: one that floods takes away no other's answer. */
   readonly claims: Map<Asker, Claim<Kept>> | null;
-  /** Among all that may be answered equally long; null: for ever. */
-  readonly place: Place<Kept> | null;
 }
 
 interface Kept {
@@ -34,6 +32,8 @@ interface Kept {
   readonly from: Asker;
   readonly at: Millis;
   readonly lifetime: Millis;
+  /** Among all of its ledger that may be answered equally long; null: for ever. Each claim expires where it weighs. */
+  place: Place<Kept> | null;
 }
 
 /** The replies that count in one account, of all links: a flood that is spread over many responders is still one flood. */
@@ -90,6 +90,7 @@ class Ledger implements Ageing {
 
   /** Must be followed by `grew`. */
   claim(kept: Kept, responder: Asker): Claim<Kept> {
+    kept.place = this.#enter(kept);
     return this.#requesters.add(kept.from, kept, REPLY_BYTES + kept.reply.length, responder);
   }
 
@@ -100,11 +101,13 @@ class Ledger implements Ageing {
 
   release(claim: Claim<Kept>): void {
     const { weight } = claim;
+    const { place } = claim.place.item;
+    if (place !== null) this.#leave(place);
     this.#requesters.remove(claim);
     if (!this.#isAgeing) this.#share.shrank(this, weight);
   }
 
-  enter(kept: Kept): Place<Kept> | null {
+  #enter(kept: Kept): Place<Kept> | null {
     if (kept.lifetime < 0) return null;
     this.#dueAt = Math.min(this.#dueAt, kept.at + kept.lifetime);
     let queue = this.#expiring.get(kept.lifetime);
@@ -112,7 +115,7 @@ class Ledger implements Ageing {
     return queue.add(kept);
   }
 
-  leave(place: Place<Kept>): void {
+  #leave(place: Place<Kept>): void {
     const queue = this.#expiring.get(place.item.lifetime);
     queue?.remove(place);
     if (queue?.isEmpty === true) this.#expiring.delete(place.item.lifetime);
@@ -135,7 +138,7 @@ class Ledger implements Ageing {
     for (; count < most; count++) {
       const oldest = queue?.oldest;
       if (oldest === undefined || this.#share.now - oldest.at <= lifetime) break;
-      oldest.by.delete(oldest.reply);
+      oldest.by.giveUp(oldest);
     }
     return count;
   }
@@ -175,18 +178,10 @@ export class TrackedReplies {
     // More go than come.
     ledger.expire(lifetime, 2);
     const claims = this.#renew(from, reply);
-    const kept = { by: this, ledger, reply, from, at: now, lifetime };
+    const kept = { by: this, ledger, reply, from, at: now, lifetime, place: null };
     const claim = ledger.claim(kept, this.#responder);
     claims?.set(from, claim);
-    // A reply that several have named expires in our ledger, where most of their claims are.
-    const timed = claims === null ? kept : { ...kept, ledger: ledgerOf(this.#share) };
-    this.#replies.set(reply, {
-      count: 0,
-      at: now,
-      claim,
-      claims,
-      place: timed.ledger.enter(timed),
-    });
+    this.#replies.set(reply, { count: 0, at: now, claim, claims });
     this.weight += claim.weight;
     ledger.grew(claim);
   }
@@ -196,7 +191,6 @@ export class TrackedReplies {
     const tracked = this.#replies.get(reply);
     if (tracked === undefined) return;
     this.#replies.delete(reply);
-    tracked.place?.item.ledger.leave(tracked.place);
     if (tracked.claims === null) this.#release(tracked.claim);
     else for (const claim of tracked.claims.values()) this.#release(claim);
   }
@@ -242,7 +236,6 @@ export class TrackedReplies {
   #renew(from: Asker, reply: Latin1): Map<Asker, Claim<Kept>> | null {
     const known = this.#replies.get(reply);
     if (known === undefined) return null;
-    known.place?.item.ledger.leave(known.place);
     const { claim, claims } = known;
     const own = claim.by.asker === from ? claim : claims?.get(from);
     if (own !== undefined) this.#release(own);

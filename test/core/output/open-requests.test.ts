@@ -267,19 +267,27 @@ test("no queue is looked at for what has expired before its time", (t) => {
   assert.deepEqual([share.dropExpired(), mock.callCount()], [false, 0]);
 });
 
-test("a shared reply expires where its claims weigh, whoever named it last", () => {
+test("each claim to a shared reply expires where it weighs, and the reply with the last", () => {
   let now = 1;
   const budget = new CacheBudget(
     () => 64 * 1024 * 1024,
     () => {},
     () => now,
   );
-  const share = budget.share("E");
-  const replies = new TrackedReplies(share);
-  for (const from of [{ user: "a" }, { user: "b" }, { user: "y", share: budget.share("Y") }])
-    replies.add(utf8ToLatin1("box"), from, now, 1000);
-  now += 2000;
-  assert.deepEqual([share.dropExpired(), budget.used], [true, 0]);
+  const replies = new TrackedReplies(budget.share("E"));
+  for (const account of ["E", "E", "M", "M", "Y"]) {
+    // Another request came between: it is no further copy.
+    const from = { account, user: "", share: budget.share(account) };
+    for (const reply of ["box", "other"]) replies.add(utf8ToLatin1(reply), from, now, 1000);
+    now += 100;
+  }
+  now = 1350;
+  for (const account of ["E", "M"]) {
+    const share = budget.share(account);
+    assert.deepEqual([share.dropExpired(), share.used, replies.size], [true, 0, 2]);
+  }
+  now = 2000;
+  assert.deepEqual([budget.share("Y").dropExpired(), budget.used, replies.size], [true, 0, 0]);
 });
 
 test("a lower max_cache_size ends open requests in steps, also while new ones come", () => {
