@@ -22,7 +22,7 @@ export interface TrackedReply {
   readonly at: Millis;
   claim: Claim<Kept>;
   /** Where several requesters named this reply, each has a claim of its own: one that floods takes away no other's answer. */
-  readonly claims: Map<Asker, Claim<Kept>> | null;
+  claims: Map<Asker, Claim<Kept>> | null;
 }
 
 interface Kept {
@@ -173,11 +173,14 @@ export class TrackedReplies {
   }
 
   /** `lifetime`: for how long it may be answered; negative = for ever. */
-  add(reply: Latin1, from: Asker, now: Millis, lifetime: Millis = -1): void {
-    const ledger = this.#ledgerFor(reply, from);
+  add(named: Latin1, from: Asker, now: Millis, lifetime: Millis = -1): void {
+    const ledger = this.#ledgerFor(named, from);
     // More go than come.
     ledger.expire(lifetime, 2);
-    const claims = this.#renew(from, reply);
+    const known = this.#replies.get(named);
+    // The table keeps its first text, and an equal one would be held beside it.
+    const reply = known?.claim.place.item.reply ?? named;
+    const claims = known === undefined ? null : this.#renew(from, known);
     const kept = { by: this, ledger, reply, from, at: now, lifetime, place: null };
     const claim = ledger.claim(kept, this.#responder);
     claims?.set(from, claim);
@@ -216,6 +219,7 @@ export class TrackedReplies {
     this.#release(own);
     claims.delete(from);
     if (tracked.claim === own) [tracked.claim = own] = claims.values();
+    if (claims.size === 1) tracked.claims = null;
   }
 
   /**
@@ -233,10 +237,7 @@ export class TrackedReplies {
   }
 
   /** The reply is named again, and `from` is about to get a new claim. Returns where several are kept. */
-  #renew(from: Asker, reply: Latin1): Map<Asker, Claim<Kept>> | null {
-    const known = this.#replies.get(reply);
-    if (known === undefined) return null;
-    const { claim, claims } = known;
+  #renew(from: Asker, { claim, claims }: TrackedReply): Map<Asker, Claim<Kept>> | null {
     const own = claim.by.asker === from ? claim : claims?.get(from);
     if (own !== undefined) this.#release(own);
     return claims ?? (own === undefined ? new Map([[claim.by.asker, claim]]) : null);

@@ -10,6 +10,8 @@ import {
 } from "../../../src/core/index.ts";
 import type { LatencySpec } from "../../../src/core/model/exports.ts";
 import { SubjectFilter } from "../../../src/core/model/permissions.ts";
+import { TrackedReplies } from "../../../src/core/model/tracked-replies.ts";
+import { CacheBudget } from "../../../src/core/subject/cache-budget.ts";
 import { Sublist } from "../../../src/core/subject/sublist.ts";
 import { acceptedUser, TableAuthenticator, type TestUser } from "../../../src/testing/fixtures.ts";
 import { held } from "../heap.ts";
@@ -581,4 +583,17 @@ test("text that was converted takes about as much memory as it has characters", 
     grown < 4 * LONG.length * texts.flat().length,
     `${(grown / MB).toFixed(1)} MB are held`,
   );
+});
+
+test("a reply that is named again is held once", () => {
+  const budget = new CacheBudget(
+    () => 64 * MB,
+    () => {},
+  );
+  const [replies, from] = [new TrackedReplies(budget.share("A")), { user: "" }];
+  const before = held();
+  for (let i = 0; i < 6000; i++)
+    replies.add(Buffer.from(`${LONG}.${i % 3000}`).toString("latin1") as Latin1, from, 1);
+  const bytes = held() - before;
+  assert.ok(replies.size === 3000 && bytes < 1.4 * budget.used, `${bytes} for ${budget.used}`);
 });
