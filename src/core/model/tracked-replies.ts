@@ -91,7 +91,8 @@ class Ledger implements Ageing {
   /** Must be followed by `grew`. */
   claim(kept: Kept, responder: Asker): Claim<Kept> {
     kept.place = this.#enter(kept);
-    return this.#requesters.add(kept.from, kept, REPLY_BYTES + kept.reply.length, responder);
+    // The table may keep an equal text of its own, from when the reply was named before.
+    return this.#requesters.add(kept.from, kept, REPLY_BYTES + 2 * kept.reply.length, responder);
   }
 
   /** Others may give way now, or this very claim. */
@@ -173,13 +174,11 @@ export class TrackedReplies {
   }
 
   /** `lifetime`: for how long it may be answered; negative = for ever. */
-  add(named: Latin1, from: Asker, now: Millis, lifetime: Millis = -1): void {
-    const ledger = this.#ledgerFor(named, from);
+  add(reply: Latin1, from: Asker, now: Millis, lifetime: Millis = -1): void {
+    const ledger = this.#ledgerFor(reply, from);
     // More go than come.
     ledger.expire(lifetime, 2);
-    const known = this.#replies.get(named);
-    // The table keeps its first text, and an equal one would be held beside it.
-    const reply = known?.claim.place.item.reply ?? named;
+    const known = this.#replies.get(reply);
     const claims = known === undefined ? null : this.#renew(from, known);
     const kept = { by: this, ledger, reply, from, at: now, lifetime, place: null };
     const claim = ledger.claim(kept, this.#responder);

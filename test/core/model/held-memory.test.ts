@@ -585,15 +585,20 @@ test("text that was converted takes about as much memory as it has characters", 
   );
 });
 
-test("a reply that is named again is held once", () => {
-  const budget = new CacheBudget(
-    () => 64 * MB,
-    () => {},
-  );
-  const [replies, from] = [new TrackedReplies(budget.share("A")), { user: "" }];
-  const before = held();
-  for (let i = 0; i < 6000; i++)
-    replies.add(Buffer.from(`${LONG}.${i % 3000}`).toString("latin1") as Latin1, from, 1);
-  const bytes = held() - before;
-  assert.ok(replies.size === 3000 && bytes < 1.4 * budget.used, `${bytes} for ${budget.used}`);
-});
+for (const isAnswered of [false, true])
+  test(`a reply that is named again weighs what it holds${isAnswered ? ", also after its answer" : ""}`, () => {
+    const budget = new CacheBudget(
+      () => 64 * MB,
+      () => {},
+    );
+    const [replies, from] = [new TrackedReplies(budget.share("A")), { user: "" }];
+    const before = held();
+    for (let i = 0; i < 3000; i++) {
+      const text = (): Latin1 => Buffer.from(`${LONG}.${i}`).toString("latin1") as Latin1;
+      replies.add(text(), from, 1);
+      if (isAnswered) replies.delete(text());
+      replies.add(text(), from, 1);
+    }
+    const bytes = held() - before;
+    assert.ok(replies.size === 3000 && bytes < 1.3 * budget.used, `${bytes} for ${budget.used}`);
+  });
