@@ -24,9 +24,9 @@ const onWire = (word: string): string => Buffer.from(word).toString("latin1");
 async function say(peer: Peer, word: string, ...lines: readonly string[]): Promise<string> {
   const text = lines.map((line) => `${line}\r\n`).join("");
   peer.send(`${text.replaceAll("W", onWire(word))}PING\r\n`);
-  await peer.until(/PONG\r\n$/);
+  await peer.until(/PONG\r\n(PING\r\n)?$/);
   const received = peer.received
-    .replace(/PONG\r\n$/, "")
+    .replace(/PONG\r\n(PING\r\n)?$/, "")
     // An error shows blanks of other scripts as escapes, as Go does.
     .replaceAll(/\\u([\da-f]{4})/g, (_, code: string) =>
       onWire(String.fromCharCode(Number.parseInt(code, 16))),

@@ -10,6 +10,8 @@ import { makeCertificate, skipTls, start, until } from "../peers.ts";
 /** More than a kernel takes for somebody who does not read. */
 const MESSAGES = 1500;
 const PAYLOAD = "x".repeat(8000);
+/** No deadline of the server is met, however busy the machine is. */
+const LONG = 600_000;
 const MESSAGE_BYTES = `MSG a 1 ${PAYLOAD.length}\r\n${PAYLOAD}\r\n`.length;
 
 /** A peer that can stop to read, and that can end what it sends. */
@@ -65,7 +67,7 @@ const WAYS = [
     name: "TLS",
     skip: skipTls,
     options: (): StartOptions => ({
-      tls: { ...makeCertificate(), handshakeFirst: true },
+      tls: { ...makeCertificate(), handshakeFirst: true, timeout: LONG },
     }),
     dial: ({ clientPort }: Ports, heard: Heard) => {
       const socket = connectTcp({ ...WHERE, port: clientPort });
@@ -84,15 +86,15 @@ const WAYS = [
 
 for (const { name, skip, options, dial } of WAYS) {
   test(`over ${name}, who sends no more still gets all that waits`, { skip }, async (t) => {
-    const { server } = await start(t, { port: -1, ...options() });
+    const { server } = await start(t, { port: -1, writeDeadline: LONG, ...options() });
     let bytes = 0;
     let last = "";
     const half = dial(server.inner, (chunk) => {
       bytes += chunk.length;
-      last = (last + chunk.toString("latin1")).slice(-"PONG\r\n".length);
+      last = (last + chunk.toString("latin1")).slice(-"PONG\r\nPING\r\n".length);
     });
     half.send("CONNECT {}\r\nSUB a 1\r\nPING\r\n");
-    await until("the first PONG", () => last === "PONG\r\n");
+    await until("the first PONG", () => last.includes("PONG\r\n"));
     half.pause();
     const before = bytes;
     last = "";
@@ -101,7 +103,7 @@ for (const { name, skip, options, dial } of WAYS) {
     publisher.send("CONNECT {}\r\n");
     publisher.send(`PUB a ${PAYLOAD.length}\r\n${PAYLOAD}\r\n`.repeat(MESSAGES));
     publisher.send("PING\r\n");
-    await until("the publisher's PONG", () => answer.endsWith("PONG\r\n"));
+    await until("the publisher's PONG", () => answer.includes("PONG\r\n"));
     half.send("PING\r\n");
     half.end();
     // The server knows of the end while most still waits.
@@ -109,9 +111,9 @@ for (const { name, skip, options, dial } of WAYS) {
       [...server.inner.engine.links.values()].some(({ hasEnded }) => hasEnded),
     );
     half.resume();
-    await until("the last PONG", () => last === "PONG\r\n");
+    await until("the last PONG", () => last.includes("PONG\r\n"));
     const surplus = bytes - before - (MESSAGES * MESSAGE_BYTES + "PONG\r\n".length);
-    // On a busy machine the server's first PING comes in between.
+    // On a busy machine the server's first PING comes in between, or right behind a PONG.
     assert.ok(surplus === 0 || surplus === "PING\r\n".length, `${surplus} bytes too many`);
   });
 }

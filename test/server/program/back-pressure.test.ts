@@ -26,10 +26,10 @@ class Reader {
     let text = "";
     socket.write('CONNECT {"verbose":false}\r\nSUB a 1\r\nPING\r\n');
     socket.on("data", (chunk) => {
-      if (text.endsWith("PONG\r\n")) reader.#bytes += chunk.length;
+      if (text.includes("PONG\r\n")) reader.#bytes += chunk.length;
       else text += chunk.toString("latin1");
     });
-    await until("PONG", () => text.endsWith("PONG\r\n"));
+    await until("PONG", () => text.includes("PONG\r\n"));
     socket.pause();
     return reader;
   }
