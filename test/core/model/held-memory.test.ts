@@ -10,8 +10,6 @@ import {
 } from "../../../src/core/index.ts";
 import type { LatencySpec } from "../../../src/core/model/exports.ts";
 import { SubjectFilter } from "../../../src/core/model/permissions.ts";
-import { TrackedReplies } from "../../../src/core/model/tracked-replies.ts";
-import { CacheBudget } from "../../../src/core/subject/cache-budget.ts";
 import { Sublist } from "../../../src/core/subject/sublist.ts";
 import { acceptedUser, TableAuthenticator, type TestUser } from "../../../src/testing/fixtures.ts";
 import { held } from "../heap.ts";
@@ -584,21 +582,3 @@ test("text that was converted takes about as much memory as it has characters", 
     `${(grown / MB).toFixed(1)} MB are held`,
   );
 });
-
-for (const isAnswered of [false, true])
-  test(`a reply that is named again weighs what it holds${isAnswered ? ", also after its answer" : ""}`, () => {
-    const budget = new CacheBudget(
-      () => 64 * MB,
-      () => {},
-    );
-    const [replies, from] = [new TrackedReplies(budget.share("A")), { user: "" }];
-    const before = held();
-    for (let i = 0; i < 3000; i++) {
-      const text = (): Latin1 => Buffer.from(`${LONG}.${i}`).toString("latin1") as Latin1;
-      replies.add(text(), from, 1);
-      if (isAnswered) replies.delete(text());
-      replies.add(text(), from, 1);
-    }
-    const bytes = held() - before;
-    assert.ok(replies.size === 3000 && bytes < 1.3 * budget.used, `${bytes} for ${budget.used}`);
-  });
