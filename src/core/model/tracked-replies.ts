@@ -1,7 +1,7 @@
 /**
  * `allow_responses`: the reply subjects that were delivered to a link, and how often and how long it may answer them.
  * They count into the caches of an account (`#ledgerFor`), and give way fairly: whoever asks more than others loses its own oldest
- * request, never somebody else's.
+ * request first.
  */
 import type { Latin1 } from "../bytes/ascii.ts";
 import type { Millis } from "../contract/contract.ts";
