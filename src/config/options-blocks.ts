@@ -248,6 +248,10 @@ export interface BoundsInput {
   readonly importDepth?: number | undefined;
   /** The longest subject that a mapping or import makes; a longer one may gain a quarter of this. Names that are cached stay. Default: `16384`. */
   readonly renamedSubject?: number | undefined;
+  /** Requests through service imports that are remembered when they are over, of all accounts. Default: `16384`. */
+  readonly endedRequests?: number | undefined;
+  /** Answers to such a request that subscribers in the exporter's account still get. Default: `16`. */
+  readonly lateAnswers?: number | undefined;
   /** Levels of JSON in CONNECT, INFO and requests to the server itself. It can only be lowered. Default: `1000`. */
   readonly jsonLevels?: number | undefined;
   /** Bytes in the name of a queue group. It can only be lowered. Default: `16383`. */

@@ -141,6 +141,16 @@ const BOUNDS: readonly Promised[] = [
     test: ["core/sharing/growth.test.ts", "makes no subject without a bound"],
   },
   {
+    what: "requests through imports that are remembered when they are over",
+    number: fine("endedRequests", "16_384", "16,384"),
+    test: ["core/routing/ended-keys.test.ts", "all of the last 16,384 keys are known"],
+  },
+  {
+    what: "late answers to one of them",
+    number: fine("lateAnswers", "16", "16"),
+    test: ["core/routing/ended-keys.test.ts", "a key serves late_answers times"],
+  },
+  {
     what: "the name of a queue group",
     number: fine("queueNameLength", "16_383", "16,383 bytes"),
     test: ["core/subject/long-text-map.test.ts", "no long name of a peer"],

@@ -48,6 +48,27 @@ const passing = (from: string) => ({
   imports: from === "" ? [] : [{ service: { account: from, subject: "u" } }],
 });
 
+/** So many requests through an import are answered, and then a leaf node answers the first one twice more. */
+const answeredAgain = (requests: number): Case => ({
+  low: 1,
+  options: () => ({
+    accounts: { A: passing("B"), B: { ...passing(""), users: [{ user: "b", password: "b" }] } },
+    leafnodes: { host: "127.0.0.1", port: -1, authorization: { timeout: LONG } },
+  }),
+  async provoke(t, server) {
+    const replies: string[] = [];
+    const answer = ({ reply = "" }: { reply?: string | undefined }): void => {
+      replies.push(reply);
+      server.publish(reply, "", { account: "B" });
+    };
+    server.subscribe("u", answer, { account: "B" });
+    for (let i = 0; i < requests; i++)
+      await server.request("u", "", { account: "A", timeout: LONG });
+    const again = `LMSG ${replies[0]} 0\r\n\r\n`.repeat(2);
+    dialPlain(t, server.inner.leafPort).send(`CONNECT {"user":"b","pass":"b"}\r\n${again}`);
+  },
+});
+
 const CASES: Readonly<Record<keyof FineBounds, Case>> = {
   httpHeaders: { low: 100, provoke: toMonitor(`${GET}A: ${"a".repeat(200)}\r\n\r\n`) },
   httpOpenRequests: { low: 5000, provoke: toMonitor(`${GET}A: ${"a".repeat(6000)}`) },
@@ -102,6 +123,8 @@ const CASES: Readonly<Record<keyof FineBounds, Case>> = {
     options: () => ({ mappings: { "*": "$1.$1.$1.$1" } }),
     provoke: toClientPort(`${CONNECT}PUB abc 0\r\n\r\n`),
   },
+  endedRequests: answeredAgain(2),
+  lateAnswers: answeredAgain(1),
   jsonLevels: { low: 2, provoke: toClientPort('CONNECT {"x":[[]]}\r\n') },
   queueNameLength: { low: 2, provoke: toClientPort(`${CONNECT}SUB a abc 1\r\n`) },
   tracedHeaders: {

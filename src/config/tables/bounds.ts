@@ -88,6 +88,16 @@ export const BOUNDS = defineSchema<FineBounds>({
       upTo(size, MIB),
       "The longest subject that a mapping or import makes; a longer one may gain a quarter of this. Names that are cached stay.",
     ),
+    ended_requests: bound(
+      "endedRequests",
+      upTo(integer, 65_536),
+      "Requests through service imports that are remembered when they are over, of all accounts.",
+    ),
+    late_answers: bound(
+      "lateAnswers",
+      upTo(integer, 255),
+      "Answers to such a request that subscribers in the exporter's account still get.",
+    ),
     json_levels: lowerOnly(
       "jsonLevels",
       "Levels of JSON in CONNECT, INFO and requests to the server itself.",

@@ -13,6 +13,8 @@ export interface FineBounds {
   readonly tlsRecords: number;
   readonly importDepth: number;
   readonly renamedSubject: number;
+  readonly endedRequests: number;
+  readonly lateAnswers: number;
   readonly jsonLevels: number;
   readonly queueNameLength: number;
   readonly tracedHeaders: number;
@@ -30,6 +32,8 @@ export const FINE_BOUNDS: FineBounds = {
   tlsRecords: 64,
   importDepth: 32,
   renamedSubject: 16_384,
+  endedRequests: 16_384,
+  lateAnswers: 16,
   jsonLevels: 1000,
   queueNameLength: 16_383,
   tracedHeaders: 1024,
@@ -41,6 +45,7 @@ export const CONSEQUENCES = {
   "authorization.timeout": "connections that have not said who they are by then are closed",
   "connections of the account": "further ones are refused",
   connection_rate_limit: "further TLS handshakes of that second are refused",
+  ended_requests: "answers to older ones cannot be told from forged ones, and are dropped",
   ending_subscriptions: "further closed connections are remembered without their subscriptions",
   handshake_timeout:
     "connections that have not finished a TLS or WebSocket handshake by then are closed",
@@ -52,6 +57,8 @@ export const CONSEQUENCES = {
   http_requests_ahead: "connections that send more ahead to the monitor are closed",
   import_depth: "a message goes through no more imports and mappings in a row",
   json_levels: "what is nested more deeply is refused",
+  late_answers: "further answers to a request that is over are dropped",
+  "limit of the resolver": "a cache drops its oldest token, and a full resolver refuses new ones",
   renamed_subject:
     "messages and interest that a mapping or import would give a longer subject are dropped",
   "max_pending of a leaf link": "messages that its line is too slow for are dropped",

@@ -2,15 +2,11 @@
  * Open requests by who made them. Where there is no room for all, whoever holds more than others gives up its own oldest
  * ones, a bounded number at a time: everybody waits for it.
  */
-import { type CacheShare, heavyFrom } from "../subject/cache-budget.ts";
-import { Holdings } from "../subject/holdings.ts";
+import { type CacheShare, lineOf, STEP } from "../subject/cache-budget.ts";
 import { type Place, Queue } from "./queue.ts";
 
-/** The part that gives way in one go, and how many requests at most, unless it took longer to find them. */
-const STEP = 1 / 16;
+/** How many requests give way in one step at most, unless it took longer to find them. */
 const STEP_MOST = 512;
-/** So many bytes of requests pay for a look at one requester. */
-const LOOK_BYTES = 64;
 
 /** One login of a link. */
 export interface Asker {
@@ -27,18 +23,6 @@ const LEVELS: readonly ((asker: Asker) => unknown)[] = [
   ({ account }) => account,
   ({ user }) => user,
   ({ network, isGone }) => isGone === true || network,
-];
-/** For each level, the part of a heavy weight from which one gives way. All of a heavy one goes before any of a lighter one. */
-const ROUNDS: readonly (readonly number[])[] = [
-  [1, 1, 1, 1],
-  [1, 1, 1, 1 / 4],
-  [1, 1, 1],
-  [1, 1, 1 / 4],
-  [1, 1],
-  [1, 1 / 4],
-  [1],
-  [1 / 4],
-  [1 / 16],
 ];
 
 /** The requests of one requester that one responder holds, the oldest first. */
@@ -61,47 +45,47 @@ interface Holder {
   readonly weight: number;
 }
 
-/** Who of some links holds most. Each level is as it was when it was first looked at. */
-class Shares<T extends Holder> {
-  readonly #holders: T[];
-  readonly #level: number;
-  readonly weight: number;
-  /** The heaviest first. */
-  #parts: readonly (Shares<T> | T)[] | null = null;
-  #heavy = 0;
+interface Group<T> {
+  readonly members: T[];
+  weight: number;
+}
 
-  constructor(holders: T[], level = 0) {
-    this.#holders = holders;
-    this.#level = level;
-    this.weight = holders.reduce((sum, { weight }) => sum + weight, 0);
+/** The heaviest first. */
+function grouped<T extends Holder>(holders: readonly T[], level: number): Group<T>[] {
+  const keyOf = LEVELS[level];
+  const groups = new Map<unknown, Group<T>>();
+  for (const holder of holders) {
+    const key = keyOf === undefined ? holder : keyOf(holder.asker);
+    let group = groups.get(key);
+    if (group === undefined) groups.set(key, (group = { members: [], weight: 0 }));
+    group.members.push(holder);
+    group.weight += holder.weight;
   }
+  return [...groups.values()].toSorted((a, b) => b.weight - a.weight);
+}
 
-  /** Those who give way in this round, the heaviest first. */
-  *heavy(round: readonly number[]): Generator<T> {
-    if (this.#parts === null) {
-      this.#parts = this.#split().sort((a, b) => b.weight - a.weight);
-      this.#heavy = heavyFrom(this.#parts.map(({ weight }) => weight));
-    }
-    const least = this.#heavy * (round[this.#level] ?? 0);
-    for (const part of this.#parts) {
-      if (part.weight < least) continue;
-      if (part instanceof Shares) yield* part.heavy(round);
-      else yield part;
-    }
+/**
+ * Frees `bytes` by cutting the heaviest down to one line, level by level (max-min fairness): who is below it loses nothing.
+ * `take` frees at least so many bytes of one holder and says how many; Infinity ends it all.
+ */
+function cut<T extends Holder>(
+  holders: readonly T[],
+  bytes: number,
+  take: (holder: T, bytes: number) => number,
+  level = 0,
+): number {
+  if (holders.length === 1) return take(holders[0] as T, bytes);
+  const groups = grouped(holders, level);
+  const line = lineOf(
+    groups.map(({ weight }) => weight),
+    bytes,
+  );
+  let freed = 0;
+  for (const { members, weight } of groups) {
+    if (freed >= bytes || weight <= line) break;
+    freed += cut(members, Math.min(weight - line, bytes - freed), take, level + 1);
   }
-
-  #split(): (Shares<T> | T)[] {
-    const keyOf = LEVELS[this.#level];
-    if (keyOf === undefined || this.#holders.length === 1) return this.#holders;
-    const groups = new Map<unknown, T[]>();
-    for (const holder of this.#holders) {
-      const key = keyOf(holder.asker);
-      const group = groups.get(key);
-      if (group === undefined) groups.set(key, [holder]);
-      else group.push(holder);
-    }
-    return [...groups.values()].map((group) => new Shares(group, this.#level + 1));
-  }
+  return freed;
 }
 
 class Requester<T> {
@@ -149,17 +133,6 @@ export class Requesters<T> {
   /** Those without a request stay until they are the majority: V8 is slow with a key that comes and goes (`long-text-map.ts`). */
   readonly #all = new Map<Asker, Requester<T>>();
   #idle = 0;
-  /** As it was last worked out, and the bytes that have come and gone since. */
-  #holdings: Holdings | null = null;
-  #changed = 0;
-
-  /** Who holds how much, about. Looking at all is paid for by what has come and gone since. */
-  get holdings(): Holdings {
-    if (this.#holdings !== null && this.#changed < this.#all.size * LOOK_BYTES)
-      return this.#holdings;
-    this.#changed = 0;
-    return (this.#holdings = new Holdings(this.#all.values()));
-  }
 
   /** Returns what `remove` takes, once. */
   add(from: Asker, request: T, weight: number, responder: Asker | null = null): Claim<T> {
@@ -179,7 +152,6 @@ export class Requesters<T> {
     claim.lane.weight += bytes;
     claim.by.weight += bytes;
     this.weight += bytes;
-    this.#changed += Math.abs(bytes);
   }
 
   remove(claim: Claim<T>): void {
@@ -188,7 +160,6 @@ export class Requesters<T> {
     lane.remove(place);
     by.count--;
     by.tidy();
-    if (this.weight === 0) this.#holdings = null;
     if (by.count === 0 && ++this.#idle * 2 > this.#all.size) this.#sweep();
   }
 
@@ -198,42 +169,26 @@ export class Requesters<T> {
   }
 
   /**
-   * Whoever has a full share, as some requester always does, loses the older half of it, until enough has gone. Each is
-   * looked at once: looking for one to lose a single request costs as much. `giveUp` removes the request here too.
+   * Frees a part of all, the oldest requests of whoever holds most. `giveUp` removes the request here too.
    *
    * Shares are those of accounts first, then of users, networks and links: connecting again, or from elsewhere, gains nothing.
    * Of a link's requests those go that pile up at a responder, such as a listener that never answers; there too by these levels.
-   * `account`: it is known to hold most, with what it has elsewhere.
    */
-  makeRoom(giveUp: (request: T) => void, account?: string): void {
+  makeRoom(giveUp: (request: T) => void): void {
     if (this.#idle > 0) this.#sweep();
-    const all = [...this.#all.values()];
-    const named = account === undefined ? [] : all.filter(({ asker }) => asker.account === account);
-    const held = named.reduce((sum, { weight }) => sum + weight, 0);
-    // It has given way since all were last looked at, and may be light by now.
-    const isStale =
-      account !== undefined && held < (this.#holdings?.of(account).all ?? 0) * (3 / 4);
-    if (isStale) this.#holdings = null;
-    const asked = named.length > 0 && !isStale ? named : all;
-    const requesters = new Shares(asked);
-    const most = this.weight * (1 - STEP);
-    let looked = asked.length;
+    let looked = this.#all.size;
     let given = 0;
-    for (const round of ROUNDS) {
-      for (const { lanes } of requesters.heavy(round)) {
-        looked = Math.max(looked, lanes.length);
-        for (const lane of new Shares(lanes).heavy(round)) {
-          const kept = lane.weight / 2;
-          while (lane.weight > kept) {
-            const { oldest } = lane;
-            if (oldest === undefined || this.weight <= most) return;
-            if (given++ >= Math.max(STEP_MOST, 4 * looked * STEP)) return;
-            giveUp(oldest);
-          }
-        }
+    const fromLane = (lane: Lane<T>, bytes: number): number => {
+      const before = lane.weight;
+      while (before - lane.weight < bytes && !lane.isEmpty) {
+        if (given++ >= Math.max(STEP_MOST, 4 * looked * STEP)) return Infinity;
+        giveUp(lane.oldest as T);
       }
-      // Looking at all must be worth it: where the heaviest have few requests, the next ones give way too.
-      if (given >= Math.floor(looked * STEP)) return;
-    }
+      return before - lane.weight;
+    };
+    cut([...this.#all.values()], this.weight * STEP, ({ lanes }, bytes) => {
+      looked = Math.max(looked, lanes.length);
+      return cut(lanes, bytes, fromLane);
+    });
   }
 }

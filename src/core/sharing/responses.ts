@@ -16,9 +16,9 @@ import { deliverFromPeer } from "../routing/stored-subject.ts";
 import { IMPORTED_AS_ANSWER, type Message } from "../model/message.ts";
 import type { MessageTrace } from "../model/message-trace.ts";
 import { type Place, Queue } from "../model/queue.ts";
-import { type Asker, type Claim, Requesters } from "../model/requesters.ts";
+import { type OpenRequest, type OpenRequests, openRequestsOf } from "../model/open-requests.ts";
+import type { Asker, Claim } from "../model/requesters.ts";
 import { KEEP_REPLY } from "../routing/rewrite.ts";
-import type { Ageing } from "../subject/cache-budget.ts";
 import { hashBytes } from "../subject/hash.ts";
 import type { Account, OwedAnswers } from "../model/account.ts";
 import type { ServiceExportSpec } from "../model/exports.ts";
@@ -26,7 +26,6 @@ import type { Measurement } from "./latency.ts";
 import { mappingsOf } from "./mappings.ts";
 import { type ExpectedTraces, TraceCrossing } from "./trace-crossing.ts";
 import { LostWildcards } from "./lost-wildcards.ts";
-import type { Holdings } from "../subject/holdings.ts";
 import { LongTextMap } from "../subject/long-text-map.ts";
 import {
   BLOCK,
@@ -58,7 +57,7 @@ const RESPONSE_BYTES = 600;
 /** What is remembered of a trace that came through it. */
 const TRACE_BYTES = 600;
 
-export class Response {
+export class Response implements OpenRequest {
   readonly owner: Responses;
   readonly key: number;
   /** Where the answer goes: the requester's account, and the reply it asked for. */
@@ -112,6 +111,10 @@ export class Response {
   remove(): void {
     this.owner.remove(this);
   }
+
+  giveUp(): void {
+    this.owner.abandon(this);
+  }
 }
 
 export class Responses implements Receiver, Alarmed, OwedAnswers {
@@ -162,7 +165,10 @@ export class Responses implements Receiver, Alarmed, OwedAnswers {
     // Subscribers would get it under a stored subject, which nats-server 2.9 takes from behind any `@`.
     if (!isOurs || (m.replyEnd !== 0 && latin1(m.bytes, m.replyStart, m.replyEnd).includes("@")))
       return true;
-    return !this.#engine.router.endedKeys.takes(this.#keyBase + key);
+    const { router, options, output } = this.#engine;
+    const late = router.endedKeys.take(this.#keyBase + key, options.bounds);
+    if (late !== "taken" && late !== "forged") output.bounds.tell(late, this.#account.name);
+    return late !== "taken";
   }
 
   /** For a message with our prefix. */
@@ -230,7 +236,7 @@ export class Responses implements Receiver, Alarmed, OwedAnswers {
   /** Forgets one; those that were asked on behalf of it are still there. */
   #drop(response: Response): Response[] {
     if (!this.#entries.delete(response.key)) return [];
-    this.#engine.router.endedKeys.add(this.#keyBase + response.key);
+    this.#engine.router.endedKeys.add(this.#keyBase + response.key, this.#engine.options.bounds);
     this.#stopWaiting(response);
     const asked = latin1(response.bytes, 0, response.bytes.length);
     awaitedOf(response.importer).remove(asked, response);
@@ -405,14 +411,12 @@ class Sharing extends Set<Response> {
  * The answers that an account's requesters wait for, by the reply they listen on. What one of them does costs the same
  * however many others wait: only a bounded number of replies is looked at in one go.
  */
-export class Awaited implements Alarmed, Ageing {
-  readonly isOwed = true;
+export class Awaited implements Alarmed {
   alarmAt: Millis = 0;
-  #isAgeing = false;
   readonly #account: Account;
   /** Mostly there is one response a reply. */
   readonly #responses = new LongTextMap<Response | Sharing>();
-  readonly #requesters = new Requesters<Response>();
+  readonly #open: OpenRequests;
   /** Goes round the replies, `#left` of which may have lost their last listener. Null between rounds: an iterator that rests keeps every table that its Map outgrows. */
   #round: Iterator<Response | Sharing> | null = null;
   #left = 0;
@@ -422,38 +426,11 @@ export class Awaited implements Alarmed, Ageing {
 
   constructor(account: Account) {
     this.#account = account;
+    this.#open = openRequestsOf(account.caches);
   }
 
   get size(): number {
     return this.#responses.size;
-  }
-
-  get weight(): number {
-    return this.#requesters.weight;
-  }
-
-  get holdings(): Holdings {
-    return this.#requesters.holdings;
-  }
-
-  get youngWeight(): number {
-    return this.weight / 2;
-  }
-
-  /** Whoever holds more with open requests than others gives up its oldest ones. */
-  age(account?: string): number {
-    const before = this.weight;
-    this.#isAgeing = true;
-    this.#requesters.makeRoom((response) => response.owner.abandon(response), account);
-    this.#isAgeing = false;
-    return before - this.weight;
-  }
-
-  /** What is awaited holds so many bytes more, or less. */
-  #weigh(bytes: number): void {
-    if (this.#isAgeing) return;
-    if (bytes > 0) this.#account.caches.grew(this, bytes);
-    else this.#account.caches.shrank(this, -bytes);
   }
 
   add(reply: Latin1, response: Response): void {
@@ -462,16 +439,13 @@ export class Awaited implements Alarmed, Ageing {
     else if (known instanceof Sharing) known.add(response);
     else this.#responses.set(reply, new Sharing(known).add(response));
     this.#paidFor = Math.min(this.#paidFor + LOOKS_A_REQUEST, this.size * LOOKS_A_REQUEST);
-    const { weight } = response;
-    response.claim = this.#requesters.add(response.from, response, weight);
-    this.#weigh(weight);
+    response.claim = this.#open.claim(response.from, response);
+    this.grew(response, response.weight);
   }
 
   /** One of them holds so many bytes more. */
-  grew(response: Response, bytes: number): void {
-    if (response.claim === null) return;
-    this.#requesters.grew(response.claim, bytes);
-    this.#weigh(bytes);
+  grew({ claim }: Response, bytes: number): void {
+    if (claim !== null) this.#open.grow(claim, bytes);
   }
 
   remove(reply: Latin1, response: Response): void {
@@ -481,10 +455,8 @@ export class Awaited implements Alarmed, Ageing {
       this.#responses.delete(reply);
     const { claim } = response;
     if (claim === null) return;
-    const { weight } = claim;
     response.claim = null;
-    this.#requesters.remove(claim);
-    this.#weigh(-weight);
+    this.#open.release(claim);
   }
 
   /** What is awaited on this reply. */
@@ -540,7 +512,7 @@ export class Awaited implements Alarmed, Ageing {
     const all = known instanceof Sharing ? known : [known];
     engine.output.chores.add(
       this.#account,
-      each(all, (response) => response.owner.abandon(response)),
+      each(all, (response) => response.giveUp()),
     );
   }
 }

@@ -6,11 +6,12 @@
  * What can be worked out again goes first, however it is spread. Open requests cannot, and give way only to each other.
  */
 import type { Work } from "../contract/work.ts";
-import { heaviestOf, type Holdings } from "./holdings.ts";
 import { SeenOnce } from "./seen-once.ts";
 
 /** The part of a bound that open requests may fill before they give way. */
 const OWED_PART = 3 / 4;
+/** The part of all that is to go in one step, so that it is worth looking at all. */
+export const STEP = 1 / 16;
 /** By so many bytes the room sinks in one step: a few hundred open requests. */
 const SINK_STEP = 128 * 1024;
 
@@ -24,25 +25,30 @@ export interface Ageing {
   readonly youngWeight: number;
   /** It holds open requests: what it drops, somebody misses. */
   readonly isOwed?: true;
-  /** Of open requests: whose they are. */
-  readonly holdings?: Holdings;
   /** Of a cache that leaves what has expired until room is needed: drops some of that. False: there is none. */
   dropExpired?(): boolean;
-  /** Drops what is oldest, so that calls enough leave nothing; returns the weight that was dropped. `account`: whose, if it has any. */
-  age(account?: string): number;
+  /** Drops what is oldest, so that calls enough leave nothing; returns the weight that was dropped. */
+  age(): number;
 }
 
-/**
- * From this weight on a holder gives way; the heaviest always does. The average alone would not do: hundreds that hold next to
- * nothing pull it below what an honest one needs.
- */
-export function heavyFrom(weights: readonly number[]): number {
-  let [sum, most] = [0, 0];
-  for (const weight of weights) {
-    sum += weight;
-    most = Math.max(most, weight);
+/** The weight to which the heaviest must come down for `bytes` to be free. `weights`: the heaviest first. */
+export function lineOf(weights: readonly number[], bytes: number): number {
+  let above = 0;
+  for (const [i, weight] of weights.entries()) {
+    above += weight;
+    const line = (above - bytes) / (i + 1);
+    if (line >= (weights[i + 1] ?? 0)) return line;
   }
-  return Math.min(most, Math.max(sum / weights.length, most / 2));
+  return 0;
+}
+
+/** From this weight on a holder gives way in one step; the heaviest always does. */
+function heavyFrom(weights: readonly number[]): number {
+  const sum = weights.reduce((all, weight) => all + weight, 0);
+  return lineOf(
+    weights.toSorted((a, b) => b - a),
+    sum * STEP,
+  );
 }
 
 /** The caches of one account. */
@@ -94,23 +100,13 @@ export class CacheShare {
     return false;
   }
 
-  /** The heavier ones forget something: of its caches with open requests, or of the others. */
+  /** Its open requests give way, or the heavier of its other caches. */
   giveWay(isOwed: boolean): void {
     const all = [...this.#caches];
     const first = all.filter((cache) => (cache.isOwed ?? false) === isOwed);
     const caches = first.length > 0 ? first : all;
-    if (caches.length > 1 && this.dropExpired()) return;
-    const holdings = caches.length > 1 ? caches.flatMap((cache) => cache.holdings ?? []) : [];
-    // Open requests of several kinds: accounts are compared first, over all kinds, then that account's users.
-    const account =
-      holdings.length > 1 && holdings.length === caches.length ? heaviestOf(holdings) : undefined;
-    const weights =
-      account === undefined
-        ? caches.map(({ weight }) => weight)
-        : holdings.map((one) => one.of(account).user);
-    const heavy = heavyFrom(weights);
-    for (const [i, cache] of caches.entries())
-      if ((weights[i] ?? 0) >= heavy) this.#age(cache, account);
+    const heavy = heavyFrom(caches.map(({ weight }) => weight));
+    for (const cache of caches) if (cache.weight >= heavy) this.#age(cache);
   }
 
   /** `cache` dropped so many bytes by itself. */
@@ -127,8 +123,8 @@ export class CacheShare {
     this.#budget.owed += bytes;
   }
 
-  #age(cache: Ageing, account?: string): void {
-    const dropped = cache.age(account);
+  #age(cache: Ageing): void {
+    const dropped = cache.age();
     this.shrank(cache, dropped);
     if (dropped === 0) return;
     this.evictions++;

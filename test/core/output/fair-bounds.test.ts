@@ -238,7 +238,7 @@ test("a reply that many requests share is given up once, however often its liste
     rig.takeTurns();
   });
   assert.ok(looks < 10 * 5000, `${looks} looks`);
-  assert.equal(awaitedOf(rig.engine.global).weight, 0);
+  assert.equal(rig.engine.global.caches.owed, 0);
 });
 
 for (const crowd of ["accounts", "responders", "users", "links of one user"] as const) {

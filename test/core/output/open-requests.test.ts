@@ -129,18 +129,31 @@ test("permissions to answer expire also in a sender's account that holds too man
   assert.ok(share.owed < 1000, `${share.owed} bytes`);
 });
 
-test("who holds most is not looked for at each request", () => {
-  const requesters = new Requesters<number>();
-  for (let i = 0; i < 2000; i++) requesters.add({ account: "many", user: `u${i}` }, i, 250);
-  assert.deepEqual(requesters.holdings.of("many"), { all: 500_000, user: 250 });
-  const one = { account: "one", user: "" };
-  const seen = new Set<unknown>();
-  for (let i = 0; i < 2000; i++) {
-    requesters.add(one, i, 500);
-    seen.add(requesters.holdings);
-  }
-  assert.ok(seen.size < 20, `${seen.size} looks`);
-  assert.equal(requesters.holdings.heaviest, "one");
+test("a user counts by its open requests of both kinds together", () => {
+  const rules = { allow: null, deny: [] };
+  const permissions = { publish: rules, subscribe: rules, responses: { max: 1, expires: 120_000 } };
+  const inX = { account: "X" };
+  const users = { honest: inX, a: inX, b: inX, silent: { ...inX, permissions } };
+  const rig = new Rig({ maxCacheSize: 4 * 1024 * 1024 }, {}, users);
+  const { engine } = rig;
+  const imports = [{ kind: "service", account: "S", subject: "s", to: "s", share: false }] as const;
+  defineAccounts(engine, [emptySpec("S"), { ...emptySpec("X"), imports }]);
+  const replies: string[] = [];
+  engine.subscribeInternal(engine.account("S"), utf8ToLatin1("s"), "", ({ reply }) => {
+    replies.push(reply);
+  });
+  login(rig, "silent", "SUB news 1\r\n");
+  // Less than each of the others has in all, and more than either has of one kind.
+  login(rig, "honest", asks(800));
+  for (const name of ["a", "b"])
+    for (const [count, subject] of [
+      [700, "s"],
+      [950, "news"],
+    ] as const)
+      login(rig, name, asks(count, subject).replaceAll(" box.", ` ${name}${subject}.`));
+  assert.ok(rig.log.some((line) => line.includes("reached max_cache_size")));
+  const { responses } = engine.account("S");
+  assert.equal(replies.slice(0, 800).filter((reply) => responses?.awaits(reply)).length, 800);
 });
 
 for (const [flooder, honest] of [
@@ -199,26 +212,6 @@ test("permissions to answer that have expired go before any request through an i
   assert.equal(engine.account("S").responses?.size, 1500);
 });
 
-test("one account's many connections do not make another's light users give way", () => {
-  const requesters = new Requesters<string>();
-  const claims = new Map<string, Claim<string>>();
-  const add = (asker: Asker, name: string): unknown =>
-    claims.set(name, requesters.add(asker, name, 500));
-  const [heavy, light] = ["heavy", "light"].map((user) => ({ account: "E", user })) as [
-    Asker,
-    Asker,
-  ];
-  for (let i = 0; i < 1200; i++) add({ account: "M", user: "m" }, `m${i}`);
-  for (let i = 0; i < 40; i++) add(heavy, `heavy${i}`);
-  add(light, "light");
-  const given: string[] = [];
-  requesters.makeRoom((name) => {
-    given.push(name);
-    requesters.remove(claims.get(name) as Claim<string>);
-  }, "E");
-  assert.ok(given.length > 0 && given.every((name) => name.startsWith("heavy")), given.join());
-});
-
 test("what has expired in other accounts goes before anything that may be answered", () => {
   let now = 1;
   const budget = new CacheBudget(
@@ -236,7 +229,7 @@ test("what has expired in other accounts goes before anything that may be answer
   assert.equal(fill("live", 2000).size, 2000);
 });
 
-test("an account that has given way is not taken for the heaviest again and again", () => {
+test("the heaviest account comes down to what others hold, and no further", () => {
   const requesters = new Requesters<number>();
   const claims: Claim<number>[] = [];
   const add = (asker: Asker, count: number): void => {
@@ -250,8 +243,8 @@ test("an account that has given way is not taken for the heaviest again and agai
     requesters.makeRoom((at) => {
       if (at < 40) left--;
       giveUp(at);
-    }, requesters.holdings.heaviest);
-  assert.ok(left >= 5, `${left} are left`);
+    });
+  assert.ok(left >= 10 && left <= 14, `${left} are left`);
 });
 
 test("no queue is looked at for what has expired before its time", (t) => {

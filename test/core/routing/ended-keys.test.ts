@@ -1,6 +1,7 @@
 /** Which requests that are over a server still knows. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { FINE_BOUNDS } from "../../../src/core/contract/bounds.ts";
 import { EndedKeys } from "../../../src/core/routing/ended-keys.ts";
 import { Random } from "../../../src/testing/random.ts";
 
@@ -8,9 +9,20 @@ test("all of the last 16,384 keys are known, and none before them", () => {
   const random = new Random(1);
   const keys = Array.from({ length: 50_000 }, (_, i) => i * 2 ** 32 + random.below(2 ** 30));
   const ended = new EndedKeys();
-  for (const key of keys) ended.add(key);
+  for (const key of keys) ended.add(key, FINE_BOUNDS);
   assert.deepEqual(
-    keys.filter((key) => ended.takes(key)),
+    keys.filter((key) => ended.take(key, FINE_BOUNDS) === "taken"),
     keys.slice(-16_384),
   );
+});
+
+test("a key serves late_answers times, also across a change of ended_requests", () => {
+  const ended = new EndedKeys();
+  const bounds = { ...FINE_BOUNDS, endedRequests: 5, lateAnswers: 2 };
+  const take = (key: number): string => ended.take(key, bounds);
+  assert.equal(take(0), "forged");
+  for (let key = 1; key <= 7; key++) ended.add(key, bounds);
+  assert.equal(take(7), "taken");
+  ended.add(8, { ...bounds, endedRequests: 3 });
+  assert.deepEqual([5, 6, 7, 7].map(take), ["ended_requests", "taken", "taken", "late_answers"]);
 });
