@@ -36,6 +36,8 @@ export interface JwtStoreEvents {
   /** A token was replaced or added. */
   changed(account: string): void;
   deleted(account: string): void;
+  /** `limit` cost a token its place. */
+  full?(): void;
 }
 
 interface Row {
@@ -145,7 +147,7 @@ export class JwtStore {
   *pack(): Generator<string> {
     const seconds = Math.floor(this.#crypto.now() / 1000);
     for (const account of this.#rows.keys()) {
-      const jwt = this.#files.read(account) ?? "";
+      const jwt = this.#readable(account) ?? "";
       const expires = this.#decode(jwt)?.expires ?? 0;
       if (jwt !== "" && (expires === 0 || expires >= seconds)) yield `${account}|${jwt}`;
     }
@@ -223,7 +225,9 @@ export class JwtStore {
   #makeRoom(): void {
     for (const oldest of this.#rows.keys()) {
       if (!this.#isFull()) return;
-      if (!this.#spared.has(oldest)) this.#forget(oldest);
+      if (this.#spared.has(oldest)) continue;
+      this.#forget(oldest);
+      this.#events.full?.();
     }
   }
 
@@ -237,7 +241,10 @@ export class JwtStore {
     // A token that is there is always replaced, also one that was only spared: the new one may revoke users.
     if (this.options.evict) {
       if (row === undefined || this.#spared.has(account)) this.#makeRoom();
-    } else if (row === undefined && this.#isFull()) return "jwt store is full";
+    } else if (row === undefined && this.#isFull()) {
+      this.#events.full?.();
+      return "jwt store is full";
+    }
     this.#files.write(account, jwt);
     this.#track(account, jwt, hash, expires);
     this.#events.changed(account);
@@ -262,8 +269,21 @@ export class JwtStore {
     this.#rows.set(account, row);
   }
 
+  /** For walks over all tokens: one file that cannot be read does not end them. */
+  #readable(account: string): string | null {
+    try {
+      return this.#files.read(account);
+    } catch {
+      return null;
+    }
+  }
+
   #forget(account: string): void {
-    this.#files.remove(account);
+    try {
+      this.#files.remove(account);
+    } catch {
+      // Without its row nobody finds it. The next reload reads it again, or says why not.
+    }
     this.#rows.delete(account);
     this.#spared.delete(account);
   }

@@ -46,10 +46,21 @@ export async function applyReload(
   recheckPinnedCerts(server.engine, before, options, (text) => server.log("notice", "", text));
   reloadRemotes(server, options);
   server.routes.reloaded(before.cluster);
+  if (server.authentication.operator !== null) await accountsFollowed(server);
   reauthorize(server, calloutInputsChanged(before, options));
   if (server.authentication.operator === null)
     server.engine.at(now(), () => endRevokedLeaves(server.engine, before, options));
   closeAboveLimit(server, options.maxConnections);
+}
+
+/**
+ * Tokens are read anew in turns, and what they change for live links comes behind that. Both come before anybody is asked
+ * again: a user who is revoked hears that, not that the login is wrong.
+ */
+async function accountsFollowed(server: FrondServer): Promise<void> {
+  await server.slices.caughtUp();
+  await server.slices.caughtUp();
+  if (server.isStopping) throw new StartError("STOPPED", "server is not running");
 }
 
 /** The certificates that clients are shown. */

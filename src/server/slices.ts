@@ -3,7 +3,7 @@
  * between. A server has one of these, so there is one budget for all such work; who asks for it (an account, the
  * monitoring port, the server itself) has a queue, and the queues take turns.
  */
-import { each, type Work } from "../core/index.ts";
+import { atOnce, each, type Work } from "../core/index.ts";
 import { performanceNow, setImmediate } from "../transports/timers.ts";
 
 const ENCODER = new TextEncoder();
@@ -85,6 +85,7 @@ export class Slices {
   readonly #queues = new Map<object, Queue>();
   readonly #failed: (error: unknown) => void;
   readonly #within: (turn: () => void) => void;
+  readonly #awaited: (() => void)[] = [];
   #atOnce = AT_ONCE;
   #isWaiting = false;
   #stopped = false;
@@ -118,8 +119,18 @@ export class Slices {
     return true;
   }
 
+  /** Resolves when the server's own work that waits now is done, or never will be. */
+  caughtUp(): Promise<void> {
+    if (!this.#queues.has(this)) return Promise.resolve();
+    return new Promise((resolve) => {
+      this.#awaited.push(resolve);
+      this.add(atOnce(() => this.#awaited.shift()?.()));
+    });
+  }
+
   stop(): void {
     this.#stopped = true;
+    for (const resolve of this.#awaited.splice(0)) resolve();
     this.#queues.clear();
   }
 

@@ -209,6 +209,24 @@ describe("the store of tokens", () => {
     });
   }
 
+  test("a file that can be neither read nor removed keeps no other from expiring, or from a pack", (t) => {
+    const files = new Files();
+    const { jwts, crypto } = store({}, files);
+    const [bad, good] = [account({ exp: SECONDS + 10 }), account()];
+    for (const one of [bad, account({ exp: SECONDS + 10 }), good]) jwts.save(...one);
+    for (const call of ["read", "remove"] as const) {
+      const usual = files[call].bind(files);
+      t.mock.method(files, call, (name: string) => {
+        if (name === bad[0]) throw new Error("is a directory");
+        return usual(name);
+      });
+    }
+    crypto.time = NOW + 20_000;
+    assert.deepEqual([...jwts.pack()], [good.join("|")]);
+    jwts.expire();
+    assert.deepEqual([jwts.size, files.list()], [1, [bad[0], good[0]]]);
+  });
+
   test("setting the machine's clock uses up no ttl", () => {
     const cache = store({ ttl: 1000, evict: true });
     cache.crypto.elapsed = (): number => 0;

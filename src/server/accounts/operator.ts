@@ -262,6 +262,14 @@ export class OperatorMode {
       {
         changed: (account) => this.#stored(account),
         deleted: (account) => this.#deleted(account),
+        // The preload comes before there is an engine, and says itself what found no room.
+        full: () => {
+          if (this.#started)
+            this.#host.engine.output.bounds.tell(
+              "limit of the resolver",
+              this.settings.systemAccount,
+            );
+        },
       },
     );
   }

@@ -2,7 +2,6 @@ import assert from "node:assert/strict";
 import { readdirSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { atOnce } from "../../../src/core/contract/work.ts";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Key } from "../../auth/fixtures.ts";
 import {
@@ -287,13 +286,27 @@ test("a reload reads the directory of a resolver anew", async (t) => {
     writeFileSync(join(dir, `${account.public}.jwt`), operator.token(account, more));
     const resolver = { type: "full", dir, allowDelete: true } as const;
     await server.reload({ ...operator.options(), resolver, resolverPreload: {} });
-    await new Promise((resolve) => server.inner.slices.add(atOnce(() => resolve(null))));
   };
   await put();
-  const client = await user(t, server, account);
+  // More than one turn can close, while their logins could be checked again.
+  const clients = await Promise.all(Array.from({ length: 100 }, () => user(t, server, account)));
   await put({ revocations: { "*": Math.floor(Date.now() / 1000) + 3600 } });
-  await client.end();
-  assert.match(client.received, /Authentication Revoked/);
+  assert.equal(server.inner.engine.account(account.public).clients.size, 0);
+  for (const client of clients) {
+    await client.end();
+    assert.match(client.received, /Authentication Revoked/);
+  }
+});
+
+test("the log and the counters say when a resolver's limit takes effect", async (t) => {
+  const operator = new Operator();
+  const resolver = { type: "full", dir: directory(), limit: 1 } as const;
+  const { server, log } = await operator.start(t, { resolver });
+  const system = await user(t, server, operator.system);
+  assert.match(await push(system, operator.token(new Key("account"))), /store is full|error/);
+  await logged(log, /reached limit of the resolver: /);
+  const [reached] = server.inner.engine.output.bounds.reached;
+  assert.deepEqual([reached?.account, reached?.times], [operator.system.public, 1]);
 });
 
 test("a reload reads the preload of a resolver in memory anew", async (t) => {
