@@ -95,6 +95,17 @@ test("leaves that come together share their turns, a few at a time", () => {
   assert.ok(done() > 4 && done() < leaves.length, `${done()} in one turn`);
 });
 
+test("a turn tells a leaf of fewer subjects where they are long", () => {
+  const isToldAtOnce = (length: number): boolean => {
+    const rig = new Rig({}, {}, USERS);
+    const client = rig.engine.open("client", PLACE, rig.now);
+    rig.send(client, 'CONNECT {"user":"a","verbose":false}\r\n');
+    for (let i = 0; i < 600; i++) rig.send(client, `SUB ${"x".repeat(length)}.${i} ${i}\r\n`);
+    return accepted(rig).leaf?.untold === null;
+  };
+  assert.deepEqual([10, 4000].map(isToldAtOnce), [true, false]);
+});
+
 test("a hub with very much interest tells it in turns, and all of it before the first message", () => {
   const rig = new Rig({}, {}, USERS);
   const client = rig.engine.open("client", PLACE, rig.now);
