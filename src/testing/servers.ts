@@ -6,6 +6,9 @@ import { startServer, type Server, type StartOptions } from "../server/index.ts"
 import { setTimeout } from "../transports/timers.ts";
 import { FaultProxy } from "./fault-proxy.ts";
 
+/** Milliseconds: no test is to fail because its machine is busy. */
+const PATIENCE = 120_000;
+
 /** Calls a function when the tests are over. */
 export type After = (done: () => Promise<void>) => unknown;
 
@@ -41,7 +44,7 @@ export function testCluster(
       const cluster = { name: "test", port: -1, ...options.cluster, routes: servers.slice(0, 1) };
       servers.push(await started(ends, { serverName: `n${at}`, ...options, cluster }));
     }
-    await Promise.all(servers.map((server) => server.ready({ members: size })));
+    await Promise.all(servers.map((server) => server.ready({ members: size, timeout: PATIENCE })));
     return servers;
   });
 }
@@ -66,7 +69,7 @@ export function testLeaf(
       ...rest,
       leafnodes: { reconnect: 20, remotes: [remote], ...leafnodes },
     });
-    await leaf.ready({ links: true });
+    await leaf.ready({ links: true, timeout: PATIENCE });
     return { hub, leaf, link: new BreakableLink(leaf, proxy) };
   });
 }
@@ -112,6 +115,6 @@ class BreakableLink implements TestLink {
 
   async mend(): Promise<void> {
     this.#proxy.refuse(false);
-    await this.#leaf.ready({ links: true });
+    await this.#leaf.ready({ links: true, timeout: PATIENCE });
   }
 }

@@ -231,7 +231,7 @@ leafnodes { remotes: [
   );
   const leaf = await startServer({ configFile: file });
   t.after(() => leaf.stop());
-  await leaf.ready({ links: true });
+  await leaf.ready({ links: true, timeout: 120_000 });
   const client = await hub.connect();
   client.subscribe("a.>");
   await client.flush();

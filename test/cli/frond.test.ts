@@ -121,8 +121,8 @@ test("request prints what reply says, and fails where nobody answers", async (t)
   const silent = desk.start(["sub", "silent"], { NATS_URL });
   await Promise.all([reply.says("Listening"), silent.says("Subscribing")]);
   const [answer, nobody, late] = await Promise.all([
-    desk.run(["request", "w.oslo", "rain", "--raw"], { NATS_URL }),
-    desk.run(["request", "nobody", "x", "--raw"], { NATS_URL }),
+    desk.run(["request", "w.oslo", "rain", "--raw", "--timeout", "2m"], { NATS_URL }),
+    desk.run(["request", "nobody", "x", "--raw", "--timeout", "2m"], { NATS_URL }),
     desk.run(["request", "silent", "x", "--timeout", "3s"], { NATS_URL }),
   ]);
   assert.deepEqual([answer.code, answer.out.trim()], [0, "oslo rain"]);
@@ -181,6 +181,7 @@ test("rtt, check, bench and latency measure", async (t) => {
     }),
     desk.run(["latency", "--server-b", NATS_URL, "--duration", "100ms", "--rate", "100"], {
       NATS_URL,
+      NATS_TIMEOUT: "2m",
     }),
   ]);
   assert.match(rtt.out, new RegExp(`"url": "${NATS_URL}"[^]*"rtt": [1-9]`));

@@ -41,7 +41,7 @@ test("a PUB goes through the files that ARCHITECTURE.md names, ten at most to a 
   t.after(() => leaf.stop());
   let heard = (): void => {};
   for (const server of [hub, leaf]) server.subscribe("orders.new", () => heard());
-  await leaf.ready({ interest: "orders.new" });
+  await leaf.ready({ interest: "orders.new", timeout: 120_000 });
   const socket = connect(Number(new URL(leaf.clientUrl).port), "127.0.0.1");
   t.after(() => socket.destroy());
   let text = "";

@@ -26,7 +26,9 @@ async function say(peer: Peer, word: string, ...lines: readonly string[]): Promi
   peer.send(`${text.replaceAll("W", onWire(word))}PING\r\n`);
   await peer.until(/PONG\r\n(PING\r\n)?$/);
   const received = peer.received
-    .replace(/PONG\r\n(PING\r\n)?$/, "")
+    // The server's first PING comes when it likes.
+    .replaceAll(/(?<=^|\r\n)PING\r\n/g, "")
+    .replace(/PONG\r\n$/, "")
     // An error shows blanks of other scripts as escapes, as Go does.
     .replaceAll(/\\u([\da-f]{4})/g, (_, code: string) =>
       onWire(String.fromCharCode(Number.parseInt(code, 16))),
@@ -213,7 +215,7 @@ function crossing(name: "deny_imports" | "deny_exports" | "allow_imports" | "all
     play: async (hub, word, t) => {
       const remote = { url: hub.leafUrl, [name]: [`${word}.>`] };
       const { server: leaf } = await start(t, { leafnodes: { remotes: [remote] } });
-      await leaf.ready({ links: true });
+      await leaf.ready({ links: true, timeout: 120_000 });
       const [from, to] = name.endsWith("exports") ? [leaf, hub] : [hub, leaf];
       const hears = await join(t, to, "");
       await say(hears, word, "SUB > 1");

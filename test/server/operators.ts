@@ -5,7 +5,7 @@ import type { TestContext } from "node:test";
 import type { Server, StartOptions } from "../../src/server/index.ts";
 import { Key } from "../auth/fixtures.ts";
 import { accountToken, operatorToken, userToken } from "../auth/tokens.ts";
-import { dialPlain, start, type Peer } from "./peers.ts";
+import { dialPlain, start, type Peer, until } from "./peers.ts";
 import { directory } from "../../src/testing/directory.ts";
 
 type Json = Record<string, unknown>;
@@ -111,12 +111,14 @@ let boxes = 0;
 /** One request; resolves with the payload of the first answer. */
 export async function request(peer: Peer, subject: string, payload = ""): Promise<string> {
   const box = `box.${++boxes}`;
-  const from = peer.received.length;
   peer.send(`SUB ${box} ${box}\r\nUNSUB ${box} 1\r\n`);
   peer.send(`PUB ${subject} ${box} ${payload.length}\r\n${payload}\r\n`);
-  const answer = new RegExp(`MSG ${box} ${box} (?:\\d+ )?\\d+\r\n([^]*)\r\n`);
-  await peer.until(answer);
-  return answer.exec(peer.received.slice(from))?.[1] ?? "";
+  const line = new RegExp(`MSG ${box} ${box} (?:\\d+ )?(\\d+)\r\n`);
+  const found = line.exec(await peer.until(line)) as RegExpExecArray;
+  const start = found.index + found[0].length;
+  const end = start + Number(found[1]);
+  await until("the whole answer", () => peer.received.length >= end);
+  return peer.received.slice(start, end);
 }
 
 /** Pushes a token; resolves with the message of the answer, or the description of its error. */

@@ -36,7 +36,7 @@ test("a link that the test breaks stays broken until the test mends it", async (
     await link.break();
     await rejects(leaf.request("q", "", { timeout: 60_000 }), { code: "NO_RESPONDERS" });
     await link.mend();
-    await leaf.ready({ interest: "q" });
+    await leaf.ready({ interest: "q", timeout: 120_000 });
   }
 });
 
@@ -44,10 +44,10 @@ test("a cluster is complete when the tests begin, and its members stand for thei
   const [one, two, three] = await testCluster(after, { leafnodes: { port: -1 } });
   ok(one !== undefined && two !== undefined && three !== undefined);
   two.subscribe("q", (message) => void message.respond("a"));
-  await three.ready({ interest: "q" });
+  await three.ready({ interest: "q", timeout: 120_000 });
   equal((await three.request("q", "", { timeout: 60_000 })).string(), "a");
   const leaf = await testServer(after, { leafnodes: { remotes: [{ url: [one, two] }] } });
-  await leaf.ready({ interest: "q" });
+  await leaf.ready({ interest: "q", timeout: 120_000 });
   equal((await leaf.request("q", "", { timeout: 60_000 })).string(), "a");
 });
 

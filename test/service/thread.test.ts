@@ -69,8 +69,8 @@ test("the other servers of the hub's cluster hear of a push as well", async (t) 
   );
   const member = await startServer({ configFile });
   t.after(() => member.stop());
-  await member.ready({ members: 2 });
-  await service.hub.ready({ members: 2 });
+  await member.ready({ members: 2, timeout: 120_000 });
+  await service.hub.ready({ members: 2, timeout: 120_000 });
   const account = newKey(crypto, "account");
   const body = accountJwt(account, { iat: Math.floor(Date.now() / 1000) });
   const accounts = service.operatorUrl.replace("operator", "accounts");

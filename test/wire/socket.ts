@@ -43,19 +43,24 @@ class Peer {
     socket.on("end", ended).on("close", ended).on("error", ended);
   }
 
+  /** On a busy machine a client's first PING comes between two steps. Further in, the word may be a payload. */
+  get #unread(): string {
+    return this.#text.replace(/^PING\r\n/, "");
+  }
+
   send(text: string): void {
     this.#socket.write(Buffer.from(text, "latin1"));
   }
 
   async expect(pattern: string, what: string): Promise<void> {
     const expression = new RegExp(`^${pattern}`, "s");
-    await this.#until(() => expression.test(this.#text), what);
-    this.#text = this.#text.replace(expression, "");
+    await this.#until(() => expression.test(this.#unread), what);
+    this.#text = this.#unread.replace(expression, "");
   }
 
   async expectClose(what: string): Promise<void> {
     await this.#until(() => this.#ended, what);
-    if (this.#text !== "")
+    if (this.#unread !== "")
       throw new Error(`${what}: before the end came ${JSON.stringify(this.#text)}`);
   }
 
@@ -63,7 +68,8 @@ class Peer {
   async fence(what: string): Promise<void> {
     this.send(FENCE);
     await this.expect(FENCE_ANSWER, what);
-    if (this.#text !== "") throw new Error(`${what}: behind it came ${JSON.stringify(this.#text)}`);
+    if (this.#unread !== "")
+      throw new Error(`${what}: behind it came ${JSON.stringify(this.#text)}`);
   }
 
   async #until(isTrue: () => boolean, what: string): Promise<void> {

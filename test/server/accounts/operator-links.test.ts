@@ -26,7 +26,7 @@ for (const hub of [false, true]) {
     const creds = credsFile(there);
     const { leafPort } = upper.server.inner;
     const lower = await below.start(t, remote(leafPort, here, creds.path, { hub }));
-    await lower.server.ready({ links: true });
+    await lower.server.ready({ links: true, timeout: 120_000 });
     const listener = await user(t, upper.server, there);
     listener.send("SUB foo 1\r\nPING\r\n");
     await listener.until(/PONG/);
@@ -77,7 +77,7 @@ test("leaf nodes are connections of their account: they use them up, and go with
   const creds = credsFile(there);
   const options = remote(upper.server.inner.leafPort, below.account(), creds.path);
   const { server, log } = await below.start(t, options);
-  await server.ready({ links: true });
+  await server.ready({ links: true, timeout: 120_000 });
   const client = await user(t, upper.server, there);
   const key = new Key("user");
   const second = await present(t, upper.server.inner.clientPort, userToken(there, key.public), key);
@@ -95,7 +95,7 @@ test("whoever was there before an auth callout began reads none of its questions
     t,
     remote(server.inner.leafPort, below.account(), credsFile(there).path),
   );
-  await lower.server.ready({ links: true });
+  await lower.server.ready({ links: true, timeout: 120_000 });
   const [admin, old] = [await user(t, server, above.system), await user(t, server, there)];
   old.send("SUB > 1\r\nPING\r\n");
   await old.until(/PONG/);
@@ -125,7 +125,7 @@ test("full resolvers share tokens over a leaf link of their system account", asy
   const upper = await operator.start(t, { leafnodes, resolver: { ...resolver, dir: one } });
   const joined = remote(upper.server.inner.leafPort, system, credsFile(system).path);
   const lower = await operator.start(t, { ...joined, resolver: { ...resolver, dir: two } });
-  await lower.server.ready({ links: true });
+  await lower.server.ready({ links: true, timeout: 120_000 });
   const interest = (server: Server): boolean =>
     server.inner.engine.account(system.public).sublist.match(utf8ToLatin1(LOOKUP), []).length > 1;
   await until("interest", () => interest(upper.server) && interest(lower.server));

@@ -107,9 +107,9 @@ test(
       leafnodes: { remotes: [{ url, tls: { caFile: certFile } }] },
     });
     t.after(() => leaf.stop());
-    await leaf.ready({ links: true });
+    await leaf.ready({ links: true, timeout: 120_000 });
     server.subscribe("q", (message) => void message.respond("a"));
-    await leaf.ready({ interest: "q" });
+    await leaf.ready({ interest: "q", timeout: 120_000 });
     equal((await leaf.request("q", "", { timeout: 60_000 })).string(), "a");
   },
 );

@@ -47,7 +47,7 @@ test("clients and leaf nodes come over the program's port, and everybody else's 
   equal((await client.request("q", "", { timeout: 60_000 })).string(), "a");
   const leaf = await startServer({ leafnodes: { remotes: [{ url: `${url}/edge/nats` }] } });
   t.after(() => leaf.stop());
-  await leaf.ready({ links: true });
+  await leaf.ready({ links: true, timeout: 120_000 });
   equal((await leaf.request("q", "", { timeout: 60_000 })).string(), "a");
   const other = new WebSocket(`${url}/other`);
   equal(String((await once(other, "message"))[0]), "other");
@@ -104,7 +104,7 @@ test("authenticate() is asked about those whom no configured user lets in", asyn
   const url = server.leafUrl.replace("//", "//alice:p@");
   const leaf = await startServer({ leafnodes: { remotes: [{ url }] } });
   t.after(() => leaf.stop());
-  await leaf.ready({ links: true });
+  await leaf.ready({ links: true, timeout: 120_000 });
   equal(asked.at(-1)?.kind, "leaf");
   const { signer, publicKey, forger } = operatorUser();
   const keyed = await connect({ servers: server.clientUrl, authenticator: signer });

@@ -109,7 +109,10 @@ test("a request to the monitor whose headers take too long is ended, and counted
 });
 
 test("beyond max_unauthenticated the oldest goes, and who authenticated stays", async (t) => {
-  const { server, log } = await start(t, { authorization, maxUnauthenticated: 2 });
+  const { server, log } = await start(t, {
+    authorization: { ...authorization, timeout: 600_000 },
+    maxUnauthenticated: 2,
+  });
   const { clientPort } = server.inner;
   const user = dialPlain(t, clientPort);
   user.send('CONNECT {"verbose":false,"user":"a","pass":"b"}\r\nPING\r\n');

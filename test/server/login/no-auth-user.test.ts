@@ -9,5 +9,5 @@ test("a client that is let in without CONNECT gets no answer to one", async (t) 
   });
   const peer = dialPlain(t, server.inner.clientPort);
   peer.send("PING\r\nSUB a 1\r\n");
-  await peer.until(/^INFO [^\n]*\nPONG\r\n(INFO [^\n]*\n)?\+OK\r\n$/);
+  await peer.until(/^INFO [^\n]*\nPONG\r\n(INFO [^\n]*\n)?\+OK\r\n(PING\r\n)?$/);
 });

@@ -103,7 +103,7 @@ test("leaf nodes are asked about too: refused, or put into an account with permi
   await until("a refusal", () => /Authorization/.test(stranger.remotes.list()[0]?.lastError ?? ""));
   const leaf = await startServer({ leafnodes: { remotes: [{ url: url("edge") }] } });
   t.after(() => leaf.stop());
-  await leaf.ready({ links: true });
+  await leaf.ready({ links: true, timeout: 120_000 });
   const heard: string[] = [];
   hub.subscribe(">", ({ subject }) => heard.push(subject), { account: "EDGE" });
   hub.subscribe(">", ({ subject }) => heard.push(`$G ${subject}`));

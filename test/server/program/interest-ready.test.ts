@@ -9,7 +9,7 @@ let leaf: Server;
 before(async () => {
   hub = await startServer({ leafnodes: { port: -1 } });
   leaf = await startServer({ leafnodes: { remotes: [{ url: hub.leafUrl }] } });
-  await leaf.ready({ links: true });
+  await leaf.ready({ links: true, timeout: 120_000 });
 });
 
 after(async () => {

@@ -161,7 +161,7 @@ test("events tell who came, went and was denied, and end with the server", async
   await client.flush();
   const url = hub.leafUrl.replace("//", "//reader:r@");
   const leaf = await start(t, { leafnodes: { remotes: [{ url }] } });
-  await leaf.ready({ links: true });
+  await leaf.ready({ links: true, timeout: 120_000 });
   await leaf.stop();
   await client.close();
   await hub.stop();
@@ -192,7 +192,7 @@ test("a remote's filter keeps, drops and changes messages in both directions", a
       ],
     },
   });
-  await leaf.ready({ links: true });
+  await leaf.ready({ links: true, timeout: 120_000 });
   const heard: string[] = [];
   for (const [name, server] of Object.entries({ hub, leaf })) {
     server.subscribe(">", ({ subject, headers }) => {

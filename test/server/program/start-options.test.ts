@@ -144,7 +144,7 @@ test("servers live in real time while a test has replaced the timers", async (t)
   t.mock.timers.enable();
   const hub = await startServer({ leafnodes: { port: -1 } });
   const leaf = await startServer({ leafnodes: { remotes: [{ url: hub.leafUrl }] } });
-  await leaf.ready({ links: true });
+  await leaf.ready({ links: true, timeout: 120_000 });
   const client = await leaf.connect();
   client.subscribe("q", { callback: (_error, message) => void message.respond("a") });
   equal((await client.request("q", "", { timeout: 60_000 })).string(), "a");

@@ -43,7 +43,7 @@ test("a program adds a link, sees its truth, and removes it, while others stay",
     () => leaf.remotes.add({ url: hub.leafUrl, hubb: true } as object),
     /unknown field/,
   );
-  await leaf.ready({ links: true });
+  await leaf.ready({ links: true, timeout: 120_000 });
   const added = leaf.remotes.get(id);
   assert.equal(added?.account, "A");
   assert.equal(added?.link?.remoteServer, "hub");
@@ -98,7 +98,7 @@ test("rotated credentials are used at once, and kept by a reload that names the 
   const before = leaf.remotes.get(1);
   assert.ok((before?.attempts ?? 0) > 0);
   leaf.remotes.rotate(1, { user: "two", password: "p@:/2" });
-  await leaf.ready({ links: true });
+  await leaf.ready({ links: true, timeout: 120_000 });
   const after = leaf.remotes.get(1);
   assert.deepEqual([after?.attempts, after?.flaps, after?.credentials], [0, 0, "user"]);
   assert.equal(after?.lastError, "Authorization Violation");
@@ -162,7 +162,7 @@ leafnodes {
   const client = await again.connect();
   client.subscribe(">");
   await client.flush();
-  await leaf.ready({ links: true });
+  await leaf.ready({ links: true, timeout: 120_000 });
   assert.equal((await fetchJson(`${monitor}/healthz?links=1`)).status, 200);
   await until("round trip", () => leaf.remotes.get(1)?.rtt.p99 !== null);
   await until("interest", () => leaf.explain("public.y").links[0]?.out.crosses === true);
@@ -176,7 +176,7 @@ leafnodes {
   assert.throws(() => leaf.explain("a b"), { code: "BAD_OPTIONS" });
   const [up] = (await fetchJson(`${monitor}/linkz`)).body["remotes"] as Record<string, unknown>[];
   assert.equal(up?.["state"], "up");
-  assert.match(JSON.stringify(up?.["rtt"]), /"p99":"[\d.]+(µs|ms)"/);
+  assert.match(JSON.stringify(up?.["rtt"]), /"p99":"[\d.]+(µs|ms|s)"/);
   await client.close();
 });
 

@@ -74,7 +74,7 @@ test("leaf nodes of an account count at all members", async (t) => {
     ).server;
   };
   const first = await leaf(one);
-  await first.ready({ links: true });
+  await first.ready({ links: true, timeout: 120_000 });
   await until(
     "the other member to know",
     () => other.server.inner.engine.account("A").elsewhere.leaves === 1,
@@ -96,7 +96,15 @@ test("a request for the number of subscribers is answered for all members", asyn
       await one.server.request("$SYS.DEBUG.SUBSCRIBERS", body, { account: "A", timeout: 60_000 })
     ).string();
   await until("the servers to know of each other", () => elsewhere(one) === 1);
-  assert.equal(await count("orders.new"), "2");
-  assert.equal(await count("orders.new workers"), "1");
-  assert.equal(await count("orders.old"), "1");
+  const end = Date.now() + 120_000;
+  for (const [body, wanted] of [
+    ["orders.new", "2"],
+    ["orders.new workers", "1"],
+    ["orders.old", "1"],
+  ] as const) {
+    let counted = await count(body);
+    // A member that takes over half a second is not counted.
+    while (counted === "0" && Date.now() < end) counted = await count(body);
+    assert.equal(counted, wanted);
+  }
 });

@@ -91,7 +91,7 @@ test("an account gets routes of its own in the same reload as a new password", a
   const next = { authorization: { user: USER, password: "new" }, previousPassword: "old" };
   await reload(one, { ...next, accounts: ["A"] });
   await reload(two, { ...next, accounts: ["A"], routes: [seed("new").route] });
-  await two.server.ready({ members: 2 });
+  await two.server.ready({ members: 2, timeout: 120_000 });
 });
 
 test("a new password alone ends the routes that had the old one", async (t) => {

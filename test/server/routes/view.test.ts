@@ -18,7 +18,7 @@ test("linkz shows the members, and routes that are dialled in vain", async (t) =
   const lost = { route: "nats-route://127.0.0.1:1" };
   const one = await member(t, "n1", [], options);
   const { server } = await member(t, "n2", [one, { ...one, ...lost }], options);
-  await server.ready({ members: 2 });
+  await server.ready({ members: 2, timeout: 120_000 });
   const look = async (): Promise<View> =>
     (await (await fetch(`${server.monitoringUrl}/linkz`)).json()) as View;
   let view = await look();

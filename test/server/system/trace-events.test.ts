@@ -215,7 +215,7 @@ async function joined(t: Parameters<typeof start>[0]): Promise<readonly [Server,
     serverName: "leaf",
     leafnodes: { remotes },
   });
-  await leaf.ready({ links: true });
+  await leaf.ready({ links: true, timeout: 120_000 });
   return [hub, leaf];
 }
 
@@ -265,7 +265,7 @@ test("no import takes the trace that one hub asked for to another hub", async (t
     here.publish("s.first");
     return far.length > 0;
   });
-  await one.server.ready({ interest: "s.x" });
+  await one.server.ready({ interest: "s.x", timeout: 120_000 });
   publish(asking, "s.x", { "Nats-Trace-Dest": "s.trace" });
   await until("both traces", () => local.filter((m) => m.subject === "s.trace").length === 2);
   here.publish("s.last");

@@ -137,7 +137,7 @@ async function waitForRoute(publisher: Link, subscriber: Link): Promise<void> {
     },
   });
   await subscriber.check();
-  const deadline = performance.now() + 2000;
+  const deadline = performance.now() + subscriber.target.globals.timeoutMs;
   for (;;) {
     publisher.nc.publish(subject);
     await publisher.nc.flush();
