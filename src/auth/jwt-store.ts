@@ -54,7 +54,7 @@ const CLOCK_TRUSTED_AFTER = 86_400_000;
 
 /** Tokens by account, in order of use (the least recent first). */
 export class JwtStore {
-  readonly options: JwtStoreOptions;
+  options: JwtStoreOptions;
   readonly #files: JwtFiles;
   readonly #crypto: Crypto;
   readonly #events: JwtStoreEvents;

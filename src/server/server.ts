@@ -98,6 +98,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
   #lameDuck: LameDuck | null = null;
   #prepared: Promise<void> | null = null;
   #starting: Promise<void> | null = null;
+  #reloading: Promise<unknown> = Promise.resolve();
   readonly #monitoring: Monitoring;
 
   constructor(options: Options, deps: ServerDeps) {
@@ -203,10 +204,16 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
   }
 
   /**
-   * Applies another configuration, once the start is complete; rejects with what cannot be changed, applying
-   * nothing.
+   * Applies another configuration, once the start and earlier reloads are complete; rejects with what cannot be
+   * changed, applying nothing.
    */
-  async reload(options: Options, origin: OptionsOrigin | null): Promise<void> {
+  reload(options: Options, origin: OptionsOrigin | null): Promise<void> {
+    const reloaded = this.#reloading.then(() => this.#reload(options, origin));
+    this.#reloading = reloaded.catch(() => {});
+    return reloaded;
+  }
+
+  async #reload(options: Options, origin: OptionsOrigin | null): Promise<void> {
     await this.#starting;
     if (this.#stopping !== null) throw new StartError("STOPPED", "server is not running");
     const { applyReload } = await import("./reload.ts");

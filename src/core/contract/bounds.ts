@@ -45,7 +45,7 @@ export const CONSEQUENCES = {
   "authorization.timeout": "connections that have not said who they are by then are closed",
   "connections of the account": "further ones are refused",
   connection_rate_limit: "further TLS handshakes of that second are refused",
-  ended_requests: "answers to older ones cannot be told from forged ones, and are dropped",
+  ended_requests: "answers to unknown requests are dropped, which may be older ones or forged",
   ending_subscriptions: "further closed connections are remembered without their subscriptions",
   handshake_timeout:
     "connections that have not finished a TLS or WebSocket handshake by then are closed",

@@ -14,6 +14,7 @@ class Ring {
   readonly older: Uint16Array;
   readonly newest: Uint16Array;
   added = 0;
+  hasForgotten = false;
 
   constructor(size: number) {
     this.keys = new Float64Array(size);
@@ -24,6 +25,7 @@ class Ring {
 
   add(key: number, served: number): void {
     const { keys, older, newest } = this;
+    if (this.added === keys.length) this.hasForgotten = true;
     const at = this.added++ % keys.length;
     const chain = key & (newest.length - 1);
     keys[at] = key;
@@ -44,6 +46,7 @@ class Ring {
     const [ring, { keys, served, added }] = [new Ring(size), this];
     for (let i = Math.max(0, added - keys.length); i < added; i++)
       ring.add(keys[i % keys.length] as number, served[i % keys.length] as number);
+    ring.hasForgotten ||= this.hasForgotten;
     return ring;
   }
 }
@@ -54,18 +57,23 @@ export type LateAnswer = "taken" | "forged" | "ended_requests" | "late_answers";
 export class EndedKeys {
   #ring = new Ring(1);
 
-  add(key: number, { endedRequests }: FineBounds): void {
-    if (this.#ring.keys.length !== endedRequests) this.#ring = this.#ring.resized(endedRequests);
-    this.#ring.add(key, 0);
+  add(key: number, bounds: FineBounds): void {
+    this.#sized(bounds).add(key, 0);
   }
 
   /** One more answer with this key; it counts if it is taken. */
-  take(key: number, { lateAnswers }: FineBounds): LateAnswer {
-    const { keys, served, added } = this.#ring;
-    const at = added === 0 ? -1 : this.#ring.find(key);
-    if (at < 0) return added > keys.length ? "ended_requests" : "forged";
-    if ((served[at] as number) >= lateAnswers) return "late_answers";
+  take(key: number, bounds: FineBounds): LateAnswer {
+    if (this.#ring.added === 0) return "forged";
+    const ring = this.#sized(bounds);
+    const [at, { served }] = [ring.find(key), ring];
+    if (at < 0) return ring.hasForgotten ? "ended_requests" : "forged";
+    if ((served[at] as number) >= bounds.lateAnswers) return "late_answers";
     served[at] = (served[at] as number) + 1;
     return "taken";
+  }
+
+  #sized({ endedRequests }: FineBounds): Ring {
+    if (this.#ring.keys.length !== endedRequests) this.#ring = this.#ring.resized(endedRequests);
+    return this.#ring;
   }
 }

@@ -224,7 +224,10 @@ export class OperatorMode {
   reloaded(): void {
     const failed = (account: string, fault: string): void =>
       this.#log("error", `Account ${account} not reloaded: ${fault}`);
-    if (this.#store !== null) this.#host.slices.add(this.#store.reload(failed));
+    const [store, { resolver }] = [this.#store, this.#host.options];
+    if (store !== null && resolver !== null && "limit" in resolver)
+      store.options = { ...store.options, limit: resolver.limit };
+    if (store !== null) this.#host.slices.add(store.reload(failed));
     if (!(this.#resolver instanceof MemoryResolver)) return;
     const preload = new Map(Object.entries(this.#host.options.resolverPreload ?? {}));
     this.#resolver.replace(preload);

@@ -23,6 +23,8 @@ test("a key serves late_answers times, also across a change of ended_requests", 
   assert.equal(take(0), "forged");
   for (let key = 1; key <= 7; key++) ended.add(key, bounds);
   assert.equal(take(7), "taken");
-  ended.add(8, { ...bounds, endedRequests: 3 });
+  bounds.endedRequests = 2;
   assert.deepEqual([5, 6, 7, 7].map(take), ["ended_requests", "taken", "taken", "late_answers"]);
+  bounds.endedRequests = 100;
+  assert.deepEqual([5, 6, 6].map(take), ["ended_requests", "taken", "late_answers"]);
 });

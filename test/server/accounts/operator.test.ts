@@ -298,7 +298,7 @@ test("a reload reads the directory of a resolver anew", async (t) => {
   }
 });
 
-test("the log and the counters say when a resolver's limit takes effect", async (t) => {
+test("the log and the counters say when a resolver's limit takes effect, and a reload changes it", async (t) => {
   const operator = new Operator();
   const resolver = { type: "full", dir: directory(), limit: 1 } as const;
   const { server, log } = await operator.start(t, { resolver });
@@ -307,6 +307,27 @@ test("the log and the counters say when a resolver's limit takes effect", async 
   await logged(log, /reached limit of the resolver: /);
   const [reached] = server.inner.engine.output.bounds.reached;
   assert.deepEqual([reached?.account, reached?.times], [operator.system.public, 1]);
+  await server.reload({ ...operator.options(), resolver: { ...resolver, limit: 2 } });
+  assert.equal(await push(system, operator.token(new Key("account"))), "jwt updated");
+});
+
+test("a reload that waits for the resolver ends before the next one begins", async (t) => {
+  const operator = new Operator();
+  const resolver = { type: "full", dir: directory() } as const;
+  const { server } = await operator.start(t, { resolver });
+  const steps: string[] = [];
+  const { inner } = server;
+  const [use, done] = [inner.useOptions.bind(inner), (): number => steps.push("done")];
+  t.mock.method(inner, "useOptions", (...given: Parameters<typeof use>) => {
+    steps.push(`use ${given[0].maxConnections}`);
+    use(...given);
+  });
+  t.mock.method(inner.events, "reloaded", done);
+  const options = { ...operator.options(), resolver };
+  await Promise.all(
+    [3, 100].map((maxConnections) => server.reload({ ...options, maxConnections })),
+  );
+  assert.deepEqual(steps, ["use 3", "done", "use 100", "done"]);
 });
 
 test("a reload reads the preload of a resolver in memory anew", async (t) => {
