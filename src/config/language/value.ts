@@ -53,6 +53,10 @@ export function display(node: ConfigNode): string {
   return /:\/\/|:.*@/.test(value.text) ? redactedUrl(value.text) : value.text;
 }
 
+/** What stands in place of a user may be `name:password`: only the name is shown. */
+export const displayUser = (node: ConfigNode): string =>
+  "text" in node.value ? display(node).replace(/([:=\s]).+/s, "$1…") : display(node);
+
 const ESCAPES: Readonly<Record<string, string>> = {
   '"': '\\"',
   "\\": "\\\\",

@@ -15,7 +15,7 @@ import type {
 } from "../options.ts";
 import { permissions } from "./permissions.ts";
 import { type Kind, type Reading, block, defineSchema, readBlock } from "./rows.ts";
-import { type ConfigNode, display, quote } from "../language/value.ts";
+import { type ConfigNode, display, displayUser, quote } from "../language/value.ts";
 
 export const GLOBAL_ACCOUNT = "$G";
 
@@ -112,7 +112,7 @@ export interface Users {
 /** Reads a `users` array; `account` is where they belong. */
 export function readUsers(node: ConfigNode, reading: Reading, account: string): Users | undefined {
   if (node.value.kind !== "array") {
-    const got = display(node);
+    const got = displayUser(node);
     // An account's list has no place for nats-server.
     const place = account === GLOBAL_ACCOUNT || node.path !== null ? node : null;
     return reading.error(place, `Expected users field to be an array, got ${got}`);
@@ -121,7 +121,7 @@ export function readUsers(node: ConfigNode, reading: Reading, account: string): 
   const nkeys: NkeyUserOptions[] = [];
   for (const item of node.value.items) {
     if (item.value.kind !== "map") {
-      reading.error(item, `Expected user entry to be a map/struct, got ${display(item)}`);
+      reading.error(item, `Expected user entry to be a map/struct, got ${displayUser(item)}`);
       continue;
     }
     const entry = readBlock(USER, item, reading);

@@ -25,7 +25,7 @@ import { type Directive, type Kind, block, defineSchema, readBlock } from "./row
 import { GLOBAL_ACCOUNT, singleUser } from "./authorization.ts";
 import { pendingPolicy, remotes } from "./remotes.ts";
 import { tlsRow } from "./tls.ts";
-import { display, quote, typeName } from "../language/value.ts";
+import { displayUser, quote, typeName } from "../language/value.ts";
 
 export const ANY_HOST = "0.0.0.0";
 
@@ -86,13 +86,13 @@ const leafUsers: Kind<readonly LeafUserOptions[]> = {
   schema: LEAF_USER,
   read(node, reading) {
     if (node.value.kind !== "array") {
-      const got = display(node);
+      const got = displayUser(node);
       return reading.error(node, `Expected users field to be an array, got ${got}`);
     }
     const users: LeafUserOptions[] = [];
     for (const item of node.value.items) {
       if (item.value.kind !== "map") {
-        reading.error(item, `Expected user entry to be a map/struct, got ${display(item)}`);
+        reading.error(item, `Expected user entry to be a map/struct, got ${displayUser(item)}`);
         continue;
       }
       const user = readBlock(LEAF_USER, item, reading);
