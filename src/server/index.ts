@@ -157,16 +157,7 @@ export class Server {
   async reload(options: StartOptions): Promise<void> {
     this.#checkRunning();
     const { loaded, log, authenticate } = checkStart(options, nodeHost());
-    const { program } = this.inner.authentication;
-    const before = program.check;
-    // Without a function the old one stays: a reload that forgets it must not let everybody in.
-    program.check = authenticate ?? before;
-    try {
-      await this.inner.reload(loaded.options, loaded.origin);
-    } catch (error) {
-      program.check = before;
-      throw error;
-    }
+    await this.inner.reload(loaded.options, loaded.origin, authenticate);
     this.#log?.use(loaded.options, log);
   }
 

@@ -19,6 +19,7 @@ import { hasAccount } from "./login/callout.ts";
 import { endRevokedLeaves } from "./login/revoked-leaves.ts";
 import { now } from "./clock.ts";
 import { recheckPinnedCerts } from "./listen/pinned-certs.ts";
+import type { Authenticate } from "./program/authenticate.ts";
 import type { FrondServer } from "./server.ts";
 import { StartError } from "./start-error.ts";
 
@@ -26,6 +27,7 @@ export async function applyReload(
   server: FrondServer,
   wanted: Options,
   origin: OptionsOrigin | null,
+  check: Authenticate | null,
 ): Promise<void> {
   const before = server.options;
   const options = keepPorts(wanted, before);
@@ -36,7 +38,7 @@ export async function applyReload(
   // Certificates are read before anything changes: a bad file must change nothing.
   const certificates = fingerprints(server);
   await server.routes.askToPin(options);
-  server.useOptions(options, origin);
+  server.useOptions(options, origin, check);
   const lines = diff.changes.flatMap((change) => change.log);
   const renewed = "Reloaded: tls = enabled";
   const isRenewed =

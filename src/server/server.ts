@@ -46,6 +46,7 @@ import type { MonitorState } from "../monitoring/index.ts";
 import { Alarm } from "./alarm.ts";
 import { closingLine } from "./closing-line.ts";
 import { Monitoring } from "./node/monitoring.ts";
+import type { Authenticate } from "./program/authenticate.ts";
 import { Slices } from "./slices.ts";
 import { logInternal } from "./background.ts";
 import { Routes } from "./routes/routes.ts";
@@ -207,18 +208,26 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
    * Applies another configuration, once the start and earlier reloads are complete; rejects with what cannot be
    * changed, applying nothing.
    */
-  reload(options: Options, origin: OptionsOrigin | null): Promise<void> {
-    const reloaded = this.#reloading.then(() => this.#reload(options, origin));
+  reload(
+    options: Options,
+    origin: OptionsOrigin | null,
+    check: Authenticate | null = null,
+  ): Promise<void> {
+    const reloaded = this.#reloading.then(() => this.#reload(options, origin, check));
     this.#reloading = reloaded.catch(() => {});
     return reloaded;
   }
 
-  async #reload(options: Options, origin: OptionsOrigin | null): Promise<void> {
+  async #reload(
+    options: Options,
+    origin: OptionsOrigin | null,
+    check: Authenticate | null,
+  ): Promise<void> {
     await this.#starting;
     if (this.#stopping !== null) throw new StartError("STOPPED", "server is not running");
     const { applyReload } = await import("./reload.ts");
     const settings = this.authentication.operator?.settings ?? null;
-    await applyReload(this, withOperator(options, settings), origin);
+    await applyReload(this, withOperator(options, settings), origin, check);
     this.events.reloaded();
   }
 
@@ -372,8 +381,10 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
   }
 
   /** For a reload: new options take effect for everything that reads them anew. */
-  useOptions(options: Options, origin: OptionsOrigin | null): void {
+  useOptions(options: Options, origin: OptionsOrigin | null, check: Authenticate | null): void {
     this.listeners.loadTls(options);
+    // Without a function the old one stays: a reload that forgets it must not let everybody in.
+    if (check !== null) this.authentication.program.check = check;
     const before = this.options;
     this.options = options;
     this.origin = origin;

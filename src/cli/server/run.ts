@@ -114,7 +114,7 @@ class ServerProcess {
   }
 
   #trap(server: FrondServer): void {
-    server.onReloadRequest = () => this.#reload(server);
+    server.onReloadRequest = () => this.#inTurn(() => this.#reload(server));
     trapSignals({
       trapped: (name) => this.#log.say("notice", `Trapped "${name}" signal`),
       interrupt: () => void this.#stop(server),
@@ -124,9 +124,7 @@ class ServerProcess {
       },
       reopen: () => this.#log.reopen(),
       lameDuck: () => void this.#enterLameDuck(server),
-      reload: () => {
-        this.#reloading = this.#reloading.then(() => this.#tryReload(server));
-      },
+      reload: () => void this.#inTurn(() => this.#tryReload(server)),
       crashed: (error) => {
         const text = stackOf(error);
         void this.#exit(this.#fatal(text));
@@ -162,6 +160,13 @@ class ServerProcess {
   async #exit(code: number): Promise<void> {
     await this.#log.close();
     process.exit(code);
+  }
+
+  /** Reloads do not overlap, whoever asks: one that is refused puts the log's options back. */
+  #inTurn(reload: () => Promise<void>): Promise<void> {
+    const done = this.#reloading.then(reload);
+    this.#reloading = done.catch(() => {});
+    return done;
   }
 
   async #tryReload(server: FrondServer): Promise<void> {

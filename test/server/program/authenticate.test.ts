@@ -139,6 +139,25 @@ test("`expires` ends the connection at that date", async (t) => {
   await guest.end();
 });
 
+test("a reload that is refused does not touch authenticate, whatever reloads it overlaps", async (t) => {
+  const only = (name: string) => ({
+    authorization: { timeout: 120_000 },
+    authenticate: ({ user }: ConnectRequest) => user === name,
+  });
+  const { server } = await start(t, only("old"));
+  const refused = (name: string) => ({ ...only(name), serverName: "other" });
+  for (const [second, admitted] of [
+    [refused("new"), "old"],
+    [only("new"), "new"],
+  ] as const) {
+    await Promise.allSettled([server.reload(refused("bad")), server.reload(second)]);
+    for (const user of ["old", "bad", "new"]) {
+      const said = await login(t, server.clientUrl, user).until(/PONG|-ERR /);
+      equal(said.includes("-ERR "), user !== admitted, `${user}: ${said}`);
+    }
+  }
+});
+
 test("whom the program let in stays through a reload", async (t) => {
   const options = { port: -1, authenticate: ({ user }: ConnectRequest) => user === "a" };
   const { server } = await start(t, options);
