@@ -172,8 +172,12 @@ const started = ["base", "run"].map((name) => {
   if (chunk === undefined) throw new Error(`there is no chunk "${name}"`);
   return `require.resolve("../cjs/${chunk.fileName}")`;
 });
+/** Until the server listens itself, these would end the process or open Node's debugger. They come again until it does. */
+const HOLD_SIGNALS = `for (const signal of ["SIGHUP", "SIGUSR1"])
+  process.on(signal, () => process.listenerCount(signal) > 1 || setTimeout(() => process.emit(signal), 20).unref());
+`;
 for (const name of COMMANDS) {
-  const load = `require("../cjs/warm-code.js").loadWarm([${started.join(", ")}]);\n`;
+  const load = `${HOLD_SIGNALS}require("../cjs/warm-code.js").loadWarm([${started.join(", ")}]);\n`;
   const launcher = `#!/usr/bin/env node
 require("node:module").enableCompileCache?.();
 ${name === "frond-server" ? load : ""}require("../cjs/${name}-command.js");

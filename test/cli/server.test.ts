@@ -1,13 +1,16 @@
 /** `frond-server` as others meet it: output, exit codes, signals, files. */
 import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
 import {
   existsSync,
   readFileSync,
   readdirSync,
   renameSync,
+  rmSync,
   statSync,
   writeFileSync,
 } from "node:fs";
+import { open } from "node:fs/promises";
 import { connect } from "node:net";
 import { basename, join } from "node:path";
 import { test } from "node:test";
@@ -314,6 +317,24 @@ test("SIGHUP reads the file again, and flags still win", async (t) => {
   await server.logged(
     /Reloaded: max_payload = 200\n[^]*Reloaded server configuration \(sha256:[0-9a-f]{64}\)\n/,
   );
+});
+
+test("signals that come while the configuration is read wait for the start", async (t) => {
+  const dir = directory();
+  const file = join(dir, "server.conf");
+  if (spawnSync("mkfifo", [file]).status !== 0) return t.skip("mkfifo is not installed");
+  const server = ServerProcess.start(t, [...LOCAL, "-c", file], null, dir);
+  // It opens once the server reads.
+  const pipe = await open(file, "w");
+  server.signal("SIGHUP");
+  server.signal("SIGUSR1");
+  rmSync(file);
+  server.configure("max_payload: 200");
+  await pipe.writeFile("max_payload: 100");
+  await pipe.close();
+  await server.logged(/Reloaded: max_payload = 200\n/);
+  await server.logged(/Trapped "user defined signal 1"/);
+  assert.doesNotMatch(server.text, /Debugger/);
 });
 
 test("a reload that is refused changes nothing, not even the log", async (t) => {
