@@ -252,6 +252,8 @@ export interface BoundsInput {
   readonly endedRequests?: number | undefined;
   /** Answers to such a request that subscribers in the exporter's account still get. Default: `16`. */
   readonly lateAnswers?: number | undefined;
+  /** Subjects that the rules of one leaf link stop, and that are logged in an hour; one more says that others follow. Default: `64`. */
+  readonly loggedRefusals?: number | undefined;
   /** Levels of JSON in CONNECT, INFO and requests to the server itself. It can only be lowered. Default: `1000`. */
   readonly jsonLevels?: number | undefined;
   /** Bytes in the name of a queue group. It can only be lowered. Default: `16383`. */

@@ -151,6 +151,11 @@ const BOUNDS: readonly Promised[] = [
     test: ["core/routing/ended-keys.test.ts", "a key serves late_answers times"],
   },
   {
+    what: "subjects that one leaf link's rules stop, logged in an hour",
+    number: fine("loggedRefusals", "64", "64"),
+    test: ["core/routing/explain.test.ts", "subjects of refusals are bounded"],
+  },
+  {
     what: "the name of a queue group",
     number: fine("queueNameLength", "16_383", "16,383 bytes"),
     test: ["core/subject/long-text-map.test.ts", "no long name of a peer"],

@@ -125,6 +125,16 @@ const CASES: Readonly<Record<keyof FineBounds, Case>> = {
   },
   endedRequests: answeredAgain(2),
   lateAnswers: answeredAgain(1),
+  loggedRefusals: {
+    low: 1,
+    async provoke(t, server) {
+      const { server: hub } = await start(t, { leafnodes: { host: "127.0.0.1", port: -1 } });
+      hub.subscribe("s.*", () => {});
+      server.remotes.add({ url: hub.leafUrl, denyExports: ["s.1", "s.2", "s.3"] });
+      await server.ready({ interest: "s.0", timeout: LONG });
+      for (const subject of ["s.1", "s.2", "s.3"]) server.publish(subject, "");
+    },
+  },
   jsonLevels: { low: 2, provoke: toClientPort('CONNECT {"x":[[]]}\r\n') },
   queueNameLength: { low: 2, provoke: toClientPort(`${CONNECT}SUB a abc 1\r\n`) },
   tracedHeaders: {

@@ -98,6 +98,11 @@ export const BOUNDS = defineSchema<FineBounds>({
       upTo(integer, 255),
       "Answers to such a request that subscribers in the exporter's account still get.",
     ),
+    logged_refusals: bound(
+      "loggedRefusals",
+      upTo(integer, 256),
+      "Subjects that the rules of one leaf link stop, and that are logged in an hour; one more says that others follow.",
+    ),
     json_levels: lowerOnly(
       "jsonLevels",
       "Levels of JSON in CONNECT, INFO and requests to the server itself.",

@@ -15,6 +15,7 @@ export interface FineBounds {
   readonly renamedSubject: number;
   readonly endedRequests: number;
   readonly lateAnswers: number;
+  readonly loggedRefusals: number;
   readonly jsonLevels: number;
   readonly queueNameLength: number;
   readonly tracedHeaders: number;
@@ -34,6 +35,7 @@ export const FINE_BOUNDS: FineBounds = {
   renamedSubject: 16_384,
   endedRequests: 16_384,
   lateAnswers: 16,
+  loggedRefusals: 64,
   jsonLevels: 1000,
   queueNameLength: 16_383,
   tracedHeaders: 1024,
@@ -59,6 +61,7 @@ export const CONSEQUENCES = {
   json_levels: "what is nested more deeply is refused",
   late_answers: "further answers to a request that is over are dropped",
   "limit of the resolver": "a cache drops its oldest token, and a full resolver refuses new ones",
+  logged_refusals: "further subjects that a leaf link's rules stop are counted, not logged",
   renamed_subject:
     "messages and interest that a mapping or import would give a longer subject are dropped",
   "max_pending of a leaf link": "messages that its line is too slow for are dropped",

@@ -11,7 +11,7 @@ import { receiveRule, type Reason, sendRule } from "./explain-rules.ts";
 import { hashBytes } from "../subject/hash.ts";
 import type { Link } from "../model/link.ts";
 
-const SUBJECTS_TOLD = 64;
+/** A peer that was forgotten is told of anew. */
 const PEERS_KEPT = 1024;
 /** So much of their names tells peers apart. */
 const NAME_MOST = 128;
@@ -48,11 +48,16 @@ export class Refusals {
     const told = this.#of(link, what);
     if (subject !== this.#last.subject) this.#last = { subject, hash: this.#hash(subject) };
     const { hash } = this.#last;
-    if (told.subjects.size > SUBJECTS_TOLD || told.subjects.has(hash)) return;
+    if (told.subjects.has(hash)) return;
+    const { loggedRefusals } = this.#engine.options.bounds;
+    if (told.subjects.size > loggedRefusals) {
+      this.#engine.output.bounds.tell("logged_refusals", link.account.name);
+      return;
+    }
     const reason = what === "in" ? receiveRule(link, subject) : sendRule(link, subject);
     told.subjects.add(hash);
     this.#log("warn", link, what, subject, reason);
-    if (told.subjects.size > SUBJECTS_TOLD) {
+    if (told.subjects.size > loggedRefusals) {
       this.#engine.log("warn", link, "More subjects like this follow, which are not logged");
     }
   }

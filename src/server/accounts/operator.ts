@@ -225,8 +225,11 @@ export class OperatorMode {
     const failed = (account: string, fault: string): void =>
       this.#log("error", `Account ${account} not reloaded: ${fault}`);
     const [store, { resolver }] = [this.#store, this.#host.options];
-    if (store !== null && resolver !== null && "limit" in resolver)
-      store.options = { ...store.options, limit: resolver.limit };
+    if (store !== null && resolver !== null && "limit" in resolver) {
+      const { limit } = resolver;
+      if (limit !== store.options.limit) this.#log("notice", `Reloaded: resolver limit = ${limit}`);
+      store.options = { ...store.options, limit };
+    }
     if (store !== null) this.#host.slices.add(store.reload(failed));
     if (!(this.#resolver instanceof MemoryResolver)) return;
     const preload = new Map(Object.entries(this.#host.options.resolverPreload ?? {}));

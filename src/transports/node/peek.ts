@@ -6,8 +6,8 @@ import { Gathered } from "../../core/bytes/gathered.ts";
 import type { SocketWire } from "./socket-wire.ts";
 import { clearTimeout, setTimeout } from "../timers.ts";
 
-/** No first bytes that anyone peeks for are longer. */
-const MAX_PEEK_BYTES = 64 * 1024;
+/** No first bytes that anyone peeks for are longer: the longest PROXY header. */
+const MAX_PEEK_BYTES = 16 + 0xffff;
 
 /** What to do with the bytes seen: `answer` ends the peek, and `skip` of the bytes are taken away. */
 export interface PeekResult<T> {
