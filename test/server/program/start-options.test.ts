@@ -152,3 +152,11 @@ test("servers live in real time while a test has replaced the timers", async (t)
   await leaf.stop();
   await hub.stop();
 });
+
+test("a reload that is overtaken by stop() starts no remote", async (t) => {
+  const server = await startServer();
+  t.mock.method(server.inner.routes, "askToPin", () => server.stop());
+  const reloaded = server.reload({ leafnodes: { remotes: [{ url: "nats://127.0.0.1:1" }] } });
+  await rejects(reloaded, { code: "STOPPED" });
+  deepEqual(server.inner.remotes.all, []);
+});
