@@ -47,3 +47,18 @@ test("nor does a user that is written as one string show its password", () => {
         assert.match(lines, /got ann.…$/);
       }
 });
+
+test("nor a token in front of a host, wherever URLs are expected; the name of a file may have an @", () => {
+  const url = `"${SECRET}@h:x"`;
+  for (const config of [
+    `leafnodes { remotes: [${url}] }`,
+    `leafnodes { remotes: ${url} }`,
+    `leafnodes { remotes: [{ url: ${url} }] }`,
+    `leafnodes { remotes: [{ url: "ws://h", proxy: { url: ${url} } }] }`,
+    `leafnodes { remotes: [{ url: "ws://h", proxy: ${url} }] }`,
+    `cluster { routes: [${url}] }`,
+    `resolver: ${url}`,
+    `listen: ${url}`,
+  ])
+    assert.doesNotMatch(problemsOf(config).join("\n"), new RegExp(SECRET), config);
+});

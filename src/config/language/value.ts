@@ -50,7 +50,7 @@ export function display(node: ConfigNode): string {
     return `map[${[...value.entries.keys()].map((k) => `${k}:…`).join(" ")}]`;
   if (value.kind === "foreign") return value.what;
   if (!("text" in value)) return String(value.value);
-  return /:\/\/|:.*@/.test(value.text) ? redactedUrl(value.text) : value.text;
+  return /:\/\/|@/.test(value.text) ? redactedUrl(value.text) : value.text;
 }
 
 /** What stands in place of a user may be `name:password`: only the name is shown. */
