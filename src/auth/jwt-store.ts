@@ -36,8 +36,8 @@ export interface JwtStoreEvents {
   /** A token was replaced or added. */
   changed(account: string): void;
   deleted(account: string): void;
-  /** `limit` cost a token its place. */
-  full?(): void;
+  /** `limit` cost this account's token its place. */
+  full?(account: string): void;
 }
 
 interface Row {
@@ -227,7 +227,7 @@ export class JwtStore {
       if (!this.#isFull()) return;
       if (this.#spared.has(oldest)) continue;
       this.#forget(oldest);
-      this.#events.full?.();
+      this.#events.full?.(oldest);
     }
   }
 
@@ -242,7 +242,7 @@ export class JwtStore {
     if (this.options.evict) {
       if (row === undefined || this.#spared.has(account)) this.#makeRoom();
     } else if (row === undefined && this.#isFull()) {
-      this.#events.full?.();
+      this.#events.full?.(account);
       return "jwt store is full";
     }
     this.#files.write(account, jwt);

@@ -70,6 +70,8 @@ export interface OperatorHost {
 
 /** Node's timers take no longer ones. */
 const TIMER_MAX = 2 ** 31 - 1;
+/** So many accounts whose tokens found no room have a counter of their own; further ones count under the system account. */
+const NAMED_MOST = 256;
 const BOOTSTRAP_EVERY: Millis = 1000;
 
 export class OperatorMode {
@@ -80,6 +82,7 @@ export class OperatorMode {
   readonly #store: JwtStore | null;
   readonly #claims: ClaimsResponder;
   /** Timers of accounts: the end of their claims, and of activations that their imports rest on. */
+  readonly #withoutRoom = new Set<string>();
   readonly #timers = new Map<string, Timer>();
   /** Accounts by those that they import from. */
   readonly #held = new Map<string, HeldImports>();
@@ -268,16 +271,18 @@ export class OperatorMode {
       {
         changed: (account) => this.#stored(account),
         deleted: (account) => this.#deleted(account),
-        // The preload comes before there is an engine, and says itself what found no room.
-        full: () => {
-          if (this.#started)
-            this.#host.engine.output.bounds.tell(
-              "limit of the resolver",
-              this.settings.systemAccount,
-            );
-        },
+        full: (account) => this.#limitReached(account),
       },
     );
+  }
+
+  #limitReached(account: string): void {
+    // The preload comes before there is an engine, and says itself what found no room.
+    if (!this.#started) return;
+    const named = this.#withoutRoom;
+    if (named.size < NAMED_MOST) named.add(account);
+    const whose = named.has(account) ? account : this.settings.systemAccount;
+    this.#host.engine.output.bounds.tell("limit of the resolver", whose);
   }
 
   #makeResolver(): AccountResolver {

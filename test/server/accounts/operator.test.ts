@@ -303,10 +303,14 @@ test("the log and the counters say when a resolver's limit takes effect, and a r
   const resolver = { type: "full", dir: directory(), limit: 1 } as const;
   const { server, log } = await operator.start(t, { resolver });
   const system = await user(t, server, operator.system);
-  assert.match(await push(system, operator.token(new Key("account"))), /store is full|error/);
+  const refused = new Key("account");
+  assert.match(await push(system, operator.token(refused)), /store is full/);
   await logged(log, /reached limit of the resolver: /);
   const [reached] = server.inner.engine.output.bounds.reached;
-  assert.deepEqual([reached?.account, reached?.times], [operator.system.public, 1]);
+  assert.deepEqual([reached?.account, reached?.times], [refused.public, 1]);
+  for (let i = 0; i < 260; i++) await push(system, operator.token(new Key("account")));
+  const last = [...server.inner.engine.output.bounds.reached].at(-1);
+  assert.deepEqual([last?.account, last?.times], [operator.system.public, 5]);
   await server.reload({ ...operator.options(), resolver: { ...resolver, limit: 2 } });
   assert.equal(await push(system, operator.token(new Key("account"))), "jwt updated");
 });
