@@ -2,6 +2,7 @@
  * A server as a process: its options, log, signals and files, in the order in which nats-server does these
  * things. Everything about serving is the server's own.
  */
+import { setImmediate } from "node:timers/promises";
 import { setFlagsFromString } from "node:v8";
 import { messageOf, stackOf } from "../../core/index.ts";
 import {
@@ -71,6 +72,8 @@ class ServerProcess {
   #stopping = false;
   #lameDuck = false;
   #reloading: Promise<void> = Promise.resolve();
+  /** A reload that has not read the file yet. */
+  #waiting: Promise<void> | null = null;
 
   constructor(source: OptionsSource, loaded: LoadedOptions, log: ServerLog) {
     this.#source = source;
@@ -114,7 +117,7 @@ class ServerProcess {
   }
 
   #trap(server: FrondServer): void {
-    server.onReloadRequest = () => this.#inTurn(() => this.#reload(server));
+    server.onReloadRequest = () => this.#nextReload(server);
     trapSignals({
       trapped: (name) => this.#log.say("notice", `Trapped "${name}" signal`),
       interrupt: () => void this.#stop(server),
@@ -124,7 +127,7 @@ class ServerProcess {
       },
       reopen: () => this.#log.reopen(),
       lameDuck: () => void this.#enterLameDuck(server),
-      reload: () => void this.#inTurn(() => this.#tryReload(server)),
+      reload: () => void this.#tryReload(server),
       crashed: (error) => {
         const text = stackOf(error);
         void this.#exit(this.#fatal(text));
@@ -162,18 +165,27 @@ class ServerProcess {
     process.exit(code);
   }
 
-  /** Reloads do not overlap, whoever asks: one that is refused puts the log's options back. */
-  #inTurn(reload: () => Promise<void>): Promise<void> {
-    const done = this.#reloading.then(reload);
-    this.#reloading = done.catch(() => {});
-    return done;
+  /**
+   * Reloads do not overlap, whoever asks: one that is refused puts the log's options back. All who wait share the next one,
+   * and clients have a turn before it.
+   */
+  #nextReload(server: FrondServer): Promise<void> {
+    if (this.#waiting !== null) return this.#waiting;
+    this.#waiting = this.#reloading.then(async () => {
+      await setImmediate();
+      this.#waiting = null;
+      await this.#reload(server);
+    });
+    this.#reloading = this.#waiting.catch(() => {});
+    return this.#waiting;
   }
 
   async #tryReload(server: FrondServer): Promise<void> {
     if (this.#stopping) return;
     try {
-      await this.#reload(server);
+      await this.#nextReload(server);
     } catch (error) {
+      if (this.#stopping) return;
       const reason = `Failed to reload server configuration: ${messageOf(error)}`;
       this.#log.say("error", reason);
     }
