@@ -360,6 +360,16 @@ test("every bound of SECURITY.md has an option", () => {
   );
 });
 
+test("SECURITY.md explains every bound that the log and /linkz can name", () => {
+  const table = textOf("src/core/contract/bounds.ts").split("export const CONSEQUENCES")[1] ?? "";
+  const names = [...table.matchAll(/^ {2}"?([a-z][\w. ]+)"?:/gm)].map(([, name]) => name);
+  ok(names.length > 30);
+  deepEqual(
+    names.filter((name) => !DOCUMENT.includes(`\`${name}\``)),
+    [],
+  );
+});
+
 test("SECURITY.md promises nothing without a test", () => {
   const section = DOCUMENT.slice(DOCUMENT.indexOf("## What else holds"));
   const promises = [...section.matchAll(/^- \*\*(.+?)\*\*/gm)].map(([, what]) => what);
