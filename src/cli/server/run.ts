@@ -2,7 +2,6 @@
  * A server as a process: its options, log, signals and files, in the order in which nats-server does these
  * things. Everything about serving is the server's own.
  */
-import { setImmediate } from "node:timers/promises";
 import { setFlagsFromString } from "node:v8";
 import { messageOf, stackOf } from "../../core/index.ts";
 import {
@@ -22,6 +21,7 @@ import { complain, say } from "./complain.ts";
 import { redactedArgs } from "./overrides.ts";
 import { OptionsSource } from "./options-source.ts";
 import { portsFilePath, removePortsFile, writePidFile, writePortsFile } from "./process-files.ts";
+import { sharedReloads } from "./reloads.ts";
 import { ServerLog } from "./server-log.ts";
 import { trapSignals } from "./signals.ts";
 
@@ -71,9 +71,6 @@ class ServerProcess {
   #portsFile: string | null = null;
   #stopping = false;
   #lameDuck = false;
-  #reloading: Promise<void> = Promise.resolve();
-  /** A reload that has not read the file yet. */
-  #waiting: Promise<void> | null = null;
 
   constructor(source: OptionsSource, loaded: LoadedOptions, log: ServerLog) {
     this.#source = source;
@@ -117,7 +114,8 @@ class ServerProcess {
   }
 
   #trap(server: FrondServer): void {
-    server.onReloadRequest = () => this.#nextReload(server);
+    const reload = sharedReloads(() => this.#reload(server));
+    server.onReloadRequest = reload;
     trapSignals({
       trapped: (name) => this.#log.say("notice", `Trapped "${name}" signal`),
       interrupt: () => void this.#stop(server),
@@ -127,7 +125,7 @@ class ServerProcess {
       },
       reopen: () => this.#log.reopen(),
       lameDuck: () => void this.#enterLameDuck(server),
-      reload: () => void this.#tryReload(server),
+      reload: () => void this.#tryReload(reload),
       crashed: (error) => {
         const text = stackOf(error);
         void this.#exit(this.#fatal(text));
@@ -165,25 +163,10 @@ class ServerProcess {
     process.exit(code);
   }
 
-  /**
-   * Reloads do not overlap, whoever asks: one that is refused puts the log's options back. All who wait share the next one,
-   * and clients have a turn before it.
-   */
-  #nextReload(server: FrondServer): Promise<void> {
-    if (this.#waiting !== null) return this.#waiting;
-    this.#waiting = this.#reloading.then(async () => {
-      await setImmediate();
-      this.#waiting = null;
-      await this.#reload(server);
-    });
-    this.#reloading = this.#waiting.catch(() => {});
-    return this.#waiting;
-  }
-
-  async #tryReload(server: FrondServer): Promise<void> {
+  async #tryReload(reload: () => Promise<void>): Promise<void> {
     if (this.#stopping) return;
     try {
-      await this.#nextReload(server);
+      await reload();
     } catch (error) {
       if (this.#stopping) return;
       const reason = `Failed to reload server configuration: ${messageOf(error)}`;

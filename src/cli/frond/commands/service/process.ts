@@ -12,6 +12,7 @@ import { accountsFolder } from "../../../../service/node-disk.ts";
 import { ServiceThread } from "../../../../service/service-thread.ts";
 import { bannerLines } from "../../../server/banner.ts";
 import { writePidFile } from "../../../server/process-files.ts";
+import { sharedReloads } from "../../../server/reloads.ts";
 import { ServerLog } from "../../../server/server-log.ts";
 import { trapSignals } from "../../../server/signals.ts";
 import { CliError, errorText } from "../../errors.ts";
@@ -36,7 +37,7 @@ class ServiceProcess {
   #hub: FrondServer | null = null;
   #service: ServiceThread | null = null;
   #stopping = false;
-  #reloading: Promise<void> = Promise.resolve();
+  readonly #nextReload = sharedReloads(() => this.#reload());
 
   constructor(folder: ServiceFolder, hubUrl: string | null, log: ServerLog, crypto: NodeCrypto) {
     this.#folder = folder;
@@ -75,7 +76,7 @@ class ServiceProcess {
     if (fault !== undefined) throw new CliError(fault);
     const sharedTokens = accountsFolder(this.#folder.service.store);
     const hub = new FrondServer(options, { logger: this.#log, origin, sharedTokens });
-    hub.onReloadRequest = () => this.#reload();
+    hub.onReloadRequest = this.#nextReload;
     for (const { level, text } of bannerLines(options, origin, hub.engine.options)) {
       this.#log.log(level, "", text);
     }
@@ -110,9 +111,7 @@ class ServiceProcess {
       lameDuck: () => {
         void (this.#hub?.lameDuck() ?? Promise.resolve()).then(stop);
       },
-      reload: () => {
-        this.#reloading = this.#reloading.then(() => this.#tryReload());
-      },
+      reload: () => void this.#tryReload(),
       crashed: (error) => this.#crashed(error),
     });
   }
@@ -125,7 +124,7 @@ class ServiceProcess {
 
   async #tryReload(): Promise<void> {
     try {
-      await this.#reload();
+      await this.#nextReload();
     } catch (error) {
       this.#log.log("error", "", `Failed to reload the service: ${errorText(error)}`);
     }
