@@ -188,7 +188,8 @@ export const ATTACKS = [
     name: "fifty requests sent ahead to the monitor, again and again",
     port: "monitor",
     send: () => many(50, () => "GET /varz HTTP/1.1\r\nHost: x\r\n\r\n"),
-    times: 10,
+    // CPU time comes in ticks of 10 ms: ten times are only a handful of them.
+    times: 60,
   },
   {
     name: "errors that a leaf repeats, each worth a line of the log",
