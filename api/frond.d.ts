@@ -716,7 +716,7 @@ interface OptionsInput {
     readonly operator?: string | readonly string[] | undefined;
     /** Public keys of operators. */
     readonly trustedKeys?: string | readonly string[] | undefined;
-    /** Where account JWTs come from. */
+    /** Where account JWTs come from. A reload reads them anew and changes `limit`; other changes need a restart. */
     readonly resolver?: string | ResolverInput | null | undefined;
     /** TLS towards an HTTPS resolver. */
     readonly resolverTls?: TlsInput | null | undefined;

@@ -38,6 +38,8 @@ export interface JwtStoreEvents {
   deleted(account: string): void;
   /** `limit` cost this account's token its place. */
   full?(account: string): void;
+  /** The token is forgotten, but its file is still there. */
+  notRemoved?(account: string, fault: string): void;
 }
 
 interface Row {
@@ -48,6 +50,7 @@ interface Row {
 }
 
 const HASH_BYTES = 32;
+const EVICT_AT_ONCE = 64;
 /** The two clocks may drift so far apart without the machine's having been set. */
 const CLOCK_STEP = 60_000;
 const CLOCK_TRUSTED_AFTER = 86_400_000;
@@ -107,7 +110,13 @@ export class JwtStore {
 
   /** Keeps the token unless the stored one is the same or was issued later. */
   saveIfNewer(account: string, jwt: string): string | null {
-    const existing = this.#rows.has(account) ? this.#decode(this.#files.read(account) ?? "") : null;
+    let stored: string | null;
+    try {
+      stored = this.#rows.has(account) ? this.#files.read(account) : null;
+    } catch (cause) {
+      return messageOf(cause);
+    }
+    const existing = stored === null ? null : this.#decode(stored);
     if (existing !== null) {
       const fresh = decodeAs(this.#crypto, jwt, identity);
       if (!fresh.ok) return fresh.error;
@@ -181,6 +190,7 @@ export class JwtStore {
       yield;
     }
     this.expire();
+    if (this.options.evict) yield* this.#trim(this.options.limit);
   }
 
   #reread(account: string): void {
@@ -222,13 +232,22 @@ export class JwtStore {
     return limit >= 0 && this.#rows.size - this.#spared.size >= limit;
   }
 
-  #makeRoom(): void {
+  /** The least recently used go until at most so many are left; negative: all stay. */
+  *#trim(most: number): Work {
     for (const oldest of this.#rows.keys()) {
-      if (!this.#isFull()) return;
+      if (most < 0 || this.#rows.size - this.#spared.size <= most) return;
       if (this.#spared.has(oldest)) continue;
       this.#forget(oldest);
       this.#events.full?.(oldest);
+      yield;
     }
+  }
+
+  /** For one more. A cache that is far above its limit comes down a few at a time. */
+  #makeRoom(): void {
+    if (!this.#isFull()) return;
+    const trimming = this.#trim(Math.max(0, this.options.limit - 1));
+    for (let i = 0; i < EVICT_AT_ONCE; i++) trimming.next();
   }
 
   #write(account: string, jwt: string, expires?: number): string | null {
@@ -281,8 +300,8 @@ export class JwtStore {
   #forget(account: string): void {
     try {
       this.#files.remove(account);
-    } catch {
-      // Without its row nobody finds it. The next reload reads it again, or says why not.
+    } catch (cause) {
+      this.#events.notRemoved?.(account, messageOf(cause));
     }
     this.#rows.delete(account);
     this.#spared.delete(account);

@@ -49,7 +49,7 @@ export async function applyReload(
   recheckPinnedCerts(server.engine, before, options, (text) => server.log("notice", "", text));
   reloadRemotes(server, options);
   server.routes.reloaded(before.cluster);
-  if (server.authentication.operator !== null) await accountsFollowed(server);
+  if (server.authentication.operator !== null) await waitForTokens(server);
   reauthorize(server, calloutInputsChanged(before, options));
   if (server.authentication.operator === null)
     server.engine.at(now(), () => endRevokedLeaves(server.engine, before, options));
@@ -60,7 +60,7 @@ export async function applyReload(
  * Tokens are read anew in turns, and what they change for live links comes behind that. Both come before anybody is asked
  * again: a user who is revoked hears that, not that the login is wrong.
  */
-async function accountsFollowed(server: FrondServer): Promise<void> {
+async function waitForTokens(server: FrondServer): Promise<void> {
   await server.slices.caughtUp();
   await server.slices.caughtUp();
   checkRunning(server);

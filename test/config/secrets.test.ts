@@ -48,7 +48,7 @@ test("nor does a user that is written as one string show its password", () => {
       }
 });
 
-test("nor a token in front of a host, wherever URLs are expected; the name of a file may have an @", () => {
+test("nor a token in front of a host, wherever URLs are expected", () => {
   const url = `"${SECRET}@h:x"`;
   for (const config of [
     `leafnodes { remotes: [${url}] }`,
@@ -59,6 +59,8 @@ test("nor a token in front of a host, wherever URLs are expected; the name of a 
     `cluster { routes: [${url}] }`,
     `resolver: ${url}`,
     `listen: ${url}`,
-  ])
-    assert.doesNotMatch(problemsOf(config).join("\n"), new RegExp(SECRET), config);
+  ]) {
+    const lines = problemsOf(config).join("\n");
+    assert.ok(lines !== "" && !lines.includes(SECRET), `${config}: ${lines}`);
+  }
 });

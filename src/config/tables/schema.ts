@@ -264,7 +264,7 @@ export const OPTIONS = defineSchema<Options, "httpHost">({
       resolver,
       null,
       "hot",
-      "Where account JWTs come from.",
+      "Where account JWTs come from. A reload reads them anew and changes `limit`; other changes need a restart.",
       "account_resolver",
       "accounts_resolver",
     ),

@@ -61,7 +61,7 @@ export const CONSEQUENCES = {
   json_levels: "what is nested more deeply is refused",
   late_answers: "further answers to a request that is over are dropped",
   "limit of the resolver": "a cache drops its oldest token, and a full resolver refuses new ones",
-  logged_refusals: "further subjects that a leaf link's rules stop are counted, not logged",
+  logged_refusals: "further refusals by a leaf link's rules are counted, not logged",
   renamed_subject:
     "messages and interest that a mapping or import would give a longer subject are dropped",
   "max_pending of a leaf link": "messages that its line is too slow for are dropped",

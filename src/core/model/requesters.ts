@@ -65,7 +65,7 @@ function grouped<T extends Holder>(holders: readonly T[], level: number): Group<
 }
 
 /**
- * Frees `bytes` by cutting the heaviest down to one line, level by level (max-min fairness): who is below it loses nothing.
+ * Frees `bytes` by cutting the heaviest down to a common weight, level by level (max-min fairness): anyone below it loses nothing.
  * `take` frees at least so many bytes of one holder and says how many; Infinity ends it all.
  */
 function cut<T extends Holder>(

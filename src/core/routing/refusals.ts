@@ -11,7 +11,7 @@ import { receiveRule, type Reason, sendRule } from "./explain-rules.ts";
 import { hashBytes } from "../subject/hash.ts";
 import type { Link } from "../model/link.ts";
 
-/** A peer that was forgotten is told of anew. */
+/** The refusals of a peer that was forgotten are logged again. */
 const PEERS_KEPT = 1024;
 /** So much of their names tells peers apart. */
 const NAME_MOST = 128;

@@ -82,8 +82,9 @@ export class OperatorMode {
   readonly #store: JwtStore | null;
   readonly #claims: ClaimsResponder;
   /** Timers of accounts: the end of their claims, and of activations that their imports rest on. */
-  readonly #withoutRoom = new Set<string>();
   readonly #timers = new Map<string, Timer>();
+  /** Accounts that have a counter for the resolver's `limit`. */
+  readonly #withoutRoom = new Set<string>();
   /** Accounts by those that they import from. */
   readonly #held = new Map<string, HeldImports>();
   readonly #importers = new Map<string, Set<string>>();
@@ -233,6 +234,11 @@ export class OperatorMode {
       if (limit !== store.options.limit) this.#log("notice", `Reloaded: resolver limit = ${limit}`);
       store.options = { ...store.options, limit };
     }
+    const [was, is] = [this.settings.resolver, resolver].map((one) =>
+      JSON.stringify({ ...one, limit: 0 }),
+    );
+    if (resolver !== null && was !== is)
+      this.#host.log("warn", null, "Changes to the resolver, other than its limit, need a restart");
     if (store !== null) this.#host.slices.add(store.reload(failed));
     if (!(this.#resolver instanceof MemoryResolver)) return;
     const preload = new Map(Object.entries(this.#host.options.resolverPreload ?? {}));
@@ -272,6 +278,8 @@ export class OperatorMode {
         changed: (account) => this.#stored(account),
         deleted: (account) => this.#deleted(account),
         full: (account) => this.#limitReached(account),
+        notRemoved: (account, fault) =>
+          this.#log("error", `Account ${account} not removed: ${fault}`),
       },
     );
   }

@@ -313,6 +313,9 @@ test("the log and the counters say when a resolver's limit takes effect, and a r
   assert.deepEqual([last?.account, last?.times], [operator.system.public, 5]);
   await server.reload({ ...operator.options(), resolver: { ...resolver, limit: 2 } });
   assert.equal(await push(system, operator.token(new Key("account"))), "jwt updated");
+  assert.ok(!log.some((line) => line.includes("need a restart")));
+  await server.reload({ ...operator.options(), resolver: { ...resolver, allowDelete: true } });
+  await logged(log, /Changes to the resolver, other than its limit, need a restart/);
 });
 
 test("a reload that waits for the resolver ends before the next one begins", async (t) => {

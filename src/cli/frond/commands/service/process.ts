@@ -126,6 +126,7 @@ class ServiceProcess {
     try {
       await this.#nextReload();
     } catch (error) {
+      if (this.#stopping) return;
       this.#log.log("error", "", `Failed to reload the service: ${errorText(error)}`);
     }
   }
