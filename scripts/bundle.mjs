@@ -176,11 +176,12 @@ const started = ["base", "run"].map((name) => {
 const HOLD_SIGNALS = `for (const signal of ["SIGHUP", "SIGUSR1"])
   process.on(signal, () => process.listenerCount(signal) > 1 || setTimeout(() => process.emit(signal), 20).unref());
 `;
+const IS_SERVICE = `process.argv[2] === "service" && process.argv[3] === "start"`;
 for (const name of COMMANDS) {
   const load = `${HOLD_SIGNALS}require("../cjs/warm-code.js").loadWarm([${started.join(", ")}]);\n`;
   const launcher = `#!/usr/bin/env node
 require("node:module").enableCompileCache?.();
-${name === "frond-server" ? load : ""}require("../cjs/${name}-command.js");
+${name === "frond-server" ? load : `if (${IS_SERVICE}) ${HOLD_SIGNALS}`}require("../cjs/${name}-command.js");
 `;
   writeFileSync(`${root}/dist/bin/${name}.js`, launcher);
   chmodSync(`${root}/dist/bin/${name}.js`, 0o755);

@@ -32,6 +32,13 @@ async function served(url: string, { key }: NewKey): Promise<WholeToken | null> 
   return decoded.ok ? decoded.claims : null;
 }
 
+test("a reload that is asked for during the start waits for it", async (t) => {
+  const { dir } = await init();
+  const service = new TestService(t, [...frondCli.command, "service", "start", dir], dir, {});
+  service.child.stderr?.once("data", () => service.child.kill("SIGHUP"));
+  await service.said(/Service is ready[^]*Reloaded the service/);
+});
+
 test("a reload signs the accounts of changed plans anew, and a broken file changes nothing", async (t) => {
   const { person, dir } = await init();
   const service = await TestService.start(t, dir);

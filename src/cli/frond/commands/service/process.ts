@@ -36,6 +36,7 @@ class ServiceProcess {
   #folder: ServiceFolder;
   #hub: FrondServer | null = null;
   #service: ServiceThread | null = null;
+  #starting: Promise<ServiceThread> | null = null;
   #stopping = false;
   readonly #nextReload = sharedReloads(() => this.#reload());
 
@@ -53,12 +54,13 @@ class ServiceProcess {
     // In a moment: the service's thread begins first, and answers while a hub of many accounts still reads them.
     const hub = this.#hubUrl ?? Promise.resolve().then(() => this.#startHub());
     try {
-      this.#service = await ServiceThread.start({
+      this.#starting = ServiceThread.start({
         dir: this.#folder.dir,
         hub,
         log: (level, text) => this.#log.log(level, "", text),
         crashed: (error) => this.#crashed(error),
       });
+      this.#service = await this.#starting;
     } catch (error) {
       // A signal may have ended what had only begun.
       if (this.#stopping) return forever();
@@ -133,6 +135,7 @@ class ServiceProcess {
 
   /** A broken file changes nothing: it is read and checked as a whole before anything is applied. */
   async #reload(): Promise<void> {
+    await this.#starting;
     if (this.#stopping || this.#service === null) return;
     const next = readServiceFolder(this.#folder.dir, this.#crypto);
     const { options, origin } = next.hub;
