@@ -152,7 +152,9 @@ export class ClaimsService {
     if (!this.#accounts.isTrusted(issuer) || (expired && this.#accounts.loaded(subject) !== null)) {
       return "account validation failed";
     }
-    const stored = decodeAs(this.#crypto, this.#store()?.load(subject) ?? "", readAccount);
+    // A cache may have dropped the token of an account that is in use.
+    const known = this.#store()?.load(subject) ?? this.#accounts.loaded(subject)?.jwt ?? "";
+    const stored = decodeAs(this.#crypto, known, readAccount);
     const older = stored.ok && stored.claims.issuedAt > issuedAt;
     return older ? "jwt was issued before the stored one" : null;
   }

@@ -38,8 +38,8 @@ export interface JwtStoreEvents {
   deleted(account: string): void;
   /** `limit` cost this account's token its place. */
   full?(account: string): void;
-  /** The token is forgotten, but its file is still there. */
-  notRemoved?(account: string, fault: string): void;
+  /** The store goes on as if the file were gone. */
+  failed?(account: string, not: "read" | "removed", fault: string): void;
 }
 
 interface Row {
@@ -47,6 +47,7 @@ interface Row {
   readonly hash: string;
   /** A date, from the token. With a `ttl`, a time of the monotonic clock. */
   goesAt: Millis;
+  isUnreadable: boolean;
 }
 
 const HASH_BYTES = 32;
@@ -57,7 +58,7 @@ const CLOCK_TRUSTED_AFTER = 86_400_000;
 
 /** Tokens by account, in order of use (the least recent first). */
 export class JwtStore {
-  options: JwtStoreOptions;
+  #options: JwtStoreOptions;
   readonly #files: JwtFiles;
   readonly #crypto: Crypto;
   readonly #events: JwtStoreEvents;
@@ -68,7 +69,7 @@ export class JwtStore {
   #steady: { readonly date: Millis; readonly elapsed: Millis };
 
   constructor(options: JwtStoreOptions, files: JwtFiles, crypto: Crypto, events: JwtStoreEvents) {
-    this.options = options;
+    this.#options = options;
     this.#files = files;
     this.#crypto = crypto;
     this.#events = events;
@@ -80,6 +81,10 @@ export class JwtStore {
     this.expire();
   }
 
+  get options(): JwtStoreOptions {
+    return this.#options;
+  }
+
   get size(): number {
     return this.#rows.size;
   }
@@ -88,7 +93,7 @@ export class JwtStore {
     const row = this.#rows.get(account);
     if (row === undefined) return null;
     this.#touch(account, row);
-    return this.#files.read(account);
+    return this.#readable(account);
   }
 
   /** For who would ask other servers otherwise: one that is only spared must not hide their newer one. */
@@ -129,10 +134,10 @@ export class JwtStore {
   }
 
   delete(account: string): string | null {
-    if (this.options.deleting === "no") return "store is not set up to for delete";
+    if (this.#options.deleting === "no") return "store is not set up to for delete";
     if (!this.#rows.has(account)) return null;
     try {
-      if (this.options.deleting === "rename") this.#files.setAside(account);
+      if (this.#options.deleting === "rename") this.#files.setAside(account);
       else this.#files.remove(account);
     } catch (cause) {
       return messageOf(cause);
@@ -190,7 +195,13 @@ export class JwtStore {
       yield;
     }
     this.expire();
-    if (this.options.evict) yield* this.#trim(this.options.limit);
+  }
+
+  /** The limit holds at once. What is returned brings a cache down to one that is lower than before. */
+  setLimit(limit: number): Work {
+    const before = this.#options.limit;
+    this.#options = { ...this.#options, limit };
+    return this.#trim(this.#options.evict && (before < 0 || limit < before) ? limit : -1);
   }
 
   #reread(account: string): void {
@@ -216,9 +227,9 @@ export class JwtStore {
     const drift = date - steady.date - (elapsed - steady.elapsed);
     if (Math.abs(drift) > CLOCK_STEP) this.#steady = { date, elapsed };
     const isTrusted =
-      this.options.ttl !== 0 || elapsed - this.#steady.elapsed > CLOCK_TRUSTED_AFTER;
+      this.#options.ttl !== 0 || elapsed - this.#steady.elapsed > CLOCK_TRUSTED_AFTER;
     const since = isTrusted ? -Infinity : this.#steady.date;
-    const now = this.options.ttl === 0 ? date : elapsed;
+    const now = this.#options.ttl === 0 ? date : elapsed;
     this.#spared.clear();
     for (const [account, { goesAt }] of this.#rows) {
       if (goesAt > now) continue;
@@ -228,7 +239,7 @@ export class JwtStore {
   }
 
   #isFull(): boolean {
-    const { limit } = this.options;
+    const { limit } = this.#options;
     return limit >= 0 && this.#rows.size - this.#spared.size >= limit;
   }
 
@@ -246,7 +257,7 @@ export class JwtStore {
   /** For one more. A cache that is far above its limit comes down a few at a time. */
   #makeRoom(): void {
     if (!this.#isFull()) return;
-    const trimming = this.#trim(Math.max(0, this.options.limit - 1));
+    const trimming = this.#trim(Math.max(0, this.#options.limit - 1));
     for (let i = 0; i < EVICT_AT_ONCE; i++) trimming.next();
   }
 
@@ -258,7 +269,7 @@ export class JwtStore {
       if (row.hash === hash) return null;
     }
     // A token that is there is always replaced, also one that was only spared: the new one may revoke users.
-    if (this.options.evict) {
+    if (this.#options.evict) {
       if (row === undefined || this.#spared.has(account)) this.#makeRoom();
     } else if (row === undefined && this.#isFull()) {
       this.#events.full?.(account);
@@ -276,23 +287,26 @@ export class JwtStore {
 
   #track(account: string, jwt: string, hash = this.#hashOf(jwt), expiry?: number): void {
     this.#spared.delete(account);
-    const row = { hash, goesAt: Infinity };
-    const expires = this.options.ttl === 0 ? (expiry ?? stated(jwt).expires) : 0;
+    const row = { hash, goesAt: Infinity, isUnreadable: false };
+    const expires = this.#options.ttl === 0 ? (expiry ?? stated(jwt).expires) : 0;
     if (expires > 0) row.goesAt = expires * 1000;
     this.#touch(account, row);
   }
 
   #touch(account: string, row: Row): void {
-    if (this.options.ttl !== 0) row.goesAt = this.#crypto.elapsed() + this.options.ttl;
+    if (this.#options.ttl !== 0) row.goesAt = this.#crypto.elapsed() + this.#options.ttl;
     this.#rows.delete(account);
     this.#rows.set(account, row);
   }
 
-  /** For walks over all tokens: one file that cannot be read does not end them. */
+  /** A file that cannot be read counts as missing, and is reported once for each token. */
   #readable(account: string): string | null {
     try {
       return this.#files.read(account);
-    } catch {
+    } catch (cause) {
+      const row = this.#rows.get(account);
+      if (row?.isUnreadable === false) this.#events.failed?.(account, "read", messageOf(cause));
+      if (row !== undefined) row.isUnreadable = true;
       return null;
     }
   }
@@ -301,7 +315,7 @@ export class JwtStore {
     try {
       this.#files.remove(account);
     } catch (cause) {
-      this.#events.notRemoved?.(account, messageOf(cause));
+      this.#events.failed?.(account, "removed", messageOf(cause));
     }
     this.#rows.delete(account);
     this.#spared.delete(account);

@@ -224,6 +224,7 @@ describe("the store of tokens", () => {
     crypto.time = NOW + 20_000;
     assert.deepEqual([...jwts.pack()], [good.join("|")]);
     assert.equal(jwts.merge(bad.join("|")), "is a directory");
+    assert.equal(jwts.load(bad[0]), null);
     jwts.expire();
     assert.deepEqual([jwts.size, files.list()], [1, [bad[0], good[0]]]);
   });
@@ -231,11 +232,12 @@ describe("the store of tokens", () => {
   test("a cache whose limit was lowered comes down to it in turns", () => {
     const { jwts } = store({ limit: 100, evict: true });
     for (let i = 0; i < 100; i++) jwts.save(...account());
-    jwts.options = { ...jwts.options, limit: 2 };
+    const lowering = jwts.setLimit(2);
     jwts.save(...account());
     assert.equal(jwts.size, 37);
-    const sizes = new Set(Array.from(jwts.reload(), () => jwts.size));
-    assert.deepEqual([sizes.size, jwts.size], [36, 2]);
+    finish(jwts.reload());
+    assert.equal(jwts.size, 37, "a reload by itself deletes nothing");
+    assert.deepEqual([[...lowering].length, jwts.size], [35, 2]);
   });
 
   test("setting the machine's clock uses up no ttl", () => {

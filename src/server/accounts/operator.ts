@@ -228,18 +228,8 @@ export class OperatorMode {
   reloaded(): void {
     const failed = (account: string, fault: string): void =>
       this.#log("error", `Account ${account} not reloaded: ${fault}`);
-    const [store, { resolver }] = [this.#store, this.#host.options];
-    if (store !== null && resolver !== null && "limit" in resolver) {
-      const { limit } = resolver;
-      if (limit !== store.options.limit) this.#log("notice", `Reloaded: resolver limit = ${limit}`);
-      store.options = { ...store.options, limit };
-    }
-    const [was, is] = [this.settings.resolver, resolver].map((one) =>
-      JSON.stringify({ ...one, limit: 0 }),
-    );
-    if (resolver !== null && was !== is)
-      this.#host.log("warn", null, "Changes to the resolver, other than its limit, need a restart");
-    if (store !== null) this.#host.slices.add(store.reload(failed));
+    if (this.#store !== null) this.#host.slices.add(this.#store.reload(failed));
+    this.#followOptions();
     if (!(this.#resolver instanceof MemoryResolver)) return;
     const preload = new Map(Object.entries(this.#host.options.resolverPreload ?? {}));
     this.#resolver.replace(preload);
@@ -278,10 +268,23 @@ export class OperatorMode {
         changed: (account) => this.#stored(account),
         deleted: (account) => this.#deleted(account),
         full: (account) => this.#limitReached(account),
-        notRemoved: (account, fault) =>
-          this.#log("error", `Account ${account} not removed: ${fault}`),
+        failed: (account, not, fault) =>
+          this.#log("error", `Account ${account} not ${not}: ${fault}`),
       },
     );
+  }
+
+  #followOptions(): void {
+    const [store, before, { resolver }] = [this.#store, this.settings.resolver, this.#host.options];
+    if (resolver === null) return;
+    const [was, is] = [before, resolver].map((one) => JSON.stringify({ ...one, limit: 0 }));
+    if (was !== is) {
+      const text = "The resolver stays as it is: changes other than its limit need a restart";
+      this.#host.log("warn", null, text);
+    } else if (store !== null && "limit" in resolver && resolver.limit !== store.options.limit) {
+      this.#log("notice", `Reloaded: resolver limit = ${resolver.limit}`);
+      this.#host.slices.add(store.setLimit(resolver.limit));
+    }
   }
 
   #limitReached(account: string): void {

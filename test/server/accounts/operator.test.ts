@@ -314,8 +314,24 @@ test("the log and the counters say when a resolver's limit takes effect, and a r
   await server.reload({ ...operator.options(), resolver: { ...resolver, limit: 2 } });
   assert.equal(await push(system, operator.token(new Key("account"))), "jwt updated");
   assert.ok(!log.some((line) => line.includes("need a restart")));
-  await server.reload({ ...operator.options(), resolver: { ...resolver, allowDelete: true } });
-  await logged(log, /Changes to the resolver, other than its limit, need a restart/);
+  await server.reload({ ...operator.options(), resolver: { ...resolver, type: "cache" } });
+  await logged(log, /The resolver stays as it is: /);
+  assert.equal(log.filter((line) => line.includes("resolver limit")).length, 1);
+});
+
+test("an older token replaces no newer one that a cache has dropped", async (t) => {
+  const operator = new Operator();
+  const account = new Key("account");
+  const resolver = { type: "cache", dir: directory(), limit: 5 } as const;
+  const issued = (iat: number): string => operator.token(account, {}, { iat });
+  writeFileSync(join(resolver.dir, `${account.public}.jwt`), issued(seconds()));
+  const { server } = await operator.start(t, { resolver });
+  await user(t, server, account);
+  const system = await user(t, server, operator.system);
+  await push(system, operator.token(operator.system));
+  await server.reload({ ...operator.options(), resolver: { ...resolver, limit: 1 } });
+  assert.deepEqual(readdirSync(resolver.dir), [`${operator.system.public}.jwt`]);
+  assert.match(await push(system, issued(seconds() - 100)), /issued before the stored one/);
 });
 
 test("a reload that waits for the resolver ends before the next one begins", async (t) => {
