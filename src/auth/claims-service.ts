@@ -154,6 +154,8 @@ export class ClaimsService {
     }
     // A cache may have dropped the token of an account that is in use.
     const known = this.#store()?.load(subject) ?? this.#accounts.loaded(subject)?.jwt ?? "";
+    if (known === "" && this.#store()?.isUnreadable(subject) === true)
+      return "the stored jwt cannot be read, and may be newer";
     const stored = decodeAs(this.#crypto, known, readAccount);
     const older = stored.ok && stored.claims.issuedAt > issuedAt;
     return older ? "jwt was issued before the stored one" : null;

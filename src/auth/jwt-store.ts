@@ -96,6 +96,11 @@ export class JwtStore {
     return this.#readable(account);
   }
 
+  /** Whether the last `load` found a file that it could not read. */
+  isUnreadable(account: string): boolean {
+    return this.#rows.get(account)?.isUnreadable === true;
+  }
+
   /** For who would ask other servers otherwise: one that is only spared must not hide their newer one. */
   lookUp(account: string): string | null {
     const goesAt = this.#spared.has(account) ? this.#rows.get(account)?.goesAt : undefined;
@@ -299,14 +304,17 @@ export class JwtStore {
     this.#rows.set(account, row);
   }
 
-  /** A file that cannot be read counts as missing, and is reported once for each token. */
+  /** A file that cannot be read counts as missing. That is reported once, until it can be read again. */
   #readable(account: string): string | null {
+    const row = this.#rows.get(account);
+    if (row === undefined) return null;
     try {
-      return this.#files.read(account);
+      const jwt = this.#files.read(account);
+      row.isUnreadable = false;
+      return jwt;
     } catch (cause) {
-      const row = this.#rows.get(account);
-      if (row?.isUnreadable === false) this.#events.failed?.(account, "read", messageOf(cause));
-      if (row !== undefined) row.isUnreadable = true;
+      if (!row.isUnreadable) this.#events.failed?.(account, "read", messageOf(cause));
+      row.isUnreadable = true;
       return null;
     }
   }

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { readdirSync, statSync, writeFileSync } from "node:fs";
+import { mkdirSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -332,6 +332,21 @@ test("an older token replaces no newer one that a cache has dropped", async (t) 
   await server.reload({ ...operator.options(), resolver: { ...resolver, limit: 1 } });
   assert.deepEqual(readdirSync(resolver.dir), [`${operator.system.public}.jwt`]);
   assert.match(await push(system, issued(seconds() - 100)), /issued before the stored one/);
+});
+
+test("a push is refused while the stored token cannot be read, and taken once its file has gone", async (t) => {
+  const operator = new Operator();
+  const [account, dir] = [new Key("account"), directory()];
+  const { server, log } = await operator.startFull(t, dir);
+  const system = await user(t, server, operator.system);
+  const [older, file] = [operator.token(account), join(dir, `${account.public}.jwt`)];
+  await push(system, operator.token(account));
+  rmSync(file);
+  mkdirSync(file);
+  assert.match(await push(system, older), /cannot be read, and may be newer/);
+  await logged(log, new RegExp(`Account ${account.public} not read: `));
+  rmSync(file, { recursive: true });
+  assert.equal(await push(system, older), "jwt updated");
 });
 
 test("a reload that waits for the resolver ends before the next one begins", async (t) => {
