@@ -152,10 +152,10 @@ export class ClaimsService {
     if (!this.#accounts.isTrusted(issuer) || (expired && this.#accounts.loaded(subject) !== null)) {
       return "account validation failed";
     }
+    const current = this.#store()?.current(subject) ?? { jwt: null };
+    if ("fault" in current) return current.fault;
     // A cache may have dropped the token of an account that is in use.
-    const known = this.#store()?.load(subject) ?? this.#accounts.loaded(subject)?.jwt ?? "";
-    if (known === "" && this.#store()?.isUnreadable(subject) === true)
-      return "the stored jwt cannot be read, and may be newer";
+    const known = current.jwt ?? this.#accounts.loaded(subject)?.jwt ?? "";
     const stored = decodeAs(this.#crypto, known, readAccount);
     const older = stored.ok && stored.claims.issuedAt > issuedAt;
     return older ? "jwt was issued before the stored one" : null;

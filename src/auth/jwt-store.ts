@@ -96,9 +96,13 @@ export class JwtStore {
     return this.#readable(account);
   }
 
-  /** Whether the last `load` found a file that it could not read. */
-  isUnreadable(account: string): boolean {
-    return this.#rows.get(account)?.isUnreadable === true;
+  /** For who is about to replace a token: what the file holds now. One that cannot be read may be newer, so it stays. */
+  current(account: string): { readonly jwt: string | null } | { readonly fault: string } {
+    try {
+      return { jwt: isPublicKey(account) ? this.#reread(account) : null };
+    } catch (cause) {
+      return { fault: messageOf(cause) };
+    }
   }
 
   /** For who would ask other servers otherwise: one that is only spared must not hide their newer one. */
@@ -120,13 +124,9 @@ export class JwtStore {
 
   /** Keeps the token unless the stored one is the same or was issued later. */
   saveIfNewer(account: string, jwt: string): string | null {
-    let stored: string | null;
-    try {
-      stored = this.#rows.has(account) ? this.#files.read(account) : null;
-    } catch (cause) {
-      return messageOf(cause);
-    }
-    const existing = stored === null ? null : this.#decode(stored);
+    const stored = this.current(account);
+    if ("fault" in stored) return stored.fault;
+    const existing = stored.jwt === null ? null : this.#decode(stored.jwt);
     if (existing !== null) {
       const fresh = decodeAs(this.#crypto, jwt, identity);
       if (!fresh.ok) return fresh.error;
@@ -209,17 +209,18 @@ export class JwtStore {
     return this.#trim(this.#options.evict && (before < 0 || limit < before) ? limit : -1);
   }
 
-  #reread(account: string): void {
+  #reread(account: string): string | null {
     const jwt = this.#files.read(account);
     if (jwt === null) {
       this.#rows.delete(account);
       this.#spared.delete(account);
-      return;
+      return null;
     }
     const hash = this.#hashOf(jwt);
-    if (hash === this.#rows.get(account)?.hash) return;
+    if (hash === this.#rows.get(account)?.hash) return jwt;
     this.#track(account, jwt, hash);
     this.#events.changed(account);
+    return jwt;
   }
 
   /**

@@ -102,8 +102,11 @@ export class StoreResolver implements AccountResolver {
     const jwt = this.tokens.lookUp(account);
     if (jwt !== null) return { ok: true, jwt };
     this.#remote(account, (fetched) => {
-      const fault = fetched.ok ? this.tokens.saveIfNewer(account, fetched.jwt) : null;
-      later(fault === null ? fetched : { ok: false, error: fault });
+      if (!fetched.ok) return later(fetched);
+      const error = this.tokens.saveIfNewer(account, fetched.jwt);
+      // Ours may be the newer one, and only look expired: an older one must not take its place.
+      const newest = this.tokens.load(account) ?? fetched.jwt;
+      later(error === null ? { ok: true, jwt: newest } : { ok: false, error });
     });
     return null;
   }

@@ -337,6 +337,22 @@ describe("resolvers", () => {
     );
   });
 
+  test("the older token of another server does not stand in for one that only looks expired", async () => {
+    const key = new Key("account");
+    const [name, newer] = account({ iat: SECONDS, exp: SECONDS + 3600 }, key);
+    const [, jwt] = account({ iat: SECONDS - 10 }, key);
+    const { jwts, crypto } = store();
+    crypto.elapsed = (): number => 0;
+    jwts.save(name, newer);
+    crypto.time += 7_200_000;
+    jwts.expire();
+    const remote: RemoteLookup = (_key, later) => setImmediate(() => later({ ok: true, jwt }));
+    const resolver = new StoreResolver("full", jwts, remote);
+    assert.equal(jwts.lookUp(name), null);
+    const fetched = await new Promise<Fetched>((resolve) => resolver.fetch(name, resolve));
+    assert.deepEqual(fetched, { ok: true, jwt: newer });
+  });
+
   test("empty answers count when all servers gave one", () => {
     const none = new LookupAnswers(2);
     assert.equal(none.take(""), null);

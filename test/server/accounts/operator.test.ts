@@ -1,5 +1,13 @@
 import assert from "node:assert/strict";
-import { mkdirSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
+import {
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  unlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -334,20 +342,23 @@ test("an older token replaces no newer one that a cache has dropped", async (t) 
   assert.match(await push(system, issued(seconds() - 100)), /issued before the stored one/);
 });
 
-test("a push is refused while the stored token cannot be read, and taken once its file has gone", async (t) => {
-  const operator = new Operator();
-  const [account, dir] = [new Key("account"), directory()];
-  const { server, log } = await operator.startFull(t, dir);
-  const system = await user(t, server, operator.system);
-  const [older, file] = [operator.token(account), join(dir, `${account.public}.jwt`)];
-  await push(system, operator.token(account));
-  rmSync(file);
-  mkdirSync(file);
-  assert.match(await push(system, older), /cannot be read, and may be newer/);
-  await logged(log, new RegExp(`Account ${account.public} not read: `));
-  rmSync(file, { recursive: true });
-  assert.equal(await push(system, older), "jwt updated");
-});
+for (const state of ["unknown", "stored", "loaded"])
+  test(`no push replaces a file that cannot be read; the account is ${state}`, async (t) => {
+    const operator = new Operator();
+    const [account, dir] = [new Key("account"), directory()];
+    const { server } = await operator.startFull(t, dir);
+    const system = await user(t, server, operator.system);
+    const [jwt, file] = [operator.token(account), join(dir, `${account.public}.jwt`)];
+    if (state !== "unknown") await push(system, jwt);
+    if (state === "loaded") await user(t, server, account);
+    rmSync(file, { force: true });
+    // Nobody can read a link to a directory, but a new file could take its place.
+    symlinkSync(dir, file);
+    assert.match(await push(system, operator.token(account)), /EISDIR/);
+    unlinkSync(file);
+    assert.equal(await push(system, jwt), "jwt updated");
+    assert.equal(readFileSync(file, "utf8"), jwt);
+  });
 
 test("a reload that waits for the resolver ends before the next one begins", async (t) => {
   const operator = new Operator();
