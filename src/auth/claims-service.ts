@@ -154,9 +154,7 @@ export class ClaimsService {
     }
     const current = this.#store()?.current(subject) ?? { jwt: null };
     if ("fault" in current) return current.fault;
-    // A cache may have dropped the token of an account that is in use.
-    const known = current.jwt ?? this.#accounts.loaded(subject)?.jwt ?? "";
-    const stored = decodeAs(this.#crypto, known, readAccount);
+    const stored = decodeAs(this.#crypto, current.jwt ?? "", readAccount);
     const older = stored.ok && stored.claims.issuedAt > issuedAt;
     return older ? "jwt was issued before the stored one" : null;
   }

@@ -36,6 +36,8 @@ export interface JwtStoreEvents {
   /** A token was replaced or added. */
   changed(account: string): void;
   deleted(account: string): void;
+  /** The token that the account runs on, which outlives its file in a cache or at its expiry. */
+  inUse?(account: string): string | null;
   /** `limit` cost this account's token its place. */
   full?(account: string): void;
   /** The store goes on as if the file were gone. */
@@ -96,10 +98,14 @@ export class JwtStore {
     return this.#readable(account);
   }
 
-  /** For who is about to replace a token: what the file holds now. One that cannot be read may be newer, so it stays. */
+  /**
+   * For who is about to replace a token: what the file holds now, or without a file the token in use. A file that cannot be
+   * read may be newer, so it stays.
+   */
   current(account: string): { readonly jwt: string | null } | { readonly fault: string } {
+    if (!isPublicKey(account)) return { jwt: null };
     try {
-      return { jwt: isPublicKey(account) ? this.#reread(account) : null };
+      return { jwt: this.#reread(account) ?? this.#events.inUse?.(account) ?? null };
     } catch (cause) {
       return { fault: messageOf(cause) };
     }
@@ -131,7 +137,8 @@ export class JwtStore {
       const fresh = decodeAs(this.#crypto, jwt, identity);
       if (!fresh.ok) return fresh.error;
       const { id, issuedAt, subject } = fresh.claims;
-      if (existing.id === id || existing.issuedAt > issuedAt) return null;
+      if (existing.issuedAt > issuedAt) return null;
+      if (existing.id === id && this.#rows.has(account)) return null;
       if (subject !== account) return "jwt subject nkey and provided nkey do not match";
       if (existing.subject !== subject) return "subject of existing and new jwt do not match";
     }

@@ -104,9 +104,10 @@ export class StoreResolver implements AccountResolver {
     this.#remote(account, (fetched) => {
       if (!fetched.ok) return later(fetched);
       const error = this.tokens.saveIfNewer(account, fetched.jwt);
+      const current = error === null ? this.tokens.current(account) : { fault: error };
       // Ours may be the newer one, and only look expired: an older one must not take its place.
-      const newest = this.tokens.load(account) ?? fetched.jwt;
-      later(error === null ? { ok: true, jwt: newest } : { ok: false, error });
+      if ("fault" in current) later({ ok: false, error: current.fault });
+      else later({ ok: true, jwt: current.jwt ?? fetched.jwt });
     });
     return null;
   }

@@ -353,6 +353,21 @@ describe("resolvers", () => {
     assert.deepEqual(fetched, { ok: true, jwt: newer });
   });
 
+  test("nor for one that is in use and has lost its file, be it looked up or merged", () => {
+    const key = new Key("account");
+    const [name, newer] = account({ iat: SECONDS }, key);
+    const [, jwt] = account({ iat: SECONDS - 10 }, key);
+    const files = new Files();
+    const events = { changed: (): void => {}, deleted: (): void => {}, inUse: () => newer };
+    const jwts = new JwtStore(store().jwts.options, files, new TestCrypto(), events);
+    const found: Fetched[] = [];
+    const remote: RemoteLookup = (_key, later) => later({ ok: true, jwt });
+    new StoreResolver("cache", jwts, remote).fetch(name, (one) => void found.push(one));
+    assert.deepEqual(found, [{ ok: true, jwt: newer }]);
+    assert.deepEqual([jwts.merge(`${name}|${jwt}`), files.list()], [null, []]);
+    assert.deepEqual([jwts.merge(`${name}|${newer}`), files.read(name)], [null, newer]);
+  });
+
   test("empty answers count when all servers gave one", () => {
     const none = new LookupAnswers(2);
     assert.equal(none.take(""), null);

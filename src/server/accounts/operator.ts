@@ -267,11 +267,19 @@ export class OperatorMode {
       {
         changed: (account) => this.#stored(account),
         deleted: (account) => this.#deleted(account),
+        inUse: (account) => this.#inUse(account),
         full: (account) => this.#limitReached(account),
         failed: (account, not, fault) =>
           this.#log("error", `Account ${account} not ${not}: ${fault}`),
       },
     );
+  }
+
+  /** Not one that is dated ahead: deleting its file must make way for the right one. */
+  #inUse(account: string): string | null {
+    const loaded = this.#built ? this.accounts.loaded(account) : null;
+    if (loaded === null || loaded.jwt === "") return null;
+    return loaded.claims.issuedAt * 1000 <= this.#host.crypto.now() ? loaded.jwt : null;
   }
 
   #followOptions(): void {

@@ -342,6 +342,18 @@ test("an older token replaces no newer one that a cache has dropped", async (t) 
   assert.match(await push(system, issued(seconds() - 100)), /issued before the stored one/);
 });
 
+test("deleting the file of a token that is dated ahead makes way for the right one", async (t) => {
+  const operator = new Operator();
+  const [account, dir] = [new Key("account"), directory()];
+  const { server } = await operator.startFull(t, dir);
+  const system = await user(t, server, operator.system);
+  await push(system, operator.token(account, {}, { iat: seconds() + 86_400 }));
+  await user(t, server, account);
+  assert.match(await push(system, operator.token(account)), /issued before the stored one/);
+  rmSync(join(dir, `${account.public}.jwt`));
+  assert.equal(await push(system, operator.token(account)), "jwt updated");
+});
+
 for (const state of ["unknown", "stored", "loaded"])
   test(`no push replaces a file that cannot be read; the account is ${state}`, async (t) => {
     const operator = new Operator();
