@@ -10,6 +10,12 @@ import { Operator, present, request, seconds, user } from "./operators.ts";
 
 const WEEK = 7 * 86_400_000;
 
+/** To within a second, however long the process stalls between the readings. */
+function isMachineTime(read: () => number): boolean {
+  const [before, shown, after] = [Date.now(), read(), Date.now()];
+  return shown > before - 1000 && shown < after + 1000;
+}
+
 test("dates follow the machine's clock when it is set, and durations do not notice", async () => {
   const real = Date.now;
   const crypto = new NodeCrypto();
@@ -20,7 +26,7 @@ test("dates follow the machine's clock when it is set, and durations do not noti
       stop = watchClock(resolve, machineUptime);
     });
     Date.now = () => real() + WEEK;
-    for (const shown of [date(), crypto.now()]) assert.ok(Math.abs(shown - Date.now()) < WEEK / 2);
+    assert.ok(isMachineTime(() => date()) && isMachineTime(() => crypto.now()));
     assert.ok(
       date(before) - real() > WEEK / 2,
       "what began before the clock was set is dated anew",
@@ -35,7 +41,7 @@ test("dates follow the machine's clock when it is set, and durations do not noti
     Date.now = real;
     stop();
   }
-  assert.ok(Math.abs(date() - Date.now()) < WEEK / 2);
+  assert.ok(isMachineTime(() => date()));
 });
 
 test("what a user is told of the rest of its time follows the machine's clock", async (t) => {

@@ -135,6 +135,17 @@ test("a peek leaves its bytes for the wire, and takes those it skips", async (t)
   await serverSaw.until((saw) => saw.text === "CONNECT {}");
 });
 
+test("a peek waits for the last byte of the longest PROXY header", async (t) => {
+  const { server, client } = await socketPair(t);
+  const longest = 16 + 0xffff;
+  client.write(new Uint8Array(longest - 1));
+  const seen = await peek(server, 120_000, ({ length }) => {
+    if (length === longest - 1) client.write(new Uint8Array(1));
+    return length < longest ? null : { answer: length, skip: length };
+  });
+  assert.equal(seen, longest);
+});
+
 test("a peek gives up after its time", async (t) => {
   const { server, serverSaw, client } = await socketPair(t);
   assert.equal(await peek(server, 10, () => null), "timeout");

@@ -212,6 +212,28 @@ test("permissions to answer that have expired go before any request through an i
   assert.equal(engine.account("S").responses?.size, 1500);
 });
 
+test("one account's many connections do not make another's light users give way", () => {
+  const requesters = new Requesters<string>();
+  const claims = new Map<string, Claim<string>>();
+  const add = (asker: Asker, name: string): unknown =>
+    claims.set(name, requesters.add(asker, name, 500));
+  const heavy = { account: "E", user: "heavy" };
+  for (let i = 0; i < 1200; i++) add({ account: "M", user: "m" }, `m${i}`);
+  for (let i = 0; i < 40; i++) add(heavy, `heavy${i}`);
+  add({ account: "E", user: "light" }, "light");
+  const left = (name: string): number =>
+    [...claims.keys()].filter((key) => key.startsWith(name)).length;
+  // Until both accounts have given way.
+  while (left("heavy") > 10) {
+    requesters.makeRoom((name) => {
+      requesters.remove(claims.get(name) as Claim<string>);
+      claims.delete(name);
+    });
+    if (left("m") > 41) assert.equal(left("heavy"), 40);
+  }
+  assert.equal(left("light"), 1);
+});
+
 test("what has expired in other accounts goes before anything that may be answered", () => {
   let now = 1;
   const budget = new CacheBudget(
