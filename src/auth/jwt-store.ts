@@ -147,10 +147,12 @@ export class JwtStore {
 
   delete(account: string): string | null {
     if (this.#options.deleting === "no") return "store is not set up to for delete";
-    if (!this.#rows.has(account)) return null;
+    // An account may be in use though its file has gone.
+    const stored = this.current(account);
+    if ("jwt" in stored && stored.jwt === null) return null;
     try {
-      if (this.#options.deleting === "rename") this.#files.setAside(account);
-      else this.#files.remove(account);
+      if (this.#options.deleting === "remove") this.#files.remove(account);
+      else if ("fault" in stored || this.#rows.has(account)) this.#files.setAside(account);
     } catch (cause) {
       return messageOf(cause);
     }

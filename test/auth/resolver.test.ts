@@ -368,6 +368,19 @@ describe("resolvers", () => {
     assert.deepEqual([jwts.merge(`${name}|${newer}`), files.read(name)], [null, newer]);
   });
 
+  for (const deleting of ["rename", "remove"] as const)
+    test(`an account in use is deleted also if its file has gone: ${deleting}`, () => {
+      const [name, jwt] = account();
+      const [files, deleted] = [new Files(), [] as string[]];
+      const events = {
+        changed: (): void => {},
+        deleted: (key: string) => void deleted.push(key),
+        inUse: () => jwt,
+      };
+      const jwts = new JwtStore(store({ deleting }).jwts.options, files, new TestCrypto(), events);
+      assert.deepEqual([jwts.delete(name), deleted], [null, [name]]);
+    });
+
   test("empty answers count when all servers gave one", () => {
     const none = new LookupAnswers(2);
     assert.equal(none.take(""), null);
