@@ -40,7 +40,9 @@ test("no error of a configuration shows a password, whatever option it was given
 });
 
 test("nor does a user that is written as one string show its password", () => {
-  for (const text of [":", " ", "="].map((between) => `"ann${between}${SECRET}"`))
+  for (const text of [":", " ", "=", ",", ";", "/", "|"].map(
+    (between) => `"ann${between}${SECRET}"`,
+  ))
     for (const block of ["authorization", "accounts.A", "leafnodes.authorization"])
       for (const users of [text, `[${text}]`]) {
         const lines = problemsOf(placed(block, `users: ${users}`)[0] ?? "").join("\n");

@@ -55,7 +55,7 @@ export function display(node: ConfigNode): string {
 
 /** What stands in place of a user may be `name:password`: only the name is shown. */
 export const displayUser = (node: ConfigNode): string =>
-  "text" in node.value ? display(node).replace(/([:=\s]).+/s, "$1…") : display(node);
+  "text" in node.value ? display(node).replace(/([:=,;/|\s]).+/s, "$1…") : display(node);
 
 const ESCAPES: Readonly<Record<string, string>> = {
   '"': '\\"',
