@@ -38,7 +38,7 @@ export async function applyReload(
   // Certificates are read before anything changes: a bad file must change nothing.
   const certificates = fingerprints(server);
   await server.routes.askToPin(options);
-  checkRunning(server);
+  server.checkRunning();
   server.useOptions(options, origin, check);
   const lines = diff.changes.flatMap((change) => change.log);
   const renewed = "Reloaded: tls = enabled";
@@ -63,12 +63,7 @@ export async function applyReload(
 async function waitForTokens(server: FrondServer): Promise<void> {
   await server.slices.caughtUp();
   await server.slices.caughtUp();
-  checkRunning(server);
-}
-
-/** After each wait: what a reload starts on a server that has stopped, nothing ends. */
-function checkRunning(server: FrondServer): void {
-  if (server.isStopping) throw new StartError("STOPPED", "server is not running");
+  server.checkRunning();
 }
 
 /** The certificates that clients are shown. */

@@ -224,11 +224,16 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
     check: Authenticate | null,
   ): Promise<void> {
     await this.#starting;
-    if (this.#stopping !== null) throw new StartError("STOPPED", "server is not running");
+    this.checkRunning();
     const { applyReload } = await import("./reload.ts");
     const settings = this.authentication.operator?.settings ?? null;
     await applyReload(this, withOperator(options, settings), origin, check);
     this.events.reloaded();
+  }
+
+  /** For a reload, after each wait: what it starts on a server that has stopped, nothing ends. */
+  checkRunning(): void {
+    if (this.isStopping) throw new StartError("STOPPED", "server is not running");
   }
 
   /** Stops accepting, tells clients, closes them little by little, then stops. */

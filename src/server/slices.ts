@@ -121,7 +121,7 @@ export class Slices {
 
   /** Resolves when the server's own work that waits now is done, or never will be. */
   caughtUp(): Promise<void> {
-    if (!this.#queues.has(this)) return Promise.resolve();
+    if (this.#stopped || !this.#queues.has(this)) return Promise.resolve();
     return new Promise((resolve) => {
       this.#awaited.push(resolve);
       this.add(atOnce(() => this.#awaited.shift()?.()));

@@ -2,7 +2,7 @@
  * Open requests by who made them. Where there is no room for all, whoever holds more than others gives up its own oldest
  * ones, a bounded number at a time: everybody waits for it.
  */
-import { type CacheShare, lineOf, STEP } from "../subject/cache-budget.ts";
+import { type CacheShare, ceilingOf, STEP } from "../subject/cache-budget.ts";
 import { type Place, Queue } from "./queue.ts";
 
 /** How many requests give way in one step at most, unless it took longer to find them. */
@@ -76,14 +76,14 @@ function cut<T extends Holder>(
 ): number {
   if (holders.length === 1) return take(holders[0] as T, bytes);
   const groups = grouped(holders, level);
-  const line = lineOf(
+  const ceiling = ceilingOf(
     groups.map(({ weight }) => weight),
     bytes,
   );
   let freed = 0;
   for (const { members, weight } of groups) {
-    if (freed >= bytes || weight <= line) break;
-    freed += cut(members, Math.min(weight - line, bytes - freed), take, level + 1);
+    if (freed >= bytes || weight <= ceiling) break;
+    freed += cut(members, Math.min(weight - ceiling, bytes - freed), take, level + 1);
   }
   return freed;
 }

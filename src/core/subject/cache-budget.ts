@@ -32,12 +32,12 @@ export interface Ageing {
 }
 
 /** The weight to which the heaviest must come down for `bytes` to be free. `weights`: the heaviest first. */
-export function lineOf(weights: readonly number[], bytes: number): number {
+export function ceilingOf(weights: readonly number[], bytes: number): number {
   let above = 0;
   for (const [i, weight] of weights.entries()) {
     above += weight;
-    const line = (above - bytes) / (i + 1);
-    if (line >= (weights[i + 1] ?? 0)) return line;
+    const ceiling = (above - bytes) / (i + 1);
+    if (ceiling >= (weights[i + 1] ?? 0)) return ceiling;
   }
   return 0;
 }
@@ -45,7 +45,7 @@ export function lineOf(weights: readonly number[], bytes: number): number {
 /** From this weight on a holder gives way in one step; the heaviest always does. */
 function heavyFrom(weights: readonly number[]): number {
   const sum = weights.reduce((all, weight) => all + weight, 0);
-  return lineOf(
+  return ceilingOf(
     weights.toSorted((a, b) => b - a),
     sum * STEP,
   );
