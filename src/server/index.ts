@@ -115,7 +115,7 @@ export class Server {
 
   /** Resolves once the server takes connections and, where asked for, its links are up or interest has come. */
   async ready(options: ReadyOptions = {}): Promise<void> {
-    this.#checkRunning();
+    this.inner.checkRunning();
     const { links = false, members = 1, interest, account = "$G", timeout = 10_000 } = options;
     if (links) await linksReady(this.inner, timeout);
     if (members > 1) await membersReady(this.inner, members, timeout);
@@ -130,7 +130,7 @@ export class Server {
    * function that takes it off again.
    */
   attach(httpServer: UpgradeSource, options: AttachOptions = {}): () => void {
-    this.#checkRunning();
+    this.inner.checkRunning();
     if (typeof (httpServer as Partial<UpgradeSource> | undefined)?.listeners !== "function") {
       const text = "attach: expected an HTTP server, such as Express' app.listen() returns";
       throw new StartError("BAD_OPTIONS", text);
@@ -155,7 +155,7 @@ export class Server {
    * option cannot change at run time.
    */
   async reload(options: StartOptions): Promise<void> {
-    this.#checkRunning();
+    this.inner.checkRunning();
     const { loaded, log, authenticate } = checkStart(options, nodeHost());
     await this.inner.reload(loaded.options, loaded.origin, authenticate);
     this.#log?.use(loaded.options, log);
@@ -166,7 +166,7 @@ export class Server {
    * each other member of the cluster, in each direction, and if not everything that stops it.
    */
   explain(subject: string, options: { readonly account?: string } = {}): Explanation {
-    this.#checkRunning();
+    this.inner.checkRunning();
     try {
       return finish(explainSubject(this.inner.monitorState(), { ...options, subject }));
     } catch (error) {
@@ -211,7 +211,7 @@ export class Server {
 
   /** What happens from now on: `for await (const event of server.events())`. Ends when the server stops. */
   events(): AsyncIterableIterator<ServerEvent> {
-    this.#checkRunning();
+    this.inner.checkRunning();
     return this.inner.events.read();
   }
 
@@ -220,13 +220,9 @@ export class Server {
    * connection.flush()` now and then: it resolves when receivers have caught up.
    */
   async connect(options: ConnectionOptions = {}): Promise<NatsConnection> {
-    this.#checkRunning();
+    this.inner.checkRunning();
     const inProcess = await import("./program/in-process.ts");
     return inProcess.connectInProcess(this.inner, options);
-  }
-
-  #checkRunning(): void {
-    if (this.inner.isStopping) throw new StartError("STOPPED", "the server was stopped");
   }
 }
 

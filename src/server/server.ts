@@ -231,9 +231,9 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
     this.events.reloaded();
   }
 
-  /** For a reload, after each wait: what it starts on a server that has stopped, nothing ends. */
+  /** Throws a StartError once it stops. To be asked after each wait: what is started on a stopped server, nothing ends. */
   checkRunning(): void {
-    if (this.isStopping) throw new StartError("STOPPED", "server is not running");
+    if (this.isStopping) throw new StartError("STOPPED", "the server was stopped");
   }
 
   /** Stops accepting, tells clients, closes them little by little, then stops. */

@@ -52,7 +52,7 @@ async function until(
 ): Promise<void> {
   const end = now() + timeout;
   for (let text = fault(); text !== null; text = fault()) {
-    if (server.isStopping) throw new StartError("STOPPED", "the server was stopped");
+    server.checkRunning();
     if (now() >= end) throw new StartError(code, text);
     await new Promise((resolve) => setTimeout(resolve, LOOK_EVERY_MS));
   }
