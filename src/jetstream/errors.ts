@@ -1,0 +1,33 @@
+/** Errors of the JetStream API and of publish acknowledgements. */
+import { API_ERRORS } from "./error-table.ts";
+
+export type ApiErrorName = keyof typeof API_ERRORS;
+
+/** API handlers throw it, and the dispatcher turns it into the `error` member of the response. */
+export class ApiError extends Error {
+  /** The HTTP-like status. */
+  readonly code: number;
+  readonly errCode: number;
+
+  constructor(code: number, errCode: number, description: string) {
+    super(description);
+    this.code = code;
+    this.errCode = errCode;
+  }
+
+  /** The error as it appears in responses. */
+  toWire(): { code: number; err_code: number; description: string } {
+    return { code: this.code, err_code: this.errCode, description: this.message };
+  }
+}
+
+/** The error of this name, with `details` in the places its description leaves open. */
+export function apiError(name: ApiErrorName, ...details: readonly (string | number)[]): ApiError {
+  const [errCode, code, template] = API_ERRORS[name];
+  let next = 0;
+  return new ApiError(
+    code,
+    errCode,
+    template.replaceAll("{}", () => String(details[next++] ?? "")),
+  );
+}

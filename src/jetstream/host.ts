@@ -1,0 +1,148 @@
+/**
+ * What JetStream needs from the server that runs it. JetStream has no clock, no I/O and no
+ * knowledge of the engine; a server's adapter and the tests' in-memory host implement this file.
+ *
+ * Calls are never nested: while JetStream code runs, the host calls no handler, timer or watcher.
+ * A message that JetStream publishes to one of its own subscriptions is copied and handled later.
+ */
+import type { Latin1, LogLevel, Millis, WallTime } from "../core/index.ts";
+
+export interface Host {
+  /** The monotonic clock. */
+  now(): Millis;
+  /** The wall clock, with a fraction where the platform has one. Read once per stored message. */
+  date(): WallTime;
+  /** A uniform number in [0, 1). */
+  random(): number;
+  randomBytes(length: number): Uint8Array;
+  log(level: LogLevel, text: string): void;
+  /** Makes a timer that is not yet set. */
+  timer(callback: () => void): Timer;
+  /**
+   * Runs `task` once after the current batch of input, before the server flushes its output.
+   * Tasks run in order. Outside a batch, such as after a disk write, it runs as soon as possible.
+   */
+  defer(task: () => void): void;
+  /** The system account, for the server's own advisories; null if there is none. */
+  readonly systemBus: Bus | null;
+}
+
+/** A reusable one-shot timer. */
+export interface Timer {
+  readonly isSet: boolean;
+  /** Replaces the previous deadline. With delay 0 it fires after the network has had a turn. */
+  set(delay: Millis): void;
+  clear(): void;
+}
+
+/** Core NATS inside one account. */
+export interface Bus {
+  readonly accountName: string;
+  /** The interest is announced over leaf links like that of a client. */
+  subscribe(subject: Latin1, handler: Handler, queue?: Latin1): Closable;
+  /** Routes a message by its subject. May be called from a handler. */
+  publish(message: Outbound): void;
+  /** Whether any subscription, import or leaf link would receive a message on this subject. */
+  hasInterest(subject: Latin1): boolean;
+  /** Whether the account has a leaf link in either role. */
+  hasLeafLinks(): boolean;
+  /** Makes a reusable destination for deliveries. It holds no resources until it is watched. */
+  target(subject: Latin1, queue?: Latin1): Target;
+  /**
+   * Stops reading from the connection whose message is being handled and returns the function
+   * that resumes it. Returns null outside a handler, or if the sender cannot be paused.
+   */
+  pauseSender(): (() => void) | null;
+}
+
+export type Handler = (message: Inbound) => void;
+
+export interface Closable {
+  close(): void;
+}
+
+/** A pull request's inbox or a push consumer's deliver subject. */
+export interface Target {
+  readonly subject: Latin1;
+  /**
+   * Routes by the target's subject, while receivers see `message.subject`. Returns whether
+   * anyone received the message.
+   */
+  deliver(message: Outbound): boolean;
+  /** With a queue, only members of that group count. Without one, only plain subscriptions do. */
+  hasInterest(): boolean;
+  /** Calls `changed` whenever `hasInterest()` changes. */
+  watchInterest(changed: (hasInterest: boolean) => void): Closable;
+  /** Whether a receiver has so much pending output that deliveries should wait. */
+  isCongested(): boolean;
+  /** Calls `drained` once, when the congestion has ended or the receiver has gone. */
+  whenDrained(drained: () => void): void;
+}
+
+/**
+ * A received message as offsets into borrowed bytes, valid only during the handler's call. The
+ * members are those of the core's frame, so an adapter can pass the frame itself.
+ */
+export interface Inbound {
+  readonly bytes: Uint8Array;
+  readonly subjectStart: number;
+  readonly subjectEnd: number;
+  /** Equal to `replyEnd` without a reply subject. */
+  readonly replyStart: number;
+  readonly replyEnd: number;
+  /** Where the header block starts; the body follows it. */
+  readonly payloadStart: number;
+  /** 0 without headers. */
+  readonly headerLength: number;
+  /** Header block and body together. */
+  readonly size: number;
+}
+
+const NO_BYTES: Uint8Array = new Uint8Array(0);
+
+/**
+ * A message to send, as four byte ranges. Senders reuse one instance, and the host copies what
+ * it keeps. An empty range means no reply subject or no headers.
+ */
+export class Outbound {
+  subject = NO_BYTES;
+  subjectStart = 0;
+  subjectEnd = 0;
+  reply = NO_BYTES;
+  replyStart = 0;
+  replyEnd = 0;
+  header = NO_BYTES;
+  headerStart = 0;
+  headerEnd = 0;
+  body = NO_BYTES;
+  bodyStart = 0;
+  bodyEnd = 0;
+
+  setSubject(bytes: Uint8Array, start = 0, end = bytes.length): this {
+    this.subject = bytes;
+    this.subjectStart = start;
+    this.subjectEnd = end;
+    return this;
+  }
+
+  setReply(bytes: Uint8Array = NO_BYTES, start = 0, end = bytes.length): this {
+    this.reply = bytes;
+    this.replyStart = start;
+    this.replyEnd = end;
+    return this;
+  }
+
+  setHeader(bytes: Uint8Array = NO_BYTES, start = 0, end = bytes.length): this {
+    this.header = bytes;
+    this.headerStart = start;
+    this.headerEnd = end;
+    return this;
+  }
+
+  setBody(bytes: Uint8Array = NO_BYTES, start = 0, end = bytes.length): this {
+    this.body = bytes;
+    this.bodyStart = start;
+    this.bodyEnd = end;
+    return this;
+  }
+}
