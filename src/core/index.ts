@@ -94,6 +94,7 @@ export {
 } from "./bytes/ascii.ts";
 export { errorOf, messageOf, stackOf } from "./bytes/thrown.ts";
 export { parseJson } from "./bytes/json.ts";
+export { JsonFault, JsonText } from "./bytes/json-text.ts";
 export { loggable, loggableLines, printable, redactedUrl } from "./bytes/secrets.ts";
 export {
   collide,
@@ -102,6 +103,7 @@ export {
   isTextSubset,
   isValidLiteral,
   isValidSubject,
+  matchesBytes,
   textsCollide,
 } from "./subject/subject.ts";
 export {
