@@ -1,0 +1,3 @@
+/** Storage for streams and consumers. */
+export type * from "./message-store.ts";
+export { MessageView } from "./message-view.ts";

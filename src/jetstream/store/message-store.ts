@@ -1,0 +1,189 @@
+/**
+ * What streams and consumers need from storage. A store applies no policy: the stream enforces
+ * limits, retention and TTLs by calling `remove` and `purge`.
+ *
+ * Every change is visible to reads at once and reaches the disk with the next flush. Callbacks run
+ * inside `flush()` or in a task of the `StorageHost`, never inside a call that changes the store.
+ */
+import type { Latin1, WallTime } from "../../core/index.ts";
+import type { Completion, StorageError } from "../../storage/index.ts";
+import type { MessageView } from "./message-view.ts";
+
+export type StorageKind = "file" | "memory";
+
+/** A time with nanosecond precision, split as in `MessageView`. */
+export interface Timestamp {
+  readonly time: WallTime;
+  readonly nanos: number;
+}
+
+/** A set of subject patterns, compiled by `MessageStore.filter` for use with that store. */
+export interface StoreFilter {
+  readonly patterns: readonly Latin1[];
+  matches(subject: Latin1): boolean;
+}
+
+/** Write batching and durability, shared by streams and consumers. */
+export interface Durable {
+  /** The error that blocks writes, such as a full disk. The store retries and clears it. */
+  readonly failure: StorageError | null;
+  /** Starts writing now. Without this call, the store flushes in a deferred task of the host. */
+  flush(): void;
+  /**
+   * Calls back when all changes so far may be acknowledged: they are written, and also synced
+   * under `sync_interval: always`. Register one callback per batch, not per message. After an
+   * error the outcome is open, because the store keeps retrying.
+   */
+  whenCommitted(done: Completion): void;
+  /** The text last given to `create`, `createConsumer` or `saveMeta`. */
+  readonly meta: string;
+  /** Replaces the metadata atomically. `done` runs once it is committed. */
+  saveMeta(meta: string, done?: Completion): void;
+  /** Deletes the data. Pending callbacks receive an error with the code `closed`. */
+  destroy(): void;
+}
+
+export interface StoreListener {
+  /** A message was removed by `remove`, or was found to be damaged. The state is already updated. */
+  removed(seq: number, subject: Latin1, size: number): void;
+}
+
+export interface PurgeRequest {
+  readonly filter?: StoreFilter | null;
+  /** Removes only sequences below this one. */
+  readonly below?: number;
+  /** Keeps this many of the newest matching messages. */
+  readonly keep?: number;
+  /** Called for each removed message, after its removal. */
+  readonly each?: (seq: number, subject: Latin1) => void;
+}
+
+export interface MessageStore extends Durable {
+  readonly kind: StorageKind;
+  listener: StoreListener | null;
+
+  readonly messages: number;
+  /** The sum of `sizeOf` over all messages. */
+  readonly bytes: number;
+  /** 0 if the store was never used, `lastSeq + 1` if it is empty. */
+  readonly firstSeq: number;
+  readonly lastSeq: number;
+  readonly numSubjects: number;
+  /** The number of gaps between `firstSeq` and `lastSeq`. */
+  readonly numDeleted: number;
+  /** Messages that were lost to damage on the disk. */
+  readonly lost: { readonly msgs: readonly number[]; readonly bytes: number } | null;
+  /** Null if the store is empty. */
+  firstTime(): Timestamp | null;
+  /** The time of the last message ever stored, or null. */
+  lastTime(): Timestamp | null;
+  /** The gaps between `firstSeq` and `lastSeq` in order, at most `limit` of them. */
+  deleted(limit: number): number[];
+
+  /** The size that nats-server counts for a message in this kind of storage. */
+  sizeOf(subjectLength: number, headerLength: number, payloadLength: number): number;
+  /**
+   * Copies the message in as `lastSeq + 1`, with the time of the view, and returns that sequence.
+   * Returns 0 and stores nothing while `failure` is set. Ignores `message.seq`.
+   */
+  store(message: MessageView): number;
+  /** Raises `lastSeq` without a message: `first_seq`, gaps in a mirror, no interest. */
+  skipTo(lastSeq: number): void;
+  /** After a crash, either all messages stored by `work` exist or none of them does. */
+  atomically(work: () => void): void;
+  /** Messages up to this sequence may be acknowledged. See `whenCommitted`. */
+  readonly committedSeq: number;
+  /** Messages up to this sequence survive a power failure. */
+  readonly syncedSeq: number;
+  /** Syncs all changes so far. Concurrent calls share one fsync. */
+  sync(done: Completion): void;
+  /** Bytes that wait for the disk. A stream applies backpressure when this grows. */
+  readonly pendingBytes: number;
+
+  /** Removes one message. `erase` also overwrites it on the disk. False if it does not exist. */
+  remove(seq: number, erase?: boolean): boolean;
+  /** Removes many messages without calling the listener, and returns their number. */
+  purge(request?: PurgeRequest): number;
+
+  /** Fills the view. False if the message does not exist or cannot be read. */
+  load(seq: number, into: MessageView): boolean;
+  /** Loads the first matching message at or after `from`. */
+  loadNext(filter: StoreFilter | null, from: number, into: MessageView): boolean;
+  /** Reads the time of a message from the disk or its cache. */
+  timeAt(seq: number): Timestamp | null;
+  /** The first message stored at or after the time, or `lastSeq + 1`. */
+  seqAtTime(time: WallTime, nanos: number): number;
+
+  // The following queries use only the index in memory. A null filter matches every message, and
+  // a result of 0 means that there is no such message.
+
+  /** Compile a filter once and keep it. Returns null if the patterns are empty or include `>`. */
+  filter(patterns: readonly Latin1[]): StoreFilter | null;
+  has(seq: number): boolean;
+  /** Does not allocate: subjects are interned. */
+  subjectAt(seq: number): Latin1 | null;
+  sizeAt(seq: number): number;
+  /** The first match at or after `from`. After a 0, continue from `lastSeq + 1` next time. */
+  nextSeq(filter: StoreFilter | null, from: number): number;
+  /** The last match at or before `from`. */
+  previousSeq(filter: StoreFilter | null, from: number): number;
+  /** The number of matches at or after `from`. Callers keep a running count between calls. */
+  numPending(filter: StoreFilter | null, from: number): number;
+  /** The last sequence of each matching subject, at or before `upTo`, in ascending order. */
+  lastPerSubject(filter: StoreFilter | null, upTo?: number): number[];
+  /** Visits each matching subject that has messages, in no particular order. */
+  eachSubject(filter: StoreFilter | null, visit: (subject: Latin1, count: number) => void): void;
+  /** A handle for the three calls below, valid until the next change. 0 if it has no messages. */
+  findSubject(bytes: Uint8Array, start: number, end: number): number;
+  subjectCount(handle: number): number;
+  subjectFirstSeq(handle: number): number;
+  subjectLastSeq(handle: number): number;
+
+  /** Small named values, such as source positions. They are written after earlier messages. */
+  getNote(key: string): string | null;
+  setNote(key: string, value: string | null): void;
+  /** Applies `compression` and `persist_mode` to what is written from now on. */
+  configure(settings: StoreSettings): void;
+
+  /** The consumers that were found at recovery. */
+  recoverConsumers(): Recovered<ConsumerStore>[];
+  /** Replaces a stored consumer of that name. `inMemory` is the consumer's `mem_storage`. */
+  createConsumer(name: string, meta: string, inMemory: boolean): ConsumerStore;
+}
+
+/** A consumer's metadata, and its state as a snapshot followed by a journal of changes. */
+export interface ConsumerStore extends Durable {
+  /** False if the state is not kept, so that the consumer can skip encoding it. */
+  readonly isPersistent: boolean;
+  /** The last snapshot, if any, and then the changes appended since. */
+  read(): Uint8Array[];
+  /** Copies one change into the journal. A full disk delays the write but does not refuse it. */
+  append(bytes: Uint8Array, start: number, end: number): void;
+  /** Replaces the journal with one snapshot. */
+  replace(snapshot: Uint8Array): void;
+  /** The size of the journal. Call `replace` when it is several times that of a snapshot. */
+  readonly journalBytes: number;
+}
+
+export interface StoreSettings {
+  readonly compress: boolean;
+  /** `persist_mode: async`: changes are committed before they are written. */
+  readonly isAsync: boolean;
+}
+
+/** A stored stream or consumer. One that cannot be read stays on the disk and is offline. */
+export type Recovered<Store> =
+  | { readonly name: string; readonly store: Store }
+  | { readonly name: string; readonly store: null; readonly reason: string; destroy(): void };
+
+/** All streams of one server. Names are Unicode text and may contain any character. */
+export interface StreamStorage {
+  /** The accounts that have streams on the disk. */
+  accounts(): string[];
+  /** Opens the file streams of an account. Streams that are already open are returned as they are. */
+  recover(account: string): Recovered<MessageStore>[];
+  /** Creates an empty stream. Use `whenCommitted` to learn whether it reached the disk. */
+  create(account: string, name: string, kind: StorageKind, meta: string): MessageStore;
+  /** Writes and syncs everything, and closes all stores. */
+  close(done: () => void): void;
+}

@@ -1,0 +1,64 @@
+/** A stream message as offsets into byte arrays. Callers reuse one view for many messages. */
+import { latin1, wallTime, type Latin1, type WallTime } from "../../core/index.ts";
+
+const NO_BYTES: Uint8Array = new Uint8Array(0);
+
+/**
+ * The input of `MessageStore.store` and the output of `MessageStore.load`.
+ *
+ * After a load, the three arrays are the same array, and the payload directly follows the header.
+ * The store never overwrites loaded bytes, so they stay valid for as long as they are referenced.
+ */
+export class MessageView {
+  seq = 0;
+  /** Whole milliseconds since 1970. */
+  time: WallTime = wallTime(0);
+  /** Nanoseconds within that millisecond, 0 to 999,999. */
+  nanos = 0;
+
+  subjectBytes = NO_BYTES;
+  subjectStart = 0;
+  subjectEnd = 0;
+  /** The whole header block from `NATS/1.0`. The range is empty if there are no headers. */
+  headerBytes = NO_BYTES;
+  headerStart = 0;
+  headerEnd = 0;
+  payloadBytes = NO_BYTES;
+  payloadStart = 0;
+  payloadEnd = 0;
+
+  /** Points the view at whole arrays. */
+  set(subject: Uint8Array, header: Uint8Array | null, payload: Uint8Array): this {
+    this.subjectBytes = subject;
+    this.headerBytes = header ?? NO_BYTES;
+    this.payloadBytes = payload;
+    this.subjectStart = this.headerStart = this.payloadStart = 0;
+    this.subjectEnd = subject.length;
+    this.headerEnd = this.headerBytes.length;
+    this.payloadEnd = payload.length;
+    return this;
+  }
+
+  /** Sets `time` and `nanos` from a date with a fraction. */
+  setTime(date: WallTime): this {
+    const whole = Math.floor(date);
+    this.time = wallTime(whole);
+    this.nanos = Math.min(999_999, Math.round((date - whole) * 1000) * 1000);
+    return this;
+  }
+
+  // The following methods allocate, so they are not for the hot path.
+
+  subject(): Latin1 {
+    return latin1(this.subjectBytes, this.subjectStart, this.subjectEnd);
+  }
+
+  header(): Uint8Array | null {
+    if (this.headerStart === this.headerEnd) return null;
+    return this.headerBytes.subarray(this.headerStart, this.headerEnd);
+  }
+
+  payload(): Uint8Array {
+    return this.payloadBytes.subarray(this.payloadStart, this.payloadEnd);
+  }
+}

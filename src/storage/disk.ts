@@ -1,0 +1,58 @@
+/** What the log store needs from its platform: a disk, and a host that schedules tasks. */
+import type { LogLevel, Millis } from "../core/index.ts";
+
+export type StorageErrorCode = "full" | "io" | "version" | "key" | "locked" | "closed";
+
+export class StorageError extends Error {
+  override readonly name = "StorageError";
+  readonly code: StorageErrorCode;
+
+  constructor(code: StorageErrorCode, message: string) {
+    super(message);
+    this.code = code;
+  }
+}
+
+/** Receives the outcome of an operation: null on success. */
+export type Completion = (error: StorageError | null) => void;
+
+/**
+ * A tree of files. Paths are relative to its root and separated by `/`.
+ *
+ * Methods without a `Completion` throw a `StorageError`. A `Completion` may run before the method
+ * returns or at any later time.
+ */
+export interface Disk {
+  /** The data ends with the process, so checksums and syncs serve no purpose. */
+  readonly isVolatile: boolean;
+  /** The path as it should appear in messages. */
+  describe(path: string): string;
+  /** The names in a folder; none if the folder does not exist. */
+  list(folder: string): string[];
+  /** The size of a file, or -1 if there is no such file. */
+  size(path: string): number;
+  /** Fills `into` from `position`. Returns fewer bytes than its length only at the end of the file. */
+  read(path: string, position: number, into: Uint8Array): number;
+  /** Creates the file and its folders if needed. `bytes` is borrowed until `done` runs. */
+  write(path: string, position: number, bytes: Uint8Array, done: Completion): void;
+  truncate(path: string, size: number): void;
+  /** Makes the completed writes to a file durable. */
+  sync(path: string, done: Completion): void;
+  /** Makes the entries of a folder durable, and the folder itself. */
+  syncFolder(folder: string, done: Completion): void;
+  /** Moves a file or folder atomically. An existing file at `to` is replaced. */
+  rename(from: string, to: string): void;
+  /** Removes a file, or a folder with its contents. A missing path is not an error. */
+  remove(path: string, done: Completion): void;
+}
+
+/** Scheduling, randomness and logging. All deferred work of a store runs in tasks of its host. */
+export interface StorageHost {
+  /** Runs a task as soon as the current call into the program has finished. */
+  defer(task: () => void): void;
+  /** Runs a task after a delay, and after pending I/O if the delay is 0. Returns a cancel function. */
+  after(delay: Millis, task: () => void): () => void;
+  /** A uniform number in [0, 1). */
+  random(): number;
+  log(level: LogLevel, text: string): void;
+}
