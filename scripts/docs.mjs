@@ -80,7 +80,7 @@ ${drawing(DIALLER_LIFE)}
 
 ## A socket
 
-Who reads from it (\`src/transports/node/socket-wire.ts\`).
+Who reads from it (\`src/transports/node/tcp/socket-wire.ts\`).
 
 ${drawing(SOCKET_LIFE)}
 `;

@@ -1,29 +1,29 @@
 export type { Asker, AuthLog, Crypto } from "./crypto.ts";
-export { ConfigAuthenticator } from "./config-authenticator.ts";
+export { ConfigAuthenticator } from "./users/config-authenticator.ts";
 export {
   OperatorAuthenticator,
   sentinelFault,
   type OperatorAuthOptions,
-} from "./operator-authenticator.ts";
+} from "./operator/operator-authenticator.ts";
 export {
   OperatorAccounts,
   type AccountChanged,
   type AccountLookup,
   type LoadedAccount,
   type OperatorTrust,
-} from "./operator-accounts.ts";
-export * from "./auth-callout.ts";
-export * from "./base64.ts";
-export { CALLOUT_SUBJECT, withDefaults, withhold } from "./callout-denials.ts";
-export { CurveKey, loadSealing } from "./curve-key.ts";
-export * from "./claims-service.ts";
-export * from "./creds.ts";
-export * from "./jwt-store.ts";
-export * from "./nkeys.ts";
-export { checkPassword } from "./passwords.ts";
-export * from "./resolver.ts";
-export * from "./user-grant.ts";
-export * from "./users.ts";
+} from "./operator/operator-accounts.ts";
+export * from "./callout/auth-callout.ts";
+export * from "./keys/base64.ts";
+export { CALLOUT_SUBJECT, withDefaults, withhold } from "./callout/callout-denials.ts";
+export { CurveKey, loadSealing } from "./keys/curve-key.ts";
+export * from "./operator/claims-service.ts";
+export * from "./keys/creds.ts";
+export * from "./operator/jwt-store.ts";
+export * from "./keys/nkeys.ts";
+export { checkPassword } from "./users/passwords.ts";
+export * from "./operator/resolver.ts";
+export * from "./operator/user-grant.ts";
+export * from "./users/users.ts";
 export * from "./claims/account.ts";
 export * from "./claims/account-check.ts";
 export * from "./claims/account-view.ts";
@@ -42,4 +42,4 @@ export {
   type WholeToken,
 } from "./claims/token.ts";
 export { readUser } from "./claims/user.ts";
-export { sweeper } from "./sweeper.ts";
+export { sweeper } from "./abandoned-logins.ts";

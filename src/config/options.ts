@@ -6,7 +6,7 @@
  * The tables in `schema-*.ts` are typed against these interfaces, so neither can forget a member.
  */
 import type { ConnectionType, Millis, Permissions } from "../core/index.ts";
-import type { FineBounds } from "../core/contract/bounds.ts";
+import type { FineBounds } from "../core/contract/limits.ts";
 import type { LinkFilter } from "./link-filter.ts";
 import type { ConfigPlaces } from "./places.ts";
 

@@ -17,7 +17,7 @@ import type {
   Outlet,
   World,
 } from "./contract/contract.ts";
-import { Registry } from "./contract/registry.ts";
+import { Registry } from "./contract/id-map.ts";
 import type { EngineOptions } from "./contract/options.ts";
 import type { RemoteSpec } from "./contract/remote-spec.ts";
 import type { RouteSpec } from "./contract/route-spec.ts";
@@ -25,17 +25,17 @@ import { guardCalls } from "./guard.ts";
 import type { LinksHost } from "./links/host.ts";
 import { Input } from "./links/input.ts";
 import { type LinkProtocol, protocolOf, type Protocols, protocolsOf } from "./links/protocols.ts";
-import type { Account } from "./model/account.ts";
+import type { Account } from "./model/account/account.ts";
 import type { Counters } from "./model/counters.ts";
-import { KINDS, type WireKind } from "./model/kinds.ts";
-import { type InternalHandler, isOpen, Link, type Subscription } from "./model/link.ts";
+import { KINDS, type WireKind } from "./model/link/kinds.ts";
+import { type InternalHandler, isOpen, Link, type Subscription } from "./model/link/link.ts";
 import type { EngineObserver } from "./model/observer.ts";
-import { expireWithUser } from "./output/deadlines.ts";
-import { failed } from "./output/failure.ts";
-import { drained, flushAll } from "./output/flush.ts";
-import { Output } from "./output/output.ts";
-import { refuse, sendUtf8 } from "./output/send.ts";
-import { mayLog } from "./output/violations.ts";
+import { expireWithUser } from "./runtime/schedule/deadlines.ts";
+import { failed } from "./runtime/failure.ts";
+import { drained, flushAll } from "./runtime/output/flush.ts";
+import { Output } from "./runtime/output/output.ts";
+import { refuse, sendUtf8 } from "./runtime/output/send.ts";
+import { mayLog } from "./runtime/log/violations.ts";
 import type { WireErrorName } from "./protocol/errors.ts";
 import { Accounts, GLOBAL } from "./registry/accounts.ts";
 import {
@@ -48,7 +48,7 @@ import {
 } from "./registry/close.ts";
 import { InternalLinks } from "./registry/internal-links.ts";
 import { applyLimits, endOverfull } from "./registry/link-limits.ts";
-import { labelOf, type LinkPlace, originOf } from "./registry/place.ts";
+import { labelOf, type LinkPlace, originOf } from "./registry/link-origin.ts";
 import { removeSubscription } from "./registry/subscriptions.ts";
 import type { ServerMessage } from "./model/server-message.ts";
 import { Router } from "./routing/router.ts";

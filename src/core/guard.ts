@@ -5,9 +5,9 @@
  * `DRIVER_CALLS` is put around the methods when the class is made, so that a method cannot forget it; a test holds
  * the list against what the layers above call.
  */
-import { failed, logFailure } from "./output/failure.ts";
-import { Link } from "./model/link.ts";
-import type { OutputHost } from "./output/host.ts";
+import { failed, logFailure } from "./runtime/failure.ts";
+import { Link } from "./model/link/link.ts";
+import type { OutputHost } from "./runtime/host.ts";
 
 export const DRIVER_CALLS = [
   "open",

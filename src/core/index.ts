@@ -3,16 +3,16 @@
 export type * from "./contract/contract.ts";
 export { CONNECTION_TYPES } from "./contract/contract.ts";
 export { CLOSED_STATES, type ClosedState } from "./contract/closed-state.ts";
-export { after, type Life } from "./contract/life.ts";
+export { after, type Life } from "./contract/state-table.ts";
 export { LINK_LIFE } from "./contract/link-state.ts";
-export { Registry } from "./contract/registry.ts";
-export { atOnce, each, finish, gather, some, sorted, type Work } from "./contract/work.ts";
+export { Registry } from "./contract/id-map.ts";
+export { atOnce, each, finish, gather, some, sorted, type Work } from "./contract/task.ts";
 export { Engine } from "./engine.ts";
 export type { EngineObserver } from "./model/observer.ts";
 export { networkOf } from "./bytes/network.ts";
 export { heapBytes } from "./model/heap-bytes.ts";
-export { shownUser, type Cookies } from "./model/credentials.ts";
-export { readdress, type LinkPlace } from "./registry/place.ts";
+export { shownUser, type Cookies } from "./model/link/credentials.ts";
+export { readdress, type LinkPlace } from "./registry/link-origin.ts";
 export type {
   EngineOptions,
   LeafOptions,
@@ -27,7 +27,7 @@ export {
   Subscription,
   type InternalHandler,
   type InternalMessage,
-} from "./model/link.ts";
+} from "./model/link/link.ts";
 export {
   KIND_CLIENT,
   KIND_INTERNAL,
@@ -36,13 +36,13 @@ export {
   KINDS,
   type KindCounts,
   type WireKind,
-} from "./model/kinds.ts";
-export type { RouteState } from "./model/route-state.ts";
+} from "./model/link/kinds.ts";
+export type { RouteState } from "./model/link/route-state.ts";
 export { GOSSIP, type GossipMode, type MemberInfo, type RouteSpec } from "./contract/route-spec.ts";
-export type { LeafState } from "./model/leaf-state.ts";
+export type { LeafState } from "./model/link/leaf-state.ts";
 export type { CrossingFilter, CrossingMessage, RemoteSpec } from "./contract/remote-spec.ts";
-export { isBeyond, NO_LIMIT } from "./model/limit.ts";
-export { Account, NO_LIMITS, type AccountLimits, type TraceDestination } from "./model/account.ts";
+export { isBeyond, NO_LIMIT } from "./model/account/limit.ts";
+export { Account, NO_LIMITS, type AccountLimits, type TraceDestination } from "./model/account/account.ts";
 export { defineAccounts } from "./sharing/imports.ts";
 export {
   emptySpec,
@@ -50,25 +50,25 @@ export {
   type ImportSpec,
   type MappingDestination,
   type MappingSpec,
-} from "./model/account-spec.ts";
-export type { LatencySpec, ResponseType, ServiceExportSpec } from "./model/exports.ts";
+} from "./model/account/account-spec.ts";
+export type { LatencySpec, ResponseType, ServiceExportSpec } from "./model/account/exports.ts";
 export { clientInfoJson, type InfoDetail } from "./sharing/request-info.ts";
-export { LinkPermissions, SubjectFilter } from "./model/permissions.ts";
+export { LinkPermissions, SubjectFilter } from "./model/link/permissions.ts";
 export type { ServerMessage } from "./model/server-message.ts";
 export type { MessageTrace, TraceRequest, TraceStep } from "./model/message-trace.ts";
-export { explainMember } from "./routing/explain-member.ts";
-export type { Member } from "./model/members.ts";
-export { explain, peerName, type LinkExplanation, type Verdict } from "./routing/explain.ts";
+export { explainMember } from "./routing/explain/explain-member.ts";
+export type { Member } from "./model/link/members.ts";
+export { explain, peerName, type LinkExplanation, type Verdict } from "./routing/explain/explain.ts";
 export {
   remoteRule,
   type Reason,
   type RemoteLists,
   type RuleName,
-} from "./routing/explain-rules.ts";
+} from "./routing/explain/explain-rules.ts";
 export { formatDuration, rfc3339, wallTime } from "./bytes/time.ts";
 export { WIRE_ERRORS, type WireErrorName } from "./protocol/errors.ts";
 export { asyncInfo } from "./links/client/client-info.ts";
-export { anyone } from "./links/client/anyone.ts";
+export { anyone } from "./links/client/anonymous-user.ts";
 export {
   Dialler,
   type DialHost,
@@ -92,10 +92,10 @@ export {
   utf8Bytes,
   utf8ToLatin1,
 } from "./bytes/ascii.ts";
-export { errorOf, messageOf, stackOf } from "./bytes/thrown.ts";
+export { errorOf, messageOf, stackOf } from "./bytes/error-text.ts";
 export { parseJson } from "./bytes/json.ts";
 export { JsonFault, JsonText } from "./bytes/json-text.ts";
-export { loggable, loggableLines, printable, redactedUrl } from "./bytes/secrets.ts";
+export { loggable, loggableLines, printable, redactedUrl } from "./bytes/redaction.ts";
 export {
   collide,
   hasWildcard,
@@ -117,7 +117,7 @@ export type { Ageing, CacheBudget, CacheShare } from "./subject/cache-budget.ts"
 export { Sublist } from "./subject/sublist.ts";
 export { crc32c, maskedCrc } from "./bytes/crc32c.ts";
 export { S2Decoder } from "./bytes/s2-decode.ts";
-export { roomFor } from "./links/room-for.ts";
-export { Gathered } from "./bytes/gathered.ts";
+export { roomFor } from "./links/pre-auth-size.ts";
+export { Gathered } from "./bytes/byte-accumulator.ts";
 export { S2Encoder } from "./bytes/s2-encode.ts";
 export { S2Workspace } from "./bytes/s2-block.ts";

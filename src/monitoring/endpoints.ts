@@ -3,21 +3,21 @@
  * but the transport.
  */
 import { atOnce, type Work } from "../core/index.ts";
-import { accountz, accountzOptions, accstatz, accstatzOptions } from "./accountz.ts";
-import { checkGatewayzQuery, gatewayz, jsz, jszOptions } from "./clusters.ts";
-import { connz, connzOptions } from "./connz.ts";
-import { explainOptions, explainz } from "./explainz.ts";
-import { healthJson, healthWarning, healthz, healthzOptions } from "./healthz.ts";
-import { indexPage } from "./index-page.ts";
+import { accountz, accountzOptions, accstatz, accstatzOptions } from "./endpoints/accountz.ts";
+import { checkGatewayzQuery, gatewayz, jsz, jszOptions } from "./endpoints/clusters.ts";
+import { connz, connzOptions } from "./endpoints/connz.ts";
+import { explainOptions, explainz } from "./endpoints/explainz.ts";
+import { healthJson, healthWarning, healthz, healthzOptions } from "./endpoints/healthz.ts";
+import { indexPage } from "./endpoints/index-page.ts";
 import { encodeJson, jsonPieces, type JsonObject } from "./json.ts";
-import { leafz, leafzOptions } from "./leafz.ts";
-import { linkz, linkzOptions } from "./linkz.ts";
+import { leafz, leafzOptions } from "./endpoints/leafz.ts";
+import { linkz, linkzOptions } from "./endpoints/linkz.ts";
 import { MonitorError, type Query, queryText } from "./query.ts";
-import { debugVars, ipqueuesz, raftz, stacksz } from "./runtime.ts";
-import { routez, routezOptions } from "./routez.ts";
+import { debugVars, ipqueuesz, raftz, stacksz } from "./endpoints/runtime.ts";
+import { routez, routezOptions } from "./endpoints/routez.ts";
 import type { MonitorState } from "./state.ts";
-import { subsz, subszOptions } from "./subsz.ts";
-import { varz } from "./varz.ts";
+import { subsz, subszOptions } from "./endpoints/subsz.ts";
+import { varz } from "./endpoints/varz.ts";
 
 export interface MonitorReply {
   readonly status: number;

@@ -1,5 +1,5 @@
 /** What operators see: pure snapshots of an engine's state, and the HTTP answers made of them. */
-export { accountDetail, accountStat, accstatz } from "./accountz.ts";
+export { accountDetail, accountStat, accstatz } from "./endpoints/accountz.ts";
 export {
   addTraffic,
   NO_TRAFFIC,
@@ -12,7 +12,7 @@ export {
   type SubscriptionSnapshot,
   type Traffic,
 } from "./connection-snapshot.ts";
-export { connz } from "./connz.ts";
+export { connz } from "./endpoints/connz.ts";
 export {
   answer,
   countRequest,
@@ -29,12 +29,12 @@ export {
   type ExplainedReason,
   type ExplainedVerdict,
   type Explanation,
-} from "./explainz.ts";
+} from "./endpoints/explainz.ts";
 export { membersFault } from "./members.ts";
 export { encodeJson, jsonPieces, omit, sortedObject, type Json, type JsonObject } from "./json.ts";
-export { roundTripStats } from "./linkz.ts";
+export { roundTripStats } from "./endpoints/linkz.ts";
 export { MonitorError, type Query } from "./query.ts";
-export { routeLinks } from "./routez.ts";
+export { routeLinks } from "./endpoints/routez.ts";
 export type {
   AccountFacts,
   ClusterFacts,
@@ -51,5 +51,5 @@ export type {
   WebSocketFacts,
 } from "./state.ts";
 export { SERVICE_NAMES, serviceData } from "./services.ts";
-export { serverInfo, statsz } from "./statsz.ts";
-export { subsz } from "./subsz.ts";
+export { serverInfo, statsz } from "./endpoints/statsz.ts";
+export { subsz } from "./endpoints/subsz.ts";

@@ -3,19 +3,19 @@
  * members. Subjects, envelopes and filters are the business of whoever answers the request.
  */
 import { atOnce, type Work } from "../core/index.ts";
-import { accountz } from "./accountz.ts";
-import { gatewayz, jsz } from "./clusters.ts";
-import { routez } from "./routez.ts";
-import { connz } from "./connz.ts";
-import { explainz } from "./explainz.ts";
-import { healthJson, healthz } from "./healthz.ts";
+import { accountz } from "./endpoints/accountz.ts";
+import { gatewayz, jsz } from "./endpoints/clusters.ts";
+import { routez } from "./endpoints/routez.ts";
+import { connz } from "./endpoints/connz.ts";
+import { explainz } from "./endpoints/explainz.ts";
+import { healthJson, healthz } from "./endpoints/healthz.ts";
 import type { Json } from "./json.ts";
-import { leafz } from "./leafz.ts";
-import { linkz } from "./linkz.ts";
-import { debugVars, ipqueuesz } from "./runtime.ts";
+import { leafz } from "./endpoints/leafz.ts";
+import { linkz } from "./endpoints/linkz.ts";
+import { debugVars, ipqueuesz } from "./endpoints/runtime.ts";
 import type { MonitorState } from "./state.ts";
-import { subsz } from "./subsz.ts";
-import { varz } from "./varz.ts";
+import { subsz } from "./endpoints/subsz.ts";
+import { varz } from "./endpoints/varz.ts";
 
 /** The members of a request's body; those of another type than the option's count as absent. */
 class ServiceOptions {

@@ -3,7 +3,7 @@
  * closed one by one over the rest of the duration; then the server stops.
  */
 import { KIND_CLIENT, KIND_LEAF, type Link } from "../core/index.ts";
-import { tellClients } from "./tell-clients.ts";
+import { tellClients } from "./announce-info.ts";
 import type { FrondServer } from "./server.ts";
 import { clearTimeout, setTimeout, type Timer } from "../transports/timers.ts";
 

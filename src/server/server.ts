@@ -20,7 +20,7 @@ import {
   type Work,
   messageOf,
 } from "../core/index.ts";
-import type { Bound } from "../core/contract/bounds.ts";
+import type { Bound } from "../core/contract/limits.ts";
 import { prepareThreads, WebSocketWire, type Wire } from "../transports/node/index.ts";
 import { isQuiet } from "./listen/accept.ts";
 import { Authentication } from "./login/authentication.ts";
@@ -44,8 +44,8 @@ import { publishTrace } from "./system/trace-events.ts";
 import { Unauthenticated, type UnauthenticatedHost } from "./listen/unauthenticated.ts";
 import type { MonitorState } from "../monitoring/index.ts";
 import { Alarm } from "./alarm.ts";
-import { closingLine } from "./closing-line.ts";
-import { Monitoring } from "./node/monitoring.ts";
+import { closingLine } from "./close-log-line.ts";
+import { Monitoring } from "./monitor/monitoring.ts";
 import type { Authenticate } from "./program/authenticate.ts";
 import { Slices } from "./slices.ts";
 import { logInternal } from "./background.ts";

@@ -4,9 +4,9 @@ import type { LogLevel } from "../core/index.ts";
 import { Server, StartError } from "../server/index.ts";
 import { NodeCrypto } from "../server/node/crypto.ts";
 import { FrondServer } from "../server/server.ts";
-import { readServiceFolder } from "./folder.ts";
-import { type Initialised, initService as initFolder } from "./init.ts";
-import { accountsFolder } from "./node-disk.ts";
+import { readServiceFolder } from "./setup/folder.ts";
+import { type Initialised, initService as initFolder } from "./setup/init.ts";
+import { accountsFolder } from "./store/node-disk.ts";
 import { ServiceThread } from "./service-thread.ts";
 
 export interface InitServiceOptions {

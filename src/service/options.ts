@@ -24,8 +24,8 @@ import {
   type Row,
 } from "../config/tables/rows.ts";
 import { type ConfigNode, quote, typeName } from "../config/language/value.ts";
-import { timeKind } from "../config/tables/bounds.ts";
-import { FINE_BOUNDS } from "../core/contract/bounds.ts";
+import { timeKind } from "../config/tables/limits.ts";
+import { FINE_BOUNDS } from "../core/contract/limits.ts";
 import { redactedUrl, type Millis } from "../core/index.ts";
 import {
   completeLimits,
@@ -35,7 +35,7 @@ import {
   LIMIT_NUMBERS,
   type Limits,
   type Plan,
-} from "./plan.ts";
+} from "./plans/plan.ts";
 
 export interface NewAccountsOptions {
   /** How many accounts one address may open in that time. */

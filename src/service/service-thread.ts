@@ -1,8 +1,8 @@
 /** The account service as the thread of a hub sees it: a worker that is told to start, to reload and to stop. */
 import { Worker } from "node:worker_threads";
-import { openPort } from "../server/node/thread-door.ts";
+import { openPort } from "../server/node/thread-port.ts";
 import type { FrondServer } from "../server/server.ts";
-import type { ServiceLog } from "./account-store.ts";
+import type { ServiceLog } from "./store/account-store.ts";
 import type {
   ServiceOrder,
   ServiceWord,

@@ -6,9 +6,9 @@ import { MessageChannel, parentPort, workerData, type MessagePort } from "node:w
 import { errorOf } from "../core/index.ts";
 import { stated } from "../auth/index.ts";
 import { NodeCrypto } from "../server/node/crypto.ts";
-import { doorThrough } from "../server/node/thread-door.ts";
-import { readServiceFolder } from "./folder.ts";
-import { connectToHub } from "./hub-connection.ts";
+import { doorThrough } from "../server/node/thread-port.ts";
+import { readServiceFolder } from "./setup/folder.ts";
+import { connectToHub } from "./hub/hub-connection.ts";
 import { AccountService } from "./service.ts";
 
 export interface ServiceWork {

@@ -17,8 +17,8 @@ import {
   type RouteOptions,
   type World,
 } from "../core/index.ts";
-import { FINE_BOUNDS } from "../core/contract/bounds.ts";
-import { Random } from "./random.ts";
+import { FINE_BOUNDS } from "../core/contract/limits.ts";
+import { Random } from "./simulator/random.ts";
 
 export interface EngineOptionsInput extends Partial<Omit<EngineOptions, "leaf">> {
   readonly leaf?: Partial<LeafOptions>;

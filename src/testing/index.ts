@@ -1,12 +1,12 @@
 /** `frond/testing`: whole NATS systems on virtual time, faults on real sockets, and a server to test against. */
-export { VirtualClock, type Alarm } from "./clock.ts";
-export { Random } from "./random.ts";
+export { VirtualClock, type Alarm } from "./simulator/clock.ts";
+export { Random } from "./simulator/random.ts";
 export {
   Simulation,
   SimulationError,
   type ServerInput,
   type SimulationInput,
-} from "./simulation.ts";
+} from "./simulator/simulation.ts";
 export {
   testCluster,
   testLeaf,
@@ -14,18 +14,18 @@ export {
   type After,
   type TestLeafOptions,
   type TestLink,
-} from "./servers.ts";
-export { FaultProxy, type FaultProxyOptions } from "./fault-proxy.ts";
-export { linkPair, type LinkPair, type LinkPairInput } from "./link-pair.ts";
-export { looksOf, stepsOf } from "./looks.ts";
-export { FAST_LINE, type LineOptions, SimConnection } from "./network.ts";
-export { type SimServer } from "./sim-server.ts";
-export { type RemoteInput, type SimRemote } from "./sim-remote.ts";
+} from "./servers/servers.ts";
+export { FaultProxy, type FaultProxyOptions } from "./servers/fault-proxy.ts";
+export { linkPair, type LinkPair, type LinkPairInput } from "./simulator/link-pair.ts";
+export { looksOf, stepsOf } from "./checks/step-counter.ts";
+export { FAST_LINE, type LineOptions, SimConnection } from "./simulator/network.ts";
+export { type SimServer } from "./simulator/sim-server.ts";
+export { type RemoteInput, type SimRemote } from "./simulator/sim-remote.ts";
 export {
   type ClientInput,
   type Received,
   type SimClient,
   type SimSubscription,
-} from "./sim-client.ts";
+} from "./simulator/sim-client.ts";
 export { type Server, startServer, type StartOptions } from "../server/index.ts";
 export { runSwarm, type SwarmInput, type SwarmReport } from "./swarm/swarm.ts";

@@ -6,8 +6,8 @@ export {
   type After,
   type TestLeafOptions,
   type TestLink,
-} from "./servers.ts";
-export { FaultProxy, type FaultProxyOptions } from "./fault-proxy.ts";
+} from "./servers/servers.ts";
+export { FaultProxy, type FaultProxyOptions } from "./servers/fault-proxy.ts";
 export {
   virtualCluster,
   type VirtualClient,
@@ -15,4 +15,4 @@ export {
   type VirtualClusterOptions,
   type VirtualMessage,
   type VirtualServer,
-} from "./virtual-cluster.ts";
+} from "./simulator/virtual-cluster.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { finish } from "../../src/core/contract/work.ts";
+import { finish } from "../../src/core/contract/task.ts";
 import {
   ClaimsService,
   JwtStore,

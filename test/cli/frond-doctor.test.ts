@@ -6,7 +6,7 @@ import { test } from "node:test";
 import { examine } from "../../src/cli/frond/commands/doctor/examine.ts";
 import { startServer } from "../../src/server/index.ts";
 import { Desk } from "./frond-helpers.ts";
-import { directory } from "../../src/testing/directory.ts";
+import { directory } from "../../src/testing/servers/directory.ts";
 
 /** What is found in a text: severity, line, problem. */
 function found(text: string): (readonly [string, number, string])[] {

@@ -4,7 +4,7 @@ import type { ChildProcess } from "node:child_process";
 import { spawn, spawnSync } from "node:child_process";
 import { delimiter, join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { directory } from "../../src/testing/directory.ts";
+import { directory } from "../../src/testing/servers/directory.ts";
 import { freePorts } from "../../src/server/node/free-ports.ts";
 
 const FROND = fileURLToPath(new URL("../../bin/frond.js", import.meta.url));

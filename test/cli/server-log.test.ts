@@ -9,7 +9,7 @@ import { LogFile } from "../../src/server/node/log-file.ts";
 import { type LineFormat, SinkLogger, StreamLogger } from "../../src/server/logger.ts";
 import { openSyslog } from "../../src/server/node/syslog.ts";
 import { until } from "./server-process.ts";
-import { directory } from "../../src/testing/directory.ts";
+import { directory } from "../../src/testing/servers/directory.ts";
 
 const PLAIN: LineFormat = { pid: 7, time: "none", colours: false };
 const ALL = { debug: true, trace: true };

@@ -15,7 +15,7 @@ import { connect } from "node:net";
 import { basename, join } from "node:path";
 import { test } from "node:test";
 import { ServerProcess, run, until } from "./server-process.ts";
-import { directory } from "../../src/testing/directory.ts";
+import { directory } from "../../src/testing/servers/directory.ts";
 
 const LOCAL = ["-a", "127.0.0.1", "-p", "-1"];
 

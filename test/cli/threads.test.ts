@@ -6,7 +6,7 @@ import { test, type TestContext } from "node:test";
 import { connect } from "@nats-io/transport-node";
 import { encodeAccount, encodeOperator, encodeUser } from "@nats-io/jwt";
 import { createAccount, createOperator, createUser } from "@nats-io/nkeys";
-import { directory } from "../../src/testing/directory.ts";
+import { directory } from "../../src/testing/servers/directory.ts";
 import { ServerProcess, until } from "./server-process.ts";
 
 const LINUX = { skip: process.platform !== "linux" && "only Linux lists a process' threads" };

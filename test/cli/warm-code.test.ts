@@ -5,7 +5,7 @@ import module from "node:module";
 import { join } from "node:path";
 import test, { type TestContext } from "node:test";
 import { ServerProcess, until } from "./server-process.ts";
-import { directory } from "../../src/testing/directory.ts";
+import { directory } from "../../src/testing/servers/directory.ts";
 
 const skip = !("getCompileCacheDir" in module) && "this Node has no compile cache";
 

@@ -9,7 +9,7 @@ import {
   type TestUser,
   testWorld,
 } from "../../src/testing/fixtures.ts";
-import { Random } from "../../src/testing/random.ts";
+import { Random } from "../../src/testing/simulator/random.ts";
 
 const START = 1_000_000;
 export const PLACE = { host: "127.0.0.1", port: 5000, connectionType: "STANDARD" } as const;

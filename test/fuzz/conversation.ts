@@ -1,5 +1,5 @@
 /** What a peer of any kind says, from the beginning. */
-import type { Random } from "../../src/testing/random.ts";
+import type { Random } from "../../src/testing/simulator/random.ts";
 import {
   clientConnect,
   clientOperation,

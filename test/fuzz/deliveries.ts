@@ -9,7 +9,7 @@
  */
 import type { LinkPlace } from "../../src/core/index.ts";
 import { remoteSpec } from "../../src/testing/fixtures.ts";
-import { Random } from "../../src/testing/random.ts";
+import { Random } from "../../src/testing/simulator/random.ts";
 import { type ClientRun, DeliveryClient } from "./delivery-client.ts";
 import { DeliveryHost, type HostRun } from "./delivery-host.ts";
 import {

@@ -4,7 +4,7 @@
  * the run tells it what is `due`.
  */
 import type { Link, LinkPlace } from "../../src/core/index.ts";
-import type { Random } from "../../src/testing/random.ts";
+import type { Random } from "../../src/testing/simulator/random.ts";
 import {
   accountOf,
   bodyOf,

@@ -6,7 +6,7 @@ import {
   utf8ToLatin1,
 } from "../../src/core/index.ts";
 import { engineOptions, TableAuthenticator, testWorld } from "../../src/testing/fixtures.ts";
-import type { Random } from "../../src/testing/random.ts";
+import type { Random } from "../../src/testing/simulator/random.ts";
 import {
   accounts,
   bodyOf,

@@ -12,7 +12,7 @@ import {
   type Permissions,
 } from "../../src/core/index.ts";
 import type { TestUser } from "../../src/testing/fixtures.ts";
-import { Random } from "../../src/testing/random.ts";
+import { Random } from "../../src/testing/simulator/random.ts";
 
 export const HUB = "HUB";
 

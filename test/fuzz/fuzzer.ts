@@ -24,7 +24,7 @@ import {
   TableAuthenticator,
   testWorld,
 } from "../../src/testing/fixtures.ts";
-import { Random } from "../../src/testing/random.ts";
+import { Random } from "../../src/testing/simulator/random.ts";
 import { conversation } from "./conversation.ts";
 import { garbage, mutate, type Role } from "./grammar.ts";
 import { wrongOutput } from "./output.ts";

@@ -2,7 +2,7 @@
  * Conversations as a stranger might hold them: mostly right, wrong in places. Everything comes from one `Random`,
  * as latin1 text; `mutate` then damages it.
  */
-import type { Random } from "../../src/testing/random.ts";
+import type { Random } from "../../src/testing/simulator/random.ts";
 
 /** Whom the peer plays: `member` dials us as another member of the cluster, `seed` is one that we dialled. */
 export type Role = "client" | "leaf" | "hub" | "member" | "seed";

@@ -1,5 +1,5 @@
 /** What a peer still has to send, cut anywhere on its way, and what follows once a piece of it has been read. */
-import type { Random } from "../../src/testing/random.ts";
+import type { Random } from "../../src/testing/simulator/random.ts";
 
 interface Piece {
   readonly bytes: Uint8Array;

@@ -1,5 +1,5 @@
 /** What members of a cluster say to each other, in any order and with any arguments. */
-import type { Random } from "../../src/testing/random.ts";
+import type { Random } from "../../src/testing/simulator/random.ts";
 import { anyPeer, join, json, maybe, message, SIZES, subject } from "./grammar.ts";
 
 /** Ours is in the middle: some are without pools, and some want more than there is. */

@@ -4,7 +4,7 @@
  */
 import type { Engine, Link, LinkId, Outlet } from "../../src/core/index.ts";
 import { nullOutlet } from "../../src/testing/fixtures.ts";
-import type { Random } from "../../src/testing/random.ts";
+import type { Random } from "../../src/testing/simulator/random.ts";
 
 interface Held {
   readonly frame: Uint8Array;

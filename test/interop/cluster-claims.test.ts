@@ -8,7 +8,7 @@ import { Key } from "../auth/fixtures.ts";
 import { credsFile, Operator } from "../server/operators.ts";
 import { type MemberProcess, memberProcess } from "./cluster.ts";
 import { frondServer, natsServer, type Program, skipWithout } from "./servers.ts";
-import { directory } from "../../src/testing/directory.ts";
+import { directory } from "../../src/testing/servers/directory.ts";
 
 class Realm {
   readonly operator = new Operator();

@@ -13,7 +13,7 @@ import {
   Running,
   skipWithout,
 } from "./servers.ts";
-import { directory } from "../../src/testing/directory.ts";
+import { directory } from "../../src/testing/servers/directory.ts";
 import { freePorts } from "../../src/server/node/free-ports.ts";
 
 const SIZE = 3;

@@ -34,7 +34,7 @@ import {
   skipWithout,
   until,
 } from "./servers.ts";
-import { directory } from "../../src/testing/directory.ts";
+import { directory } from "../../src/testing/servers/directory.ts";
 
 /** An operator with its system account, its keys and a server, all of them in directories of their own. */
 class Realm {

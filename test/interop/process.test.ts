@@ -7,7 +7,7 @@ import type { ConnectionOptions, NatsConnection, Status } from "@nats-io/nats-co
 import { connect } from "@nats-io/transport-node";
 import { makeCertificates, skipReason } from "../transports/certificates.ts";
 import { frondServer, Running, ServerUnderTest, until } from "./servers.ts";
-import { directory } from "../../src/testing/directory.ts";
+import { directory } from "../../src/testing/servers/directory.ts";
 import { freePorts } from "../../src/server/node/free-ports.ts";
 
 async function clientOf(t: TestContext, options: ConnectionOptions): Promise<NatsConnection> {

@@ -12,7 +12,7 @@ import {
   skipWithout,
   until,
 } from "./servers.ts";
-import { directory } from "../../src/testing/directory.ts";
+import { directory } from "../../src/testing/servers/directory.ts";
 
 const PAIRS: readonly (readonly [hub: Program, leaf: Program])[] = [
   [frondServer, frondServer],

@@ -16,7 +16,7 @@ import {
   ServerUnderTest,
   skipWithout,
 } from "./servers.ts";
-import { directory } from "../../src/testing/directory.ts";
+import { directory } from "../../src/testing/servers/directory.ts";
 
 const PAIRS: readonly (readonly [hub: Program, leaf: Program])[] = [
   [frondServer, frondServer],

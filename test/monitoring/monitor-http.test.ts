@@ -11,12 +11,12 @@ import {
   type Monitor,
   type MonitorOptions,
   startMonitor,
-} from "../../src/server/listen/monitor.ts";
+} from "../../src/server/monitor/monitor-server.ts";
 import { buildServerTls } from "../../src/transports/node/index.ts";
 import { Slices } from "../../src/server/slices.ts";
 import { StartError } from "../../src/server/start-error.ts";
 import { Fixture } from "./fixtures.ts";
-import { directory } from "../../src/testing/directory.ts";
+import { directory } from "../../src/testing/servers/directory.ts";
 import { freePorts } from "../../src/server/node/free-ports.ts";
 
 interface Started extends Monitor {

@@ -1,7 +1,7 @@
 /** Whatever grows with the number of subscriptions or connections is work in small steps, also in endpoints to come. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { each } from "../../src/core/contract/work.ts";
+import { each } from "../../src/core/contract/task.ts";
 import { latin1Bytes, Sublist, utf8ToLatin1 } from "../../src/core/index.ts";
 import { ENDPOINT_PATHS, SERVICE_NAMES, serviceData } from "../../src/monitoring/index.ts";
 import { encoded, type Question } from "../../src/server/slices.ts";

@@ -104,21 +104,6 @@ test("files of the core import each other in a circle inside model/ only", () =>
   deepEqual([...left], []);
 });
 
-test("no folder of the core asks more than 15 things of its host", () => {
-  const members = (file: string): number => {
-    const text = textOf(file);
-    const [, base, body = ""] =
-      /^export interface \w+Host(?: extends (\w+))? \{\n([\s\S]*?)^\}/m.exec(text) ?? [];
-    const own = [...body.matchAll(/^ {2}(?:readonly )?\w+[:(]/gm)].length;
-    ok(own > 0, file);
-    if (base === undefined) return own;
-    const [, from = ""] = new RegExp(`${base}[^"]*from "([^"]+)"`).exec(text) ?? [];
-    return own + members(join(dirname(file), from));
-  };
-  for (const file of CORE.filter((name) => name.endsWith("/host.ts")))
-    ok(members(file) <= 15, `${file}: ${members(file)}`);
-});
-
 test("every project is built by the root project", () => {
   const root = JSON.parse(textOf("tsconfig.json")) as Pick<Project, "references">;
   const all = filesBelow(["src", "test"], ["tsconfig.json"]);

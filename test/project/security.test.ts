@@ -20,7 +20,7 @@ const schema = (option: string, value: string, shown: string): Shown => [
 ];
 
 const fine = (member: string, value: string, shown: string): Shown => [
-  "src/core/contract/bounds.ts",
+  "src/core/contract/limits.ts",
   ` ${member}: ${value},`,
   shown,
 ];
@@ -51,7 +51,7 @@ const BOUNDS: readonly Promised[] = [
   },
   {
     what: "time for a WebSocket handshake",
-    number: ["src/transports/node/websocket-accept.ts", "HANDSHAKE_MS = 10_000;", "10 s"],
+    number: ["src/transports/node/websocket/websocket-accept.ts", "HANDSHAKE_MS = 10_000;", "10 s"],
     test: [
       "server/listen/before-authentication.test.ts",
       "a WebSocket handshake that takes too long",
@@ -162,7 +162,7 @@ const BOUNDS: readonly Promised[] = [
   },
   {
     what: "queue groups that a message names to another server",
-    number: ["src/core/model/kinds.ts", "controlLines: 16,", "16 lines"],
+    number: ["src/core/model/link/kinds.ts", "controlLines: 16,", "16 lines"],
     test: ["core/routing/long-deliveries.test.ts", "bytes do not end a link"],
   },
   {
@@ -210,17 +210,17 @@ const BOUNDS: readonly Promised[] = [
   },
   {
     what: "memory of all clients and leaf nodes that are logged in",
-    number: ["src/core/output/subscription-memory.ts", "HEAP_PART = 1 / 3;", "1/3 of heap"],
+    number: ["src/core/runtime/limits/subscription-memory.ts", "HEAP_PART = 1 / 3;", "1/3 of heap"],
     test: ["core/model/held-memory.test.ts", "the bounds of logins hold for"],
   },
   {
     what: "memory of all subscriptions",
-    number: ["src/core/output/subscription-memory.ts", "HEAP_PART = 1 / 3;", "1/3 of heap"],
+    number: ["src/core/runtime/limits/subscription-memory.ts", "HEAP_PART = 1 / 3;", "1/3 of heap"],
     test: ["core/model/held-memory.test.ts", "the bound of subscriptions holds for"],
   },
   {
     what: "messages that wait for thousands of receivers, and their lists",
-    number: ["src/core/routing/deliver-many.ts", "WAITING_PART = 1 / 4;", "1/4 each of that"],
+    number: ["src/core/routing/deliver/deliver-many.ts", "WAITING_PART = 1 / 4;", "1/4 each of that"],
     test: ["core/model/held-memory.test.ts", "messages that wait for thousands of receivers"],
   },
   {
@@ -250,17 +250,17 @@ const BOUNDS: readonly Promised[] = [
   },
   {
     what: "what one connection unpacks before others have a turn",
-    number: ["src/transports/node/unpacker.ts", "TURN_BYTES = 1024 \\* 1024;", "1 MiB"],
+    number: ["src/transports/node/decompression-guard.ts", "TURN_BYTES = 1024 \\* 1024;", "1 MiB"],
     test: ["transports/unpacker.test.ts", "leave the thread to others in between"],
   },
   {
     what: "a packed WebSocket message that the main thread inflates",
-    number: ["src/transports/node/inflate.ts", "INFLATE_HERE_MOST = 32 \\* 1024;", "32 KiB"],
+    number: ["src/transports/node/websocket/inflate.ts", "INFLATE_HERE_MOST = 32 \\* 1024;", "32 KiB"],
     test: ["transports/unpacker.test.ts", "is inflated in another thread"],
   },
   {
     what: "output that is compressed before others have a turn",
-    number: ["src/transports/node/packing.ts", "ROUND_BYTES = 8 \\* 1024 \\* 1024;", "8 MiB"],
+    number: ["src/transports/node/compression-budget.ts", "ROUND_BYTES = 8 \\* 1024 \\* 1024;", "8 MiB"],
     test: ["transports/packing.test.ts", "beyond the budget of a round"],
   },
   {
@@ -361,7 +361,7 @@ test("every bound of SECURITY.md has an option", () => {
 });
 
 test("SECURITY.md explains every bound that the log and /linkz can name", () => {
-  const table = textOf("src/core/contract/bounds.ts").split("export const CONSEQUENCES")[1] ?? "";
+  const table = textOf("src/core/contract/limits.ts").split("export const CONSEQUENCES")[1] ?? "";
   const names = [...table.matchAll(/^ {2}"?([a-z][\w. ]+)"?:/gm)].map(([, name]) => name);
   ok(names.length > 30);
   deepEqual(

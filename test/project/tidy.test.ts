@@ -31,7 +31,7 @@ const BANS: readonly Ban[] = [
   { where: /^src\/core\//, what: /\bqueueMicrotask\b/, instead: "the core does nothing later" },
   { where: /^src\/core\//, what: /\bMath\.random\b/, instead: "randomness comes from the world" },
   {
-    where: /^src\/core\/(?!bytes\/secrets|subject\/account-hash)/,
+    where: /^src\/core\/(?!bytes\/redaction|subject\/account-hash)/,
     what: /\.trim(Start|End)?\(\)/,
     instead: "trimBlanks() leaves bytes alone that are white space to JavaScript",
   },
@@ -55,18 +55,18 @@ const BANS: readonly Ban[] = [
   {
     // A program's own messages; and where any reading of a name counts, not nats-server's alone.
     where:
-      /^src\/(?!cli\/|service\/|core\/(bytes\/json|index|routing\/leaf-identity)|server\/program\/message)/,
+      /^src\/(?!cli\/|service\/|core\/(bytes\/json|index|routing\/rewrite\/leaf-identity)|server\/program\/message)/,
     what: /\b(JSON\.parse|parseJson)\b/,
     instead:
       "core/bytes/json-struct.ts reads JSON of peers as nats-server does: declare its struct",
   },
   {
-    where: /^src\/(server|testing|transports)\/(?!timers|clock)/,
+    where: /^src\/(server|testing|transports)\/(?!timers|clock|simulator\/clock)/,
     what: /\b(Date|performance)\.now\b|\bprocess\.nextTick\b|\bglobalThis\.set/,
     instead: "transports/timers.ts has the real ones, also while a test replaced them",
   },
   {
-    where: /^src\/(transports|server)\/(?!node\/|listen\/|remotes\/|server\.ts|index\.ts)/,
+    where: /^src\/(transports|server)\/(?!node\/|listen\/|remotes\/|monitor\/monitor|server\.ts|index\.ts)/,
     what: /(?<!globalThis\.)\b(Buffer|process|NodeJS)\.|from "node:/,
     instead: "browsers run this too; what needs Node is in server/node",
   },

@@ -3,9 +3,9 @@ import { deepEqual, match, ok } from "node:assert/strict";
 import { connect as connectTcp } from "node:net";
 import { test, type TestContext } from "node:test";
 import { connect as connectTls } from "node:tls";
-import { BOUNDS } from "../../src/config/tables/bounds.ts";
+import { BOUNDS } from "../../src/config/tables/limits.ts";
 import { snakeCase } from "../../src/config/tables/rows.ts";
-import type { FineBounds } from "../../src/core/contract/bounds.ts";
+import type { FineBounds } from "../../src/core/contract/limits.ts";
 import type { Server, StartOptions } from "../../src/server/index.ts";
 import { dialPlain, logged, makeCertificate, skipTls, start, until } from "./peers.ts";
 

@@ -6,7 +6,7 @@ import type { Server, StartOptions } from "../../src/server/index.ts";
 import { Key } from "../auth/fixtures.ts";
 import { accountToken, operatorToken, userToken } from "../auth/tokens.ts";
 import { dialPlain, start, type Peer, until } from "./peers.ts";
-import { directory } from "../../src/testing/directory.ts";
+import { directory } from "../../src/testing/servers/directory.ts";
 
 type Json = Record<string, unknown>;
 

@@ -6,7 +6,7 @@ import { createServer } from "node:http";
 import { connect, type AddressInfo } from "node:net";
 import { join } from "node:path";
 import { test } from "node:test";
-import { newKey } from "../../src/service/init.ts";
+import { newKey } from "../../src/service/setup/init.ts";
 import { accountJwt } from "./book.ts";
 import { mailOf } from "./rig.ts";
 import { Rig } from "./service-rig.ts";

@@ -3,12 +3,12 @@ import { type Authenticator, credsAuthenticator } from "@nats-io/nats-core";
 import { encodeToken, publicKeyOfSeed } from "../../src/auth/index.ts";
 import { wallTime, type WallTime } from "../../src/core/index.ts";
 import { NodeCrypto } from "../../src/server/node/crypto.ts";
-import { AccountBook, type BookSettings } from "../../src/service/account-book.ts";
-import { AccountStore } from "../../src/service/account-store.ts";
-import { credsText } from "../../src/service/creds-text.ts";
-import { newKey, type NewKey } from "../../src/service/init.ts";
-import { Pace } from "../../src/service/pace.ts";
-import { DEFAULT_PLANS } from "../../src/service/plan.ts";
+import { AccountBook, type BookSettings } from "../../src/service/accounts.ts";
+import { AccountStore } from "../../src/service/store/account-store.ts";
+import { credsText } from "../../src/service/setup/creds-text.ts";
+import { newKey, type NewKey } from "../../src/service/setup/init.ts";
+import { Pace } from "../../src/service/background-pacer.ts";
+import { DEFAULT_PLANS } from "../../src/service/plans/plan.ts";
 import { MemoryDisk } from "./memory-disk.ts";
 
 /** A clock that tests move. */

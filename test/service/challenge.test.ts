@@ -2,8 +2,8 @@
 import { match, throws } from "node:assert/strict";
 import { test } from "node:test";
 import { signChallenge } from "../../src/cli/frond/client/service.ts";
-import { Challenges } from "../../src/service/challenges.ts";
-import { newKey } from "../../src/service/init.ts";
+import { Challenges } from "../../src/service/http/challenges.ts";
+import { newKey } from "../../src/service/setup/init.ts";
 import { accountJwt, crypto } from "./book.ts";
 
 test("a service cannot have a token, a nonce or another account's challenge signed", () => {

@@ -2,8 +2,8 @@
 import { deepEqual, equal, ok, rejects } from "node:assert/strict";
 import { test } from "node:test";
 import { decodeWhole } from "../../src/auth/index.ts";
-import { newKey } from "../../src/service/init.ts";
-import { encodeIndex } from "../../src/service/store-index.ts";
+import { newKey } from "../../src/service/setup/init.ts";
+import { encodeIndex } from "../../src/service/store/store-index.ts";
 import { accountJwt, crypto, openBook, system } from "./book.ts";
 import { MemoryDisk } from "./memory-disk.ts";
 

@@ -4,8 +4,8 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { test } from "node:test";
-import { askHook } from "../../src/service/hook.ts";
-import type { PlanChange } from "../../src/service/plan-desk.ts";
+import { askHook } from "../../src/service/plans/approval-hook.ts";
+import type { PlanChange } from "../../src/service/plans/plan-changes.ts";
 
 test("a refusal that never ends has its beginning shown", async (t) => {
   const hook = createServer((_, response) =>

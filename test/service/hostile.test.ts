@@ -6,9 +6,9 @@ import { createServer, type AddressInfo } from "node:net";
 import { join } from "node:path";
 import { test } from "node:test";
 import type { NatsConnection } from "@nats-io/nats-core";
-import { HubLink } from "../../src/service/hub-link.ts";
-import type { NewKey } from "../../src/service/init.ts";
-import { Pace } from "../../src/service/pace.ts";
+import { HubLink } from "../../src/service/hub/hub-link.ts";
+import type { NewKey } from "../../src/service/setup/init.ts";
+import { Pace } from "../../src/service/background-pacer.ts";
 import { accountJwt } from "./book.ts";
 import { Rig } from "./service-rig.ts";
 

@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { test, type TestContext } from "node:test";
 import { decodeWhole } from "../../src/auth/index.ts";
 import { NodeCrypto } from "../../src/server/node/crypto.ts";
-import { newKey, type NewKey } from "../../src/service/init.ts";
+import { newKey, type NewKey } from "../../src/service/setup/init.ts";
 import { accountJwt } from "./book.ts";
 import { Person, TestService } from "./rig.ts";
 import { freePorts } from "../../src/server/node/free-ports.ts";

@@ -4,8 +4,8 @@ import { once } from "node:events";
 import { type AddressInfo, connect as connectTcp, createServer, type Socket } from "node:net";
 import { test, type TestContext } from "node:test";
 import { connect } from "@nats-io/transport-node";
-import { HttpServer } from "../../src/service/http-server.ts";
-import { leavingNoSocket } from "../../src/service/hub-connection.ts";
+import { HttpServer } from "../../src/service/http/http-server.ts";
+import { leavingNoSocket } from "../../src/service/hub/hub-connection.ts";
 import { HTTP_BOUNDS, type HttpBounds } from "../../src/service/options.ts";
 import { until } from "../server/peers.ts";
 

@@ -5,7 +5,7 @@ import { once } from "node:events";
 import { createServer, type AddressInfo, type Socket } from "node:net";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
-import { newKey } from "../../src/service/init.ts";
+import { newKey } from "../../src/service/setup/init.ts";
 import { accountJwt, crypto } from "./book.ts";
 import { Person, TestService } from "./rig.ts";
 

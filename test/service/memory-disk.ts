@@ -2,7 +2,7 @@
  * A disk in memory that crashes at a step of one's choice, and then holds what a real one might: any part of what
  * was being written, and files that were never synced as they were before or after.
  */
-import type { ServiceDisk } from "../../src/service/disk.ts";
+import type { ServiceDisk } from "../../src/service/store/disk.ts";
 
 class Crash extends Error {}
 

@@ -6,7 +6,7 @@ import { test } from "node:test";
 import { connect } from "@nats-io/transport-node";
 import { decodeWhole, type WholeToken } from "../../src/auth/index.ts";
 import { NodeCrypto } from "../../src/server/node/crypto.ts";
-import { newKey, type NewKey } from "../../src/service/init.ts";
+import { newKey, type NewKey } from "../../src/service/setup/init.ts";
 import { frondCli } from "../interop/servers.ts";
 import { accountJwt, userOf } from "./book.ts";
 import { Person, TestService } from "./rig.ts";

@@ -2,8 +2,8 @@
 import { deepEqual, equal, match, ok, rejects } from "node:assert/strict";
 import { suite, test } from "node:test";
 import { decodeWhole, encodeToken, type WholeToken } from "../../src/auth/index.ts";
-import { newKey, type NewKey } from "../../src/service/init.ts";
-import { DEFAULT_PLANS } from "../../src/service/plan.ts";
+import { newKey, type NewKey } from "../../src/service/setup/init.ts";
+import { DEFAULT_PLANS } from "../../src/service/plans/plan.ts";
 import { Refusal } from "../../src/service/refusal.ts";
 import {
   accountJwt,

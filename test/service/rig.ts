@@ -7,7 +7,7 @@ import { join } from "node:path";
 import type { TestContext } from "node:test";
 import { fileURLToPath } from "node:url";
 import { frondCli, type Output, type Program, Running, until } from "../interop/servers.ts";
-import { directory } from "../../src/testing/directory.ts";
+import { directory } from "../../src/testing/servers/directory.ts";
 
 const REFERENCE = fileURLToPath(new URL("../../../.reference/bin/nsc", import.meta.url));
 

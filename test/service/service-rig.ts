@@ -4,11 +4,11 @@ import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
 import { signNonce } from "../../src/auth/index.ts";
-import { readServiceFolder } from "../../src/service/folder.ts";
-import { initService, newKey, type NewKey } from "../../src/service/init.ts";
+import { readServiceFolder } from "../../src/service/setup/folder.ts";
+import { initService, newKey, type NewKey } from "../../src/service/setup/init.ts";
 import { AccountService } from "../../src/service/service.ts";
 import { accountJwt, TestCrypto } from "./book.ts";
-import { directory } from "../../src/testing/directory.ts";
+import { directory } from "../../src/testing/servers/directory.ts";
 
 export interface Answer {
   readonly status: number;

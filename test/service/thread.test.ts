@@ -7,10 +7,10 @@ import { startServer } from "../../src/server/index.ts";
 import { initService, startService } from "../../src/service/index.ts";
 import { ServiceThread } from "../../src/service/service-thread.ts";
 import { connect } from "@nats-io/transport-node";
-import { newKey } from "../../src/service/init.ts";
+import { newKey } from "../../src/service/setup/init.ts";
 import { until } from "../interop/servers.ts";
 import { accountJwt, crypto, userOf } from "./book.ts";
-import { directory } from "../../src/testing/directory.ts";
+import { directory } from "../../src/testing/servers/directory.ts";
 
 test("a service that cannot start says why, and leaves its address free", async () => {
   const dir = join(directory(), "ngs");

@@ -1,13 +1,13 @@
 /** Usage from servers' totals: counted once, whoever starts again, and by month. */
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { shownState } from "../../src/service/account-row.ts";
-import type { ServerStats } from "../../src/service/hub-link.ts";
-import { completeLimits, DEFAULT_PLANS } from "../../src/service/plan.ts";
-import type { Mail } from "../../src/service/plan-desk.ts";
-import { UsageMeter } from "../../src/service/usage-meter.ts";
-import { Usage } from "../../src/service/usage.ts";
-import { newKey } from "../../src/service/init.ts";
+import { shownState } from "../../src/service/store/account-row.ts";
+import type { ServerStats } from "../../src/service/hub/hub-link.ts";
+import { completeLimits, DEFAULT_PLANS } from "../../src/service/plans/plan.ts";
+import type { Mail } from "../../src/service/plans/plan-changes.ts";
+import { UsageMeter } from "../../src/service/plans/usage-meter.ts";
+import { Usage } from "../../src/service/plans/usage.ts";
+import { newKey } from "../../src/service/setup/init.ts";
 import { accountJwt, crypto, openBook } from "./book.ts";
 
 const NOW = Date.UTC(2026, 11, 17, 12);

@@ -8,7 +8,7 @@ import {
   type TestUser,
   testWorld,
 } from "../../src/testing/fixtures.ts";
-import { Random } from "../../src/testing/random.ts";
+import { Random } from "../../src/testing/simulator/random.ts";
 import { bytesOf, textOf } from "../wire/engine.ts";
 
 export class BareServer {

@@ -1,8 +1,8 @@
 /** Each rule of the simulator finds the fault that is made for it: a rule that finds nothing holds nothing. */
 import assert from "node:assert/strict";
 import test from "node:test";
-import { CANARIES, type CanaryName } from "../../src/testing/canaries.ts";
-import { runFlow } from "../../src/testing/flow.ts";
+import { CANARIES, type CanaryName } from "../../src/testing/checks/canaries.ts";
+import { runFlow } from "../../src/testing/checks/flow.ts";
 import { playSwarm } from "../../src/testing/swarm/swarm.ts";
 
 const SEEDS_MOST = 20;

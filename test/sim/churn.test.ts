@@ -3,8 +3,8 @@ import assert from "node:assert/strict";
 import test from "node:test";
 import * as fc from "fast-check";
 import { isOpen, type Link } from "../../src/core/index.ts";
-import { covers, recount } from "../../src/testing/invariants.ts";
-import { Random } from "../../src/testing/random.ts";
+import { covers, recount } from "../../src/testing/checks/invariants.ts";
+import { Random } from "../../src/testing/simulator/random.ts";
 import { BareServer } from "./bare-server.ts";
 
 const SUBJECTS = ["a", "b", "a.a", "a.b", "b.a", "a.a.a", "a.b.c", "c"];

@@ -1,9 +1,9 @@
 /** Clusters on virtual time: members crash and return, lines are cut, and a leaf cluster hangs below. */
 import { deepEqual, equal } from "node:assert/strict";
 import { test } from "node:test";
-import type { SimSubscription } from "../../src/testing/sim-client.ts";
-import type { SimServer } from "../../src/testing/sim-server.ts";
-import { Simulation } from "../../src/testing/simulation.ts";
+import type { SimSubscription } from "../../src/testing/simulator/sim-client.ts";
+import type { SimServer } from "../../src/testing/simulator/sim-server.ts";
+import { Simulation } from "../../src/testing/simulator/simulation.ts";
 
 const bodies = (sub: SimSubscription): readonly string[] => sub.received.map(({ body }) => body);
 

@@ -1,8 +1,8 @@
 /** Remotes on virtual time: which server a leaf node finds, when, and with what it learned of it. */
 import assert from "node:assert/strict";
 import test from "node:test";
-import { linkPair } from "../../src/testing/link-pair.ts";
-import { Simulation } from "../../src/testing/simulation.ts";
+import { linkPair } from "../../src/testing/simulator/link-pair.ts";
+import { Simulation } from "../../src/testing/simulator/simulation.ts";
 
 test("a leaf node whose hub is gone goes on to the next of its URLs", () => {
   const sim = new Simulation();

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer } from "node:net";
 import test, { type TestContext } from "node:test";
-import { FaultProxy, type FaultProxyOptions } from "../../src/testing/fault-proxy.ts";
+import { FaultProxy, type FaultProxyOptions } from "../../src/testing/servers/fault-proxy.ts";
 
 /** A client of an echo server behind a proxy. */
 async function echoThrough(

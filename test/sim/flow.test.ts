@@ -3,9 +3,9 @@
  */
 import assert from "node:assert/strict";
 import test from "node:test";
-import { runFlow } from "../../src/testing/flow.ts";
-import { linkPair } from "../../src/testing/link-pair.ts";
-import { SimulationError } from "../../src/testing/simulation.ts";
+import { runFlow } from "../../src/testing/checks/flow.ts";
+import { linkPair } from "../../src/testing/simulator/link-pair.ts";
+import { SimulationError } from "../../src/testing/simulator/simulation.ts";
 
 const SEED = process.env["FROND_FLOW_SEED"];
 const COUNT = Number(process.env["FROND_FLOW_COUNT"] ?? 20);

@@ -1,10 +1,10 @@
 /** Leaf links on virtual time, one behaviour a test. */
 import assert from "node:assert/strict";
 import test from "node:test";
-import { linkPair } from "../../src/testing/link-pair.ts";
-import { FAST_LINE } from "../../src/testing/network.ts";
-import type { SimSubscription } from "../../src/testing/sim-client.ts";
-import { Simulation } from "../../src/testing/simulation.ts";
+import { linkPair } from "../../src/testing/simulator/link-pair.ts";
+import { FAST_LINE } from "../../src/testing/simulator/network.ts";
+import type { SimSubscription } from "../../src/testing/simulator/sim-client.ts";
+import { Simulation } from "../../src/testing/simulator/simulation.ts";
 
 function bodies(sub: SimSubscription): readonly string[] {
   return sub.received.map((message) => message.body);

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 import * as fc from "fast-check";
-import { Random } from "../../src/testing/random.ts";
+import { Random } from "../../src/testing/simulator/random.ts";
 import { conversation } from "../fuzz/conversation.ts";
 import { garbage, mutate, type Role } from "../fuzz/grammar.ts";
 import { wrongOutput } from "../fuzz/output.ts";

@@ -1,7 +1,7 @@
 /** Random systems under faults: a few of them. `npm run sim -- --count 1000` runs more. */
 import assert from "node:assert/strict";
 import test from "node:test";
-import { SimulationError } from "../../src/testing/simulation.ts";
+import { SimulationError } from "../../src/testing/simulator/simulation.ts";
 import { playSwarm, runSwarm, type SwarmInput } from "../../src/testing/swarm/swarm.ts";
 import type { Shape } from "../../src/testing/swarm/system.ts";
 

@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { test } from "node:test";
-import { AnswerDeadline } from "../../src/transports/node/answer-deadline.ts";
+import { AnswerDeadline } from "../../src/transports/node/http/response-deadline.ts";
 
 test(
   "a peer that takes nothing misses the deadline, however much it sends",

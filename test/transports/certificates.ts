@@ -5,7 +5,7 @@ import { execFileSync } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { TlsSettings } from "../../src/transports/node/index.ts";
-import { directory } from "../../src/testing/directory.ts";
+import { directory } from "../../src/testing/servers/directory.ts";
 
 export interface TestCertificates {
   readonly folder: string;

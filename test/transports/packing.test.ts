@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate } from "node:timers/promises";
 import { S2Writer } from "../../src/transports/node/s2-stream.ts";
-import { WebSocketWire } from "../../src/transports/node/websocket.ts";
+import { WebSocketWire } from "../../src/transports/node/websocket/websocket.ts";
 import { socketPair } from "./wires.ts";
 
 const LARGE = new Uint8Array(1024 * 1024);

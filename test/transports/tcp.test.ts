@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { closeSync, openSync } from "node:fs";
 import { test } from "node:test";
 import { dialTcp, listenTcp, peek } from "../../src/transports/node/index.ts";
-import { unread } from "../../src/transports/node/tcp-handle.ts";
+import { unread } from "../../src/transports/node/tcp/tcp-handle.ts";
 import { Recorder, socketPair } from "./wires.ts";
 
 const encode = (text: string): Uint8Array => new TextEncoder().encode(text);

@@ -8,7 +8,7 @@ import { Duplex } from "node:stream";
 import { test, type TestContext } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { connect, createServer } from "node:tls";
-import { FINE_BOUNDS } from "../../src/core/contract/bounds.ts";
+import { FINE_BOUNDS } from "../../src/core/contract/limits.ts";
 import {
   buildClientTls,
   buildServerTls,

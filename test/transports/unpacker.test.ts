@@ -6,8 +6,8 @@ import { deflateRawSync } from "node:zlib";
 import { S2Workspace } from "../../src/core/bytes/s2-block.ts";
 import { S2Encoder } from "../../src/core/bytes/s2-encode.ts";
 import { WebSocketWire, type SocketWire, type Wire } from "../../src/transports/node/index.ts";
-import { writeFrameHeader } from "../../src/transports/node/websocket-frames.ts";
-import { inflateElsewhere, inflateHere } from "../../src/transports/node/inflate.ts";
+import { writeFrameHeader } from "../../src/transports/node/websocket/websocket-frames.ts";
+import { inflateElsewhere, inflateHere } from "../../src/transports/node/websocket/inflate.ts";
 import type { Party } from "../../src/transports/wire.ts";
 import { Recorder, socketPair } from "./wires.ts";
 

@@ -6,7 +6,7 @@ import {
   deflateMessage,
   FrameReader,
   writeFrameHeader,
-} from "../../src/transports/node/websocket-frames.ts";
+} from "../../src/transports/node/websocket/websocket-frames.ts";
 
 function frame(firstByte: number, payload: Uint8Array, mask: number | null): Uint8Array {
   const out = new Uint8Array(14 + payload.length);

@@ -10,7 +10,7 @@ import { startServer } from "../../src/server/index.ts";
 import { LISTENERS } from "./config.ts";
 import { CONFIG, conversation, play } from "./conversations.ts";
 import { findReference, startReference } from "./reference.ts";
-import { directory } from "../../src/testing/directory.ts";
+import { directory } from "../../src/testing/servers/directory.ts";
 
 const SEED = process.env["FROND_CONVERSATIONS_SEED"];
 const COUNT = Number(process.env["FROND_CONVERSATIONS_COUNT"] ?? 40);

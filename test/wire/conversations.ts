@@ -3,7 +3,7 @@
  * ask for a PONG, so what a line has caused is known without waiting for a time.
  */
 import { connect, type Socket } from "node:net";
-import { Random } from "../../src/testing/random.ts";
+import { Random } from "../../src/testing/simulator/random.ts";
 
 const ALL = [
   "server_name: talk",

@@ -6,7 +6,7 @@ import {
   TableAuthenticator,
   testWorld,
 } from "../../src/testing/fixtures.ts";
-import { Random } from "../../src/testing/random.ts";
+import { Random } from "../../src/testing/simulator/random.ts";
 import {
   FENCE,
   type Party,

@@ -6,7 +6,7 @@ import { startServer } from "../../src/server/index.ts";
 import { configOf, LISTENERS } from "./config.ts";
 import { bySetup, wireScripts } from "./corpus.ts";
 import { playOverTcp } from "./socket.ts";
-import { directory } from "../../src/testing/directory.ts";
+import { directory } from "../../src/testing/servers/directory.ts";
 
 for (const scripts of bySetup(wireScripts()).values()) {
   const first = scripts[0];

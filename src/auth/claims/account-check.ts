@@ -6,7 +6,7 @@ import type { Millis } from "../../core/index.ts";
 import { utf8Bytes } from "../../core/bytes/ascii.ts";
 import { hasWildcard, isTextSubset } from "../../core/subject/subject.ts";
 import type { Crypto } from "../crypto.ts";
-import { isPublicKey } from "../nkeys.ts";
+import { isPublicKey } from "../keys/nkeys.ts";
 import type { AccountClaims, ExportClaim, ImportClaim, InfoClaims } from "./account.ts";
 import { activationIssues, exporterSubject, readActivation } from "./activation.ts";
 import { error, subjectIssues, timeIssues, warning, type Issue } from "./issues.ts";

@@ -2,7 +2,7 @@
  * Authorization responses: what an auth callout service answers about a login.
  */
 import type { Millis } from "../../core/index.ts";
-import { isPublicKey } from "../nkeys.ts";
+import { isPublicKey } from "../keys/nkeys.ts";
 import { error, timeIssues, type Issue } from "./issues.ts";
 import { ClaimsError, type Common, type Token } from "./token.ts";
 

@@ -1,7 +1,7 @@
 /**
  * Operator claims: who may sign accounts, and what an operator asks of servers.
  */
-import { isPublicKey } from "../nkeys.ts";
+import { isPublicKey } from "../keys/nkeys.ts";
 import { ClaimsError, type Common, type Token } from "./token.ts";
 
 export interface OperatorClaims extends Common {

@@ -2,8 +2,8 @@
  * User claims, and the permissions and limits that a user and a scoped signing key's template share.
  */
 import type { Millis, Permissions, SubjectRules } from "../../core/index.ts";
-import { isPublicKey } from "../nkeys.ts";
-import { settle } from "../users.ts";
+import { isPublicKey } from "../keys/nkeys.ts";
+import { settle } from "../users/users.ts";
 import { error, subjectIssues, timeIssues, type Issue } from "./issues.ts";
 import { isZone, type TimeWindow } from "./time-windows.ts";
 import { parseNetwork } from "./networks.ts";

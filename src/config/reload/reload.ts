@@ -7,7 +7,7 @@
 import { formatDuration, redactedUrl } from "../../core/index.ts";
 import type { Options, TlsOptions } from "../options.ts";
 import { type OptionChange, type OptionsDiff, diffLeafNodes } from "./leafnodes.ts";
-import { boundsLog, fineBoundsLog, withoutBounds } from "./bounds.ts";
+import { boundsLog, fineBoundsLog, withoutBounds } from "./limits.ts";
 import { diffCluster } from "./cluster.ts";
 import { effective } from "./effective.ts";
 import { showMillis, showOption } from "./show.ts";

@@ -24,7 +24,7 @@ import { type Directive, type Kind, type Row, block, defaultsOf, defineSchema } 
 import { accounts } from "./accounts.ts";
 import { AUTHORIZATION } from "./authorization.ts";
 import { ANY_HOST, LEAFNODES, listenDirective, writeTimeout } from "./leafnodes.ts";
-import { BOUNDS } from "./bounds.ts";
+import { BOUNDS } from "./limits.ts";
 import { cluster } from "./cluster.ts";
 import { keyList, operators, preload, resolver, trustedKeys } from "./resolver.ts";
 import { tlsRow } from "./tls.ts";

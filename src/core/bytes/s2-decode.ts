@@ -7,7 +7,7 @@
  * between calls is an unfinished chunk only.
  */
 import { crc32c, maskedCrc } from "./crc32c.ts";
-import { Gathered } from "./gathered.ts";
+import { Gathered } from "./byte-accumulator.ts";
 import {
   CHECKSUM_BYTES,
   CHUNK_COMPRESSED,

@@ -1,5 +1,5 @@
 /** The life of a link of any kind, from its transport to its end. */
-import type { Life } from "./life.ts";
+import type { Life } from "./state-table.ts";
 
 /**
  * `authenticating` waits for a verdict with reading paused; `closing` has been told to close and takes no more input.

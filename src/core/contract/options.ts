@@ -2,7 +2,7 @@
  * What one engine is told about itself. The server layer makes it from the configuration and replaces members
  * on reload; the engine reads it anew each time and keeps no copies.
  */
-import type { FineBounds } from "./bounds.ts";
+import type { FineBounds } from "./limits.ts";
 import type { Millis, SubjectRules, TlsState } from "./contract.ts";
 
 export interface EngineOptions {

@@ -1,16 +1,16 @@
 /** What the protocols of all kinds of links have in common: their part in parsing, and the end of a peer that breaks them. */
-import type { Bound } from "../contract/bounds.ts";
+import type { Bound } from "../contract/limits.ts";
 import type { HashKey } from "../subject/hash.ts";
-import type { Link, SubscriptionNames } from "../model/link.ts";
+import type { Link, SubscriptionNames } from "../model/link/link.ts";
 import type { Message } from "../model/message.ts";
-import { refuse } from "../output/send.ts";
-import { describeUnknown } from "../output/peer-text.ts";
+import { refuse } from "../runtime/output/send.ts";
+import { describeUnknown } from "../runtime/log/peer-text.ts";
 import type { Repeats } from "../protocol/parser.ts";
 import { addSubscription, newSubscription, setWeight } from "../registry/subscriptions.ts";
 import { hasWildcard, isValidInterest, MAX_TOKENS } from "../subject/subject.ts";
 import { TextMap } from "../subject/text-map.ts";
 import type { LinksHost } from "./host.ts";
-import type { OutputHost } from "../output/host.ts";
+import type { OutputHost } from "../runtime/host.ts";
 
 export abstract class BaseProtocol {
   readonly hashKey: HashKey;

@@ -4,7 +4,7 @@
  * of the attempt.
  */
 import type { Millis } from "../contract/contract.ts";
-import { after, type Life } from "../contract/life.ts";
+import { after, type Life } from "../contract/state-table.ts";
 
 export type DialState = "disabled" | "waiting" | "connecting" | "handshake" | "up" | "stopped";
 

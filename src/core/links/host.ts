@@ -1,6 +1,6 @@
 /** What the protocols of links ask of the engine. */
 import type { Authenticator, AuthVerdict } from "../contract/contract.ts";
-import type { Link } from "../model/link.ts";
+import type { Link } from "../model/link/link.ts";
 import type { SharingHost } from "../sharing/host.ts";
 
 export interface LinksHost extends SharingHost {

@@ -2,9 +2,9 @@
  * HOT PATH (all rows). What peers send, on its way to the parser: at once, once it is known who they are, or when their
  * turn comes again.
  */
-import { isOpen, type Link } from "../model/link.ts";
-import { failed } from "../output/failure.ts";
-import type { Turns } from "../output/turns.ts";
+import { isOpen, type Link } from "../model/link/link.ts";
+import { failed } from "../runtime/failure.ts";
+import type { Turns } from "../runtime/schedule/deferred-input.ts";
 import { parseChunk } from "../protocol/parser.ts";
 import { hasRoomForLast } from "../registry/close.ts";
 import type { LinksHost } from "./host.ts";

@@ -1,5 +1,5 @@
 /** What an engine counts besides what each link counts for itself. */
-import { noCounts } from "./kinds.ts";
+import { noCounts } from "./link/kinds.ts";
 
 export class Counters {
   /** Clients now, and all that ever came. */

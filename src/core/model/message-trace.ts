@@ -5,9 +5,9 @@
  * There is one time for all steps: that at which the message came.
  */
 import type { Latin1 } from "../bytes/ascii.ts";
-import type { Account } from "./account.ts";
+import type { Account } from "./account/account.ts";
 import type { Millis } from "../contract/contract.ts";
-import type { Link } from "./link.ts";
+import type { Link } from "./link/link.ts";
 
 export const TRACE_DEST = "Nats-Trace-Dest";
 export const TRACE_HOP = "Nats-Trace-Hop";

@@ -3,8 +3,8 @@
  * is parsed; whoever keeps something copies it.
  */
 import { Frame } from "../protocol/message.ts";
-import type { Match } from "./match.ts";
-import type { Asker } from "./requesters.ts";
+import type { Match } from "./account/match.ts";
+import type { Asker } from "./requests/requesters.ts";
 import type { MessageTrace } from "./message-trace.ts";
 import { isText, latin1, type Latin1 } from "../bytes/ascii.ts";
 

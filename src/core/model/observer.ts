@@ -1,10 +1,10 @@
 /** What the layers above want to hear of an engine. Called after the engine's own state is right. */
 import type { Latin1 } from "../bytes/ascii.ts";
-import type { Account } from "./account.ts";
+import type { Account } from "./account/account.ts";
 import type { AuthVerdict } from "../contract/contract.ts";
 import type { MemberInfo } from "../contract/route-spec.ts";
 import type { ClosedState } from "../contract/closed-state.ts";
-import type { Link } from "./link.ts";
+import type { Link } from "./link/link.ts";
 import type { MessageTrace } from "./message-trace.ts";
 
 export interface EngineObserver {

@@ -1,7 +1,7 @@
 /** A message that the server itself publishes. */
 import type { Latin1 } from "../bytes/ascii.ts";
-import type { Account } from "./account.ts";
-import type { Link } from "./link.ts";
+import type { Account } from "./account/account.ts";
+import type { Link } from "./link/link.ts";
 import type { Imported } from "./message.ts";
 
 export interface ServerMessage {

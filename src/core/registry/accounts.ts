@@ -1,10 +1,10 @@
 /** The accounts of an engine, each made when it is first asked for. */
 import { nuidOf, utf8ToLatin1 } from "../bytes/ascii.ts";
-import { Account } from "../model/account.ts";
-import { MemberInterest } from "../model/member-interest.ts";
-import { InterestTable } from "../model/interest.ts";
-import { PermissionsOfUsers } from "../model/permissions.ts";
-import type { OutputHost } from "../output/host.ts";
+import { Account } from "../model/account/account.ts";
+import { MemberInterest } from "../model/interest/member-interest.ts";
+import { InterestTable } from "../model/interest/interest.ts";
+import { PermissionsOfUsers } from "../model/link/permissions.ts";
+import type { OutputHost } from "../runtime/host.ts";
 import { CacheBudget } from "../subject/cache-budget.ts";
 import { HASH_KEY_BYTES, type HashKey, hashKey } from "../subject/hash.ts";
 

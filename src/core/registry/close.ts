@@ -4,14 +4,14 @@
  */
 import type { RegistryHost } from "./host.ts";
 import type { ClosedState } from "../contract/closed-state.ts";
-import { logFailure } from "../output/failure.ts";
-import { KIND_CLIENT } from "../model/kinds.ts";
-import { isOpen, type Link } from "../model/link.ts";
-import { discardOutput, endIfSent, flushNow } from "../output/flush.ts";
-import { dropSubscriptions, takenBack } from "./drop.ts";
+import { logFailure } from "../runtime/failure.ts";
+import { KIND_CLIENT } from "../model/link/kinds.ts";
+import { isOpen, type Link } from "../model/link/link.ts";
+import { discardOutput, endIfSent, flushNow } from "../runtime/output/flush.ts";
+import { dropSubscriptions, takenBack } from "./drop-subscriptions.ts";
 import { unbind } from "./subscriptions.ts";
-import { logHidden } from "../output/violations.ts";
-import { lighten } from "./lighten.ts";
+import { logHidden } from "../runtime/log/violations.ts";
+import { lighten } from "./release-memory.ts";
 
 type Step = (engine: RegistryHost, link: Link, reason: ClosedState, flush: boolean) => void;
 

@@ -1,10 +1,10 @@
 /** Links and subscriptions of the server itself: services, imports, whatever answers without a connection. */
-import type { Account } from "../model/account.ts";
+import type { Account } from "../model/account/account.ts";
 import { type Latin1, utf8ToLatin1 } from "../bytes/ascii.ts";
 import type { RegistryHost } from "./host.ts";
-import { KIND_INTERNAL } from "../model/kinds.ts";
-import { type InternalHandler, Link, type Receiver, Subscription } from "../model/link.ts";
-import { originOf } from "./place.ts";
+import { KIND_INTERNAL } from "../model/link/kinds.ts";
+import { type InternalHandler, Link, type Receiver, Subscription } from "../model/link/link.ts";
+import { originOf } from "./link-origin.ts";
 import { addSubscription } from "./subscriptions.ts";
 
 export class InternalLinks {

@@ -1,9 +1,9 @@
 /** The limits of one link: the least of what the server, its account and its user allow. */
 import type { RegistryHost } from "./host.ts";
-import { schedule } from "../output/deadlines.ts";
-import { KIND_CLIENT } from "../model/kinds.ts";
-import { isBeyond, leastOf, NO_LIMIT } from "../model/limit.ts";
-import type { Link } from "../model/link.ts";
+import { schedule } from "../runtime/schedule/deadlines.ts";
+import { KIND_CLIENT } from "../model/link/kinds.ts";
+import { isBeyond, leastOf, NO_LIMIT } from "../model/account/limit.ts";
+import type { Link } from "../model/link/link.ts";
 
 /** As in nats-server, what a client sends on in the meantime is still answered. */
 const OVERFULL_GRACE = 20;

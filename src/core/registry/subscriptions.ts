@@ -1,11 +1,11 @@
 /** Links and subscriptions come to an account and leave it; its leaf links hear of the interest. */
 import { goQuote, latin1ToUtf8 } from "../bytes/ascii.ts";
-import type { Account } from "../model/account.ts";
-import { isOpen, type Link, Subscription, type SubscriptionNames } from "../model/link.ts";
-import type { OutputHost } from "../output/host.ts";
-import { sendError } from "../output/send.ts";
-import { traceRemoval } from "../output/trace.ts";
-import { bytesOf } from "../output/subscription-memory.ts";
+import type { Account } from "../model/account/account.ts";
+import { isOpen, type Link, Subscription, type SubscriptionNames } from "../model/link/link.ts";
+import type { OutputHost } from "../runtime/host.ts";
+import { sendError } from "../runtime/output/send.ts";
+import { traceRemoval } from "../runtime/log/protocol-trace.ts";
+import { bytesOf } from "../runtime/limits/subscription-memory.ts";
 
 /** Binds a link to an account; limits are the caller's care. */
 export function bind(engine: OutputHost, link: Link, account: Account): void {

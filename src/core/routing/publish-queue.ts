@@ -6,8 +6,8 @@ import type { ServerMessage } from "../model/server-message.ts";
 import type { RoutingHost } from "./host.ts";
 import { IMPORTED_NOT, Message } from "../model/message.ts";
 import { hashBytes } from "../subject/hash.ts";
-import { failed } from "../output/failure.ts";
-import { deliver } from "./deliver.ts";
+import { failed } from "../runtime/failure.ts";
+import { deliver } from "./deliver/deliver.ts";
 
 export class PublishQueue {
   /** How many were delivered so far. */

@@ -7,19 +7,19 @@
  * if nobody got it.
  */
 import { goQuote, latin1, type Latin1 } from "../bytes/ascii.ts";
-import { type Match, plainOf } from "../model/match.ts";
+import { type Match, plainOf } from "../model/account/match.ts";
 import type { RoutingHost } from "./host.ts";
-import type { Link, Subscription } from "../model/link.ts";
+import type { Link, Subscription } from "../model/link/link.ts";
 import type { MessageTrace } from "../model/message-trace.ts";
 
-import { logViolation } from "../output/violations.ts";
+import { logViolation } from "../runtime/log/violations.ts";
 import type { Message } from "../model/message.ts";
 import { isOfGateways } from "../subject/gateway.ts";
 import { JETSTREAM_PREFIX } from "../subject/jetstream.ts";
-import { mayAnswer } from "./answers.ts";
-import { deliver } from "./deliver.ts";
-import { send, sendError, sendOk } from "../output/send.ts";
-import { summaryOf } from "../model/shared-results.ts";
+import { mayAnswer } from "./replies/reply-permissions.ts";
+import { deliver } from "./deliver/deliver.ts";
+import { send, sendError, sendOk } from "../runtime/output/send.ts";
+import { summaryOf } from "../model/account/shared-results.ts";
 
 const UNDERSCORE = 95;
 const DOLLAR = 36;

@@ -1,13 +1,13 @@
 /** What messages are routed with: the view of the one at hand, its rewritten forms, and those that wait. */
 import { Message } from "../model/message.ts";
-import { EndedKeys } from "./ended-keys.ts";
+import { EndedKeys } from "./replies/ended-requests.ts";
 import type { RoutingHost } from "./host.ts";
-import type { OwedCopy } from "./owed.ts";
+import type { OwedCopy } from "./deliver/deferred-copies.ts";
 import { PublishQueue } from "./publish-queue.ts";
-import { Refusals } from "./refusals.ts";
-import { Rewriter } from "./rewrite.ts";
-import { Run } from "./run.ts";
-import { WaitingReceivers } from "./waiting-receivers.ts";
+import { Refusals } from "./deliver/denial-log.ts";
+import { Rewriter } from "./rewrite/rewrite.ts";
+import { Run } from "./repeated-publish.ts";
+import { WaitingReceivers } from "./deliver/waiting-receivers.ts";
 
 export class Router {
   /** The view of what is parsed. */

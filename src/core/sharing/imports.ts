@@ -5,19 +5,19 @@
  * Whether an import is permitted is the caller's to check; what is given here is done.
  */
 import type { SharingHost } from "./host.ts";
-import { KIND_INTERNAL } from "../model/kinds.ts";
-import type { Subscription } from "../model/link.ts";
+import { KIND_INTERNAL } from "../model/link/kinds.ts";
+import type { Subscription } from "../model/link/link.ts";
 import { effort } from "../contract/effort.ts";
 import { hasWildcard } from "../subject/subject.ts";
-import { type Account, type SubscriptionObserver } from "../model/account.ts";
-import { type AccountSpec, emptySpec } from "../model/account-spec.ts";
-import { each, type Work } from "../contract/work.ts";
-import { coveringExport } from "../model/exports.ts";
+import { type Account, type SubscriptionObserver } from "../model/account/account.ts";
+import { type AccountSpec, emptySpec } from "../model/account/account-spec.ts";
+import { each, type Work } from "../contract/task.ts";
+import { coveringExport } from "../model/account/exports.ts";
 import { setMappings } from "./mappings.ts";
 import { awaitedOf } from "./responses.ts";
 import { ServiceImport } from "./service-import.ts";
 import { Shadow, StreamImport } from "./stream-import.ts";
-import { bytesOf } from "../output/subscription-memory.ts";
+import { bytesOf } from "../runtime/limits/subscription-memory.ts";
 
 /** Subscriptions and their shadows, some of which may stand in imports that are gone. */
 class Shadowed extends Map<Subscription, Shadow[]> {

@@ -13,12 +13,12 @@ import {
 import { rfc3339 } from "../bytes/time.ts";
 import type { Millis } from "../contract/contract.ts";
 import type { SharingHost } from "./host.ts";
-import { KIND_LEAF } from "../model/kinds.ts";
-import type { Link } from "../model/link.ts";
+import { KIND_LEAF } from "../model/link/kinds.ts";
+import type { Link } from "../model/link/link.ts";
 import { IMPORTED_AS_STREAM, IMPORTED_NOT, type Message } from "../model/message.ts";
 import type { ServerMessage } from "../model/server-message.ts";
-import type { Account } from "../model/account.ts";
-import type { LatencySpec } from "../model/exports.ts";
+import type { Account } from "../model/account/account.ts";
+import type { LatencySpec } from "../model/account/exports.ts";
 import { clientInfoJson, type InfoDetail } from "./request-info.ts";
 
 const TYPE = "io.nats.server.metric.v1.service_latency";

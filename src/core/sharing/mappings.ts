@@ -7,21 +7,21 @@
  */
 import { type Latin1, latin1, latin1ToUtf8, utf8ToLatin1 } from "../bytes/ascii.ts";
 import type { SharingHost } from "./host.ts";
-import { KIND_CLIENT } from "../model/kinds.ts";
-import type { Link } from "../model/link.ts";
+import { KIND_CLIENT } from "../model/link/kinds.ts";
+import type { Link } from "../model/link/link.ts";
 import type { Message } from "../model/message.ts";
 import type { MessageTrace } from "../model/message-trace.ts";
 import { admit } from "../routing/publish.ts";
-import { KEEP_REPLY } from "../routing/rewrite.ts";
+import { KEEP_REPLY } from "../routing/rewrite/rewrite.ts";
 import { MatchCache, type SubjectBytes, type Weighed } from "../subject/match-cache.ts";
-import { RewrittenSubject } from "../routing/rewrite-cache.ts";
+import { RewrittenSubject } from "../routing/rewrite/rewrite-cache.ts";
 import { isSubset } from "../subject/subject.ts";
 import { Sublist } from "../subject/sublist.ts";
 import { compileTransform, type SubjectTransform } from "../subject/transform.ts";
-import type { Account, Mappings } from "../model/account.ts";
-import type { MappingSpec } from "../model/account-spec.ts";
-import { traceOperation } from "../output/trace.ts";
-import { takeFromPeer } from "../routing/stored-subject.ts";
+import type { Account, Mappings } from "../model/account/account.ts";
+import type { MappingSpec } from "../model/account/account-spec.ts";
+import { traceOperation } from "../runtime/log/protocol-trace.ts";
+import { takeFromPeer } from "../routing/rewrite/stored-subject.ts";
 import { isJetStreamAction } from "../subject/jetstream.ts";
 
 const MAPPED_BYTES = 100;

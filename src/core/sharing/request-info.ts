@@ -6,9 +6,9 @@ import { latin1, type Latin1, latin1ToUtf8, utf8Bytes } from "../bytes/ascii.ts"
 import { rfc3339 } from "../bytes/time.ts";
 import type { SharingHost } from "./host.ts";
 import { linesOf, replaceLines, VERSION_LINE } from "../protocol/header-block.ts";
-import { KIND_LEAF } from "../model/kinds.ts";
-import { askerOf, type Link } from "../model/link.ts";
-import type { Asker } from "../model/requesters.ts";
+import { KIND_LEAF } from "../model/link/kinds.ts";
+import { askerOf, type Link } from "../model/link/link.ts";
+import type { Asker } from "../model/requests/requesters.ts";
 import type { Message } from "../model/message.ts";
 
 const HEADER = "Nats-Request-Info";

@@ -9,23 +9,23 @@
 import type { Alarmed } from "../contract/alarms.ts";
 import { copyOf, latin1, type Latin1, latin1Bytes, utf8ToLatin1 } from "../bytes/ascii.ts";
 import type { Millis } from "../contract/contract.ts";
-import { each } from "../contract/work.ts";
+import { each } from "../contract/task.ts";
 import type { SharingHost } from "./host.ts";
-import { askerOf, type Link, type Receiver, type Subscription } from "../model/link.ts";
-import { deliverFromPeer } from "../routing/stored-subject.ts";
+import { askerOf, type Link, type Receiver, type Subscription } from "../model/link/link.ts";
+import { deliverFromPeer } from "../routing/rewrite/stored-subject.ts";
 import { IMPORTED_AS_ANSWER, type Message } from "../model/message.ts";
 import type { MessageTrace } from "../model/message-trace.ts";
-import { type Place, Queue } from "../model/queue.ts";
-import { type OpenRequest, type OpenRequests, openRequestsOf } from "../model/open-requests.ts";
-import type { Asker, Claim } from "../model/requesters.ts";
-import { KEEP_REPLY } from "../routing/rewrite.ts";
+import { type Place, Queue } from "../model/linked-queue.ts";
+import { type OpenRequest, type OpenRequests, openRequestsOf } from "../model/requests/open-requests.ts";
+import type { Asker, Claim } from "../model/requests/requesters.ts";
+import { KEEP_REPLY } from "../routing/rewrite/rewrite.ts";
 import { hashBytes } from "../subject/hash.ts";
-import type { Account, OwedAnswers } from "../model/account.ts";
-import type { ServiceExportSpec } from "../model/exports.ts";
+import type { Account, OwedAnswers } from "../model/account/account.ts";
+import type { ServiceExportSpec } from "../model/account/exports.ts";
 import type { Measurement } from "./latency.ts";
 import { mappingsOf } from "./mappings.ts";
 import { type ExpectedTraces, TraceCrossing } from "./trace-crossing.ts";
-import { LostWildcards } from "./lost-wildcards.ts";
+import { LostWildcards } from "./removed-wildcards.ts";
 import { LongTextMap } from "../subject/long-text-map.ts";
 import {
   BLOCK,

@@ -4,14 +4,14 @@
  */
 import { latin1, type Latin1, utf8ToLatin1 } from "../bytes/ascii.ts";
 import type { SharingHost } from "./host.ts";
-import { KIND_CLIENT } from "../model/kinds.ts";
-import type { Link, Receiver, Subscription } from "../model/link.ts";
-import { deliverFromPeer } from "../routing/stored-subject.ts";
+import { KIND_CLIENT } from "../model/link/kinds.ts";
+import type { Link, Receiver, Subscription } from "../model/link/link.ts";
+import { deliverFromPeer } from "../routing/rewrite/stored-subject.ts";
 import { IMPORTED_NOT, type Message } from "../model/message.ts";
 import type { MessageTrace } from "../model/message-trace.ts";
-import { KEEP_REPLY } from "../routing/rewrite.ts";
+import { KEEP_REPLY } from "../routing/rewrite/rewrite.ts";
 import { isJetStreamAction, JETSTREAM_PREFIX } from "../subject/jetstream.ts";
-import { RewriteCache, RewrittenSubject } from "../routing/rewrite-cache.ts";
+import { RewriteCache, RewrittenSubject } from "../routing/rewrite/rewrite-cache.ts";
 import { hasWildcard } from "../subject/subject.ts";
 import {
   compileTransform,
@@ -19,9 +19,9 @@ import {
   longestRenamed,
   numberWildcards,
 } from "../subject/transform.ts";
-import type { Account } from "../model/account.ts";
-import type { ServiceImportSpec } from "../model/account-spec.ts";
-import type { LatencySpec, ServiceExportSpec } from "../model/exports.ts";
+import type { Account } from "../model/account/account.ts";
+import type { ServiceImportSpec } from "../model/account/account-spec.ts";
+import type { LatencySpec, ServiceExportSpec } from "../model/account/exports.ts";
 import { Measurement, sampled } from "./latency.ts";
 import { type InfoDetail, RequestInfo } from "./request-info.ts";
 import { mappingsOf } from "./mappings.ts";

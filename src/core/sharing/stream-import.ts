@@ -5,20 +5,20 @@
  */
 import { type Latin1, utf8ToLatin1 } from "../bytes/ascii.ts";
 import type { SharingHost } from "./host.ts";
-import { KIND_LEAF } from "../model/kinds.ts";
-import type { Link, Receiver, Subscription } from "../model/link.ts";
-import { type StoredNames, storedNames } from "../routing/stored-subject.ts";
+import { KIND_LEAF } from "../model/link/kinds.ts";
+import type { Link, Receiver, Subscription } from "../model/link/link.ts";
+import { type StoredNames, storedNames } from "../routing/rewrite/stored-subject.ts";
 import { IMPORTED_AS_STREAM, Message, subjectOf } from "../model/message.ts";
-import { isEcho } from "../routing/crossing.ts";
-import { deliverToLeaf } from "../routing/deliver.ts";
-import { deliverToSub, SLICE_MIN } from "../routing/deliver-one.ts";
-import { deliverTraced } from "../routing/deliver-traced.ts";
-import type { OwedCopy } from "../routing/owed.ts";
-import { permitsQueue } from "../routing/permits.ts";
-import { KEEP_REPLY } from "../routing/rewrite.ts";
+import { isEcho } from "../routing/deliver/echo-rule.ts";
+import { deliverToLeaf } from "../routing/deliver/deliver.ts";
+import { deliverToSub, SLICE_MIN } from "../routing/deliver/deliver-one.ts";
+import { deliverTraced } from "../routing/trace/deliver-traced.ts";
+import type { OwedCopy } from "../routing/deliver/deferred-copies.ts";
+import { permitsQueue } from "../routing/deliver/export-permissions.ts";
+import { KEEP_REPLY } from "../routing/rewrite/rewrite.ts";
 import { effort } from "../contract/effort.ts";
 import { intersect } from "../subject/intersect.ts";
-import { RewriteCache } from "../routing/rewrite-cache.ts";
+import { RewriteCache } from "../routing/rewrite/rewrite-cache.ts";
 import {
   compileTransform,
   destinationPattern,
@@ -27,9 +27,9 @@ import {
   type SubjectTransform,
 } from "../subject/transform.ts";
 import { hasWildcard, isSubset } from "../subject/subject.ts";
-import { type QueueGroup, queueGroup } from "../model/match.ts";
-import type { Account } from "../model/account.ts";
-import type { StreamImportSpec } from "../model/account-spec.ts";
+import { type QueueGroup, queueGroup } from "../model/account/match.ts";
+import type { Account } from "../model/account/account.ts";
+import type { StreamImportSpec } from "../model/account/account-spec.ts";
 
 /** What it costs to make a shadow, or to take it back. */
 const SHADOW_STEPS = 32;

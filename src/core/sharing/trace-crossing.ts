@@ -13,7 +13,7 @@ import {
   TRACE_DISABLED,
   TRACE_HOP,
 } from "../model/message-trace.ts";
-import type { Account } from "../model/account.ts";
+import type { Account } from "../model/account/account.ts";
 
 /** Bounds on what is remembered of one path. */
 const SERVERS_MOST = 1024;

@@ -5,7 +5,7 @@
  *
  * What can be worked out again goes first, however it is spread. Open requests cannot, and give way only to each other.
  */
-import type { Work } from "../contract/work.ts";
+import type { Work } from "../contract/task.ts";
 import { SeenOnce } from "./seen-once.ts";
 
 /** The part of a bound that open requests may fill before they give way. */

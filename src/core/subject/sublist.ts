@@ -15,7 +15,7 @@
  */
 import { latin1, type Latin1, latin1Bytes } from "../bytes/ascii.ts";
 import { effort } from "../contract/effort.ts";
-import { each, type Work } from "../contract/work.ts";
+import { each, type Work } from "../contract/task.ts";
 import { hasEmptyToken, hasWildcard } from "./subject.ts";
 import { TextMap } from "./text-map.ts";
 

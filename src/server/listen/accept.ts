@@ -12,7 +12,7 @@ import {
   type TlsState,
   type WireKind,
 } from "../../core/index.ts";
-import type { Bound } from "../../core/contract/bounds.ts";
+import type { Bound } from "../../core/contract/limits.ts";
 import {
   parseProxyHeader,
   peek,

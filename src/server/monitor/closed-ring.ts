@@ -3,7 +3,7 @@
  * engine's observer; `/connz?state=closed` and the totals of varz and accstatz read it. What is kept of an account's
  * connections counts into its caches, so that long names and lists of subscriptions have a bound too.
  */
-import { FINE_BOUNDS } from "../../core/contract/bounds.ts";
+import { FINE_BOUNDS } from "../../core/contract/limits.ts";
 import {
   each,
   finish,

@@ -4,7 +4,7 @@
  */
 import { randomInt } from "node:crypto";
 import { createServer, type Server } from "node:net";
-import { bind } from "../../transports/node/listen.ts";
+import { bind } from "../../transports/node/tcp/listen.ts";
 
 /** Above the ports that browsers refuse; below those that Kubernetes (30000), Linux (32768) and others (49152) hand out. */
 const FIRST = 11_000;

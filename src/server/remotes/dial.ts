@@ -1,5 +1,5 @@
 /** From a remote's URL to an open TCP connection: directly, or through the remote's HTTP proxy. */
-import type { FineBounds } from "../../core/contract/bounds.ts";
+import type { FineBounds } from "../../core/contract/limits.ts";
 import type { LeafRemoteOptions, ServerUrl } from "../../config/index.ts";
 import {
   buildClientTls,

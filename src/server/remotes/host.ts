@@ -1,5 +1,5 @@
 /** What a `Remote` needs of the server it belongs to. */
-import type { FineBounds } from "../../core/contract/bounds.ts";
+import type { FineBounds } from "../../core/contract/limits.ts";
 import type { Crypto } from "../../auth/index.ts";
 import type { LeafRemoteOptions } from "../../config/index.ts";
 import type {

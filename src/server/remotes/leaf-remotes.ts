@@ -1,5 +1,5 @@
 /** The remotes of a server: how they come and go, which link is whose, and what they ask of the server. */
-import type { FineBounds } from "../../core/contract/bounds.ts";
+import type { FineBounds } from "../../core/contract/limits.ts";
 import type { Crypto } from "../../auth/index.ts";
 import { type LeafRemoteOptions, remoteIdentity, remoteName } from "../../config/index.ts";
 import type {

@@ -3,7 +3,7 @@ import type { EngineOptions, MemberInfo } from "../../core/index.ts";
 import { isWildcard, joinHostPort } from "../../transports/address.ts";
 import { parseAdvertise } from "../listen/advertise.ts";
 import { reachableAddresses } from "../listen/urls.ts";
-import { tellClients } from "../tell-clients.ts";
+import { tellClients } from "../announce-info.ts";
 import type { RoutesHost } from "./host.ts";
 import { MemberUrls, type Urls } from "./urls.ts";
 

@@ -1,7 +1,7 @@
 /** What goes wrong, or is changed, while a random system works. Each says what it did. */
-import type { Random } from "../random.ts";
-import type { SimRemote } from "../sim-remote.ts";
-import type { Simulation } from "../simulation.ts";
+import type { Random } from "../simulator/random.ts";
+import type { SimRemote } from "../simulator/sim-remote.ts";
+import type { Simulation } from "../simulator/simulation.ts";
 
 type Fault = (sim: Simulation, random: Random) => string;
 

@@ -2,7 +2,7 @@
  * Makes a failing run short enough to read: leaves out features, faults, servers and steps as long as it fails in the
  * same way.
  */
-import { SimulationError } from "../simulation.ts";
+import { SimulationError } from "../simulator/simulation.ts";
 import type { SwarmInput, SwarmOutcome } from "./swarm.ts";
 
 /** Runs that are made in search of a shorter one. */

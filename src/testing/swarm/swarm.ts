@@ -6,11 +6,11 @@
  * Each step is drawn from a generator of its own. So a run that fails can be played again without most of its steps, and
  * is, until what is left is short enough to read.
  */
-import type { CanaryName } from "../canaries.ts";
-import { Ledger } from "../ledger.ts";
-import { Random } from "../random.ts";
-import type { SimClient } from "../sim-client.ts";
-import { Simulation } from "../simulation.ts";
+import type { CanaryName } from "../checks/canaries.ts";
+import { Ledger } from "../checks/ledger.ts";
+import { Random } from "../simulator/random.ts";
+import type { SimClient } from "../simulator/sim-client.ts";
+import { Simulation } from "../simulator/simulation.ts";
 import { FAULTS, type FaultKind } from "./faults.ts";
 import { shrink } from "./shrink.ts";
 import { type Feature, FEATURES, isService, type Shape, SUBJECTS, System } from "./system.ts";

@@ -1,13 +1,13 @@
 /** Draws a system for a random run: servers and the links between them, accounts, users, rules, lines, clients. */
 import type { AccountSpec, LeafOptions, Permissions, SubjectRules } from "../../core/index.ts";
-import { Crossings, CROSSING_USERS, drawSharing } from "../crossings.ts";
+import { Crossings, CROSSING_USERS, drawSharing } from "../checks/shared-accounts.ts";
 import type { TestUser } from "../fixtures.ts";
-import type { LineOptions } from "../network.ts";
-import type { Random } from "../random.ts";
-import type { SimClient } from "../sim-client.ts";
-import type { RemoteInput } from "../sim-remote.ts";
-import type { SimServer } from "../sim-server.ts";
-import type { Simulation } from "../simulation.ts";
+import type { LineOptions } from "../simulator/network.ts";
+import type { Random } from "../simulator/random.ts";
+import type { SimClient } from "../simulator/sim-client.ts";
+import type { RemoteInput } from "../simulator/sim-remote.ts";
+import type { SimServer } from "../simulator/sim-server.ts";
+import type { Simulation } from "../simulator/simulation.ts";
 
 /** What a run may use, and how likely it does: without some features the others get further. */
 export const FEATURES = {

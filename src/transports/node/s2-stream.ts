@@ -6,9 +6,9 @@ import { S2Workspace } from "../../core/bytes/s2-block.ts";
 import { S2_ERRORS, S2Decoder, type S2Sink } from "../../core/bytes/s2-decode.ts";
 import { S2Encoder } from "../../core/bytes/s2-encode.ts";
 import type { CompressionMode } from "../../core/index.ts";
-import { Unpacker, type Unpacking } from "./unpacker.ts";
+import { Unpacker, type Unpacking } from "./decompression-guard.ts";
 import type { WireHandler } from "../wire.ts";
-import { mayPack } from "./packing.ts";
+import { mayPack } from "./compression-budget.ts";
 
 const workspace = new S2Workspace();
 

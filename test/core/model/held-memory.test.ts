@@ -8,8 +8,8 @@ import {
   emptySpec,
   type Link,
 } from "../../../src/core/index.ts";
-import type { LatencySpec } from "../../../src/core/model/exports.ts";
-import { SubjectFilter } from "../../../src/core/model/permissions.ts";
+import type { LatencySpec } from "../../../src/core/model/account/exports.ts";
+import { SubjectFilter } from "../../../src/core/model/link/permissions.ts";
 import { Sublist } from "../../../src/core/subject/sublist.ts";
 import { acceptedUser, TableAuthenticator, type TestUser } from "../../../src/testing/fixtures.ts";
 import { held } from "../heap.ts";

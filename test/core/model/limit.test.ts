@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { isBeyond, leastOf, NO_LIMIT } from "../../../src/core/model/limit.ts";
+import { isBeyond, leastOf, NO_LIMIT } from "../../../src/core/model/account/limit.ts";
 
 test("-1 alone is no limit: what is lower allows nothing", () => {
   assert.deepEqual(

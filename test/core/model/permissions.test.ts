@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { utf8ToLatin1 } from "../../../src/core/bytes/ascii.ts";
-import { PermissionsOfUsers, SubjectFilter } from "../../../src/core/model/permissions.ts";
+import { PermissionsOfUsers, SubjectFilter } from "../../../src/core/model/link/permissions.ts";
 import { isTextSubset, textsCollide } from "../../../src/core/subject/subject.ts";
 import { looksOf, Random } from "../../../src/testing/index.ts";
 

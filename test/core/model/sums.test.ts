@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 import * as fc from "fast-check";
-import { Sums } from "../../../src/core/model/sums.ts";
+import { Sums } from "../../../src/core/model/keyed-sums.ts";
 
 test("sums are those of a map that forgets what is 0, whatever is added and taken off", () => {
   const step = fc.record({

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type Told, toldTo, withTold } from "../../../src/core/model/told.ts";
-import { Random } from "../../../src/testing/random.ts";
+import { type Told, toldTo, withTold } from "../../../src/core/model/interest/announced-weights.ts";
+import { Random } from "../../../src/testing/simulator/random.ts";
 
 test("each link has the weight that it was told last, and nothing stays of what was taken back", () => {
   const random = new Random(1);

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Latin1 } from "../../../src/core/bytes/ascii.ts";
-import { TrackedReplies } from "../../../src/core/model/tracked-replies.ts";
+import { TrackedReplies } from "../../../src/core/model/requests/tracked-replies.ts";
 import { CacheBudget } from "../../../src/core/subject/cache-budget.ts";
 import { held } from "../heap.ts";
 

@@ -1,8 +1,8 @@
 /** How much of a leaf link's output may be under way, from bytes and times alone. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { FrameWalk } from "../../../src/core/model/frame-walk.ts";
-import { SendWindow } from "../../../src/core/model/window.ts";
+import { FrameWalk } from "../../../src/core/model/flow/frame-walk.ts";
+import { SendWindow } from "../../../src/core/model/flow/send-window.ts";
 
 const PING = 6;
 

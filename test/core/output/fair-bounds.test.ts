@@ -10,12 +10,12 @@ import {
   utf8ToLatin1,
 } from "../../../src/core/index.ts";
 import { type Ageing, CacheBudget } from "../../../src/core/subject/cache-budget.ts";
-import { askerOf } from "../../../src/core/model/link.ts";
-import { TrackedReplies } from "../../../src/core/model/tracked-replies.ts";
-import { type Asker, Requesters } from "../../../src/core/model/requesters.ts";
+import { askerOf } from "../../../src/core/model/link/link.ts";
+import { TrackedReplies } from "../../../src/core/model/requests/tracked-replies.ts";
+import { type Asker, Requesters } from "../../../src/core/model/requests/requesters.ts";
 import { awaitedOf } from "../../../src/core/sharing/responses.ts";
 import { PLACE, Rig } from "../rig.ts";
-import { Random } from "../../../src/testing/random.ts";
+import { Random } from "../../../src/testing/simulator/random.ts";
 import { looksOf } from "../../../src/testing/index.ts";
 
 /** Links of one user. */

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Link } from "../../../src/core/index.ts";
-import { logViolation } from "../../../src/core/output/violations.ts";
+import { logViolation } from "../../../src/core/runtime/log/violations.ts";
 import { PLACE, Rig } from "../rig.ts";
 
 const TIMES = 1000;

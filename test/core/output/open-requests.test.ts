@@ -2,11 +2,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { defineAccounts, emptySpec, type Link, utf8ToLatin1 } from "../../../src/core/index.ts";
-import { type Asker, type Claim, Requesters } from "../../../src/core/model/requesters.ts";
-import { Queue } from "../../../src/core/model/queue.ts";
-import { TrackedReplies } from "../../../src/core/model/tracked-replies.ts";
+import { type Asker, type Claim, Requesters } from "../../../src/core/model/requests/requesters.ts";
+import { Queue } from "../../../src/core/model/linked-queue.ts";
+import { TrackedReplies } from "../../../src/core/model/requests/tracked-replies.ts";
 import { CacheBudget } from "../../../src/core/subject/cache-budget.ts";
-import { LostWildcards } from "../../../src/core/sharing/lost-wildcards.ts";
+import { LostWildcards } from "../../../src/core/sharing/removed-wildcards.ts";
 import { PLACE, Rig } from "../rig.ts";
 
 function login(rig: Rig, user: string, text: string): Link {

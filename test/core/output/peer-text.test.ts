@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { describeInfo, describeUnknown } from "../../../src/core/output/peer-text.ts";
+import { describeInfo, describeUnknown } from "../../../src/core/runtime/log/peer-text.ts";
 import { parseFields, INFO } from "../../../src/core/protocol/connect.ts";
 
 const UNKNOWN: readonly [sent: string, shown: string][] = [

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { isOpen } from "../../../src/core/index.ts";
-import { schedule } from "../../../src/core/output/deadlines.ts";
+import { schedule } from "../../../src/core/runtime/schedule/deadlines.ts";
 import { Rig } from "../rig.ts";
 
 test("a deadline that stays due does not keep the engine busy", () => {

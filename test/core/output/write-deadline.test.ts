@@ -8,7 +8,7 @@ import {
   TableAuthenticator,
   testWorld,
 } from "../../../src/testing/fixtures.ts";
-import { Random } from "../../../src/testing/random.ts";
+import { Random } from "../../../src/testing/simulator/random.ts";
 
 const START = 1_000_000;
 const PLACE = { host: "127.0.0.1", port: 5000, connectionType: "STANDARD" } as const;

@@ -1,7 +1,7 @@
 /** Work and memory for a line that comes in small pieces grow with its length, not with its square. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Gathered } from "../../../src/core/bytes/gathered.ts";
+import { Gathered } from "../../../src/core/bytes/byte-accumulator.ts";
 import { PLACE, Rig } from "../rig.ts";
 
 test("a line that comes byte by byte is looked at a fixed number of times", () => {

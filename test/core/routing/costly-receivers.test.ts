@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { effort } from "../../../src/core/contract/effort.ts";
 import { defineAccounts, emptySpec, type Link, utf8ToLatin1 } from "../../../src/core/index.ts";
-import { SubjectFilter } from "../../../src/core/model/permissions.ts";
+import { SubjectFilter } from "../../../src/core/model/link/permissions.ts";
 import { isSubset } from "../../../src/core/subject/subject.ts";
 import { PLACE, Rig } from "../rig.ts";
 import { Sublist } from "../../../src/core/subject/sublist.ts";

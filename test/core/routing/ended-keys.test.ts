@@ -1,9 +1,9 @@
 /** Which requests that are over a server still knows. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { FINE_BOUNDS } from "../../../src/core/contract/bounds.ts";
-import { EndedKeys } from "../../../src/core/routing/ended-keys.ts";
-import { Random } from "../../../src/testing/random.ts";
+import { FINE_BOUNDS } from "../../../src/core/contract/limits.ts";
+import { EndedKeys } from "../../../src/core/routing/replies/ended-requests.ts";
+import { Random } from "../../../src/testing/simulator/random.ts";
 
 test("all of the last 16,384 keys are known, and none before them", () => {
   const random = new Random(1);

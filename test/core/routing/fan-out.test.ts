@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Latin1 } from "../../../src/core/index.ts";
-import { buildResult, partOf } from "../../../src/core/model/match.ts";
+import { buildResult, partOf } from "../../../src/core/model/account/match.ts";
 import { Rig } from "../rig.ts";
 
 const SUBJECTS = 1000;

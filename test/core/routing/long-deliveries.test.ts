@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 import { defineAccounts, emptySpec, type Link } from "../../../src/core/index.ts";
-import { linkPair } from "../../../src/testing/link-pair.ts";
+import { linkPair } from "../../../src/testing/simulator/link-pair.ts";
 import { PLACE, Rig } from "../rig.ts";
 
 const MANY = 20_000;

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type AccountSpec, defineAccounts, emptySpec } from "../../../src/core/index.ts";
-import { FINE_BOUNDS } from "../../../src/core/contract/bounds.ts";
+import { FINE_BOUNDS } from "../../../src/core/contract/limits.ts";
 import { PLACE, Rig } from "../rig.ts";
 
 /** The subjects that `$G` hears when `from` publishes, and the bounds that were reached. */

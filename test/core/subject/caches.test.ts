@@ -9,7 +9,7 @@ import { CacheBudget } from "../../../src/core/subject/cache-budget.ts";
 import { hashBytes, hashKey } from "../../../src/core/subject/hash.ts";
 import { MatchCache } from "../../../src/core/subject/match-cache.ts";
 import { isSubset } from "../../../src/core/subject/subject.ts";
-import { Random } from "../../../src/testing/random.ts";
+import { Random } from "../../../src/testing/simulator/random.ts";
 import { PLACE, Rig } from "../rig.ts";
 
 const MB = 1024 * 1024;

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { HASHED_MOST, LongTextMap } from "../../../src/core/subject/long-text-map.ts";
-import { Random } from "../../../src/testing/random.ts";
+import { Random } from "../../../src/testing/simulator/random.ts";
 import { PLACE, Rig } from "../rig.ts";
 
 test("it answers as a Map does, also for texts that begin with each other", () => {

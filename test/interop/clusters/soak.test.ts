@@ -13,7 +13,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { NatsConnection } from "@nats-io/nats-core";
 import { connect } from "@nats-io/transport-node";
 import { frondServer, natsServer, type Program, Running, skipWithout, until } from "../servers.ts";
-import { directory } from "../../../src/testing/directory.ts";
+import { directory } from "../../../src/testing/servers/directory.ts";
 import { freePorts } from "../../../src/server/node/free-ports.ts";
 
 const SECONDS = Number(process.env["SOAK_SECONDS"] ?? 20);

@@ -8,7 +8,7 @@ import { Key } from "../../auth/fixtures.ts";
 import { userToken } from "../../auth/tokens.ts";
 import { Operator, credsFile, present, push, request, user } from "../operators.ts";
 import { logged, until } from "../peers.ts";
-import { directory } from "../../../src/testing/directory.ts";
+import { directory } from "../../../src/testing/servers/directory.ts";
 
 const leafnodes = { host: "127.0.0.1", port: -1 };
 

@@ -22,7 +22,7 @@ import {
 } from "../../auth/tokens.ts";
 import { Operator, outcome, present, push, request, seconds, user } from "../operators.ts";
 import { logged, until } from "../peers.ts";
-import { directory } from "../../../src/testing/directory.ts";
+import { directory } from "../../../src/testing/servers/directory.ts";
 
 const LIMITS = {
   subs: -1,

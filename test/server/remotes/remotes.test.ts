@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { startServer, type Server, type StartOptions } from "../../../src/server/index.ts";
 import { logged, start, until } from "../peers.ts";
-import { directory } from "../../../src/testing/directory.ts";
+import { directory } from "../../../src/testing/servers/directory.ts";
 import { freePorts } from "../../../src/server/node/free-ports.ts";
 
 /** A server that ends with the test. */

@@ -15,7 +15,7 @@ import { homedir } from "node:os";
 import { dirname, join } from "node:path";
 import { decodeWhole, type WholeToken } from "../../../auth/index.ts";
 import { NodeCrypto } from "../../../server/node/crypto.ts";
-import type { NewKey } from "../../../service/init.ts";
+import type { NewKey } from "../../../service/setup/init.ts";
 import { CliError } from "../errors.ts";
 
 export const crypto = new NodeCrypto();

@@ -6,7 +6,7 @@ import { rootCertificates } from "node:tls";
 import { signNonce } from "../../../auth/index.ts";
 import { CliError, errorText } from "../errors.ts";
 import { crypto } from "./nsc-store.ts";
-import type { NewKey } from "../../../service/init.ts";
+import type { NewKey } from "../../../service/setup/init.ts";
 
 const PATIENCE = 15_000;
 const ANSWER_MOST = 64 * 1024 * 1024;

@@ -1,7 +1,7 @@
 /** The INFO of client connections: the first one, the one behind the first PONG, and the asynchronous ones. */
 import type { LinksHost } from "../host.ts";
 import { API_LEVEL, type InfoFields, infoLine } from "../../protocol/info.ts";
-import type { Link } from "../../model/link.ts";
+import type { Link } from "../../model/link/link.ts";
 
 export interface InfoOccasion {
   /** TLS is offered, not demanded, on this connection. */

@@ -11,23 +11,23 @@ import type { Message } from "../../model/message.ts";
 import { Tokens } from "../../protocol/message.ts";
 import { readMessageLine } from "../../protocol/message-line.ts";
 import { InfoLines } from "../../protocol/info.ts";
-import { readFields } from "../fields.ts";
+import { readFields } from "../peer-fields.ts";
 import { makeNonce } from "../nonce.ts";
 import type { Protocol } from "../../protocol/parser.ts";
 import { CLIENT_VERBS, type Verb } from "../../protocol/verbs.ts";
 import { isPublishable, isValidInterest } from "../../subject/subject.ts";
 import { TextMap } from "../../subject/text-map.ts";
 import { map } from "../../routing/publish.ts";
-import { mayAskForTrace, acceptTraced, traceOversized } from "../../routing/trace-request.ts";
+import { mayAskForTrace, acceptTraced, traceOversized } from "../../routing/trace/trace-request.ts";
 import { clientInfo, type InfoOccasion } from "./client-info.ts";
 import { ClientLogin } from "./login.ts";
-import { refusalOf } from "./refusal.ts";
-import { gotPong, pingInterval, schedule } from "../../output/deadlines.ts";
-import { isBeyond } from "../../model/limit.ts";
-import type { Link } from "../../model/link.ts";
-import { logPeerError } from "../../output/peer-text.ts";
-import { traceMessage, traceText, traceOperation } from "../../output/trace.ts";
-import { send, sendBytes, sendUtf8, sendError, sendOk, refuse } from "../../output/send.ts";
+import { refusalOf } from "./subscribe-check.ts";
+import { gotPong, pingInterval, schedule } from "../../runtime/schedule/deadlines.ts";
+import { isBeyond } from "../../model/account/limit.ts";
+import type { Link } from "../../model/link/link.ts";
+import { logPeerError } from "../../runtime/log/peer-text.ts";
+import { traceMessage, traceText, traceOperation } from "../../runtime/log/protocol-trace.ts";
+import { send, sendBytes, sendUtf8, sendError, sendOk, refuse } from "../../runtime/output/send.ts";
 import {
   newSubscription,
   addSubscription,

@@ -1,31 +1,31 @@
 /** Who a client is: what CONNECT says, the verdict on it, and what becomes of the client when its user changes. */
 import { quoteText } from "../../bytes/ascii.ts";
-import { loggable } from "../../bytes/secrets.ts";
+import { loggable } from "../../bytes/redaction.ts";
 import type { AcceptedUser, AuthRequest, AuthVerdict } from "../../contract/contract.ts";
-import type { Registry } from "../../contract/registry.ts";
+import type { Registry } from "../../contract/id-map.ts";
 import type { LinksHost } from "../host.ts";
 import { WIRE_ERRORS } from "../../protocol/errors.ts";
 import { CLIENT_CONNECT, type Fields } from "../../protocol/connect.ts";
-import { readFields } from "../fields.ts";
+import { readFields } from "../peer-fields.ts";
 import { TextMap } from "../../subject/text-map.ts";
-import { anyone } from "./anyone.ts";
-import { credentialsOf } from "../../model/credentials.ts";
-import { expireWithUser, firstPing } from "../../output/deadlines.ts";
-import { each, type Work } from "../../contract/work.ts";
-import { isBeyond } from "../../model/limit.ts";
-import { isOpen, type Link, type Subscription } from "../../model/link.ts";
+import { anyone } from "./anonymous-user.ts";
+import { credentialsOf } from "../../model/link/credentials.ts";
+import { expireWithUser, firstPing } from "../../runtime/schedule/deadlines.ts";
+import { each, type Work } from "../../contract/task.ts";
+import { isBeyond } from "../../model/account/limit.ts";
+import { isOpen, type Link, type Subscription } from "../../model/link/link.ts";
 import { applyLimits, endOverfull } from "../../registry/link-limits.ts";
-import { describeConnect } from "../../output/peer-text.ts";
-import { traceOperation } from "../../output/trace.ts";
-import { sendError, sendOk, refuse } from "../../output/send.ts";
+import { describeConnect } from "../../runtime/log/peer-text.ts";
+import { traceOperation } from "../../runtime/log/protocol-trace.ts";
+import { sendError, sendOk, refuse } from "../../runtime/output/send.ts";
 import {
   bind,
   newSubscription,
   addSubscription,
   reconsider,
 } from "../../registry/subscriptions.ts";
-import { forgetRules } from "../../registry/lighten.ts";
-import { dropSubscriptions } from "../../registry/drop.ts";
+import { forgetRules } from "../../registry/release-memory.ts";
+import { dropSubscriptions } from "../../registry/drop-subscriptions.ts";
 
 const FIRST_PING_MOST = 2000;
 const LABEL_MOST = 256;

@@ -4,19 +4,19 @@
  *
  * Permissions are swapped here: what the user may publish is what the link may receive.
  */
-import { SubjectFilter } from "../../model/permissions.ts";
+import { SubjectFilter } from "../../model/link/permissions.ts";
 import type { AuthVerdict, CompressionMode } from "../../contract/contract.ts";
 import type { LinksHost } from "../host.ts";
 import { type Fields, LEAF_CONNECT } from "../../protocol/connect.ts";
 import { WIRE_ERRORS } from "../../protocol/errors.ts";
 import { API_LEVEL, infoLine, rulesJson } from "../../protocol/info.ts";
 import { hashedEntries } from "../../subject/account-hash.ts";
-import { readFields } from "../fields.ts";
+import { readFields } from "../peer-fields.ts";
 import { makeNonce } from "../nonce.ts";
 import { needsCompression, S2_MODES, selectCompression } from "./compression.ts";
-import type { Work } from "../../contract/work.ts";
-import { credentialsOf } from "../../model/credentials.ts";
-import { expireWithUser, schedule } from "../../output/deadlines.ts";
+import type { Work } from "../../contract/task.ts";
+import { credentialsOf } from "../../model/link/credentials.ts";
+import { expireWithUser, schedule } from "../../runtime/schedule/deadlines.ts";
 import {
   clusterFault,
   endHandshake,
@@ -26,18 +26,18 @@ import {
   register,
   refuseHandshake,
 } from "./handshake-common.ts";
-import { isBeforeBlocks, type LeafState } from "../../model/leaf-state.ts";
-import { isBeyond } from "../../model/limit.ts";
-import { isOpen, type Link } from "../../model/link.ts";
+import { isBeforeBlocks, type LeafState } from "../../model/link/leaf-state.ts";
+import { isBeyond } from "../../model/account/limit.ts";
+import { isOpen, type Link } from "../../model/link/link.ts";
 import { applyLimits, endOverfull } from "../../registry/link-limits.ts";
-import { describeConnect } from "../../output/peer-text.ts";
-import { traceOperation } from "../../output/trace.ts";
-import { sendUtf8, sendError, fail, refuse } from "../../output/send.ts";
-import { flushNow } from "../../output/flush.ts";
+import { describeConnect } from "../../runtime/log/peer-text.ts";
+import { traceOperation } from "../../runtime/log/protocol-trace.ts";
+import { sendUtf8, sendError, fail, refuse } from "../../runtime/output/send.ts";
+import { flushNow } from "../../runtime/output/flush.ts";
 import { bind, unbind } from "../../registry/subscriptions.ts";
-import { takenBack } from "../../registry/drop.ts";
+import { takenBack } from "../../registry/drop-subscriptions.ts";
 import { cutOff, getsLastTurns } from "../../registry/close.ts";
-import { forgetRules } from "../../registry/lighten.ts";
+import { forgetRules } from "../../registry/release-memory.ts";
 
 export class LeafAcceptor {
   readonly #engine: LinksHost;

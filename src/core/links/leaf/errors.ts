@@ -1,6 +1,6 @@
 /** What a leaf link does on reading certain `-ERR` texts from its peer. */
 import type { LinksHost } from "../host.ts";
-import type { Link } from "../../model/link.ts";
+import type { Link } from "../../model/link/link.ts";
 
 const LONG_DELAY = 30_000;
 const VERSION_DELAY = 5_000;

@@ -1,12 +1,12 @@
 /** What both sides of a leaf link's handshake do: failing, gossip, JetStream's border, joining in. */
-import { SubjectFilter } from "../../model/permissions.ts";
+import { SubjectFilter } from "../../model/link/permissions.ts";
 import type { LinksHost } from "../host.ts";
 import type { Fields } from "../../protocol/connect.ts";
 import type { ClosedState } from "../../contract/closed-state.ts";
-import { firstPing } from "../../output/deadlines.ts";
-import type { LeafState } from "../../model/leaf-state.ts";
-import { isOpen, type Link } from "../../model/link.ts";
-import { fail, refuse } from "../../output/send.ts";
+import { firstPing } from "../../runtime/schedule/deadlines.ts";
+import type { LeafState } from "../../model/link/leaf-state.ts";
+import { isOpen, type Link } from "../../model/link/link.ts";
+import { fail, refuse } from "../../runtime/output/send.ts";
 import { WIRE_ERRORS, type WireErrorName } from "../../protocol/errors.ts";
 
 /** Inter-server protocol: 3 = knows message tracing. */

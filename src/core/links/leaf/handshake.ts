@@ -13,17 +13,17 @@
  */
 import type { AuthVerdict } from "../../contract/contract.ts";
 import type { LinksHost } from "../host.ts";
-import { readFields } from "../fields.ts";
+import { readFields } from "../peer-fields.ts";
 import { INFO } from "../../protocol/connect.ts";
 import { levelForRtt, S2_MODES } from "./compression.ts";
 import { LeafAcceptor } from "./acceptor.ts";
 import { endHandshake } from "./handshake-common.ts";
 import { LeafSolicitor } from "./solicitor.ts";
-import type { Link } from "../../model/link.ts";
+import type { Link } from "../../model/link/link.ts";
 import type { RemoteSpec } from "../../contract/remote-spec.ts";
-import { flushNow } from "../../output/flush.ts";
-import { describeInfo } from "../../output/peer-text.ts";
-import { traceOperation } from "../../output/trace.ts";
+import { flushNow } from "../../runtime/output/flush.ts";
+import { describeInfo } from "../../runtime/log/peer-text.ts";
+import { traceOperation } from "../../runtime/log/protocol-trace.ts";
 
 export class LeafHandshake {
   readonly #engine: LinksHost;

@@ -2,7 +2,7 @@
  * The leaf node protocol in both roles once bytes are parsed: LS+ LS- LMSG HMSG, permissions on both ends,
  * loop detection. The handshake is in `handshake.ts`. `accept` is on the hot path.
  */
-import { buildResult, Match, partOf } from "../../model/match.ts";
+import { buildResult, Match, partOf } from "../../model/account/match.ts";
 import {
   goQuote,
   latin1,
@@ -22,15 +22,15 @@ import type { Protocol } from "../../protocol/parser.ts";
 import { LEAF_VERBS, type Verb } from "../../protocol/verbs.ts";
 import { GATEWAY_ANSWERS, isOfGateways, permittedAs } from "../../subject/gateway.ts";
 import { hasWildcard } from "../../subject/subject.ts";
-import { filtered } from "../../routing/crossing-filter.ts";
-import { LINE_ROOM, mayBeReserved } from "../../routing/deliver-one.ts";
-import { enterAsAccount } from "../../routing/leaf-identity.ts";
-import { mayAnswer, trackGatewayReply } from "../../routing/answers.ts";
-import { mayAskForTrace, acceptTraced } from "../../routing/trace-request.ts";
-import { gotPong } from "../../output/deadlines.ts";
-import { logPeerError } from "../../output/peer-text.ts";
-import { USUAL_LINE } from "../../routing/server-frame.ts";
-import { takeFromPeer } from "../../routing/stored-subject.ts";
+import { filtered } from "../../routing/deliver/link-filter.ts";
+import { LINE_ROOM, mayBeReserved } from "../../routing/deliver/deliver-one.ts";
+import { enterAsAccount } from "../../routing/rewrite/leaf-identity.ts";
+import { mayAnswer, trackGatewayReply } from "../../routing/replies/reply-permissions.ts";
+import { mayAskForTrace, acceptTraced } from "../../routing/trace/trace-request.ts";
+import { gotPong } from "../../runtime/schedule/deadlines.ts";
+import { logPeerError } from "../../runtime/log/peer-text.ts";
+import { USUAL_LINE } from "../../routing/deliver/server-frame.ts";
+import { takeFromPeer } from "../../routing/rewrite/stored-subject.ts";
 import { LeafHandshake } from "./handshake.ts";
 import {
   awaitedBy,
@@ -38,15 +38,15 @@ import {
   isAnswer,
   isAwaitedHere,
   isDisowned,
-} from "../../routing/awaited.ts";
+} from "../../routing/replies/reply-prefixes.ts";
 import { loopText, reactToError } from "./errors.ts";
 import { hasAllSubscriptions } from "../../registry/link-limits.ts";
-import { LeafState } from "../../model/leaf-state.ts";
-import type { LinkPlace } from "../../registry/place.ts";
-import { isBeyond } from "../../model/limit.ts";
-import type { Link, Subscription } from "../../model/link.ts";
-import { traceMessage, traceText, traceOperation } from "../../output/trace.ts";
-import { send, fail, refuse } from "../../output/send.ts";
+import { LeafState } from "../../model/link/leaf-state.ts";
+import type { LinkPlace } from "../../registry/link-origin.ts";
+import { isBeyond } from "../../model/account/limit.ts";
+import type { Link, Subscription } from "../../model/link/link.ts";
+import { traceMessage, traceText, traceOperation } from "../../runtime/log/protocol-trace.ts";
+import { send, fail, refuse } from "../../runtime/output/send.ts";
 import { removeSubscription } from "../../registry/subscriptions.ts";
 
 const LOOP_DELAY = 30_000;

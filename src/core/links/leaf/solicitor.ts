@@ -2,9 +2,9 @@
  * The soliciting side of a leaf link's handshake: what is checked in INFO, TLS and compression on the way, CONNECT,
  * and the permissions that the hub's answer brings.
  */
-import { isBeforeBlocks } from "../../model/leaf-state.ts";
-import { messageOf } from "../../bytes/thrown.ts";
-import { SubjectFilter } from "../../model/permissions.ts";
+import { isBeforeBlocks } from "../../model/link/leaf-state.ts";
+import { messageOf } from "../../bytes/error-text.ts";
+import { SubjectFilter } from "../../model/link/permissions.ts";
 import type { CompressionMode } from "../../contract/contract.ts";
 import type { LinksHost } from "../host.ts";
 import { type Fields, LEAF_CONNECT, parseFields } from "../../protocol/connect.ts";
@@ -12,9 +12,9 @@ import { type Fields, LEAF_CONNECT, parseFields } from "../../protocol/connect.t
 import { infoLine } from "../../protocol/info.ts";
 import { hashedEntries } from "../../subject/account-hash.ts";
 import { S2_MODES, selectCompression } from "./compression.ts";
-import { schedule } from "../../output/deadlines.ts";
+import { schedule } from "../../runtime/schedule/deadlines.ts";
 import { loopText } from "./errors.ts";
-import { endsSecondLink } from "./one-link.ts";
+import { endsSecondLink } from "./duplicate-links.ts";
 import {
   clusterFault,
   endHandshake,
@@ -25,13 +25,13 @@ import {
   register,
   refuseHandshake,
 } from "./handshake-common.ts";
-import { isBeyond } from "../../model/limit.ts";
-import { isOpen, type Link } from "../../model/link.ts";
+import { isBeyond } from "../../model/account/limit.ts";
+import { isOpen, type Link } from "../../model/link/link.ts";
 import type { RemoteSpec } from "../../contract/remote-spec.ts";
-import { describeConnect } from "../../output/peer-text.ts";
-import { traceOperation } from "../../output/trace.ts";
-import { sendUtf8, fail } from "../../output/send.ts";
-import { flushNow } from "../../output/flush.ts";
+import { describeConnect } from "../../runtime/log/peer-text.ts";
+import { traceOperation } from "../../runtime/log/protocol-trace.ts";
+import { sendUtf8, fail } from "../../runtime/output/send.ts";
+import { flushNow } from "../../runtime/output/flush.ts";
 import { bind } from "../../registry/subscriptions.ts";
 
 const CONNECT_PROCESS_TIME = 2000;

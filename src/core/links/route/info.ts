@@ -1,8 +1,8 @@
 /** INFO and CONNECT of routes: what this server says of itself, and what a member's INFO says. */
 import { GOSSIP, type GossipMode, type MemberInfo } from "../../contract/route-spec.ts";
 import type { LinksHost } from "../host.ts";
-import type { Link } from "../../model/link.ts";
-import type { RouteState } from "../../model/route-state.ts";
+import type { Link } from "../../model/link/link.ts";
+import type { RouteState } from "../../model/link/route-state.ts";
 import type { Fields } from "../../protocol/connect.ts";
 import { API_LEVEL, infoLine, rulesJson } from "../../protocol/info.ts";
 

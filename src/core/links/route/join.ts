@@ -5,16 +5,16 @@
 import { latin1Bytes } from "../../bytes/ascii.ts";
 import type { RouteOptions } from "../../contract/options.ts";
 import type { LinksHost } from "../host.ts";
-import type { Member } from "../../model/members.ts";
-import type { Link } from "../../model/link.ts";
-import type { RouteState } from "../../model/route-state.ts";
-import { firstPing } from "../../output/deadlines.ts";
-import { introduce } from "../../output/route-interest.ts";
-import { leavePool } from "./one-sided.ts";
+import type { Member } from "../../model/link/members.ts";
+import type { Link } from "../../model/link/link.ts";
+import type { RouteState } from "../../model/link/route-state.ts";
+import { firstPing } from "../../runtime/schedule/deadlines.ts";
+import { introduce } from "../../runtime/output/route-interest.ts";
+import { leavePool } from "./one-sided-accounts.ts";
 import { accountsOn } from "./reconfigure.ts";
 import type { Fields } from "../../protocol/connect.ts";
 import { failHandshake } from "../leaf/handshake-common.ts";
-import { send } from "../../output/send.ts";
+import { send } from "../../runtime/output/send.ts";
 
 const FIRST_PING_MOST = 1000;
 /** The largest pool that another member may ask for. */

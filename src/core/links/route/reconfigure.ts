@@ -1,13 +1,13 @@
 /** What another configuration means for routes that stand: permissions, the password, the level of S2. */
 import type { CompressionMode } from "../../contract/contract.ts";
 import type { RouteOptions } from "../../contract/options.ts";
-import type { Account } from "../../model/account.ts";
-import type { Link } from "../../model/link.ts";
-import { SubjectFilter } from "../../model/permissions.ts";
-import type { RouteState } from "../../model/route-state.ts";
-import { flushNow } from "../../output/flush.ts";
-import { tellDifference } from "../../output/route-interest.ts";
-import { refuse } from "../../output/send.ts";
+import type { Account } from "../../model/account/account.ts";
+import type { Link } from "../../model/link/link.ts";
+import { SubjectFilter } from "../../model/link/permissions.ts";
+import type { RouteState } from "../../model/link/route-state.ts";
+import { flushNow } from "../../runtime/output/flush.ts";
+import { tellDifference } from "../../runtime/output/route-interest.ts";
+import { refuse } from "../../runtime/output/send.ts";
 import { removeSubscription } from "../../registry/subscriptions.ts";
 import { levelForRtt, needsCompression, S2_MODES } from "../leaf/compression.ts";
 import type { LinksHost } from "../host.ts";

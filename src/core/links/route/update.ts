@@ -1,10 +1,10 @@
 /** INFO on a route that stands: about another member, or what has changed with this one. */
 import type { MemberInfo } from "../../contract/route-spec.ts";
 import type { LinksHost } from "../host.ts";
-import type { Link } from "../../model/link.ts";
-import { tellEverything } from "../../output/route-interest.ts";
-import { sendUtf8 } from "../../output/send.ts";
-import { forgetPooled, type Pinning } from "./pinning.ts";
+import type { Link } from "../../model/link/link.ts";
+import { tellEverything } from "../../runtime/output/route-interest.ts";
+import { sendUtf8 } from "../../runtime/output/send.ts";
+import { forgetPooled, type Pinning } from "./dedicated-routes.ts";
 import { accountsOn } from "./reconfigure.ts";
 import type { Fields } from "../../protocol/connect.ts";
 

@@ -12,8 +12,8 @@
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
 import type { Link } from "../../../../src/core/index.ts";
-import { knownOf, toldToMembers } from "../../../../src/testing/invariants.ts";
-import { Random } from "../../../../src/testing/random.ts";
+import { knownOf, toldToMembers } from "../../../../src/testing/checks/invariants.ts";
+import { Random } from "../../../../src/testing/simulator/random.ts";
 import { type Member, Mesh } from "./mesh.ts";
 
 const FEW = 25;

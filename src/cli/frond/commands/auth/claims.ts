@@ -1,6 +1,6 @@
 /** What the verbs of `frond auth` have in common: signing tokens anew with some of their claims changed. */
 import { encodeToken, type WholeToken } from "../../../../auth/index.ts";
-import { newKey, type NewKey } from "../../../../service/init.ts";
+import { newKey, type NewKey } from "../../../../service/setup/init.ts";
 import { CliError } from "../../errors.ts";
 import { crypto, type Entry, type NscStore } from "../../client/nsc-store.ts";
 

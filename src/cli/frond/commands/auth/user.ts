@@ -1,7 +1,7 @@
 /** `frond auth user`. */
 import { writeFileSync } from "node:fs";
 import type { Command } from "commander";
-import { credsText } from "../../../../service/creds-text.ts";
+import { credsText } from "../../../../service/setup/creds-text.ts";
 import { changeAccount, ofOperator } from "./account.ts";
 import {
   checkName,

@@ -2,8 +2,8 @@
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Command } from "commander";
-import type { NewKey } from "../../../../service/init.ts";
-import { counted } from "../../../../service/plan.ts";
+import type { NewKey } from "../../../../service/setup/init.ts";
+import { counted } from "../../../../service/plans/plan.ts";
 import { CliError } from "../../errors.ts";
 import { outLine, quote, renderTable, toJson } from "../../text/output.ts";
 import type { ServiceClient } from "../../client/service.ts";
@@ -37,7 +37,7 @@ class Admin {
   static async of(dir: string): Promise<Admin> {
     if (!existsSync(join(dir, "service.conf")))
       throw new CliError(`${dir} is no folder of a service`);
-    const { hostInUrl, readServiceFolder } = await import("../../../../service/folder.ts");
+    const { hostInUrl, readServiceFolder } = await import("../../../../service/setup/folder.ts");
     const { ServiceClient } = await import("../../client/service.ts");
     const { crypto } = await import("../../client/nsc-store.ts");
     const folder = readServiceFolder(dir, crypto);
@@ -84,7 +84,7 @@ export function addServiceAdmin(service: Command): void {
     .argument("<dir>", "The service's folder")
     .argument("<to>", "A new folder")
     .action(async (dir: string, to: string) => {
-      const { copyService } = await import("../../../../service/backup.ts");
+      const { copyService } = await import("../../../../service/store/backup.ts");
       const { crypto } = await import("../../client/nsc-store.ts");
       copyService(dir, to, crypto);
       outLine(`copied ${dir} to ${to}; it holds the service's keys`);
@@ -106,7 +106,7 @@ export function addServiceAdmin(service: Command): void {
       operatorKey?: string;
       retire?: boolean;
     }>();
-    const { rotateSigningKey } = await import("../../../../service/rotation.ts");
+    const { rotateSigningKey } = await import("../../../../service/setup/key-rotation.ts");
     const { crypto } = await import("../../client/nsc-store.ts");
     const file = operatorKey ?? join(dir, "keys", "operator.nk");
     if (!existsSync(file)) {
@@ -119,7 +119,7 @@ export function addServiceAdmin(service: Command): void {
 }
 
 async function restore(dir: string, from: string): Promise<void> {
-  const { copyService, savedAccounts } = await import("../../../../service/backup.ts");
+  const { copyService, savedAccounts } = await import("../../../../service/store/backup.ts");
   const { crypto } = await import("../../client/nsc-store.ts");
   if (!existsSync(dir) || readdirSync(dir).length === 0) {
     copyService(from, dir, crypto);

@@ -1,6 +1,6 @@
 /** The questions of `frond plan edit` on a terminal: choose a plan, type an address, look at it all once more. */
 import { confirm, isCancel, note, select, text } from "@clack/prompts";
-import { describePlan, type Plan } from "../../../../service/plan.ts";
+import { describePlan, type Plan } from "../../../../service/plans/plan.ts";
 import type { Choice, ShownAccount } from "./plan.ts";
 
 /** Null if the person gives up. */

@@ -2,8 +2,8 @@
 import { readFileSync } from "node:fs";
 import type { Command } from "commander";
 import { isPublicKey, publicKeyOfSeed } from "../../../../auth/index.ts";
-import { describeBytes, describePlan, type Plan } from "../../../../service/plan.ts";
-import type { NewKey } from "../../../../service/init.ts";
+import { describeBytes, describePlan, type Plan } from "../../../../service/plans/plan.ts";
+import type { NewKey } from "../../../../service/setup/init.ts";
 import { CliError } from "../../errors.ts";
 import { readGlobals } from "../../globals.ts";
 import { crypto, type Entry, NscStore } from "../../client/nsc-store.ts";

@@ -1,6 +1,6 @@
 /** `frond service`: accounts, plans and leaf nodes as a service for others. */
 import type { Command } from "commander";
-import type { InitOptions } from "../../../../service/init.ts";
+import type { InitOptions } from "../../../../service/setup/init.ts";
 import { CliError } from "../../errors.ts";
 import { wholeNumber } from "../../flags.ts";
 import { outLine } from "../../text/output.ts";
@@ -45,7 +45,7 @@ function addInit(service: Command): void {
   init.action(async (dir: string) => {
     // `--tlscert` and the like are flags of all verbs; these are this verb's own.
     const flags = init.opts<InitFlags>();
-    const { initService } = await import("../../../../service/init.ts");
+    const { initService } = await import("../../../../service/setup/init.ts");
     const { NodeCrypto } = await import("../../../../server/node/crypto.ts");
     const made = await initService(dir, initOptions(flags), new NodeCrypto());
     outLine(`Made the service "${flags.name}" in ${made.dir}`);

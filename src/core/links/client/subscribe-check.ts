@@ -1,0 +1,50 @@
+/** Whether a client may subscribe. */
+import { goQuote, type Latin1 } from "../../bytes/ascii.ts";
+import type { LinksHost } from "../host.ts";
+import type { Link } from "../../model/link/link.ts";
+import { traceText } from "../../runtime/log/protocol-trace.ts";
+import { logViolation } from "../../runtime/log/violations.ts";
+import { WIRE_ERRORS } from "../../protocol/errors.ts";
+import { hasAllSubscriptions } from "../../registry/link-limits.ts";
+
+interface Asked {
+  readonly subject: Latin1;
+  readonly queue: Latin1;
+  readonly sid: Latin1;
+}
+
+/** The -ERR text that refuses a SUB, which is logged, or null. */
+export function refusalOf(engine: LinksHost, link: Link, asked: Asked): string | null {
+  const { subject, queue, sid } = asked;
+  const permitted = link.permissions?.subscribe.allowsSubscription(subject, queue) ?? true;
+  if (!permitted || queue === "_sys_") {
+    engine.observer.denied?.(link, "subscribe", subject);
+    const quoted = goQuote(subject);
+    const byQueue = queue === "" ? "" : ` using queue ${goQuote(queue)}`;
+    const inQueue = queue === "" ? "" : `, Queue: ${goQuote(queue)}`;
+    logViolation(
+      engine,
+      link,
+      `Subscription Violation - Subject ${quoted}${inQueue}, SID ${traceText(sid)}`,
+    );
+    return `Permissions Violation for Subscription to ${quoted}${byQueue}`;
+  }
+  const maxTokens = engine.options.maxSubTokens;
+  if (maxTokens > 0 && subject.split(".").length > maxTokens) {
+    const quoted = goQuote(subject);
+    engine.output.bounds.tell("max_sub_tokens", link.account.name);
+    logViolation(
+      engine,
+      link,
+      `Subscription Violation Too Many Tokens - Subject ${quoted}, SID ${traceText(sid)}`,
+    );
+    return `Permissions Violation for Subscription to ${quoted}, too many tokens`;
+  }
+  if (hasAllSubscriptions(link)) {
+    engine.output.bounds.tell("max_subscriptions", link.account.name);
+    engine.log("error", link, WIRE_ERRORS.maxSubscriptions.text);
+    return WIRE_ERRORS.maxSubscriptions.text;
+  }
+  const hasRoom = engine.output.subscriptionMemory.admits(link, link.account);
+  return hasRoom ? null : WIRE_ERRORS.maxSubscriptions.text;
+}

@@ -1,0 +1,19 @@
+/** What peers say of themselves in CONNECT and INFO. */
+import type { JsonStruct } from "../bytes/json-struct.ts";
+import { TOO_DEEP } from "../bytes/json-text.ts";
+import type { Link } from "../model/link/link.ts";
+import type { OutputHost } from "../runtime/host.ts";
+import { type Fields, parseFields } from "../protocol/connect.ts";
+
+/** The members, or the error's text for the caller to log; a bound that was reached is counted. */
+export function readFields(
+  engine: OutputHost,
+  link: Link,
+  json: string,
+  type: JsonStruct,
+): Fields | string {
+  link.saidBytes = Math.max(link.saidBytes, json.length);
+  const fields = parseFields(json, type, engine.options.bounds.jsonLevels);
+  if (fields === TOO_DEEP) engine.output.bounds.tell("json_levels", link.account.name);
+  return fields;
+}

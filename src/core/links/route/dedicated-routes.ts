@@ -1,0 +1,89 @@
+/**
+ * An account gets connections of its own while the cluster runs. Every member is asked first, on the connection that
+ * the account used until then, and forgets what it knew of the account there; when all have answered it may move.
+ */
+import type { Alarmed } from "../../contract/alarms.ts";
+import type { Millis } from "../../contract/contract.ts";
+import type { Link } from "../../model/link/link.ts";
+import type { Member } from "../../model/link/members.ts";
+import { removeSubscription } from "../../registry/subscriptions.ts";
+import type { LinksHost } from "../host.ts";
+
+const PATIENCE: Millis = 2000;
+
+interface Question {
+  readonly id: string;
+  readonly accounts: readonly string[];
+  readonly done: (isConfirmed: boolean) => void;
+  answers: number;
+}
+
+export class Pinning implements Alarmed {
+  alarmAt: Millis = 0;
+  readonly #engine: LinksHost;
+  #open: Question | null = null;
+
+  constructor(engine: LinksHost) {
+    this.#engine = engine;
+  }
+
+  /** `ask` sends the question about one account over one connection. */
+  begin(
+    id: string,
+    accounts: readonly string[],
+    ask: (link: Link, account: string) => void,
+    done: (isConfirmed: boolean) => void,
+  ): void {
+    const { accounts: known, options, now, output } = this.#engine;
+    this.#end(false);
+    const question: Question = { id, accounts, done, answers: 0 };
+    for (const name of accounts) {
+      for (const member of output.members) {
+        const account = known.get(name);
+        const link =
+          account === undefined || options.route === null || member.isAlone
+            ? null
+            : member.routeOf(account, options.route);
+        if (link === null) continue;
+        question.answers++;
+        ask(link, name);
+      }
+    }
+    if (question.answers === 0) {
+      done(true);
+      return;
+    }
+    this.#open = question;
+    output.alarms.set(this, now + PATIENCE);
+  }
+
+  answered(id: string): void {
+    if (this.#open?.id === id && --this.#open.answers === 0) this.#end(true);
+  }
+
+  alarm(): void {
+    this.#end(false);
+  }
+
+  #end(isConfirmed: boolean): void {
+    const question = this.#open;
+    if (question === null) return;
+    this.#open = null;
+    const { output } = this.#engine;
+    output.alarms.set(this, 0);
+    if (isConfirmed) {
+      for (const account of question.accounts)
+        for (const member of output.members)
+          if (!member.isAlone) forgetPooled(this.#engine, member, account);
+    }
+    question.done(isConfirmed);
+  }
+}
+
+/** An account moves: what a member told of it on the pool holds no longer. */
+export function forgetPooled(engine: LinksHost, member: Member | undefined, account: string): void {
+  for (const link of member?.pool ?? []) {
+    for (const sub of link?.subs?.values() ?? [])
+      if (sub.account.name === account) removeSubscription(engine, sub);
+  }
+}

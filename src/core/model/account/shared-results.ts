@@ -1,0 +1,63 @@
+/** Results by the subscriptions they hold, so that many subjects with the same receivers share one. */
+import type { BufferPool } from "../../bytes/pool.ts";
+import type { Subscription } from "../link/link.ts";
+import type { Ageing, CacheShare } from "../../subject/cache-budget.ts";
+import type { Bucket } from "../../subject/sublist.ts";
+import { buildResult, type MatchPart, type MatchResult, partOf } from "./match.ts";
+
+/** Fewer subscriptions are sorted anew as soon as they are looked up. */
+const MANY = 16;
+
+export class SharedResults implements Ageing {
+  youngWeight = 0;
+  readonly #pool: BufferPool;
+  readonly #share: CacheShare;
+  #young = new Map<string, MatchResult>();
+  #old: Map<string, MatchResult> | null = null;
+  #oldWeight = 0;
+  /** That of subjects without any receiver, which holds nothing. */
+  #nobody: MatchResult | null = null;
+
+  constructor(pool: BufferPool, share: CacheShare) {
+    this.#pool = pool;
+    this.#share = share;
+  }
+
+  get weight(): number {
+    return this.youngWeight + this.#oldWeight;
+  }
+
+  of(matching: readonly Bucket<Subscription>[]): MatchResult {
+    if (matching.length === 0) return (this.#nobody ??= buildResult([], this.#pool));
+    const key = matching.map(({ stamp }) => stamp).join(",");
+    const known = this.#young.get(key);
+    if (known !== undefined) return known;
+    const result = this.#old?.get(key) ?? buildResult(matching.map(summaryOf), this.#pool);
+    this.#young.set(key, result);
+    const weight = key.length + result.weight;
+    this.youngWeight += weight;
+    this.#share.grew(this, weight);
+    return result;
+  }
+
+  age(): number {
+    const dropped = this.#oldWeight;
+    this.#old = this.#young.size === 0 ? null : this.#young;
+    this.#oldWeight = this.youngWeight;
+    this.#young = new Map();
+    this.youngWeight = 0;
+    return dropped;
+  }
+
+  clear(): void {
+    if (this.weight === 0) return;
+    const dropped = this.age() + this.age();
+    this.#share.shrank(this, dropped);
+  }
+}
+
+/** Of patterns with many subscriptions, as long as these stay the same: they are looked at once, not for each subject. */
+export function summaryOf(bucket: Bucket<Subscription>): MatchPart {
+  if (bucket.size < MANY) return partOf(bucket.values);
+  return (bucket.summary ??= partOf(bucket.values)) as MatchPart;
+}

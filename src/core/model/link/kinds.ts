@@ -1,0 +1,118 @@
+/**
+ * The kinds of links, one row each: what the core must know of a kind without knowing its protocol. What a kind says
+ * and does is in its folder below `links/`, behind `LinkProtocol`.
+ */
+import type { Millis } from "../../contract/contract.ts";
+import type { EngineOptions, WriteTimeout } from "../../contract/options.ts";
+
+export type KindName = "client" | "leaf" | "route" | "internal";
+/** Kinds with a transport. Internal links are the server's own. */
+export type WireKind = Exclude<KindName, "internal">;
+
+/** Numbers by kind, under the names that monitoring shows. */
+export interface KindCounts {
+  clients: number;
+  routes: number;
+  gateways: number;
+  leafs: number;
+}
+
+export function noCounts(): KindCounts {
+  return { clients: 0, routes: 0, gateways: 0, leafs: 0 };
+}
+
+/** The options that each kind has for itself; a `pingInterval` or `pingMax` of 0 stands for the server's. */
+interface KindOptions {
+  readonly pingInterval: Millis;
+  readonly pingMax: number;
+  readonly writeDeadline: Millis;
+  readonly writeTimeout: WriteTimeout;
+}
+
+export interface LinkKind {
+  readonly name: KindName;
+  /** The number that message traces show, and the name in logs and monitoring. */
+  readonly id: number;
+  readonly shownAs: "Client" | "Leafnode" | "Router" | "System";
+  /** Servers get one copy of a message, whatever the number of subscriptions behind them, and choose no queue groups. */
+  readonly isServer: boolean;
+  /** Output is held here and sent a window at a time, so that a slow line is known, and what is urgent overtakes. */
+  readonly isPaced: boolean;
+  /** What stands before a link's id in log lines, and over a WebSocket. */
+  readonly tag: string;
+  readonly websocketTag: string;
+  /** How the log calls its TLS. */
+  readonly tlsName: string;
+  /** Control lines may be so many times as long as `max_control_line`. */
+  readonly controlLines: number;
+  readonly countedAs: keyof KindCounts;
+  /** Where an account lists its links of this kind; null: it does not. */
+  readonly listedIn: "clients" | "leaves" | null;
+  readonly options: (options: EngineOptions) => KindOptions;
+}
+
+export const KINDS: Readonly<Record<KindName, LinkKind>> = {
+  client: {
+    name: "client",
+    id: 0,
+    shownAs: "Client",
+    isServer: false,
+    isPaced: false,
+    tag: "cid",
+    websocketTag: "wid",
+    tlsName: "TLS",
+    controlLines: 1,
+    countedAs: "clients",
+    listedIn: "clients",
+    options: (options) => options,
+  },
+  leaf: {
+    name: "leaf",
+    id: 4,
+    shownAs: "Leafnode",
+    isServer: true,
+    isPaced: true,
+    tag: "lid",
+    websocketTag: "lid_ws",
+    tlsName: "TLS leafnode",
+    controlLines: 16,
+    countedAs: "leafs",
+    listedIn: "leaves",
+    options: ({ leaf }) => leaf,
+  },
+  /** Another member of the cluster; an account's interest lists its routes itself. */
+  route: {
+    name: "route",
+    id: 1,
+    shownAs: "Router",
+    isServer: true,
+    isPaced: false,
+    tag: "rid",
+    websocketTag: "rid",
+    tlsName: "TLS route",
+    controlLines: 16,
+    countedAs: "routes",
+    listedIn: null,
+    options: (options) => options.route ?? options,
+  },
+  /** Held by the server itself: services, shadow subscriptions of imports. */
+  internal: {
+    name: "internal",
+    id: 3,
+    shownAs: "System",
+    isServer: false,
+    isPaced: false,
+    tag: "sid",
+    websocketTag: "sid",
+    tlsName: "TLS",
+    controlLines: 1,
+    countedAs: "clients",
+    listedIn: null,
+    options: (options) => options,
+  },
+};
+
+export const KIND_CLIENT = KINDS.client;
+export const KIND_LEAF = KINDS.leaf;
+export const KIND_ROUTE = KINDS.route;
+export const KIND_INTERNAL = KINDS.internal;

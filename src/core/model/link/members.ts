@@ -1,0 +1,103 @@
+/**
+ * The other members of the cluster and the routes to them. An account's interest and messages use one connection to
+ * each: its own if it has one, else the one at its place in the pool.
+ */
+import { utf8Bytes } from "../../bytes/ascii.ts";
+import type { RouteOptions } from "../../contract/options.ts";
+import type { Account } from "../account/account.ts";
+import type { Link } from "./link.ts";
+
+export class Member {
+  readonly id: string;
+  name = "";
+  /** By place; without pools there is one connection for everything. */
+  readonly pool: (Link | null)[] = [];
+  isAlone = false;
+  /** Connections of one account alone, by its name. */
+  readonly dedicated = new Map<string, Link>();
+  /** Accounts that have connections of their own here, but not at this member. */
+  readonly onPool = new Set<string>();
+
+  constructor(id: string) {
+    this.id = id;
+  }
+
+  get routes(): Link[] {
+    return [...this.pool.filter((link) => link !== null), ...this.dedicated.values()];
+  }
+
+  /** Whether there is a connection of an account alone, or of "": one that accounts share. */
+  isJoinedFor(account: string): boolean {
+    return account === "" ? this.pool.some((link) => link !== null) : this.dedicated.has(account);
+  }
+
+  /** The connection that an account uses; null: it is not there yet. */
+  routeOf(account: Account, options: RouteOptions): Link | null {
+    const own = this.dedicated.get(account.name);
+    if (own !== undefined) return own;
+    if (this.isAlone) return this.pool[0] ?? null;
+    if (options.accounts.includes(account.name) && !this.onPool.has(account.name)) return null;
+    return this.pool[placeOf(account.name, options.poolSize)] ?? null;
+  }
+
+  /** Every account has its connection. */
+  isComplete({ poolSize, accounts }: RouteOptions): boolean {
+    const connections = this.pool.filter((link) => link !== null).length;
+    if (this.isAlone) return connections > 0;
+    return connections >= poolSize && accounts.every((name) => this.dedicated.has(name));
+  }
+
+  remove(link: Link): void {
+    const place = this.pool.indexOf(link);
+    if (place >= 0) this.pool[place] = null;
+    for (const [name, route] of this.dedicated) if (route === link) this.dedicated.delete(name);
+  }
+}
+
+export class Members {
+  readonly #byId = new Map<string, Member>();
+
+  get size(): number {
+    return this.#byId.size;
+  }
+
+  get(id: string): Member | undefined {
+    return this.#byId.get(id);
+  }
+
+  /** The member of this id, made when its first route comes. */
+  of(id: string): Member {
+    let member = this.#byId.get(id);
+    if (member === undefined) this.#byId.set(id, (member = new Member(id)));
+    return member;
+  }
+
+  /** Returns whether it was the last route to its member. */
+  remove(link: Link): boolean {
+    const member = this.#byId.get(link.route?.remoteId ?? "");
+    if (member === undefined || !member.routes.includes(link)) return false;
+    member.remove(link);
+    return member.routes.length === 0 && this.#byId.delete(member.id);
+  }
+
+  [Symbol.iterator](): IterableIterator<Member> {
+    return this.#byId.values();
+  }
+
+  /** The connections on which members hear of an account. */
+  routesOf(account: Account, options: RouteOptions | null): Link[] {
+    if (options === null) return [];
+    return [...this.#byId.values()].flatMap((member) => member.routeOf(account, options) ?? []);
+  }
+}
+
+const FNV_OFFSET = 2166136261;
+const FNV_PRIME = 16777619;
+
+/** The place of an account in a pool of this size, on which all members agree (FNV-1a). */
+function placeOf(account: string, poolSize: number): number {
+  if (poolSize <= 1) return 0;
+  let hash = FNV_OFFSET;
+  for (const byte of utf8Bytes(account)) hash = Math.imul(hash ^ byte, FNV_PRIME);
+  return (hash >>> 0) % poolSize;
+}

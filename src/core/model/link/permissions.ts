@@ -1,0 +1,365 @@
+/**
+ * Compiled permissions of a user or a leaf link: allow and deny lists as tries, with nats-server's rules for
+ * queue groups and for "the entry is matched as if the subscription's subject were a literal".
+ *
+ * `SubjectFilter` objects are known by their `key` in the match cache, which remembers a filter's answer for
+ * each subject; a change of permissions therefore makes new filters and never alters old ones.
+ */
+import { type Latin1, trimBlanks, utf8ToLatin1 } from "../../bytes/ascii.ts";
+import type { Permissions, SubjectRules } from "../../contract/contract.ts";
+import { permittedAs } from "../../subject/gateway.ts";
+import { nodeBytes, Sublist } from "../../subject/sublist.ts";
+import { isSubset } from "../../subject/subject.ts";
+import { heapBytes } from "../heap-bytes.ts";
+import { LongTextMap } from "../../subject/long-text-map.ts";
+
+/** One entry of a list, in the core's form. */
+interface Rule {
+  readonly subject: Latin1;
+  /** "" for a plain entry. */
+  readonly queue: Latin1;
+}
+
+/** A queue group's name may have empty tokens, and go on behind `>`. A trie takes neither. */
+function asSubject(queue: Latin1, isPattern: boolean): Latin1 {
+  const tokens = queue.split(".").map((token) => token || " ");
+  const end = isPattern ? tokens.indexOf(">") + 1 : 0;
+  return tokens.slice(0, end || tokens.length).join(".") as Latin1;
+}
+
+/** All deny entries for one queue group, or one pattern of groups. */
+interface DeniedQueue {
+  readonly queue: Latin1;
+  readonly subjects: Set<Latin1>;
+}
+
+function byQueue(rules: readonly Rule[]): Sublist<DeniedQueue> | null {
+  if (rules.length === 0) return null;
+  const named = new Map<Latin1, Set<Latin1>>();
+  for (const { queue, subject } of rules)
+    named.set(queue, (named.get(queue) ?? new Set<Latin1>()).add(subject));
+  const list = new Sublist<DeniedQueue>();
+  for (const [queue, subjects] of named) list.insert(asSubject(queue, true), { queue, subjects });
+  return list;
+}
+
+/** What the deny entries say that match one subject. */
+class Denial {
+  /** For all receivers, whatever their queue group. */
+  readonly isDenied: boolean;
+  readonly #rules: readonly Rule[];
+  #subjects: ReadonlySet<Latin1> | null = null;
+  #known: Map<DeniedQueue, boolean> | null = null;
+
+  constructor(rules: readonly Rule[]) {
+    this.isDenied = rules.some(isPlain);
+    this.#rules = this.isDenied ? [] : rules;
+  }
+
+  covers(queue: Latin1, queues: Sublist<DeniedQueue> | null): boolean {
+    if (queues === null || queue === "" || this.#rules.length === 0) return this.isDenied;
+    return queues
+      .match(asSubject(queue, false), [])
+      .some((one) => this.#meets(one) && queueMatches(one.queue, queue));
+  }
+
+  #meets(one: DeniedQueue): boolean {
+    const known = (this.#known ??= new Map<DeniedQueue, boolean>());
+    if (!known.has(one)) {
+      const ours = (this.#subjects ??= new Set(this.#rules.map(({ subject }) => subject)));
+      const [few, many] =
+        ours.size < one.subjects.size ? [ours, one.subjects] : [one.subjects, ours];
+      known.set(
+        one,
+        [...few].some((subject) => many.has(subject)),
+      );
+    }
+    return known.get(one) === true;
+  }
+}
+
+/** All that one filter says of one subject. */
+interface Judged {
+  readonly subject: Latin1;
+  readonly isAllowed: boolean;
+  readonly denial: Denial;
+}
+
+/** One direction's rules as they are looked up. */
+class Tries {
+  readonly allow: Sublist<Rule> | null;
+  /** One entry for each subject, a plain one if there is one. */
+  readonly deny: Sublist<Rule> | null;
+  /** The entries for queue groups, by their group. */
+  readonly deniedQueues: Sublist<DeniedQueue> | null;
+  /** Those for queue groups alone say nothing about a link. */
+  readonly #allowed: readonly Rule[];
+  #announceable: Sublist<Rule> | null = null;
+
+  constructor(rules: SubjectRules) {
+    // An empty allow list restricts nothing, as in nats-server.
+    const allowed = (rules.allow ?? []).map(parseRule);
+    const denied = rules.deny.map(parseRule);
+    this.allow = compile(allowed);
+    const bySubject = new Map<Latin1, Rule>();
+    for (const rule of denied) {
+      if (isPlain(rule) || !bySubject.has(rule.subject)) bySubject.set(rule.subject, rule);
+    }
+    this.deniedQueues = byQueue(denied.filter((rule) => !isPlain(rule)));
+    this.deny = compile([...bySubject.values()]);
+    this.#allowed = allowed.filter(isPlain);
+  }
+
+  /** What is allowed, each as a pattern; made when the first link is told of interest. */
+  get announceable(): Sublist<Rule> | null {
+    return (this.#announceable ??= compile(
+      this.#allowed.map((rule) => ({ ...rule, subject: asPattern(rule.subject) })),
+    ));
+  }
+}
+
+/** One direction's rules. */
+export class SubjectFilter {
+  /** As they were given, to be shown. */
+  readonly rules: SubjectRules;
+  /** Stands for it where its answers are kept, which must not keep its tries. */
+  readonly key: object = {};
+  /** What it takes in memory once it is asked. Until then it takes little, so rules can be refused for their weight. */
+  readonly bytes: number;
+  #made: Tries | null = null;
+  readonly #nothing: boolean;
+  /** A second filter that must allow as well. */
+  readonly #also: SubjectFilter | null;
+  /** One message asks once for each of its receivers and queue groups. */
+  #last: Judged | null = null;
+  /** A message that JetStream stored has two subjects. */
+  #before: Judged | null = null;
+
+  /** `nothing`: no subject passes at all (allow_responses without a list of its own). */
+  constructor(rules: SubjectRules, nothing = false, also: SubjectFilter | null = null) {
+    this.rules = rules;
+    this.#nothing = nothing;
+    this.#also = also;
+    // Entries may hold more than their rules.
+    let bytes = heapBytes(rules);
+    for (const rule of (rules.allow ?? []).map(parseRule))
+      bytes += ruleBytes(rule) + nodeBytes(asPattern(rule.subject));
+    for (const entry of rules.deny) bytes += ruleBytes(parseRule(entry));
+    this.bytes = bytes;
+  }
+
+  get #tries(): Tries {
+    return (this.#made ??= new Tries(this.rules));
+  }
+
+  get hasAllow(): boolean {
+    return (this.rules.allow?.length ?? 0) > 0 || this.#also?.hasAllow === true;
+  }
+
+  get hasDeny(): boolean {
+    return this.rules.deny.length > 0 || this.#also?.hasDeny === true;
+  }
+
+  /**
+   * Whether a literal subject passes (publishing, or delivery over a leaf link). An entry for queue groups alone speaks
+   * of subscriptions, and lets no message over a link. A gateway's prefix gives no rights, and may be denied by name.
+   */
+  allows(full: Latin1): boolean {
+    return this.#judge(full).isAllowed;
+  }
+
+  /** Whether a subscription to `subject`, with queue group `queue` ("" = plain), is permitted. */
+  allowsSubscription(subject: Latin1, queue: Latin1): boolean {
+    const { allow, deny, deniedQueues } = this.#tries;
+    if (allow !== null && !queueAllowed(allow.match(subject, []), queue)) return false;
+    return deny === null || !new Denial(deny.match(subject, [])).covers(queue, deniedQueues);
+  }
+
+  /** Whether a delivery on `subject` for `queue` ("" = plain) is held back by a deny list. */
+  denies(full: Latin1, queue: Latin1): boolean {
+    const { deny, deniedQueues } = this.#tries;
+    if (deny !== null && this.#judge(full).denial.covers(queue, deniedQueues)) return true;
+    return this.#also !== null && this.#also.denies(full, queue);
+  }
+
+  #judge(full: Latin1): Judged {
+    if (this.#last?.subject === full) return this.#last;
+    if (this.#before?.subject === full) return this.#before;
+    if (full.length > KEPT_MOST) {
+      const all = judgementsOf(full);
+      const judged = all.get(this) ?? this.#judgeAnew(full);
+      all.set(this, judged);
+      return judged;
+    }
+    this.#before = this.#last;
+    return (this.#last = this.#judgeAnew(full));
+  }
+
+  #judgeAnew(full: Latin1): Judged {
+    const subject = permittedAs(full);
+    const { allow, deny } = this.#tries;
+    const denying = deny?.match(subject, []) ?? [];
+    const denial = new Denial(
+      subject === full ? denying : denying.concat(deny?.match(full, []) ?? []),
+    );
+    const isAllowed =
+      !this.#nothing &&
+      !denial.isDenied &&
+      allow?.match(subject, []).some(isPlain) !== false &&
+      this.#also?.allows(full) !== false;
+    return { subject: full, isAllowed, denial };
+  }
+
+  /**
+   * Whether interest may be announced over a leaf link: covered by an allow entry, or a wildcard that has subjects in
+   * common with one (the messages are filtered one by one then); a deny counts only if it covers the whole subject.
+   */
+  allowsAnnouncement(subject: Latin1): boolean {
+    if (this.#also !== null && !this.#also.allowsAnnouncement(subject)) return false;
+    if (this.coversDenied(subject)) return false;
+    if (this.#nothing) return false;
+    const tries = this.#tries;
+    return tries.allow === null || tries.announceable?.collides(asPattern(subject)) === true;
+  }
+
+  /** Whether one deny entry covers everything that `subject` stands for. */
+  coversDenied(subject: Latin1): boolean {
+    // The trie takes a `>` for a token like any other, which `*` does not cover.
+    const covers = (rule: Rule): boolean => isPlain(rule) && isSubset(subject, rule.subject);
+    return this.#tries.deny?.match(subject, []).some(covers) === true;
+  }
+}
+
+/** A filter keeps no longer subject: there are thousands of filters, and they outlive their links. */
+const KEPT_MOST = 256;
+/** What all filters said of the last two subjects that were longer. */
+const longSubjects: { readonly subject: Latin1; readonly by: WeakMap<SubjectFilter, Judged> }[] =
+  [];
+
+function judgementsOf(subject: Latin1): WeakMap<SubjectFilter, Judged> {
+  const known = longSubjects.find((one) => one.subject === subject);
+  if (known !== undefined) return known.by;
+  const by = new WeakMap<SubjectFilter, Judged>();
+  if (longSubjects.unshift({ subject, by }) > 2) longSubjects.pop();
+  return by;
+}
+
+const RULE_BYTES = 150;
+
+function ruleBytes({ subject, queue }: Rule): number {
+  return (
+    RULE_BYTES +
+    3 * (subject.length + queue.length) +
+    nodeBytes(subject) +
+    (queue === "" ? 0 : 3 * RULE_BYTES + nodeBytes(queue))
+  );
+}
+
+/** With a wildcard in front a literal subject, too, is kept token by token. */
+function asPattern(subject: Latin1): Latin1 {
+  return `*.${subject}` as Latin1;
+}
+
+function isPlain(rule: Rule): boolean {
+  return rule.queue === "";
+}
+
+function compile(rules: readonly Rule[]): Sublist<Rule> | null {
+  if (rules.length === 0) return null;
+  const list = new Sublist<Rule>();
+  for (const rule of rules) list.insert(rule.subject, rule);
+  return list;
+}
+
+/** `subject` or `subject queue`; only what ends a word on the wire does so here, as subjects may hold other white space. */
+export function parseRule(entry: string): Rule {
+  const [subject = "", queue = ""] = trimBlanks(utf8ToLatin1(entry)).split(/[ \t\n\r\f]+/);
+  return { subject: subject as Latin1, queue: queue as Latin1 };
+}
+
+/** A queue entry's pattern may hold wildcards by token, as `v1.*`. */
+function queueMatches(pattern: Latin1, queue: Latin1): boolean {
+  return pattern === queue || isSubset(queue, pattern);
+}
+
+function queueAllowed(matching: readonly Rule[], queue: Latin1): boolean {
+  if (queue === "") return matching.some((rule) => rule.queue === "");
+  const named = matching.filter((rule) => rule.queue !== "");
+  if (named.length > 0) return named.some((rule) => queueMatches(rule.queue, queue));
+  return matching.length > 0;
+}
+
+/** Both directions of a client's permissions. */
+export class LinkPermissions {
+  readonly source: Permissions;
+  readonly publish: SubjectFilter;
+  readonly subscribe: SubjectFilter;
+  /** `source` as one text, by which equal ones are found. */
+  readonly #text: string;
+  readonly #held: LongTextMap<LinkPermissions>;
+  #accounts = 0;
+
+  constructor(source: Permissions, text: string, held: LongTextMap<LinkPermissions>) {
+    this.source = source;
+    this.#text = text;
+    this.#held = held;
+    const lists = source.publish.allow;
+    this.publish = new SubjectFilter(source.publish, source.responses !== null && lists === null);
+    this.subscribe = new SubjectFilter(source.subscribe);
+  }
+
+  get bytes(): number {
+    return this.publish.bytes + this.subscribe.bytes + 2 * this.#text.length;
+  }
+
+  /** An account is charged for these rules from now on (1), or no longer (-1). */
+  charged(more: 1 | -1): void {
+    this.#accounts += more;
+    if (this.#accounts > 0) this.#held.set(this.#text, this);
+    else if (this.#held.get(this.#text) === this) this.#held.delete(this.#text);
+  }
+}
+
+/** Not JSON, whose escapes make a text six times as long. */
+function textOf({ publish, subscribe, responses }: Permissions): string {
+  const lists = [publish.allow, publish.deny, subscribe.allow, subscribe.deny];
+  const lengths = lists.map((list) => list?.map(({ length }) => length));
+  return [JSON.stringify([responses, lengths]), ...lists.map((list) => list?.join(""))].join("");
+}
+
+const USERS_KEPT = 4096;
+const BYTES_KEPT = 4 * 1024 * 1024;
+
+/**
+ * The filters of users, which all connections with the same permissions share: what the match cache keeps of their
+ * answers is then kept once, however often a user comes and goes.
+ */
+export class PermissionsOfUsers {
+  readonly #known = new WeakMap<Permissions, LinkPermissions>();
+  /** By content, since a token makes new permissions at each login. */
+  readonly #byText = new LongTextMap<LinkPermissions>();
+  #bytes = 0;
+  /** Those that accounts are charged for: however many there are, each is found again. */
+  readonly #held = new LongTextMap<LinkPermissions>();
+
+  of(source: Permissions): LinkPermissions {
+    const known = this.#known.get(source);
+    if (known !== undefined) return known;
+    const text = textOf(source);
+    let made = this.#held.get(text) ?? this.#byText.get(text);
+    if (made === undefined)
+      this.#keep(text, (made = new LinkPermissions(source, text, this.#held)));
+    this.#known.set(source, made);
+    return made;
+  }
+
+  #keep(text: string, made: LinkPermissions): void {
+    if (made.bytes > BYTES_KEPT) return;
+    if (this.#byText.size >= USERS_KEPT || this.#bytes > BYTES_KEPT) {
+      this.#byText.clear();
+      this.#bytes = 0;
+    }
+    this.#byText.set(text, made);
+    this.#bytes += made.bytes;
+  }
+}

@@ -1,0 +1,60 @@
+/**
+ * A link loses all that it subscribed to, as it closes or becomes another user. Nothing is delivered to it any more; the
+ * tables are put right in turns, so that nobody waits for who subscribed to much.
+ */
+import { each, type Work } from "../contract/task.ts";
+import type { Link, Subscription } from "../model/link/link.ts";
+import { logFailure } from "../runtime/failure.ts";
+import type { OutputHost } from "../runtime/host.ts";
+import { TextMap } from "../subject/text-map.ts";
+import { lighten } from "./release-memory.ts";
+import { withdraw } from "./subscriptions.ts";
+
+export function dropSubscriptions(engine: OutputHost, link: Link): void {
+  if (link.subs !== null) engine.output.chores.add(link.account, takenBack(engine, link));
+}
+
+/** What is left to do, also for what an error left half removed. */
+export function takenBack(engine: OutputHost, link: Link): Work {
+  const subs = link.subs ?? new TextMap<Subscription>();
+  link.subs = null;
+  link.takingBack++;
+  let isWhole = true;
+  for (const sub of subs.values()) {
+    isWhole &&= !sub.closed;
+    sub.closed = true;
+  }
+  return takeBack(engine, link, subs, isWhole);
+}
+
+function* takeBack(
+  engine: OutputHost,
+  link: Link,
+  subs: TextMap<Subscription>,
+  wasWhole: boolean,
+): Work {
+  let isWhole = wasWhole;
+  engine.output.subscriptionMemory.leaving++;
+  yield* each(subs.values(), (sub) => {
+    try {
+      withdraw(engine, sub);
+    } catch (error) {
+      isWhole = false;
+      logFailure(engine, link, "removeSubscription", error);
+    }
+  });
+  engine.output.subscriptionMemory.leaving--;
+  if (!isWhole) purge(engine, link, subs);
+  link.takingBack--;
+  if (link.state === "closed") lighten(link);
+}
+
+function purge(engine: OutputHost, link: Link, subs: TextMap<Subscription>): void {
+  const accounts = new Set([...subs.values()].map(({ account }) => account));
+  for (const account of accounts) account.purge(link);
+  for (const sub of subs.values()) {
+    sub.account.interest.count(sub, 0);
+    sub.account.observer?.removed(sub);
+  }
+  for (const account of accounts) engine.output.announcer.changed(account);
+}

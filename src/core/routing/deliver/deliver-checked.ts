@@ -1,0 +1,102 @@
+/**
+ * The deliveries that need more than copying bytes: deny lists and tracked replies of a receiver, receivers
+ * without headers, subscriptions held by the server itself.
+ */
+import { isSubset } from "../../subject/subject.ts";
+import { trackReply } from "../replies/reply-permissions.ts";
+import { copyOf, goQuote, latin1, type Latin1 } from "../../bytes/ascii.ts";
+import type { QueueGroup } from "../../model/account/match.ts";
+import type { RoutingHost } from "../host.ts";
+import type { Link, Subscription } from "../../model/link/link.ts";
+import type { Outbox } from "../../model/flow/outbox.ts";
+import { type Message, replyOf, subjectOf } from "../../model/message.ts";
+import { reconsider } from "../../registry/subscriptions.ts";
+import { copyBytes } from "../../model/flow/outbox.ts";
+
+/** A receiver's own rules: false holds the message back; a reply that it may answer to is remembered. */
+export function deliverChecked(
+  engine: RoutingHost,
+  sub: Subscription,
+  m: Message,
+  queue: Latin1,
+): boolean {
+  const { link } = sub;
+  const permissions = link.permissions;
+  if (permissions === null) return true;
+  if (holdsBack(engine, sub, m, queue)) return false;
+  if (permissions.source.responses !== null && m.replyEnd !== 0) {
+    const reply = replyOf(m);
+    if (!permissions.publish.allows(reply)) trackReply(engine, link, m, reply);
+  }
+  return true;
+}
+
+/**
+ * Whether a receiver's deny list holds a message back that its subscription matches. The subject that JetStream stored counts
+ * only where the subscription matches that too: nats-server delivers to an inbox whatever was stored.
+ */
+export function holdsBack(
+  engine: RoutingHost,
+  sub: Subscription,
+  m: Message,
+  queue: Latin1,
+): boolean {
+  const { link } = sub;
+  const rules = link.permissions?.subscribe;
+  if (link.reconsidering > 0) {
+    reconsider(engine, sub);
+    if (sub.closed) return true;
+  }
+  if (rules?.hasDeny !== true) return false;
+  const shown = subjectOf(m);
+  const subject = m.sentTo ?? shown;
+  const isShownAsked = m.sentTo !== null && isSubset(shown, sub.subject);
+  if (!rules.denies(subject, queue) && !(isShownAsked && rules.denies(shown, queue))) return false;
+  if (engine.world.wantsDebug?.() !== false)
+    engine.log("debug", link, `Not permitted to deliver to ${goQuote(subject)}`);
+  return true;
+}
+
+export function deliverInternal(
+  source: Link | null,
+  m: Message,
+  sub: Subscription,
+  queue: Latin1,
+): number {
+  sub.delivered++;
+  const { handler, receiver } = sub;
+  // Imports find their way by the subject that a peer sent, not by the one that JetStream stored.
+  if (receiver !== null) return receiver.receive(source, m.wire ?? m, queue);
+  if (handler === null) return 0;
+  const headerEnd = m.payloadStart + m.headerLength;
+  handler({
+    subject: subjectOf(m),
+    reply: m.replyEnd === 0 ? "" : latin1(m.bytes, m.replyStart, m.replyEnd),
+    header: m.headerEnd === 0 ? null : copyOf(m.bytes, m.payloadStart, headerEnd),
+    payload: copyOf(m.bytes, headerEnd, m.payloadStart + m.size),
+    source,
+    account: sub.account,
+  });
+  return 1;
+}
+
+/** The message without its header block, for a receiver that does not know headers; `sidPart` null = leaf. */
+export function stripped(
+  out: Outbox,
+  m: Message,
+  sidPart: Uint8Array | null,
+  groups: readonly QueueGroup[] | null = null,
+): void {
+  let line = `${sidPart === null ? "LMSG" : "MSG"} ${subjectOf(m)}`;
+  const reply = m.replyEnd === 0 ? "" : latin1(m.bytes, m.replyStart, m.replyEnd);
+  if (sidPart !== null) line += latin1(sidPart, 0, sidPart.length - 1);
+  if (groups !== null) line += reply === "" ? " |" : " +";
+  if (reply !== "") line += ` ${reply}`;
+  if (groups !== null) line += ` ${groups.map((group) => group.name).join(" ")}`;
+  line += ` ${m.size - m.headerLength}\r\n`;
+  const from = m.payloadStart + m.headerLength;
+  const target = out.reserve(line.length + m.frameEnd - from);
+  let at = out.position;
+  for (let i = 0; i < line.length; i++) target.bytes[at++] = line.charCodeAt(i);
+  out.advance(copyBytes(target, at, m, from, m.frameEnd));
+}

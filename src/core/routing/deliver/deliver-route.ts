@@ -1,0 +1,91 @@
+/**
+ * HOT PATH (bench rows over routes). One copy of a message for another member of the cluster:
+ *
+ *     RMSG account subject …      HMSG account subject …      LMSG origin account subject … (from a leaf node)
+ *
+ * A connection of one account names none.
+ */
+import { latin1, type Latin1 } from "../../bytes/ascii.ts";
+import type { RoutingHost } from "../host.ts";
+import type { Account } from "../../model/account/account.ts";
+import type { Link } from "../../model/link/link.ts";
+import type { QueueGroup } from "../../model/account/match.ts";
+import { IMPORTED_NOT, type Message } from "../../model/message.ts";
+import { copyBytes } from "../../model/flow/outbox.ts";
+import { traceDelivery } from "../../runtime/log/protocol-trace.ts";
+import { appendPayload, countOut, LINE_ROOM, MSG_AND_BLANK, SLICE_MIN } from "./deliver-one.ts";
+import { originOf, writeArguments } from "./server-frame.ts";
+import { isExported } from "./export-permissions.ts";
+
+const UPPER_H = 72;
+const UPPER_R = 82;
+
+export function frameToRoute(
+  engine: RoutingHost,
+  source: Link | null,
+  m: Message,
+  account: Account,
+  link: Link,
+  groups: readonly QueueGroup[] | null,
+): number {
+  const { route, out } = link;
+  if (route === null || !isExported(link, m, "")) return 0;
+  const origin = m.imported === IMPORTED_NOT && route.knowsOrigins ? originOf(source) : "";
+  if (origin !== "" || (m.headerEnd !== 0 && !link.headers)) {
+    writeSlowly(engine, link, m, account, origin, groups);
+  } else {
+    const isSliced = m.size >= SLICE_MIN;
+    const name = route.isDedicated ? "" : account.wireName;
+    let room = (isSliced ? m.payloadStart : m.frameEnd) - m.subjectStart + LINE_ROOM + name.length;
+    if (groups !== null) for (const group of groups) room += group.name.length + 1;
+    const slab = out.reserve(room);
+    const { bytes } = slab;
+    let at = out.position;
+    bytes[at] = m.headerEnd === 0 ? UPPER_R : UPPER_H;
+    slab.view.setInt32(at + 1, MSG_AND_BLANK, true);
+    at += 5;
+    if (name !== "") {
+      for (let i = 0; i < name.length; i++) bytes[at++] = name.charCodeAt(i);
+      bytes[at++] = 32;
+    }
+    out.advance(writeArguments(slab, at, m, groups, isSliced ? 0 : m.frameEnd));
+    if (isSliced) appendPayload(engine, out, m);
+  }
+  countOut(engine, link, m.size);
+  if (engine.options.trace) {
+    const verb = m.headerEnd !== 0 && link.headers ? "HMSG" : "RMSG";
+    const names = [origin === "" ? verb : `LMSG ${origin}`];
+    if (!route.isDedicated) names.push(account.wireName);
+    traceDelivery(engine, link, m, null, groups, names.join(" "));
+  }
+  return 1;
+}
+
+/** LMSG, which always says how long the header is, and messages for a peer that knows no headers. */
+function writeSlowly(
+  engine: RoutingHost,
+  link: Link,
+  m: Message,
+  account: Account,
+  origin: Latin1,
+  groups: readonly QueueGroup[] | null,
+): void {
+  const { out, headers } = link;
+  const skipped = headers ? 0 : m.headerLength;
+  const parts: string[] = [origin === "" ? "RMSG" : `LMSG ${origin}`];
+  if (link.route?.isDedicated !== true) parts.push(account.wireName);
+  parts.push(latin1(m.bytes, m.subjectStart, m.subjectEnd));
+  if (groups !== null) parts.push(m.replyEnd === 0 ? "|" : "+");
+  if (m.replyEnd !== 0) parts.push(latin1(m.bytes, m.replyStart, m.replyEnd));
+  for (const group of groups ?? []) parts.push(group.name);
+  if (origin !== "") parts.push(String(m.headerLength - skipped));
+  parts.push(String(m.size - skipped));
+  const line = `${parts.join(" ")}\r\n`;
+  const isSliced = m.size >= SLICE_MIN && skipped === 0;
+  const from = m.payloadStart + skipped;
+  const slab = out.reserve(line.length + (isSliced ? 0 : m.frameEnd - from));
+  let at = out.position;
+  for (let i = 0; i < line.length; i++) slab.bytes[at++] = line.charCodeAt(i);
+  out.advance(isSliced ? at : copyBytes(slab, at, m, from, m.frameEnd));
+  if (isSliced) appendPayload(engine, out, m);
+}

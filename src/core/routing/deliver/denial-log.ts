@@ -1,0 +1,104 @@
+/**
+ * Tells operators what permissions keep from crossing leaf links, and by which rule: once per subject, for a
+ * bounded number of subjects a link. The memory outlives a link, as a hub's violation closes it each time; it holds
+ * hashes, since subjects and names of servers are as long as a peer likes.
+ */
+import { goQuote, type Latin1, latin1Bytes, utf8ToLatin1 } from "../../bytes/ascii.ts";
+import type { Millis } from "../../contract/contract.ts";
+import type { RoutingHost } from "../host.ts";
+import { peerName } from "../explain/explain.ts";
+import { receiveRule, type Reason, sendRule } from "../explain/explain-rules.ts";
+import { hashBytes } from "../../subject/hash.ts";
+import type { Link } from "../../model/link/link.ts";
+
+/** The refusals of a peer that was forgotten are logged again. */
+const PEERS_KEPT = 1024;
+/** So much of their names tells peers apart. */
+const NAME_MOST = 128;
+/** After this time subjects are told anew. */
+const TOLD_FOR: Millis = 3_600_000;
+
+interface Told {
+  readonly since: Millis;
+  /** By hash. */
+  readonly subjects: Set<number>;
+}
+
+const WORDS = {
+  out: "is not sent to",
+  in: "is not taken from",
+  interest: "may not be subscribed to by",
+} as const;
+
+const DENIED = { out: "deliver", in: "publish", interest: "subscribe" } as const;
+
+export class Refusals {
+  readonly #engine: RoutingHost;
+  readonly #told = new Map<number, Told>();
+  /** One message may be refused for thousands of links and queue groups. */
+  #last = { subject: "", hash: 0 };
+
+  constructor(engine: RoutingHost) {
+    this.#engine = engine;
+  }
+
+  /** A message (or, `interest`, an interest of the peer's in `subject`) was refused by the link's rules. */
+  note(link: Link, what: keyof typeof WORDS, subject: Latin1): void {
+    this.#engine.observer.denied?.(link, DENIED[what], subject);
+    const told = this.#of(link, what);
+    if (subject !== this.#last.subject) this.#last = { subject, hash: this.#hash(subject) };
+    const { hash } = this.#last;
+    if (told.subjects.has(hash)) return;
+    const { loggedRefusals } = this.#engine.options.bounds;
+    if (told.subjects.size > loggedRefusals) {
+      this.#engine.output.bounds.tell("logged_refusals", link.account.name);
+      return;
+    }
+    const reason = what === "in" ? receiveRule(link, subject) : sendRule(link, subject);
+    told.subjects.add(hash);
+    this.#log("warn", link, what, subject, reason);
+    if (told.subjects.size > loggedRefusals) {
+      this.#engine.log("warn", link, "More subjects like this follow, which are not logged");
+    }
+  }
+
+  /** The border of JetStream domains held a message back: no violation, and told once an entry. */
+  noteBorder(link: Link, what: "out" | "in", subject: Latin1): void {
+    const reason = what === "in" ? receiveRule(link, subject) : sendRule(link, subject);
+    const { subjects } = this.#of(link, `${what} border`);
+    const hash = this.#hash(utf8ToLatin1(reason?.entry ?? ""));
+    if (subjects.has(hash)) return;
+    subjects.add(hash);
+    this.#log("notice", link, what, subject, reason);
+  }
+
+  #log(
+    level: "warn" | "notice",
+    link: Link,
+    what: keyof typeof WORDS,
+    subject: Latin1,
+    reason: Reason | null,
+  ): void {
+    const why = reason === null ? "permissions of the link" : reason.text;
+    this.#engine.log(level, link, `${goQuote(subject)} ${WORDS[what]} ${peerName(link)}: ${why}`);
+  }
+
+  #hash(text: Latin1): number {
+    const bytes = latin1Bytes(text);
+    return hashBytes(this.#engine.accounts.hashKey, bytes, 0, bytes.length);
+  }
+
+  #of(link: Link, what: string): Told {
+    const name = `${what} ${link.account.name} ${link.name.slice(0, NAME_MOST)}`;
+    const key = this.#hash(utf8ToLatin1(name));
+    const { now } = this.#engine;
+    let told = this.#told.get(key);
+    if (told === undefined || now - told.since > TOLD_FOR) {
+      const [oldest] = this.#told.keys();
+      if (this.#told.size >= PEERS_KEPT && oldest !== undefined) this.#told.delete(oldest);
+      told = { since: now, subjects: new Set() };
+      this.#told.set(key, told);
+    }
+    return told;
+  }
+}

@@ -1,0 +1,85 @@
+/**
+ * Delivery of a message that is traced: each receiver by itself, and what became of it noted. Off the hot path:
+ * `m.trace` is null for all other messages.
+ */
+import { latin1, type Latin1 } from "../../bytes/ascii.ts";
+import type { RoutingHost } from "../host.ts";
+import { KIND_INTERNAL } from "../../model/link/kinds.ts";
+import { isOpen, type Link, type Subscription } from "../../model/link/link.ts";
+import { withHeader } from "../../protocol/header-block.ts";
+import type { Message } from "../../model/message.ts";
+import { holdsBack } from "../deliver/deliver-checked.ts";
+import { deliverToSub } from "../deliver/deliver-one.ts";
+import { TRACE_ERRORS, TRACE_HOP, type TraceError } from "../../model/message-trace.ts";
+import { KEEP_REPLY, sameSubject } from "../rewrite/rewrite.ts";
+
+/** Peers from this level of the protocol between servers on trace what they get. */
+const TRACING_PROTO = 3;
+
+/** One subscription of a client or the server itself; 1 if it got the message, or would have. */
+export function deliverTraced(
+  engine: RoutingHost,
+  source: Link | null,
+  m: Message,
+  sub: Subscription,
+  queue: Latin1,
+  subject: Latin1 = sub.subject,
+): number {
+  const { trace } = m;
+  const { link } = sub;
+  // Services work also if nobody shall get the message: what they pass on is traced in its turn.
+  if (trace === null || link.kind === KIND_INTERNAL) {
+    return deliverToSub(engine, source, m, sub, queue);
+  }
+  const error = faultOf(engine, source, m, sub, queue);
+  if (error === "" && !trace.request.only) deliverToSub(engine, source, m, sub, queue);
+  trace.delivered(link, { subject, queue, hop: "" }, error);
+  return error === "" ? 1 : 0;
+}
+
+function faultOf(
+  engine: RoutingHost,
+  source: Link | null,
+  m: Message,
+  sub: Subscription,
+  queue: Latin1,
+): TraceError | "" {
+  const { link } = sub;
+  if (link === source && !link.echo) return TRACE_ERRORS.noEcho;
+  if (link.full && engine.output.stalls.skips(source, link)) return TRACE_ERRORS.slowConsumer;
+  if (link.checksDelivery && holdsBack(engine, sub, m, queue)) {
+    return TRACE_ERRORS.subscriptionDenied;
+  }
+  if (sub.closed) return TRACE_ERRORS.subscriptionClosed;
+  return isOpen(link) ? "" : TRACE_ERRORS.clientClosed;
+}
+
+/** A server behind a link: it is told its place on the path. `send` sends the message as it is given. */
+export function deliverTracedToServer(
+  engine: RoutingHost,
+  link: Link,
+  m: Message,
+  send: (m: Message) => number,
+): number {
+  const { trace } = m;
+  if (trace === null) return send(m);
+  const to = { subject: "", queue: "", hop: trace.nextHop() } as const;
+  const isSupported = (link.server?.proto ?? 0) >= TRACING_PROTO;
+  // It would deliver what is to be traced only.
+  if (trace.request.only && !isSupported) {
+    trace.delivered(link, to, TRACE_ERRORS.notSupportedOnly);
+    return 0;
+  }
+  const block = latin1(m.bytes, m.payloadStart, m.payloadStart + m.headerLength);
+  const header = withHeader(block, TRACE_HOP, to.hop);
+  const droppedMsgs = link.paced?.droppedMsgs ?? 0;
+  const view = engine.router.rewriter.enter(m, sameSubject(m), KEEP_REPLY, header);
+  if (view === null) return 0;
+  const delivered = send(view);
+  engine.router.rewriter.leave();
+  let error: TraceError | "" = isSupported ? "" : TRACE_ERRORS.notSupported;
+  if (delivered === 0) error = TRACE_ERRORS.publishDenied;
+  else if ((link.paced?.droppedMsgs ?? 0) > droppedMsgs) error = TRACE_ERRORS.slowConsumer;
+  trace.delivered(link, to, error);
+  return delivered;
+}

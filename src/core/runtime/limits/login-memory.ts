@@ -1,0 +1,124 @@
+/**
+ * What clients and leaf nodes weigh once they are in, and who may come in. A count does not bound that on a small heap.
+ *
+ * A connection with a usual login counts towards `max_connection_memory`. What it keeps beyond that, and large rules, count among
+ * the subscriptions of its account: there whoever holds much is refused first. The rules of a user count once for all its links.
+ */
+import type { Account } from "../../model/account/account.ts";
+import { type Link, USUAL_KEPT, USUAL_LOGIN, type WeighedLogin } from "../../model/link/link.ts";
+import type { LinkPermissions } from "../../model/link/permissions.ts";
+import { WIRE_ERRORS } from "../../protocol/errors.ts";
+import type { OutputHost } from "../host.ts";
+import { fail } from "../output/send.ts";
+import { LITTLE, type SubscriptionMemory, TIMES_FREE } from "./subscription-memory.ts";
+
+/** A link with its socket, and nothing that its peer said. Measured on V8 with 64-bit pointers. */
+const CONNECTION_BYTES = 6 * 1024;
+
+function weigh(link: Link): WeighedLogin {
+  const { permissions } = link;
+  const isHeavy = permissions !== null && permissions.bytes > USUAL_LOGIN;
+  const kept = link.loginBytes + link.handshakeBytes + link.ownFilterBytes;
+  return {
+    usual:
+      CONNECTION_BYTES + Math.min(kept, USUAL_KEPT) + (isHeavy ? 0 : (permissions?.bytes ?? 0)),
+    bytes: Math.max(0, kept - USUAL_KEPT),
+    rules: isHeavy ? permissions : null,
+  };
+}
+
+/** What an account would be charged for these rules. */
+function addedBy(rules: LinkPermissions | null, account: Account): number {
+  return rules === null || account.weighedRules.has(rules) ? 0 : rules.bytes;
+}
+
+export class LoginMemory {
+  /** What counts towards `max_connection_memory`. */
+  used = 0;
+  readonly #engine: OutputHost;
+  readonly #subscriptions: SubscriptionMemory;
+
+  constructor(engine: OutputHost, subscriptions: SubscriptionMemory) {
+    this.#engine = engine;
+    this.#subscriptions = subscriptions;
+  }
+
+  /** In bytes. */
+  get limit(): number {
+    return this.#engine.options.maxConnectionMemory || this.#subscriptions.heapPart;
+  }
+
+  /** What to `count` for a link that comes into this account. Null: there is no room, and it was told so and closed. */
+  admit(link: Link, account: Account): WeighedLogin | null {
+    const engine = this.#engine;
+    const login = weigh(link);
+    // As with subscriptions, no account takes all.
+    const all = this.used + login.usual + account.connectionBytes / TIMES_FREE;
+    if ((all >= LITTLE || engine.options.maxConnectionMemory > 0) && all > this.limit) {
+      engine.output.bounds.tell("max_connection_memory", account.name);
+      fail(engine, link, WIRE_ERRORS.maxConnections.text, "Maximum Connections Exceeded");
+      return null;
+    }
+    const more = login.bytes + addedBy(login.rules, account);
+    if (more === 0 || this.#subscriptions.admits(link, account, more)) return login;
+    this.#refuse(link);
+    return null;
+  }
+
+  /** Admits and counts a link in the account that it is in. False: it was closed. */
+  enter(link: Link): boolean {
+    this.forget(link);
+    const login = this.admit(link, link.account);
+    if (login !== null) this.count(link, login);
+    return login !== null;
+  }
+
+  /** It counts for as long as the link is in its account. */
+  count(link: Link, login: WeighedLogin): void {
+    const { account } = link;
+    const { usual, bytes, rules } = (link.weighedLogin = login);
+    this.used += usual;
+    account.connectionBytes += usual;
+    this.#subscriptions.count(account, bytes);
+    if (rules === null) return;
+    const links = account.weighedRules.get(rules) ?? 0;
+    account.weighedRules.set(rules, links + 1);
+    if (links === 0) this.#countRules(account, rules, 1);
+    // A token's template makes a copy of them at each login.
+    if (link.user !== null) link.user = { ...link.user, permissions: rules.source };
+  }
+
+  /** A link that is in has another user or other rules. It gets more room than a new one; false: not enough, and it was closed. */
+  changed(link: Link): boolean {
+    const login = weigh(link);
+    const more = addedBy(login.rules, link.account);
+    this.forget(link);
+    const fits = more === 0 || this.#subscriptions.admitsChange(link.account, more);
+    if (fits) this.count(link, login);
+    else this.#refuse(link);
+    return fits;
+  }
+
+  forget(link: Link): void {
+    const { account, weighedLogin } = link;
+    if (weighedLogin === null) return;
+    link.weighedLogin = null;
+    const { usual, bytes, rules } = weighedLogin;
+    this.used -= usual;
+    account.connectionBytes -= usual;
+    this.#subscriptions.count(account, -bytes);
+    if (rules === null) return;
+    const links = (account.weighedRules.get(rules) ?? 1) - 1;
+    if (links > 0) account.weighedRules.set(rules, links);
+    else if (account.weighedRules.delete(rules)) this.#countRules(account, rules, -1);
+  }
+
+  #countRules(account: Account, rules: LinkPermissions, more: 1 | -1): void {
+    this.#subscriptions.count(account, more * rules.bytes);
+    rules.charged(more);
+  }
+
+  #refuse(link: Link): void {
+    fail(this.#engine, link, WIRE_ERRORS.maxSubscriptions.text, "Maximum Subscriptions Exceeded");
+  }
+}

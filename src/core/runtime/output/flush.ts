@@ -1,0 +1,283 @@
+/**
+ * HOT PATH (every bench row). From outboxes to transports: once for each link, when a call ends.
+ *
+ * What leaves on a leaf link is paced by its window: while the window is full, output is held here, where it is
+ * bounded, can be overtaken and can be dropped whole, and not in a kernel, where it can not.
+ *
+ * What overtakes held data, and why it may:
+ * - PONG acknowledges what we RECEIVED before its PING. It says nothing about our own output, so no message of
+ *   ours has to come before it; a spoke that hears no PONG in time closes the link (nats-server #7615).
+ * - PING measures what was handed over before it, so that is where it belongs.
+ * - LS+ LS- INFO -ERR: interest must stand before the messages that depend on it, never after others. They keep
+ *   the order among themselves, so a line stays behind held data only while an older line does.
+ *
+ * Messages keep their order. At a boundary between frames a link can always be interrupted; a frame larger
+ * than the window goes out whole.
+ */
+import { Slab } from "../../bytes/pool.ts";
+import type { Work } from "../../contract/task.ts";
+import { ANYWHERE, FrameWalk } from "../../model/flow/frame-walk.ts";
+import { isOpen, type Link } from "../../model/link/link.ts";
+import type { Batch } from "../../model/flow/outbox.ts";
+import type { PacedOutput } from "../../model/flow/paced-output.ts";
+import { failed } from "../failure.ts";
+import type { OutputHost } from "../host.ts";
+import { easePressure, waitingFor } from "./leaf-backpressure.ts";
+import { traceOperation } from "../log/protocol-trace.ts";
+import { watchWrite, writeBegan, writeEnded } from "./write-deadline.ts";
+
+/** A client's transport is given no more than this at once. */
+const WRITE_MOST = 1024 * 1024;
+/** More links than these have their output in turns. */
+const LINKS_AT_ONCE = 256;
+const LINKS_IN_STEP = 32;
+/** So do fewer links, one in each step, if their transports would have to copy more than this. */
+const BYTES_AT_ONCE = 32 * 1024 * 1024;
+const FEW_LINKS = 16;
+const PONG_BYTES = 6;
+const PONGS = frame("PONG\r\n".repeat(1024));
+const PING = new Slab(frame("PING\r\n"));
+
+/** Sends what this call produced; `source`: the link whose input it was. */
+export function flushAll(engine: OutputHost, source: Link | null): void {
+  const { output } = engine;
+  const links = output.dirtyLinks;
+  if (source !== null && (links.length > LINKS_AT_ONCE || isHeavy(links)))
+    flushInTurns(engine, source, links.splice(0));
+  const receivers = flushLinks(engine, source, links, 0, Infinity);
+  links.length = 0;
+  output.stalls.settle(source, receivers);
+  const { batches } = output;
+  for (let i = 0; i < batches.length; i++) (batches[i] as Batch).reset();
+  batches.length = 0;
+}
+
+function isHeavy(links: readonly Link[]): boolean {
+  if (links.length <= FEW_LINKS) return false;
+  let bytes = 0;
+  for (const { queued, out } of links)
+    if (queued === 0 && out.bytes > WRITE_MOST / 4) bytes += out.bytes;
+  return bytes > BYTES_AT_ONCE;
+}
+
+/** Sends to `links[from, to)`, and to those that this adds. Returns how many others than `source` there were. */
+function flushLinks(
+  engine: OutputHost,
+  source: Link | null,
+  links: readonly Link[],
+  from: number,
+  to: number,
+): number {
+  let receivers = 0;
+  let hearer: Link | null = null;
+  for (let i = from; i < to && i < links.length; i++) {
+    const link = links[i] as Link;
+    link.dirty = false;
+    if (isOpen(link)) flushSafely(engine, link);
+    if (link === source) continue;
+    receivers++;
+    if (link.queued === 0) hearer = link;
+  }
+  if (source !== null && hearer !== null) source.share.heardBy(hearer.id, engine.now);
+  return receivers;
+}
+
+/** A message to thousands of clients takes as many system calls. Nothing more is taken from who sent it until they are made. */
+export function flushInTurns(engine: OutputHost, source: Link, links: readonly Link[]): void {
+  const { chores, stalls } = engine.output;
+  // Its own answers are few.
+  flushLinks(engine, source, [source], 0, 1);
+  const step = isHeavy(links) ? 1 : LINKS_IN_STEP;
+  let at = 0;
+  let receivers = 0;
+  function* work(): Work {
+    for (; at < links.length; at += step) {
+      if (at > 0) yield;
+      receivers += flushLinks(engine, source, links, at, at + step);
+      stalls.settle(null, 0);
+    }
+    if (!isOpen(source)) return;
+    for (const link of links)
+      if (isOpen(link) && (link.queued > 0 || link.paced?.isHeld === true)) stalls.behind(link);
+    stalls.settle(source, receivers);
+  }
+  chores.addFor(source, work());
+  for (let i = at; i < links.length; i++) {
+    const link = links[i] as Link;
+    link.out.detach();
+    // Whoever has more for it before its turn comes sends it all.
+    link.dirty = false;
+  }
+}
+
+/** One link's output goes to its transport now; before a change of framing. */
+export function flushNow(engine: OutputHost, link: Link): void {
+  if (link.gone !== null) return;
+  if (link.paced !== null) handOverAll(engine, link, link.paced, false);
+  else if (link.out.bytes > 0) link.queued = link.out.flush(engine.outlet, link.id);
+  if (link.queued > 0 && link.writeAt === 0) writeBegan(engine, link);
+}
+
+/** The transport took bytes that it held; it holds `queued` now. */
+export function drained(engine: OutputHost, link: Link, queued: number): void {
+  link.queued = queued;
+  link.lastDrain = engine.now;
+  if (queued === 0) {
+    link.out.returned();
+    link.paced?.lane?.returned();
+    if (link.paced !== null) link.paced.forcedControl = 0;
+    if (link.writeAt > 0 && link.paced === null) writeEnded(engine, link);
+  } else if (link.writeAt === 0) writeBegan(engine, link);
+  if (queued === 0 && (link.out.bytes > 0 || link.paced !== null)) flushSafely(engine, link);
+  engine.output.stalls.drained(link);
+  if (link.hasEnded) endIfSent(engine, link);
+}
+
+/** Closes a link whose peer sends no more, unless something waits for it. */
+export function endIfSent(engine: OutputHost, link: Link): void {
+  // It waits for no turn any more, and for no PONG: no peer answers the PINGs that pace a link.
+  if (link.queued === 0) flushNow(engine, link);
+  if (waitingFor(link) === 0) engine.close(link, "Client Closed");
+}
+
+/** What is left unsent is given back. */
+export function discardOutput(engine: OutputHost, link: Link): void {
+  link.out.clear();
+  link.paced?.lane?.clear();
+  engine.output.stalls.releaseAll(link);
+}
+
+function flushSafely(engine: OutputHost, link: Link): void {
+  try {
+    if (link.gone === null) flushLink(engine, link);
+    else discardOutput(engine, link);
+  } catch (error) {
+    failed(engine, link, "flush", error);
+  }
+}
+
+function flushLink(engine: OutputHost, link: Link): void {
+  const { stalls } = engine.output;
+  const paced = link.paced;
+  if (paced !== null) {
+    flushPaced(engine, link, paced);
+    if (paced.isHeld || link.queued > 0) stalls.behind(link);
+    return;
+  }
+  if (link.queued > 0) link.out.settle();
+  else if (link.out.bytes <= WRITE_MOST) link.queued = link.out.flush(engine.outlet, link.id);
+  else flushParts(engine, link);
+  if (link.queued === 0) {
+    link.lastDrain = engine.now;
+    return;
+  }
+  if (link.writeAt === 0) writeBegan(engine, link);
+  stalls.behind(link);
+}
+
+/** Much output goes out in parts, so that the transport tells how fast it takes them. */
+function flushParts({ outlet }: OutputHost, link: Link): void {
+  const { out } = link;
+  while (out.bytes > 0 && link.queued === 0)
+    link.queued = out.flushSome(outlet, link.id, WRITE_MOST, ANYWHERE);
+}
+
+/** Hands over what the window has room for. */
+function flushPaced(engine: OutputHost, link: Link, output: PacedOutput): void {
+  if (output.pongs > 0) sendPongs(engine, link, output);
+  const { window } = output;
+  const waiting = output.waiting(link);
+  if (link.queued > 0) link.out.settle();
+  else if (waiting > 0) {
+    // While the link is not read, answers to PINGs are not seen: the transport alone paces it.
+    const isPaced = link.server?.registered === true && !link.stalled;
+    const room = isPaced ? window.room(engine.now, link.inBytes) : Number.POSITIVE_INFINITY;
+    if (waiting <= room) handOverAll(engine, link, output, true);
+    else handOverParts(engine, link, output, room);
+    if (link.queued === 0) link.lastDrain = engine.now;
+  }
+  const left = output.waiting(link);
+  output.isHeld = left > 0;
+  if (left === 0 && link.queued === 0) output.largeFrame = 0;
+  ping(engine, link, output, left > 0 && link.queued === 0);
+  watchWrite(engine, link, output.isHeld);
+  if (output.isDropping) easePressure(engine, link, output);
+  engine.output.stalls.relieved(link);
+}
+
+/** Hands over everything, whatever the window says. `mayPing`: one that is due shares the system call. */
+function handOverAll(engine: OutputHost, link: Link, output: PacedOutput, mayPing: boolean): void {
+  const { lane, window } = output;
+  if (link.queued > 0) output.forcedControl += output.waitingControl(link);
+  if (lane !== null && lane.bytes > 0) {
+    window.sent(lane.bytes);
+    link.queued = lane.flush(engine.outlet, link.id);
+  }
+  const bytes = link.out.bytes;
+  if (bytes === 0) return;
+  window.sent(bytes);
+  output.handedOver += bytes;
+  if (mayPing && beginPing(engine, link, output, false))
+    link.out.append(PING, 0, PING.bytes.length);
+  link.queued = link.out.flush(engine.outlet, link.id);
+}
+
+/** A PING behind each part, so that the line never runs dry while one is on its way. */
+function handOverParts(engine: OutputHost, link: Link, output: PacedOutput, room: number): void {
+  const { window } = output;
+  let left = room;
+  while (left > 0 && link.queued === 0 && output.waiting(link) > 0) {
+    handOverSome(engine, link, output, Math.min(left, window.part));
+    ping(engine, link, output, false);
+    left = window.bytes - window.inFlight;
+  }
+  link.out.settle();
+}
+
+function handOverSome(engine: OutputHost, link: Link, output: PacedOutput, room: number): void {
+  const { lane, window } = output;
+  let left = room;
+  if (lane !== null && lane.bytes > 0) {
+    const before = lane.bytes;
+    link.queued = lane.flushSome(engine.outlet, link.id, left, new FrameWalk());
+    window.sent(before - lane.bytes);
+    left -= before - lane.bytes;
+  }
+  if (left <= 0 || link.queued > 0) return;
+  const before = link.out.bytes;
+  link.queued = link.out.flushSome(engine.outlet, link.id, left, new FrameWalk());
+  window.sent(before - link.out.bytes);
+  output.handedOver += before - link.out.bytes;
+}
+
+/** Behind what the transport holds they would be no sooner there: they wait for it here, as a number. */
+function sendPongs(engine: OutputHost, link: Link, output: PacedOutput): void {
+  while (output.pongs > 0 && link.queued === 0) {
+    const pongs = PONGS.subarray(0, output.pongs * PONG_BYTES);
+    output.pongs -= pongs.length / PONG_BYTES;
+    output.window.sent(pongs.length);
+    link.queued = engine.outlet.write(link.id, pongs);
+  }
+}
+
+function ping(engine: OutputHost, link: Link, output: PacedOutput, held: boolean): void {
+  if (beginPing(engine, link, output, held)) link.queued = engine.outlet.write(link.id, PING.bytes);
+}
+
+/** Whether a PING is due. It counts as sent then. */
+function beginPing(engine: OutputHost, link: Link, output: PacedOutput, held: boolean): boolean {
+  const { window } = output;
+  if (link.server?.registered !== true) return false;
+  if (!window.wantsProbe(engine.now, held) && !output.pingWanted) return false;
+  output.pingWanted = false;
+  window.pinged(engine.now, link.inBytes, PING.bytes.length);
+  if (engine.options.trace) traceOperation(engine, link, "->>", "PING");
+  return true;
+}
+
+/** Shared by all links; nobody writes to it. */
+function frame(text: string): Uint8Array {
+  const bytes = new Uint8Array(text.length);
+  for (let i = 0; i < text.length; i++) bytes[i] = text.charCodeAt(i);
+  return bytes;
+}

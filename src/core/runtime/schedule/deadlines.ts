@@ -1,0 +1,196 @@
+/**
+ * What happens to links when time passes: authentication and handshake limits, pings and staleness, the end
+ * of a producer's pause, the expiry of credentials.
+ */
+import type { OutputHost } from "../host.ts";
+import { WIRE_ERRORS } from "../../protocol/errors.ts";
+import type { Millis } from "../../contract/contract.ts";
+import { failed } from "../failure.ts";
+import { isOpen, type Link } from "../../model/link/link.ts";
+import { scheduleIn } from "../../model/link/timer-queue.ts";
+import { checkWrite } from "../output/write-deadline.ts";
+import { send, fail, refuse } from "../output/send.ts";
+import { traceOperation } from "../log/protocol-trace.ts";
+
+const HOUR = 3_600_000;
+/** A deadline met this much later than it was set for means that the driver is overloaded. */
+const LATE = 100;
+const OVERLOAD_GRACE = 1000;
+const OVERLOAD_MOST = 30_000;
+const RTT_TIME: Millis = 1000;
+const STEP: Millis = 1;
+
+/** Puts a link's next deadline into the timer queue; call after setting one of them. */
+export function schedule(engine: OutputHost, link: Link): void {
+  scheduleIn(engine.output.timers, link);
+}
+
+export function fireTimers(engine: OutputHost): void {
+  for (
+    let link = engine.output.timers.pop(engine.now);
+    link !== null;
+    link = engine.output.timers.pop(engine.now)
+  ) {
+    if (!isOpen(link)) continue;
+    try {
+      fire(engine, link);
+    } catch (error) {
+      failed(engine, link, "advance", error);
+    }
+    // What is still due has its turn later: no deadline can keep this loop going.
+    if (isOpen(link)) scheduleIn(engine.output.timers, link, engine.now + STEP);
+  }
+}
+
+function fire(engine: OutputHost, link: Link): void {
+  const now = engine.now;
+  if (link.resumeAt > 0 && link.resumeAt <= now) engine.output.stalls.look(link);
+  if (link.writeAt > 0 && link.writeAt <= now && checkWrite(engine, link)) return;
+  if (link.authAt > 0 && link.authAt <= now) {
+    // A server that is late itself has not read what the peer sent in time: in a storm that is no peer's fault.
+    if (now - link.authAt > LATE && now - link.opened < OVERLOAD_MOST) {
+      link.authAt = now + OVERLOAD_GRACE;
+      return;
+    }
+    link.authAt = 0;
+    engine.output.bounds.tell("authorization.timeout", link.account.name);
+    refuse(engine, link, "authTimeout");
+    return;
+  }
+  const leaf = link.leaf;
+  if (leaf !== null && leaf.handshakeBy > 0 && leaf.handshakeBy <= now) {
+    leaf.handshakeBy = 0;
+    if (!leaf.gotInfo) {
+      engine.log("error", link, "read error: timeout waiting for INFO");
+      engine.close(link, "Read Error");
+    } else refuse(engine, link, "staleLeaf");
+    return;
+  }
+  if (link.expireAt > 0 && link.expireAt <= now) {
+    expireWithUser(engine, link);
+    // The clock was set back in the meantime: not yet.
+    if (link.expireAt > now) return;
+    link.expireAt = 0;
+    refuse(engine, link, "userExpired");
+    return;
+  }
+  if (link.overfullAt > 0 && link.overfullAt <= now) {
+    link.overfullAt = 0;
+    engine.log("error", link, WIRE_ERRORS.maxSubscriptions.text);
+    engine.output.bounds.tell("max_subscriptions", link.account.name);
+    fail(engine, link, WIRE_ERRORS.maxSubscriptions.text, "Maximum Subscriptions Exceeded");
+    return;
+  }
+  if (link.pingAt > 0 && link.pingAt <= now) pingTimer(engine, link);
+}
+
+/** Sets the end of a link's credentials: a date, and so anew whenever the machine's clock was set. */
+export function expireWithUser(engine: OutputHost, link: Link): void {
+  const expires = link.user?.expires ?? null;
+  const left = expires === null ? 0 : expires - engine.world.date(engine.now);
+  link.expireAt = expires === null ? 0 : engine.now + Math.max(0, left);
+  if (link.expireAt > 0) schedule(engine, link);
+}
+
+/** As nats-server's processPingTimer, except that any byte received from a leaf proves it alive. */
+function pingTimer(engine: OutputHost, link: Link): void {
+  const now = engine.now;
+  const interval = pingInterval(engine, link);
+  link.pingAt = now + interval;
+  // We do not read what a producer sends while it is paused, so it cannot answer either.
+  if (link.stalled) return;
+  if (link.route?.registered === false) {
+    staleLink(engine, link);
+    return;
+  }
+  const isAlwaysAsked = link.leaf?.isSpoke === true || link.route !== null;
+  const idle = now - link.lastActivity;
+  const measured = link.rtt > 0 && now - link.rttAt < HOUR;
+  if (!isAlwaysAsked && idle < interval && measured) {
+    engine.log("debug", link, `Delaying PING due to remote client data or ping ${idle}ms ago`);
+    return;
+  }
+  const heard = link.kind.isServer && link.pingSent > 0 && link.lastByte > link.pingSent;
+  if (heard) {
+    const output = link.paced;
+    // The PONG of a nats-server hub is stuck behind its own output, and so are its PINGs: we answer them unseen.
+    if (output?.window.trusted === false && link.pingsOut > 0) {
+      link.pingAt = now + interval / 2;
+      output.pongs++;
+    }
+    link.pingsOut = 0;
+  }
+  // Its PONG is behind input that waits for a turn.
+  if (engine.output.turns.has(link)) link.pingsOut = 0;
+  // A client's PINGs wait behind its backlog: as long as it takes that, it lives.
+  if (link.paced === null && link.queued > 0 && engine.output.stalls.silence(link) < interval)
+    link.pingsOut = 0;
+  if (link.pingsOut + 1 > pingMax(engine, link)) {
+    // No answer is owed before the peer had the time to work through what is ahead of the PING.
+    if (link.paced?.window.isOverdue(now) === false) return;
+    staleLink(engine, link);
+    return;
+  }
+  sendPing(engine, link);
+}
+
+function staleLink(engine: OutputHost, link: Link): void {
+  engine.output.counters.staleConnections[link.kind.countedAs]++;
+  engine.log("debug", link, "Stale Client Connection - Closing");
+  refuse(engine, link, "stale");
+}
+
+function sendPing(engine: OutputHost, link: Link): void {
+  link.pingsOut++;
+  link.pingSent = engine.now;
+  const output = link.paced;
+  if (output !== null) {
+    output.pingWanted = output.window.mayPing;
+    if (!link.dirty) engine.output.markDirty(link);
+    return;
+  }
+  // It could not answer.
+  if (link.hasEnded) return;
+  send(engine, link, "PING\r\n");
+  if (engine.options.trace) traceOperation(engine, link, "->>", "PING");
+}
+
+export function pingInterval(engine: OutputHost, link: Link): number {
+  const websocket = engine.options.websocket;
+  const isWebsocket = link.connectionType === "WEBSOCKET" || link.connectionType === "LEAFNODE_WS";
+  if (isWebsocket && websocket !== null && websocket.pingInterval > 0)
+    return websocket.pingInterval;
+  return link.kind.options(engine.options).pingInterval || engine.options.pingInterval;
+}
+
+function pingMax(engine: OutputHost, link: Link): number {
+  return link.kind.options(engine.options).pingMax || engine.options.pingMax;
+}
+
+/** The short first ping, which measures the RTT: at most `most` ms plus up to 20 %. */
+export function firstPing(engine: OutputHost, link: Link, most: number): void {
+  const base = Math.min(pingInterval(engine, link), most);
+  link.pingAt = engine.now + base + engine.world.random() * 0.2 * base;
+  schedule(engine, link);
+}
+
+/** PONG came. */
+export function gotPong(engine: OutputHost, link: Link): void {
+  link.pingsOut = 0;
+  const output = link.paced;
+  if (output !== null) {
+    const time = output.window.ponged(engine.now, link.inBytes);
+    engine.output.heldPongs.answered(link, engine.now - time);
+    // A busy link's PINGs are many; what is shown and acted upon need not change more often.
+    if (time >= 0 && engine.now - link.rttAt >= RTT_TIME) measured(engine, link, time);
+    return;
+  }
+  // A microsecond at least, so that "measured" and "0s" stay apart.
+  if (link.pingSent > 0) measured(engine, link, Math.max(engine.now - link.pingSent, 0.001));
+}
+
+function measured(engine: OutputHost, link: Link, rtt: Millis): void {
+  link.rtt = rtt;
+  link.rttAt = engine.now;
+  engine.observer.measured?.(link);
+}

@@ -1,0 +1,272 @@
+/** `/connz`: clients and leaf links, open or closed, filtered, sorted and paged. */
+import {
+  collide,
+  each,
+  type Engine,
+  gather,
+  isValidLiteral,
+  KIND_CLIENT,
+  KIND_LEAF,
+  type Latin1,
+  latin1ToUtf8,
+  type Link,
+  some,
+  sorted,
+  utf8ToLatin1,
+  type Work,
+} from "../../core/index.ts";
+import {
+  type ConnectionSnapshot,
+  type SubscriptionSnapshot,
+  snapshotLink,
+  subscriptionsOf,
+} from "../connection-snapshot.ts";
+import { type ConnzSort, compareBy, isConnzSort } from "./connz-sort.ts";
+import { roundTrip, dated, uptime } from "../formats.ts";
+import { type Json, type JsonObject, omit } from "../json.ts";
+import {
+  MonitorError,
+  type Query,
+  paging,
+  queryBool,
+  queryInt,
+  querySubs,
+  queryText,
+  queryUint,
+} from "../query.ts";
+import type { MonitorState } from "../state.ts";
+
+export interface ConnzOptions {
+  readonly sort?: string;
+  /** With users, accounts and certificates. */
+  readonly auth?: boolean;
+  readonly subscriptions?: boolean;
+  readonly subscriptionsDetail?: boolean;
+  readonly offset?: number;
+  readonly limit?: number;
+  /** 0 = all. */
+  readonly cid?: number;
+  readonly state?: "open" | "closed" | "all";
+  readonly user?: string;
+  readonly account?: string;
+  /** Only with `account`: connections with a subscription that overlaps this subject. */
+  readonly filterSubject?: string;
+  readonly mqttClient?: string;
+}
+
+export function connzOptions(query: Query): ConnzOptions {
+  const sort = queryText(query, "sort");
+  const auth = queryBool(query, "auth");
+  const { subscriptions, detail } = querySubs(query);
+  const offset = queryInt(query, "offset");
+  const limit = queryInt(query, "limit");
+  const cid = queryUint(query, "cid");
+  return {
+    sort,
+    auth,
+    subscriptions,
+    subscriptionsDetail: detail,
+    offset,
+    limit,
+    cid,
+    state: stateOf(queryText(query, "state")),
+    user: queryText(query, "user"),
+    account: queryText(query, "acc"),
+    mqttClient: queryText(query, "mqtt_client"),
+  };
+}
+
+function stateOf(text: string): "open" | "closed" | "all" {
+  switch (text.toLowerCase()) {
+    case "":
+    case "open":
+      return "open";
+    case "closed":
+      return "closed";
+    case "any":
+    case "all":
+      return "all";
+    default:
+      throw new MonitorError(400, `Error decoding state for ${text}`);
+  }
+}
+
+export function* connz(state: MonitorState, options: ConnzOptions = {}): Work<JsonObject> {
+  const sort = sortOf(options);
+  const { cid = 0, account = "", user = "", mqttClient = "" } = options;
+  const filter = utf8ToLatin1(options.filterSubject === ">" ? "" : (options.filterSubject ?? ""));
+  if (filter !== "" && account === "") {
+    throw new MonitorError(400, "filter by subject only valid with account filtering");
+  }
+  const page = paging(cid > 0 ? { ...options, limit: 1 } : options);
+  const head = { now: dated(state, state.now), num_connections: 0, total: 0, ...page };
+  if (account !== "" && !state.engine.accounts.has(account)) {
+    return { server_id: "", ...head, connections: null };
+  }
+  const all = yield* candidates(state, options, filter);
+  const found = yield* gather(all, (one) =>
+    (cid === 0 || one.cid === cid) &&
+    (user === "" || one.authorizedUser === user) &&
+    (mqttClient === "" || one.type === "mqtt")
+      ? one
+      : undefined,
+  );
+  const inOrder = yield* sorted(found, compareBy(sort, state.now));
+  const connections: JsonObject[] = [];
+  for (const one of inOrder.slice(page.offset, page.offset + page.limit)) {
+    connections.push(yield* connection(one, state, options));
+    yield;
+  }
+  return {
+    server_id: state.engine.options.serverId,
+    ...head,
+    num_connections: connections.length,
+    total: found.length,
+    connections,
+  };
+}
+
+function sortOf(options: ConnzOptions): ConnzSort {
+  const sort = options.sort ?? "";
+  if (sort === "") return "cid";
+  if (!isConnzSort(sort)) throw new MonitorError(400, `invalid sorting option: ${sort}`);
+  if ((sort === "stop" || sort === "reason") && options.state !== "closed") {
+    throw new MonitorError(400, `sort by ${sort} only valid on closed connections`);
+  }
+  return sort;
+}
+
+/** By state, account and subject; the other filters come after. */
+function* candidates(
+  state: MonitorState,
+  options: ConnzOptions,
+  filter: Latin1,
+): Work<ConnectionSnapshot[]> {
+  const { account = "", cid = 0, state: which = "open" } = options;
+  const list: ConnectionSnapshot[] = [];
+  const isWanted = overlapping(filter);
+  if (which !== "closed") {
+    const links = yield* openLinks(state.engine, account, filter);
+    yield* each(links, (link) => {
+      if (cid === 0 || cid === link.id) list.push(snapshotLink(link));
+    });
+  }
+  if (which !== "open") {
+    for (const one of state.closed.entries) {
+      yield;
+      if (account !== "" && one.account !== account) continue;
+      if (filter === "" || (yield* some(one.subscriptions, isWanted))) list.push(one);
+    }
+  }
+  return list;
+}
+
+/** Clients from their first byte on, leaf links once they take part in interest. */
+function* openLinks(engine: Engine, name: string, filter: Latin1): Work<Link[]> {
+  const account = engine.accounts.get(name);
+  const all = yield* gather(engine.links, (link) =>
+    (account === undefined || link.account === account) &&
+    (link.kind === KIND_LEAF ? link.leaf?.registered === true : link.kind === KIND_CLIENT)
+      ? link
+      : undefined,
+  );
+  if (filter === "" || account === undefined) return all;
+  const found: Link[] = [];
+  const isWanted = overlapping(filter);
+  // The account knows by itself who has subscribed to a subject without wildcards.
+  if (isValidLiteral(filter)) {
+    const subscribers = new Set<Link>();
+    yield* account.sublist.eachMatching(filter, ({ link }) => subscribers.add(link));
+    return yield* gather(all, (link) => (subscribers.has(link) ? link : undefined));
+  }
+  for (const link of all) {
+    yield;
+    if (yield* some(subscriptionsOf(link), isWanted)) found.push(link);
+  }
+  return found;
+}
+
+function overlapping(filter: Latin1): (sub: { readonly subject: Latin1 }) => boolean {
+  return ({ subject }) => collide(subject, filter);
+}
+
+/** One item; also what gatewayz shows of a connection. */
+function* connection(
+  one: ConnectionSnapshot,
+  state: Pick<MonitorState, "engine" | "now">,
+  options: ConnzOptions,
+): Work<JsonObject> {
+  const until = one.stop ?? state.now;
+  const { tls } = one;
+  const auth = options.auth === true ? one : null;
+  const detail = options.subscriptionsDetail === true;
+  const subjects =
+    options.subscriptions === true && !detail
+      ? yield* gather(one.subscriptions, (sub) => latin1ToUtf8(sub.subject))
+      : [];
+  const details = detail
+    ? yield* gather(one.subscriptions, (sub) => subscriptionDetail(sub, one))
+    : [];
+  return {
+    cid: one.cid,
+    kind: one.kind,
+    type: omit(one.type),
+    ip: one.ip,
+    port: one.port,
+    start: dated(state, one.start),
+    last_activity: dated(state, one.lastActivity),
+    stop: one.stop === null ? undefined : dated(state, one.stop),
+    reason: one.reason ?? undefined,
+    rtt: roundTrip(one.rtt),
+    uptime: uptime(until - one.start),
+    idle: uptime(until - one.lastActivity),
+    pending_bytes: one.pendingBytes,
+    in_msgs: one.inMsgs,
+    out_msgs: one.outMsgs,
+    in_bytes: one.inBytes,
+    out_bytes: one.outBytes,
+    stalls: omit(one.stalls),
+    subscriptions: one.subscriptionCount,
+    name: omit(one.name),
+    lang: omit(one.lang),
+    version: omit(one.version),
+    tls_version: omit(tls?.version),
+    tls_cipher_suite: omit(tls?.cipher),
+    tls_peer_certs: auth === null ? undefined : omit(certificates(one)),
+    authorized_user: omit(auth?.authorizedUser),
+    account: auth === null || auth.account === "$G" ? undefined : omit(auth.account),
+    subscriptions_list: omit(subjects),
+    subscriptions_list_detail: omit(details),
+    jwt: omit(auth?.jwt),
+    issuer_key: omit(auth?.issuerKey),
+    name_tag:
+      auth === null || (one.stop !== null && auth.account === "$G")
+        ? undefined
+        : omit(auth.nameTag),
+    tags: omit(auth?.tags),
+    proxy: one.proxyKey === "" ? undefined : { key: one.proxyKey },
+  };
+}
+
+function certificates(one: ConnectionSnapshot): readonly Json[] {
+  const peers = one.tls?.peerCertificates ?? [];
+  return peers.map((peer) => ({
+    subject: omit(peer.subject),
+    spki_sha256: omit(peer.spkiSha256),
+    cert_sha256: omit(peer.certSha256),
+  }));
+}
+
+function subscriptionDetail(sub: SubscriptionSnapshot, owner: ConnectionSnapshot): JsonObject {
+  const closed = owner.stop !== null;
+  return {
+    account: closed ? omit(owner.account) : undefined,
+    account_tag: closed ? omit(owner.nameTag) : undefined,
+    subject: latin1ToUtf8(sub.subject),
+    qgroup: omit(latin1ToUtf8(sub.queue)),
+    sid: latin1ToUtf8(sub.sid),
+    msgs: sub.delivered,
+    max: closed ? undefined : omit(sub.max),
+    cid: owner.cid,
+  };
+}

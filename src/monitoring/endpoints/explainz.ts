@@ -1,0 +1,292 @@
+/**
+ * `/explainz`, Frond's own: whether a message published here on a subject would cross each leaf link, in each
+ * direction, and if not everything that stops it, by name and place in the configuration.
+ */
+import {
+  each,
+  explain,
+  explainMember,
+  gather,
+  isValidLiteral,
+  type Latin1,
+  remoteRule,
+  utf8ToLatin1,
+  type Account,
+  type Link,
+  type DialState,
+  type Reason,
+  type Verdict,
+  type Work,
+} from "../../core/index.ts";
+import { dated } from "../formats.ts";
+import { type JsonObject, omit } from "../json.ts";
+import { remoteAddress } from "./linkz.ts";
+import { MonitorError, type Query, queryText } from "../query.ts";
+import type { MonitorState, RemoteView } from "../state.ts";
+
+export interface ExplainOptions {
+  /** `$G` by default. */
+  readonly account?: string;
+  readonly subject: string;
+}
+
+/** What one link, up or down, does to a message. */
+export interface ExplainedLink {
+  /** The configured remote's number; null for a link that was accepted. */
+  readonly remoteId: number | null;
+  /** `nats://hub:7422` of a remote, the peer's address of an accepted link. */
+  readonly url: string;
+  readonly state: DialState;
+  readonly since: string;
+  readonly lastError: string;
+  /** The number of the link, null while there is none. */
+  readonly linkId: number | null;
+  readonly role: "hub" | "spoke";
+  readonly remoteServer: string;
+  readonly remoteAccount: string;
+  /** Published here: does it reach the other end? */
+  readonly out: ExplainedVerdict;
+  /** Published there: does it reach us? */
+  readonly in: ExplainedVerdict;
+}
+
+/** What happens to a message on the way to another member of the cluster. */
+export interface ExplainedMember {
+  readonly name: string;
+  readonly serverId: string;
+  /** The connection that the account uses, null while there is none. */
+  readonly linkId: number | null;
+  /** Published here: does it reach somebody there? */
+  readonly out: ExplainedVerdict;
+  /** Published there: does it reach somebody here? */
+  readonly in: ExplainedVerdict;
+}
+
+export interface ExplainedVerdict {
+  readonly crosses: boolean;
+  readonly reasons: readonly ExplainedReason[];
+  readonly note: string;
+}
+
+export interface ExplainedReason {
+  /** The option, the permission (`export`, `publish`, …) or the cause (`no-interest`, `link-state`, …). */
+  readonly rule: Reason["rule"];
+  readonly entry: string;
+  readonly list: "allow" | "deny" | null;
+  readonly text: string;
+  /** `file:line:column`, an option's path, or "" where the rule is not in this server's configuration. */
+  readonly where: string;
+}
+
+export interface Explanation {
+  readonly account: string;
+  readonly subject: string;
+  readonly serverName: string;
+  /** False: no such account is in use here, nor configured for a remote. */
+  readonly accountKnown: boolean;
+  readonly links: readonly ExplainedLink[];
+  readonly members: readonly ExplainedMember[];
+  readonly notes: readonly string[];
+}
+
+export function explainOptions(query: Query): ExplainOptions {
+  return { account: queryText(query, "acc"), subject: queryText(query, "subject") };
+}
+
+/** Throws a `MonitorError` for what nobody can publish to. */
+export function* explainSubject(state: MonitorState, options: ExplainOptions): Work<Explanation> {
+  const { engine } = state;
+  const name = options.account || engine.global.name;
+  const subject = utf8ToLatin1(options.subject);
+  if (!isValidLiteral(subject)) {
+    const what = options.subject === "" ? "no subject given" : `"${options.subject}" is no subject`;
+    throw new MonitorError(400, `${what} that can be published to`);
+  }
+  const account = engine.accounts.get(name);
+  const remotes = state.remotes.filter((remote) => remote.account === name);
+  const links: ExplainedLink[] = [];
+  const up = account === undefined ? [] : yield* explain(account, subject);
+  const byLink = new Map(up.map((live) => [live.link, live]));
+  for (const remote of remotes) {
+    const live = remote.link === null ? undefined : byLink.get(remote.link);
+    links.push(
+      live === undefined
+        ? downEntry(state, remote, subject)
+        : { ...linkEntry(state, live.link, live), ...remoteFacts(state, remote) },
+    );
+  }
+  const ofRemotes = new Set(remotes.map(({ link }) => link));
+  yield* each(up, (live) => {
+    if (!ofRemotes.has(live.link)) links.push(linkEntry(state, live.link, live));
+  });
+  return {
+    account: name,
+    subject: options.subject,
+    serverName: engine.options.serverName,
+    accountKnown: account !== undefined || remotes.length > 0,
+    links,
+    members: account === undefined ? [] : yield* members(state, account, subject),
+    notes: notes(state, name, links),
+  };
+}
+
+export function* explainz(state: MonitorState, options: ExplainOptions): Work<JsonObject> {
+  const found = yield* explainSubject(state, options);
+  return {
+    server_id: state.engine.options.serverId,
+    server_name: found.serverName,
+    now: dated(state, state.now),
+    account: found.account,
+    account_known: found.accountKnown,
+    subject: found.subject,
+    links: yield* gather(found.links, (link) => ({
+      remote_id: link.remoteId,
+      url: link.url,
+      state: link.state,
+      since: link.since,
+      last_error: omit(link.lastError),
+      link_id: link.linkId,
+      role: link.role,
+      remote_server: omit(link.remoteServer),
+      remote_account: omit(link.remoteAccount),
+      out: verdictJson(link.out),
+      in: verdictJson(link.in),
+    })),
+    members: found.members.map((member) => ({
+      name: member.name,
+      server_id: member.serverId,
+      link_id: member.linkId,
+      out: verdictJson(member.out),
+      in: verdictJson(member.in),
+    })),
+    notes: omit(found.notes),
+  };
+}
+
+function* members(state: MonitorState, account: Account, subject: Latin1): Work<ExplainedMember[]> {
+  const { options, output } = state.engine;
+  const { route } = options;
+  if (route === null) return [];
+  const explained: ExplainedMember[] = [];
+  for (const member of output.members) {
+    const found = yield* explainMember(account, subject, member, route);
+    explained.push({
+      name: member.name,
+      serverId: member.id,
+      linkId: found.link?.id ?? null,
+      out: verdict(state, found.out),
+      in: verdict(state, found.in),
+    });
+    yield;
+  }
+  return explained;
+}
+
+function verdictJson(verdict: ExplainedVerdict): JsonObject {
+  return {
+    crosses: verdict.crosses,
+    reasons: omit(
+      verdict.reasons.map(({ rule, entry, list, text, where }) => ({
+        rule,
+        list: list ?? undefined,
+        entry: omit(entry),
+        text,
+        where: omit(where),
+      })),
+    ),
+    note: omit(verdict.note),
+  };
+}
+
+function linkEntry(
+  state: MonitorState,
+  link: Link,
+  verdicts: { readonly out: Verdict; readonly in: Verdict },
+): ExplainedLink {
+  const { leaf } = link;
+  return {
+    remoteId: null,
+    url: `${link.host}:${link.port}`,
+    state: leaf?.registered === true ? "up" : "handshake",
+    since: dated(state, link.opened),
+    lastError: leaf?.lastError ?? "",
+    linkId: link.id,
+    role: leaf?.isSpoke === true ? "spoke" : "hub",
+    remoteServer: leaf?.remoteName ?? "",
+    remoteAccount: leaf?.remoteAccount ?? "",
+    out: verdict(state, verdicts.out),
+    in: verdict(state, verdicts.in),
+  };
+}
+
+type RemoteFacts = Pick<ExplainedLink, "remoteId" | "url" | "state" | "since" | "lastError">;
+
+function remoteFacts(state: MonitorState, remote: RemoteView): RemoteFacts {
+  return {
+    remoteId: remote.id,
+    url: `${remote.currentUrl.scheme}://${remoteAddress(remote)}`,
+    state: remote.state,
+    since: dated(state, remote.since),
+    lastError: remote.lastError,
+  };
+}
+
+/** A remote without a link: its state stops everything, and so may its own options once it is up. */
+function downEntry(state: MonitorState, remote: RemoteView, subject: Latin1): ExplainedLink {
+  const verdictOf = (direction: "out" | "in"): ExplainedVerdict => {
+    const rule = remoteRule({ ...remote.rules, id: String(remote.id) }, direction, subject);
+    const why = remote.lastError === "" ? "" : `: ${remote.lastError}`;
+    const text = `the link is not up (${remote.state})${why}`;
+    const down: Reason = {
+      rule: "link-state",
+      entry: "",
+      list: null,
+      source: { kind: "remote", id: String(remote.id) },
+      text,
+    };
+    return verdict(state, {
+      crosses: false,
+      reasons: rule === null ? [down] : [down, rule],
+      note: "",
+    });
+  };
+  return {
+    ...remoteFacts(state, remote),
+    linkId: null,
+    role: remote.rules.hub ? "hub" : "spoke",
+    remoteServer: "",
+    remoteAccount: "",
+    out: verdictOf("out"),
+    in: verdictOf("in"),
+  };
+}
+
+function verdict(state: MonitorState, { crosses, reasons, note }: Verdict): ExplainedVerdict {
+  return {
+    crosses,
+    reasons: reasons.map((reason) => ({
+      rule: reason.rule,
+      entry: reason.entry,
+      list: reason.list,
+      text: reason.text,
+      where: state.place(reason),
+    })),
+    note,
+  };
+}
+
+function notes(state: MonitorState, name: string, links: readonly ExplainedLink[]): string[] {
+  const found: string[] = [];
+  const account = state.engine.accounts.get(name);
+  if (account !== undefined && account.mappings !== null) {
+    found.push(
+      "the account has mappings or service imports: they may change the subject before it is looked up",
+    );
+  }
+  if (links.some((link) => link.remoteId === null)) {
+    found.push(
+      "a leaf does not tell its hub what its own deny_exports and allow_exports hold back: explain it there",
+    );
+  }
+  return found;
+}

@@ -1,0 +1,187 @@
+/**
+ * `/linkz`, Frond's own: the truth about every leaf link. Each configured remote has an entry whether it is up
+ * or not, with why it is not and what happens next; accepted links follow. Numbers of a link are null while
+ * there is none, never a zero that looks measured.
+ */
+import { gather, type Link, type Millis, type Work } from "../../core/index.ts";
+import { roundTrip, dated, uptime } from "../formats.ts";
+import { type JsonObject, omit } from "../json.ts";
+import { membersView } from "../members.ts";
+import { type Query, queryText } from "../query.ts";
+import type { MonitorState, RemoteView } from "../state.ts";
+import { leafLinks } from "../traffic.ts";
+
+const MINUTE: Millis = 60_000;
+
+export interface LinkzOptions {
+  readonly account?: string;
+}
+
+export function linkzOptions(query: Query): LinkzOptions {
+  return { account: queryText(query, "acc") };
+}
+
+export function* linkz(state: MonitorState, options: LinkzOptions = {}): Work<JsonObject> {
+  const { account = "" } = options;
+  const { engine } = state;
+  const remotes = state.remotes.filter((remote) => account === "" || remote.account === account);
+  const links = yield* leafLinks(engine, account);
+  const caches = yield* cachesEntry(state, account);
+  const bounds = yield* gather(engine.output.bounds.reached, (one) =>
+    account === "" || one.account === account
+      ? { bound: one.bound, account: one.account, times: one.times, last: dated(state, one.last) }
+      : undefined,
+  );
+  const held = yield* gather(engine.links, (link) => heldBack(state, link));
+  const accepted = yield* gather(links, (link) =>
+    link.leaf?.solicited === true ? undefined : acceptedEntry(state, link),
+  );
+  const { limit, used } = engine.output.subscriptionMemory;
+  return {
+    server_id: engine.options.serverId,
+    server_name: engine.options.serverName,
+    now: dated(state, state.now),
+    up: remotes.filter((remote) => remote.state === "up").length,
+    down: remotes.filter(isDown).length,
+    caches,
+    subscription_memory: { max_bytes: Number.isFinite(limit) ? limit : undefined, bytes: used },
+    bounds,
+    held_back: held,
+    remotes: remotes.map((remote) => remoteEntry(state, remote)),
+    cluster: membersView(state),
+    accepted,
+  };
+}
+
+function acceptedEntry(state: MonitorState, link: Link): JsonObject {
+  return {
+    since: dated(state, link.opened),
+    uptime: uptime(state.now - link.opened),
+    rtt: { last: roundTrip(link.rtt) },
+    ...linkEntry(state, link),
+    out: {
+      msgs: link.outMsgs,
+      bytes: link.outBytes,
+      refused: link.leaf?.refusedOut ?? 0,
+      dropped: link.paced?.droppedMsgs ?? 0,
+    },
+  };
+}
+
+/** What is kept under `max_cache_size`, and how often an account had to forget because of it. */
+function* cachesEntry({ engine }: MonitorState, account: string): Work<JsonObject> {
+  const { caches } = engine.accounts;
+  const accounts = yield* gather(caches.shares.values(), (share) =>
+    (account === "" || share.account === account) && (share.used > 0 || share.evictions > 0)
+      ? { account: share.account, bytes: share.used, evictions: share.evictions }
+      : undefined,
+  );
+  return { max_bytes: caches.limit, bytes: caches.used, accounts };
+}
+
+/** Of a producer that waits for slower receivers, or had to within the last minute. */
+function heldBack(state: MonitorState, link: Link): JsonObject | undefined {
+  const { waits } = link;
+  if (waits === null || (!link.stalled && state.now - waits.last > MINUTE)) return undefined;
+  return {
+    id: link.id,
+    kind: link.kind.shownAs,
+    name: omit(link.name),
+    account: link.account.name,
+    waits_now: link.stalled,
+    waited: roundTrip(waits.time),
+    by: waits.by,
+  };
+}
+
+/** Wanted, and not up. */
+export function isDown(remote: RemoteView): boolean {
+  return remote.state !== "up" && remote.state !== "disabled";
+}
+
+export function remoteAddress(remote: RemoteView): string {
+  const { host, port } = remote.currentUrl;
+  return host.includes(":") ? `[${host}]:${port}` : `${host}:${port}`;
+}
+
+function remoteEntry(state: MonitorState, remote: RemoteView): JsonObject {
+  const { link } = remote;
+  return {
+    id: remote.id,
+    state: remote.state,
+    since: dated(state, remote.since),
+    in_state_for: uptime(state.now - remote.since),
+    required: remote.required,
+    url: `${remote.currentUrl.scheme}://${remoteAddress(remote)}`,
+    urls: remote.urls,
+    credentials: remote.credentials,
+    last_error: omit(remote.lastError),
+    last_error_at: remote.lastErrorAt === null ? undefined : dated(state, remote.lastErrorAt),
+    attempts: remote.attempts,
+    next_retry: remote.nextRetry === null ? undefined : dated(state, remote.nextRetry),
+    next_retry_in:
+      remote.nextRetry === null ? undefined : roundTrip(Math.max(0, remote.nextRetry - state.now)),
+    flaps: remote.flaps,
+    rtt: roundTrips(link, remote.rtts),
+    ...(link === null ? { account: remote.account, link: null } : linkEntry(state, link)),
+    out: {
+      msgs: link?.outMsgs ?? null,
+      bytes: link?.outBytes ?? null,
+      refused: link?.leaf?.refusedOut ?? null,
+      dropped: remote.dropped,
+    },
+  };
+}
+
+function linkEntry(state: MonitorState, link: Link): JsonObject {
+  const { leaf, tls } = link;
+  return {
+    account: link.account.name,
+    link: {
+      id: link.id,
+      ip: link.host,
+      port: link.port,
+      is_spoke: leaf?.isSpoke === true,
+      is_isolated: leaf?.isolated === true,
+      remote_server: leaf?.remoteName ?? "",
+      remote_server_id: leaf?.remoteId ?? "",
+      remote_account: omit(leaf?.remoteAccount),
+      remote_cluster: omit(leaf?.remoteCluster),
+      remote_domain: omit(leaf?.remoteDomain),
+      authorized_user: omit(link.user?.authorizedUser),
+      websocket: link.connectionType === "LEAFNODE_WS",
+      compression: leaf?.compression ?? "not supported",
+      tls: tls === null ? null : { version: tls.version, cipher_suite: tls.cipher },
+      last_error: omit(leaf?.lastError),
+      // Held by us, and by the transport; and how much of what it took may not have been worked through yet.
+      pending_bytes: link.queued + (link.paced?.waiting(link) ?? 0),
+      in_flight_bytes: link.paced?.window.inFlight ?? 0,
+      window_bytes: Math.round(link.paced?.window.bytes ?? 0),
+      last_byte: dated(state, link.lastByte),
+    },
+    interest: { received: link.subs?.size ?? 0, announced: leaf?.announced ?? 0 },
+    // Refused: kept back by permissions.
+    in: { msgs: link.inMsgs, bytes: link.inBytes, refused: leaf?.refusedIn ?? 0 },
+  };
+}
+
+function roundTrips(link: Link | null, rtts: readonly Millis[]): JsonObject {
+  const { last, p50, p99 } = roundTripStats(link, rtts);
+  const text = (value: Millis | null): string | null => (value === null ? null : roundTrip(value));
+  return { last: text(last), p50: text(p50), p99: text(p99), samples: rtts.length };
+}
+
+/** Of a remote's latest round trips, newest last. */
+export function roundTripStats(
+  link: Link | null,
+  rtts: readonly Millis[],
+): { last: Millis | null; p50: Millis | null; p99: Millis | null } {
+  const sorted = rtts.toSorted((a, b) => a - b);
+  const last = link !== null && link.rtt > 0 ? link.rtt : rtts.at(-1);
+  return { last: last ?? null, p50: percentile(sorted, 0.5), p99: percentile(sorted, 0.99) };
+}
+
+/** The smallest value that this share of all is not above; null without values. */
+function percentile(sorted: readonly Millis[], share: number): Millis | null {
+  return sorted[Math.max(0, Math.ceil(share * sorted.length) - 1)] ?? null;
+}

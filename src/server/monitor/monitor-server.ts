@@ -1,0 +1,344 @@
+/**
+ * The monitoring listener: HTTP(S) around the endpoints of `monitoring/`. It owns its sockets and nothing else;
+ * every request takes a fresh state from the server.
+ *
+ * A client certificate is never asked for, whatever the client listener demands.
+ */
+import { joinHostPort } from "../../transports/address.ts";
+import {
+  createServer,
+  type IncomingMessage,
+  type OutgoingHttpHeaders,
+  type Server,
+  type ServerResponse,
+} from "node:http";
+import { createServer as createTcpServer, type Server as TcpServer, type Socket } from "node:net";
+import { type LogLevel, type Millis, stackOf, type Work } from "../../core/index.ts";
+import { answer, countRequest, normalBasePath, type MonitorState } from "../../monitoring/index.ts";
+import {
+  bind,
+  type BoundAddress,
+  plainAddress,
+  serverSocket,
+  type ServerTls,
+} from "../../transports/node/index.ts";
+import { listenErrorText } from "../node/os-error.ts";
+import { encoded, Latest, type Slices } from "../slices.ts";
+import { StartError } from "../start-error.ts";
+import { clearTimeout, performanceNow, setImmediate, setTimeout } from "../../transports/timers.ts";
+import { boundRequests, followBounds } from "../../transports/node/http/http-input.ts";
+import { Answer, refuseUnread } from "../../transports/node/http/http-errors.ts";
+import { NumberedRequest } from "../../transports/node/http/numbered-request.ts";
+import type { Bound, FineBounds } from "../../core/contract/limits.ts";
+import { AnswerDeadline } from "../../transports/node/http/response-deadline.ts";
+import { isOfTlsRecords } from "../connection.ts";
+
+/** What a request holds while it waits, besides its URL. */
+const REQUEST_BYTES = 1024;
+
+export interface MonitorOptions {
+  readonly host: string;
+  /** -1 or 0: any free port. */
+  readonly port: number;
+  /** Asked for at each connection, so that a reload's certificates are used; null: plain HTTP. */
+  readonly tls: (() => ServerTls) | null;
+  /** As configured. */
+  readonly basePath: string;
+  readonly slices: Slices;
+  /** Path -> requests so far. */
+  readonly requests: Map<string, number>;
+  /** Nobody logs in here. Beyond so many connections the oldest is closed; 0: no bound. */
+  connectionsMost(): number;
+  bounds(): FineBounds;
+  state(): MonitorState;
+  log(level: LogLevel, text: string): void;
+}
+
+export interface Monitor extends BoundAddress {
+  /** Stops listening and ends the connections; the port is free when it resolves. */
+  close(): Promise<void>;
+}
+
+/** Listens, or rejects with a `StartError` whose text is the reference's. */
+export async function startMonitor(options: MonitorOptions): Promise<Monitor> {
+  const server = createServer(
+    {
+      IncomingMessage: NumberedRequest,
+      ServerResponse: Answer as typeof ServerResponse,
+      connectionsCheckingInterval: 1000,
+    },
+    inTurn((request, response, came, others) => {
+      response.once("prefinish", () => watchReader(options, request.socket));
+      handle(options, request, response, came, others);
+    }),
+  );
+  // Who has said all that it wants (`nc -N`) still gets its answer. The member is not in node's types.
+  Object.assign(server, { httpAllowHalfOpen: true });
+  server.prependListener("connection", () => {
+    followBounds(server, options.bounds());
+    server.timeout = options.bounds().monitorWriteDeadline;
+  });
+  server.on("timeout", (socket: Socket) => {
+    // An idle connection has a deadline of its own.
+    watchReader(options, socket);
+  });
+  boundRequests(
+    server,
+    "connection",
+    () => options.bounds(),
+    (bound) => tell(options, bound),
+  );
+  // Node answers some requests by itself, and input puts off the time limit above.
+  server.on("connection", (socket) => socket.on("data", () => watchReader(options, socket)));
+  refuseUnread(server, (bound) => tell(options, bound));
+  const { tls } = options;
+  const listener = tls === null ? server : tlsFront(server, tls, options);
+  const sockets = new Set<Socket>();
+  listener.on("connection", (socket: Socket) => {
+    sockets.add(socket);
+    socket.once("close", () => sockets.delete(socket));
+    const most = options.connectionsMost();
+    if (most <= 0 || sockets.size <= most) return;
+    const [oldest = socket] = sockets;
+    sockets.delete(oldest);
+    oldest.destroy();
+    tell(options, "max_unauthenticated");
+  });
+  const bound = await listen(listener, options);
+  listener.on("error", (error: Error) => {
+    options.log("error", `monitoring: ${error.message}`);
+  });
+  const scheme = tls === null ? "http" : "https";
+  options.log("notice", `Starting ${scheme} monitor on ${joinHostPort(options.host, bound.port)}`);
+  return {
+    ...bound,
+    close: () =>
+      new Promise((resolve) => {
+        listener.close(() => {
+          resolve();
+        });
+        // Ends its watch over header timeouts, also where another server listens in front of it.
+        if (listener !== server) server.close();
+        for (const socket of sockets) socket.destroy();
+      }),
+  };
+}
+
+const deadlines = new WeakMap<Socket, AnswerDeadline>();
+
+function watchReader(options: MonitorOptions, socket: Socket): void {
+  const missed = (): void => {
+    tell(options, "monitor_write_deadline");
+    socket.destroy();
+  };
+  const deadline =
+    deadlines.get(socket) ??
+    new AnswerDeadline(socket, options.bounds().monitorWriteDeadline, missed);
+  deadlines.set(socket, deadline);
+  deadline.watch();
+}
+
+/** The monitor has no account of its own. */
+function tell(options: MonitorOptions, bound: Bound): void {
+  const { engine } = options.state();
+  engine.output.bounds.tell(bound, engine.options.systemAccount || "$G");
+}
+
+/** What a connection has sent ahead. */
+class SentAhead {
+  readonly waiting: (() => void)[] = [];
+  /** Kept for those that wait. */
+  readonly latest = new Latest();
+}
+
+/** `came`: when the request did, by `performanceNow`. */
+type Handler = (
+  request: IncomingMessage,
+  response: ServerResponse,
+  came: Millis,
+  others: SentAhead,
+) => void;
+
+/**
+ * Requests may be sent ahead of their answers. Each is looked at once the peer has taken the answer before it, in a
+ * turn of its own: one answer is all that a connection holds in memory, and others are served in between.
+ */
+function inTurn(handler: Handler): (request: IncomingMessage, response: ServerResponse) => void {
+  const sent = new WeakMap<Socket, SentAhead>();
+  return (request, response) => {
+    const { socket } = request;
+    if (socket.destroyed) return;
+    const came = performanceNow();
+    const before = sent.get(socket);
+    const others = before ?? new SentAhead();
+    const run = (): void => {
+      response.once("close", () => {
+        const next = others.waiting.shift();
+        if (next === undefined) sent.delete(socket);
+        else if (!socket.destroyed) setImmediate(next);
+      });
+      handler(request, response, came, others);
+    };
+    if (before === undefined) {
+      sent.set(socket, others);
+      run();
+    } else before.waiting.push(run);
+  };
+}
+
+async function listen(listener: TcpServer, options: MonitorOptions): Promise<BoundAddress> {
+  const port = Math.max(0, options.port);
+  try {
+    return await bind(listener, { host: options.host, port });
+  } catch (error) {
+    const inUse = (error as NodeJS.ErrnoException).code === "EADDRINUSE";
+    const why = listenErrorText(options.host, port, error);
+    throw new StartError(
+      inUse ? "PORT_IN_USE" : "LISTEN_FAILED",
+      `Can't start monitoring: can't listen to the monitor port: ${why}`,
+      error,
+    );
+  }
+}
+
+/** TLS in front of an HTTP server, with the certificates of the moment. */
+function tlsFront(server: Server, tls: () => ServerTls, options: MonitorOptions): TcpServer {
+  // An HTTP server enforces its header timeout only from this event on, and this one never listens itself.
+  server.emit("listening");
+  return createTcpServer((socket) => {
+    const secure = serverSocket(socket, tls(), false);
+    const timer = setTimeout(() => {
+      tell(options, "http_header_timeout");
+      secure.destroy(new Error("i/o timeout"));
+    }, options.bounds().httpHeaderTimeout);
+    const from = joinHostPort(plainAddress(socket.remoteAddress), socket.remotePort ?? 0);
+    const failed = (error: Error): void => {
+      clearTimeout(timer);
+      options.log(
+        "error",
+        `monitoring: http: TLS handshake error from ${from}: ${tlsReason(error)}`,
+      );
+      secure.destroy();
+    };
+    secure.once("error", failed);
+    secure.once("close", () => {
+      clearTimeout(timer);
+    });
+    secure.once("secure", () => {
+      clearTimeout(timer);
+      secure.removeListener("error", failed);
+      secure.allowHalfOpen = true;
+      secure.once("error", (error) => {
+        if (isOfTlsRecords(error)) tell(options, "tls_records");
+      });
+      server.emit("connection", secure);
+    });
+  });
+}
+
+/** OpenSSL's reason alone, without its file and line. */
+function tlsReason(error: Error): string {
+  return "reason" in error && typeof error.reason === "string" ? error.reason : error.message;
+}
+
+interface Page {
+  readonly status: number;
+  readonly headers: OutgoingHttpHeaders;
+  readonly body: Uint8Array;
+  /** When what it tells was looked up. */
+  readonly madeAt: Millis;
+}
+
+function handle(
+  options: MonitorOptions,
+  request: IncomingMessage,
+  response: ServerResponse,
+  came: Millis,
+  { latest, waiting }: SentAhead,
+): void {
+  // A client that takes this for a proxy names the host as well.
+  const url = (request.url ?? "/").replace(/^https?:\/\/[^/?]*/i, "");
+  const [rawPath, search] = splitOnce(url, "?");
+  const path = decode(rawPath);
+  const clean = cleanPath(path);
+  if (clean !== path && path.startsWith("/")) {
+    redirect(response, `${clean}${search === "" ? "" : `?${search}`}`);
+    return;
+  }
+  const asked = withoutBase(path, normalBasePath(options.basePath));
+  countRequest(options.requests, asked);
+  const send = ({ status, headers, body }: Page): void => {
+    response.writeHead(status, { ...headers, "Content-Length": body.length });
+    response.end(request.method === "HEAD" ? undefined : body);
+  };
+  if (latest.has(url, came)) {
+    send(latest.answer as Page);
+    return;
+  }
+  const isTaken = options.slices.ask({
+    who: options,
+    text: url,
+    bytes: REQUEST_BYTES + url.length,
+    work: () => pageOf(options, asked, search),
+    answer: (page) => {
+      if (waiting.length > 0) latest.keep(url, page.madeAt, page);
+      send(page);
+    },
+  });
+  if (isTaken) return;
+  tell(options, "max_waiting_requests");
+  response.writeHead(503).end("too many requests wait\n");
+}
+
+function* pageOf(options: MonitorOptions, path: string, search: string): Work<Page> {
+  const madeAt = performanceNow();
+  try {
+    const reply = yield* answer(options.state(), path, queryOf(search));
+    if (reply.warning !== null) options.log("warn", reply.warning);
+    const { status, headers } = reply;
+    return { status, headers, body: yield* encoded(reply.body), madeAt };
+  } catch (error) {
+    const text = stackOf(error);
+    options.log("error", `monitoring: ${path}: ${text}`);
+    return { status: 500, headers: {}, body: new Uint8Array(0), madeAt };
+  }
+}
+
+/** Pairs with a `;` or half an escape count for nothing, as in nats-server. */
+function queryOf(search: string): URLSearchParams {
+  const pairs = search.split("&").filter((pair) => !/;|%(?![\da-f]{2})/i.test(pair));
+  return new URLSearchParams(pairs.join("&"));
+}
+
+/** The path behind the base path; "" (which no endpoint has) for one that is not under it. */
+function withoutBase(path: string, base: string): string {
+  if (base === "") return path;
+  // The index page is at the base path itself, as in nats-server; nothing is at the base path with a slash.
+  if (path === base) return "/";
+  return path.startsWith(`${base}/`) && path !== `${base}/` ? path.slice(base.length) : "";
+}
+
+/** Without empty, `.` and `..` parts; a slash at the end stays. */
+function cleanPath(path: string): string {
+  const normal = normalBasePath(path);
+  return path.endsWith("/") ? `${normal}/` : normal;
+}
+
+function redirect(response: ServerResponse, location: string): void {
+  const to = encodeURI(location);
+  response.writeHead(307, { "Content-Type": "text/html; charset=utf-8", Location: to });
+  response.end(`<a href="${to}">Temporary Redirect</a>.\n\n`);
+}
+
+function decode(path: string): string {
+  try {
+    return decodeURIComponent(path);
+  } catch {
+    return "";
+  }
+}
+
+function splitOnce(text: string, separator: string): readonly [string, string] {
+  const at = text.indexOf(separator);
+  return at < 0 ? [text, ""] : [text.slice(0, at), text.slice(at + 1)];
+}

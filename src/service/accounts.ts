@@ -1,0 +1,381 @@
+/**
+ * The service's accounts: what is posted, signed and served. Each change is decided on what is on the disk, one
+ * after the other for each account, and is told to the servers once it is on the disk itself.
+ *
+ * It knows neither files, sockets nor timers: those are given to it.
+ */
+import { messageOf } from "../core/index.ts";
+import {
+  decodeAs,
+  decodeWhole,
+  encodeBase64Url,
+  readAccount,
+  stated,
+  type Crypto,
+} from "../auth/index.ts";
+import { utf8Bytes } from "../core/bytes/ascii.ts";
+import type { AccountRow, Change } from "./store/account-row.ts";
+import { type AccountStore, StoreError, type ServiceLog } from "./store/account-store.ts";
+import { Allowance } from "./http/rate-limit.ts";
+import { sameName, type ServiceOptions } from "./options.ts";
+import type { Pace } from "./background-pacer.ts";
+import { closedLimits, type Limits, type Plan } from "./plans/plan.ts";
+import {
+  readPost,
+  signedLimits,
+  replayed,
+  signAccount,
+  storedWords,
+  type AccountWords,
+  type Post,
+  type Signer,
+} from "./posted-token.ts";
+import { Refusal } from "./refusal.ts";
+import { Turns } from "./keyed-mutex.ts";
+
+/** What a reload can change. */
+export interface BookSettings {
+  readonly signer: Signer;
+  /** Public keys whose tokens count as the service's own. */
+  readonly operators: readonly string[];
+  /** Not an account of anybody's: it has no plan. */
+  readonly systemAccount: string;
+  readonly plans: readonly Plan[];
+  readonly newAccounts: ServiceOptions["newAccounts"];
+}
+
+export interface BookDeps {
+  readonly store: AccountStore;
+  readonly crypto: Crypto;
+  readonly log: ServiceLog;
+  readonly pace: Pace;
+  /** What one account may add to the journal in a day: by default thousands of changes, and no full disk. */
+  readonly journalADay?: number;
+  /** Tells the servers of a new token; false if none has answered in time, and will be told later. */
+  publish(account: string): Promise<boolean>;
+}
+
+export interface Pushed {
+  readonly row: AccountRow;
+  readonly plan: Plan;
+  readonly isNew: boolean;
+  readonly published: boolean;
+}
+
+interface Draft {
+  readonly what: Change;
+  readonly by: string;
+  readonly row: AccountRow;
+  /** Null: those of the token that is served. */
+  readonly words: AccountWords | null;
+}
+
+const NOBODY: Omit<AccountRow, "account" | "plan"> = {
+  name: "",
+  email: "",
+  postedAt: 0,
+  takenAt: 0,
+  signedAt: 0,
+  mark: "",
+  state: "active",
+  blocked: "",
+  pending: null,
+};
+
+const WORKERS = 8;
+
+/** Servers take requests of 1 MiB; with another plan a token may get a little longer. */
+const TOKEN_MOST = 1024 * 1024 - 1024;
+
+const JOURNAL_A_DAY = 64 * 1024 * 1024;
+const DAY = 24 * 60 * 60 * 1000;
+/** A record beside its token, about. */
+const RECORD_BYTES = 700;
+
+export class AccountBook {
+  settings: BookSettings;
+  readonly #deps: BookDeps;
+  readonly #turns = new Turns();
+  readonly #opened = new Allowance();
+  readonly #written = new Allowance();
+  #ended = false;
+  readonly #marks = new WeakMap<Limits, { readonly signer: Signer; readonly mark: string }>();
+
+  constructor(settings: BookSettings, deps: BookDeps) {
+    this.settings = settings;
+    this.#deps = deps;
+  }
+
+  /** Takes a posted token; `address` is where it came from. Rejects with a `Refusal`. */
+  async push(account: string, text: string, address: string): Promise<Pushed> {
+    const pushed = await this.#turns.take(account, async () => {
+      const { store, crypto } = this.#deps;
+      const row = store.row(account);
+      if (row !== null) refuseStopped(row);
+      const plan = this.planOf(row);
+      const stored = row === null ? null : await store.jwt(account);
+      const context = { crypto, row, limits: plan.limits, operators: this.settings.operators };
+      const post = readPost(account, text, { ...context, signingKeys: this.#keysOf(stored) });
+      if (row === null) this.#countNew(address);
+      const before = row ?? { ...NOBODY, account, plan: plan.name };
+      const known = !post.fresh && isKnown(post, before, storedWords(crypto, stored ?? ""));
+      const words = known ? null : post.words;
+      const draft = { what: "push", by: post.issuer, row: taken(before, post), words } as const;
+      return { row: await this.#commit(draft), plan, isNew: row === null };
+    });
+    return { ...pushed, published: await this.#deps.publish(account) };
+  }
+
+  /** The token that is served; null where there is none. */
+  async served(account: string): Promise<string | null> {
+    const { store } = this.#deps;
+    const row = store.row(account);
+    if (row?.state === "deleted") return null;
+    const jwt = await store.jwt(account);
+    // A file that somebody copied here is served as it is until it is adopted; then its signature is checked.
+    if (row !== null || jwt === null) return jwt;
+    return this.settings.operators.includes(stated(jwt).issuer) ? jwt : null;
+  }
+
+  /** Changes what the service knows of an account, signs it anew if that matters, and tells the servers. */
+  async change(
+    account: string,
+    by: string,
+    what: Change,
+    edit: (row: AccountRow) => Partial<AccountRow>,
+  ): Promise<AccountRow> {
+    const { row, next } = await this.#turns.take(account, async () => {
+      const row = this.known(account);
+      const draft = { what, by, row: { ...row, ...edit(row) }, words: null };
+      return { row, next: await this.#commit(draft) };
+    });
+    if (next.signedAt !== row.signedAt) await this.#deps.publish(account);
+    return next;
+  }
+
+  /** Closes an account everywhere, then forgets its token. Its key cannot open another one here. */
+  async delete(account: string): Promise<AccountRow> {
+    await this.change(account, "operator", "suspend", () => ({ state: "suspended" }));
+    return this.change(account, "operator", "delete", () => ({ state: "deleted", pending: null }));
+  }
+
+  /** Brings back an account as a backup has it; its token is signed anew. */
+  async restore(account: string, saved: AccountRow, jwt: string): Promise<AccountRow> {
+    const words = storedWords(this.#deps.crypto, jwt);
+    if (words?.account !== account || saved.account !== account) {
+      throw new Refusal(400, "BAD_TOKEN", "the backup holds no token of this account");
+    }
+    const next = await this.#turns.take(account, () => {
+      const signedAt = Math.max(saved.signedAt, this.find(account)?.signedAt ?? 0);
+      return this.#commit({ what: "restore", by: "operator", row: { ...saved, signedAt }, words });
+    });
+    await this.#deps.publish(account);
+    return next;
+  }
+
+  rows(): IterableIterator<AccountRow> {
+    return this.#deps.store.rows();
+  }
+
+  find(account: string): AccountRow | null {
+    return this.#deps.store.row(account);
+  }
+
+  /** The row of an account that exists. Throws a `Refusal`. */
+  known(account: string): AccountRow {
+    const row = this.#deps.store.row(account);
+    if (row !== null && row.state !== "deleted") return row;
+    throw new Refusal(404, "NO_ACCOUNT", "the service knows no such account: run nsc push first");
+  }
+
+  /** The plan by its name. Throws a `Refusal`. */
+  plan(name: string): Plan {
+    const plan = this.settings.plans.find((each) => sameName(each.name, name));
+    if (plan !== undefined) return plan;
+    const names = this.settings.plans.map((each) => each.name).join(", ");
+    throw new Refusal(404, "NO_PLAN", `there is no such plan; there are: ${names}`);
+  }
+
+  /** An account whose plan is gone has the one that new accounts get. */
+  planOf(row: AccountRow | null): Plan {
+    const { plans } = this.settings;
+    const own = row === null ? undefined : plans.find(({ name }) => sameName(name, row.plan));
+    const plan = own ?? plans.find((each) => each.default) ?? plans[0];
+    if (plan === undefined) throw new Error("a service has at least one plan");
+    return plan;
+  }
+
+  /** Signs all accounts anew whose limits or signing key are others now; resolves with their number. */
+  async refresh(): Promise<number> {
+    const stale = [...this.#deps.store.rows()].filter(
+      (row) => row.state !== "deleted" && row.mark !== this.#markOf(row),
+    );
+    await this.#inParallel(
+      stale.map(({ account }) => account),
+      (account) => this.change(account, "service", "sign", () => ({})),
+    );
+    return stale.length;
+  }
+
+  /** Ends what `refresh` and `adopt` do in the background after the accounts at hand: a next start goes on. */
+  end(): void {
+    this.#ended = true;
+  }
+
+  /** Takes in accounts whose files were copied into the store. */
+  async adopt(): Promise<number> {
+    const { store, crypto, log } = this.#deps;
+    let adopted = 0;
+    await this.#inParallel(await store.strangers(), (account) =>
+      this.#turns.take(account, async () => {
+        // The folder of a resolver has a token of the system account as well.
+        if (store.row(account) !== null || account === this.settings.systemAccount) return;
+        const jwt = await this.served(account);
+        const words = jwt === null ? null : storedWords(crypto, jwt);
+        if (jwt === null || words?.account !== account) {
+          log("warn", `${account}.jwt is no token of this account by this operator: left alone`);
+          return;
+        }
+        const row = { ...NOBODY, account, plan: this.planOf(null).name, name: words.name };
+        const asIs = this.#asSigned(row, jwt);
+        await this.#commit({
+          what: "adopt",
+          by: "service",
+          row: asIs ?? row,
+          words: asIs === null ? words : null,
+        });
+        await this.#deps.publish(account);
+        adopted++;
+      }),
+    );
+    return adopted;
+  }
+
+  /** The row for a token that is what we would sign; null if it has to be signed anew. */
+  #asSigned(row: AccountRow, jwt: string): AccountRow | null {
+    const decoded = decodeWhole(this.#deps.crypto, jwt);
+    if (!decoded.ok || decoded.claims.issuer !== this.settings.signer.key) return null;
+    const { issuedAt, nats } = decoded.claims;
+    const have = Object.entries(nats["limits"] ?? {});
+    const wanted = this.limitsOf(row);
+    const same =
+      have.length === Object.keys(wanted).length && have.every(([k, v]) => wanted[k] === v);
+    return same ? { ...row, takenAt: issuedAt, signedAt: issuedAt, mark: this.#markOf(row) } : null;
+  }
+
+  async #inParallel(accounts: readonly string[], work: (account: string) => Promise<unknown>) {
+    const left = accounts.values();
+    const worker = async (): Promise<void> => {
+      for (const account of left) {
+        await this.#deps.pace.rest();
+        if (this.#ended) return;
+        try {
+          await work(account);
+        } catch (error) {
+          const reason = messageOf(error);
+          this.#deps.log("error", `Account ${account} could not be signed: ${reason}`);
+        }
+      }
+    };
+    await Promise.all(Array.from({ length: WORKERS }, worker));
+  }
+
+  /** Signs where words, limits or key are new, and waits for the disk. */
+  async #commit({ what, by, row, words }: Draft): Promise<AccountRow> {
+    const { store, crypto } = this.#deps;
+    const mark = this.#markOf(row);
+    let next: AccountRow = row;
+    let jwt: string | undefined;
+    if (row.state !== "deleted" && (words !== null || mark !== row.mark)) {
+      const said = words ?? storedWords(crypto, (await store.jwt(row.account)) ?? "");
+      if (said === null) throw new StoreError(`the token of ${row.account} cannot be read`);
+      // Tools keep what is newer: each of our tokens is newer than all that they can have.
+      const now = Math.floor(crypto.now() / 1000);
+      const signedAt = Math.max(now, row.signedAt + 1, row.postedAt);
+      const takenAt = words === null ? row.takenAt : signedAt;
+      next = { ...row, mark, signedAt, takenAt };
+      const { signer } = this.settings;
+      jwt = signAccount(crypto, signer, said, this.limitsOf(row), signedAt);
+      if (what === "push" && jwt.length > TOKEN_MOST) {
+        throw new Refusal(413, "TOO_LARGE", "the account is too large for servers: shorten it");
+      }
+    }
+    if (by !== "service" && by !== "operator") this.#countWritten(row.account, jwt);
+    const record = { at: crypto.now(), by, what, row: next };
+    try {
+      await store.commit(jwt === undefined ? record : { ...record, jwt });
+    } catch (error) {
+      if (!(error instanceof StoreError)) throw error;
+      const text = "the service cannot store anything now: nothing was changed, try again later";
+      throw new Refusal(503, "STORE", text);
+    }
+    return next;
+  }
+
+  /** As the served token has them: an account may forbid itself more than its plan does. */
+  async signedLimits(row: AccountRow): Promise<Limits> {
+    const words = storedWords(this.#deps.crypto, (await this.#deps.store.jwt(row.account)) ?? "");
+    return signedLimits(this.limitsOf(row), words);
+  }
+
+  /** What the served token allows: nothing while the account is stopped. */
+  limitsOf(row: AccountRow): Limits {
+    const { limits } = this.planOf(row);
+    return row.state === "active" && row.blocked === "" ? limits : closedLimits(limits);
+  }
+
+  /** The same for all accounts of a plan, of which there may be a hundred thousand. */
+  #markOf(row: AccountRow): string {
+    const limits = this.limitsOf(row);
+    const known = this.#marks.get(limits);
+    if (known?.signer === this.settings.signer) return known.mark;
+    const { signer } = this.settings;
+    const text = utf8Bytes(JSON.stringify([signer.key, limits]));
+    const mark = encodeBase64Url(this.#deps.crypto.sha256(text)).slice(0, 12);
+    this.#marks.set(limits, { signer, mark });
+    return mark;
+  }
+
+  /** Signing keys that speak for the account. One with a role only makes users who may what the role says. */
+  #keysOf(jwt: string | null): readonly string[] {
+    if (jwt === null) return [];
+    const decoded = decodeAs(this.#deps.crypto, jwt, readAccount);
+    if (!decoded.ok) return [];
+    return [...decoded.claims.signingKeys].flatMap(([key, role]) => (role === null ? [key] : []));
+  }
+
+  #countWritten(account: string, jwt = ""): void {
+    const { crypto, journalADay = JOURNAL_A_DAY } = this.#deps;
+    const bytes = RECORD_BYTES + jwt.length;
+    if (this.#written.take(account, bytes, journalADay, DAY, crypto.elapsed())) return;
+    const text = "the account has changed too often today: try again tomorrow";
+    throw new Refusal(429, "TOO_MANY", text);
+  }
+
+  #countNew(address: string): void {
+    const { perAddress, every } = this.settings.newAccounts;
+    if (this.#opened.take(address, 1, perAddress, every, this.#deps.crypto.elapsed())) return;
+    const text = "too many new accounts from your address: try again later";
+    throw new Refusal(429, "TOO_MANY", text);
+  }
+}
+
+function taken(row: AccountRow, { words, issuedAt, fresh }: Post): AccountRow {
+  return { ...row, name: words.name, postedAt: fresh ? issuedAt : row.postedAt };
+}
+
+/**
+ * Whether a token of ours came back with the words that are served anyway. One with others that is older than
+ * ours is what the account once said: whoever kept it must not bring it back.
+ */
+function isKnown(post: Post, row: AccountRow, stored: AccountWords | null): boolean {
+  if (stored === null) return false;
+  if (JSON.stringify(post.words) === JSON.stringify(stored)) return true;
+  if (post.issuedAt > row.signedAt) return false;
+  throw replayed();
+}
+
+function refuseStopped({ state }: AccountRow): void {
+  if (state === "active") return;
+  throw new Refusal(403, "STOPPED", `the account was ${state} by the operator of this service`);
+}

@@ -1,0 +1,63 @@
+/** What the operator's own tools ask for, proved by the key of the system account, which never changes. */
+import { type AccountRow, readSavedRow } from "../store/account-row.ts";
+import type { ApiDeps } from "./api-deps.ts";
+import { type HttpAnswer, type HttpRequest, json, members } from "./http-server.ts";
+import { Refusal } from "../refusal.ts";
+
+const PREFIX = "/api/v1/admin/accounts";
+
+export async function answerAdmin(
+  { book, meter }: ApiDeps,
+  { method, path, body }: HttpRequest,
+): Promise<HttpAnswer> {
+  const show = (row: AccountRow): object => {
+    const { pending, ...rest } = row;
+    return {
+      ...rest,
+      pending: pending && { plan: pending.plan, email: pending.email },
+      limits: book.limitsOf(row),
+      usage: meter.of(row.account),
+    };
+  };
+  const [account = "", verb = ""] = path.slice(PREFIX.length + 1).split("/");
+  if (!path.startsWith(PREFIX)) throw new Refusal(404, "NOT_FOUND", "there is nothing here");
+  if (method === "GET" && account === "") {
+    const accounts = [...book.rows()].map((row) => {
+      const { name, plan, email, state, blocked } = row;
+      return {
+        account: row.account,
+        name,
+        plan,
+        email,
+        state,
+        blocked,
+        usage: meter.of(row.account),
+      };
+    });
+    return json(200, { accounts });
+  }
+  if (method === "GET") return json(200, show(book.known(account)));
+  switch (`${method} ${verb}`) {
+    case "POST suspend":
+      return json(200, show(await book.change(account, "operator", "suspend", () => SUSPENDED)));
+    case "POST resume":
+      return json(200, show(await book.change(account, "operator", "resume", () => ACTIVE)));
+    case "POST delete":
+      return json(200, show(await book.delete(account)));
+    case "POST restore": {
+      const { row, jwt } = members(body);
+      return json(200, show(await book.restore(account, savedRow(row), String(jwt))));
+    }
+    default:
+      throw new Refusal(404, "NOT_FOUND", "there is nothing here");
+  }
+}
+
+function savedRow(row: unknown): AccountRow {
+  const read = readSavedRow(JSON.stringify(row) ?? "");
+  if (typeof read !== "string") return read;
+  throw new Refusal(400, "BAD_ROW", `the backup holds no such account: ${read}`);
+}
+
+const SUSPENDED = { state: "suspended" } as const;
+const ACTIVE = { state: "active" } as const;

@@ -1,0 +1,18 @@
+/** What the answers of the service are made from. */
+import type { AccountBook } from "../accounts.ts";
+import type { Challenges } from "./challenges.ts";
+import type { PlanDesk } from "../plans/plan-changes.ts";
+import type { UsageMeter } from "../plans/usage-meter.ts";
+
+export interface ApiDeps {
+  readonly book: AccountBook;
+  readonly desk: PlanDesk;
+  readonly meter: UsageMeter;
+  readonly challenges: Challenges;
+  /** Bound of the HTTP server -> how often it took effect. */
+  readonly boundsReached: ReadonlyMap<string, number>;
+  operatorJwt(): string;
+  systemAccount(): { readonly id: string; readonly jwt: string };
+  hubIsUp(): boolean;
+  now(): number;
+}

@@ -1,0 +1,179 @@
+/**
+ * What the service answers: tokens for nsc and servers under `/jwt/v1`, JSON for people's tools under `/api/v1`, the
+ * page, health and metrics. Each answer is made from the book, the desk and the meter.
+ */
+import { isPublicKey } from "../../auth/index.ts";
+import { type AccountRow, shownState } from "../store/account-row.ts";
+import { answerAdmin } from "./admin-api.ts";
+import type { ApiDeps } from "./api-deps.ts";
+import { ACTIONS, type Action } from "./challenges.ts";
+import {
+  type HttpAnswer,
+  type HttpRequest,
+  json,
+  jsonRefusal,
+  members,
+  words,
+} from "./http-server.ts";
+import { metrics } from "./metrics.ts";
+import { pageAnswer } from "./page.ts";
+import { describePlan, monthlyData } from "../plans/plan.ts";
+import { Refusal } from "../refusal.ts";
+import { monthOf } from "../plans/usage.ts";
+
+/** Names that every shell takes for one word, and no command for a flag. */
+const TYPED_AS_IS = /^\w[\w.-]*$/;
+
+export class Api {
+  readonly #deps: ApiDeps;
+  readonly counts = { pushed: 0, refused: 0 };
+
+  constructor(deps: ApiDeps) {
+    this.#deps = deps;
+  }
+
+  async answer(request: HttpRequest): Promise<HttpAnswer> {
+    const { path } = request;
+    const forNsc = path.startsWith("/jwt/");
+    try {
+      return forNsc ? await this.#tokens(request) : await this.#others(request);
+    } catch (error) {
+      if (!(error instanceof Refusal)) throw error;
+      if (forNsc) this.counts.refused++;
+      return forNsc ? words(error.status, error.message) : jsonRefusal(error);
+    }
+  }
+
+  async #tokens({ method, path, body, origin }: HttpRequest): Promise<HttpAnswer> {
+    const reads = method === "GET" || method === "HEAD";
+    if (path === "/jwt/v1/operator" && reads) return token(this.#deps.operatorJwt());
+    const [found, account = ""] = /^\/jwt\/v1\/accounts(?:\/([^/]*))?$/.exec(path) ?? [];
+    if (found === undefined) throw unknown();
+    if (!reads && method !== "POST")
+      throw new Refusal(405, "METHOD", "only GET and POST work here");
+    // Servers ask at their start whether somebody answers here.
+    if (account === "" && reads) return words(200, "accounts are served here");
+    const system = this.#deps.systemAccount();
+    if (reads) {
+      if (account === system.id) return token(system.jwt);
+      const jwt = isPublicKey(account, "account") ? await this.#deps.book.served(account) : null;
+      if (jwt === null) throw new Refusal(404, "NO_ACCOUNT", "the service knows no such account");
+      return token(jwt);
+    }
+    if (account === system.id) {
+      throw new Refusal(
+        403,
+        "SYSTEM",
+        "the system account belongs to the operator of this service",
+      );
+    }
+    const { plan, row, isNew, published } = await this.#deps.book.push(account, body, origin);
+    this.counts.pushed++;
+    const lines = [`plan ${plan.name}: ${describePlan(plan)}`];
+    if (isNew) {
+      const typed = TYPED_AS_IS.test(row.name) ? row.name : account;
+      lines.push(`choose another plan with: npx frond plan edit --account ${typed}`);
+    }
+    if (row.blocked !== "")
+      lines.push("the month's data is used up: the account is closed until it ends");
+    if (!published)
+      lines.push("stored; the servers do not answer now and will be told when they do");
+    return words(200, lines.join("\n"));
+  }
+
+  async #others(request: HttpRequest): Promise<HttpAnswer> {
+    const { method, path } = request;
+    const { book, desk, meter, challenges } = this.#deps;
+    if (path.startsWith("/api/v1/admin/")) {
+      this.#prove(request, this.#deps.systemAccount().id, "admin");
+      return answerAdmin(this.#deps, request);
+    }
+    const [, account, part = ""] = /^\/api\/v1\/accounts\/([^/]+)(?:\/(\w+))?$/.exec(path) ?? [];
+    switch (`${method} ${account === undefined ? path : `account ${part}`}`) {
+      case "GET /":
+      case "GET /verify":
+        return pageAnswer();
+      case "GET /healthz":
+        return json(200, { status: "ok", hub: this.#deps.hubIsUp() ? "connected" : "away" });
+      case "GET /metrics":
+        return metrics(this.#deps, this.counts, request.isLocal);
+      case "GET /api/v1/plans":
+        return json(200, {
+          plans: book.settings.plans.map(({ name, price, default: isDefault, email, limits }) => {
+            return { name, price, default: isDefault, email, limits };
+          }),
+        });
+      case "POST /api/v1/challenges": {
+        const { account: key, action } = members(request.body);
+        if (typeof key === "string" && isPublicKey(key, "account")) {
+          return json(200, challenges.make(key, actionOf(action)));
+        }
+        throw new Refusal(400, "BAD_ACCOUNT", "account must be the public key of an account");
+      }
+      case "POST /api/v1/verify": {
+        const { token: secret } = members(request.body);
+        const row = await desk.verify(typeof secret === "string" ? secret : "");
+        return json(200, await this.#show(await meter.settle(row)));
+      }
+      case "GET account ":
+        this.#prove(request, account ?? "", "show");
+        return json(200, await this.#show(book.known(account ?? "")));
+      case "GET account usage":
+        this.#prove(request, account ?? "", "usage");
+        return json(200, this.#usage(book.known(account ?? "")));
+      case "PUT account plan": {
+        const { plan, email = "" } = members(request.body);
+        if (typeof plan !== "string" || typeof email !== "string") {
+          throw new Refusal(400, "BAD_REQUEST", "plan and email must be texts");
+        }
+        this.#prove(request, account ?? "", "edit");
+        // Another plan may have data left where the old one had none.
+        const row = await meter.settle(await desk.choose(account ?? "", plan, email.trim()));
+        return json(row.pending === null ? 200 : 202, await this.#show(row));
+      }
+      default:
+        throw unknown();
+    }
+  }
+
+  /** Throws a `Refusal` unless the request carries a signed challenge for this. */
+  #prove({ authorization }: HttpRequest, key: string, action: Action): void {
+    const proof = /^Nkey (\S+)$/i.exec(authorization)?.[1];
+    if (proof === undefined) {
+      throw new Refusal(
+        401,
+        "NO_PROOF",
+        "this needs `Authorization: Nkey <challenge>.<signature>`",
+      );
+    }
+    this.#deps.challenges.redeem(proof, key, action);
+  }
+
+  async #show(row: AccountRow): Promise<object> {
+    const { account, name, plan, pending } = row;
+    return {
+      account,
+      name,
+      plan,
+      state: shownState(row),
+      limits: await this.#deps.book.signedLimits(row),
+      ...(pending !== null && { pending: { plan: pending.plan, email: pending.email } }),
+    };
+  }
+
+  #usage(row: AccountRow): object {
+    const { account } = row;
+    const limit = monthlyData(this.#deps.book.planOf(row));
+    return { account, month: monthOf(this.#deps.now()), ...this.#deps.meter.of(account), limit };
+  }
+}
+
+const token = (jwt: string): HttpAnswer => ({ status: 200, type: "application/jwt", body: jwt });
+
+const unknown = (): Refusal => new Refusal(404, "NOT_FOUND", "there is nothing at this address");
+
+function actionOf(value: unknown): Action {
+  const action = ACTIONS.find((each) => each === value);
+  if (action !== undefined) return action;
+  throw new Refusal(400, "BAD_ACTION", `action must be one of ${ACTIONS.join(", ")}`);
+}

@@ -1,0 +1,66 @@
+/** The service's way into its hub: within this process where the hub is here, else over the network. */
+import { AsyncLocalStorage } from "node:async_hooks";
+import { subscribe, unsubscribe } from "node:diagnostics_channel";
+import { readFileSync } from "node:fs";
+import type { Socket } from "node:net";
+import { rootCertificates } from "node:tls";
+import { type Authenticator, connect, type NatsConnection } from "@nats-io/transport-node";
+import { type Crypto, sections, signNonce } from "../../auth/index.ts";
+import { connectInProcess, type ProcessDoor } from "../../server/program/in-process.ts";
+import type { ServiceFolder } from "../setup/folder.ts";
+
+const PATIENCE = 5000;
+const NEW_SOCKETS = "net.client.socket";
+
+/** Logs in with `sys.creds`; `hub` is a server of this process or a URL. */
+export async function connectToHub(
+  folder: ServiceFolder,
+  hub: ProcessDoor | string,
+  crypto: Crypto,
+): Promise<NatsConnection> {
+  const [jwt = "", seed = ""] = sections(folder.creds);
+  // The client's own signatures are JavaScript, which costs a good part of a start.
+  const authenticator: Authenticator = (nonce = "") => {
+    return { jwt, nkey: "", sig: signNonce(crypto, seed, nonce) ?? "" };
+  };
+  // A request is cheaper without a trace of who asked.
+  const options = {
+    authenticator,
+    reconnect: false,
+    name: "frond service",
+    noAsyncTraces: true,
+  };
+  if (typeof hub !== "string") {
+    return connectInProcess(hub, options);
+  }
+  const secure = /^(tls|wss):/.test(hub);
+  const tls = secure && { tls: { ca: trustedRoots(folder) } };
+  return leavingNoSocket(() => connect({ ...options, servers: hub, timeout: PATIENCE, ...tls }));
+}
+
+/** The client gives up a hub that says no INFO, but never closes that socket. Only the last one of a dial that works stays. */
+export async function leavingNoSocket<T>(dial: () => Promise<T>): Promise<T> {
+  const ours = new AsyncLocalStorage<Socket[]>();
+  const sockets: Socket[] = [];
+  const note = (made: unknown): void =>
+    void ours.getStore()?.push((made as { socket: Socket }).socket);
+  subscribe(NEW_SOCKETS, note);
+  try {
+    const connection = await ours.run(sockets, dial);
+    sockets.splice(sockets.findLastIndex((socket) => !("encrypted" in socket)));
+    return connection;
+  } finally {
+    unsubscribe(NEW_SOCKETS, note);
+    ours.disable();
+    for (const socket of sockets) socket.destroy();
+  }
+}
+
+/** Those of the system, and the service's own certificate, which its hub often has as well. */
+function trustedRoots({ certificate, hub }: ServiceFolder): string {
+  const { SSL_CERT_FILE, NODE_EXTRA_CA_CERTS } = process.env;
+  const files = [SSL_CERT_FILE, NODE_EXTRA_CA_CERTS, hub.options.tls?.caFile].flatMap((file) =>
+    typeof file === "string" && file !== "" ? [readFileSync(file, "utf8")] : [],
+  );
+  return [...rootCertificates, ...files, certificate?.cert ?? ""].join("\n");
+}

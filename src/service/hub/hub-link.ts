@@ -1,0 +1,256 @@
+/**
+ * The service's connection to the servers, as a user of the system account. It tells them of new tokens, all of them
+ * whenever it has reached a hub, and asks what moves in the accounts. While there is no hub it keeps trying.
+ */
+import type { NatsConnection } from "@nats-io/nats-core";
+import {
+  listOf,
+  readStruct,
+  string,
+  struct,
+  uint,
+  type ValueOf,
+} from "../../core/bytes/json-struct.ts";
+import { messageOf, type Millis } from "../../core/index.ts";
+import type { ServiceLog } from "../store/account-store.ts";
+import { Asker } from "./hub-requests.ts";
+import type { Pace } from "../background-pacer.ts";
+
+export interface HubDeps {
+  readonly log: ServiceLog;
+  readonly pace: Pace;
+  /** A new connection, which does not reconnect by itself. */
+  connect(): Promise<NatsConnection>;
+  /** Gives a token to a hub of this process; false if the servers have to be told by a request. */
+  handOver(account: string, jwt: string): Promise<boolean>;
+  /** All accounts to tell of, the system account first. */
+  accounts(): Iterable<string>;
+  /** The token to publish now, with a value that changes whenever the token does. */
+  token(account: string): Promise<{ readonly jwt: string; readonly version: unknown } | null>;
+  version(account: string): unknown;
+}
+
+/** What one server says of one account: totals since that server started. */
+interface AccountStat {
+  readonly account: string;
+  readonly connections: number;
+  readonly leafnodes: number;
+  readonly messages: number;
+  readonly bytes: number;
+}
+
+export interface ServerStats {
+  readonly server: string;
+  readonly accounts: readonly AccountStat[];
+}
+
+const ANSWER_WITHIN: Millis = 2000;
+const RETRY_FIRST: Millis = 100;
+const RETRY_MOST: Millis = 2000;
+const AT_ONCE = 8;
+/** Servers of a cluster answer one by one: how long to wait for the next. */
+const STATS_WITHIN: Millis = 1000;
+
+export class HubLink {
+  readonly #deps: HubDeps;
+  /** Null while there is none. */
+  #hub: Asker | null = null;
+  #stopped = false;
+  #retry: NodeJS.Timeout | null = null;
+  /** Accounts whose servers did not answer: told again with the next chance. */
+  readonly #missed = new Set<string>();
+  #running: Promise<void> = Promise.resolve();
+  #wake: () => void = () => {};
+  #greeted: () => void = () => {};
+  readonly #greeting = new Promise<void>((resolve) => {
+    this.#greeted = resolve;
+  });
+
+  constructor(deps: HubDeps) {
+    this.#deps = deps;
+  }
+
+  get isUp(): boolean {
+    return this.#hub !== null;
+  }
+
+  start(): void {
+    this.#running = this.#run();
+  }
+
+  /** Resolves when the hub has been told of the system account for the first time, or is not there. */
+  greeted(): Promise<void> {
+    return this.#greeting;
+  }
+
+  async stop(): Promise<void> {
+    this.#stopped = true;
+    this.#wake();
+    await this.#hub?.connection.close().catch(() => undefined);
+    await this.#running;
+  }
+
+  /** Tells the servers of an account's token; false if none has taken it in time: they will be told later. */
+  async publish(account: string): Promise<boolean> {
+    const hub = this.#hub;
+    // The next connection begins with all accounts.
+    if (hub === null) return false;
+    const done = await this.#tell(hub, account);
+    if (!done) this.#missed.add(account);
+    return done;
+  }
+
+  /** Publishes a message that nobody has to answer. */
+  announce(subject: string, body: object): void {
+    this.#hub?.connection.publish(subject, JSON.stringify(body));
+  }
+
+  /** What each server says of its accounts; a server that answers twice counts once. */
+  async stats(): Promise<readonly ServerStats[]> {
+    const hub = this.#hub;
+    if (hub === null) return [];
+    const found = new Map<string, ServerStats>();
+    try {
+      const answers = await hub.connection.requestMany(
+        "$SYS.REQ.ACCOUNT.PING.STATZ",
+        JSON.stringify({ include_unused: true }),
+        { strategy: "stall", maxWait: ANSWER_WITHIN, stall: STATS_WITHIN },
+      );
+      for await (const answer of answers) {
+        const stats = readStats(answer.string());
+        if (stats !== null) found.set(stats.server, stats);
+      }
+    } catch {
+      // The connection ended, which is told where it is opened again. Totals do not get lost.
+    }
+    return [...found.values()];
+  }
+
+  async #run(): Promise<void> {
+    let wait = RETRY_FIRST;
+    let told = false;
+    while (!this.#stopped) {
+      try {
+        const connection = await this.#deps.connect();
+        const hub = new Asker(connection);
+        this.#hub = hub;
+        this.#deps.log("debug", "The service is connected to the hub");
+        [wait, told] = [RETRY_FIRST, false];
+        if (this.#stopped) await connection.close();
+        void this.#tellAll(hub);
+        await connection.closed();
+        if (!this.#stopped) this.#deps.log("warn", "The service has lost the hub; trying again");
+      } catch (error) {
+        const reason = messageOf(error);
+        if (!told) this.#deps.log("warn", `The hub does not answer yet: ${reason}`);
+        told = true;
+        // Nobody waits for a hub that is not there.
+        this.#greeted();
+      }
+      this.#hub = null;
+      if (this.#stopped) return;
+      await this.#sleep(wait);
+      wait = Math.min(wait * 2, RETRY_MOST);
+    }
+  }
+
+  async #sleep(time: Millis): Promise<void> {
+    await new Promise<void>((resolve) => {
+      this.#wake = resolve;
+      this.#retry = setTimeout(resolve, time);
+    });
+    if (this.#retry !== null) clearTimeout(this.#retry);
+  }
+
+  async #tellAll(hub: Asker): Promise<void> {
+    this.#missed.clear();
+    const accounts = this.#deps.accounts()[Symbol.iterator]();
+    const first = accounts.next();
+    // Until the servers know the system account, users of other accounts may not get in.
+    if (first.done !== true && !(await this.#tell(hub, first.value))) {
+      this.#missed.add(first.value);
+    }
+    this.#greeted();
+    let count = 1;
+    const worker = async (): Promise<void> => {
+      for (let next = accounts.next(); next.done !== true; next = accounts.next()) {
+        await this.#deps.pace.rest();
+        if (this.#hub !== hub) return;
+        if (await this.#tell(hub, next.value)) count++;
+        else this.#missed.add(next.value);
+      }
+    };
+    await Promise.all(Array.from({ length: AT_ONCE }, worker));
+    if (this.#hub !== hub) return;
+    this.#deps.log("debug", `The servers were told of ${count} accounts`);
+    await this.#tellMissed(hub);
+  }
+
+  async #tellMissed(hub: Asker): Promise<void> {
+    while (this.#hub === hub) {
+      for (const account of this.#missed) {
+        if (await this.#tell(hub, account)) this.#missed.delete(account);
+      }
+      await new Promise((resolve) => setTimeout(resolve, RETRY_MOST).unref());
+    }
+  }
+
+  async #tell(hub: Asker, account: string): Promise<boolean> {
+    let token = await this.#deps.token(account);
+    // What is sent last must be what is newest: servers keep what comes last.
+    while (token !== null && token.version !== this.#deps.version(account)) {
+      token = await this.#deps.token(account);
+    }
+    if (token === null || (await this.#deps.handOver(account, token.jwt))) return true;
+    const subject = `$SYS.REQ.ACCOUNT.${account}.CLAIMS.UPDATE`;
+    const answer = await hub.ask(subject, token.jwt, ANSWER_WITHIN);
+    if (answer === null) return false;
+    try {
+      const { error } = JSON.parse(answer) as { error?: { description?: string } };
+      if (error === undefined) return true;
+      const reason = error.description ?? "no reason";
+      this.#deps.log("error", `The servers refuse the token of ${account}: ${reason}`);
+      return true;
+    } catch {
+      return false;
+    }
+  }
+}
+
+const COUNTS = { msgs: uint, bytes: uint };
+const OTHERS = struct("server.DataStats", COUNTS);
+const TRAFFIC = struct("server.DataStats", { ...COUNTS, routes: OTHERS, gateways: OTHERS });
+const STATS = struct("server.AccountStat", {
+  acc: string,
+  conns: uint,
+  leafnodes: uint,
+  sent: TRAFFIC,
+  received: TRAFFIC,
+});
+const DATA = struct("server.AccountStatz", { server_id: string, account_statz: listOf(STATS) });
+const ANSWER = struct("server.ServerAPIResponse", { data: DATA });
+
+/** Null: no answer of a server. Whoever is in the system account may send some. */
+function readStats(answer: string): ServerStats | null {
+  const read = readStruct(answer, ANSWER);
+  if (!read.ok) return null;
+  const { server_id: server = "", account_statz: items = [] } = read.value.data ?? {};
+  const accounts = items.map((item) => ({
+    account: item.acc ?? "",
+    connections: item.conns ?? 0,
+    leafnodes: item.leafnodes ?? 0,
+    messages: own(item, "msgs"),
+    bytes: own(item, "bytes"),
+  }));
+  return server === "" ? null : { server, accounts };
+}
+
+/** Both directions, without what other servers of the system have counted as well. */
+function own({ sent, received }: ValueOf<typeof STATS>, unit: keyof typeof COUNTS): number {
+  let sum = 0;
+  for (const traffic of [sent, received]) {
+    sum += traffic?.[unit] ?? 0;
+    sum -= (traffic?.routes?.[unit] ?? 0) + (traffic?.gateways?.[unit] ?? 0);
+  }
+  return sum;
+}

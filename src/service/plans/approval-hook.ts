@@ -1,0 +1,72 @@
+/** Asks the operator's own program, such as one for payments, about changes of plans. */
+import type { ServiceLog } from "../store/account-store.ts";
+import type { PlanChange } from "./plan-changes.ts";
+
+const PATIENCE = 5000;
+const REASON_MOST = 200;
+
+/** Null: approved. Anything but a 2xx refuses, and so does no answer. */
+export async function askHook(
+  hook: string | null,
+  change: PlanChange,
+  log: ServiceLog,
+): Promise<string | null> {
+  if (hook === null) return null;
+  const url = new URL(hook);
+  const login = `${decoded(url.username)}:${decoded(url.password)}`;
+  // `fetch` takes no URL with a password, and the log must not have it.
+  url.username = url.password = "";
+  let answer: Response;
+  try {
+    answer = await fetch(url, {
+      method: "POST",
+      headers: {
+        "content-type": "application/json",
+        ...(login !== ":" && { authorization: `Basic ${Buffer.from(login).toString("base64")}` }),
+      },
+      body: JSON.stringify(change),
+      signal: AbortSignal.timeout(PATIENCE),
+      redirect: "error",
+    });
+  } catch (error) {
+    log("error", `The hook ${url.origin} does not answer: ${reasonOf(error)}`);
+    return "the change could not be approved now: nothing was changed, try again later";
+  }
+  const isText = answer.headers.get("content-type")?.startsWith("text/plain") === true;
+  const text = await beginningOf(answer, !answer.ok && isText ? REASON_MOST : 0);
+  if (answer.ok) return null;
+  return text === ""
+    ? "the change of plan was not approved"
+    : `the change of plan was refused: ${text}`;
+}
+
+/** The rest is not read: unpacked, it may have any size. */
+async function beginningOf({ body }: Response, most: number): Promise<string> {
+  const reader = body?.pipeThrough(new TextDecoderStream()).getReader();
+  let text = "";
+  try {
+    while (text.length < most) {
+      const { value } = (await reader?.read()) ?? {};
+      if (value === undefined) break;
+      text += value;
+    }
+    await reader?.cancel();
+  } catch {
+    // The status has said what matters.
+  }
+  return text.trim().slice(0, most);
+}
+
+/** What `fetch` says is only that it failed; the cause says why. */
+function reasonOf(error: unknown): string {
+  if (!(error instanceof Error)) return String(error);
+  return error.cause instanceof Error ? error.cause.message : error.message;
+}
+
+function decoded(text: string): string {
+  try {
+    return decodeURIComponent(text);
+  } catch {
+    return text;
+  }
+}

@@ -1,0 +1,175 @@
+/**
+ * Changes of plans: asked for by an account that proved itself, approved by the hook, and, where the plan wants an
+ * address, in force only once the link in the mail was followed.
+ */
+import { encodeBase64Url, type Crypto } from "../../auth/index.ts";
+import { utf8Bytes } from "../../core/bytes/ascii.ts";
+import type { AccountBook } from "../accounts.ts";
+import type { AccountRow } from "../store/account-row.ts";
+import { Allowance } from "../http/rate-limit.ts";
+import type { Plan } from "./plan.ts";
+import { Refusal } from "../refusal.ts";
+import { Turns } from "../keyed-mutex.ts";
+
+export interface Mail {
+  readonly to: string;
+  readonly subject: string;
+  readonly text: string;
+}
+
+/** What the hook is told. Both may be refused; only `changing` has an effect right after. */
+export interface PlanChange {
+  readonly event: "asked" | "changing";
+  readonly account: string;
+  readonly name: string;
+  readonly from: string;
+  readonly to: string;
+  readonly email: string;
+}
+
+export interface DeskDeps {
+  readonly crypto: Crypto;
+  /** Resolves when somebody else has taken charge of the mail. */
+  send(mail: Mail): Promise<void>;
+  /** Null: approved; else why not. */
+  ask(change: PlanChange): Promise<string | null>;
+  /** The page that confirms an address. */
+  verifyUrl(token: string): string;
+}
+
+const VERIFY_WITHIN = 24 * 60 * 60;
+const HOUR = 3_600_000;
+const MAILS_AN_HOUR = 10;
+/** The token of a mail is the public key of the account and a secret behind it. */
+const ACCOUNT_LENGTH = 56;
+/** One address as people have them: no names, lists or line ends. */
+const ADDRESS = /^[^\s@<>(),;:\\"[\]]{1,64}@[^\s@<>(),;:\\"[\]]{1,189}$/;
+
+export class PlanDesk {
+  readonly #book: AccountBook;
+  readonly #deps: DeskDeps;
+  readonly #turns = new Turns();
+  readonly #mails = new Allowance();
+
+  constructor(book: AccountBook, deps: DeskDeps) {
+    this.#book = book;
+    this.#deps = deps;
+  }
+
+  /** Changes the plan at once, or sends a mail first: then the row says what is pending. */
+  choose(account: string, planName: string, email: string): Promise<AccountRow> {
+    return this.#turns.take(account, async () => {
+      const row = this.#book.known(account);
+      const plan = this.#book.plan(planName);
+      if (row.state !== "active") {
+        throw new Refusal(403, "STOPPED", "the account was suspended by the operator");
+      }
+      if (plan.email === "required") return this.#verifyFirst(row, plan, email);
+      await this.#approve("changing", row, plan, row.email);
+      return this.#book.change(account, account, "plan", () => ({
+        plan: plan.name,
+        pending: null,
+      }));
+    });
+  }
+
+  /** Follows the link of a mail. */
+  async verify(token: string): Promise<AccountRow> {
+    const account = token.slice(0, ACCOUNT_LENGTH);
+    const secret = token.slice(ACCOUNT_LENGTH);
+    const wrong = new Refusal(
+      400,
+      "BAD_TOKEN",
+      "this link is not valid (any more): choose the plan again to get a new one",
+    );
+    if (secret === "") throw wrong;
+    return this.#turns.take(account, async () => {
+      const row = this.#find(account, secret);
+      if (row?.pending === null || row?.pending === undefined) throw wrong;
+      const { plan: planName, email } = row.pending;
+      const plan = this.#book.plan(planName);
+      await this.#approve("changing", row, plan, email);
+      return this.#book.change(account, account, "plan", () => ({
+        plan: plan.name,
+        email,
+        pending: null,
+      }));
+    });
+  }
+
+  #find(account: string, secret: string): AccountRow | null {
+    let row: AccountRow;
+    try {
+      row = this.#book.known(account);
+    } catch {
+      return null;
+    }
+    const { crypto } = this.#deps;
+    const { token, expires } = row.pending ?? { token: "", expires: 0 };
+    const right = crypto.timingSafeEqual(utf8Bytes(token), utf8Bytes(this.#hash(secret)));
+    return right && expires * 1000 > crypto.now() ? row : null;
+  }
+
+  async #verifyFirst(row: AccountRow, plan: Plan, email: string): Promise<AccountRow> {
+    const { crypto } = this.#deps;
+    const { account } = row;
+    if (!ADDRESS.test(email)) {
+      const text = `the plan ${plan.name} needs an e-mail address that can be verified`;
+      throw new Refusal(400, "BAD_EMAIL", text);
+    }
+    // Whoever has many accounts must not fill a stranger's mailbox either.
+    for (const party of [account, email.toLowerCase()]) {
+      if (this.#mails.take(party, 1, MAILS_AN_HOUR, HOUR, crypto.elapsed())) continue;
+      throw new Refusal(
+        429,
+        "TOO_MANY",
+        "too many mails for this account or address: try again later",
+      );
+    }
+    await this.#approve("asked", row, plan, email);
+    const secret = encodeBase64Url(crypto.randomBytes(18));
+    try {
+      await this.#deps.send(verification(row, plan, email, this.#deps.verifyUrl(account + secret)));
+    } catch {
+      const text = "the verification mail could not be sent: nothing was changed, try again later";
+      throw new Refusal(503, "MAIL", text);
+    }
+    const expires = Math.floor(crypto.now() / 1000) + VERIFY_WITHIN;
+    const pending = { plan: plan.name, email, token: this.#hash(secret), expires };
+    return this.#book.change(account, account, "plan asked", () => ({ pending }));
+  }
+
+  async #approve(
+    event: PlanChange["event"],
+    { account, name, plan: from }: AccountRow,
+    { name: to }: Plan,
+    email: string,
+  ): Promise<void> {
+    const reason = await this.#deps.ask({ event, account, name, from, to, email });
+    if (reason !== null) throw new Refusal(403, "NOT_APPROVED", reason);
+  }
+
+  #hash(secret: string): string {
+    return encodeBase64Url(this.#deps.crypto.sha256(utf8Bytes(secret)));
+  }
+}
+
+function verification(row: AccountRow, plan: Plan, to: string, url: string): Mail {
+  // Strangers choose names and addresses: a name must not become a link in somebody's mail.
+  const name = row.name.replaceAll(/[^\p{L}\p{N}_ -]+/gu, " ");
+  return {
+    to,
+    subject: `Confirm the plan ${plan.name}`,
+    text: [
+      `The account "${name}" (${row.account})`,
+      `asked for the plan ${plan.name}, and gave this address.`,
+      "",
+      "Open this page and confirm, and the plan is yours:",
+      "",
+      url,
+      "",
+      "The link works once, for a day. If this was not you, do nothing.",
+      "",
+    ].join("\n"),
+  };
+}

@@ -1,0 +1,36 @@
+/** Usage on the disk: a file a day. The newest holds all that goes on, so a start reads one. */
+import { mkdir, readdir, readFile, rename, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import type { ServiceLog } from "../store/account-store.ts";
+import type { UsageState } from "./usage.ts";
+
+const DAY = /^\d{4}-\d\d-\d\d\.json$/;
+
+export async function readUsage(dir: string, log: ServiceLog): Promise<UsageState | null> {
+  const names = await readdir(dir).catch(() => []);
+  const days = names.filter((name) => DAY.test(name)).sort();
+  for (const name of days.toReversed()) {
+    try {
+      return stateOf(await readFile(join(dir, name), "utf8"));
+    } catch {
+      log("warn", `The usage file ${name} is damaged; going on from the day before`);
+    }
+  }
+  return null;
+}
+
+/** Throws if this is no such file. */
+function stateOf(text: string): UsageState {
+  const state = JSON.parse(text) as UsageState;
+  const { day, today, month, servers, told } = state;
+  if (!DAY.test(`${day}.json`)) throw new Error("no day");
+  for (const part of [today, month, servers, told]) Object.keys(part);
+  return state;
+}
+
+export async function writeUsage(dir: string, state: UsageState): Promise<void> {
+  const path = join(dir, `${state.day}.json`);
+  await mkdir(dir, { recursive: true, mode: 0o700 });
+  await writeFile(`${path}.part`, JSON.stringify(state), { mode: 0o600 });
+  await rename(`${path}.part`, path);
+}

@@ -1,0 +1,189 @@
+/**
+ * What accounts use, from the totals that servers count since their start. Only what a total has grown by counts, so
+ * nothing is counted twice when this service starts again, and nothing is lost while a server lives on.
+ */
+import type { Millis } from "../../core/index.ts";
+import type { ServerStats } from "../hub/hub-link.ts";
+
+/** Messages and bytes in both directions; the most connections and leaf nodes at a time. */
+export interface Used {
+  readonly messages: number;
+  readonly bytes: number;
+  readonly connections: number;
+  readonly leafnodes: number;
+}
+
+type ByAccount<T> = Readonly<Record<string, T>>;
+
+/** What is written down: a day, and all that goes on from it. */
+export interface UsageState {
+  /** `2026-12-17`, in UTC. */
+  readonly day: string;
+  readonly today: ByAccount<Used>;
+  /** The month so far, today included. */
+  readonly month: ByAccount<Used>;
+  /** Totals of messages and bytes that servers gave last. */
+  readonly servers: Readonly<Record<string, ByAccount<readonly [number, number]>>>;
+  /** Per cent of the month's data that the account was told of. */
+  readonly told: ByAccount<number>;
+  /** Days in a row on which servers did not answer; those of whom nothing is said did. */
+  readonly missed?: Readonly<Record<string, number>>;
+}
+
+export interface UsageNow extends Used {
+  readonly peak: Pick<Used, "connections" | "leafnodes">;
+}
+
+/** A server that is away for longer and comes back is counted as a new one. */
+const DAYS_MISSED_MOST = 7;
+const NOTHING: Used = { messages: 0, bytes: 0, connections: 0, leafnodes: 0 };
+
+const dayOf = (now: Millis): string => new Date(now).toISOString().slice(0, 10);
+export const monthOf = (now: Millis): string => dayOf(now).slice(0, 7);
+
+export class Usage {
+  #day: string;
+  #today = new Map<string, Used>();
+  #month = new Map<string, Used>();
+  #told = new Map<string, number>();
+  readonly #servers = new Map<string, Map<string, readonly [number, number]>>();
+  /** Servers that did not answer when a day began, and how many days in a row. */
+  readonly #missed = new Map<string, number>();
+  /** Connections and leaf nodes as of the last answers. */
+  #live = new Map<string, Pick<Used, "connections" | "leafnodes">>();
+  /** Accounts that are older than this service: what servers have counted of them is not its business. */
+  #older: ReadonlySet<string>;
+
+  constructor(state: UsageState | null, now: Millis, older: ReadonlySet<string> = new Set()) {
+    this.#day = state?.day ?? dayOf(now);
+    this.#older = state === null ? older : new Set();
+    if (state === null) return;
+    this.#today = new Map(Object.entries(state.today));
+    this.#month = new Map(Object.entries(state.month));
+    this.#told = new Map(Object.entries(state.told));
+    for (const [server, totals] of Object.entries(state.servers)) {
+      this.#servers.set(server, new Map(Object.entries(totals)));
+    }
+    for (const entry of Object.entries(state.missed ?? {})) this.#missed.set(...entry);
+  }
+
+  /** Adds what the servers' totals have grown by; whether anything has. */
+  take(stats: readonly ServerStats[], now: Millis): boolean {
+    let changed = this.#turnDay(now);
+    if (changed && stats.length > 0) this.#forgetGone(new Set(stats.map(({ server }) => server)));
+    const live = new Map<string, Pick<Used, "connections" | "leafnodes">>();
+    for (const { server, accounts } of stats) {
+      const totals = this.#servers.get(server) ?? new Map<string, readonly [number, number]>();
+      this.#servers.set(server, totals);
+      for (const { account, messages, bytes, connections, leafnodes } of accounts) {
+        const before = live.get(account) ?? NOTHING;
+        live.set(account, {
+          connections: before.connections + connections,
+          leafnodes: before.leafnodes + leafnodes,
+        });
+        const [oldMessages, oldBytes] =
+          totals.get(account) ?? (this.#older.has(account) ? [messages, bytes] : [0, 0]);
+        const isKnown = totals.has(account) || messages + bytes === 0;
+        if (messages === oldMessages && bytes === oldBytes && isKnown) continue;
+        totals.set(account, [messages, bytes]);
+        // A total that has shrunk began anew.
+        const grown = (total: number, old: number): number => (total >= old ? total - old : total);
+        this.#add(account, grown(messages, oldMessages), grown(bytes, oldBytes));
+        changed = true;
+      }
+    }
+    if (stats.length > 0) {
+      this.#older = new Set();
+      this.#live = live;
+    }
+    for (const [account, { connections, leafnodes }] of live) {
+      changed = this.#peak(account, connections, leafnodes) || changed;
+    }
+    return changed;
+  }
+
+  /** This month of an account. */
+  of(account: string, now: Millis): UsageNow {
+    const { connections, leafnodes, ...sums } =
+      monthOf(now) === this.#day.slice(0, 7) ? (this.#month.get(account) ?? NOTHING) : NOTHING;
+    const live = this.#live.get(account) ?? { connections: 0, leafnodes: 0 };
+    return { ...sums, ...live, peak: { connections, leafnodes } };
+  }
+
+  /** Accounts that used anything this month. */
+  accounts(): Iterable<string> {
+    return this.#month.keys();
+  }
+
+  /**
+   * Whether an account has to be told that it reached this part of its data, 0 for none worth telling. With a larger
+   * plan it is at less again, and told anew.
+   */
+  tell(account: string, percent: number): boolean {
+    const before = this.#told.get(account) ?? 0;
+    if (percent === 0) this.#told.delete(account);
+    else this.#told.set(account, percent);
+    return percent > before;
+  }
+
+  state(): UsageState {
+    return {
+      day: this.#day,
+      today: Object.fromEntries(this.#today),
+      month: Object.fromEntries(this.#month),
+      servers: Object.fromEntries(
+        [...this.#servers].map(([server, totals]) => [server, Object.fromEntries(totals)]),
+      ),
+      told: Object.fromEntries(this.#told),
+      missed: Object.fromEntries(this.#missed),
+    };
+  }
+
+  #add(account: string, messages: number, bytes: number): void {
+    for (const period of [this.#today, this.#month]) {
+      const used = period.get(account) ?? NOTHING;
+      period.set(account, {
+        ...used,
+        messages: used.messages + messages,
+        bytes: used.bytes + bytes,
+      });
+    }
+  }
+
+  #peak(account: string, connections: number, leafnodes: number): boolean {
+    let changed = false;
+    for (const period of [this.#today, this.#month]) {
+      const used = period.get(account) ?? NOTHING;
+      if (used.connections >= connections && used.leafnodes >= leafnodes) continue;
+      period.set(account, {
+        ...used,
+        connections: Math.max(used.connections, connections),
+        leafnodes: Math.max(used.leafnodes, leafnodes),
+      });
+      changed = true;
+    }
+    return changed;
+  }
+
+  /** Every start of a server has an id of its own: their totals must not pile up. */
+  #forgetGone(there: ReadonlySet<string>): void {
+    for (const server of this.#servers.keys()) {
+      const days = there.has(server) ? 0 : (this.#missed.get(server) ?? 0) + 1;
+      if (days === 0 || days > DAYS_MISSED_MOST) this.#missed.delete(server);
+      else this.#missed.set(server, days);
+      if (days > DAYS_MISSED_MOST) this.#servers.delete(server);
+    }
+  }
+
+  #turnDay(now: Millis): boolean {
+    const day = dayOf(now);
+    if (day === this.#day) return false;
+    if (monthOf(now) !== this.#day.slice(0, 7)) {
+      this.#month = new Map();
+      this.#told = new Map();
+    }
+    this.#today = new Map();
+    this.#day = day;
+    return true;
+  }
+}

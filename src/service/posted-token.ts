@@ -1,0 +1,262 @@
+/**
+ * An account token that somebody posts: whether it may be taken, and what the service signs in its place. The
+ * user's own words stay, the limits are the plan's.
+ */
+import {
+  accountIssues,
+  decodeWhole,
+  encodeToken,
+  isPublicKey,
+  readAccount,
+  rememberSigned,
+  type Crypto,
+  type Token,
+  type WholeToken,
+} from "../auth/index.ts";
+import { printable } from "../core/bytes/redaction.ts";
+import { hasWildcard } from "../core/subject/subject.ts";
+import type { AccountRow } from "./store/account-row.ts";
+import type { Limits } from "./plans/plan.ts";
+import { Refusal } from "./refusal.ts";
+
+/** Clocks differ; a token from further ahead would lock its account until then. */
+const AHEAD_MOST = 24 * 60 * 60;
+
+/** Names are printed on terminals and in mails, and become files of nsc. */
+const NAME_MOST = 200;
+
+/** Servers compare each export with all others, and each import: more than these only where a plan says so. */
+const SHARED_MOST = 1000;
+
+/** No claim is nested as deeply, and signing again what is nested without end would fail. */
+const LEVELS_MOST = 32;
+
+/** Of a token with thousands of faults people read a few. */
+const FAULTS_TOLD = 20;
+
+/** What of the `nats` object is the user's to say. */
+const OWN_WORDS = [
+  "description",
+  "info_url",
+  "imports",
+  "exports",
+  "mappings",
+  "signing_keys",
+  "revocations",
+  "default_permissions",
+  "authorization",
+  "trace",
+  "cluster_traffic",
+  "tags",
+] as const;
+
+/** The words of an account token that are signed again and again with changing limits. */
+export interface AccountWords {
+  readonly account: string;
+  readonly name: string;
+  readonly expires: number;
+  readonly notBefore: number;
+  readonly nats: Readonly<Record<string, unknown>>;
+  /** The user may forbid bearer tokens where the plan does not. */
+  readonly disallowBearer: boolean;
+}
+
+export interface Signer {
+  readonly seed: string;
+  /** Its public key. */
+  readonly key: string;
+}
+
+export interface PostContext {
+  readonly crypto: Crypto;
+  /** Public keys whose tokens are the service's own: the operator and its signing keys. */
+  readonly operators: readonly string[];
+  /** What is known of the account; null for a new one. */
+  readonly row: AccountRow | null;
+  /** Signing keys of the version that is served now. */
+  readonly signingKeys: readonly string[];
+  readonly limits: Limits;
+}
+
+export interface Post {
+  readonly words: AccountWords;
+  readonly issuer: string;
+  readonly issuedAt: number;
+  /** Signed by the account or its keys, not sent back as it was pulled. */
+  readonly fresh: boolean;
+}
+
+/** Takes a posted token apart. Throws a `Refusal`. */
+export function readPost(account: string, text: string, context: PostContext): Post {
+  const { crypto, row, operators } = context;
+  if (!isPublicKey(account, "account")) {
+    throw new Refusal(400, "BAD_ACCOUNT", "the address must end in the public key of an account");
+  }
+  const jwt = text.trim();
+  if (jwt === "") throw new Refusal(400, "BAD_TOKEN", "the request holds no account token");
+  const decoded = decodeWhole(crypto, jwt);
+  if (!decoded.ok) {
+    throw new Refusal(400, "BAD_TOKEN", `the account token cannot be read: ${decoded.error}`);
+  }
+  const token = decoded.claims;
+  if (token.kind !== "account") {
+    throw new Refusal(400, "BAD_TOKEN", `this is a token of kind ${token.kind}, not of an account`);
+  }
+  if (token.version < 2) {
+    throw new Refusal(400, "BAD_TOKEN", "the token has version 1: use an nsc of version 2");
+  }
+  if (token.name.length > NAME_MOST || printable(token.name) !== token.name) {
+    const text = `the account's name must be one line of at most ${NAME_MOST} characters`;
+    throw new Refusal(400, "BAD_NAME", text);
+  }
+  if (token.subject !== account) {
+    throw new Refusal(403, "WRONG_ACCOUNT", "the token is of another account than the address");
+  }
+  const fresh = !operators.includes(token.issuer);
+  if (fresh && token.issuer !== account && !context.signingKeys.includes(token.issuer)) {
+    throw new Refusal(
+      403,
+      "WRONG_KEY",
+      "the token must be signed by the account's key or one of its known signing keys",
+    );
+  }
+  checkTimes(token, fresh, row, Math.floor(crypto.now() / 1000));
+  const words = wordsOf(token);
+  checkClaims(token, words, context);
+  return { words, issuer: token.issuer, issuedAt: token.issuedAt, fresh };
+}
+
+function checkTimes(token: WholeToken, fresh: boolean, row: AccountRow | null, now: number): void {
+  if (token.expires > 0 && now > token.expires) {
+    throw new Refusal(400, "EXPIRED", "the token has expired: sign a new one");
+  }
+  if (token.issuedAt > now + AHEAD_MOST) {
+    throw new Refusal(400, "BAD_TIME", "the token was issued in the future: check your clock");
+  }
+  // What we signed ourselves holds the account's latest words from `takenAt` on.
+  const oldest = fresh ? row?.postedAt : row?.takenAt;
+  if (token.issuedAt < (oldest ?? 0)) {
+    throw replayed();
+  }
+}
+
+export function replayed(): Refusal {
+  const text = "the token is older than the one that is stored: run nsc pull, then try again";
+  return new Refusal(409, "REPLAYED", text);
+}
+
+function checkClaims(
+  token: WholeToken,
+  words: AccountWords,
+  { crypto, limits }: PostContext,
+): void {
+  if (isDeeper(words.nats, LEVELS_MOST)) {
+    throw new Refusal(400, "BAD_CLAIMS", "the claims of the account token are nested too deeply");
+  }
+  for (const name of ["exports", "imports"]) {
+    const shared = words.nats[name];
+    const most = Number(limits[name]) < 0 ? SHARED_MOST : Number(limits[name]);
+    if (!Array.isArray(shared) || shared.length <= most) continue;
+    throw new Refusal(400, "BAD_CLAIMS", `your plan allows at most ${most} ${name}`);
+  }
+  const nats = { ...words.nats, limits };
+  // The words were read as an account's.
+  const decoded = readAccount({ ...token, nats } as Token);
+  const faults = accountIssues(crypto, decoded, crypto.now())
+    .filter((issue) => issue.level === "error")
+    .map((issue) => issue.text);
+  const wild = limits["wildcards"] === true ? [] : decoded.exports.map(({ subject }) => subject);
+  for (const subject of wild.filter((each) => hasWildcard(each))) {
+    faults.push(`your plan allows no exports with wildcards, and "${subject}" has one`);
+  }
+  if (faults.length > 0)
+    throw new Refusal(400, "BAD_CLAIMS", [...new Set(faults)].slice(0, FAULTS_TOLD).join("\n"));
+}
+
+function isDeeper(value: unknown, levels: number): boolean {
+  if (typeof value !== "object" || value === null) return false;
+  return levels === 0 || Object.values(value).some((member) => isDeeper(member, levels - 1));
+}
+
+/** The user's part of an account token. */
+function wordsOf(token: WholeToken): AccountWords {
+  const nats: Record<string, unknown> = {};
+  for (const name of OWN_WORDS) if (token.nats[name] !== undefined) nats[name] = token.nats[name];
+  const { subject: account, name, expires, notBefore } = token;
+  const limits = token.nats["limits"];
+  const disallowBearer =
+    typeof limits === "object" &&
+    limits !== null &&
+    "disallow_bearer" in limits &&
+    limits.disallow_bearer === true;
+  return { account, name, expires, notBefore, nats, disallowBearer };
+}
+
+/** The words of a token that the service signed before. */
+export function storedWords(crypto: Crypto, jwt: string): AccountWords | null {
+  const decoded = decodeWhole(crypto, jwt);
+  return decoded.ok && decoded.claims.kind === "account" ? wordsOf(decoded.claims) : null;
+}
+
+/** The limits of a plan as they are signed for an account with these words. */
+export function signedLimits(limits: Limits, words: AccountWords | null): Limits {
+  const disallow = limits["disallow_bearer"] === true || words?.disallowBearer === true;
+  return { ...limits, disallow_bearer: disallow };
+}
+
+/** Signs an account's words with these limits. */
+export function signAccount(
+  crypto: Crypto,
+  signer: Signer,
+  words: AccountWords,
+  limits: Limits,
+  issuedAt: number,
+): string {
+  const { account, name, expires, notBefore } = words;
+  const jwt = encodeToken(crypto, signer.seed, signer.key, {
+    ...(expires > 0 && { exp: expires }),
+    ...(notBefore > 0 && { nbf: notBefore }),
+    iat: issuedAt,
+    name,
+    sub: account,
+    nats: {
+      ...withinLimits(words.nats, limits),
+      limits: signedLimits(limits, words),
+      type: "account",
+      version: 2,
+    },
+  });
+  rememberSigned(crypto, jwt);
+  return jwt;
+}
+
+/**
+ * Servers refuse an account whole that shares more than its limits allow. A post like that is refused; where a
+ * plan shrinks under an account, what is too much is left out.
+ */
+function withinLimits(nats: AccountWords["nats"], limits: Limits): AccountWords["nats"] {
+  const { imports, exports } = nats;
+  const most = (name: string): number => {
+    const limit = Number(limits[name]);
+    return limit < 0 ? Infinity : limit;
+  };
+  return {
+    ...nats,
+    ...(Array.isArray(imports) && { imports: imports.slice(0, most("imports")) }),
+    ...(Array.isArray(exports) && {
+      exports: exports
+        .filter((each: unknown) => limits["wildcards"] === true || !hasWildcardSubject(each))
+        .slice(0, most("exports")),
+    }),
+  };
+}
+
+function hasWildcardSubject(claim: unknown): boolean {
+  return (
+    typeof claim === "object" &&
+    claim !== null &&
+    "subject" in claim &&
+    typeof claim.subject === "string" &&
+    hasWildcard(claim.subject)
+  );
+}

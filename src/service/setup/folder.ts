@@ -1,0 +1,107 @@
+/**
+ * A service's folder: its configuration, the operator's token, keys and store. Reading it checks everything that a
+ * start or a reload needs, so that a broken folder changes nothing.
+ */
+import { readdirSync, readFileSync } from "node:fs";
+import { join, resolve } from "node:path";
+import { decoratedJwt, publicKeyOfSeed, type Crypto, type OperatorClaims } from "../../auth/index.ts";
+import { loadConfig, type LoadedOptions } from "../../config/index.ts";
+import { decodeOperator, nodeHost } from "../../server/node/host.ts";
+import { hostBelow, withPathsBelow } from "./folder-paths.ts";
+import type { Certificate } from "../http/http-server.ts";
+import { ServiceBlock, type ServiceOptions } from "../options.ts";
+import type { Signer } from "../posted-token.ts";
+
+export const FILES = {
+  config: "service.conf",
+  operator: "operator.jwt",
+  keys: "keys",
+  creds: "sys.creds",
+} as const;
+
+export interface ServiceFolder {
+  readonly dir: string;
+  /** The hub's options. */
+  readonly hub: LoadedOptions;
+  readonly service: ServiceOptions;
+  /** What users are told; no slash at its end. */
+  readonly publicUrl: string;
+  readonly operatorJwt: string;
+  readonly operator: OperatorClaims;
+  readonly signer: Signer;
+  readonly certificate: Certificate | null;
+  readonly creds: string;
+}
+
+/** Reads a folder. Throws a `ConfigError` or an error whose message is fit to print. */
+export function readServiceFolder(dir: string, crypto: Crypto): ServiceFolder {
+  const root = resolve(dir);
+  const block = new ServiceBlock();
+  const loaded = loadConfig(hostBelow(root, nodeHost()), join(root, FILES.config), block);
+  const hub = { ...loaded, options: withPathsBelow(root, loaded.options) };
+  const { store, mail } = block.options;
+  const service = {
+    ...block.options,
+    store: resolve(root, store),
+    mail: { ...mail, dir: mail.dir === null ? null : resolve(root, mail.dir) },
+  };
+  const operatorJwt = decoratedJwt(readText(join(root, FILES.operator)));
+  const operator = decodeOperator(operatorJwt);
+  if (!operator.ok) throw new Error(`${FILES.operator}: ${operator.error}`);
+  const certificate = readCertificate(hub, service);
+  const { host, port } = service.listen;
+  const scheme = certificate === null ? "http" : "https";
+  return {
+    dir: root,
+    hub,
+    service,
+    publicUrl: service.publicUrl ?? `${scheme}://${hostInUrl(host)}:${port}`,
+    operatorJwt,
+    operator: operator.claims,
+    signer: findSigner(join(root, FILES.keys), operator.claims, crypto),
+    certificate,
+    creds: readText(join(root, FILES.creds)),
+  };
+}
+
+function readText(path: string): string {
+  try {
+    return readFileSync(path, "utf8");
+  } catch (error) {
+    const reason = error instanceof Error ? error.message : "";
+    throw new Error(`${path} cannot be read: ${reason}`, { cause: error });
+  }
+}
+
+export const hostInUrl = (host: string): string => (host.includes(":") ? `[${host}]` : host);
+
+function readCertificate(
+  { options }: LoadedOptions,
+  { noTls }: ServiceOptions,
+): Certificate | null {
+  const [pair = options.tls] = options.tls?.certs ?? [];
+  if (noTls || pair === null || pair.certFile === null || pair.keyFile === null) return null;
+  return { cert: readText(pair.certFile), key: readText(pair.keyFile) };
+}
+
+/** The files of a folder that hold seeds, by public key. */
+export function seedFiles(dir: string, crypto: Crypto): ReadonlyMap<string, string> {
+  const files = readdirSync(dir).filter((name) => name.endsWith(".nk"));
+  return new Map(
+    files.flatMap((name) => {
+      const path = join(dir, name);
+      const key = publicKeyOfSeed(crypto, readText(path).trim());
+      return key === null ? [] : [[key, path] as const];
+    }),
+  );
+}
+
+/** The newest signing key of the operator whose seed is here; its own key may be anywhere else. */
+function findSigner(dir: string, operator: OperatorClaims, crypto: Crypto): Signer {
+  const files = seedFiles(dir, crypto);
+  for (const key of operator.signingKeys.toReversed()) {
+    const file = files.get(key);
+    if (file !== undefined) return { key, seed: readText(file).trim() };
+  }
+  throw new Error(`${dir} holds the seed of none of the signing keys that ${FILES.operator} names`);
+}

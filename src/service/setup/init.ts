@@ -1,0 +1,163 @@
+/**
+ * A new service's folder: an operator with a signing key, a system account with a user, and a configuration to edit.
+ * All of it or nothing is there in the end.
+ */
+import {
+  chmodSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
+import { dirname, join, resolve } from "node:path";
+import { createSecureContext } from "node:tls";
+import { messageOf } from "../../core/index.ts";
+import {
+  encodePublicKey,
+  encodeSeed,
+  encodeToken,
+  type Crypto,
+  type KeyKind,
+} from "../../auth/index.ts";
+import { nodeHost } from "../../server/node/host.ts";
+import { makeDirectory } from "../../server/node/resolver-files.ts";
+import { credsText } from "./creds-text.ts";
+import { FILES, hostInUrl } from "./folder.ts";
+import { serviceConfText } from "./init-config.ts";
+import { readPlans } from "../options.ts";
+import { DEFAULT_PLANS, type Plan } from "../plans/plan.ts";
+import { freePorts } from "../../server/node/free-ports.ts";
+
+export interface InitOptions {
+  readonly name: string;
+  readonly host: string;
+  readonly nats: number;
+  readonly leafnodes: number;
+  readonly http: number;
+  readonly publicUrl: string | null;
+  readonly tls: { readonly cert: string; readonly key: string } | null;
+  /** A configuration whose `plans` are taken over. */
+  readonly plans: string | null;
+}
+
+export interface NewKey {
+  readonly seed: string;
+  readonly key: string;
+}
+
+export interface Initialised {
+  readonly dir: string;
+  readonly accountServerUrl: string;
+  readonly operatorKey: string;
+}
+
+export function newKey(crypto: Crypto, kind: KeyKind): NewKey {
+  const seed = crypto.randomBytes(32);
+  return {
+    seed: encodeSeed(kind, seed),
+    key: encodePublicKey(kind, crypto.publicKey(seed)),
+  };
+}
+
+/** Makes the folder. Rejects with an error of one line, and then leaves nothing behind. */
+export async function initService(
+  dir: string,
+  options: InitOptions,
+  crypto: Crypto,
+): Promise<Initialised> {
+  const root = resolve(dir);
+  const ports = await choosePorts(options);
+  const plans = options.plans === null ? DEFAULT_PLANS : readPlans(nodeHost(), options.plans);
+  if (options.tls !== null) checkCertificate(options.tls);
+  const made = firstMissing(root);
+  if (made === null && readdirSync(root).length > 0) throw new Error(`${root} is not empty`);
+  const fault = makeDirectory(root);
+  try {
+    if (fault !== null) throw new Error(fault);
+    chmodSync(root, 0o700);
+    return writeFolder(root, { ...options, ...ports }, plans, crypto);
+  } catch (error) {
+    if (made !== null) rmSync(made, { recursive: true, force: true });
+    else for (const name of readdirSync(root)) rmSync(join(root, name), { recursive: true });
+    throw error;
+  }
+}
+
+function checkCertificate({ cert, key }: NonNullable<InitOptions["tls"]>): void {
+  try {
+    createSecureContext({ cert: readFileSync(cert), key: readFileSync(key) });
+  } catch (error) {
+    const reason = messageOf(error);
+    throw new Error(`--tls-cert and --tls-key: ${reason}`, { cause: error });
+  }
+}
+
+/** The topmost folder on the way that is not there yet; null if all are. */
+function firstMissing(path: string): string | null {
+  if (existsSync(path)) return null;
+  return firstMissing(dirname(path)) ?? path;
+}
+
+type Ports = Pick<InitOptions, "nats" | "leafnodes" | "http">;
+
+async function choosePorts({ host, nats, leafnodes, http }: InitOptions): Promise<Ports> {
+  for (const [flag, port] of Object.entries({ nats, leafnodes, http })) {
+    if (port === -1 || (port >= 1 && port <= 65_535)) continue;
+    throw new Error(`--${flag} must be a port from 1 to 65535, or -1 for any free one`);
+  }
+  const given = [nats, leafnodes, http].filter((port) => port !== -1);
+  if (new Set(given).size < given.length) throw new Error("each port can be used only once");
+  if (given.length === 3) return { nats, leafnodes, http };
+  const free = (await freePorts(3, host)).filter((port) => !given.includes(port));
+  const chosen = (port: number): number => (port === -1 ? (free.pop() ?? port) : port);
+  return { nats: chosen(nats), leafnodes: chosen(leafnodes), http: chosen(http) };
+}
+
+function writeFolder(
+  root: string,
+  options: InitOptions,
+  plans: readonly Plan[],
+  crypto: Crypto,
+): Initialised {
+  const [operator, signing] = [newKey(crypto, "operator"), newKey(crypto, "operator")];
+  const [system, user] = [newKey(crypto, "account"), newKey(crypto, "user")];
+  const { name, host, nats, http, publicUrl, tls } = options;
+  const secure = tls !== null;
+  const base = publicUrl ?? `${secure ? "https" : "http"}://${hostInUrl(host)}:${http}`;
+  // Nobody can connect to "all addresses": then people are sent where the account service is.
+  const toldHost = ["0.0.0.0", "::"].includes(host) ? new URL(base).hostname : host;
+  const accountServerUrl = `${base.replace(/\/+$/, "")}/jwt/v1`;
+  const iat = Math.floor(crypto.now() / 1000);
+  const operatorJwt = encodeToken(crypto, operator.seed, operator.key, {
+    iat,
+    name,
+    sub: operator.key,
+    nats: {
+      signing_keys: [signing.key],
+      account_server_url: accountServerUrl,
+      operator_service_urls: [`${secure ? "tls" : "nats"}://${hostInUrl(toldHost)}:${nats}`],
+      system_account: system.key,
+      type: "operator",
+      version: 2,
+    },
+  });
+  const userJwt = encodeToken(crypto, system.seed, system.key, {
+    iat,
+    name: "sys",
+    sub: user.key,
+    nats: { pub: {}, sub: {}, subs: -1, data: -1, payload: -1, type: "user", version: 2 },
+  });
+  const secret = { mode: 0o600 };
+  const keys = join(root, FILES.keys);
+  mkdirSync(keys, { mode: 0o700 });
+  writeFileSync(join(keys, "operator.nk"), `${operator.seed}\n`, secret);
+  writeFileSync(join(keys, "signing.nk"), `${signing.seed}\n`, secret);
+  writeFileSync(join(keys, "system.nk"), `${system.seed}\n`, secret);
+  writeFileSync(join(root, FILES.creds), credsText(userJwt, user.seed), secret);
+  writeFileSync(join(root, FILES.operator), `${operatorJwt}\n`);
+  const text = serviceConfText({ ...options, publicUrl: base, system: system.key }, plans);
+  writeFileSync(join(root, FILES.config), text, secret);
+  return { dir: root, accountServerUrl, operatorKey: operator.key };
+}

@@ -1,0 +1,57 @@
+/** A new signing key for a service. The operator's own key says so, and is needed for nothing else. */
+import { readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { join, resolve } from "node:path";
+import {
+  decodeWhole,
+  decoratedJwt,
+  encodeToken,
+  publicKeyOfSeed,
+  type Crypto,
+} from "../../auth/index.ts";
+import { FILES, seedFiles } from "./folder.ts";
+import { newKey } from "./init.ts";
+
+export interface Rotation {
+  /** Where the operator's own seed is. */
+  readonly operatorKey: string;
+  /** Trust no signing key but the newest from now on, instead of adding one. */
+  readonly retire: boolean;
+}
+
+/** Writes a new `operator.jwt`; resolves with the signing key that is the newest now. */
+export function rotateSigningKey(
+  dir: string,
+  { operatorKey, retire }: Rotation,
+  crypto: Crypto,
+): string {
+  const root = resolve(dir);
+  const file = join(root, FILES.operator);
+  const decoded = decodeWhole(crypto, decoratedJwt(readFileSync(file, "utf8")));
+  if (!decoded.ok) throw new Error(`${file}: ${decoded.error}`);
+  const { subject, name, nats } = decoded.claims;
+  const seed = readFileSync(operatorKey, "utf8").trim();
+  if (publicKeyOfSeed(crypto, seed) !== subject) {
+    throw new Error(`${operatorKey} is not the seed of the operator ${subject}`);
+  }
+  const before = Array.isArray(nats["signing_keys"]) ? nats["signing_keys"].map(String) : [];
+  const keys = retire ? before.slice(-1) : [...before];
+  if (!retire) {
+    const signing = newKey(crypto, "operator");
+    writeFileSync(join(root, FILES.keys, `${signing.key}.nk`), `${signing.seed}\n`, {
+      mode: 0o600,
+    });
+    keys.push(signing.key);
+  }
+  const jwt = encodeToken(crypto, seed, subject, {
+    iat: Math.floor(crypto.now() / 1000),
+    name,
+    sub: subject,
+    nats: { ...nats, signing_keys: keys },
+  });
+  writeFileSync(`${file}.part`, `${jwt}\n`);
+  renameSync(`${file}.part`, file);
+  for (const [key, path] of seedFiles(join(root, FILES.keys), crypto)) {
+    if (before.includes(key) && !keys.includes(key)) rmSync(path);
+  }
+  return keys.at(-1) ?? "";
+}

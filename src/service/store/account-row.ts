@@ -1,0 +1,90 @@
+/**
+ * What the service knows of an account beside its token, and the records by which that changes. A record holds
+ * the whole row that results, so that reading a journal twice does no harm.
+ */
+import { readStruct, string, struct, uint } from "../../core/bytes/json-struct.ts";
+
+/** A plan that was chosen and waits for the address to be verified. */
+interface PendingPlan {
+  readonly plan: string;
+  readonly email: string;
+  /** SHA-256 of the token in the mail: the token itself is known to the mail alone. */
+  readonly token: string;
+  /** Unix seconds. */
+  readonly expires: number;
+}
+
+const STATES = ["active", "suspended", "deleted"] as const;
+
+export interface AccountRow {
+  readonly account: string;
+  readonly name: string;
+  readonly plan: string;
+  /** Verified; "" without one. */
+  readonly email: string;
+  /** `iat` of the last self-signed token that was taken: older ones are replays. */
+  readonly postedAt: number;
+  /** `iat` of our own token that first held what was posted last. */
+  readonly takenAt: number;
+  /** `iat` of the token that is served. It never goes back. */
+  readonly signedAt: number;
+  /** What the served token was made with: signing key and limits. Another one means: sign anew. */
+  readonly mark: string;
+  readonly state: (typeof STATES)[number];
+  /** `2026-12`: closed until that month ends, because its data is used up. */
+  readonly blocked: string;
+  readonly pending: PendingPlan | null;
+}
+
+/** For people: `blocked` is an active account whose data is used up. */
+export function shownState({ state, blocked }: Pick<AccountRow, "state" | "blocked">): string {
+  return state === "active" && blocked !== "" ? "blocked" : state;
+}
+
+const SAVED = struct("account", {
+  account: string,
+  name: string,
+  plan: string,
+  email: string,
+  postedAt: uint,
+  takenAt: uint,
+  signedAt: uint,
+  state: string,
+  blocked: string,
+});
+
+/** A row as a backup has it, without what was pending; a text says why it is none. */
+export function readSavedRow(json: string): AccountRow | string {
+  const read = readStruct(json, SAVED);
+  if (!read.ok) return read.error;
+  const { account = "", name = "", plan = "", email = "", blocked = "", ...row } = read.value;
+  const { postedAt = 0, takenAt = 0, signedAt = 0 } = row;
+  const state = STATES.find((each) => each === row.state) ?? "suspended";
+  const times = { postedAt, takenAt, signedAt };
+  return { account, name, plan, email, ...times, mark: "", state, blocked, pending: null };
+}
+
+/** Why a row changed, as the journal says it. */
+export type Change =
+  | "push"
+  | "adopt"
+  | "plan asked"
+  | "plan"
+  | "sign"
+  | "block"
+  | "unblock"
+  | "suspend"
+  | "resume"
+  | "delete"
+  | "restore";
+
+export interface JournalRecord {
+  /** Unix milliseconds. */
+  readonly at: number;
+  /** Who: the key that signed or proved it, or `service`. */
+  readonly by: string;
+  readonly what: Change;
+  readonly row: AccountRow;
+  /** The token served from now on; absent where it stays. */
+  readonly jwt?: string;
+}

@@ -1,0 +1,278 @@
+/**
+ * The accounts on a disk: a journal of all changes, a file with the token of each account, and an index that
+ * says which part of the journal the files already hold.
+ *
+ * A change counts once its record is in the journal and on the disk; only then is it seen, here and by those who
+ * asked for it. Files and index follow later, and a start after a crash makes them anew from the journal. Changes
+ * that wait for the disk at the same time share one write.
+ */
+import { messageOf, type Millis } from "../../core/index.ts";
+import type { AccountRow, JournalRecord } from "./account-row.ts";
+import type { ServiceDisk } from "./disk.ts";
+import { decodeIndex, encodeIndex, Interned } from "./store-index.ts";
+import { decodeJournal, encodeBatch } from "./journal.ts";
+
+export type ServiceLog = (level: "notice" | "warn" | "error" | "debug", text: string) => void;
+
+export interface StoreDeps {
+  readonly disk: ServiceDisk;
+  readonly log: ServiceLog;
+  /** The journal may grow by so much before a new index is written. */
+  readonly checkpointBytes?: number;
+}
+
+interface Waiting {
+  readonly record: JournalRecord;
+  readonly resolve: () => void;
+  readonly reject: (error: Error) => void;
+}
+
+/** Changes that share one write at most. */
+const BATCH_MOST = 256;
+const FILES_AT_ONCE = 8;
+const CHECKPOINT_BYTES = 16 * 1024 * 1024;
+/** Files that an index waits for go to the disk so many at a time, and then others have it for themselves. */
+const SYNCS_AT_ONCE = 32;
+const SYNCS_REST: Millis = 40;
+
+/** A change that could not be written: nothing of it counts. */
+export class StoreError extends Error {}
+
+export class AccountStore {
+  readonly #disk: ServiceDisk;
+  readonly #log: ServiceLog;
+  readonly #checkpointBytes: number;
+  readonly #rows: Map<string, AccountRow>;
+  readonly #interned = new Interned();
+  /** Bytes of the journal that count. */
+  #length: number;
+  /** Behind them there may be the rest of a write that failed. */
+  #torn = false;
+  #indexed: number;
+  readonly #waiting: Waiting[] = [];
+  #writing: Promise<void> | null = null;
+  /** Tokens whose file is not written yet; null: the file has to go. */
+  readonly #unwritten = new Map<string, string | null>();
+  #filing: Promise<boolean> | null = null;
+  /** Accounts whose files may still be lost in a crash. */
+  #unsynced = new Set<string>();
+  #checkpointing: Promise<void> | null = null;
+  #closing = false;
+
+  private constructor(deps: StoreDeps, rows: Map<string, AccountRow>, length: number) {
+    this.#disk = deps.disk;
+    this.#log = deps.log;
+    this.#checkpointBytes = deps.checkpointBytes ?? CHECKPOINT_BYTES;
+    this.#rows = rows;
+    this.#length = length;
+    this.#indexed = length;
+  }
+
+  /** Reads what is there, and mends what a crash left. */
+  static async open(deps: StoreDeps): Promise<AccountStore> {
+    const { disk, log } = deps;
+    const index = decodeIndex(await disk.readIndex());
+    if (index === "damaged") log("warn", "The index of the store is damaged; reading the journal");
+    const known = index === null || index === "damaged" ? EMPTY_INDEX() : index;
+    const { rows } = known;
+    const size = await disk.journalLength();
+    // The operator may take away a journal that has grown long: the index knows all that it held.
+    const isNew = size < known.offset;
+    const offset = isNew ? size : known.offset;
+    const tail = await disk.readJournal(offset);
+    const { records, length, damagedAt } = decodeJournal(tail);
+    if (damagedAt !== null) {
+      throw new StoreError(
+        `the journal is damaged at byte ${offset + damagedAt}, before records that are whole: restore a backup`,
+      );
+    }
+    const store = new AccountStore(deps, rows, offset);
+    if (length < tail.length) {
+      log(
+        "warn",
+        `Dropped an incomplete last record of the journal (${tail.length - length} bytes)`,
+      );
+      await disk.truncateJournal(offset + length);
+    }
+    store.#length = offset + length;
+    for (const record of records) store.#apply(record);
+    if (isNew) {
+      log("warn", "The journal is shorter than it was; going on from the index");
+      await store.checkpoint();
+    }
+    return store;
+  }
+
+  get size(): number {
+    return this.#rows.size;
+  }
+
+  row(account: string): AccountRow | null {
+    return this.#rows.get(account) ?? null;
+  }
+
+  /** All rows as of now; changes during the walk may or may not be seen. */
+  rows(): IterableIterator<AccountRow> {
+    return this.#rows.values();
+  }
+
+  /** The token of an account; null without one. */
+  async jwt(account: string): Promise<string | null> {
+    const recent = this.#unwritten.get(account);
+    return recent === undefined ? this.#disk.readAccount(account) : recent;
+  }
+
+  /** Accounts that have a file but no row: somebody copied them here. */
+  async strangers(): Promise<readonly string[]> {
+    return (await this.#disk.listAccounts()).filter((account) => !this.#rows.has(account));
+  }
+
+  /** Resolves when the change is on the disk; rejects with a `StoreError` if it cannot be written. */
+  commit(record: JournalRecord): Promise<void> {
+    return new Promise((resolve, reject) => {
+      this.#waiting.push({ record, resolve, reject });
+      this.#writing ??= this.#write();
+    });
+  }
+
+  /** Resolves once the files hold what was committed before, or cannot be written. */
+  async filed(): Promise<void> {
+    await this.#settleFiles();
+  }
+
+  /** Brings files and index up to the journal. */
+  async checkpoint(): Promise<void> {
+    this.#checkpointing ??= this.#checkpoint().finally(() => {
+      this.#checkpointing = null;
+    });
+    await this.#checkpointing;
+  }
+
+  async close(): Promise<void> {
+    this.#closing = true;
+    await this.#writing;
+    await this.#checkpointing;
+    if (this.#indexed !== this.#length || this.#unwritten.size > 0) await this.#tryCheckpoint();
+    await this.#disk.close();
+  }
+
+  async #write(): Promise<void> {
+    // Those who ask in this turn of the event loop share the first write as well.
+    await Promise.resolve();
+    while (this.#waiting.length > 0) {
+      const batch = this.#waiting.splice(0, BATCH_MOST);
+      const fault = await this.#append(batch.map(({ record }) => record));
+      for (const { record, resolve, reject } of batch) {
+        if (fault !== null) reject(fault);
+        else {
+          this.#apply(record);
+          resolve();
+        }
+      }
+      this.#checkpointIfLong();
+    }
+    // In the same turn as the last look at the queue: whoever comes now starts anew.
+    this.#writing = null;
+  }
+
+  #checkpointIfLong(): void {
+    if (this.#checkpointing !== null || this.#length - this.#indexed < this.#checkpointBytes)
+      return;
+    void this.#tryCheckpoint();
+  }
+
+  /** Without it nothing is lost: the next start takes longer, as it reads more of the journal. */
+  async #tryCheckpoint(): Promise<void> {
+    try {
+      await this.checkpoint();
+    } catch (error) {
+      this.#log("error", `The index of the store cannot be written: ${messageOf(error)}`);
+    }
+  }
+
+  async #append(records: readonly JournalRecord[]): Promise<StoreError | null> {
+    const bytes = encodeBatch(records);
+    try {
+      if (this.#torn) await this.#disk.truncateJournal(this.#length);
+      this.#torn = true;
+      await this.#disk.appendJournal(bytes);
+      this.#torn = false;
+      this.#length += bytes.length;
+      return null;
+    } catch (error) {
+      this.#log("error", `The journal cannot be written: ${messageOf(error)}`);
+      return new StoreError(messageOf(error));
+    }
+  }
+
+  #apply({ row, jwt }: JournalRecord): void {
+    this.#rows.set(row.account, this.#interned.row(row));
+    if (row.state === "deleted") this.#unwritten.set(row.account, null);
+    else if (jwt !== undefined) this.#unwritten.set(row.account, jwt);
+    else return;
+    void this.#settleFiles();
+  }
+
+  /** Resolves with whether all files are written; the next change tries again. */
+  #settleFiles(): Promise<boolean> {
+    this.#filing ??= this.#writeFiles();
+    return this.#filing;
+  }
+
+  async #writeFiles(): Promise<boolean> {
+    await Promise.resolve();
+    let failed: PromiseSettledResult<void> | undefined;
+    while (this.#unwritten.size > 0 && failed === undefined) {
+      const some = [...take(this.#unwritten, FILES_AT_ONCE)];
+      const results = await Promise.allSettled(some.map(([id, jwt]) => this.#writeFile(id, jwt)));
+      failed = results.find((result) => result.status === "rejected");
+    }
+    this.#filing = null;
+    if (failed?.status !== "rejected") return true;
+    this.#log("error", `Tokens cannot be written to their files: ${messageOf(failed.reason)}`);
+    return false;
+  }
+
+  async #writeFile(account: string, jwt: string | null): Promise<void> {
+    if (jwt === null) await this.#disk.setAsideAccount(account);
+    else await this.#disk.writeAccount(account, jwt);
+    this.#unsynced.add(account);
+    if (this.#unwritten.get(account) === jwt) this.#unwritten.delete(account);
+  }
+
+  async #checkpoint(): Promise<void> {
+    const length = this.#length;
+    // Rows never change, they are replaced: a copy of the list is a picture of this moment.
+    const rows = [...this.#rows.values()];
+    if (!(await this.#settleFiles())) throw new Error("some tokens could not be written");
+    const unsynced = this.#unsynced;
+    this.#unsynced = new Set();
+    try {
+      const left = [...unsynced];
+      while (left.length > 0) {
+        await this.#disk.syncAccounts(left.splice(-SYNCS_AT_ONCE));
+        if (left.length > 0 && !this.#closing) {
+          await new Promise((resolve) => setTimeout(resolve, SYNCS_REST));
+        }
+      }
+      await this.#disk.writeIndex(encodeIndex(rows, length));
+    } catch (error) {
+      for (const account of unsynced) this.#unsynced.add(account);
+      throw error;
+    }
+    this.#indexed = length;
+  }
+}
+
+const EMPTY_INDEX = (): { rows: Map<string, AccountRow>; offset: number } => ({
+  rows: new Map(),
+  offset: 0,
+});
+
+function* take<T>(items: Iterable<T>, count: number): Generator<T> {
+  let left = count;
+  for (const item of items) {
+    if (left-- <= 0) return;
+    yield item;
+  }
+}

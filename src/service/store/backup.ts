@@ -1,0 +1,67 @@
+/**
+ * Backups of a service while it runs. The journal is copied last and only grows, so whatever the other copies missed
+ * stands in it, and the next start on the copy puts it right.
+ */
+import { copyFileSync, existsSync, mkdirSync, readdirSync, statSync } from "node:fs";
+import { dirname, join, relative, resolve } from "node:path";
+import type { Crypto } from "../../auth/index.ts";
+import type { AccountRow } from "./account-row.ts";
+import { AccountStore } from "./account-store.ts";
+import { FILES, readServiceFolder } from "../setup/folder.ts";
+import { NodeDisk } from "./node-disk.ts";
+
+/** Copies a service's folder into a new one. */
+export function copyService(from: string, to: string, crypto: Crypto): void {
+  const root = resolve(from);
+  const target = resolve(to);
+  if (existsSync(target) && readdirSync(target).length > 0)
+    throw new Error(`${target} is not empty`);
+  const { store } = readServiceFolder(root, crypto).service;
+  if (relative(root, store).startsWith("..")) {
+    throw new Error(`the store is outside of ${root}: back it up on its own`);
+  }
+  const inStore = (name: string): string => relative(root, join(store, name));
+  const first = [FILES.config, FILES.operator, FILES.creds, FILES.keys, inStore("index")];
+  // Mails hold secrets that are in use, and the hub is told of all accounts anyway.
+  for (const name of [...first, inStore("accounts"), inStore("usage"), inStore("journal")]) {
+    copy(join(root, name), join(target, name));
+  }
+}
+
+function copy(from: string, to: string): void {
+  const found = statSync(from, { throwIfNoEntry: false });
+  if (found?.isDirectory() === true) {
+    mkdirSync(to, { recursive: true, mode: 0o700 });
+    for (const name of readdirSync(from)) copy(join(from, name), join(to, name));
+    return;
+  }
+  // Halves of files that are just being written.
+  if (found === undefined || from.endsWith(".part")) return;
+  mkdirSync(dirname(to), { recursive: true, mode: 0o700 });
+  try {
+    copyFileSync(from, to);
+  } catch (error) {
+    // Gone since: the journal says why.
+    if (!(error instanceof Error && "code" in error && error.code === "ENOENT")) throw error;
+  }
+}
+
+export interface SavedAccount {
+  readonly row: AccountRow;
+  readonly jwt: string;
+}
+
+/** The accounts of a backup. */
+export async function* savedAccounts(dir: string, crypto: Crypto): AsyncGenerator<SavedAccount> {
+  const { service } = readServiceFolder(dir, crypto);
+  const disk = await NodeDisk.open(service.store);
+  const store = await AccountStore.open({ disk, log: () => undefined });
+  try {
+    for (const row of store.rows()) {
+      const jwt = await store.jwt(row.account);
+      if (jwt !== null) yield { row, jwt };
+    }
+  } finally {
+    await store.close();
+  }
+}

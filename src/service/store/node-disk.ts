@@ -1,0 +1,162 @@
+/**
+ * A store's folder: `journal`, `index` and `accounts/<account>.jwt`, the layout of a FULL resolver. All of it is
+ * readable by its owner only.
+ *
+ * What is small and mostly in the system's memory is done at once: a file costs a third of what it does in the pool
+ * of threads. Only what waits for the disk itself waits there.
+ */
+import {
+  closeSync,
+  existsSync,
+  fdatasync,
+  openSync,
+  readFileSync,
+  renameSync,
+  writeFileSync,
+  writeSync,
+} from "node:fs";
+import { type FileHandle, open, readdir, readFile, rename } from "node:fs/promises";
+import { join } from "node:path";
+import { promisify } from "node:util";
+import { makeDirectory } from "../../server/node/resolver-files.ts";
+import type { ServiceDisk } from "./disk.ts";
+
+const SUFFIX = ".jwt";
+const MODE = 0o600;
+/** Of the four threads of the pool: whoever waits for the journal must find one free. */
+const SYNCS_AT_ONCE = 2;
+const datasync = promisify(fdatasync);
+
+/** Where a store keeps a token of each account. */
+export const accountsFolder = (store: string): string => join(store, "accounts");
+
+export class NodeDisk implements ServiceDisk {
+  readonly #dir: string;
+  readonly #accounts: string;
+  #journal: FileHandle;
+
+  private constructor(dir: string, journal: FileHandle) {
+    this.#dir = dir;
+    this.#accounts = accountsFolder(dir);
+    this.#journal = journal;
+  }
+
+  /** Makes the folder where it is missing. */
+  static async open(dir: string): Promise<NodeDisk> {
+    const fault = makeDirectory(accountsFolder(dir));
+    if (fault !== null) throw new Error(fault);
+    const disk = new NodeDisk(dir, await open(join(dir, "journal"), "a+", MODE));
+    await syncDirectory(dir);
+    return disk;
+  }
+
+  readIndex(): Promise<Uint8Array | null> {
+    return orNull(readFile(join(this.#dir, "index")));
+  }
+
+  async writeIndex(parts: AsyncIterable<Uint8Array>): Promise<void> {
+    const path = join(this.#dir, "index");
+    const file = await open(`${path}.part`, "w", MODE);
+    try {
+      for await (const part of parts) await file.write(part);
+      await file.sync();
+    } finally {
+      await file.close();
+    }
+    await rename(`${path}.part`, path);
+    await syncDirectory(this.#dir);
+  }
+
+  async journalLength(): Promise<number> {
+    return (await this.#journal.stat()).size;
+  }
+
+  async readJournal(from: number): Promise<Uint8Array> {
+    const bytes = Buffer.alloc((await this.journalLength()) - from);
+    for (let at = 0; at < bytes.length;) {
+      const { bytesRead } = await this.#journal.read(bytes, at, bytes.length - at, from + at);
+      if (bytesRead === 0) return bytes.subarray(0, at);
+      at += bytesRead;
+    }
+    return bytes;
+  }
+
+  async truncateJournal(length: number): Promise<void> {
+    await this.#journal.truncate(length);
+    await this.#journal.sync();
+  }
+
+  async appendJournal(bytes: Uint8Array): Promise<void> {
+    for (let at = 0; at < bytes.length;) {
+      at += writeSync(this.#journal.fd, bytes, at);
+    }
+    await this.#journal.datasync();
+  }
+
+  async listAccounts(): Promise<readonly string[]> {
+    const names = await readdir(this.#accounts);
+    return names
+      .filter((name) => name.endsWith(SUFFIX))
+      .map((name) => name.slice(0, -SUFFIX.length));
+  }
+
+  async readAccount(account: string): Promise<string | null> {
+    try {
+      return readFileSync(this.#file(account), "utf8");
+    } catch (error) {
+      if (isMissing(error)) return null;
+      throw error;
+    }
+  }
+
+  async writeAccount(account: string, jwt: string): Promise<void> {
+    const path = this.#file(account);
+    writeFileSync(`${path}.part`, jwt, { mode: MODE });
+    renameSync(`${path}.part`, path);
+  }
+
+  async setAsideAccount(account: string): Promise<void> {
+    const path = this.#file(account);
+    await orNull(rename(path, `${path}.deleted`));
+  }
+
+  async syncAccounts(accounts: readonly string[]): Promise<void> {
+    const left = [...accounts];
+    const work = async (): Promise<void> => {
+      for (let account = left.pop(); account !== undefined; account = left.pop()) {
+        const path = this.#file(account);
+        if (!existsSync(path)) continue;
+        const file = openSync(path, "r");
+        await datasync(file).finally(() => closeSync(file));
+      }
+    };
+    await Promise.all(Array.from({ length: SYNCS_AT_ONCE }, work));
+    await syncDirectory(this.#accounts);
+  }
+
+  close(): Promise<void> {
+    return this.#journal.close();
+  }
+
+  #file(account: string): string {
+    return join(this.#accounts, account + SUFFIX);
+  }
+}
+
+/** Names are safe in a crash once their directory is. */
+async function syncDirectory(path: string): Promise<void> {
+  const directory = await open(path, "r");
+  await directory.sync().finally(() => directory.close());
+}
+
+async function orNull<T>(work: Promise<T>): Promise<T | null> {
+  try {
+    return await work;
+  } catch (error) {
+    if (isMissing(error)) return null;
+    throw error;
+  }
+}
+
+const isMissing = (error: unknown): boolean =>
+  error instanceof Error && "code" in error && error.code === "ENOENT";

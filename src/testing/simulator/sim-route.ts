@@ -1,0 +1,71 @@
+/**
+ * One member of a simulated cluster dials another, until all connections between the two stand, and again whenever one
+ * has ended. Members do not find each other here, as they do by gossip: `Simulation.cluster` joins every two.
+ */
+import { isOpen, type Link, type RouteSpec } from "../../core/index.ts";
+import { FAST_LINE, type LineOptions, type SimConnection } from "./network.ts";
+import type { SimServer } from "./sim-server.ts";
+
+const AGAIN_DELAY = 1000;
+
+export class SimRoute {
+  readonly from: SimServer;
+  readonly to: SimServer;
+  line: LineOptions = FAST_LINE;
+  /** Nobody is reached over this route, while true. */
+  isPartitioned = false;
+  readonly connections = new Map<Link, SimConnection>();
+
+  constructor(from: SimServer, to: SimServer) {
+    this.from = from;
+    this.to = to;
+  }
+
+  /** Both sides have every connection that they are to have. */
+  get isUp(): boolean {
+    return this.#isComplete(this.from, this.to) && this.#isComplete(this.to, this.from);
+  }
+
+  #isComplete({ engine }: SimServer, other: SimServer): boolean {
+    const { members } = engine.output;
+    const { route, serverId } = other.engine.options;
+    return route !== null && members.get(serverId)?.isComplete(route) === true;
+  }
+
+  /** Ends all connections; they are made again. */
+  cut(): void {
+    for (const connection of this.connections.values()) connection.cut();
+  }
+
+  dial(delay = 0): void {
+    const { from, to } = this;
+    const { clock } = from.sim;
+    const { life } = from;
+    clock.after(delay + 2 * this.line.latency, () => {
+      if (!from.isRunning || from.life !== life) return;
+      if (to.isRunning && !this.isPartitioned) this.#connected();
+      else this.dial(AGAIN_DELAY);
+    });
+  }
+
+  /** A connection has ended: another takes its place, unless it was one too many. */
+  closed(link: Link): void {
+    if (this.connections.delete(link) && link.route?.redial !== null) this.dial(AGAIN_DELAY);
+  }
+
+  #connected(): void {
+    const connection = this.from.sim.connect(this.line);
+    this.to.acceptRoute(connection.b);
+    const address = `${this.to.name}:6222`;
+    const spec: RouteSpec = {
+      address,
+      isExplicit: true,
+      account: "",
+      gossipMode: 0,
+      user: "",
+      pass: "",
+    };
+    const link = this.from.openRoute(connection.a, spec);
+    if (isOpen(link)) this.connections.set(link, connection);
+  }
+}

@@ -1,0 +1,321 @@
+/**
+ * A simulated server: one engine, its sockets on the simulated network, its remotes. It can crash (its peers see
+ * a reset, or nothing at all) and start again with a new engine, as a process would.
+ */
+import {
+  isOpen,
+  type AccountSpec,
+  type CompressionMode,
+  defineAccounts,
+  Engine,
+  KIND_CLIENT,
+  type Link,
+  type LinkId,
+  type LinkPlace,
+  type Outlet,
+  type RouteSpec,
+  wallTime,
+  type WallTime,
+} from "../../core/index.ts";
+import type { Alarm } from "./clock.ts";
+import { DEFECT, Defects } from "../checks/injected-defects.ts";
+import {
+  engineOptions,
+  type EngineOptionsInput,
+  type LogLine,
+  type TableAuthenticator,
+  testWorld,
+} from "../fixtures.ts";
+import type { SimSocket } from "./network.ts";
+import { LEAF_PORT, type SimRemote } from "./sim-remote.ts";
+import type { SimRoute } from "./sim-route.ts";
+import { SimWire } from "./sim-wire.ts";
+import type { Simulation } from "./simulation.ts";
+
+const LOG_KEPT = 400;
+const TLS = { version: "1.3", cipher: "TLS_AES_128_GCM_SHA256", peerCertificates: [] };
+
+export class SimServer implements Outlet {
+  readonly sim: Simulation;
+  readonly name: string;
+  readonly authenticator: TableAuthenticator;
+  readonly #input: EngineOptionsInput;
+  readonly accounts: readonly AccountSpec[];
+  engine: Engine;
+  isRunning = true;
+  /** Counts starts, so that what belonged to an earlier life can be told apart. */
+  life = 0;
+  readonly remotes: SimRemote[] = [];
+  /** To the members of its cluster that it dials. */
+  readonly routes: SimRoute[] = [];
+  /** Makes the engine throw; null on a server that has none. */
+  defects: Defects | null = null;
+  /** The last lines of the log. */
+  readonly lines: LogLine[] = [];
+  readonly #wires = new Map<LinkId, SimWire>();
+  #opening: SimWire | null = null;
+  #alarm: Alarm | null = null;
+  #alarmAt = 0;
+
+  constructor(
+    sim: Simulation,
+    name: string,
+    input: EngineOptionsInput,
+    authenticator: TableAuthenticator,
+    accounts: readonly AccountSpec[] = [],
+  ) {
+    this.accounts = accounts;
+    this.sim = sim;
+    this.name = name;
+    this.#input = input;
+    this.authenticator = authenticator;
+    this.engine = this.#makeEngine();
+  }
+
+  #makeEngine(): Engine {
+    this.life++;
+    const options = engineOptions({
+      serverId: `N${this.name.toUpperCase()}${this.life}`,
+      serverName: this.name,
+      pingInterval: 10_000,
+      ...this.#input,
+      leaf: { urls: [`${this.name}:${LEAF_PORT}`], ...this.#input.leaf },
+    });
+    const world = testWorld(this.sim.random.fork(), (line) => this.#log(line));
+    const { clock } = this.sim;
+    const date = (at: number): WallTime => wallTime(at + clock.ahead);
+    const { canary } = this.sim;
+    const outlet = canary?.outlet(this) ?? this;
+    const authenticator = canary?.authenticator(this.authenticator) ?? this.authenticator;
+    // Input is taken in turns that end anywhere.
+    let looks = 0;
+    const isTurnOver = (): boolean => ++looks % 3 > 0;
+    const engine = new Engine(options, { ...world, date, isTurnOver }, outlet, authenticator, {
+      ready: (link) => this.#remoteOf(link)?.ready(),
+      closed: (link) => {
+        this.#remoteOf(link)?.linkClosed(link);
+        for (const route of this.routes) route.closed(link);
+      },
+      routeWanted: (link) => this.routes.find(({ connections }) => connections.has(link))?.dial(),
+      remoteNeedsTls: (link) => this.#remoteOf(link)?.needsTls(),
+      gossip: (link, urls) => this.#remoteOf(link)?.dialler.discovered(urls),
+      accountCreated: (account) => this.defects?.watchAccount(account),
+    });
+    engine.at(this.sim.clock.now, () => {});
+    defineAccounts(engine, this.accounts);
+    this.defects?.watchEngine(engine);
+    return engine;
+  }
+
+  /** From now on the engine, and those of later lives, can be made to throw. */
+  mayThrow(): Defects {
+    if (this.defects === null) {
+      this.defects = new Defects(this.sim.random.fork());
+      this.defects.watchEngine(this.engine);
+    }
+    return this.defects;
+  }
+
+  #remoteOf(link: Link): SimRemote | undefined {
+    const spec = link.leaf?.remote ?? null;
+    return spec === null ? undefined : this.remotes.find((remote) => remote.opened === spec);
+  }
+
+  #log(line: LogLine): void {
+    this.lines.push(line);
+    if (this.lines.length > LOG_KEPT) this.lines.shift();
+    const isDefect = line.text.startsWith("Internal error") && !line.text.includes(DEFECT);
+    if (isDefect) this.sim.fault(`${this.name}: ${line.text}`);
+    this.sim.log?.(`${this.name} [${line.level}] ${line.label} ${line.text}`);
+  }
+
+  /** Whether some line of the log holds `part`. */
+  logged(part: string): boolean {
+    return this.lines.some((line) => line.text.includes(part));
+  }
+
+  addRemote(remote: SimRemote): void {
+    this.remotes.push(remote);
+    if (this.isRunning) remote.start();
+  }
+
+  acceptClient(socket: SimSocket): Link {
+    return this.#open(socket, (place, now) => this.engine.open("client", place, now));
+  }
+
+  acceptLeaf(socket: SimSocket): Link {
+    const link = this.#open(socket, (place, now) =>
+      this.engine.open("leaf", { ...place, connectionType: "LEAFNODE" }, now),
+    );
+    if (this.engine.options.leaf.tlsRequired) this.#wires.get(link.id)?.startTls("accepts");
+    return link;
+  }
+
+  openRemote(socket: SimSocket, remote: SimRemote): Link {
+    return this.#open(socket, (place, now) =>
+      this.engine.open("leaf", { ...place, connectionType: "LEAFNODE" }, now, remote.newSpec()),
+    );
+  }
+
+  acceptRoute(socket: SimSocket): Link {
+    return this.#open(socket, (place, now) => this.engine.open("route", place, now));
+  }
+
+  openRoute(socket: SimSocket, spec: RouteSpec): Link {
+    return this.#open(socket, (place, now) => this.engine.open("route", place, now, spec));
+  }
+
+  #open(socket: SimSocket, open: (place: LinkPlace, now: number) => Link): Link {
+    const { engine, sim } = this;
+    let link: Link | null = null;
+    const call = (work: (id: LinkId, now: number) => void): void => {
+      if (link === null || this.engine !== engine || this.#wires.get(link.id) !== wire) return;
+      work(link.id, sim.clock.now);
+      this.rearm();
+    };
+    const wire = new SimWire(socket, {
+      received: (chunk, owned) => call((id, now) => engine.receive(id, chunk, now, owned)),
+      closed: () =>
+        call((id, now) => {
+          this.#wires.delete(id);
+          if (sim.canary?.forgets("closed") !== true) engine.closed(id, "Client Closed", now);
+        }),
+      drained: (queued) => {
+        if (sim.canary?.forgets("drained") !== true)
+          call((id, now) => engine.drained(id, queued, now));
+      },
+      tlsEstablished: () => call((id, now) => engine.tlsEstablished(id, TLS, now)),
+      fault: (text) => sim.fault(`${this.name} ${link?.label}: ${text}`),
+    });
+    this.#opening = wire;
+    const place = {
+      host: "127.0.0.1",
+      port: sim.nextPort(),
+      connectionType: "STANDARD" as const,
+    };
+    link = open(place, sim.clock.now);
+    this.#opening = null;
+    if (isOpen(link)) this.#wires.set(link.id, wire);
+    else socket.handler = null;
+    this.rearm();
+    return link;
+  }
+
+  /** Looks at the engine's next deadline after it was called. */
+  rearm(): void {
+    const next = this.engine.nextDeadline();
+    if (this.#alarm !== null && next !== null && this.#alarmAt <= next) return;
+    this.sim.clock.cancel(this.#alarm);
+    this.#alarm = null;
+    if (next === null || !this.isRunning) return;
+    this.#alarmAt = next;
+    this.#alarm = this.sim.clock.at(next, () => {
+      this.#alarm = null;
+      this.engine.advance(this.sim.clock.now);
+      this.rearm();
+    });
+  }
+
+  /** Ends the process. `silent`: the machine is gone, and no peer hears of it. */
+  crash(silent = false): void {
+    if (!this.isRunning) return;
+    this.isRunning = false;
+    this.sim.clock.cancel(this.#alarm);
+    this.#alarm = null;
+    for (const remote of this.remotes) remote.stop();
+    for (const route of this.routes) route.connections.clear();
+    for (const { socket } of this.#wires.values()) {
+      if (silent) socket.vanish();
+      else socket.end(false);
+    }
+    this.#wires.clear();
+  }
+
+  restart(): void {
+    if (this.isRunning) return;
+    this.isRunning = true;
+    this.engine = this.#makeEngine();
+    for (const remote of this.remotes) remote.start();
+    for (const route of this.routes) route.dial();
+  }
+
+  /** An orderly end: every link is closed by the engine. */
+  shutdown(): void {
+    for (const remote of this.remotes) remote.stop();
+    for (const route of this.routes.splice(0)) route.connections.clear();
+    for (const link of this.engine.links.values()) this.engine.close(link, "Server Shutdown");
+    this.engine.flush();
+    this.rearm();
+  }
+
+  /** Loads its configuration anew, which has not changed. */
+  reload(): void {
+    const { engine } = this;
+    engine.at(this.sim.clock.now, () => {
+      defineAccounts(engine, this.accounts);
+      for (const link of engine.links.values()) {
+        const isKnown = link.kind === KIND_CLIENT && link.connected && link.state === "active";
+        if (isKnown) engine.reauthorize(link);
+      }
+    });
+    this.rearm();
+  }
+
+  /** Closes a link of ours. */
+  end(link: Link): void {
+    this.engine.at(this.sim.clock.now, () => this.engine.close(link, "Client Closed"));
+    this.rearm();
+  }
+
+  /** Bytes that the network holds for or from this server. */
+  get heldBytes(): number {
+    let sum = 0;
+    for (const { socket } of this.#wires.values()) sum += socket.heldBytes;
+    return sum;
+  }
+
+  get socketCount(): number {
+    return this.#wires.size;
+  }
+
+  write(id: LinkId, frame: Uint8Array): number {
+    return this.#wire(id)?.write(frame) ?? 0;
+  }
+
+  writev(id: LinkId, frames: readonly Uint8Array[]): number {
+    let queued = 0;
+    for (const frame of frames) queued = this.write(id, frame);
+    return queued;
+  }
+
+  close(id: LinkId, flush: boolean): void {
+    const wire = this.#wire(id);
+    this.#wires.delete(id);
+    wire?.socket.end(flush);
+  }
+
+  pause(id: LinkId): void {
+    this.#wire(id)?.socket.pause();
+  }
+
+  resume(id: LinkId): void {
+    this.#wire(id)?.socket.resume();
+  }
+
+  startTls(id: LinkId): void {
+    this.#wire(id)?.startTls("dials");
+  }
+
+  compress(id: LinkId, direction: "write" | "read", mode: CompressionMode): void {
+    this.#wire(id)?.compress(direction, mode);
+  }
+
+  /** A link's transport, for the rules. */
+  socketOf(link: Link): SimSocket | null {
+    return this.#wires.get(link.id)?.socket ?? null;
+  }
+
+  #wire(id: LinkId): SimWire | null {
+    return this.#wires.get(id) ?? this.#opening;
+  }
+}

@@ -1,0 +1,109 @@
+/**
+ * What is between a link and its simulated socket: TLS and S2, each switched on in the middle of the stream. S2 is the
+ * real codec. TLS is a greeting from each side and bytes that make no sense to who does not expect them, so that a byte
+ * on the wrong side of a switch-over shows.
+ */
+import { type CompressionMode, S2Decoder, S2Encoder, S2Workspace } from "../../core/index.ts";
+import type { SimSocket } from "./network.ts";
+
+const GREETING = Uint8Array.of(0x16, 3, 1, 0, 42);
+const KEY = 0xa5;
+const workspace = new S2Workspace();
+
+export interface WireHost {
+  received(chunk: Uint8Array, owned: boolean): void;
+  closed(): void;
+  drained(queued: number): void;
+  tlsEstablished(): void;
+  /** The peer sent what cannot be. */
+  fault(text: string): void;
+}
+
+export class SimWire {
+  readonly socket: SimSocket;
+  readonly #host: WireHost;
+  #tls: "off" | "accepts" | "dials" | "on" = "off";
+  #greeted = 0;
+  #encoder: S2Encoder | null = null;
+  #decoder: S2Decoder | null = null;
+
+  constructor(socket: SimSocket, host: WireHost) {
+    this.socket = socket;
+    this.#host = host;
+    socket.handler = {
+      data: (chunk, owned) => this.#opened(chunk, owned),
+      closed: () => host.closed(),
+      drained: (queued) => host.drained(queued),
+    };
+  }
+
+  /** Returns what the socket still holds. */
+  write(frame: Uint8Array): number {
+    if (this.#encoder === null) return this.#seal(frame);
+    const pieces: Uint8Array[] = [];
+    this.#encoder.encode([frame], pieces);
+    let queued = 0;
+    for (const piece of pieces) queued = this.#seal(piece);
+    return queued;
+  }
+
+  startTls(role: "accepts" | "dials"): void {
+    this.#tls = role;
+    if (role === "dials") this.socket.write(GREETING);
+  }
+
+  compress(direction: "write" | "read", mode: CompressionMode): void {
+    const isFramed = mode !== "off" && mode !== "not supported";
+    if (direction === "read") this.#decoder = isFramed ? new S2Decoder() : null;
+    else if (!isFramed) this.#encoder = null;
+    else if (this.#encoder === null) this.#encoder = new S2Encoder(mode, workspace);
+    else this.#encoder.mode = mode;
+  }
+
+  #seal(bytes: Uint8Array): number {
+    return this.socket.write(this.#tls === "off" ? bytes : bytes.map((byte) => byte ^ KEY));
+  }
+
+  #opened(chunk: Uint8Array, owned: boolean): void {
+    if (this.#tls === "off") {
+      this.#unpacked(chunk, owned);
+      return;
+    }
+    const rest = this.#tls === "on" ? chunk : this.#greet(chunk);
+    if (rest.length > 0)
+      this.#unpacked(
+        rest.map((byte) => byte ^ KEY),
+        true,
+      );
+  }
+
+  /** Takes the peer's greeting; what follows it. */
+  #greet(chunk: Uint8Array): Uint8Array {
+    let at = 0;
+    while (at < chunk.length && this.#greeted < GREETING.length) {
+      if (chunk[at++] !== GREETING[this.#greeted++]) {
+        this.#host.fault("plain bytes where TLS begins");
+        this.socket.end(false);
+        return chunk.subarray(chunk.length);
+      }
+    }
+    if (this.#greeted === GREETING.length) {
+      if (this.#tls === "accepts") this.socket.write(GREETING);
+      this.#tls = "on";
+      this.#host.tlsEstablished();
+    }
+    return chunk.subarray(at);
+  }
+
+  #unpacked(chunk: Uint8Array, owned: boolean): void {
+    if (this.#decoder === null) {
+      this.#host.received(chunk, owned);
+      return;
+    }
+    const error = this.#decoder.read(chunk, {
+      data: (bytes) => this.#host.received(bytes, false),
+      room: () => Infinity,
+    });
+    if (error !== null) this.#host.fault(error);
+  }
+}

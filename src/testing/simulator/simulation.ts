@@ -1,0 +1,198 @@
+/**
+ * A whole NATS system in one process on a virtual clock and one seed: servers, the leaf links between them, and
+ * clients. Everything that happens is decided by the seed and by the calls made, so a run is replayed by
+ * making it again.
+ *
+ * Faults found while running (an "Internal error", a malformed frame) are kept and thrown by `check`.
+ */
+import type { AccountSpec } from "../../core/index.ts";
+import { Canary, type CanaryName } from "../checks/canaries.ts";
+import { VirtualClock } from "./clock.ts";
+import {
+  type EngineOptionsInput,
+  routeOptions,
+  TableAuthenticator,
+  type TestUser,
+} from "../fixtures.ts";
+import { checkConvergence, checkMemory, checkNothingLeaks, isQuiet } from "../checks/invariants.ts";
+import { FAST_LINE, type LineOptions, SimConnection } from "./network.ts";
+import { Random } from "./random.ts";
+import { type ClientInput, type Received, SimClient, type SimSubscription } from "./sim-client.ts";
+import { type RemoteInput, SimRemote } from "./sim-remote.ts";
+import { SimRoute } from "./sim-route.ts";
+import { SimServer } from "./sim-server.ts";
+
+export interface SimulationInput {
+  readonly seed?: number;
+  /** Every line of every server's log, for a failing run. */
+  readonly log?: (line: string) => void;
+  /** A fault on purpose, which a rule must find. */
+  readonly canary?: CanaryName | undefined;
+}
+
+export interface ServerInput extends EngineOptionsInput {
+  /** Clients and leaf nodes by user name; by default everyone without a name is in `$G`. */
+  readonly users?: Readonly<Record<string, TestUser>>;
+  /** What accounts share, defined anew at each start. */
+  readonly accounts?: readonly AccountSpec[];
+}
+
+/** A run with so many faults is given up. */
+const FAULTS_MAX = 50;
+
+export class Simulation {
+  readonly seed: number;
+  readonly random: Random;
+  readonly clock = new VirtualClock();
+  readonly servers = new Map<string, SimServer>();
+  readonly remotes: SimRemote[] = [];
+  readonly routes: SimRoute[] = [];
+  readonly clients: SimClient[] = [];
+  readonly log: ((line: string) => void) | null;
+  readonly canary: Canary | null;
+  /** Told of every message that reaches a client. */
+  onDelivery: ((sub: SimSubscription, message: Received) => void) | null = null;
+  readonly #faults: string[] = [];
+  #port = 20_000;
+
+  constructor(input: SimulationInput = {}) {
+    this.seed = input.seed ?? 1;
+    this.random = new Random(this.seed);
+    const { log, canary } = input;
+    this.canary = canary === undefined ? null : new Canary(canary);
+    this.log = log === undefined ? null : (line) => log(`${this.clock.now.toFixed(1)} ${line}`);
+  }
+
+  server(name: string, input: ServerInput = {}): SimServer {
+    const { users, accounts = [], ...options } = input;
+    const server = new SimServer(this, name, options, new TableAuthenticator(users), accounts);
+    this.servers.set(name, server);
+    return server;
+  }
+
+  /** Members of one cluster, every two with a route; `settle` waits until all are there. */
+  cluster(names: readonly string[], input: ServerInput = {}): SimServer[] {
+    const route = routeOptions({ poolSize: 3 });
+    const members = names.map((name) => this.server(name, { clusterName: "C", route, ...input }));
+    for (const [i, from] of members.entries()) {
+      for (const to of members.slice(i + 1)) {
+        const one = new SimRoute(from, to);
+        this.routes.push(one);
+        from.routes.push(one);
+        one.dial();
+      }
+    }
+    return members;
+  }
+
+  /** A leaf link that `leaf` dials to `hub`. */
+  remote(leaf: SimServer, hub: SimServer, input: RemoteInput = {}): SimRemote {
+    const remote = new SimRemote(leaf, hub, { id: `${leaf.name}->${hub.name}`, ...input });
+    this.remotes.push(remote);
+    leaf.addRemote(remote);
+    return remote;
+  }
+
+  client(server: SimServer, input: ClientInput = {}): SimClient {
+    const client = new SimClient(server, `client${this.clients.length + 1}`, input);
+    this.clients.push(client);
+    return client;
+  }
+
+  connect(line: LineOptions = FAST_LINE): SimConnection {
+    return new SimConnection(this.clock, this.random, line);
+  }
+
+  nextPort(): number {
+    return this.#port++;
+  }
+
+  /** Sets the clocks of all machines forward (or, negative, back), as the network does after a start. */
+  setClock(by: number): void {
+    this.clock.ahead += by;
+    for (const server of this.servers.values()) {
+      if (!server.isRunning) continue;
+      server.engine.clockSet(this.clock.now);
+      server.rearm();
+    }
+  }
+
+  /** Lets `duration` milliseconds of virtual time pass. */
+  run(duration: number): void {
+    this.clock.run(duration);
+    if (this.#faults.length >= FAULTS_MAX) this.check();
+  }
+
+  /** Runs until every remote and every route is up, at most `limit` milliseconds, and then a little longer. */
+  settle(limit = 60_000): void {
+    const end = this.clock.now + limit;
+    const links = [...this.remotes, ...this.routes];
+    while (this.clock.now < end && !links.every(({ isUp }) => isUp)) this.run(100);
+    const down = [
+      ...this.remotes.filter(({ isUp }) => !isUp).map(({ spec }) => spec.id),
+      ...this.routes.filter(({ isUp }) => !isUp).map(({ from, to }) => `${from.name}->${to.name}`),
+    ];
+    if (down.length > 0) this.fault(`not up after ${limit} ms: ${down.join(", ")}`);
+    this.run(500);
+  }
+
+  /** A fault of the system under test; `check` throws them. */
+  fault(text: string): void {
+    if (this.#faults.length < FAULTS_MAX)
+      this.#faults.push(`${this.clock.now.toFixed(1)}: ${text}`);
+    if (this.#faults.length >= FAULTS_MAX) this.clock.stop();
+  }
+
+  delivered(sub: SimSubscription, message: Received): void {
+    this.onDelivery?.(sub, message);
+  }
+
+  /** Throws if a fault was seen, with the seed that shows it again. */
+  check(): void {
+    const faults = this.#faults;
+    if (faults.length === 0) return;
+    throw new SimulationError(this.seed, faults);
+  }
+
+  /** No receiver's backlog is larger than it may be. Call at any time. */
+  checkMemory(payload?: number): void {
+    for (const fault of checkMemory(this, payload)) this.fault(fault);
+  }
+
+  /** Interest is the same on both ends of every link, and what a fresh link would be told. Call when quiet. */
+  checkConverged(): void {
+    for (const fault of checkConvergence(this)) this.fault(fault);
+    this.check();
+  }
+
+  /** The same, if nothing happens to be under way. */
+  checkIfQuiet(): void {
+    if (isQuiet(this)) for (const fault of checkConvergence(this)) this.fault(fault);
+  }
+
+  /** Closes all clients and then all links, and checks after each that what they held is given back. */
+  checkTeardown(): void {
+    for (const client of this.clients) client.close();
+    this.run(2000);
+    for (const fault of checkNothingLeaks(this, "clients gone")) this.fault(fault);
+    this.check();
+    for (const remote of this.remotes) remote.stop();
+    for (const server of this.servers.values()) server.shutdown();
+    this.run(2000);
+    for (const fault of checkNothingLeaks(this, "links gone")) this.fault(fault);
+    this.check();
+  }
+}
+
+/** A run that broke a rule; its message names the seed. */
+export class SimulationError extends Error {
+  readonly seed: number;
+  readonly faults: readonly string[];
+
+  constructor(seed: number, faults: readonly string[], history: readonly string[] = []) {
+    super(`simulation with seed ${seed} failed:\n  ${[...faults, ...history].join("\n  ")}`);
+    this.name = "SimulationError";
+    this.seed = seed;
+    this.faults = faults;
+  }
+}

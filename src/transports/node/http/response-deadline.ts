@@ -1,0 +1,58 @@
+/** The write deadline of an HTTP connection. Node's own time limit begins anew when the peer sends, and hears nothing of one that reads slowly. */
+import type { Socket } from "node:net";
+import { setTimeout, type Timer, unref } from "../../timers.ts";
+import { type SendQueue, watchSendQueue } from "../tcp/send-queues.ts";
+import { memberOf } from "../tcp/tcp-handle.ts";
+
+export class AnswerDeadline implements SendQueue {
+  readonly #socket: Socket;
+  readonly #within: number;
+  readonly #missed: () => void;
+  #timer: Timer | null = null;
+  #taken = 0;
+
+  /** `missed` is called when the peer has taken nothing for so many ms. */
+  constructor(socket: Socket, within: number, missed: () => void) {
+    this.#socket = socket;
+    this.#within = within;
+    this.#missed = missed;
+    socket.once("close", () => this.#timer?.close());
+  }
+
+  get queued(): number {
+    return this.#socket.writableLength;
+  }
+
+  /** By the TCP handle, which under TLS is the parent: only there does it grow within one write. */
+  get taken(): number {
+    const handle = this.#ofHandle("_parent") ?? Reflect.get(this.#socket, "_handle");
+    const count = (name: string): number => Number(memberOf(handle, name) ?? 0);
+    return count("bytesWritten") - count("writeQueueSize");
+  }
+
+  get descriptor(): number {
+    return Number(this.#ofHandle("fd") ?? -1);
+  }
+
+  acknowledged(): void {
+    this.#timer?.refresh();
+  }
+
+  /** After each write. */
+  watch(): void {
+    if (this.queued === 0 || this.#socket.destroyed) return;
+    watchSendQueue(this);
+    if (this.#timer !== null) return;
+    this.#taken = this.taken;
+    const look = (): void => {
+      this.#timer = null;
+      if (this.queued > 0 && this.taken === this.#taken) this.#missed();
+      else this.watch();
+    };
+    this.#timer = unref(setTimeout(look, this.#within));
+  }
+
+  #ofHandle(name: string): unknown {
+    return memberOf(Reflect.get(this.#socket, "_handle"), name);
+  }
+}

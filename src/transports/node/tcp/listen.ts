@@ -1,0 +1,54 @@
+/**
+ * Where a listener binds, as Go's does: a wildcard address of either family takes connections of both, and a name
+ * stands for one of its addresses, IPv4 first.
+ */
+import net, { isIP, type Server } from "node:net";
+import { isWildcard } from "../../address.ts";
+import { lookUp } from "../threads.ts";
+
+export interface BindOptions {
+  readonly host: string;
+  /** 0: any free port. */
+  readonly port: number;
+  readonly backlog?: number;
+}
+
+/** The address that is really bound: `0.0.0.0` where a wildcard found no IPv6. */
+export interface BoundAddress {
+  readonly host: string;
+  readonly port: number;
+}
+
+/** Binds; rejects with node's error (`EADDRINUSE`, ...) if it cannot. */
+export async function bind(server: Server, options: BindOptions): Promise<BoundAddress> {
+  const { host, port, backlog = 1024 } = options;
+  // Without an address node takes `::`, or `0.0.0.0` on a machine without IPv6.
+  const place = isWildcard(host) ? { port } : placeOf(await addressOf(host), port);
+  return new Promise((resolve, reject) => {
+    server.once("error", reject);
+    server.listen({ ...place, backlog }, () => {
+      server.removeListener("error", reject);
+      const address = server.address();
+      // Null or a path only for other kinds of servers.
+      const isBound = address !== null && typeof address === "object";
+      resolve(isBound ? { host: address.address, port: address.port } : { host, port });
+    });
+  });
+}
+
+async function addressOf(host: string): Promise<string> {
+  if (isIP(host) !== 0) return host;
+  const all = await lookUp(host);
+  return (all.find((one) => one.family === 4) ?? all[0])?.address ?? host;
+}
+
+/**
+ * Newer versions of node bind at once. They, too, would look up an address that `listen` gets, which takes them 10 ms
+ * the first time.
+ */
+function placeOf(host: string, port: number): { host: string; port: number } | { handle: object } {
+  const BoundSocket: unknown = Reflect.get(net, "BoundSocket");
+  if (typeof BoundSocket !== "function") return { host, port };
+  const handle: unknown = Reflect.construct(BoundSocket, [{ host, port }]);
+  return typeof handle === "object" && handle !== null ? { handle } : { host, port };
+}

@@ -1,0 +1,509 @@
+/**
+ * HOT PATH (every bench row that uses a socket). A TCP or TLS socket as a `Wire`.
+ *
+ * Reading: accepted and dialled TCP sockets are read into ONE buffer shared by all wires of the thread (node's
+ * `onread`), which doubles to triples the bytes read per CPU second against `'data'` events, as no buffer is
+ * allocated per chunk. For an accepted socket that means moving its handle to a new `net.Socket`; where a
+ * handle does not look as expected, and for TLS, the wire falls back to `'data'`.
+ *
+ * Per connection there is one closure (the write callback); event listeners are shared functions.
+ */
+import type { Server, Socket } from "node:net";
+import { Socket as NetSocket } from "node:net";
+import {
+  after,
+  type ClosedState,
+  type CompressionMode,
+  type Life,
+  type TlsState,
+} from "../../../core/index.ts";
+import { type SendQueue, watchSendQueue } from "./send-queues.ts";
+import { stayAwake } from "./spin.ts";
+import { isTcpHandle, kernelTook, memberOf, type TcpHandle, unread } from "./tcp-handle.ts";
+import { S2Reader, S2Writer } from "../s2-stream.ts";
+import type { Wire, WireHandler } from "../../wire.ts";
+import { clearTimeout, nextTick, setImmediate, setTimeout } from "../../timers.ts";
+
+/** Larger reads save system calls; beyond this the chunk leaves the L2 cache before it is processed. */
+const READ_BUFFER_BYTES = 256 * 1024;
+/** How long a flushed, half-closed socket may wait for the peer's FIN, so that a last -ERR is not reset away. */
+const LINGER_MS = 100;
+/** How long what is held may still be flushed to a peer that sends no more, where nobody else decides. */
+const FLUSH_AFTER_EOF_MS = 2000;
+
+/** Sockets that filled the buffer in this turn of the event loop. */
+const yielding: OwnedSocket[] = [];
+const readBuffer = new Uint8Array(READ_BUFFER_BYTES);
+const NOTHING = new Uint8Array(0);
+const SMALL_WRITE = 16 * 1024;
+const WIRE = Symbol("wire");
+/** Set on sockets that read into the shared buffer. */
+const SHARED = Symbol("shared");
+
+type OwnedSocket = Socket & { [WIRE]?: SocketWire | undefined; [SHARED]?: boolean };
+
+/** `idle`: not reading yet; `lent`: an upgrade owns the socket; `ending`: no more input is delivered. */
+type SocketState = "idle" | "open" | "lent" | "ending" | "closed";
+type SocketEvent = "read" | "lend" | "return" | "end" | "close";
+
+const ENDS = { end: "ending", close: "closed" } as const;
+
+export const SOCKET_LIFE: Life<SocketState, SocketEvent> = {
+  idle: { ...ENDS, read: "open", lend: "lent" },
+  open: { ...ENDS, lend: "lent" },
+  lent: { ...ENDS, return: "idle" },
+  ending: ENDS,
+  closed: {},
+};
+
+export class SocketWire implements Wire, SendQueue {
+  handler: WireHandler;
+  tls: TlsState | null = null;
+  remoteHost: string;
+  remotePort: number;
+  #socket: OwnedSocket;
+  #state: SocketState = "idle";
+  #queued = 0;
+  #paused = true;
+  #early: Uint8Array | null = null;
+  /** What had come and was not read when a write failed. */
+  #last: Uint8Array | null = null;
+  #error: Error | null = null;
+  #writer: S2Writer | null = null;
+  #reader: S2Reader | null = null;
+  /** Ends a socket that does not end by itself. A timer left behind would keep the socket in memory. */
+  #destroyer: NodeJS.Timeout | null = null;
+  #isGone = false;
+  /** The peer sends no more. */
+  #hasEnded = false;
+  #hasTls = false;
+  /** Of writes, that are still to come. */
+  #callbacks = 0;
+  /** How often the peer was seen to read while the kernel took nothing. */
+  #acknowledgements = 0;
+  #afterClose: (() => void) | null = null;
+  readonly #written: () => void;
+  /** Some other server counts the socket as its own: its handle stays where it is. */
+  readonly #isForeign: boolean;
+
+  constructor(socket: Socket, handler: WireHandler, isForeign = false) {
+    this.handler = handler;
+    this.#isForeign = isForeign;
+    this.#socket = socket;
+    this.remoteHost = plainAddress(socket.remoteAddress);
+    this.remotePort = socket.remotePort ?? 0;
+    this.#written = (): void => this.#afterWrite();
+    this.#own(socket);
+  }
+
+  get localPort(): number {
+    return this.#socket.localPort ?? 0;
+  }
+
+  /** It was told to close: nothing that comes in is of interest. */
+  get isEnding(): boolean {
+    return this.#state === "ending" || this.#state === "closed";
+  }
+
+  get queued(): number {
+    return this.#socket.writableLength;
+  }
+
+  get progress(): number {
+    return this.taken + this.#acknowledgements;
+  }
+
+  get taken(): number {
+    return kernelTook(this.#handle);
+  }
+
+  get descriptor(): number {
+    return Number(memberOf(this.#handle, "fd") ?? -1);
+  }
+
+  acknowledged(): void {
+    this.#acknowledgements++;
+  }
+
+  write(frame: Uint8Array): number {
+    if (this.#writer !== null) return this.writev([frame]);
+    if (this.#state === "ending" || this.#state === "closed") return 0;
+    this.#send(frame);
+    return this.#sent();
+  }
+
+  writev(frames: readonly Uint8Array[]): number {
+    if (this.#state === "ending" || this.#state === "closed") return 0;
+    const socket = this.#socket;
+    socket.cork();
+    for (const piece of this.#writer?.pack(frames) ?? frames) this.#send(piece);
+    socket.uncork();
+    return this.#sent();
+  }
+
+  pause(): void {
+    this.#paused = true;
+    if (this.#state === "open") this.#socket.pause();
+  }
+
+  resume(): void {
+    this.#paused = false;
+    if (this.#state === "idle") this.#open();
+    if (this.#state !== "open") return;
+    if (this.#early !== null) nextTick(deliverEarly, this);
+    else if (this.#reader?.unpacker.isHolding === true) this.#reader.unpacker.resume();
+    else this.#socket.resume();
+  }
+
+  end(timeoutMs: number, _reason?: ClosedState): void {
+    if (this.#state === "ending" || this.#state === "closed") return;
+    this.#enter("end");
+    const socket = this.#socket;
+    if (this.#hasEnded && socket.writableLength === 0) {
+      // All that came was read and all was sent: the socket need not end step by step.
+      socket.destroy();
+      return;
+    }
+    this.#destroyIn(timeoutMs);
+    socket.once("finish", () => this.#destroyIn(LINGER_MS));
+    socket.end();
+    // Input is read on and dropped: closing with unread input would reset what was just sent.
+    socket.resume();
+  }
+
+  destroy(): void {
+    if (this.#state === "closed") return;
+    this.#enter("end");
+    this.#socket.destroy();
+  }
+
+  compress(direction: "write" | "read", mode: CompressionMode): void {
+    const framed = mode !== "off" && mode !== "not supported";
+    if (direction === "read") {
+      this.#reader = framed ? new S2Reader(this) : null;
+    } else if (!framed) {
+      this.#writer = null;
+    } else if (this.#writer === null) {
+      this.#writer = new S2Writer(mode);
+    } else {
+      this.#writer.mode = mode;
+    }
+  }
+
+  /** A PROXY header or an HTTP proxy named the true peer. */
+  setRemote(host: string, port: number): void {
+    this.remoteHost = host;
+    this.remotePort = port;
+  }
+
+  /** The socket's TLS belongs to a proxy on the way, not to the peer. */
+  tunnelled(): void {
+    this.tls = null;
+  }
+
+  /**
+   * Hands the socket to an upgrade (peeking, TLS, HTTP); nothing is delivered until `giveBack`. Errors and
+   * the end of the socket are still reported by this wire.
+   */
+  lend(): Socket {
+    if (this.#state === "open") {
+      this.#socket.pause();
+      this.#socket.removeListener("data", onData);
+    }
+    if (this.#state === "idle" || this.#state === "open") this.#enter("lend");
+    return this.#socket;
+  }
+
+  /** Ends a `lend`: the same socket or the one that now wraps it. Reading starts with the next `resume`. */
+  giveBack(socket: Socket, tls: TlsState | null = this.tls): void {
+    this.tls = tls;
+    if (socket !== this.#socket) {
+      this.#release(this.#socket);
+      this.#socket = socket;
+      this.#own(socket);
+    }
+    if (this.#state === "lent") this.#enter("return");
+    this.#paused = true;
+    if (this.#state === "ending") socket.resume();
+  }
+
+  /** Under TLS the handle below is the one whose bytes go to the kernel. */
+  get #handle(): unknown {
+    const handle: unknown = Reflect.get(this.#socket, "_handle");
+    return memberOf(handle, "_parent") ?? handle;
+  }
+
+  #enter(event: SocketEvent): void {
+    this.#state = after(SOCKET_LIFE, this.#state, event, "socket");
+  }
+
+  #own(socket: OwnedSocket): void {
+    this.#hasTls = "encrypted" in socket;
+    socket[WIRE] = this;
+    socket.on("error", onError);
+    socket.on("end", onEnd);
+    socket.on("close", onClose);
+  }
+
+  #release(socket: OwnedSocket): void {
+    socket[WIRE] = undefined;
+    socket.removeListener("end", onEnd);
+    socket.removeListener("close", onClose);
+    // `onError` stays: an error of a socket nobody listens to would be thrown.
+  }
+
+  #open(): void {
+    this.#enter("read");
+    const socket = this.#socket;
+    // A peer that sends no more may still read.
+    socket.allowHalfOpen = true;
+    // What a peek or the HTTP parser read too far.
+    const early: unknown = socket.readableLength > 0 ? socket.read() : null;
+    if (early instanceof Uint8Array) this.#early = early;
+    const isMovable = !this.#isForeign && !("encrypted" in socket);
+    if (isMovable && this.#moveHandle(socket)) return;
+    socket.on("data", onData);
+    socket.pause();
+  }
+
+  /** Moves the socket's handle to a new one that reads into the shared buffer; false = not possible. */
+  #moveHandle(old: OwnedSocket): boolean {
+    if (old[SHARED] === true) return true;
+    // `_handle` is not in node's types; each assumption about it is checked before anything is changed.
+    const handle: unknown = Reflect.get(old, "_handle");
+    if (!isTcpHandle(handle)) return false;
+    if (old.destroyed || old.readableEnded || !old.writable || old.connecting) return false;
+    if (old.writableLength > 0) return false;
+    handle.readStop();
+    handle.reading = false;
+    this.#release(old);
+    Reflect.set(old, "_handle", null);
+    const socket = sharedSocket(handle);
+    this.#socket = socket;
+    this.#own(socket);
+    return true;
+  }
+
+  /**
+   * Node spends a turn of its own on each callback of a write. What is small goes to the kernel at once, mostly, and has
+   * none; where it did not, an empty write behind it has one.
+   */
+  #send(frame: Uint8Array): void {
+    if (this.#hasTls || frame.length > SMALL_WRITE) {
+      this.#callbacks++;
+      this.#socket.write(frame, this.#written);
+    } else this.#socket.write(frame);
+  }
+
+  #sent(): number {
+    const queued = this.#socket.writableLength;
+    if (queued > 0) watchSendQueue(this);
+    // A socket that ends takes none: it would drop what still waits, and call back at once, for ever.
+    if (queued > 0 && this.#callbacks === 0 && this.#socket.writable) {
+      this.#callbacks++;
+      this.#socket.write(NOTHING, this.#written);
+    }
+    return (this.#queued = queued);
+  }
+
+  #afterWrite(): void {
+    this.#callbacks--;
+    if (this.#queued === 0) return;
+    this.#sent();
+    if (this.#state !== "closed") this.handler.drained(this.#queued);
+  }
+
+  /** @internal Shared listeners call these; they are not for owners of a wire. */
+  received(chunk: Uint8Array): void {
+    if (this.#state !== "open") return;
+    // Of a full buffer the rest is read at once.
+    if (chunk.length < READ_BUFFER_BYTES) stayAwake();
+    if (this.#reader === null) {
+      this.handler.data(chunk);
+      return;
+    }
+    this.#reader.unpacker.feed(chunk);
+  }
+
+  /** @internal */
+  readerRoom(unpacked: number): number {
+    return this.#state === "open" && !this.#paused ? (this.handler.room?.(unpacked) ?? 0) : 0;
+  }
+
+  /** @internal What was read is delivered or waits to be unpacked: reads on, or not. */
+  flow(): void {
+    if (this.#state !== "open") return;
+    if (this.#paused || this.#reader?.unpacker.isHolding === true) this.#socket.pause();
+    else this.#socket.resume();
+  }
+
+  /** @internal */
+  broken(error: string): void {
+    this.#error = new Error(error);
+    this.destroy();
+  }
+
+  /** @internal */
+  readOn(): void {
+    if (!this.#paused || this.#state === "ending") this.#socket.resume();
+  }
+
+  /** @internal */
+  deliverEarly(): void {
+    if (this.#state !== "open" || this.#early === null || this.#paused) return;
+    const early = this.#early;
+    this.#early = null;
+    this.received(early);
+    this.flow();
+  }
+
+  /** @internal */
+  failed(error: Error): void {
+    this.#error ??= error;
+  }
+
+  /** @internal Node closes the socket now. A peer that said its last and left does not lose it to our late write. */
+  writeFailed(): void {
+    if (this.#state !== "open") return;
+    this.#last = unread(this.descriptor, READ_BUFFER_BYTES, this.handler.lastInput?.());
+  }
+
+  /** @internal */
+  ended(): void {
+    if (this.#state === "closed" || this.#state === "ending") return;
+    this.#hasEnded = true;
+    const unpacker = this.#reader?.unpacker;
+    if (unpacker?.isHolding === true) unpacker.afterRest(() => this.ended());
+    else if (this.#state === "open" && this.handler.ended !== undefined) this.handler.ended();
+    else this.end(FLUSH_AFTER_EOF_MS);
+  }
+
+  /** @internal */
+  gone(socket: Socket): void {
+    if (socket !== this.#socket) return;
+    if (this.#destroyer !== null) clearTimeout(this.#destroyer);
+    this.#isGone = true;
+    if (this.#last !== null && this.#early === null) this.received(this.#last);
+    this.#close();
+  }
+
+  whenClosed(then: () => void): void {
+    if (this.#state === "closed") then();
+    else this.#afterClose = then;
+  }
+
+  #destroyIn(ms: number): void {
+    if (this.#isGone) return;
+    if (this.#destroyer !== null) clearTimeout(this.#destroyer);
+    this.#destroyer = setTimeout(destroySocket, ms, this.#socket).unref();
+  }
+
+  #close(): void {
+    if (this.#state === "closed") return;
+    this.#enter("close");
+    this.#early = null;
+    this.#last = null;
+    this.handler.closed(this.#error);
+    this.#afterClose?.();
+  }
+}
+
+class SharedSocket extends NetSocket {
+  override _destroy(
+    error: NodeJS.ErrnoException | null,
+    done: (error?: Error | null) => void,
+  ): void {
+    if (error?.syscall === "write") (this as OwnedSocket)[WIRE]?.writeFailed();
+    super._destroy(error, done);
+  }
+}
+
+/** A socket for a handle, silent until it is resumed, that reads into the buffer of all. */
+function sharedSocket(handle: TcpHandle): OwnedSocket {
+  const options = {
+    handle,
+    readable: true,
+    writable: true,
+    pauseOnCreate: true,
+    allowHalfOpen: true,
+    onread: { buffer: readBuffer, callback: onRead },
+  };
+  const socket: OwnedSocket = new SharedSocket(options);
+  socket[SHARED] = true;
+  return socket;
+}
+
+/**
+ * Has a listening server make its sockets so that they need not be moved later, which would take two sockets for each
+ * client that comes. Only where `isPlain`: TLS and whoever looks at the first bytes need a socket of the usual kind.
+ */
+export function acceptShared(
+  server: Server,
+  isPlain: () => boolean,
+  onConnection: (socket: Socket) => void,
+): void {
+  // `_handle` is not in node's types; whatever is not as expected goes node's own way.
+  const listening: unknown = Reflect.get(server, "_handle");
+  const usual = memberOf(listening, "onconnection");
+  if (typeof listening !== "object" || listening === null || typeof usual !== "function") return;
+  const accept = (error: unknown, handle: unknown): void => {
+    if (error || !isTcpHandle(handle) || !isPlain()) {
+      Reflect.apply(usual, listening, [error, handle]);
+      return;
+    }
+    handle.setNoDelay(true);
+    onConnection(sharedSocket(handle));
+  };
+  Reflect.set(listening, "onconnection", accept);
+}
+
+/** Wraps an accepted or connected socket; nothing is delivered before `resume()`. */
+export function wireFromSocket(socket: Socket, handler: WireHandler): SocketWire {
+  return new SocketWire(socket, handler);
+}
+
+/**
+ * False stops reading. libuv would read a socket that always has more 32 times before it looks at another: whoever fills
+ * the buffer lets the others go first.
+ */
+function onRead(this: OwnedSocket, length: number, buffer: Uint8Array): boolean {
+  this[WIRE]?.received(buffer.subarray(0, length));
+  if (length < READ_BUFFER_BYTES) return true;
+  if (yielding.length === 0) setImmediate(readOn);
+  yielding.push(this);
+  return false;
+}
+
+function readOn(): void {
+  for (const socket of yielding.splice(0)) socket[WIRE]?.readOn();
+}
+
+function onData(this: OwnedSocket, chunk: Uint8Array): void {
+  this[WIRE]?.received(chunk);
+}
+
+function onError(this: OwnedSocket, error: Error): void {
+  this[WIRE]?.failed(error);
+}
+
+function onEnd(this: OwnedSocket): void {
+  this[WIRE]?.ended();
+}
+
+function onClose(this: OwnedSocket): void {
+  this[WIRE]?.gone(this);
+}
+
+function deliverEarly(wire: SocketWire): void {
+  wire.deliverEarly();
+}
+
+function destroySocket(socket: Socket): void {
+  socket.destroy();
+}
+
+/** An address as logs show it: without the prefix of IPv4 addresses on a dual-stack socket. */
+export function plainAddress(address: string | undefined): string {
+  if (address === undefined) return "";
+  return address.startsWith("::ffff:") && address.includes(".") ? address.slice(7) : address;
+}

@@ -1,0 +1,348 @@
+/**
+ * TLS settings as configured -> what node's TLS needs: certificates, roots, suites in OpenSSL's names.
+ * Read once at start or reload; running connections keep what they were made with. Errors are the texts of
+ * nats-server's configuration check.
+ */
+import { readFileSync } from "node:fs";
+import { constants, createPrivateKey, X509Certificate } from "node:crypto";
+import {
+  createSecureContext,
+  rootCertificates,
+  type SecureContext,
+  type SecureContextOptions,
+} from "node:tls";
+import { FINE_BOUNDS } from "../../../core/contract/limits.ts";
+import { messageOf } from "../../../core/bytes/error-text.ts";
+
+/** The part of a `tls {}` block that matters here; the configuration's `TlsOptions` has this shape. */
+export interface TlsSettings {
+  readonly certFile: string | null;
+  readonly keyFile: string | null;
+  readonly caFile: string | null;
+  readonly certs: readonly { readonly certFile: string; readonly keyFile: string }[];
+  readonly verify: boolean | "optional";
+  readonly verifyAndMap: boolean;
+  readonly insecure: boolean;
+  /** IANA names; empty: the platform's choice. */
+  readonly cipherSuites: readonly string[];
+  readonly curvePreferences: readonly string[];
+  readonly minVersion: "1.2" | "1.3" | null;
+  /** Lower-case hex SHA-256 of SubjectPublicKeyInfo; empty: any. */
+  readonly pinnedCerts: readonly string[];
+}
+
+/** One certificate with the context that presents it. */
+interface TlsIdentity {
+  readonly certificate: X509Certificate;
+  readonly context: SecureContext;
+}
+
+export interface ServerTls {
+  /**
+   * What a socket is made with: all but certificates and roots, which `setKeyCert` adds. OpenSSL completes the chain
+   * that it sends from the roots a socket was made with, where Go sends what is configured and nothing more.
+   */
+  readonly plain: SecureContext;
+  /** The first is the default, others are picked by server name. With none every handshake fails, as in nats-server. */
+  readonly identities: readonly TlsIdentity[];
+  /** What `ca_file` holds, or else the system's roots; read when it is first asked for. */
+  readonly roots: () => readonly X509Certificate[];
+  /** Client certificates are required and verified; `optional`: verified where there is one. */
+  readonly verify: boolean | "optional";
+  readonly pinnedCerts: ReadonlySet<string>;
+  /** `tls_records` of the `bounds` block. */
+  readonly recordsMost: number;
+}
+
+export interface ClientTls {
+  /** Shared by all connections, and never changed. */
+  readonly context: SecureContext;
+  /**
+   * Makes an equal context for one connection, which may change it. Only where OpenSSL could complete our certificate's
+   * chain from `ca_file`.
+   */
+  readonly ownContext: (() => SecureContext) | null;
+  /** Neither chain nor host name is checked. */
+  readonly insecure: boolean;
+  readonly pinnedCerts: ReadonlySet<string>;
+  /** `tls_records` of the `bounds` block. */
+  readonly recordsMost: number;
+}
+
+/** Loads a listener's certificates; throws an Error with the reference's text. */
+export function buildServerTls(settings: TlsSettings, bounds = FINE_BOUNDS): ServerTls {
+  const common = commonOptions(settings);
+  const identities = loadPairs(settings).map((pair, i) => {
+    try {
+      return identity(pair, common);
+    } catch (error) {
+      throw error instanceof PairFault ? pairError(error.message, numberOf(settings, i)) : error;
+    }
+  });
+  let roots: readonly X509Certificate[] | undefined;
+  const verify = settings.verifyAndMap || settings.verify;
+  // Where certificates are verified no session is resumed. OpenSSL would end such a handshake with an alert; and if it did
+  // not, node would call a resumed session verified that never had a certificate, such as one of the monitoring port.
+  const secureOptions = verify === false ? 0 : constants.SSL_OP_NO_TICKET;
+  return {
+    // Without `ca` node would put its own roots there.
+    plain: makeContext({ ...common, secureOptions, ca: [] }),
+    identities,
+    roots: () => (roots ??= certificatesIn(common.ca ?? rootCertificates)),
+    verify,
+    recordsMost: bounds.tlsRecords,
+    pinnedCerts: new Set(settings.pinnedCerts),
+  };
+}
+
+/** Loads a dialler's certificates; null settings stand for the defaults (system roots, TLS 1.2 and up). */
+export function buildClientTls(settings: TlsSettings | null, bounds = FINE_BOUNDS): ClientTls {
+  const recordsMost = bounds.tlsRecords;
+  if (settings === null) {
+    const context = makeContext({ minVersion: "TLSv1.2" });
+    return { context, ownContext: null, insecure: false, pinnedCerts: new Set(), recordsMost };
+  }
+  // Node lets the side that dials choose no certificate by what its peer accepts.
+  const [first] = loadPairs(settings);
+  const options = { ...commonOptions(settings), ...first };
+  const make = (): SecureContext => makeContext(options);
+  return {
+    context: make(),
+    ownContext: first !== undefined && isCompleted(first.cert, options.ca) ? make : null,
+    insecure: settings.insecure,
+    recordsMost,
+    pinnedCerts: new Set(settings.pinnedCerts),
+  };
+}
+
+/** Whether OpenSSL would send more than `chain`: it is a lone certificate, and its issuer is among the roots. */
+function isCompleted(chain: Buffer, roots: Pem | undefined): boolean {
+  const [own, next] = certificatesIn(chain);
+  if (own === undefined || next !== undefined || roots === undefined) return false;
+  return certificatesIn(roots).some((root) => own.checkIssued(root));
+}
+
+type Pem = NonNullable<SecureContextOptions["ca"]> | readonly string[];
+/** As Go's `pem.Decode` reads: whole lines, then headers if any, then the body. */
+const CERTIFICATE =
+  /(?<=^|\n)-----BEGIN CERTIFICATE-----[ \t]*\r?\n((?:[^:\n]*:.*\r?\n)*)([A-Za-z\d+/= \t\r\n]*?)(?<=\n)-----END CERTIFICATE-----[ \t]*(?=\r?\n|$)/g;
+
+/**
+ * The blocks that nats-server reads, each as plain PEM. OpenSSL would also trust and send a `TRUSTED CERTIFICATE`.
+ * Go takes a block with headers for a part of a chain, but for no root.
+ */
+function blocksIn(pem: Pem, use: "chain" | "roots"): string[] {
+  return [...[pem].flat().join("\n").matchAll(CERTIFICATE)]
+    .filter(([, headers]) => use === "chain" || headers === "")
+    .map(
+      ([, , body = ""]) =>
+        `-----BEGIN CERTIFICATE-----\n${body.replaceAll(/\s/g, "").replaceAll(/.{1,64}/g, "$&\n")}-----END CERTIFICATE-----\n`,
+    );
+}
+
+/** Those that can be read. */
+function certificatesIn(pem: Pem): X509Certificate[] {
+  return blocksIn(pem, "roots").flatMap((one) => {
+    try {
+      return new X509Certificate(one);
+    } catch {
+      return [];
+    }
+  });
+}
+
+interface CertificatePair {
+  readonly cert: Buffer;
+  readonly key: Buffer;
+}
+
+function loadPairs(settings: TlsSettings): CertificatePair[] {
+  if (settings.certFile === null && settings.keyFile !== null) {
+    throw new Error("missing 'cert_file' in TLS configuration");
+  }
+  if (settings.certFile !== null && settings.keyFile === null) {
+    throw new Error("missing 'key_file' in TLS configuration");
+  }
+  const files = [...settings.certs];
+  if (settings.certFile !== null && settings.keyFile !== null) {
+    files.unshift({ certFile: settings.certFile, keyFile: settings.keyFile });
+  }
+  return files.map((file) => {
+    try {
+      return { cert: loadChain(file.certFile), key: readFile(file.keyFile) };
+    } catch (error) {
+      throw pairError(messageOf(error));
+    }
+  });
+}
+
+/** What keeps the files of a block from being read, one text a file; with several pairs each says its number. */
+export function unreadableFiles(settings: TlsSettings): readonly string[] {
+  const pairs = [...settings.certs, { certFile: settings.certFile, keyFile: settings.keyFile }];
+  const faults = pairs.flatMap(({ certFile, keyFile }, i) =>
+    [certFile, keyFile].flatMap((file) => {
+      const fault = file === null || file === "" ? null : readFault(file);
+      return fault === null ? [] : [pairError(fault, numberOf(settings, i)).message];
+    }),
+  );
+  const authority = settings.caFile === null ? null : readFault(settings.caFile);
+  return authority === null ? faults : [...faults, authority];
+}
+
+function readFault(path: string): string | null {
+  try {
+    readFile(path);
+    return null;
+  } catch (error) {
+    return messageOf(error);
+  }
+}
+
+class PairFault extends Error {}
+
+function identity(pair: CertificatePair, common: SecureContextOptions): TlsIdentity {
+  const certificate = parseCertificate(pair.cert);
+  let matches: boolean;
+  try {
+    matches = certificate.checkPrivateKey(createPrivateKey(pair.key));
+  } catch {
+    throw new PairFault("tls: failed to find any PEM data in key input");
+  }
+  if (!matches) throw new PairFault("tls: private key does not match public key");
+  return { certificate, context: makeContext({ ...common, cert: pair.cert, key: pair.key }) };
+}
+
+function parseCertificate(pem: Buffer): X509Certificate {
+  if (!pem.includes("-----BEGIN")) {
+    throw new PairFault("tls: failed to find any PEM data in certificate input");
+  }
+  try {
+    return new X509Certificate(pem);
+  } catch (error) {
+    throw new PairFault(messageOf(error));
+  }
+}
+
+function numberOf({ certs }: TlsSettings, at: number): string {
+  return at < certs.length ? `${at + 1}/${certs.length}` : "";
+}
+
+function pairError(text: string, number = ""): Error {
+  const pair = number === "" ? "pair" : `pair ${number}`;
+  return new Error(`error parsing X509 certificate/key ${pair}: ${text}`);
+}
+
+function commonOptions(settings: TlsSettings): SecureContextOptions {
+  const ciphers = openSslCiphers(settings.cipherSuites);
+  const curves = settings.curvePreferences.map(openSslCurve).join(":");
+  return {
+    minVersion: settings.minVersion === "1.3" ? "TLSv1.3" : "TLSv1.2",
+    honorCipherOrder: true,
+    // As in Go, whatever `ca_file` holds is trusted: an intermediate too, or the peer's own certificate.
+    ...(settings.caFile === null
+      ? {}
+      : { ca: loadRoots(settings.caFile), allowPartialTrustChain: true }),
+    ...(ciphers === "" ? {} : { ciphers }),
+    ...(curves === "" ? {} : { ecdhCurve: curves }),
+  };
+}
+
+function loadRoots(file: string): Buffer {
+  const roots = certificatesIn(readFile(file));
+  if (roots.length === 0) throw new Error("failed to parse root ca certificate");
+  return Buffer.from(roots.join(""));
+}
+
+/** A file without a block is left as it is, for its error. */
+function loadChain(file: string): Buffer {
+  const pem = readFile(file);
+  const blocks = blocksIn(pem, "chain");
+  return blocks.length === 0 ? pem : Buffer.from(blocks.join(""));
+}
+
+/** Older OpenSSLs lack the post-quantum groups; the classical ones that were asked for remain. */
+function makeContext(options: SecureContextOptions): SecureContext {
+  try {
+    return createSecureContext(options);
+  } catch (error) {
+    const curves = options.ecdhCurve?.split(":") ?? [];
+    const classical = curves.filter((curve) => !curve.includes("MLKEM"));
+    if (classical.length === 0 || classical.length === curves.length) throw error;
+    return createSecureContext({ ...options, ecdhCurve: classical.join(":") });
+  }
+}
+
+function readFile(path: string): Buffer {
+  try {
+    return readFileSync(path);
+  } catch (error) {
+    throw new Error(`open ${path}: ${fileErrorText(error)}`, { cause: error });
+  }
+}
+
+function fileErrorText(error: unknown): string {
+  const code = typeof error === "object" && error !== null && "code" in error ? error.code : "";
+  if (code === "ENOENT") return "no such file or directory";
+  if (code === "EACCES") return "permission denied";
+  if (code === "EISDIR") return "is a directory";
+  return messageOf(error);
+}
+
+const TLS13_SUITES = "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256";
+
+/** IANA names of the suites up to TLS 1.2 that Go knows, and OpenSSL's. */
+const OPENSSL_CIPHERS: Readonly<Record<string, string>> = {
+  TLS_RSA_WITH_3DES_EDE_CBC_SHA: "DES-CBC3-SHA",
+  TLS_RSA_WITH_AES_128_CBC_SHA: "AES128-SHA",
+  TLS_RSA_WITH_AES_256_CBC_SHA: "AES256-SHA",
+  TLS_RSA_WITH_AES_128_CBC_SHA256: "AES128-SHA256",
+  TLS_RSA_WITH_AES_128_GCM_SHA256: "AES128-GCM-SHA256",
+  TLS_RSA_WITH_AES_256_GCM_SHA384: "AES256-GCM-SHA384",
+  TLS_ECDHE_ECDSA_WITH_RC4_128_SHA: "ECDHE-ECDSA-RC4-SHA",
+  TLS_ECDHE_RSA_WITH_RC4_128_SHA: "ECDHE-RSA-RC4-SHA",
+  TLS_RSA_WITH_RC4_128_SHA: "RC4-SHA",
+  TLS_ECDHE_RSA_WITH_3DES_EDE_CBC_SHA: "ECDHE-RSA-DES-CBC3-SHA",
+  TLS_ECDHE_ECDSA_WITH_AES_128_CBC_SHA: "ECDHE-ECDSA-AES128-SHA",
+  TLS_ECDHE_ECDSA_WITH_AES_256_CBC_SHA: "ECDHE-ECDSA-AES256-SHA",
+  TLS_ECDHE_RSA_WITH_AES_128_CBC_SHA: "ECDHE-RSA-AES128-SHA",
+  TLS_ECDHE_RSA_WITH_AES_256_CBC_SHA: "ECDHE-RSA-AES256-SHA",
+  TLS_ECDHE_ECDSA_WITH_AES_128_CBC_SHA256: "ECDHE-ECDSA-AES128-SHA256",
+  TLS_ECDHE_RSA_WITH_AES_128_CBC_SHA256: "ECDHE-RSA-AES128-SHA256",
+  TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256: "ECDHE-RSA-AES128-GCM-SHA256",
+  TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256: "ECDHE-ECDSA-AES128-GCM-SHA256",
+  TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384: "ECDHE-RSA-AES256-GCM-SHA384",
+  TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384: "ECDHE-ECDSA-AES256-GCM-SHA384",
+  TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305: "ECDHE-RSA-CHACHA20-POLY1305",
+  TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305: "ECDHE-ECDSA-CHACHA20-POLY1305",
+  TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305_SHA256: "ECDHE-RSA-CHACHA20-POLY1305",
+  TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305_SHA256: "ECDHE-ECDSA-CHACHA20-POLY1305",
+};
+
+/** As in Go, the suites of TLS 1.3 are always on and naming them changes nothing. */
+function openSslCiphers(names: readonly string[]): string {
+  if (names.length === 0) return "";
+  const listed: string[] = [];
+  for (const name of names) {
+    if (TLS13_SUITES.split(":").includes(name)) continue;
+    const known = OPENSSL_CIPHERS[name];
+    if (known === undefined) throw new Error(`unrecognized cipher ${name}`);
+    listed.push(known);
+  }
+  return [TLS13_SUITES, ...listed].join(":");
+}
+
+const OPENSSL_CURVES: Readonly<Record<string, string>> = {
+  X25519: "X25519",
+  CurveP256: "P-256",
+  CurveP384: "P-384",
+  CurveP521: "P-521",
+  X25519MLKEM768: "X25519MLKEM768",
+  SecP256r1MLKEM768: "SecP256r1MLKEM768",
+  SecP384r1MLKEM1024: "SecP384r1MLKEM1024",
+};
+
+function openSslCurve(name: string): string {
+  const known = OPENSSL_CURVES[name];
+  if (known === undefined) throw new Error(`unrecognized curve preference ${name}`);
+  return known;
+}

@@ -1,0 +1,339 @@
+/**
+ * TLS on a wire that is already open, as server or as client: after a plain INFO, at once, or when the first
+ * byte says so. The upgrade happens in place: the same `SocketWire` carries encrypted bytes afterwards and its
+ * `tls` is filled. On failure the promise rejects first, then the wire reports `closed` as ever.
+ */
+import { X509Certificate } from "node:crypto";
+import { isIP, type Socket } from "node:net";
+import { connect, TLSSocket, type ConnectionOptions } from "node:tls";
+import { errorOf } from "../../../core/bytes/error-text.ts";
+import type { PeerCertificate, TlsState } from "../../../core/index.ts";
+import { chainToRoot, describeCertificate, peerCertificate, tlsStateOf } from "./certificates.ts";
+import { memberOf } from "../tcp/tcp-handle.ts";
+import { guardTls } from "./tls-guard.ts";
+import { peek } from "../tcp/peek.ts";
+import type { SocketWire } from "../tcp/socket-wire.ts";
+import type { ClientTls, ServerTls } from "./tls-options.ts";
+import { isPinned } from "../../pins.ts";
+import { clearTimeout, setTimeout } from "../../timers.ts";
+
+/** The first byte of a TLS handshake record. */
+const TLS_HANDSHAKE = 0x16;
+
+/** Why a handshake failed, in Go's words where OpenSSL's error has a counterpart. */
+export class TlsHandshakeError extends Error {
+  /** A peer that went away, was too slow or did not speak TLS: worth a debug line only. */
+  readonly probe: boolean;
+  readonly timedOut: boolean;
+  /** ` (CN=x SHA-256: ..; ..)` of the certificates that were refused, or "". */
+  readonly certificates: string;
+
+  constructor(text: string, more: { probe?: boolean; timedOut?: boolean; certificates?: string }) {
+    super(text);
+    this.name = "TlsHandshakeError";
+    this.probe = more.probe ?? false;
+    this.timedOut = more.timedOut ?? false;
+    this.certificates = more.certificates ?? "";
+  }
+}
+
+/** What a peer that may or may not speak TLS does first. */
+export type FirstBytes = "tls" | "other" | "nothing";
+
+/**
+ * Waits up to `timeoutMs` for a first byte and leaves it unread. For `allow_non_tls` (`tls` decides) and for
+ * `handshake_first` with fallback (anything but `nothing` means TLS).
+ */
+export async function peekForTls(wire: SocketWire, timeoutMs: number): Promise<FirstBytes> {
+  const first = await peek<FirstBytes>(wire, timeoutMs, (bytes) => {
+    if (bytes.length === 0) return null;
+    return { answer: bytes[0] === TLS_HANDSHAKE ? "tls" : "other", skip: 0 };
+  });
+  return first === "timeout" || first === "closed" ? "nothing" : first;
+}
+
+/** Runs the server's side of a handshake. What was written before (INFO) has left in clear. */
+export function upgradeServerTls(
+  wire: SocketWire,
+  tls: ServerTls,
+  timeoutMs: number,
+): Promise<TlsState> {
+  if (tls.identities.length === 0) {
+    wire.destroy();
+    return Promise.reject(new TlsHandshakeError("tls: no certificates configured", {}));
+  }
+  const socket = serverSocket(wire.lend(), tls, tls.verify);
+  return handshake(wire, socket, timeoutMs, "secure", () => {
+    // A server-side TLSSocket does not judge the chain itself; `tls.Server` does it with this same call.
+    const verifies = tls.verify === "optional" ? peerCertificate(socket) !== null : tls.verify;
+    if (verifies) checkVerified(socket);
+    const state = checkPinned(socket, tls.pinnedCerts);
+    return verifies ? withChain(state, tls) : state;
+  });
+}
+
+/** A TLS socket that presents the certificate which fits the server name that the peer asks for. */
+export function serverSocket(
+  socket: Socket,
+  tls: ServerTls,
+  verify: ServerTls["verify"],
+): TLSSocket {
+  const secure: TLSSocket = new TLSSocket(socket, {
+    isServer: true,
+    secureContext: tls.plain,
+    requestCert: verify !== false,
+    rejectUnauthorized: verify === true,
+    SNICallback: (name, done) => {
+      if (tls.identities.length > 1) present(secure, tls, name);
+      done(null);
+    },
+  });
+  const presentFirst = (): void => present(secure, tls, "");
+  if (tls.identities.length < 2 || !whenNameless(secure, presentFirst)) presentFirst();
+  return secure.once("secure", () => guardTls(secure, tls.recordsMost));
+}
+
+/**
+ * Calls `then` if the peer's hello names no server; `SNICallback` hears only of those that do. A certificate that is set
+ * sooner stays beside the one that is chosen, if their keys differ in kind, and leaves its chain behind. False: cannot be told.
+ */
+function whenNameless(socket: TLSSocket, then: () => void): boolean {
+  // `_handle.oncertcb` is not in node's types.
+  const handle: unknown = Reflect.get(socket, "_handle");
+  const usual = memberOf(handle, "oncertcb");
+  if (typeof handle !== "object" || handle === null || typeof usual !== "function") return false;
+  return Reflect.set(handle, "oncertcb", (hello: { servername?: string }): void => {
+    if (!hello.servername) then();
+    Reflect.apply(usual, handle, [hello]);
+  });
+}
+
+export interface ClientUpgradeOptions {
+  /** For SNI and verification; an IP address is verified but not sent. */
+  readonly serverName: string;
+  readonly timeoutMs: number;
+}
+
+/** Runs the client's side of a handshake. */
+export function upgradeClientTls(
+  wire: SocketWire,
+  tls: ClientTls,
+  options: ClientUpgradeOptions,
+): Promise<TlsState> {
+  const isAddress = isIP(options.serverName) !== 0;
+  const socket = clientSocket(tls, {
+    socket: wire.lend(),
+    host: options.serverName,
+    ...(isAddress ? {} : { servername: options.serverName }),
+  });
+  return handshake(wire, socket, options.timeoutMs, "secureConnect", () =>
+    checkPinned(socket, tls.pinnedCerts),
+  );
+}
+
+/**
+ * A TLS socket that dials, and presents the configured chain and nothing more.
+ *
+ * OpenSSL completes that chain from the roots that it verifies with, and node's `setKeyCert` does nothing on this side. But
+ * OpenSSL reports the server's OCSP answer, or that there is none, after it has verified the server and before it sends our
+ * certificate. At that moment the roots of `ca_file` give way to the system's. Nothing may be added to these afterwards: Node would
+ * write to the store that it has just freed.
+ */
+export function clientSocket(tls: ClientTls, to: ConnectionOptions): TLSSocket {
+  const own = tls.ownContext?.();
+  const options = {
+    ...to,
+    secureContext: own ?? tls.context,
+    rejectUnauthorized: !tls.insecure,
+    requestOCSP: own !== undefined,
+  };
+  const native = own?.context as { addRootCerts?: () => void } | undefined;
+  const socket = connect(options).once("OCSPResponse", () => native?.addRootCerts?.());
+  socket.once("secureConnect", () => guardTls(socket, tls.recordsMost));
+  // Node's long form follows issuers among the roots, for ever where two authorities have signed each other.
+  const describe = socket.getPeerCertificate.bind(socket);
+  return Object.assign(socket, { getPeerCertificate: () => describe(false) });
+}
+
+function withChain(state: TlsState, { roots }: ServerTls): TlsState {
+  return { ...state, verifiedChain: () => chainToRoot(state.peerCertificates, roots()) };
+}
+
+/** Has the socket present the first certificate for a name, or else the very first. */
+function present(socket: TLSSocket, { identities }: ServerTls, name: string): void {
+  const named = identities.find(
+    (one) => name !== "" && one.certificate.checkHost(name) !== undefined,
+  );
+  const chosen = named ?? identities[0];
+  if (chosen !== undefined) socket.setKeyCert(chosen.context);
+}
+
+function checkVerified(socket: TLSSocket): void {
+  // `_handle.verifyError` is not in node's types; without it nobody is let in.
+  const handle: unknown = Reflect.get(socket, "_handle");
+  const verify: unknown =
+    typeof handle === "object" && handle !== null ? Reflect.get(handle, "verifyError") : null;
+  if (typeof verify !== "function") {
+    throw new TlsHandshakeError("tls: cannot verify client certificates on this platform", {});
+  }
+  const error: unknown = verify.call(handle);
+  if (error instanceof Error) throw translate(error, socket);
+  if (error !== null && error !== undefined) {
+    throw new TlsHandshakeError("tls: failed to verify certificate", {});
+  }
+}
+
+function checkPinned(socket: TLSSocket, pinned: ReadonlySet<string>): TlsState {
+  const state = tlsStateOf(socket);
+  if (isPinned(state, pinned)) return state;
+  throw new TlsHandshakeError("certificate not pinned", {
+    certificates: certificateText(state.peerCertificates[0] ?? null),
+  });
+}
+
+function handshake(
+  wire: SocketWire,
+  socket: TLSSocket,
+  timeoutMs: number,
+  doneEvent: "secure" | "secureConnect",
+  check: () => TlsState,
+): Promise<TlsState> {
+  return new Promise((resolve, reject) => {
+    const timer = setTimeout(
+      () => fail(new TlsHandshakeError("TLS handshake timeout", { probe: true, timedOut: true })),
+      timeoutMs,
+    );
+    const fail = (error: TlsHandshakeError): void => {
+      settle();
+      reject(error);
+      socket.on("error", ignore);
+      socket.destroy();
+      wire.destroy();
+    };
+    const onError = (error: Error): void => fail(translate(error, socket));
+    const onClose = (): void => fail(new TlsHandshakeError("EOF", { probe: true }));
+    const settle = (): void => {
+      clearTimeout(timer);
+      socket.removeListener("error", onError);
+      socket.removeListener("close", onClose);
+      socket.removeListener("end", onClose);
+    };
+    socket.on("error", onError);
+    socket.on("close", onClose);
+    socket.on("end", onClose);
+    socket.once(doneEvent, () => {
+      try {
+        const state = check();
+        settle();
+        wire.giveBack(socket, state);
+        resolve(state);
+      } catch (error) {
+        fail(error instanceof TlsHandshakeError ? error : translate(errorOf(error), socket));
+      }
+    });
+  });
+}
+
+function ignore(): void {}
+
+/** OpenSSL's and node's error codes, and what Go says in the same case. */
+const GO_TEXTS: Readonly<Record<string, { text: string; probe: boolean }>> = {
+  ERR_SSL_PEER_DID_NOT_RETURN_A_CERTIFICATE: {
+    text: "tls: client didn't provide a certificate",
+    probe: false,
+  },
+  UNABLE_TO_GET_ISSUER_CERT: unknownAuthority(),
+  UNABLE_TO_GET_ISSUER_CERT_LOCALLY: unknownAuthority(),
+  UNABLE_TO_VERIFY_LEAF_SIGNATURE: unknownAuthority(),
+  SELF_SIGNED_CERT_IN_CHAIN: unknownAuthority(),
+  DEPTH_ZERO_SELF_SIGNED_CERT: unknownAuthority(),
+  CERT_SIGNATURE_FAILURE: unknownAuthority(),
+  CERT_HAS_EXPIRED: {
+    text: "tls: failed to verify certificate: x509: certificate has expired or is not yet valid",
+    probe: false,
+  },
+  CERT_NOT_YET_VALID: {
+    text: "tls: failed to verify certificate: x509: certificate has expired or is not yet valid",
+    probe: false,
+  },
+  ERR_SSL_WRONG_VERSION_NUMBER: notTls(),
+  ERR_SSL_HTTP_REQUEST: notTls(),
+  ERR_SSL_HTTPS_PROXY_REQUEST: notTls(),
+  ERR_SSL_PACKET_LENGTH_TOO_LONG: notTls(),
+  ERR_SSL_RECORD_LAYER_FAILURE: notTls(),
+  ERR_SSL_UNEXPECTED_MESSAGE: notTls(),
+  ERR_SSL_UNSUPPORTED_PROTOCOL: {
+    text: "tls: client offered only unsupported versions",
+    probe: false,
+  },
+  ERR_SSL_NO_SHARED_CIPHER: {
+    text: "tls: no cipher suite supported by both client and server",
+    probe: false,
+  },
+  ERR_SSL_TLSV1_ALERT_UNKNOWN_CA: {
+    text: "remote error: tls: unknown certificate authority",
+    probe: false,
+  },
+  ERR_SSL_SSLV3_ALERT_BAD_CERTIFICATE: { text: "remote error: tls: bad certificate", probe: false },
+  "ERR_SSL_SSL/TLS_ALERT_BAD_CERTIFICATE": {
+    text: "remote error: tls: bad certificate",
+    probe: false,
+  },
+  ERR_SSL_SSLV3_ALERT_CERTIFICATE_UNKNOWN: {
+    text: "remote error: tls: unknown certificate",
+    probe: false,
+  },
+  ERR_SSL_TLSV13_ALERT_CERTIFICATE_REQUIRED: {
+    text: "remote error: tls: certificate required",
+    probe: false,
+  },
+  ECONNRESET: { text: "EOF", probe: true },
+  EPIPE: { text: "EOF", probe: true },
+};
+
+function unknownAuthority(): { text: string; probe: boolean } {
+  return {
+    text: "tls: failed to verify certificate: x509: certificate signed by unknown authority",
+    probe: false,
+  };
+}
+
+function notTls(): { text: string; probe: boolean } {
+  return { text: "tls: first record does not look like a TLS handshake", probe: true };
+}
+
+function translate(error: Error, socket: TLSSocket): TlsHandshakeError {
+  const { code, host, cert } = error as Error & NodeTlsError;
+  const known = GO_TEXTS[code ?? ""];
+  const wrongName = code === "ERR_TLS_CERT_ALTNAME_INVALID";
+  const peer = peerOf(socket, cert?.raw);
+  return new TlsHandshakeError(
+    known?.text ?? (wrongName ? hostnameText(host ?? "", peer) : error.message),
+    { probe: known?.probe ?? false, certificates: certificateText(peer) },
+  );
+}
+
+/** What node adds to errors of a handshake. */
+interface NodeTlsError {
+  readonly code?: string;
+  readonly host?: string;
+  readonly cert?: { readonly raw?: Buffer };
+}
+
+function hostnameText(host: string, peer: PeerCertificate | null): string {
+  const prefix = "tls: failed to verify certificate: x509: certificate is ";
+  const names = peer?.dnsNames ?? [];
+  if (names.length === 0) return `${prefix}not valid for any names, but wanted to match ${host}`;
+  return `${prefix}valid for ${names.join(", ")}, not ${host}`;
+}
+
+function peerOf(socket: TLSSocket, raw: Buffer | undefined): PeerCertificate | null {
+  // A socket that an error destroyed has no certificate any more; the error may carry it.
+  const own = socket.destroyed ? null : peerCertificate(socket);
+  const certificate = raw === undefined ? own : new X509Certificate(raw);
+  return certificate === null ? null : describeCertificate(certificate);
+}
+
+function certificateText(peer: PeerCertificate | null): string {
+  return peer === null ? "" : ` (${peer.subject} SHA-256: ${peer.certSha256})`;
+}

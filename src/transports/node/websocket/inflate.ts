@@ -1,0 +1,135 @@
+/**
+ * Inflates the messages of permessage-deflate. What a message costs goes by its packed length: one of empty blocks gives
+ * nothing, and takes 0.12 ms for each KB. So long ones go to another thread.
+ */
+import { constants, createInflateRaw, inflateRaw, inflateRawSync } from "node:zlib";
+import { memberOf } from "../tcp/tcp-handle.ts";
+import { poolThreads } from "../threads.ts";
+import type { Party } from "../../wire.ts";
+
+/** A longer message may take more than a turn. */
+const INFLATE_HERE_MOST = 32 * 1024;
+/** The usual buffer costs more than all that is in a small message. */
+const FACTOR = 8;
+const SHORT = 1024;
+const BUFFER = 16 * 1024;
+/** Each buffer is a trip to the other thread. */
+const BUFFER_ELSEWHERE = 1024 * 1024;
+/** Half of Node's threads: the others check signatures, read files and look up names. */
+const AT_ONCE = 2;
+
+export type Inflated = Uint8Array | "too large" | "invalid";
+
+export function isForElsewhere(input: Uint8Array): boolean {
+  return input.length > INFLATE_HERE_MOST && poolThreads() > AT_ONCE;
+}
+
+function faultOf(error: unknown): Inflated {
+  return memberOf(error, "code") === "ERR_BUFFER_TOO_LARGE" ? "too large" : "invalid";
+}
+
+function optionsFor(input: Uint8Array, limit: number, bufferMost: number): object {
+  const chunkSize = Math.min(FACTOR * input.length + constants.Z_MIN_CHUNK, bufferMost);
+  return { maxOutputLength: Math.max(1, limit), chunkSize };
+}
+
+/** The bytes are good until the next call. */
+export function inflateHere(input: Uint8Array, limit: number): Inflated {
+  const short = input.length <= SHORT ? (inflateShort ??= keptInflater())(input) : null;
+  if (short !== null) return short.length > limit ? "too large" : short;
+  try {
+    return inflateRawSync(input, optionsFor(input, limit, BUFFER));
+  } catch (error) {
+    return faultOf(error);
+  }
+}
+
+let inflateShort: ((input: Uint8Array) => Uint8Array | null) | undefined;
+
+/** A new inflater takes ten times as long as a short message. Null: bad or too long for its buffer; a new one decides. */
+function keptInflater(): (input: Uint8Array) => Uint8Array | null {
+  const stream = createInflateRaw();
+  // Neither is in node's types.
+  const [handle, state] = [memberOf(stream, "_handle"), memberOf(stream, "_writeState")];
+  const write = memberOf(handle, "writeSync");
+  if (typeof write !== "function" || !(state instanceof Uint32Array)) return () => null;
+  const output = Buffer.allocUnsafeSlow(BUFFER);
+  let isBad = false;
+  Reflect.set(handle as object, "onerror", () => (isBad = true));
+  return (input) => {
+    isBad = false;
+    stream.reset();
+    write.call(handle, constants.Z_FINISH, input, 0, input.length, output, 0, output.length);
+    const [left = 0] = state;
+    return isBad || left === 0 ? null : output.subarray(0, output.length - left);
+  };
+}
+
+interface Job {
+  readonly input: Uint8Array;
+  readonly limit: number;
+  readonly done: (inflated: Inflated) => void;
+}
+
+/** An account has one thread at most. */
+interface Share {
+  /** By user; whose turn is next comes first. */
+  readonly waiting: Map<string, Set<Job>>;
+  isRunning: boolean;
+}
+
+/** Whose turn is next comes first. */
+const shares = new Map<object, Share>();
+let running = 0;
+
+/** Calls `done` later, once. Accounts take turns, and users within them. What is returned takes a message back that has not begun. */
+export function inflateElsewhere(
+  [account, user]: Party,
+  input: Uint8Array,
+  limit: number,
+  done: Job["done"],
+): () => void {
+  const share = shares.get(account) ?? { waiting: new Map<string, Set<Job>>(), isRunning: false };
+  const job = { input, limit, done };
+  const jobs = (share.waiting.get(user) ?? new Set()).add(job);
+  shares.set(account, share);
+  share.waiting.set(user, jobs);
+  runNext();
+  return () => {
+    if (jobs.delete(job) && jobs.size === 0) share.waiting.delete(user);
+  };
+}
+
+function runNext(): void {
+  for (const [account, share] of shares) {
+    if (running === AT_ONCE) return;
+    if (share.isRunning) continue;
+    const job = nextOf(share);
+    if (job === undefined) shares.delete(account);
+    else run(account, share, job);
+  }
+}
+
+function nextOf({ waiting }: Share): Job | undefined {
+  for (const [user, jobs] of waiting) {
+    const [job] = jobs;
+    jobs.delete(job as Job);
+    waiting.delete(user);
+    if (jobs.size > 0) waiting.set(user, jobs);
+    return job;
+  }
+  return undefined;
+}
+
+function run(account: object, share: Share, job: Job): void {
+  share.isRunning = true;
+  running++;
+  inflateRaw(job.input, optionsFor(job.input, job.limit, BUFFER_ELSEWHERE), (error, output) => {
+    running--;
+    share.isRunning = false;
+    shares.delete(account);
+    shares.set(account, share);
+    runNext();
+    job.done(error === null ? output : faultOf(error));
+  });
+}

@@ -1,0 +1,371 @@
+/**
+ * The server's side of the WebSocket handshake on an open wire (plain or TLS). Node's HTTP parser reads the
+ * request; checks, their order and the answers are nats-server's. Unlike there, a refused connection is closed
+ * after the answer.
+ */
+import { createHash } from "node:crypto";
+import {
+  createServer,
+  STATUS_CODES,
+  type IncomingHttpHeaders,
+  type IncomingMessage,
+  type Server,
+} from "node:http";
+import { isIP } from "node:net";
+import { redactedUrl } from "../../../core/bytes/redaction.ts";
+import { type Bound, FINE_BOUNDS, type FineBounds } from "../../../core/contract/limits.ts";
+import type { SocketWire } from "../tcp/socket-wire.ts";
+import { WebSocketWire } from "./websocket.ts";
+import { clearTimeout, setTimeout } from "../../timers.ts";
+import { followBounds, headerBytes, parseOneRequest, OpenRequests } from "../http/http-input.ts";
+
+/** RFC 6455's constant that is hashed with the key. */
+const ACCEPT_GUID = "258EAFA5-E914-47DA-95CA-C5AB0DC85B11";
+const DEFLATE_RESPONSE =
+  "permessage-deflate; server_no_context_takeover; client_no_context_takeover";
+/** How long the HTTP request may take where nothing is configured. */
+const HANDSHAKE_MS = 10_000;
+const HEADERS_TOO_LARGE = 431;
+const NO_UPGRADE = "invalid value for header 'Connection'";
+const CROWDED_OUT = "no room for open requests";
+const TOO_LATE = "i/o timeout";
+/** How long a refusal may take to leave. */
+const REFUSAL_FLUSH_MS = 1000;
+
+/** The part of a `websocket {}` block that the handshake needs. */
+export interface WebSocketSettings {
+  readonly sameOrigin: boolean;
+  readonly allowedOrigins: readonly string[];
+  readonly compression: boolean;
+  /** 0 stands for `HANDSHAKE_MS`. */
+  readonly handshakeTimeout: number;
+  readonly headers: Readonly<Record<string, string>>;
+}
+
+/** What the request said, besides that it is in order. */
+export interface WebSocketRequest {
+  readonly endpoint: "client" | "leafnode";
+  /** The first address of `X-Forwarded-For`, or "". */
+  readonly realIp: string;
+  /** Of clients only; the first value of each name. */
+  readonly cookies: ReadonlyMap<string, string>;
+  readonly browser: boolean;
+  readonly compression: boolean;
+  readonly noMasking: boolean;
+  /** As they came, in lower case. */
+  readonly headers: IncomingHttpHeaders;
+  /** What these take in memory. */
+  readonly headerBytes: number;
+}
+
+export interface AcceptedWebSocket {
+  readonly wire: WebSocketWire;
+  readonly request: WebSocketRequest;
+}
+
+/** `message` is what follows `websocket handshake error: `; `logged` says whether the reference logs it. */
+export class WebSocketHandshakeError extends Error {
+  readonly status: number;
+  readonly logged: boolean;
+
+  constructor(status: number, text: string, logged = true) {
+    super(text);
+    this.name = "WebSocketHandshakeError";
+    this.status = status;
+    this.logged = logged;
+  }
+
+  /** The bound that the request ran into, if that is why. */
+  get bound(): Bound | null {
+    if (this.message === CROWDED_OUT) return "http_open_requests";
+    if (this.status === HEADERS_TOO_LARGE) return "http_headers";
+    if (this.message.startsWith("tls: ")) return "tls_records";
+    return this.message === TOO_LATE ? "handshake_timeout" : null;
+  }
+}
+
+interface Pending {
+  upgraded(request: IncomingMessage, head: Uint8Array): void;
+  refused(error: WebSocketHandshakeError): void;
+}
+
+/** Accepts WebSockets for one listener. Settings may be replaced at any time (reload). */
+export class WebSocketAcceptor {
+  settings: WebSocketSettings;
+  readonly #http: Server;
+  readonly #bounds: () => FineBounds;
+  readonly #requests: OpenRequests;
+  readonly #pending = new WeakMap<object, Pending>();
+
+  constructor(settings: WebSocketSettings, bounds = (): FineBounds => FINE_BOUNDS) {
+    this.settings = settings;
+    this.#bounds = bounds;
+    this.#requests = new OpenRequests(bounds);
+    // Never listens: it is a parser for sockets handed to it, with the time limit kept here.
+    this.#http = createServer({ requireHostHeader: false, insecureHTTPParser: false });
+    this.#http.on("upgrade", (request, socket, head) => {
+      const pending = this.#pending.get(request.socket);
+      if (socket === request.socket) return pending?.upgraded(request, head);
+      // For a request with a body newer versions of Node give a stream of their own, whose errors would end the process.
+      socket.on("error", () => {});
+      return pending?.refused(new WebSocketHandshakeError(400, "request must have no body"));
+    });
+    for (const event of ["request", "checkExpectation"])
+      this.#http.on(event, (request: IncomingMessage) => {
+        // Whatever its headers say: Node has let go of neither the socket nor the request, and never would.
+        const error = checkRequest(request, this.settings, new Uint8Array(0));
+        this.#pending
+          .get(request.socket)
+          ?.refused(error ?? new WebSocketHandshakeError(400, NO_UPGRADE));
+      });
+    this.#http.on("clientError", (error: NodeJS.ErrnoException, socket) => {
+      const status = error.code === "HPE_HEADER_OVERFLOW" ? HEADERS_TOO_LARGE : 400;
+      this.#pending
+        .get(socket)
+        ?.refused(
+          new WebSocketHandshakeError(status, "bound" in error ? error.message : "", false),
+        );
+    });
+  }
+
+  /**
+   * Runs the handshake. The returned wire reports to the handler that `wire` had and waits for `resume()`.
+   * On failure the peer gets its answer, the wire is closed and the promise rejects.
+   */
+  accept(wire: SocketWire, maxPayload: number): Promise<AcceptedWebSocket> {
+    const socket = wire.lend();
+    const { settings } = this;
+    return new Promise((resolve, reject) => {
+      const refuse = (error: WebSocketHandshakeError): void => {
+        finish();
+        if (socket.writable && error.status !== 0) socket.write(refusal(error));
+        wire.end(REFUSAL_FLUSH_MS);
+        reject(error);
+      };
+      const onClose = (): void => refuse(new WebSocketHandshakeError(0, "EOF", false));
+      const finish = (): void => {
+        clearTimeout(timer);
+        stopParsing();
+        socket.removeListener("close", onClose);
+        this.#pending.delete(socket);
+        wire.giveBack(socket);
+      };
+      const late = new WebSocketHandshakeError(0, TOO_LATE, false);
+      const timer = setTimeout(() => refuse(late), settings.handshakeTimeout || HANDSHAKE_MS);
+      this.#pending.set(socket, {
+        refused: refuse,
+        upgraded: (message, head) => {
+          const error = checkRequest(message, settings, head);
+          if (error !== null) return refuse(error);
+          finish();
+          resolve(complete(wire, message, settings, maxPayload));
+        },
+      });
+      socket.on("close", onClose);
+      followBounds(this.#http, this.#bounds());
+      this.#http.emit("connection", socket);
+      const crowdedOut = (): void =>
+        refuse(new WebSocketHandshakeError(HEADERS_TOO_LARGE, CROWDED_OUT, false));
+      const stopParsing = parseOneRequest(socket, this.#requests.scaleOf(socket, crowdedOut));
+      socket.resume();
+    });
+  }
+}
+
+/**
+ * The handshake for a request that an HTTP server has read already; `wire` is made of its socket. Throws after the peer
+ * got its answer and the wire was closed.
+ */
+export function acceptUpgrade(
+  wire: SocketWire,
+  { message, head }: { readonly message: IncomingMessage; readonly head: Uint8Array },
+  settings: WebSocketSettings,
+  maxPayload: number,
+): AcceptedWebSocket {
+  const error = checkRequest(message, settings, head);
+  if (error === null) return complete(wire, message, settings, maxPayload);
+  if (error.status !== 0) wire.write(Buffer.from(refusal(error), "latin1"));
+  wire.end(REFUSAL_FLUSH_MS);
+  throw error;
+}
+
+/** Answers a request that is in order, and makes a WebSocket of the wire. */
+function complete(
+  wire: SocketWire,
+  message: IncomingMessage,
+  settings: WebSocketSettings,
+  maxPayload: number,
+): AcceptedWebSocket {
+  const request = readRequest(message, settings);
+  const { compression, noMasking, browser } = request;
+  wire.write(Buffer.from(acceptance(message, settings, request), "latin1"));
+  const options = { role: "server", compression, noMasking, browser, maxPayload } as const;
+  return { wire: new WebSocketWire(wire, options), request };
+}
+
+function checkRequest(
+  message: IncomingMessage,
+  settings: WebSocketSettings,
+  head: Uint8Array,
+): WebSocketHandshakeError | null {
+  const bad = (text: string): WebSocketHandshakeError => new WebSocketHandshakeError(400, text);
+  const { headers } = message;
+  if (headers.host === undefined) return new WebSocketHandshakeError(400, "", false);
+  if (requestPath(message).endsWith("/mqtt")) {
+    return new WebSocketHandshakeError(404, "mqtt websocket endpoint not enabled");
+  }
+  if (message.method !== "GET") {
+    return new WebSocketHandshakeError(405, "request method must be GET");
+  }
+  if (headers.host === "") return bad("'Host' missing in request");
+  if (!contains(headers.upgrade, "websocket")) return bad("invalid value for header 'Upgrade'");
+  if (!contains(headers.connection, "upgrade")) return bad(NO_UPGRADE);
+  const key = headers["sec-websocket-key"] ?? "";
+  if (key === "") return bad("key missing");
+  if (!isKey(key)) return bad("invalid websocket key");
+  if (!contains(headers["sec-websocket-version"], "13")) return bad("invalid version");
+  const origin = checkOrigin(message, settings);
+  if (origin !== null) return new WebSocketHandshakeError(403, `origin not allowed: ${origin}`);
+  if (head.length > 0) {
+    return new WebSocketHandshakeError(0, "client sent data before handshake is complete");
+  }
+  return null;
+}
+
+function requestPath(message: IncomingMessage): string {
+  const url = message.url ?? "/";
+  const query = url.search(/[?#]/);
+  return query < 0 ? url : url.slice(0, query);
+}
+
+function isKey(key: string): boolean {
+  return /^[A-Za-z0-9+/]{22}==$/.test(key);
+}
+
+function contains(header: string | string[] | undefined, value: string): boolean {
+  const text = Array.isArray(header) ? header.join(",") : (header ?? "");
+  return text.split(",").some((token) => token.trim().toLowerCase() === value);
+}
+
+interface Origin {
+  readonly secure: boolean;
+  readonly host: string;
+  readonly port: string;
+}
+
+/** null if the origin is fine, else why not. */
+function checkOrigin(message: IncomingMessage, settings: WebSocketSettings): string | null {
+  if (!settings.sameOrigin && settings.allowedOrigins.length === 0) return null;
+  const named = message.headers.origin ?? message.headers["sec-websocket-origin"];
+  const text = Array.isArray(named) ? named[0] : named;
+  if (text === undefined || text === "") return null;
+  const origin = parseOrigin(text);
+  if (origin === null) return `parse ${JSON.stringify(redactedUrl(text))}: invalid URI for request`;
+  if (settings.sameOrigin) {
+    const secure = "encrypted" in message.socket;
+    const own = parseOrigin(`${secure ? "https" : "http"}://${message.headers.host ?? ""}`);
+    if (own === null || !sameOrigin(own, origin)) return "not same origin";
+  }
+  const allowed = settings.allowedOrigins;
+  const listed = allowed.some((one) => {
+    const parsed = parseOrigin(one);
+    return parsed !== null && sameOrigin(parsed, origin);
+  });
+  return allowed.length > 0 && !listed ? "not in the allowed list" : null;
+}
+
+function parseOrigin(text: string): Origin | null {
+  let url: URL;
+  try {
+    url = new URL(text);
+  } catch {
+    return null;
+  }
+  const secure = url.protocol === "https:";
+  return { secure, host: url.hostname.toLowerCase(), port: url.port || (secure ? "443" : "80") };
+}
+
+function sameOrigin(a: Origin, b: Origin): boolean {
+  return a.secure === b.secure && a.host === b.host && a.port === b.port;
+}
+
+function readRequest(message: IncomingMessage, settings: WebSocketSettings): WebSocketRequest {
+  const { headers } = message;
+  const endpoint = requestPath(message).endsWith("/leafnode") ? "leafnode" : "client";
+  const offered = (headers["sec-websocket-extensions"] ?? "").split(",");
+  const deflate = offered.some(
+    (one) => one.split(";")[0]?.trim().toLowerCase() === "permessage-deflate",
+  );
+  const forwarded =
+    String(headers["x-forwarded-for"] ?? "")
+      .split(",")[0]
+      ?.trim() ?? "";
+  return {
+    endpoint,
+    // To Node an address may have a zone, of any length.
+    realIp: isIP(forwarded) === 0 || forwarded.includes("%") ? "" : forwarded,
+    cookies: endpoint === "client" ? parseCookies(headers.cookie ?? "") : new Map(),
+    browser: (headers["user-agent"] ?? "").startsWith("Mozilla/"),
+    compression: settings.compression && deflate,
+    noMasking: contains(headers["nats-no-masking"], "true"),
+    headers,
+    headerBytes: headerBytes(message),
+  };
+}
+
+function parseCookies(header: string): Map<string, string> {
+  const cookies = new Map<string, string>();
+  for (const part of header.split(";")) {
+    const equals = part.indexOf("=");
+    const name = part.slice(0, equals).trim();
+    if (equals < 0 || name === "" || cookies.has(name)) continue;
+    const value = part.slice(equals + 1).trim();
+    const quoted = value.length > 1 && value.startsWith('"') && value.endsWith('"');
+    cookies.set(name, quoted ? value.slice(1, -1) : value);
+  }
+  return cookies;
+}
+
+function acceptance(
+  message: IncomingMessage,
+  settings: WebSocketSettings,
+  request: WebSocketRequest,
+): string {
+  const lines = [
+    "HTTP/1.1 101 Switching Protocols",
+    "Upgrade: websocket",
+    "Connection: Upgrade",
+    `Sec-WebSocket-Accept: ${acceptKey(message.headers["sec-websocket-key"] ?? "")}`,
+  ];
+  if (request.compression) lines.push(`Sec-WebSocket-Extensions: ${DEFLATE_RESPONSE}`);
+  if (request.noMasking) lines.push("Nats-No-Masking: true");
+  for (const [name, value] of Object.entries(settings.headers)) lines.push(`${name}: ${value}`);
+  return `${lines.join("\r\n")}\r\n\r\n`;
+}
+
+/** The `Sec-WebSocket-Accept` that answers a key. */
+export function acceptKey(key: string): string {
+  return createHash("sha1")
+    .update(key + ACCEPT_GUID)
+    .digest("base64");
+}
+
+function refusal(error: WebSocketHandshakeError): string {
+  const reason = STATUS_CODES[error.status] ?? "";
+  if (!error.logged) {
+    const text = `${error.status} ${reason}${error.status === 400 ? ": missing required Host header" : ""}`;
+    const line = `HTTP/1.1 ${text}\r\nContent-Type: text/plain; charset=utf-8`;
+    return `${line}\r\nConnection: close\r\n\r\n${text}`;
+  }
+  return [
+    `HTTP/1.1 ${error.status} ${reason}`,
+    "Content-Type: text/plain; charset=utf-8",
+    "Sec-Websocket-Version: 13",
+    "X-Content-Type-Options: nosniff",
+    `Date: ${new Date().toUTCString()}`,
+    `Content-Length: ${reason.length + 1}`,
+    "Connection: close",
+    "",
+    `${reason}\n`,
+  ].join("\r\n");
+}

@@ -1,0 +1,421 @@
+/**
+ * A WebSocket after its handshake as a `Wire` over a `SocketWire`: binary frames carry the byte stream, and
+ * frame boundaries mean nothing. S2 compression of a leaf link lies below the frames, as in nats-server:
+ * `compress` goes to the socket.
+ */
+import { randomFillSync } from "node:crypto";
+import type { ClosedState, CompressionMode, TlsState } from "../../../core/index.ts";
+import type { SocketWire } from "../tcp/socket-wire.ts";
+import {
+  applyMask,
+  deflateMessage,
+  deliverInflated,
+  FRAME_COMPRESSED,
+  FRAME_FINAL,
+  FrameReader,
+  MAX_FRAME_HEADER_BYTES,
+  OP_BINARY,
+  OP_CLOSE,
+  OP_CONTINUATION,
+  OP_PING,
+  OP_PONG,
+  writeFrameHeader,
+  type FrameSink,
+  TOO_LARGE,
+} from "./websocket-frames.ts";
+import { type Inflated, inflateElsewhere } from "./inflate.ts";
+import { Unpacker, type Unpacking } from "../decompression-guard.ts";
+import type { Wire, WireHandler } from "../../wire.ts";
+import { nextTick } from "../../timers.ts";
+import { mayPack } from "../compression-budget.ts";
+
+/** Up to here header and payload are copied together; beyond, two buffers in one system call are cheaper. */
+const COPY_MAX_BYTES = 4096;
+/** Messages up to this length are sent uncompressed. */
+const COMPRESS_MIN_BYTES = 64;
+/**
+ * A peer closes the link if a message inflates to more than its `max_payload`, however many NATS messages that is. So output is cut
+ * into messages of this length. What is longer than a smaller `max_payload` of ours is not compressed: each piece is a call of zlib.
+ */
+const PACKED_BYTES = 16 * 1024;
+/** What a compressed message takes of a turn besides its bytes: zlib is called for each, and each packed byte may be slow. */
+const INFLATE_BYTES = 16 * 1024;
+const PACKED_TIMES = 16;
+/** Browsers (Safari) get frames of at most this length. */
+const BROWSER_FRAME_BYTES = 4096;
+/** A Close frame's text, without the status. */
+const MAX_CLOSE_TEXT_BYTES = 123;
+/** How long a Close frame that answers the peer may take to leave. */
+const CLOSE_FLUSH_MS = 1000;
+
+export interface WebSocketWireOptions {
+  /** `server`: the peer masks and we do not; `client`: the reverse. */
+  readonly role: "server" | "client";
+  /** `Nats-No-Masking` was agreed: nobody masks. */
+  readonly noMasking: boolean;
+  /** permessage-deflate was agreed. */
+  readonly compression: boolean;
+  readonly browser: boolean;
+  /** What a compressed message may inflate to; see `setMaxPayload`. */
+  readonly maxPayload: number;
+}
+
+export class WebSocketWire implements Wire, FrameSink, Unpacking {
+  handler: WireHandler;
+  readonly inner: SocketWire;
+  readonly compression: boolean;
+  /** We mask what we send. */
+  readonly masks: boolean;
+  readonly #browser: boolean;
+  /** The longest output that is compressed. */
+  readonly #packsUpTo: number;
+  readonly #reader: FrameReader;
+  readonly #unpacker = new Unpacker(this);
+  #paused = true;
+  #closing = false;
+  #error: Error | null = null;
+  /** What the peer's Close frame said. */
+  #farewell: Uint8Array | null = null;
+  /** Answers the latest PING; it waits until the socket has taken everything before it. */
+  #pong: Uint8Array | null = null;
+  /** A PING of the chunk at hand was answered: others wait for its end. */
+  #hasAnswered = false;
+  /** Tells that the socket has gone, once the frames that were read of it are delivered. */
+  #tellClosed: (() => void) | null = null;
+  /** A long message, from when another thread gets it until it is delivered. */
+  #long: { readonly bytes: number; readonly cancel: () => void; inflated?: Inflated } | null = null;
+
+  /** Takes the place of the socket wire's handler, which it reports to from now on. */
+  constructor(inner: SocketWire, options: WebSocketWireOptions) {
+    this.inner = inner;
+    this.handler = inner.handler;
+    this.compression = options.compression;
+    this.masks = options.role === "client" && !options.noMasking;
+    this.#browser = options.browser;
+    const { maxPayload } = options;
+    this.#packsUpTo = maxPayload > 0 && maxPayload < PACKED_BYTES ? maxPayload : Infinity;
+    const masked = options.role === "server" && !options.noMasking;
+    const { compression } = options;
+    this.#reader = new FrameReader({ masked, compression }, maxPayload || Infinity);
+    inner.handler = {
+      data: (chunk) => this.#unpacker.feed(chunk),
+      room: (unpacked) => (this.#unpacker.isHolding ? 0 : this.readerRoom(unpacked)),
+      tooLarge: () => this.handler.tooLarge?.(),
+      lastInput: () => this.handler.lastInput?.(),
+      drained: (queued) => {
+        if (queued > 0 || !this.#sendPong()) this.handler.drained(queued);
+      },
+      ended: () => this.#unpacker.afterRest(() => this.#ended()),
+      closed: (error) => this.#closed(error),
+    };
+  }
+
+  get remoteHost(): string {
+    return this.inner.remoteHost;
+  }
+
+  get remotePort(): number {
+    return this.inner.remotePort;
+  }
+
+  get queued(): number {
+    return this.inner.queued;
+  }
+
+  get progress(): number {
+    return this.inner.progress;
+  }
+
+  get tls(): TlsState | null {
+    return this.inner.tls;
+  }
+
+  /** The link's max_payload, once its account or user decided it. */
+  setMaxPayload(bytes: number): void {
+    this.#reader.maxInflated = bytes < 0 ? Infinity : bytes;
+  }
+
+  write(frame: Uint8Array): number {
+    return this.writev([frame]);
+  }
+
+  writev(frames: readonly Uint8Array[]): number {
+    if (this.#closing) return 0;
+    let length = 0;
+    for (const frame of frames) length += frame.length;
+    if (length === 0) return this.inner.queued;
+    const isWorthIt = length > COMPRESS_MIN_BYTES && length <= this.#packsUpTo;
+    if (this.compression && isWorthIt && mayPack("deflate", length)) return this.#packed(frames);
+    if (this.#browser && length > BROWSER_FRAME_BYTES) return this.#fragments(frames);
+    return this.#frame(OP_BINARY | FRAME_FINAL, frames, length);
+  }
+
+  pause(): void {
+    this.#paused = true;
+    this.inner.pause();
+  }
+
+  resume(): void {
+    this.#paused = false;
+    this.flow();
+    this.#unpacker.resume();
+  }
+
+  flow(): void {
+    if (this.#paused || this.#unpacker.isHolding) this.inner.pause();
+    else this.inner.resume();
+  }
+
+  readerRoom(unpacked: number): number {
+    return this.#paused || this.#closing ? 0 : (this.handler.room?.(unpacked) ?? 0);
+  }
+
+  room(): number {
+    return this.#unpacker.room();
+  }
+
+  worked(packed: number): void {
+    // Blocks that give nothing use up what a stranger may send, too.
+    const counted = Math.max(0, packed - COMPRESS_MIN_BYTES) / 2;
+    this.#unpacker.spend(
+      Math.ceil(counted),
+      packed === 0 ? 0 : INFLATE_BYTES + PACKED_TIMES * packed,
+    );
+  }
+
+  inflateLater(input: Uint8Array, limit: number): void {
+    this.#unpacker.suspend();
+    this.worked(input.length);
+    const cancel = inflateElsewhere(
+      this.handler.party?.() ?? [this, ""],
+      input,
+      limit,
+      (inflated) => {
+        if (this.#long === null) return;
+        this.#long.inflated = inflated;
+        if (this.#tellClosed !== null) this.#handOver();
+        this.#unpacker.goOn();
+      },
+    );
+    this.#long = { bytes: input.buffer.byteLength, cancel };
+  }
+
+  /** No socket bounds what waits of a wire that has gone: its owner counts it. */
+  #handOver(): void {
+    const inflated = this.#long?.inflated;
+    if (!(inflated instanceof Uint8Array)) return;
+    this.#long = null;
+    deliverInflated(inflated, this);
+  }
+
+  end(timeoutMs: number, reason: ClosedState = "Client Closed"): void {
+    if (this.#farewell !== null)
+      this.#frame(OP_CLOSE | FRAME_FINAL, [this.#farewell], this.#farewell.length);
+    else if (!this.#closing) this.#sendClose(closeStatus(reason), reason);
+    this.#farewell = null;
+    this.#closing = true;
+    this.inner.end(timeoutMs);
+    this.#dropRest();
+  }
+
+  destroy(): void {
+    this.#closing = true;
+    this.inner.destroy();
+    this.#dropRest();
+  }
+
+  whenClosed(then: () => void): void {
+    this.inner.whenClosed(then);
+  }
+
+  compress(direction: "write" | "read", mode: CompressionMode): void {
+    this.inner.compress(direction, mode);
+  }
+
+  payload(bytes: Uint8Array): void {
+    this.#unpacker.spend(bytes.length);
+    // It came first, and so does its answer.
+    if (this.#pong !== null && !this.#hasAnswered) this.#answerPing();
+    if (!this.#isOver) this.handler.data(bytes);
+  }
+
+  control(opcode: number, bytes: Uint8Array): void {
+    this.#unpacker.spend(bytes.length);
+    if (this.#isOver) return;
+    if (opcode === OP_PING) this.#pong = bytes;
+    if (opcode !== OP_CLOSE) return;
+    this.#answerPing();
+    this.#farewell = bytes;
+    this.#ended();
+  }
+
+  unpack(chunk: Uint8Array): number {
+    if (this.#isOver) return chunk.length;
+    this.#hasAnswered = false;
+    const inflated = this.#long?.inflated;
+    this.#long = null;
+    const fault = inflated === undefined ? null : deliverInflated(inflated, this);
+    const error = fault ?? this.#reader.read(chunk, this);
+    if (this.#isOver) return chunk.length;
+    if (error === null) {
+      this.#answerPing();
+      return this.#reader.taken;
+    }
+    if (error === TOO_LARGE) this.handler.tooLarge?.();
+    this.#error = new Error(error.text);
+    this.#sendClose(error.status, error.text);
+    this.#closing = true;
+    this.inner.end(CLOSE_FLUSH_MS);
+    return chunk.length;
+  }
+
+  /** Nothing that comes counts any more: we close, or the peer has said that it does and only reads on. */
+  get #isOver(): boolean {
+    return this.#closing || this.#farewell !== null;
+  }
+
+  /** PINGs that came together are answered together: each answer costs a system call. */
+  #answerPing(): void {
+    this.#hasAnswered = true;
+    if (this.inner.queued === 0) this.#sendPong();
+  }
+
+  /**
+   * RFC 6455 asks for the answer to the latest PING only, so one is all that ever waits. Returns whether the socket
+   * holds it back, which the handler was told.
+   */
+  #sendPong(): boolean {
+    const pong = this.#pong;
+    if (pong === null || this.#closing) return false;
+    this.#pong = null;
+    const queued = this.#frame(OP_PONG | FRAME_FINAL, [pong], pong.length);
+    if (queued > 0) this.handler.drained(queued);
+    return queued > 0;
+  }
+
+  #packed(frames: readonly Uint8Array[]): number {
+    const all = frames.length === 1 ? (frames[0] as Uint8Array) : Buffer.concat(frames);
+    const messages: Uint8Array[] = [];
+    for (let at = 0; at < all.length; at += PACKED_BYTES) {
+      const packed = deflateMessage([all.subarray(at, at + PACKED_BYTES)]);
+      messages.push(
+        this.#copied(OP_BINARY | FRAME_FINAL | FRAME_COMPRESSED, [packed], packed.length),
+      );
+    }
+    return this.inner.writev(messages);
+  }
+
+  #fragments(frames: readonly Uint8Array[]): number {
+    const all = Buffer.concat(frames);
+    let queued = 0;
+    for (let at = 0; at < all.length; at += BROWSER_FRAME_BYTES) {
+      const piece = all.subarray(at, at + BROWSER_FRAME_BYTES);
+      const opcode = at === 0 ? OP_BINARY : OP_CONTINUATION;
+      const final = at + piece.length === all.length ? FRAME_FINAL : 0;
+      queued = this.#frame(opcode | final, [piece], piece.length);
+    }
+    return queued;
+  }
+
+  #frame(firstByte: number, payload: readonly Uint8Array[], length: number): number {
+    if (this.masks || length <= COPY_MAX_BYTES)
+      return this.inner.write(this.#copied(firstByte, payload, length));
+    const header = new Uint8Array(MAX_FRAME_HEADER_BYTES);
+    const end = writeFrameHeader(header, firstByte, length, null);
+    return this.inner.writev([header.subarray(0, end), ...payload]);
+  }
+
+  /** A frame in one buffer. Payloads may be shared with other links, so masking needs a copy in any case. */
+  #copied(firstByte: number, payload: readonly Uint8Array[], length: number): Uint8Array {
+    const mask = this.masks ? randomMask() : null;
+    const frame = Buffer.allocUnsafe(MAX_FRAME_HEADER_BYTES + length);
+    const start = writeFrameHeader(frame, firstByte, length, mask);
+    let at = start;
+    for (const piece of payload) {
+      frame.set(piece, at);
+      at += piece.length;
+    }
+    if (mask !== null) applyMask(frame.subarray(start, at), mask);
+    return frame.subarray(0, at);
+  }
+
+  #closed(error: Error | null): void {
+    const tell = (): void => {
+      if (this.#tellClosed === null) return;
+      this.#tellClosed = null;
+      this.#dropRest();
+      this.handler.closed(this.#error ?? error);
+    };
+    this.#tellClosed = tell;
+    const held = this.#unpacker.held + this.#reader.held + (this.#long?.bytes ?? 0);
+    if (this.#unpacker.isHolding && !this.#isOver && this.handler.mayKeep?.(held, error) === true) {
+      this.#unpacker.afterRest(tell);
+      this.#handOver();
+    } else tell();
+  }
+
+  #dropRest(): void {
+    this.#long?.cancel();
+    this.#long = null;
+    if (this.#tellClosed !== null) nextTick(this.#tellClosed);
+  }
+
+  /** The peer sends no more: it gets what waits for it, and its Close frame back. */
+  #ended(): void {
+    if (this.handler.ended === undefined) this.end(CLOSE_FLUSH_MS);
+    else this.handler.ended();
+  }
+
+  #sendClose(status: number, text: string): void {
+    const body = Buffer.concat([Buffer.from([status >> 8, status & 0xff]), closeText(text)]);
+    this.#frame(OP_CLOSE | FRAME_FINAL, [body], body.length);
+  }
+}
+
+function closeText(text: string): Buffer {
+  const bytes = Buffer.from(text);
+  if (bytes.length <= MAX_CLOSE_TEXT_BYTES) return bytes;
+  let end = MAX_CLOSE_TEXT_BYTES - 3;
+  while (end > 0 && ((bytes[end] ?? 0) & 0xc0) === 0x80) end--;
+  return Buffer.concat([bytes.subarray(0, end), Buffer.from("...")]);
+}
+
+const maskPool = new Uint32Array(1024);
+let nextMask = maskPool.length;
+
+function randomMask(): number {
+  if (nextMask === maskPool.length) {
+    randomFillSync(maskPool);
+    nextMask = 0;
+  }
+  return maskPool[nextMask++] ?? 0;
+}
+
+/** The status of the Close frame that tells why a server closes a link. */
+function closeStatus(reason: ClosedState): number {
+  return CLOSE_STATUS[reason] ?? 1011;
+}
+
+const CLOSE_STATUS: Readonly<Partial<Record<ClosedState, number>>> = {
+  "Client Closed": 1000,
+  "Write Error": 1001,
+  "Read Error": 1001,
+  "Stale Connection": 1001,
+  "Server Shutdown": 1001,
+  "Parse Error": 1002,
+  "Protocol Violation": 1002,
+  "Bad Client Protocol Version": 1002,
+  "Authentication Timeout": 1008,
+  "Authentication Failure": 1008,
+  "Authentication Expired": 1008,
+  "Credentials Revoked": 1008,
+  "Slow Consumer (Pending Bytes)": 1008,
+  "Slow Consumer (Write Deadline)": 1008,
+  "Maximum Account Connections Exceeded": 1008,
+  "Maximum Connections Exceeded": 1008,
+  "Maximum Control Line Exceeded": 1008,
+  "Maximum Subscriptions Exceeded": 1008,
+  "Missing Account": 1008,
+  "Maximum Message Payload Exceeded": 1009,
+  "TLS Handshake Failure": 1015,
+};
