@@ -22,7 +22,7 @@ import { freePort, frondSide, natsSide, startServer } from "./lib/servers.mjs";
  */
 
 /** An attack's connection lasts no longer, whatever the server does. */
-const MOST_MS = 20_000;
+const MAX_MS = 20_000;
 /** The server has done its work when it used no CPU for so long. */
 const QUIET_MS = 300;
 const WARM_UP = 3;
@@ -45,7 +45,7 @@ async function strike(attack, port) {
   if (attack.reads === false) socket.pause();
   else socket.on("data", () => {});
   const sent = new Promise((done) => socket.write(attack.send(), done));
-  await Promise.race([sent, closed, sleep(MOST_MS - (Date.now() - began), null, { ref: false })]);
+  await Promise.race([sent, closed, sleep(MAX_MS - (Date.now() - began), null, { ref: false })]);
   const bytes = socket.bytesWritten - socket.writableLength - before;
   await Promise.race([closed, sleep(QUIET_MS)]);
   socket.destroy();
@@ -54,7 +54,7 @@ async function strike(attack, port) {
 
 /** @param {number} pid */
 async function quiet(pid) {
-  const end = Date.now() + MOST_MS;
+  const end = Date.now() + MAX_MS;
   for (let last = -1, now = cpuSeconds(pid); now - last > 0.01 && Date.now() < end;) {
     last = now;
     await sleep(QUIET_MS);

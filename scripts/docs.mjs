@@ -3,7 +3,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { describeOptions } from "../dist/src/config/index.js";
 import { LINK_LIFE } from "../dist/src/core/contract/link-state.js";
 import { DIALLER_LIFE } from "../dist/src/core/links/dialler.js";
-import { SOCKET_LIFE } from "../dist/src/transports/node/socket-wire.js";
+import { SOCKET_LIFE } from "../dist/src/transports/node/tcp/socket-wire.js";
 import { optionsInput } from "./options-input.mjs";
 
 /** @param {string} text */

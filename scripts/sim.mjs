@@ -9,7 +9,7 @@
  *   --replay JSON   one history as a failure printed it, with the servers' logs
  */
 import { parseArgs } from "node:util";
-import { runFlow } from "../dist/src/testing/flow.js";
+import { runFlow } from "../dist/src/testing/checks/flow.js";
 import { playSwarm, runSwarm } from "../dist/src/testing/swarm/swarm.js";
 
 const { values } = parseArgs({

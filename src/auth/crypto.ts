@@ -5,7 +5,7 @@
 import type { LinkId, LogLevel, Millis, WallTime } from "../core/index.ts";
 
 /** Who waits for a verdict. */
-export interface Asker {
+export interface LoginOrigin {
   readonly host: string;
   readonly isWaiting?: () => boolean;
   readonly isAgain?: boolean;
@@ -30,7 +30,7 @@ export interface Crypto {
    * Calls `done` once, never from inside this call: the work belongs in another thread. Each address has its share,
    * and nothing is compared for who has gone.
    */
-  bcryptCompare(plain: string, hash: string, from: Asker, done: (ok: boolean) => void): void;
+  bcryptCompare(plain: string, hash: string, from: LoginOrigin, done: (ok: boolean) => void): void;
   /** False at once if the lengths differ; otherwise in constant time. */
   timingSafeEqual(a: Uint8Array, b: Uint8Array): boolean;
   sha256(data: Uint8Array): Uint8Array;

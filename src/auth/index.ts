@@ -1,4 +1,4 @@
-export type { Asker, AuthLog, Crypto } from "./crypto.ts";
+export type { LoginOrigin, AuthLog, Crypto } from "./crypto.ts";
 export { ConfigAuthenticator } from "./users/config-authenticator.ts";
 export {
   OperatorAuthenticator,

@@ -17,7 +17,7 @@ import type { AuthLog, Crypto } from "./crypto.ts";
 import { decodePublicKey } from "./keys/nkeys.ts";
 
 /** The state of one login; the parts that steps fill in are mutable. */
-export interface Attempt {
+export interface LoginAttempt {
   readonly request: AuthRequest;
   credentials: Credentials;
   /** The name, nkey or JWT subject that was found, whether or not its proof was good; for auth callout. */
@@ -34,7 +34,7 @@ export interface Attempt {
 /** A verdict with what auth callout must know about how it came to be. */
 export interface Decision {
   readonly verdict: AuthVerdict;
-  readonly attempt: Attempt;
+  readonly attempt: LoginAttempt;
   /** False for links that were decided by `leafnodes { authorization {} }`: no callout for those. */
   readonly delegable: boolean;
 }
@@ -42,7 +42,7 @@ export interface Decision {
 /** What a decision may still have to wait for. */
 export type Decide = (decision: Decision) => void;
 
-export function newAttempt(request: AuthRequest, credentials: Credentials): Attempt {
+export function newAttempt(request: AuthRequest, credentials: Credentials): LoginAttempt {
   return {
     request,
     credentials,
@@ -55,12 +55,12 @@ export function newAttempt(request: AuthRequest, credentials: Credentials): Atte
   };
 }
 
-const NAME_MOST = 4096;
+const MAX_NAME = 4096;
 const NO_LIMITS = { maxPayload: -1, maxSubscriptions: -1 } as const;
 
 /** Lets in who proved to be `identity`; `details` overrides the plain answer of configured users. */
 export function accept(
-  attempt: Attempt,
+  attempt: LoginAttempt,
   identity: string,
   account: string,
   details: Partial<AcceptedUser> = {},
@@ -85,7 +85,7 @@ export function accept(
 }
 
 export function refuse(
-  attempt: Attempt,
+  attempt: LoginAttempt,
   reason: ClosedState = "Authentication Failure",
 ): RefusedUser {
   const { credentials, publicKey } = attempt;
@@ -124,11 +124,11 @@ function describeUser(credentials: Credentials, publicKey: string): string {
 
 /** A stranger chooses it: a few packed bytes are not to become a line of 200 KB. */
 function quoteName(name: string): string {
-  return quoteText(name.length > NAME_MOST ? `${name.slice(0, NAME_MOST)}...` : name);
+  return quoteText(name.length > MAX_NAME ? `${name.slice(0, MAX_NAME)}...` : name);
 }
 
 /** The warning about a user named in CONNECT where the certificate names it. */
-export function warnOfConnectUser(attempt: Attempt, log: AuthLog): void {
+export function warnOfConnectUser(attempt: LoginAttempt, log: AuthLog): void {
   const { user } = attempt.credentials;
   if (user === "") return;
   log("warn", null, `User ${quoteName(user)} found in connect proto, but user required from cert`);
@@ -151,7 +151,7 @@ export class ProxyCheck {
   }
 
   /** Notes the proxy's key on the attempt; answers a refusal if its signature is none of a trusted key. */
-  identify(attempt: Attempt): RefusedUser | null {
+  identify(attempt: LoginAttempt): RefusedUser | null {
     const { proxySig } = attempt.credentials;
     const { nonce, link } = attempt.request;
     if (proxySig === "" || this.#keys.length === 0) return null;
@@ -174,7 +174,7 @@ export class ProxyCheck {
   }
 
   /** A refusal if a proxy is required and none vouched for the connection. */
-  demand(attempt: Attempt, required: boolean): RefusedUser | null {
+  demand(attempt: LoginAttempt, required: boolean): RefusedUser | null {
     attempt.proxyRequired = required;
     if (!required || attempt.proxyKey !== "") return null;
     this.#log("debug", attempt.request.link, "proxy connection required");

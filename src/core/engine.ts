@@ -17,7 +17,7 @@ import type {
   Outlet,
   World,
 } from "./contract/contract.ts";
-import { Registry } from "./contract/id-map.ts";
+import { IdMap } from "./contract/id-map.ts";
 import type { EngineOptions } from "./contract/options.ts";
 import type { RemoteSpec } from "./contract/remote-spec.ts";
 import type { RouteSpec } from "./contract/route-spec.ts";
@@ -60,7 +60,7 @@ export class Engine implements LinksHost {
   authenticator: Authenticator;
   observer: EngineObserver;
   now: Millis = 0;
-  readonly links = new Registry<Link>();
+  readonly links = new IdMap<Link>();
   readonly output: Output;
   readonly accounts: Accounts;
   readonly router: Router;
@@ -170,7 +170,7 @@ export class Engine implements LinksHost {
     link.hasPacked = true;
     cutOff(this, link);
     // Its driver is asked in its turn.
-    this.output.turns.add(link, new Uint8Array(0), true);
+    this.output.deferredInput.add(link, new Uint8Array(0), true);
     this.flush();
     return true;
   }
@@ -201,7 +201,7 @@ export class Engine implements LinksHost {
 
   /** When `advance` must next be called; null = never. */
   nextDeadline(): Millis | null {
-    const isBehind = this.#input.isBehind || !this.output.chores.isEmpty;
+    const isBehind = this.#input.isBehind || !this.output.jobs.isEmpty;
     return isBehind ? this.now : this.output.nextDeadline();
   }
 
@@ -209,7 +209,7 @@ export class Engine implements LinksHost {
     this.now = now;
     this.output.advance(now);
     // By turns, so that each has a whole one.
-    const { chores } = this.output;
+    const { jobs: chores } = this.output;
     const isChore = !chores.isEmpty && (this.#hadInput || !this.#input.isBehind);
     this.#hadInput = !isChore;
     if (isChore) chores.turn();

@@ -5,8 +5,8 @@ export { CONNECTION_TYPES } from "./contract/contract.ts";
 export { CLOSED_STATES, type ClosedState } from "./contract/closed-state.ts";
 export { after, type Life } from "./contract/state-table.ts";
 export { LINK_LIFE } from "./contract/link-state.ts";
-export { Registry } from "./contract/id-map.ts";
-export { atOnce, each, finish, gather, some, sorted, type Work } from "./contract/task.ts";
+export { IdMap } from "./contract/id-map.ts";
+export { atOnce, each, finish, gather, some, sorted, type Task } from "./contract/task.ts";
 export { Engine } from "./engine.ts";
 export type { EngineObserver } from "./model/observer.ts";
 export { networkOf } from "./bytes/network.ts";
@@ -42,7 +42,12 @@ export { GOSSIP, type GossipMode, type MemberInfo, type RouteSpec } from "./cont
 export type { LeafState } from "./model/link/leaf-state.ts";
 export type { CrossingFilter, CrossingMessage, RemoteSpec } from "./contract/remote-spec.ts";
 export { isBeyond, NO_LIMIT } from "./model/account/limit.ts";
-export { Account, NO_LIMITS, type AccountLimits, type TraceDestination } from "./model/account/account.ts";
+export {
+  Account,
+  NO_LIMITS,
+  type AccountLimits,
+  type TraceDestination,
+} from "./model/account/account.ts";
 export { defineAccounts } from "./sharing/imports.ts";
 export {
   emptySpec,
@@ -58,7 +63,12 @@ export type { ServerMessage } from "./model/server-message.ts";
 export type { MessageTrace, TraceRequest, TraceStep } from "./model/message-trace.ts";
 export { explainMember } from "./routing/explain/explain-member.ts";
 export type { Member } from "./model/link/members.ts";
-export { explain, peerName, type LinkExplanation, type Verdict } from "./routing/explain/explain.ts";
+export {
+  explain,
+  peerName,
+  type LinkExplanation,
+  type Verdict,
+} from "./routing/explain/explain.ts";
 export {
   remoteRule,
   type Reason,
@@ -118,6 +128,6 @@ export { Sublist } from "./subject/sublist.ts";
 export { crc32c, maskedCrc } from "./bytes/crc32c.ts";
 export { S2Decoder } from "./bytes/s2-decode.ts";
 export { roomFor } from "./links/pre-auth-size.ts";
-export { Gathered } from "./bytes/byte-accumulator.ts";
+export { ByteAccumulator } from "./bytes/byte-accumulator.ts";
 export { S2Encoder } from "./bytes/s2-encode.ts";
 export { S2Workspace } from "./bytes/s2-block.ts";

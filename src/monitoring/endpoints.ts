@@ -2,7 +2,7 @@
  * All endpoints in one table, and the answer to a request as plain values: an HTTP server needs to add nothing
  * but the transport.
  */
-import { atOnce, type Work } from "../core/index.ts";
+import { atOnce, type Task } from "../core/index.ts";
 import { accountz, accountzOptions, accstatz, accstatzOptions } from "./endpoints/accountz.ts";
 import { checkGatewayzQuery, gatewayz, jsz, jszOptions } from "./endpoints/clusters.ts";
 import { connz, connzOptions } from "./endpoints/connz.ts";
@@ -31,7 +31,7 @@ export interface MonitorReply {
 interface Endpoint {
   /** The key in `http_req_stats`; null: not counted. */
   readonly counted: string | null;
-  answer(state: MonitorState, query: Query): Work<MonitorReply>;
+  answer(state: MonitorState, query: Query): Task<MonitorReply>;
 }
 
 const JSON_HEADERS = { "Access-Control-Allow-Origin": "*", "Content-Type": "application/json" };
@@ -89,7 +89,7 @@ const ENDPOINTS: Readonly<Record<string, Endpoint>> = {
 export const ENDPOINT_PATHS: readonly string[] = Object.keys(ENDPOINTS);
 
 /** Answers one request. `path` is what follows the base path: `/varz`, or `/` for that path itself. */
-export function* answer(state: MonitorState, path: string, query: Query): Work<MonitorReply> {
+export function* answer(state: MonitorState, path: string, query: Query): Task<MonitorReply> {
   const endpoint = endpointOf(path);
   if (endpoint === undefined) return refusal(404, "404 page not found\n");
   try {
@@ -126,7 +126,7 @@ export function normalBasePath(basePath: string): string {
 
 function json(
   counted: string | null,
-  snapshot: (state: MonitorState, query: Query) => Work<JsonObject>,
+  snapshot: (state: MonitorState, query: Query) => Task<JsonObject>,
   indent = 2,
 ): Endpoint {
   return {

@@ -2,7 +2,7 @@
  * The endpoints as requests over the system account ask for them: the same snapshots, with options as JSON
  * members. Subjects, envelopes and filters are the business of whoever answers the request.
  */
-import { atOnce, type Work } from "../core/index.ts";
+import { atOnce, type Task } from "../core/index.ts";
 import { accountz } from "./endpoints/accountz.ts";
 import { gatewayz, jsz } from "./endpoints/clusters.ts";
 import { routez } from "./endpoints/routez.ts";
@@ -40,7 +40,7 @@ class ServiceOptions {
   }
 }
 
-type Service = (state: MonitorState, options: ServiceOptions) => Work<Json>;
+type Service = (state: MonitorState, options: ServiceOptions) => Task<Json>;
 
 const CONNZ_STATES = ["open", "closed", "all"] as const;
 
@@ -114,6 +114,6 @@ export function serviceData(
   state: MonitorState,
   name: ServiceName,
   members: Readonly<Record<string, unknown>>,
-): Work<Json> {
+): Task<Json> {
   return SERVICES[name](state, new ServiceOptions(members));
 }

@@ -7,13 +7,13 @@ import {
   KIND_CLIENT,
   type KindCounts,
   type Link,
-  type Work,
+  type Task,
 } from "../core/index.ts";
 import type { Traffic } from "./connection-snapshot.ts";
 import type { MonitorState } from "./state.ts";
 
 /** All traffic of the server, and the clients' part of it. */
-export function* serverTraffic(state: MonitorState): Work<{ all: Traffic; clients: Traffic }> {
+export function* serverTraffic(state: MonitorState): Task<{ all: Traffic; clients: Traffic }> {
   const { engine } = state;
   const all = new Sum(engine.counters.closed);
   const clients = new Sum(state.closed.totals.clients);
@@ -28,7 +28,7 @@ export function* serverTraffic(state: MonitorState): Work<{ all: Traffic; client
 export function* accountTraffic(
   state: MonitorState,
   account: Account,
-): Work<{ all: Traffic; leafs: Traffic }> {
+): Task<{ all: Traffic; leafs: Traffic }> {
   const closed = state.closed.totals.account(account.name);
   const all = new Sum(closed.all);
   const leafs = new Sum(closed.leafs);
@@ -41,7 +41,7 @@ export function* accountTraffic(
 }
 
 /** Leaf links that are past their handshake, of one account or, with "", of all. */
-export function leafLinks(engine: Engine, account = ""): Work<Link[]> {
+export function leafLinks(engine: Engine, account = ""): Task<Link[]> {
   return gather(engine.links, (link) =>
     link.leaf?.registered === true && (account === "" || link.account.name === account)
       ? link
@@ -49,7 +49,7 @@ export function leafLinks(engine: Engine, account = ""): Work<Link[]> {
   );
 }
 
-export function* subscriptionCount(engine: Engine): Work<number> {
+export function* subscriptionCount(engine: Engine): Task<number> {
   let count = 0;
   yield* each(engine.accounts.values(), ({ sublist }) => (count += sublist.count));
   return count;

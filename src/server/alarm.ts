@@ -4,7 +4,7 @@ import { clearTimeout, setImmediate, setTimeout, type Timer } from "../transport
 import { now } from "./clock.ts";
 
 /** Timers know no longer time (24 days), and take a longer one for a millisecond. */
-const MOST_WAIT = 0x7fffffff;
+const MAX_WAIT = 0x7fffffff;
 
 export class Alarm {
   readonly #engine: Engine;
@@ -22,7 +22,7 @@ export class Alarm {
     if (deadline === null || deadline >= this.#at) return;
     if (this.#timer !== null) clearTimeout(this.#timer);
     this.#at = deadline;
-    const wait = Math.min(Math.ceil(deadline - now()), MOST_WAIT);
+    const wait = Math.min(Math.ceil(deadline - now()), MAX_WAIT);
     // Others' input comes first, but no millisecond goes by.
     if (wait <= 0) setImmediate(() => this.#ring());
     else this.#timer = setTimeout(() => this.#ring(), wait);

@@ -15,7 +15,7 @@ const WATCH_EVERY = 1000;
 const SET_LEAST = 100;
 /** The machine's uptime may have whole seconds. */
 const SLEEP_LEAST = 2000;
-const SLEEPS_MOST = 256;
+const MAX_SLEEPS = 256;
 /** The last times that the machine slept: between which moments, and how long. */
 const sleeps: { readonly after: Millis; readonly until: Millis; readonly length: Millis }[] = [];
 
@@ -40,7 +40,7 @@ function aheadOfNow(): Millis {
 /** Each server of a process notices the same sleep. */
 function noteSleep(after: Millis, until: Millis, length: Millis): void {
   if (length < SLEEP_LEAST || (sleeps.at(-1)?.until ?? -Infinity) > after) return;
-  if (sleeps.push({ after, until, length }) > SLEEPS_MOST) sleeps.shift();
+  if (sleeps.push({ after, until, length }) > MAX_SLEEPS) sleeps.shift();
 }
 
 /** Calls `changed` after the machine's clock was set, or the machine slept; returns what ends that. */

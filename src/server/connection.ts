@@ -3,7 +3,7 @@
  * HOT PATH: `data` and `write` run once per read chunk.
  */
 import {
-  Registry,
+  IdMap,
   roomFor,
   type ClosedState,
   type CompressionMode,
@@ -57,7 +57,8 @@ export class Connection implements WireHandler {
     const { options, output } = this.#hub.engine;
     return {
       most: options.maxClosingPending * LAST_PART,
-      reached: () => output.bounds.tell("max_closing_pending", this.link?.account.name ?? "$G"),
+      reached: () =>
+        output.limitReports.tell("max_closing_pending", this.link?.account.name ?? "$G"),
     };
   }
 
@@ -69,7 +70,7 @@ export class Connection implements WireHandler {
     const { link } = this;
     if (link === null) return;
     const bound = link.state === "awaitingConnect" ? "max_control_line" : "max_payload";
-    this.#hub.engine.output.bounds.tell(bound, link.account.name);
+    this.#hub.engine.output.limitReports.tell(bound, link.account.name);
   }
 
   drained(queued: number): void {
@@ -102,7 +103,7 @@ export class ConnectionHub implements Outlet {
   engine!: Engine;
   /** Called after the engine did something, so that the driver can look at its deadlines. */
   afterCall: () => void = () => {};
-  readonly #connections = new Registry<Connection>();
+  readonly #connections = new IdMap<Connection>();
   /** The connection whose link is being opened: the engine writes INFO before its id is known here. */
   #opening: Connection | null = null;
   /** How many were told to close and are not gone yet. */
@@ -158,7 +159,7 @@ export class ConnectionHub implements Outlet {
   gone(id: LinkId, error: Error | null): void {
     this.#connections.delete(id);
     const link = isOfTlsRecords(error) ? this.engine.links.get(id) : undefined;
-    if (link !== undefined) this.engine.output.bounds.tell("tls_records", link.account.name);
+    if (link !== undefined) this.engine.output.limitReports.tell("tls_records", link.account.name);
     this.engine.closed(id, reasonOf(error), now());
     this.afterCall();
   }

@@ -7,7 +7,7 @@ import { type Advertised, parseAdvertise } from "./listen/advertise.ts";
 import { NATS_VERSION, RUNTIME_VERSION } from "./version.ts";
 
 /** What is known only once listeners are up. */
-export interface Bound {
+export interface BoundPorts {
   readonly clientPort: number;
   readonly leafPort: number;
   readonly websocketPort: number;
@@ -19,7 +19,11 @@ const AUTH_TIMEOUT = 2000;
 const DEFAULT_PING_INTERVAL = 120_000;
 export const TLS_TIMEOUT = 2000;
 
-export function engineOptions(serverId: string, options: Options, bound: Bound): EngineOptions {
+export function engineOptions(
+  serverId: string,
+  options: Options,
+  bound: BoundPorts,
+): EngineOptions {
   const advertised = splitAdvertise(options.clientAdvertise, options.host, bound.clientPort);
   return {
     serverId,
@@ -94,7 +98,7 @@ function clusterName(options: Options): string {
   return options.leafnodes.remotes.length > 0 ? (options.serverName ?? "") : "";
 }
 
-function websocketInfo(options: Options, bound: Bound): EngineOptions["websocket"] {
+function websocketInfo(options: Options, bound: BoundPorts): EngineOptions["websocket"] {
   const ws = options.websocket;
   if (ws === null || ws.port === 0) return null;
   return {
@@ -109,7 +113,7 @@ function websocketInfo(options: Options, bound: Bound): EngineOptions["websocket
   };
 }
 
-function leafOptions(options: Options, bound: Bound): EngineOptions["leaf"] {
+function leafOptions(options: Options, bound: BoundPorts): EngineOptions["leaf"] {
   const leaf = options.leafnodes;
   const listening = leaf.port !== 0;
   const at = splitAdvertise(leaf.advertise, leaf.host, bound.leafPort);

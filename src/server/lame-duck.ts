@@ -7,7 +7,7 @@ import { tellClients } from "./announce-info.ts";
 import type { FrondServer } from "./server.ts";
 import { clearTimeout, setTimeout, type Timer } from "../transports/timers.ts";
 
-const MOST_BETWEEN = 1000;
+const MAX_BETWEEN = 1000;
 
 export class LameDuck {
   readonly #server: FrondServer;
@@ -51,7 +51,7 @@ export class LameDuck {
 
   async #closeAll(time: number): Promise<void> {
     const links = this.#links().sort(() => Math.random() - 0.5);
-    const between = Math.min(links.length === 0 ? 0 : time / links.length, MOST_BETWEEN);
+    const between = Math.min(links.length === 0 ? 0 : time / links.length, MAX_BETWEEN);
     for (const link of links) {
       if (this.#cancelled) return;
       this.#server.closeLink(link, "Server Shutdown");

@@ -135,7 +135,7 @@ function closeAboveLimit(server: FrondServer, limit: number): void {
   const excess: Link[] = limit < 0 ? clients : clients.slice(limit);
   if (excess.length === 0) return;
   for (const link of excess) {
-    engine.output.bounds.tell("max_connections", link.account.name);
+    engine.output.limitReports.tell("max_connections", link.account.name);
     engine.refuse(link, "maxConnections");
   }
   server.log("notice", "", `Closed ${excess.length} connections to fall within max_connections`);

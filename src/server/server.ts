@@ -17,10 +17,10 @@ import {
   type LogLevel,
   type TlsState,
   type WireKind,
-  type Work,
+  type Task,
   messageOf,
 } from "../core/index.ts";
-import type { Bound } from "../core/contract/limits.ts";
+import type { LimitName } from "../core/contract/limits.ts";
 import { prepareThreads, WebSocketWire, type Wire } from "../transports/node/index.ts";
 import { isQuiet } from "./listen/accept.ts";
 import { Authentication } from "./login/authentication.ts";
@@ -107,7 +107,8 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
     this.options = withOperator(options, operator);
     this.logger = new PrintableLogger(deps.logger);
     this.crypto.passwords.warn = (text) => this.log("warn", "", text);
-    this.crypto.passwords.full = () => this.engine.output.bounds.tell("max_waiting_logins", "$G");
+    this.crypto.passwords.full = () =>
+      this.engine.output.limitReports.tell("max_waiting_logins", "$G");
     this.takesClients = deps.takesClients ?? true;
     this.sharedTokens = deps.sharedTokens ?? null;
     this.#monitoring = new Monitoring(this, deps.commandLine ?? process.argv.slice(0, 2));
@@ -334,8 +335,8 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
     this.authentication.program.upgraded(link.id, headers);
   }
 
-  reached(bound: Bound, times = 1): void {
-    this.drive(() => this.engine.output.bounds.tell(bound, "$G", times));
+  reached(bound: LimitName, times = 1): void {
+    this.drive(() => this.engine.output.limitReports.tell(bound, "$G", times));
   }
 
   throttle(link: Link): void {
@@ -355,7 +356,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
   }
 
   evicted(count: number): void {
-    this.engine.output.bounds.tell("max_unauthenticated", "$G", count);
+    this.engine.output.limitReports.tell("max_unauthenticated", "$G", count);
     const limit = `max_unauthenticated is ${this.options.maxUnauthenticated}`;
     this.log("warn", "", `Closed ${count} connections that had not authenticated: ${limit}`);
   }
@@ -400,7 +401,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
     this.authentication.operator?.reloaded();
   }
 
-  gzipped(payload: Uint8Array): Work<Uint8Array> {
+  gzipped(payload: Uint8Array): Task<Uint8Array> {
     return gzipped(payload);
   }
 

@@ -3,13 +3,13 @@
  * between. A server has one of these, so there is one budget for all such work; who asks for it (an account, the
  * monitoring port, the server itself) has a queue, and the queues take turns.
  */
-import { atOnce, each, type Work } from "../core/index.ts";
+import { atOnce, each, type Task } from "../core/index.ts";
 import { performanceNow, setImmediate } from "../transports/timers.ts";
 
 const ENCODER = new TextEncoder();
 
 /** Text that is made piece by piece, as bytes; none if there would be more than `most`. */
-export function* encoded(pieces: Iterable<string>, most = Infinity): Work<Uint8Array> {
+export function* encoded(pieces: Iterable<string>, most = Infinity): Task<Uint8Array> {
   const parts: Uint8Array[] = [];
   let length = 0;
   for (const piece of pieces) {
@@ -41,12 +41,12 @@ export interface Question<A> {
   readonly text: string | null;
   /** What it holds while it waits; 0: it may always wait. */
   readonly bytes: number;
-  work(): Work<A>;
+  work(): Task<A>;
   answer(answer: A): void;
 }
 
 interface Job {
-  readonly work: Work;
+  readonly work: Task;
   readonly bytes: number;
 }
 
@@ -102,7 +102,7 @@ export class Slices {
   }
 
   /** Work of the server's own. */
-  add(work: Work): void {
+  add(work: Task): void {
     this.#add(this, { work, bytes: 0 });
   }
 
@@ -134,7 +134,7 @@ export class Slices {
     this.#queues.clear();
   }
 
-  *#answer<A>(question: Question<A>, came: number): Work {
+  *#answer<A>(question: Question<A>, came: number): Task {
     const { who, text } = question;
     const latest = this.#queues.get(who)?.latest;
     if (latest?.has(text, came) === true) {
@@ -147,7 +147,7 @@ export class Slices {
     question.answer(made);
   }
 
-  #doAtOnce(work: Work): boolean {
+  #doAtOnce(work: Task): boolean {
     this.#wait();
     while (this.#atOnce > 0) {
       this.#atOnce--;
@@ -200,7 +200,7 @@ export class Slices {
     return performanceNow() < until;
   }
 
-  #isDone(work: Work): boolean {
+  #isDone(work: Task): boolean {
     try {
       return work.next().done === true;
     } catch (error) {

@@ -16,9 +16,9 @@ import {
 import { utf8Bytes } from "../core/bytes/ascii.ts";
 import type { AccountRow, Change } from "./store/account-row.ts";
 import { type AccountStore, StoreError, type ServiceLog } from "./store/account-store.ts";
-import { Allowance } from "./http/rate-limit.ts";
+import { WindowedLimit } from "./http/rate-limit.ts";
 import { sameName, type ServiceOptions } from "./options.ts";
-import type { Pace } from "./background-pacer.ts";
+import type { BackgroundPacer } from "./background-pacer.ts";
 import { closedLimits, type Limits, type Plan } from "./plans/plan.ts";
 import {
   readPost,
@@ -31,10 +31,10 @@ import {
   type Signer,
 } from "./posted-token.ts";
 import { Refusal } from "./refusal.ts";
-import { Turns } from "./keyed-mutex.ts";
+import { KeyedMutex } from "./keyed-mutex.ts";
 
 /** What a reload can change. */
-export interface BookSettings {
+export interface AccountsSettings {
   readonly signer: Signer;
   /** Public keys whose tokens count as the service's own. */
   readonly operators: readonly string[];
@@ -44,11 +44,11 @@ export interface BookSettings {
   readonly newAccounts: ServiceOptions["newAccounts"];
 }
 
-export interface BookDeps {
+export interface AccountsDeps {
   readonly store: AccountStore;
   readonly crypto: Crypto;
   readonly log: ServiceLog;
-  readonly pace: Pace;
+  readonly pace: BackgroundPacer;
   /** What one account may add to the journal in a day: by default thousands of changes, and no full disk. */
   readonly journalADay?: number;
   /** Tells the servers of a new token; false if none has answered in time, and will be told later. */
@@ -85,23 +85,23 @@ const NOBODY: Omit<AccountRow, "account" | "plan"> = {
 const WORKERS = 8;
 
 /** Servers take requests of 1 MiB; with another plan a token may get a little longer. */
-const TOKEN_MOST = 1024 * 1024 - 1024;
+const MAX_TOKEN = 1024 * 1024 - 1024;
 
 const JOURNAL_A_DAY = 64 * 1024 * 1024;
 const DAY = 24 * 60 * 60 * 1000;
 /** A record beside its token, about. */
 const RECORD_BYTES = 700;
 
-export class AccountBook {
-  settings: BookSettings;
-  readonly #deps: BookDeps;
-  readonly #turns = new Turns();
-  readonly #opened = new Allowance();
-  readonly #written = new Allowance();
+export class ServiceAccounts {
+  settings: AccountsSettings;
+  readonly #deps: AccountsDeps;
+  readonly #turns = new KeyedMutex();
+  readonly #opened = new WindowedLimit();
+  readonly #written = new WindowedLimit();
   #ended = false;
   readonly #marks = new WeakMap<Limits, { readonly signer: Signer; readonly mark: string }>();
 
-  constructor(settings: BookSettings, deps: BookDeps) {
+  constructor(settings: AccountsSettings, deps: AccountsDeps) {
     this.settings = settings;
     this.#deps = deps;
   }
@@ -296,7 +296,7 @@ export class AccountBook {
       next = { ...row, mark, signedAt, takenAt };
       const { signer } = this.settings;
       jwt = signAccount(crypto, signer, said, this.limitsOf(row), signedAt);
-      if (what === "push" && jwt.length > TOKEN_MOST) {
+      if (what === "push" && jwt.length > MAX_TOKEN) {
         throw new Refusal(413, "TOO_LARGE", "the account is too large for servers: shorten it");
       }
     }

@@ -7,7 +7,7 @@ import type { Millis } from "../core/index.ts";
 const REST: Millis = 1;
 const REST_WHILE_ASKED: Millis = 10;
 
-export class Pace {
+export class BackgroundPacer {
   #last: Promise<void> = Promise.resolve();
   #asked = false;
 

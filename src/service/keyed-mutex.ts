@@ -1,5 +1,5 @@
 /** Work on one account goes one after the other, work on different accounts side by side. */
-export class Turns {
+export class KeyedMutex {
   readonly #last = new Map<string, Promise<unknown>>();
 
   async take<T>(account: string, work: () => Promise<T>): Promise<T> {

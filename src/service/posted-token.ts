@@ -20,16 +20,16 @@ import type { Limits } from "./plans/plan.ts";
 import { Refusal } from "./refusal.ts";
 
 /** Clocks differ; a token from further ahead would lock its account until then. */
-const AHEAD_MOST = 24 * 60 * 60;
+const MAX_AHEAD = 24 * 60 * 60;
 
 /** Names are printed on terminals and in mails, and become files of nsc. */
-const NAME_MOST = 200;
+const MAX_NAME = 200;
 
 /** Servers compare each export with all others, and each import: more than these only where a plan says so. */
-const SHARED_MOST = 1000;
+const MAX_SHARED = 1000;
 
 /** No claim is nested as deeply, and signing again what is nested without end would fail. */
-const LEVELS_MOST = 32;
+const MAX_LEVELS = 32;
 
 /** Of a token with thousands of faults people read a few. */
 const FAULTS_TOLD = 20;
@@ -105,8 +105,8 @@ export function readPost(account: string, text: string, context: PostContext): P
   if (token.version < 2) {
     throw new Refusal(400, "BAD_TOKEN", "the token has version 1: use an nsc of version 2");
   }
-  if (token.name.length > NAME_MOST || printable(token.name) !== token.name) {
-    const text = `the account's name must be one line of at most ${NAME_MOST} characters`;
+  if (token.name.length > MAX_NAME || printable(token.name) !== token.name) {
+    const text = `the account's name must be one line of at most ${MAX_NAME} characters`;
     throw new Refusal(400, "BAD_NAME", text);
   }
   if (token.subject !== account) {
@@ -130,7 +130,7 @@ function checkTimes(token: WholeToken, fresh: boolean, row: AccountRow | null, n
   if (token.expires > 0 && now > token.expires) {
     throw new Refusal(400, "EXPIRED", "the token has expired: sign a new one");
   }
-  if (token.issuedAt > now + AHEAD_MOST) {
+  if (token.issuedAt > now + MAX_AHEAD) {
     throw new Refusal(400, "BAD_TIME", "the token was issued in the future: check your clock");
   }
   // What we signed ourselves holds the account's latest words from `takenAt` on.
@@ -150,12 +150,12 @@ function checkClaims(
   words: AccountWords,
   { crypto, limits }: PostContext,
 ): void {
-  if (isDeeper(words.nats, LEVELS_MOST)) {
+  if (isDeeper(words.nats, MAX_LEVELS)) {
     throw new Refusal(400, "BAD_CLAIMS", "the claims of the account token are nested too deeply");
   }
   for (const name of ["exports", "imports"]) {
     const shared = words.nats[name];
-    const most = Number(limits[name]) < 0 ? SHARED_MOST : Number(limits[name]);
+    const most = Number(limits[name]) < 0 ? MAX_SHARED : Number(limits[name]);
     if (!Array.isArray(shared) || shared.length <= most) continue;
     throw new Refusal(400, "BAD_CLAIMS", `your plan allows at most ${most} ${name}`);
   }

@@ -46,7 +46,7 @@ export type ServiceWord =
   | { readonly done: number; readonly error: Error | null };
 
 /** What may wait for a hub of this process. */
-const PENDING_MOST = 64 * 1024 * 1024;
+const MAX_PENDING = 64 * 1024 * 1024;
 
 const { dir, hubUrl } = workerData as ServiceWork;
 const crypto = new NodeCrypto();
@@ -62,7 +62,7 @@ function hub(): Parameters<typeof connectToHub>[1] {
   if (hubUrl !== null) return hubUrl;
   const { port1, port2 } = new MessageChannel();
   say({ hub: port2 }, [port2]);
-  return doorThrough(port1, PENDING_MOST);
+  return doorThrough(port1, MAX_PENDING);
 }
 
 function handOver(account: string, jwt: string): Promise<boolean> {

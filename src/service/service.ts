@@ -6,7 +6,7 @@ import { join } from "node:path";
 import type { NatsConnection } from "@nats-io/nats-core";
 import { messageOf } from "../core/index.ts";
 import type { Crypto } from "../auth/index.ts";
-import { AccountBook, type BookSettings } from "./accounts.ts";
+import { ServiceAccounts, type AccountsSettings } from "./accounts.ts";
 import { AccountStore, type ServiceLog } from "./store/account-store.ts";
 import { Api } from "./http/api.ts";
 import { Challenges } from "./http/challenges.ts";
@@ -17,8 +17,8 @@ import { HubLink } from "./hub/hub-link.ts";
 import { sendMail } from "./plans/mail.ts";
 import { NodeDisk } from "./store/node-disk.ts";
 import { counted } from "./plans/plan.ts";
-import { Pace } from "./background-pacer.ts";
-import { PlanDesk, type Mail } from "./plans/plan-changes.ts";
+import { BackgroundPacer } from "./background-pacer.ts";
+import { PlanChanges, type Mail } from "./plans/plan-changes.ts";
 import { systemAccountJwt } from "./setup/system-account.ts";
 import { readUsage, writeUsage } from "./plans/usage-files.ts";
 import { UsageMeter } from "./plans/usage-meter.ts";
@@ -47,11 +47,11 @@ export class AccountService {
   readonly #deps: ServiceDeps;
   readonly #http: HttpServer;
   readonly #store: AccountStore;
-  readonly #book: AccountBook;
+  readonly #book: ServiceAccounts;
   readonly #hub: HubLink;
   readonly #meter: UsageMeter;
   readonly #api: Api;
-  readonly #pace = new Pace();
+  readonly #pace = new BackgroundPacer();
   #folder: ServiceFolder;
   #system: { readonly id: string; readonly jwt: string };
   #stopping = false;
@@ -80,7 +80,7 @@ export class AccountService {
       version: (account) => this.#version(account),
     });
     const publish = (account: string): Promise<boolean> => this.#hub.publish(account);
-    this.#book = new AccountBook(settingsOf(folder), {
+    this.#book = new ServiceAccounts(settingsOf(folder), {
       store,
       crypto,
       log,
@@ -99,7 +99,7 @@ export class AccountService {
         this.#hub.announce(`$SYS.ACCOUNT.${account}.PLAN.USAGE`, body);
       },
     });
-    const desk = new PlanDesk(this.#book, {
+    const desk = new PlanChanges(this.#book, {
       crypto,
       send,
       ask: (change) => askHook(this.#folder.service.hook, change, log),
@@ -239,7 +239,7 @@ function systemOf(
   return { id, jwt: systemAccountJwt(crypto, signer, id) };
 }
 
-function settingsOf({ service, signer, operator }: ServiceFolder): BookSettings {
+function settingsOf({ service, signer, operator }: ServiceFolder): AccountsSettings {
   const operators = [operator.subject, ...operator.signingKeys];
   const { plans, newAccounts } = service;
   return { signer, operators, systemAccount: operator.systemAccount, plans, newAccounts };

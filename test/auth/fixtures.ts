@@ -28,7 +28,7 @@ import {
   encodeSeed,
   loadSealing,
   type AuthLog,
-  type Asker,
+  type LoginOrigin,
   type Crypto,
   type KeyKind,
 } from "../../src/auth/index.ts";
@@ -79,7 +79,12 @@ export class TestCrypto implements Crypto {
     return Uint8Array.from(der.subarray(SPKI.length));
   }
 
-  bcryptCompare(plain: string, hash: string, _from: Asker, done: (ok: boolean) => void): void {
+  bcryptCompare(
+    plain: string,
+    hash: string,
+    _from: LoginOrigin,
+    done: (ok: boolean) => void,
+  ): void {
     setImmediate(() => done(compareSync(plain, hash)));
   }
 

@@ -33,7 +33,7 @@ const STEPS = 100;
 const CLIENTS = 12;
 /** All has come to rest after so many rounds in which nothing moved. */
 const IDLE_ROUNDS = 5;
-const SETTLE_MOST = 1000;
+const MAX_SETTLE = 1000;
 const LEAF_PLACE: LinkPlace = { host: "127.0.0.1", port: 7422, connectionType: "LEAFNODE" };
 
 export interface RunInput {
@@ -280,7 +280,7 @@ class DeliveryRun implements ClientRun, HostRun {
   #settle(): void {
     let rounds = 0;
     for (let idle = 0; idle < IDLE_ROUNDS && this.faults.length === 0; rounds++) {
-      if (rounds === SETTLE_MOST) this.fault("it does not come to rest");
+      if (rounds === MAX_SETTLE) this.fault("it does not come to rest");
       this.#now += 5;
       for (const host of this.#hosts) {
         host.giveVerdicts();

@@ -22,7 +22,7 @@ import { Wires } from "./wires.ts";
 
 const ON_PURPOSE = "on purpose";
 /** A transport that held no more was lent no more buffers than an outbox keeps account of. */
-const HELD_MOST = 3_000_000;
+const MAX_HELD = 3_000_000;
 const NEVER = 10_000_000;
 
 /** What a server asks of its run. */
@@ -116,7 +116,7 @@ export class DeliveryHost {
 
   /** At rest nobody holds a buffer, unless a transport held so much that some were given up for good. */
   checkBuffers(): void {
-    if (this.wires.heldMost > HELD_MOST) return;
+    if (this.wires.heldMost > MAX_HELD) return;
     const taken = this.#taken() - (this.engine.router.incoming.slab === null ? 0 : 1);
     if (taken !== 0) this.fault(`${taken} buffers are held at rest`);
   }

@@ -211,7 +211,7 @@ export interface Origin {
 const NOISE = Buffer.from(new Random(1).bytes(256 * 1024));
 const LONG_NOISE = Buffer.concat([NOISE, NOISE, NOISE]);
 
-const BODY_MOST = 512 * 1024;
+const MAX_BODY = 512 * 1024;
 
 export function bodyOf({ user, host, subject, link, seq }: Origin, size: number): Buffer {
   const head = `${user} ${host} ${subject} ${link} ${seq} ${size}|`;
@@ -244,5 +244,5 @@ export function randomSize(random: Random): number {
   if (kind < 19) return 32 * 1024 - 60 + random.below(120);
   if (kind < 21) return 30_000 + random.below(20_000);
   if (kind < 23) return 60_000 + random.below(80_000);
-  return random.below(BODY_MOST);
+  return random.below(MAX_BODY);
 }

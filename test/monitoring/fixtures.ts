@@ -12,7 +12,7 @@ import {
   type Millis,
   type Outlet,
   wallTime,
-  type Work,
+  type Task,
 } from "../../src/core/index.ts";
 import {
   answer,
@@ -204,7 +204,7 @@ export class Fixture {
   }
 
   /** The work that a request is. */
-  work(target: string): Work<MonitorReply> {
+  work(target: string): Task<MonitorReply> {
     const [path = "", search = ""] = target.split("?");
     const state = { ...this.state, now: this.now, remotes: this.remotes };
     countRequest(state.requests, path);

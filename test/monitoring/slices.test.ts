@@ -11,7 +11,7 @@ import { CROWDED_SUBJECT, crowded } from "./crowded.ts";
 import { looksOf, stepsOf } from "../../src/testing/index.ts";
 
 /** Of one step: 64 things, or 256 as text, each with what belongs to it. */
-const MOST = 2000;
+const MAX = 2000;
 const SORTS = ["cid", "subs", "idle", "uptime", "msgs_to", "rtt"].map((sort) => `sort=${sort}`);
 /** What some endpoint knows; the others ignore it. */
 const QUERIES = [
@@ -33,8 +33,8 @@ test("no endpoint looks at much between two turns, whatever it is asked", () => 
     for (const query of QUERIES) {
       const { made, most } = stepsOf(f.work(`${path}?${query}`));
       const text = stepsOf(encoded(made.body));
-      assert.ok(most < MOST, `${path}?${query} looks at ${most} things in one step`);
-      assert.ok(text.most < MOST, `${path}?${query} encodes ${text.most} things in one step`);
+      assert.ok(most < MAX, `${path}?${query} looks at ${most} things in one step`);
+      assert.ok(text.most < MAX, `${path}?${query} encodes ${text.most} things in one step`);
     }
   }
 });
@@ -48,7 +48,7 @@ test("no service looks at much between two turns, whatever it is asked", () => {
     for (const members of [...options, { ...one, filter_subject: "nope.*" }]) {
       const { most } = stepsOf(serviceData(f.state, name, members));
       const asked = JSON.stringify(members);
-      assert.ok(most < MOST, `${name} ${asked} looks at ${most} things in one step`);
+      assert.ok(most < MAX, `${name} ${asked} looks at ${most} things in one step`);
     }
   }
 });
@@ -84,10 +84,10 @@ test("no request on the system account looks at much at once, whoever asks", () 
       const names = { subject: utf8ToLatin1(subject), reply: utf8ToLatin1("inbox") };
       const message = { ...names, header: null, payload: latin1Bytes(body), source, queues: null };
       const handled = looksOf(() => engine.publish({ account, ...message }, f.now));
-      assert.ok(handled < MOST, `${subject} ${body} looks at ${handled} things when it comes`);
+      assert.ok(handled < MAX, `${subject} ${body} looks at ${handled} things when it comes`);
       for (const question of questions) {
         const { most } = stepsOf(question.work());
-        assert.ok(most < MOST, `${subject} ${body} looks at ${most} things in one step`);
+        assert.ok(most < MAX, `${subject} ${body} looks at ${most} things in one step`);
       }
     }
   }

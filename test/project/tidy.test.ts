@@ -4,7 +4,7 @@ import { basename } from "node:path";
 import { test } from "node:test";
 import { filesBelow, textOf, withoutComments } from "./tree.ts";
 
-const LINES_MOST = 600;
+const MAX_LINES = 600;
 
 const SOURCES = filesBelow(["src", "test"], [".ts"]);
 const SCRIPTS = filesBelow(["scripts", "bench", "examples"], [".mjs"]);
@@ -66,7 +66,8 @@ const BANS: readonly Ban[] = [
     instead: "transports/timers.ts has the real ones, also while a test replaced them",
   },
   {
-    where: /^src\/(transports|server)\/(?!node\/|listen\/|remotes\/|monitor\/monitor|server\.ts|index\.ts)/,
+    where:
+      /^src\/(transports|server)\/(?!node\/|listen\/|remotes\/|monitor\/monitor|server\.ts|index\.ts)/,
     what: /(?<!globalThis\.)\b(Buffer|process|NodeJS)\.|from "node:/,
     instead: "browsers run this too; what needs Node is in server/node",
   },
@@ -83,7 +84,7 @@ const BANS: readonly Ban[] = [
 test("no file is longer than 600 lines", () => {
   const tooLong = [...SOURCES, ...SCRIPTS]
     .map((file) => ({ file, lines: textOf(file).split("\n").length - 1 }))
-    .filter(({ lines }) => lines > LINES_MOST);
+    .filter(({ lines }) => lines > MAX_LINES);
   deepEqual(
     tooLong.map(({ file, lines }) => `${file}: ${lines} lines; give a part of it a file`),
     [],

@@ -168,7 +168,7 @@ for (const [member, one] of Object.entries(CASES)) {
     await logged(log, new RegExp(`Reloaded: bounds ${name} = ${one.low}(ms)?$`));
     await one.provoke(t, server);
     await logged(log, new RegExp(`Account ".+" reached ${name}: `));
-    ok([...server.inner.engine.output.bounds.reached].some(({ bound }) => bound === name));
+    ok([...server.inner.engine.output.limitReports.reached].some(({ bound }) => bound === name));
   });
 }
 

@@ -1,14 +1,14 @@
 /** The budget of long work: short answers come at once, askers take turns, and what waits has a bound. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Work } from "../../src/core/index.ts";
+import type { Task } from "../../src/core/index.ts";
 import { Slices } from "../../src/server/slices.ts";
 
 const fail = (error: unknown): never => {
   throw error;
 };
 
-function* steps(count: number): Work<number> {
+function* steps(count: number): Task<number> {
   for (let i = 0; i < count; i++) yield;
   return count;
 }
@@ -37,7 +37,7 @@ test("who asks for much holds up nobody else's answers", async () => {
   const slices = new Slices(() => 1024 * 1024, fail);
   const [greedy, modest] = [{}, {}];
   const answers: number[] = [];
-  function* endless(): Work<number> {
+  function* endless(): Task<number> {
     while (answers.length === 0) yield;
     return 0;
   }
@@ -58,7 +58,7 @@ test("the same question is answered once for all who asked before work on it beg
   const who = {};
   const askOnce = (text: string): Promise<number> =>
     new Promise((resolve) => {
-      const work = (): Work<number> => (times++, steps(100));
+      const work = (): Task<number> => (times++, steps(100));
       slices.ask({ who, text, bytes: 1, work, answer: resolve });
     });
   await Promise.all(Array.from({ length: 50 }, () => askOnce("a")));
@@ -90,7 +90,7 @@ test("work that fails is told of, and what waits behind it goes on", async () =>
     (error) => failures.push(error),
   );
   const who = {};
-  function* broken(): Work<number> {
+  function* broken(): Task<number> {
     yield* steps(100);
     throw new Error("broken");
   }

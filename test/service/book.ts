@@ -3,11 +3,11 @@ import { type Authenticator, credsAuthenticator } from "@nats-io/nats-core";
 import { encodeToken, publicKeyOfSeed } from "../../src/auth/index.ts";
 import { wallTime, type WallTime } from "../../src/core/index.ts";
 import { NodeCrypto } from "../../src/server/node/crypto.ts";
-import { AccountBook, type BookSettings } from "../../src/service/accounts.ts";
+import { ServiceAccounts, type AccountsSettings } from "../../src/service/accounts.ts";
 import { AccountStore } from "../../src/service/store/account-store.ts";
 import { credsText } from "../../src/service/setup/creds-text.ts";
 import { newKey, type NewKey } from "../../src/service/setup/init.ts";
-import { Pace } from "../../src/service/background-pacer.ts";
+import { BackgroundPacer } from "../../src/service/background-pacer.ts";
 import { DEFAULT_PLANS } from "../../src/service/plans/plan.ts";
 import { MemoryDisk } from "./memory-disk.ts";
 
@@ -33,7 +33,7 @@ export const operator: NewKey = newKey(crypto, "operator");
 export const signing: NewKey = newKey(crypto, "operator");
 export const system: NewKey = newKey(crypto, "account");
 
-const SETTINGS: BookSettings = {
+const SETTINGS: AccountsSettings = {
   signer: signing,
   operators: [operator.key, signing.key],
   systemAccount: system.key,
@@ -42,7 +42,7 @@ const SETTINGS: BookSettings = {
 };
 
 export interface Opened {
-  readonly book: AccountBook;
+  readonly book: ServiceAccounts;
   readonly store: AccountStore;
   readonly disk: MemoryDisk;
   /** Accounts that the servers were told of, in order. */
@@ -52,7 +52,7 @@ export interface Opened {
 
 export async function openBook(
   disk = new MemoryDisk(),
-  settings: Partial<BookSettings> = {},
+  settings: Partial<AccountsSettings> = {},
   checkpointBytes = 16_000_000,
   journalADay = 64_000_000,
 ): Promise<Opened> {
@@ -64,13 +64,13 @@ export async function openBook(
     published.push(account);
     return true;
   };
-  const book = new AccountBook(
+  const book = new ServiceAccounts(
     { ...SETTINGS, ...settings },
     {
       store,
       crypto,
       log,
-      pace: new Pace(),
+      pace: new BackgroundPacer(),
       journalADay,
       publish,
     },

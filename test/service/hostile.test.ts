@@ -8,7 +8,7 @@ import { test } from "node:test";
 import type { NatsConnection } from "@nats-io/nats-core";
 import { HubLink } from "../../src/service/hub/hub-link.ts";
 import type { NewKey } from "../../src/service/setup/init.ts";
-import { Pace } from "../../src/service/background-pacer.ts";
+import { BackgroundPacer } from "../../src/service/background-pacer.ts";
 import { accountJwt } from "./book.ts";
 import { Rig } from "./service-rig.ts";
 
@@ -118,7 +118,7 @@ test("hub: an answer that makes no sense spoils no other", async () => {
   };
   const link = new HubLink({
     log: () => undefined,
-    pace: new Pace(),
+    pace: new BackgroundPacer(),
     connect: async () => connection as unknown as NatsConnection,
     handOver: async () => false,
     accounts: () => [],

@@ -5,7 +5,7 @@ import { CANARIES, type CanaryName } from "../../src/testing/checks/canaries.ts"
 import { runFlow } from "../../src/testing/checks/flow.ts";
 import { playSwarm } from "../../src/testing/swarm/swarm.ts";
 
-const SEEDS_MOST = 20;
+const MAX_SEEDS = 20;
 
 /** What a run with this fault says. */
 function said(canary: CanaryName, seed: number): string {
@@ -23,11 +23,11 @@ function said(canary: CanaryName, seed: number): string {
 for (const [name, rule] of Object.entries(CANARIES)) {
   test(`the rule finds its canary: ${name}`, () => {
     const heard: string[] = [];
-    for (let seed = 1; seed <= SEEDS_MOST; seed++) {
+    for (let seed = 1; seed <= MAX_SEEDS; seed++) {
       const text = said(name as CanaryName, seed);
       if (rule.test(text)) return;
       heard.push(text.slice(0, 200));
     }
-    assert.fail(`nothing like ${rule} in ${SEEDS_MOST} runs:\n${heard.join("\n")}`);
+    assert.fail(`nothing like ${rule} in ${MAX_SEEDS} runs:\n${heard.join("\n")}`);
   });
 }

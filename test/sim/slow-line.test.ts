@@ -123,7 +123,7 @@ for (const [direction, minutes] of [
       assert.equal(server.engine.counters.staleConnections.leafs, 0);
     assertInOrder(sub);
     assert.equal(sub.received.length + dropped(remote, direction), sent());
-    const { bounds } = (direction === "hub to leaf" ? hub : leaf).engine.output;
+    const { limitReports: bounds } = (direction === "hub to leaf" ? hub : leaf).engine.output;
     assert.deepEqual(
       [...bounds.reached].map(({ bound, times }) => [bound, times]),
       [["max_pending of a leaf link", dropped(remote, direction)]],

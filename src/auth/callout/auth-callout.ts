@@ -14,7 +14,7 @@ import type {
   Millis,
   RefusedUser,
 } from "../../core/index.ts";
-import { refuse, type Attempt, type Decision } from "../login-attempt.ts";
+import { refuse, type LoginAttempt, type Decision } from "../login-attempt.ts";
 import {
   encodeRequest,
   readResponse,
@@ -32,7 +32,10 @@ import type { CurveKey } from "../keys/curve-key.ts";
 import type { AuthLog, Crypto } from "../crypto.ts";
 import { encodePublicKey } from "../keys/nkeys.ts";
 import type { AccountLookup } from "../operator/operator-accounts.ts";
-import type { OperatorAuthenticator, OperatorDecision } from "../operator/operator-authenticator.ts";
+import type {
+  OperatorAuthenticator,
+  OperatorDecision,
+} from "../operator/operator-authenticator.ts";
 import { grantUser, typeAdmitted } from "../operator/user-grant.ts";
 import { GLOBAL_ACCOUNT } from "../users/users.ts";
 import { sweeper } from "../abandoned-logins.ts";
@@ -422,7 +425,7 @@ export class CalloutAuthenticator implements Authenticator {
   }
 
   #refuse(
-    attempt: Attempt,
+    attempt: LoginAttempt,
     account: string,
     text: string,
     reason: ClosedState = "Authentication Failure",
@@ -434,7 +437,7 @@ export class CalloutAuthenticator implements Authenticator {
 }
 
 function calloutRefusal(
-  attempt: Attempt,
+  attempt: LoginAttempt,
   eventAccount: string,
   eventReason: string,
   reason?: ClosedState,

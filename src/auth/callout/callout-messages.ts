@@ -4,7 +4,7 @@
  */
 import type { AuthRequest, Millis } from "../../core/index.ts";
 import { latin1, latin1ToUtf8, utf8Bytes } from "../../core/bytes/ascii.ts";
-import { rawUser, type Attempt } from "../login-attempt.ts";
+import { rawUser, type LoginAttempt } from "../login-attempt.ts";
 import { authorizationResponseIssues, readAuthorizationResponse } from "../claims/authorization.ts";
 import { decodeAs, encodeToken, type Decoded } from "../claims/token.ts";
 import { readUser, type UserClaims } from "../claims/user.ts";
@@ -24,7 +24,7 @@ export interface CalloutServer {
 
 /** One login that a service is asked about. */
 export interface Question {
-  readonly attempt: Attempt;
+  readonly attempt: LoginAttempt;
   /** The fresh public user key that the response must be about. */
   readonly userKey: string;
   /** The account that the service runs in. */
@@ -75,7 +75,7 @@ export function encodeRequest(
   return sealed ? keys.curve.seal(utf8Bytes(jwt), xkey) : utf8Bytes(jwt);
 }
 
-function clientInfo(attempt: Attempt): object {
+function clientInfo(attempt: LoginAttempt): object {
   const { request, credentials, publicKey, nameTag, tags } = attempt;
   const user = rawUser(credentials, publicKey);
   const websocket = request.connectionType === "WEBSOCKET";
@@ -94,7 +94,7 @@ function clientInfo(attempt: Attempt): object {
   };
 }
 
-function connectOptions({ request, credentials }: Attempt): object {
+function connectOptions({ request, credentials }: LoginAttempt): object {
   const { protocol = 1 } = request;
   return {
     ...present({

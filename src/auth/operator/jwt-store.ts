@@ -4,7 +4,7 @@
  *
  * Invariant: the index holds a row for each readable file, and `hash` is the XOR of the rows' hashes.
  */
-import { messageOf, type Millis, type Work } from "../../core/index.ts";
+import { messageOf, type Millis, type Task } from "../../core/index.ts";
 import { latin1, utf8Bytes } from "../../core/bytes/ascii.ts";
 import type { Token } from "../claims/token.ts";
 import { decodeAs, stated } from "../claims/token.ts";
@@ -199,7 +199,7 @@ export class JwtStore {
   }
 
   /** Reads the directory again, after someone else may have changed it. A file that cannot be read keeps no other from it. */
-  *reload(failed: (account: string, fault: string) => void = () => {}): Work {
+  *reload(failed: (account: string, fault: string) => void = () => {}): Task {
     for (const account of new Set([...this.#rows.keys(), ...this.#files.list()])) {
       try {
         if (isPublicKey(account)) this.#reread(account);
@@ -212,7 +212,7 @@ export class JwtStore {
   }
 
   /** The limit holds at once. What is returned brings a cache down to one that is lower than before. */
-  setLimit(limit: number): Work {
+  setLimit(limit: number): Task {
     const before = this.#options.limit;
     this.#options = { ...this.#options, limit };
     return this.#trim(this.#options.evict && (before < 0 || limit < before) ? limit : -1);
@@ -259,7 +259,7 @@ export class JwtStore {
   }
 
   /** The least recently used go until at most so many are left; negative: all stay. */
-  *#trim(most: number): Work {
+  *#trim(most: number): Task {
     for (const oldest of this.#rows.keys()) {
       if (most < 0 || this.#rows.size - this.#spared.size <= most) return;
       if (this.#spared.has(oldest)) continue;

@@ -4,7 +4,13 @@
  */
 import { quoteText } from "../../core/bytes/ascii.ts";
 import type { AuthRequest, AuthVerdict, Authenticator, ConnectionType } from "../../core/index.ts";
-import { ProxyCheck, newAttempt, refuse, type Attempt, type Decision } from "../login-attempt.ts";
+import {
+  ProxyCheck,
+  newAttempt,
+  refuse,
+  type LoginAttempt,
+  type Decision,
+} from "../login-attempt.ts";
 import type { AccountClaims } from "../claims/account.ts";
 import { isRevoked } from "../claims/activation.ts";
 import { describeIssues, isBlocking } from "../claims/issues.ts";
@@ -120,7 +126,7 @@ export class OperatorAuthenticator implements Authenticator {
 
   /** Checks the nonce's signature, and what the account says when that is done: it may have changed meanwhile. */
   #prove(
-    attempt: Attempt,
+    attempt: LoginAttempt,
     user: UserClaims,
     lookup: AccountLookup,
     later: Later,
@@ -141,7 +147,7 @@ export class OperatorAuthenticator implements Authenticator {
     return proof === null ? null : conclude(lookup, proof.fault);
   }
 
-  #decideLeaf(attempt: Attempt, later: Later): OperatorDecision | null {
+  #decideLeaf(attempt: LoginAttempt, later: Later): OperatorDecision | null {
     const finish = (verdict: AuthVerdict, wait: Later): OperatorDecision | null => {
       if (!verdict.ok) return concluded(attempt, verdict);
       const { account } = verdict;
@@ -163,7 +169,7 @@ export class OperatorAuthenticator implements Authenticator {
   }
 
   /** The user of CONNECT's token, or of the sentinel; a token that does not verify counts as absent. */
-  #user(attempt: Attempt): UserClaims | null {
+  #user(attempt: LoginAttempt): UserClaims | null {
     const { jwt } = attempt.credentials;
     const own = jwt === "" ? null : decodeAs(this.#crypto, jwt, readUser);
     if (own?.ok === true) return own.claims;
@@ -183,7 +189,7 @@ export class OperatorAuthenticator implements Authenticator {
 
   /** `unproven`: what is wrong with the nonce's signature, which bearers need not give. */
   #admit(
-    attempt: Attempt,
+    attempt: LoginAttempt,
     user: UserClaims,
     loaded: LoadedAccount,
     unproven: string | null,
@@ -217,7 +223,7 @@ export class OperatorAuthenticator implements Authenticator {
   }
 
   #proofFault(
-    attempt: Attempt,
+    attempt: LoginAttempt,
     user: UserClaims,
     rights: UserRights,
     account: AccountClaims,
@@ -238,7 +244,7 @@ export class OperatorAuthenticator implements Authenticator {
   }
 
   #grant(
-    attempt: Attempt,
+    attempt: LoginAttempt,
     user: UserClaims,
     rights: UserRights,
     account: AccountClaims,
@@ -260,21 +266,25 @@ export class OperatorAuthenticator implements Authenticator {
     return concluded(attempt, grantUser(attempt, user, rights, account, window.ends), account);
   }
 
-  #refuse(attempt: Attempt, text: string, account: AccountClaims | null = null): OperatorDecision {
+  #refuse(
+    attempt: LoginAttempt,
+    text: string,
+    account: AccountClaims | null = null,
+  ): OperatorDecision {
     if (text !== "") this.#log("debug", attempt.request.link, text);
     return concluded(attempt, refuse(attempt), account);
   }
 }
 
 function concluded(
-  attempt: Attempt,
+  attempt: LoginAttempt,
   verdict: AuthVerdict,
   account: AccountClaims | null = null,
 ): OperatorDecision {
   return { verdict, attempt, delegable: account !== null, account };
 }
 
-function describeLogin(attempt: Attempt, user: UserClaims, account: AccountClaims): string {
+function describeLogin(attempt: LoginAttempt, user: UserClaims, account: AccountClaims): string {
   const kind = attempt.request.kind === "leaf" ? "Leafnode" : "Client";
   const claims = (name: string, tags: readonly string[]): string =>
     `(claim-name: ${quoteText(name)}, claim-tags: [${tags.map(quoteText).join(" ")}])`;

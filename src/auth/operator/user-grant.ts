@@ -12,7 +12,7 @@ import {
   type WallTime,
   type WireErrorName,
 } from "../../core/index.ts";
-import { accept, type Attempt } from "../login-attempt.ts";
+import { accept, type LoginAttempt } from "../login-attempt.ts";
 import type { CalloutRole } from "../callout/callout-denials.ts";
 import type { AccountClaims, UserScope } from "../claims/account.ts";
 import { isRevoked } from "../claims/activation.ts";
@@ -55,7 +55,7 @@ function isGranted(user: AcceptedUser): user is GrantedUser {
 
 /** The user that checked claims make. `ends`: when its time window closes. */
 export function grantUser(
-  attempt: Attempt,
+  attempt: LoginAttempt,
   user: UserClaims,
   rights: UserRights,
   account: Pick<AccountClaims, "subject" | "defaultPermissions">,

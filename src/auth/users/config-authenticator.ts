@@ -11,7 +11,7 @@ import {
   newAttempt,
   refuse,
   warnOfConnectUser,
-  type Attempt,
+  type LoginAttempt,
   type Decide,
   type Decision,
 } from "../login-attempt.ts";
@@ -148,7 +148,7 @@ export class ConfigAuthenticator implements Authenticator {
     return this.#websocketOverrides ? websocket : { ...plain, tlsMap: websocket.tlsMap };
   }
 
-  #decide(attempt: Attempt, later: (verdict: AuthVerdict) => void): AuthVerdict | null {
+  #decide(attempt: LoginAttempt, later: (verdict: AuthVerdict) => void): AuthVerdict | null {
     const { request } = attempt;
     const untrusted = this.#proxies.identify(attempt);
     if (untrusted !== null) return untrusted;
@@ -167,7 +167,7 @@ export class ConfigAuthenticator implements Authenticator {
     return this.#admitSingle(attempt, rules, later);
   }
 
-  #findNkey(attempt: Attempt, rules: Rules): BoundUser | "refused" | null {
+  #findNkey(attempt: LoginAttempt, rules: Rules): BoundUser | "refused" | null {
     if (this.#nkeys.size === 0) return null;
     const { credentials } = attempt;
     if (credentials.nkey === "" && sendsNoPassword(attempt) && this.#nkeys.has(rules.noAuthUser)) {
@@ -179,11 +179,11 @@ export class ConfigAuthenticator implements Authenticator {
     return this.#admitted(found, attempt) ? found : "refused";
   }
 
-  #admitted(user: BoundUser | undefined, attempt: Attempt): user is BoundUser {
+  #admitted(user: BoundUser | undefined, attempt: LoginAttempt): user is BoundUser {
     return user !== undefined && admits(user.connectionTypes, attempt.request.connectionType);
   }
 
-  #admitNkey(attempt: Attempt, user: BoundUser, rules: Rules): AuthVerdict {
+  #admitNkey(attempt: LoginAttempt, user: BoundUser, rules: Rules): AuthVerdict {
     attempt.userId = user.nkey;
     const unproxied = this.#proxies.demand(attempt, user.proxyRequired);
     if (unproxied !== null) return unproxied;
@@ -198,7 +198,7 @@ export class ConfigAuthenticator implements Authenticator {
     return accept(attempt, `nkey:${user.nkey}`, user.account, { permissions: user.permissions });
   }
 
-  #findUser(attempt: Attempt, rules: Rules): BoundUser | "refused" | null {
+  #findUser(attempt: LoginAttempt, rules: Rules): BoundUser | "refused" | null {
     if (this.#users.size === 0) return null;
     if (rules.tlsMap) return this.#certificateUser(attempt) ?? "refused";
     const assumed = sendsNoPassword(attempt) ? this.#users.get(rules.noAuthUser) : undefined;
@@ -212,7 +212,7 @@ export class ConfigAuthenticator implements Authenticator {
     return this.#admitted(found, attempt) ? found : "refused";
   }
 
-  #certificateUser(attempt: Attempt): BoundUser | null {
+  #certificateUser(attempt: LoginAttempt): BoundUser | null {
     const { request } = attempt;
     const byName = (name: string): BoundUser | null => {
       const user = this.#users.get(name);
@@ -228,7 +228,7 @@ export class ConfigAuthenticator implements Authenticator {
   }
 
   #admitUser(
-    attempt: Attempt,
+    attempt: LoginAttempt,
     user: BoundUser,
     rules: Rules,
     later: (verdict: AuthVerdict) => void,
@@ -253,7 +253,7 @@ export class ConfigAuthenticator implements Authenticator {
   }
 
   #admitSingle(
-    attempt: Attempt,
+    attempt: LoginAttempt,
     rules: Rules,
     later: (verdict: AuthVerdict) => void,
   ): AuthVerdict | null {
@@ -272,7 +272,7 @@ export class ConfigAuthenticator implements Authenticator {
   }
 
   #withPassword(
-    attempt: Attempt,
+    attempt: LoginAttempt,
     configured: string,
     given: string,
     conclude: (ok: boolean) => AuthVerdict,
@@ -296,7 +296,7 @@ export class ConfigAuthenticator implements Authenticator {
   }
 }
 
-function sendsNoPassword(attempt: Attempt): boolean {
+function sendsNoPassword(attempt: LoginAttempt): boolean {
   const { user, pass, authToken } = attempt.credentials;
   return user === "" && pass === "" && authToken === "";
 }

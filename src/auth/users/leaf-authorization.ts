@@ -3,7 +3,13 @@
  * bound to an account. Where the block names none of them, leaf links are asked as clients are.
  */
 import type { AuthVerdict, RefusedUser } from "../../core/index.ts";
-import { accept, refuse, warnOfConnectUser, type Attempt, type ProxyCheck } from "../login-attempt.ts";
+import {
+  accept,
+  refuse,
+  warnOfConnectUser,
+  type LoginAttempt,
+  type ProxyCheck,
+} from "../login-attempt.ts";
 import { certificateUser } from "./certificate-user.ts";
 import type { AuthLog, Crypto } from "../crypto.ts";
 import { signatureFault } from "../keys/nkeys.ts";
@@ -30,7 +36,7 @@ export class LeafAuthorization {
     return user !== "" || nkey !== "" || users.length > 0;
   }
 
-  decide(attempt: Attempt, later: (verdict: AuthVerdict) => void): AuthVerdict | null {
+  decide(attempt: LoginAttempt, later: (verdict: AuthVerdict) => void): AuthVerdict | null {
     const { user, pass, nkey, account, proxyRequired } = this.#options;
     if (user !== "") {
       return this.#admit(attempt, { user, pass, account, proxyRequired }, later);
@@ -40,12 +46,12 @@ export class LeafAuthorization {
     return entry === null ? refuse(attempt) : this.#admit(attempt, entry, later);
   }
 
-  #named(attempt: Attempt): LeafUserEntry | null {
+  #named(attempt: LoginAttempt): LeafUserEntry | null {
     const { user } = attempt.credentials;
     return this.#options.users.find((entry) => entry.user === user) ?? null;
   }
 
-  #certificateUser(attempt: Attempt): LeafUserEntry | null {
+  #certificateUser(attempt: LoginAttempt): LeafUserEntry | null {
     const { request } = attempt;
     const byName = (name: string): LeafUserEntry | null =>
       this.#options.users.find((entry) => entry.user === name) ?? null;
@@ -58,12 +64,12 @@ export class LeafAuthorization {
     return entry;
   }
 
-  #proxied(attempt: Attempt, required: boolean): RefusedUser | null {
+  #proxied(attempt: LoginAttempt, required: boolean): RefusedUser | null {
     return this.#proxies.identify(attempt) ?? this.#proxies.demand(attempt, required);
   }
 
   #admit(
-    attempt: Attempt,
+    attempt: LoginAttempt,
     entry: LeafUserEntry,
     later: (verdict: AuthVerdict) => void,
   ): AuthVerdict | null {
@@ -80,7 +86,7 @@ export class LeafAuthorization {
     return ok === null ? null : conclude(ok);
   }
 
-  #admitNkey(attempt: Attempt): AuthVerdict {
+  #admitNkey(attempt: LoginAttempt): AuthVerdict {
     const { nkey, account, proxyRequired } = this.#options;
     const unproxied = this.#proxied(attempt, proxyRequired);
     if (unproxied !== null) return unproxied;

@@ -3,7 +3,7 @@
  * later.
  */
 import { utf8Bytes } from "../../core/bytes/ascii.ts";
-import type { Asker, Crypto } from "../crypto.ts";
+import type { LoginOrigin, Crypto } from "../crypto.ts";
 
 const BCRYPT = /^\$2[abxy]\$\d{2}\$.*/;
 
@@ -17,7 +17,7 @@ export function checkPassword(
   crypto: Crypto,
   configured: string,
   given: string,
-  from: Asker,
+  from: LoginOrigin,
   later: (ok: boolean) => void,
 ): boolean | null {
   if (!isBcrypt(configured)) {

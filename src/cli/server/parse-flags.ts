@@ -76,12 +76,12 @@ const SWITCH_WORDS: ReadonlyMap<string, boolean> = new Map([
 ]);
 
 const INTEGER = /^[+-]?(?:0x(?:_?[0-9a-f])+|0b(?:_?[01])+|0o?(?:_?[0-7])+|0|[1-9](?:_?[0-9])*)$/i;
-const MOST = 2n ** 63n;
+const MAX_INTEGER = 2n ** 63n;
 
 /** A number as Go writes them, `0x1F` and `1_000` included; or what is wrong with it. */
 function readInteger(text: string): number | "parse error" | "value out of range" {
   if (!INTEGER.test(text)) return "parse error";
   const digits = text.replaceAll(/[+_-]/g, "").replace(/^0(?=[0-7])/, "0o");
   const value = BigInt(digits) * (text.startsWith("-") ? -1n : 1n);
-  return value >= MOST || value < -MOST ? "value out of range" : Number(value);
+  return value >= MAX_INTEGER || value < -MAX_INTEGER ? "value out of range" : Number(value);
 }

@@ -26,7 +26,7 @@ import { ServerLog } from "./server-log.ts";
 import { trapSignals } from "./signals.ts";
 
 /** V8 would let garbage grow to three times of what is alive; a server's machine has other uses for its memory. */
-const GARBAGE_MOST = "--heap-growing-percent=70";
+const MAX_GARBAGE = "--heap-growing-percent=70";
 /** The room for objects that were just made, up to 48 MB, stays as large as the start needed it: messages make none. */
 const NEW_SPACE_AS_IT_IS = "--semi-space-growth-factor=1";
 /** A compiler's memory is given back at once; threads that get to it late keep 10 MB. Node has this compiler since 24. */
@@ -107,7 +107,7 @@ class ServerProcess {
     this.#writePorts(options);
     keepWarm(() => poolThreads() > 0);
     // Not earlier: the code of node's own modules that are loaded after this is compiled anew.
-    setFlagsFromString(GARBAGE_MOST);
+    setFlagsFromString(MAX_GARBAGE);
     setFlagsFromString(NEW_SPACE_AS_IT_IS);
     if (HAS_COMPILER) setFlagsFromString(COMPILERS_TIDY_UP);
     return null;

@@ -6,7 +6,7 @@ import { defineSchema, type Kind, type Row, snakeCase } from "./rows.ts";
 
 const [MIB, GIB] = [2 ** 20, 2 ** 30];
 /** Node ends an HTTP request after so long, whatever is set here. */
-const TIME_MOST = 300_000;
+const MAX_TIME = 300_000;
 
 const upTo = (kind: Kind<number>, most: number, shown = String(most)): Kind<number> => ({
   ...kind,
@@ -18,7 +18,7 @@ const upTo = (kind: Kind<number>, most: number, shown = String(most)): Kind<numb
 });
 
 export const timeKind = (name: string): Kind<number> =>
-  upTo(duration(name), TIME_MOST, formatDuration(TIME_MOST));
+  upTo(duration(name), MAX_TIME, formatDuration(MAX_TIME));
 
 const bound = (
   name: keyof FineBounds,

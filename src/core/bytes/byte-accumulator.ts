@@ -5,7 +5,7 @@
 const FIRST_BYTES = 64;
 const NOTHING = new Uint8Array(0);
 
-export class Gathered {
+export class ByteAccumulator {
   length = 0;
   #buffer: Uint8Array = NOTHING;
 

@@ -7,11 +7,11 @@
 export class JsonFault extends Error {}
 
 /** Deeper ones are refused: no claims or options are, and who reads them needs a stack. */
-const DEPTH_MOST = 1000;
+const MAX_DEPTH = 1000;
 export const TOO_DEEP = "JSON is nested too deeply";
 
 /** Of a longer string a copy is taken: a slice would keep the whole text in memory. */
-const SLICE_MOST = 12;
+const MAX_SLICE = 12;
 
 const QUOTE = 34;
 const COMMA = 44;
@@ -34,7 +34,7 @@ export class JsonText {
   #at = 0;
   #depth = 0;
 
-  constructor(text: string, rest: boolean, levels = DEPTH_MOST) {
+  constructor(text: string, rest: boolean, levels = MAX_DEPTH) {
     this.#text = text;
     this.#levels = levels;
     this.rest = rest;
@@ -95,7 +95,7 @@ export class JsonText {
     const start = this.#at;
     this.#passString();
     const inner = this.#text.slice(start + 1, this.#at - 1);
-    if (inner.length <= SLICE_MOST && !inner.includes("\\")) return inner;
+    if (inner.length <= MAX_SLICE && !inner.includes("\\")) return inner;
     const value = JSON.parse(this.#text.slice(start, this.#at)) as string;
     // Escapes, which are longer than what they stand for, may stand for halves of characters.
     return value.length < inner.length ? value.replaceAll(/\p{Surrogate}/gu, "\uFFFD") : value;

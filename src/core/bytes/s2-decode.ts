@@ -7,7 +7,7 @@
  * between calls is an unfinished chunk only.
  */
 import { crc32c, maskedCrc } from "./crc32c.ts";
-import { Gathered } from "./byte-accumulator.ts";
+import { ByteAccumulator } from "./byte-accumulator.ts";
 import {
   CHECKSUM_BYTES,
   CHUNK_COMPRESSED,
@@ -51,7 +51,7 @@ export class S2Decoder {
   #bodyLeft = 0;
   #bodyLength = 0;
   /** The beginning of a body that did not come in one piece. */
-  readonly #held = new Gathered();
+  readonly #held = new ByteAccumulator();
   #maxBlockBytes = 0;
   #output: Uint8Array | null = null;
   #error: S2Error | null = null;

@@ -12,7 +12,7 @@ const LATER_ROWS = 64;
 /** Slots of the index for each row. */
 const SPARSE = 2;
 
-export class Registry<V extends object> implements Iterable<V> {
+export class IdMap<V extends object> implements Iterable<V> {
   size = 0;
   #ids: number[] = [];
   /** Null where the value has gone. */

@@ -98,4 +98,4 @@ export const CONSEQUENCES = {
   write_deadline: "connections that take nothing for so long are closed",
 } as const;
 
-export type Bound = keyof typeof CONSEQUENCES;
+export type LimitName = keyof typeof CONSEQUENCES;

@@ -8,7 +8,7 @@
  */
 import { effort, MUCH_EFFORT } from "./effort.ts";
 
-export type Work<T = void> = Generator<void, T, void>;
+export type Task<T = void> = Generator<void, T, void>;
 
 /** How many things one step looks at. */
 const STEP = 64;
@@ -16,7 +16,7 @@ const STEP = 64;
 const RUN = 256;
 
 /** All of it now. */
-export function finish<T>(work: Work<T>): T {
+export function finish<T>(work: Task<T>): T {
   for (;;) {
     const step = work.next();
     if (step.done === true) return step.value;
@@ -25,12 +25,12 @@ export function finish<T>(work: Work<T>): T {
 
 /** What takes the same time however much there is. */
 // eslint-disable-next-line require-yield
-export function* atOnce<T>(make: () => T): Work<T> {
+export function* atOnce<T>(make: () => T): Task<T> {
   return make();
 }
 
 /** Whether `test` holds of one of the items; those behind it are not looked at. */
-export function* some<T>(items: Iterable<T>, test: (item: T) => boolean): Work<boolean> {
+export function* some<T>(items: Iterable<T>, test: (item: T) => boolean): Task<boolean> {
   let left = STEP;
   let before = effort.steps;
   for (const item of items) {
@@ -46,7 +46,7 @@ export function* some<T>(items: Iterable<T>, test: (item: T) => boolean): Work<b
   return false;
 }
 
-export function* each<T>(items: Iterable<T>, visit: (item: T) => void): Work {
+export function* each<T>(items: Iterable<T>, visit: (item: T) => void): Task {
   yield* some(items, (item) => {
     visit(item);
     return false;
@@ -57,7 +57,7 @@ export function* each<T>(items: Iterable<T>, visit: (item: T) => void): Work {
 export function* gather<T, R>(
   items: Iterable<T>,
   make: (item: T) => R | undefined,
-): Work<Exclude<R, undefined>[]> {
+): Task<Exclude<R, undefined>[]> {
   const made: Exclude<R, undefined>[] = [];
   yield* each(items, (item) => {
     const one = make(item);
@@ -67,7 +67,7 @@ export function* gather<T, R>(
 }
 
 /** A new list in this order; equal items stay as they are. */
-export function* sorted<T>(items: readonly T[], compare: (a: T, b: T) => number): Work<T[]> {
+export function* sorted<T>(items: readonly T[], compare: (a: T, b: T) => number): Task<T[]> {
   let runs: T[][] = [];
   for (let at = 0; at < items.length; at += RUN) {
     runs.push(items.slice(at, at + RUN).sort(compare));
@@ -82,7 +82,7 @@ export function* sorted<T>(items: readonly T[], compare: (a: T, b: T) => number)
   return runs[0] ?? [];
 }
 
-function* merged<T>(a: readonly T[], b: readonly T[], compare: (a: T, b: T) => number): Work<T[]> {
+function* merged<T>(a: readonly T[], b: readonly T[], compare: (a: T, b: T) => number): Task<T[]> {
   const all: T[] = [];
   for (let [i, j] = [0, 0]; i + j < a.length + b.length;) {
     const isFirst = j === b.length || (i < a.length && compare(a[i] as T, b[j] as T) <= 0);

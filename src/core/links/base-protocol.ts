@@ -1,5 +1,5 @@
 /** What the protocols of all kinds of links have in common: their part in parsing, and the end of a peer that breaks them. */
-import type { Bound } from "../contract/limits.ts";
+import type { LimitName } from "../contract/limits.ts";
 import type { HashKey } from "../subject/hash.ts";
 import type { Link, SubscriptionNames } from "../model/link/link.ts";
 import type { Message } from "../model/message.ts";
@@ -67,7 +67,7 @@ export abstract class BaseProtocol {
     }
     if (!isValidInterest(subject) || names.queue.length > engine.options.bounds.queueNameLength) {
       const bound = boundBeyond(engine, names);
-      if (bound !== null) engine.output.bounds.tell(bound, account.name);
+      if (bound !== null) engine.output.limitReports.tell(bound, account.name);
       engine.log("error", link, "Could not insert subscription: sublist: invalid subject");
       // A member ends the route at an error, and says the same again when it is back: it has no such bounds.
       if (bound === null || link.route === null) refuse(engine, link, "invalidSubscription");
@@ -96,7 +96,7 @@ export abstract class BaseProtocol {
 export function boundBeyond(
   { options }: OutputHost,
   { subject, queue }: SubscriptionNames,
-): Bound | null {
+): LimitName | null {
   if (queue.length > options.bounds.queueNameLength) return "queue_name_length";
   return subject.split(".", MAX_TOKENS + 1).length > MAX_TOKENS ? "max_sub_tokens" : null;
 }

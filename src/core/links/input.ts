@@ -4,7 +4,7 @@
  */
 import { isOpen, type Link } from "../model/link/link.ts";
 import { failed } from "../runtime/failure.ts";
-import type { Turns } from "../runtime/schedule/deferred-input.ts";
+import type { DeferredInput } from "../runtime/schedule/deferred-input.ts";
 import { parseChunk } from "../protocol/parser.ts";
 import { hasRoomForLast } from "../registry/close.ts";
 import type { LinksHost } from "./host.ts";
@@ -16,11 +16,11 @@ interface InputHost extends LinksHost {
 
 export class Input {
   readonly #engine: InputHost;
-  readonly #turns: Turns;
+  readonly #turns: DeferredInput;
 
   constructor(engine: InputHost) {
     this.#engine = engine;
-    this.#turns = engine.output.turns;
+    this.#turns = engine.output.deferredInput;
   }
 
   /** Somebody waits for a turn. */

@@ -14,6 +14,6 @@ export function readFields(
 ): Fields | string {
   link.saidBytes = Math.max(link.saidBytes, json.length);
   const fields = parseFields(json, type, engine.options.bounds.jsonLevels);
-  if (fields === TOO_DEEP) engine.output.bounds.tell("json_levels", link.account.name);
+  if (fields === TOO_DEEP) engine.output.limitReports.tell("json_levels", link.account.name);
   return fields;
 }

@@ -1,5 +1,5 @@
 /** Numbers by key, forgotten when they are 0. Most sums have one key: no map is made for it. */
-export class Sums<K> {
+export class KeyedSums<K> {
   #key: K | null = null;
   #sum = 0;
   #others: Map<K, number> | null = null;

@@ -1,5 +1,5 @@
 /** Things in the order in which they came. Any of them can leave, and the oldest is found, whatever the others are. */
-export class Queue<T> {
+export class LinkedQueue<T> {
   #first: Place<T> | null = null;
   #last: Place<T> | null = null;
 

@@ -4,7 +4,7 @@
  */
 import { Frame } from "../protocol/message.ts";
 import type { Match } from "./account/match.ts";
-import type { Asker } from "./requests/requesters.ts";
+import type { RequesterId } from "./requests/requesters.ts";
 import type { MessageTrace } from "./message-trace.ts";
 import { isText, latin1, type Latin1 } from "../bytes/ascii.ts";
 
@@ -37,7 +37,7 @@ export class Message extends Frame {
   /** Where it shows that stored subject: the one that it was sent to, which receivers' deny lists speak of. */
   sentTo: Latin1 | null = null;
   /** Who sent it, where it is delivered in later turns: then its link's input is not the one at hand. */
-  asker: Asker | null = null;
+  asker: RequesterId | null = null;
   /** Its subject while it goes to so many that each must not make a text of it again. */
   subjectText: Latin1 | null = null;
 

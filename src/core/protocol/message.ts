@@ -9,7 +9,7 @@
  */
 import { hashStep, type HashKey } from "../subject/hash.ts";
 import { type BufferPool, Slab } from "../bytes/pool.ts";
-import type { Weighed } from "../subject/match-cache.ts";
+import type { Sized } from "../subject/match-cache.ts";
 
 export class Frame {
   bytes: Uint8Array;
@@ -43,7 +43,7 @@ export class Frame {
    * What the subject leads to, once it was looked up, and the state of the cache in which that was so: a repeated
    * control line needs no second look.
    */
-  match: Weighed | null = null;
+  match: Sized | null = null;
   matchedIn: object | null = null;
 
   constructor() {

@@ -11,7 +11,7 @@ import { discardOutput, endIfSent, flushNow } from "../runtime/output/flush.ts";
 import { dropSubscriptions, takenBack } from "./drop-subscriptions.ts";
 import { unbind } from "./subscriptions.ts";
 import { logHidden } from "../runtime/log/violations.ts";
-import { lighten } from "./release-memory.ts";
+import { releaseMemory } from "./release-memory.ts";
 
 type Step = (engine: RegistryHost, link: Link, reason: ClosedState, flush: boolean) => void;
 
@@ -34,7 +34,7 @@ const STEPS: readonly Step[] = [
   },
   countTotals,
   (engine, link) => logHidden(engine, link, link.logLines),
-  (engine, link, reason) => engine.output.bounds.closed(link, reason),
+  (engine, link, reason) => engine.output.limitReports.closed(link, reason),
   (engine, link, reason, flush) => engine.outlet.close(link.id, flush, reason),
   (engine, link, reason) => engine.observer.closed?.(link, reason),
   (engine, link) => {
@@ -42,7 +42,7 @@ const STEPS: readonly Step[] = [
     const isLast = engine.output.members.remove(link);
     if (link.route.registered) engine.observer.routeDown?.(link, isLast);
   },
-  (_, link) => lighten(link),
+  (_, link) => releaseMemory(link),
 ];
 
 /** Ends a link; what is queued goes out first where `flush`. Never throws. */
@@ -77,7 +77,7 @@ export function closeOnceSent(engine: RegistryHost, link: Link): void {
 
 /** Something that it sent is not taken yet; of a leaf node, whose next link must not overtake it, also: not delivered to all. */
 export function isUnfinished({ output }: RegistryHost, link: Link): boolean {
-  return output.turns.hasInput(link) || (link.leaf !== null && output.chores.hasFor(link));
+  return output.deferredInput.hasInput(link) || (link.leaf !== null && output.jobs.hasFor(link));
 }
 
 /** Whether a link that loses its transport needs last turns, and there is room for what it holds until then. */
@@ -87,8 +87,9 @@ export function getsLastTurns(engine: RegistryHost, link: Link): boolean {
 
 /** Counts what waits of a link without a transport, and `packed` bytes that its driver still holds, until it closes. */
 export function hasRoomForLast(engine: RegistryHost, link: Link, packed: number): boolean {
-  if (engine.output.turns.keepLast(link, packed, engine.options.maxClosingPending)) return true;
-  engine.output.bounds.tell("max_closing_pending", link.account.name);
+  if (engine.output.deferredInput.keepLast(link, packed, engine.options.maxClosingPending))
+    return true;
+  engine.output.limitReports.tell("max_closing_pending", link.account.name);
   return false;
 }
 
@@ -98,7 +99,7 @@ export function cutOff(engine: RegistryHost, link: Link): void {
   discardOutput(engine, link);
   link.queued = link.writeAt = 0;
   engine.observer.closing?.(link);
-  engine.output.chores.addFor(link, takenBack(engine, link));
+  engine.output.jobs.addFor(link, takenBack(engine, link));
 }
 
 function countTotals({ output }: RegistryHost, link: Link): void {

@@ -2,20 +2,20 @@
  * A link loses all that it subscribed to, as it closes or becomes another user. Nothing is delivered to it any more; the
  * tables are put right in turns, so that nobody waits for who subscribed to much.
  */
-import { each, type Work } from "../contract/task.ts";
+import { each, type Task } from "../contract/task.ts";
 import type { Link, Subscription } from "../model/link/link.ts";
 import { logFailure } from "../runtime/failure.ts";
 import type { OutputHost } from "../runtime/host.ts";
 import { TextMap } from "../subject/text-map.ts";
-import { lighten } from "./release-memory.ts";
+import { releaseMemory } from "./release-memory.ts";
 import { withdraw } from "./subscriptions.ts";
 
 export function dropSubscriptions(engine: OutputHost, link: Link): void {
-  if (link.subs !== null) engine.output.chores.add(link.account, takenBack(engine, link));
+  if (link.subs !== null) engine.output.jobs.add(link.account, takenBack(engine, link));
 }
 
 /** What is left to do, also for what an error left half removed. */
-export function takenBack(engine: OutputHost, link: Link): Work {
+export function takenBack(engine: OutputHost, link: Link): Task {
   const subs = link.subs ?? new TextMap<Subscription>();
   link.subs = null;
   link.takingBack++;
@@ -32,7 +32,7 @@ function* takeBack(
   link: Link,
   subs: TextMap<Subscription>,
   wasWhole: boolean,
-): Work {
+): Task {
   let isWhole = wasWhole;
   engine.output.subscriptionMemory.leaving++;
   yield* each(subs.values(), (sub) => {
@@ -46,7 +46,7 @@ function* takeBack(
   engine.output.subscriptionMemory.leaving--;
   if (!isWhole) purge(engine, link, subs);
   link.takingBack--;
-  if (link.state === "closed") lighten(link);
+  if (link.state === "closed") releaseMemory(link);
 }
 
 function purge(engine: OutputHost, link: Link, subs: TextMap<Subscription>): void {

@@ -11,10 +11,10 @@ const ALL_DENIED = { allow: null, deny: [">"] };
 const NO_RIGHTS: Permissions = { publish: ALL_DENIED, subscribe: ALL_DENIED, responses: null };
 const NOTHING_PASSES = new SubjectFilter({ allow: null, deny: [] }, true);
 /** A usual name stays whole. */
-const NAME_MOST = 128;
+const MAX_NAME = 128;
 
 /** Of a closed link; again when its subscriptions have been taken back, which are counted under its names. */
-export function lighten(link: Link): void {
+export function releaseMemory(link: Link): void {
   const { leaf, route, server } = link;
   link.cookies = link.credentials = link.tls = link.user = link.peer = null;
   link.label = shortened(link.label);
@@ -39,5 +39,5 @@ export function forgetRules(link: Link): void {
 }
 
 function shortened(name: string): string {
-  return name.length > NAME_MOST ? detached(name.slice(0, NAME_MOST)) : name;
+  return name.length > MAX_NAME ? detached(name.slice(0, MAX_NAME)) : name;
 }

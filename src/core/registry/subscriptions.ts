@@ -17,7 +17,8 @@ export function bind(engine: OutputHost, link: Link, account: Account): void {
   if (leaf !== null) leaf.peerKey = `${leaf.remoteId} ${leaf.remoteAccount}`;
   countPeer(link, 1);
   // What came along with its CONNECT is input of this account.
-  if (engine.output.current === link && engine.output.turns.putsBy(link)) link.parse.rests = true;
+  if (engine.output.current === link && engine.output.deferredInput.putsBy(link))
+    link.parse.rests = true;
 }
 
 function countPeer({ account: { leafPeers }, leaf }: Link, more: number): void {
@@ -30,7 +31,7 @@ function countPeer({ account: { leafPeers }, leaf }: Link, more: number): void {
 /** Takes a link out of its account. */
 export function unbind(engine: OutputHost, link: Link): void {
   // What it had as that user in that account.
-  if (link.replies !== null) engine.output.chores.add(link.account, link.replies.clear());
+  if (link.replies !== null) engine.output.jobs.add(link.account, link.replies.clear());
   if (link.asker !== null) link.asker.isGone = true;
   link.replies = link.asker = null;
   engine.output.loginMemory.forget(link);
@@ -39,7 +40,7 @@ export function unbind(engine: OutputHost, link: Link): void {
   countPeer(link, -1);
   engine.output.announcer.changed(account);
   const work = account.interest.close(link);
-  if (work !== null) engine.output.chores.add(account, work);
+  if (work !== null) engine.output.jobs.add(account, work);
 }
 
 export function newSubscription(

@@ -1,23 +1,23 @@
 /** What finding the receivers of a message asks of the engine. */
-import type { EndedKeys } from "./replies/ended-requests.ts";
+import type { EndedRequests } from "./replies/ended-requests.ts";
 import type { Latin1 } from "../bytes/ascii.ts";
 import type { Link } from "../model/link/link.ts";
 import type { Message } from "../model/message.ts";
 import type { ServerMessage } from "../model/server-message.ts";
 import type { Repeats } from "../protocol/parser.ts";
 import type { RegistryHost } from "../registry/host.ts";
-import type { OwedCopy } from "./deliver/deferred-copies.ts";
+import type { DeferredCopy } from "./deliver/deferred-copies.ts";
 import type { WaitingReceivers } from "./deliver/waiting-receivers.ts";
 import type { Rewriter } from "./rewrite/rewrite.ts";
 
 /** What the files of this folder, and those above, ask of each other. */
 interface SharedRouter {
-  readonly endedKeys: EndedKeys;
+  readonly endedKeys: EndedRequests;
   /** The view of what is parsed. */
   readonly incoming: Message;
   readonly rewriter: Rewriter;
   readonly run: Repeats;
-  readonly owed: OwedCopy[];
+  readonly owed: DeferredCopy[];
   readonly waiting: WaitingReceivers;
   readonly queue: { readonly isDelivering: boolean; add(message: ServerMessage): void };
   readonly refusals: {

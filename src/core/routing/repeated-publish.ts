@@ -19,7 +19,7 @@ const DOLLAR = 36;
 const UNDERSCORE = 95;
 const NOBODY: readonly Subscription[] = [];
 
-export class Run {
+export class RepeatedPublish {
   isOpen = false;
   readonly #engine: RoutingHost;
   #source: Link | null = null;

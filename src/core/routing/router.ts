@@ -1,31 +1,31 @@
 /** What messages are routed with: the view of the one at hand, its rewritten forms, and those that wait. */
 import { Message } from "../model/message.ts";
-import { EndedKeys } from "./replies/ended-requests.ts";
+import { EndedRequests } from "./replies/ended-requests.ts";
 import type { RoutingHost } from "./host.ts";
-import type { OwedCopy } from "./deliver/deferred-copies.ts";
+import type { DeferredCopy } from "./deliver/deferred-copies.ts";
 import { PublishQueue } from "./publish-queue.ts";
-import { Refusals } from "./deliver/denial-log.ts";
+import { DenialLog } from "./deliver/denial-log.ts";
 import { Rewriter } from "./rewrite/rewrite.ts";
-import { Run } from "./repeated-publish.ts";
+import { RepeatedPublish } from "./repeated-publish.ts";
 import { WaitingReceivers } from "./deliver/waiting-receivers.ts";
 
 export class Router {
   /** The view of what is parsed. */
   readonly incoming = new Message();
   readonly rewriter: Rewriter;
-  readonly run: Run;
+  readonly run: RepeatedPublish;
   /** Messages of the server's own. */
   readonly queue: PublishQueue;
-  readonly refusals: Refusals;
-  readonly owed: OwedCopy[] = [];
-  readonly endedKeys = new EndedKeys();
+  readonly refusals: DenialLog;
+  readonly owed: DeferredCopy[] = [];
+  readonly endedKeys = new EndedRequests();
   readonly waiting = new WaitingReceivers();
 
   constructor(host: RoutingHost) {
     this.rewriter = new Rewriter(host);
-    this.run = new Run(host);
+    this.run = new RepeatedPublish(host);
     this.queue = new PublishQueue(host);
-    this.refusals = new Refusals(host);
+    this.refusals = new DenialLog(host);
   }
 
   /** After an error nothing is being delivered any more. */

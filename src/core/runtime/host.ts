@@ -1,20 +1,20 @@
 /** What sending asks of the engine. */
 import type { LinkId, LogLevel, Millis, Outlet, World } from "../contract/contract.ts";
 import type { ClosedState } from "../contract/closed-state.ts";
-import type { Registry } from "../contract/id-map.ts";
+import type { IdMap } from "../contract/id-map.ts";
 import type { EngineOptions } from "../contract/options.ts";
 import type { Link, Subscription, WeighedLogin } from "../model/link/link.ts";
 import type { Members } from "../model/link/members.ts";
 import type { EngineObserver } from "../model/observer.ts";
 import type { Batch } from "../model/flow/outbox.ts";
 import type { BufferPool } from "../bytes/pool.ts";
-import type { Work } from "../contract/task.ts";
-import type { Turns } from "./schedule/deferred-input.ts";
+import type { Task } from "../contract/task.ts";
+import type { DeferredInput } from "./schedule/deferred-input.ts";
 import type { Alarms } from "../contract/alarms.ts";
 import type { Account } from "../model/account/account.ts";
 import type { Counters } from "../model/counters.ts";
 import type { TimerQueue } from "../model/link/timer-queue.ts";
-import type { Bound } from "../contract/limits.ts";
+import type { LimitName } from "../contract/limits.ts";
 
 /** What the files of this folder, and those above, ask of each other. */
 export interface SharedOutput {
@@ -22,16 +22,16 @@ export interface SharedOutput {
   readonly timers: TimerQueue;
   readonly alarms: Alarms;
   readonly counters: Counters;
-  readonly bounds: BoundsTold;
+  readonly limitReports: BoundsTold;
   readonly announcer: InterestAnnouncer;
   readonly heldInput: InputHeld;
   readonly heldPongs: PongKeeper;
   readonly stalls: BackPressure;
-  readonly chores: ChoreKeeper;
+  readonly jobs: ChoreKeeper;
   readonly subscriptionMemory: SubscriptionScale;
   readonly loginMemory: LoginScale;
   /** Input that waits. */
-  readonly turns: Turns;
+  readonly deferredInput: DeferredInput;
   readonly dirtyLinks: Link[];
   readonly batches: Batch[];
   /** The rest of the cluster. */
@@ -59,7 +59,7 @@ interface InputHeld {
 
 interface BoundsTold {
   /** A bound took effect. */
-  tell(bound: Bound, account: string): void;
+  tell(bound: LimitName, account: string): void;
   closed(link: Link, reason: ClosedState): void;
 }
 
@@ -77,11 +77,11 @@ interface InterestAnnouncer {
 
 interface ChoreKeeper {
   /** Does at once what is short, and the rest in turns. Returns whether it is done. */
-  add(account: Account, work: Work): boolean;
+  add(account: Account, work: Task): boolean;
   /** What a link caused: nothing more is taken from it before the work is done. */
-  addFor(link: Link, work: Work): void;
+  addFor(link: Link, work: Task): void;
   /** The same, behind the other work of a `line`. */
-  lineUp(link: Link, work: Work, line: Work[]): void;
+  lineUp(link: Link, work: Task, line: Task[]): void;
   isBusy(account: Account): boolean;
   hasFor(link: Link): boolean;
 }
@@ -126,7 +126,7 @@ export interface OutputHost {
   readonly world: World;
   readonly outlet: Outlet;
   readonly observer: EngineObserver;
-  readonly links: Registry<Link>;
+  readonly links: IdMap<Link>;
   readonly output: SharedOutput;
   log(level: LogLevel, link: Link | null, text: string): void;
   /** Ends a link; what is queued goes out first where `flush`. Never throws. */

@@ -11,7 +11,7 @@ import { effort } from "../contract/effort.ts";
 import { hasWildcard } from "../subject/subject.ts";
 import { type Account, type SubscriptionObserver } from "../model/account/account.ts";
 import { type AccountSpec, emptySpec } from "../model/account/account-spec.ts";
-import { each, type Work } from "../contract/task.ts";
+import { each, type Task } from "../contract/task.ts";
 import { coveringExport } from "../model/account/exports.ts";
 import { setMappings } from "./mappings.ts";
 import { awaitedOf } from "./responses.ts";
@@ -80,11 +80,11 @@ class AccountImports implements SubscriptionObserver {
     for (const stream of this.#retired.keys()) stream.heirs = streams;
     this.#streams = streams;
     for (const table of [this.#queued, this.#plain])
-      if (!table.isWalked) this.#engine.output.chores.add(this.#account, this.#walk(table));
+      if (!table.isWalked) this.#engine.output.jobs.add(this.#account, this.#walk(table));
   }
 
   /** A change does not send it back to its start: however often they come, every subscription has its turn. */
-  *#walk(table: Shadowed): Work {
+  *#walk(table: Shadowed): Task {
     table.isWalked = true;
     try {
       for (let version = -1; version !== this.#version;) {

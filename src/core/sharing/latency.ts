@@ -144,7 +144,7 @@ export function sampled(engine: SharingHost, spec: LatencySpec, m: Message): str
 }
 
 /** None of the headers below has a longer name. */
-const NAME_MOST = 64;
+const MAX_NAME = 64;
 
 /** Headers of Jaeger, Zipkin and the W3C, if one of them says that the request is traced. */
 function tracingHeaders(m: Message, most: number): string | null {
@@ -153,7 +153,7 @@ function tracingHeaders(m: Message, most: number): string | null {
   const headers = new Map<string, string>();
   for (const line of text.split("\r\n", most + 1).slice(1)) {
     const colon = line.indexOf(":");
-    if (colon > 0 && colon < NAME_MOST)
+    if (colon > 0 && colon < MAX_NAME)
       headers.set(
         canonical(trimBlanks(line.slice(0, colon) as Latin1)),
         trimBlanks(line.slice(colon + 1) as Latin1),

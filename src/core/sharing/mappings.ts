@@ -13,7 +13,7 @@ import type { Message } from "../model/message.ts";
 import type { MessageTrace } from "../model/message-trace.ts";
 import { admit } from "../routing/publish.ts";
 import { KEEP_REPLY } from "../routing/rewrite/rewrite.ts";
-import { MatchCache, type SubjectBytes, type Weighed } from "../subject/match-cache.ts";
+import { MatchCache, type SubjectBytes, type Sized } from "../subject/match-cache.ts";
 import { RewrittenSubject } from "../routing/rewrite/rewrite-cache.ts";
 import { isSubset } from "../subject/subject.ts";
 import { Sublist } from "../subject/sublist.ts";
@@ -27,18 +27,18 @@ import { isJetStreamAction } from "../subject/jetstream.ts";
 const MAPPED_BYTES = 100;
 
 /** One share of a mapping: messages whose draw is below `upTo`; a null transform keeps the subject. */
-interface Share {
+interface WeightedDestination {
   readonly upTo: number;
   readonly transform: SubjectTransform | null;
 }
 
 interface Mapping {
   readonly source: Latin1;
-  readonly shares: readonly Share[];
+  readonly shares: readonly WeightedDestination[];
 }
 
 /** What one subject becomes: shares with their results worked out. No mapping: no shares. */
-class Mapped implements Weighed {
+class Mapped implements Sized {
   readonly mapping: Mapping | null;
   readonly subject: Latin1;
   readonly results: (RewrittenSubject | null)[] = [];
@@ -137,7 +137,7 @@ export class AccountMappings implements Mappings {
       options.bounds.renamedSubject,
     );
     if (text === null) {
-      output.bounds.tell("renamed_subject", this.#account);
+      output.limitReports.tell("renamed_subject", this.#account);
       return this.#dropped;
     }
     const made = new RewrittenSubject(text, accounts.hashKey);

@@ -8,7 +8,7 @@ import type { SharingHost } from "./host.ts";
 import { linesOf, replaceLines, VERSION_LINE } from "../protocol/header-block.ts";
 import { KIND_LEAF } from "../model/link/kinds.ts";
 import { askerOf, type Link } from "../model/link/link.ts";
-import type { Asker } from "../model/requests/requesters.ts";
+import type { RequesterId } from "../model/requests/requesters.ts";
 import type { Message } from "../model/message.ts";
 
 const HEADER = "Nats-Request-Info";
@@ -67,8 +67,8 @@ export function clientInfoJson(engine: SharingHost, link: Link, detail: InfoDeta
 export class RequestInfo {
   readonly #engine: SharingHost;
   readonly #detail: InfoDetail;
-  #known: WeakMap<Asker, { readonly rtt: number; readonly block: Uint8Array }> | null = null;
-  #asker: Asker | null = null;
+  #known: WeakMap<RequesterId, { readonly rtt: number; readonly block: Uint8Array }> | null = null;
+  #asker: RequesterId | null = null;
   #rtt = 0;
   #block: Uint8Array = new Uint8Array(0);
 

@@ -15,9 +15,13 @@ import { askerOf, type Link, type Receiver, type Subscription } from "../model/l
 import { deliverFromPeer } from "../routing/rewrite/stored-subject.ts";
 import { IMPORTED_AS_ANSWER, type Message } from "../model/message.ts";
 import type { MessageTrace } from "../model/message-trace.ts";
-import { type Place, Queue } from "../model/linked-queue.ts";
-import { type OpenRequest, type OpenRequests, openRequestsOf } from "../model/requests/open-requests.ts";
-import type { Asker, Claim } from "../model/requests/requesters.ts";
+import { type Place, LinkedQueue } from "../model/linked-queue.ts";
+import {
+  type OpenRequest,
+  type OpenRequests,
+  openRequestsOf,
+} from "../model/requests/open-requests.ts";
+import type { RequesterId, Claim } from "../model/requests/requesters.ts";
 import { KEEP_REPLY } from "../routing/rewrite/rewrite.ts";
 import { hashBytes } from "../subject/hash.ts";
 import type { Account, OwedAnswers } from "../model/account/account.ts";
@@ -25,7 +29,7 @@ import type { ServiceExportSpec } from "../model/account/exports.ts";
 import type { Measurement } from "./latency.ts";
 import { mappingsOf } from "./mappings.ts";
 import { type ExpectedTraces, TraceCrossing } from "./trace-crossing.ts";
-import { LostWildcards } from "./removed-wildcards.ts";
+import { RemovedWildcards } from "./removed-wildcards.ts";
 import { LongTextMap } from "../subject/long-text-map.ts";
 import {
   BLOCK,
@@ -65,7 +69,7 @@ export class Response implements OpenRequest {
   readonly bytes: Uint8Array;
   readonly hash: number;
   readonly offer: ServiceExportSpec;
-  readonly from: Asker;
+  readonly from: RequesterId;
   lastActivity: Millis;
   readonly measurement: Measurement | null;
   /** Among all that wait equally long, and among all of its requester; null once it is not awaited any more. */
@@ -81,7 +85,7 @@ export class Response implements OpenRequest {
       readonly importer: Account;
       readonly bytes: Uint8Array;
       readonly hash: number;
-      readonly from: Asker;
+      readonly from: RequesterId;
       readonly measurement: Measurement | null;
     },
     offer: ServiceExportSpec,
@@ -126,7 +130,7 @@ export class Responses implements Receiver, Alarmed, OwedAnswers {
   readonly #keyBase: number;
   readonly #entries = new Map<number, Response>();
   /** By how long they wait: those that wait equally long expire in the order of their last activity. */
-  readonly #waiting = new Map<Millis, Queue<Response>>();
+  readonly #waiting = new Map<Millis, LinkedQueue<Response>>();
 
   constructor(engine: SharingHost, account: Account) {
     this.#engine = engine;
@@ -167,7 +171,7 @@ export class Responses implements Receiver, Alarmed, OwedAnswers {
       return true;
     const { router, options, output } = this.#engine;
     const late = router.endedKeys.take(this.#keyBase + key, options.bounds);
-    if (late !== "taken" && late !== "forged") output.bounds.tell(late, this.#account.name);
+    if (late !== "taken" && late !== "forged") output.limitReports.tell(late, this.#account.name);
     return late !== "taken";
   }
 
@@ -230,7 +234,7 @@ export class Responses implements Receiver, Alarmed, OwedAnswers {
       one.measurement?.abandoned(this.#engine);
       for (const next of one.owner.#drop(one)) behalf.push(next);
     };
-    this.#engine.output.chores.add(this.#account, each(behalf, end));
+    this.#engine.output.jobs.add(this.#account, each(behalf, end));
   }
 
   /** Forgets one; those that were asked on behalf of it are still there. */
@@ -325,7 +329,7 @@ export class Responses implements Receiver, Alarmed, OwedAnswers {
     this.#stopWaiting(response);
     const { threshold } = response.offer;
     let queue = this.#waiting.get(threshold);
-    if (queue === undefined) this.#waiting.set(threshold, (queue = new Queue()));
+    if (queue === undefined) this.#waiting.set(threshold, (queue = new LinkedQueue()));
     response.lastActivity = this.#engine.now;
     response.place = queue.add(response);
   }
@@ -398,7 +402,7 @@ export function isAck(m: Message): boolean {
 /** Requests with one reply. */
 class Sharing extends Set<Response> {
   readonly bytes: Uint8Array;
-  readonly from: Asker;
+  readonly from: RequesterId;
 
   constructor(first: Response) {
     super([first]);
@@ -421,7 +425,7 @@ export class Awaited implements Alarmed {
   #round: Iterator<Response | Sharing> | null = null;
   #left = 0;
   #paidFor = 0;
-  #lost = new LostWildcards();
+  #lost = new RemovedWildcards();
   #engine: SharingHost | null = null;
 
   constructor(account: Account) {
@@ -473,7 +477,7 @@ export class Awaited implements Alarmed {
       return;
     }
     this.#engine = engine;
-    if (this.#left === 0) this.#lost = new LostWildcards();
+    if (this.#left === 0) this.#lost = new RemovedWildcards();
     this.#lost.add(sub);
     this.#left = this.size;
     // A round that is under way goes on in its own time.
@@ -510,7 +514,7 @@ export class Awaited implements Alarmed {
     // Many requests may have the same reply: they are given up in turns, and only once.
     this.#responses.delete(reply);
     const all = known instanceof Sharing ? known : [known];
-    engine.output.chores.add(
+    engine.output.jobs.add(
       this.#account,
       each(all, (response) => response.giveUp()),
     );

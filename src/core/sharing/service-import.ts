@@ -147,7 +147,7 @@ export class ServiceImport implements Receiver {
       isOwn ? Math.min(most, Math.max(OWN_LEAST, most / OWN_PART)) : most,
     );
     if (may && !router.rewriter.isFull) return true;
-    output.bounds.tell(may ? "import_depth" : "max_import_crossings", this.#importer.name);
+    output.limitReports.tell(may ? "import_depth" : "max_import_crossings", this.#importer.name);
     return false;
   }
 
@@ -155,7 +155,7 @@ export class ServiceImport implements Receiver {
     const { options, output } = this.#engine;
     const length = subjectEnd - subjectStart;
     if (length + this.#gain <= longestRenamed(length, options.bounds.renamedSubject)) return true;
-    output.bounds.tell("renamed_subject", this.#importer.name);
+    output.limitReports.tell("renamed_subject", this.#importer.name);
     return false;
   }
 

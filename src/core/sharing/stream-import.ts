@@ -13,7 +13,7 @@ import { isEcho } from "../routing/deliver/echo-rule.ts";
 import { deliverToLeaf } from "../routing/deliver/deliver.ts";
 import { deliverToSub, SLICE_MIN } from "../routing/deliver/deliver-one.ts";
 import { deliverTraced } from "../routing/trace/deliver-traced.ts";
-import type { OwedCopy } from "../routing/deliver/deferred-copies.ts";
+import type { DeferredCopy } from "../routing/deliver/deferred-copies.ts";
 import { permitsQueue } from "../routing/deliver/export-permissions.ts";
 import { KEEP_REPLY } from "../routing/rewrite/rewrite.ts";
 import { effort } from "../contract/effort.ts";
@@ -34,12 +34,12 @@ import type { StreamImportSpec } from "../model/account/account-spec.ts";
 /** What it costs to make a shadow, or to take it back. */
 const SHADOW_STEPS = 32;
 /** So many imports may keep their copy of a large message until all receivers have it. */
-const KEPT_MOST = 16;
+const MAX_KEPT = 16;
 /** Any other keeps it once it has made so many. */
-const COPIES_MOST = 4;
+const MAX_COPIES = 4;
 
 /** What all subscriptions share that take one message through one import. */
-class Passage implements OwedCopy {
+class Passage implements DeferredCopy {
   readonly m: Message;
   /** Where it stands among what is owed. */
   readonly at: number;
@@ -65,7 +65,7 @@ class Passage implements OwedCopy {
   /** A view that was just entered stays until this is sent, if it has a buffer of its own and there is room. */
   keep(as: "renamed" | "stored", view: Message | null): Message | null {
     if (view === null || view.slab === null) return view;
-    if (this.at >= KEPT_MOST && ++this.#copies < COPIES_MOST) return view;
+    if (this.at >= MAX_KEPT && ++this.#copies < MAX_COPIES) return view;
     view.slab.hold();
     this[as] = Object.assign(new Message(), view);
     this.#engine.router.rewriter.leave();
@@ -121,7 +121,7 @@ export class StreamImport {
         renamed.length <= longestRenamed(length, engine.options.bounds.renamedSubject)
       )
         return renamed;
-      engine.output.bounds.tell("renamed_subject", importer.name);
+      engine.output.limitReports.tell("renamed_subject", importer.name);
       return null;
     };
     const rewrite = (text: Latin1): Latin1 => {

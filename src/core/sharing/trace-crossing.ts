@@ -16,7 +16,7 @@ import {
 import type { Account } from "../model/account/account.ts";
 
 /** Bounds on what is remembered of one path. */
-const SERVERS_MOST = 1024;
+const MAX_SERVERS = 1024;
 const HOP_LONGEST = 256;
 
 /** A reply subject that the traces of servers behind an account come to. */
@@ -106,7 +106,7 @@ export class ExpectedTraces {
   came(m: Message): boolean {
     const said = readTrace(m);
     if (said === null || this.#sent.has(said.hop)) return false;
-    if (this.#sent.size >= SERVERS_MOST) return true;
+    if (this.#sent.size >= MAX_SERVERS) return true;
     this.#sent.set(said.hop, said.hops);
     const parent = said.hop.slice(0, Math.max(0, said.hop.lastIndexOf(".")));
     this.#heard.set(parent, (this.#heard.get(parent) ?? 0) + 1);

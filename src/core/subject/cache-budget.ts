@@ -5,7 +5,7 @@
  *
  * What can be worked out again goes first, however it is spread. Open requests cannot, and give way only to each other.
  */
-import type { Work } from "../contract/task.ts";
+import type { Task } from "../contract/task.ts";
 import { SeenOnce } from "./seen-once.ts";
 
 /** The part of a bound that open requests may fill before they give way. */
@@ -168,12 +168,12 @@ export class CacheBudget {
   }
 
   /** To be called as soon as the limit may be lower: what is held does not give way at once, but with the steps of this work. */
-  follow(): Work {
+  follow(): Task {
     this.#sinking = this.#needed();
     return this.#sink();
   }
 
-  *#sink(): Work {
+  *#sink(): Task {
     try {
       while (this.#sinking > this.limit) {
         this.#sinking = Math.min(this.#sinking, this.#needed()) - SINK_STEP;

@@ -7,7 +7,7 @@
  */
 
 /** The longest text whose characters V8 hashes (`String::kMaxHashCalcLength`). */
-export const HASHED_MOST = 16_383;
+export const MAX_HASHED = 16_383;
 const PIECE = 16_000;
 /** Smaller tables are rebuilt often enough. */
 const FEW = 64;
@@ -70,7 +70,7 @@ export class LongTextMap<V> {
 
   /** `uses`: how many texts more begin in this way from now on. */
   #key(text: string, uses: number): string | number {
-    if (text.length <= HASHED_MOST) return text;
+    if (text.length <= MAX_HASHED) return text;
     this.#beginnings ??= new Map();
     const beginnings = this.#beginnings;
     let id = 0;

@@ -19,7 +19,7 @@ import { hashBytes, type HashKey } from "./hash.ts";
 import { hasWildcard, matchesBytes } from "./subject.ts";
 
 /** What a cache holds. */
-export interface Weighed {
+export interface Sized {
   /** The bytes that it adds to a generation; what others in there hold as well counts once. */
   weigh(generation: object): number;
 }
@@ -34,11 +34,11 @@ export interface SubjectBytes {
 
 const CHANGE_LOG = 64;
 /** The log is not weighed, so what stands in it is short. */
-const LOGGED_MOST = 96;
+const MAX_LOGGED = 96;
 const FIRST_SLOTS = 64;
 const FIRST_WORDS = 128;
 /** Tables are half full at most: honest subjects practically never need so many steps. */
-const STEPS_MOST = 64;
+const MAX_STEPS = 64;
 /** Of a slot: the hash, and where its record begins. A record never begins at 0, which stands for a free slot. */
 const SLOT_WORDS = 2;
 /** Of a record before its subject: the number of its value, the version up to which that is right, the length. */
@@ -48,7 +48,7 @@ const RECORD_BYTES = 48;
 /** From so many subjects on, a new one must come twice. */
 const ADMITS_ALL = 8192;
 /** Versions stand in a word. */
-const VERSION_MOST = 0x7fffffff;
+const MAX_VERSION = 0x7fffffff;
 /** Never written: an account that nobody publishes in keeps no table. */
 const NOTHING = new Int32Array(SLOT_WORDS);
 
@@ -74,7 +74,7 @@ class Generation<V> {
     const slots = this.#slots;
     const mask = this.#mask;
     let slot = (hash ^ (hash >>> 15)) & mask;
-    for (let steps = 0; steps < STEPS_MOST; steps++) {
+    for (let steps = 0; steps < MAX_STEPS; steps++) {
       const at = slots[slot * SLOT_WORDS + 1] as number;
       if (at === 0) return 0;
       if (slots[slot * SLOT_WORDS] === hash) {
@@ -146,21 +146,21 @@ function place(slots: Int32Array, mask: number, hash: number, record: number): b
   let slot = home;
   let steps = 0;
   while (
-    steps < STEPS_MOST &&
+    steps < MAX_STEPS &&
     slots[slot * SLOT_WORDS + 1] !== 0 &&
     slots[slot * SLOT_WORDS] !== hash
   ) {
     slot = (slot + 1) & mask;
     steps++;
   }
-  if (steps === STEPS_MOST) slot = home;
+  if (steps === MAX_STEPS) slot = home;
   const isFree = slots[slot * SLOT_WORDS + 1] === 0;
   slots[slot * SLOT_WORDS] = hash;
   slots[slot * SLOT_WORDS + 1] = record;
   return isFree;
 }
 
-export class MatchCache<V extends Weighed> implements Ageing {
+export class MatchCache<V extends Sized> implements Ageing {
   /** Another one after every change since it was kept: what was looked up before may not be right any more. */
   state: object = {};
   #isKept = false;
@@ -246,7 +246,7 @@ export class MatchCache<V extends Weighed> implements Ageing {
     this.#changed();
     if (this.count === 0) return;
     if (hasWildcard(pattern)) {
-      if (this.#version === VERSION_MOST) this.clear();
+      if (this.#version === MAX_VERSION) this.clear();
       this.#version++;
       this.#changes[this.#version % CHANGE_LOG] = latin1Bytes(shortened(pattern));
       return;
@@ -305,6 +305,6 @@ export class MatchCache<V extends Weighed> implements Ageing {
 
 /** A pattern that matches as much or more. */
 function shortened(pattern: Latin1): Latin1 {
-  if (pattern.length <= LOGGED_MOST) return pattern;
-  return `${pattern.slice(0, pattern.lastIndexOf(".", LOGGED_MOST - 2) + 1)}>` as Latin1;
+  if (pattern.length <= MAX_LOGGED) return pattern;
+  return `${pattern.slice(0, pattern.lastIndexOf(".", MAX_LOGGED - 2) + 1)}>` as Latin1;
 }

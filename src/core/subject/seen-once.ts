@@ -1,6 +1,6 @@
 /** Hashes that came once, by four bits of one word each, and after how many of them all are forgotten. */
 const SEEN_WORDS = 1 << 17;
-const SEEN_MOST = SEEN_WORDS * 2;
+const MAX_SEEN = SEEN_WORDS * 2;
 
 /**
  * Subjects that came once, of all caches of a server: its half megabyte does not grow with their number. One in a thousand is taken
@@ -24,7 +24,7 @@ export class SeenOnce {
     const marks = seen[at] as number;
     if ((marks & mark) === mark) return true;
     seen[at] = marks | mark;
-    if (++this.#seenCount > SEEN_MOST) {
+    if (++this.#seenCount > MAX_SEEN) {
       seen.fill(0);
       this.#seenCount = 0;
     }

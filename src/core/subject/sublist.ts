@@ -15,7 +15,7 @@
  */
 import { latin1, type Latin1, latin1Bytes } from "../bytes/ascii.ts";
 import { effort } from "../contract/effort.ts";
-import { each, type Work } from "../contract/task.ts";
+import { each, type Task } from "../contract/task.ts";
 import { hasEmptyToken, hasWildcard } from "./subject.ts";
 import { TextMap } from "./text-map.ts";
 
@@ -311,7 +311,7 @@ export class Sublist<T> {
   }
 
   /** The same in steps, for monitoring: a hundred thousand patterns may match one subject, or nearly. */
-  *eachMatching(subject: Latin1, visit: (value: T) => void): Work {
+  *eachMatching(subject: Latin1, visit: (value: T) => void): Task {
     if (hasEmptyToken(subject)) return;
     yield* each(this.#matching(subject), (value) => {
       if (value !== null) visit(value);

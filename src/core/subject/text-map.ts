@@ -14,7 +14,7 @@ const LATER_ROWS = 64;
 /** Slots of the index for each row; with the rows a power of two. */
 const SPARSE = 2;
 /** Honest texts practically never need so many steps; those that are made to collide go to a `Map`. */
-const STEPS_MOST = 64;
+const MAX_STEPS = 64;
 
 const NO_HASHES = new Int32Array(0);
 
@@ -115,7 +115,7 @@ export class TextMap<V> implements Iterable<[string, V]> {
     const index = this.#index;
     const hash = hashText(text);
     const mask = index.length - 1;
-    for (let step = 0; step < STEPS_MOST; step++) {
+    for (let step = 0; step < MAX_STEPS; step++) {
       const word = index[(hash + step) & mask] as number;
       if (word === 0) break;
       if (((word ^ hash) & ~mask) !== 0) continue;
@@ -142,7 +142,7 @@ export class TextMap<V> implements Iterable<[string, V]> {
     const index = this.#index;
     const hash = this.#hashes[row] as number;
     const mask = index.length - 1;
-    for (let step = 0; step < STEPS_MOST; step++) {
+    for (let step = 0; step < MAX_STEPS; step++) {
       const slot = (hash + step) & mask;
       if (index[slot] !== 0) continue;
       index[slot] = (hash & ~mask) | (row + 1);

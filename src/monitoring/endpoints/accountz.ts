@@ -1,5 +1,12 @@
 /** `/accountz` and `/accstatz`: the accounts, one in detail, and what moved in them. */
-import { type Account, gather, latin1, latin1ToUtf8, rfc3339, type Work } from "../../core/index.ts";
+import {
+  type Account,
+  gather,
+  latin1,
+  latin1ToUtf8,
+  rfc3339,
+  type Task,
+} from "../../core/index.ts";
 import { dated } from "../formats.ts";
 import { type JsonObject, omit, sortedObject } from "../json.ts";
 import { MonitorError, type Query, queryBool, queryText } from "../query.ts";
@@ -20,7 +27,7 @@ export function accountzOptions(query: Query): AccountzOptions {
   return { account: queryText(query, "acc") };
 }
 
-export function* accountz(state: MonitorState, options: AccountzOptions = {}): Work<JsonObject> {
+export function* accountz(state: MonitorState, options: AccountzOptions = {}): Task<JsonObject> {
   const { engine } = state;
   const name = options.account ?? "";
   const head = {
@@ -36,7 +43,7 @@ export function* accountz(state: MonitorState, options: AccountzOptions = {}): W
 }
 
 /** Also the answer of the account information service. */
-export function* accountDetail(state: MonitorState, account: Account): Work<JsonObject> {
+export function* accountDetail(state: MonitorState, account: Account): Task<JsonObject> {
   const facts = state.account(account.name);
   const revoked = yield* gather(
     facts?.revokedUsers ?? [],
@@ -133,7 +140,7 @@ export function accstatzOptions(query: Query): AccstatzOptions {
   return { includeUnused: queryBool(query, "unused") };
 }
 
-export function* accstatz(state: MonitorState, options: AccstatzOptions = {}): Work<JsonObject> {
+export function* accstatz(state: MonitorState, options: AccstatzOptions = {}): Task<JsonObject> {
   const { accounts = [], includeUnused = false } = options;
   const wanted = new Set(accounts);
   const shown = yield* gather(state.engine.accounts.values(), (account) =>
@@ -155,7 +162,7 @@ export function* accstatz(state: MonitorState, options: AccstatzOptions = {}): W
 }
 
 /** Also the body of account connection advisories. */
-export function* accountStat(state: MonitorState, account: Account): Work<JsonObject> {
+export function* accountStat(state: MonitorState, account: Account): Task<JsonObject> {
   const { all, leafs } = yield* accountTraffic(state, account);
   const conns = account.clients.size;
   const leafnodes = account.leaves.size;

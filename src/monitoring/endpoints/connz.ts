@@ -13,7 +13,7 @@ import {
   some,
   sorted,
   utf8ToLatin1,
-  type Work,
+  type Task,
 } from "../../core/index.ts";
 import {
   type ConnectionSnapshot,
@@ -91,7 +91,7 @@ function stateOf(text: string): "open" | "closed" | "all" {
   }
 }
 
-export function* connz(state: MonitorState, options: ConnzOptions = {}): Work<JsonObject> {
+export function* connz(state: MonitorState, options: ConnzOptions = {}): Task<JsonObject> {
   const sort = sortOf(options);
   const { cid = 0, account = "", user = "", mqttClient = "" } = options;
   const filter = utf8ToLatin1(options.filterSubject === ">" ? "" : (options.filterSubject ?? ""));
@@ -141,7 +141,7 @@ function* candidates(
   state: MonitorState,
   options: ConnzOptions,
   filter: Latin1,
-): Work<ConnectionSnapshot[]> {
+): Task<ConnectionSnapshot[]> {
   const { account = "", cid = 0, state: which = "open" } = options;
   const list: ConnectionSnapshot[] = [];
   const isWanted = overlapping(filter);
@@ -162,7 +162,7 @@ function* candidates(
 }
 
 /** Clients from their first byte on, leaf links once they take part in interest. */
-function* openLinks(engine: Engine, name: string, filter: Latin1): Work<Link[]> {
+function* openLinks(engine: Engine, name: string, filter: Latin1): Task<Link[]> {
   const account = engine.accounts.get(name);
   const all = yield* gather(engine.links, (link) =>
     (account === undefined || link.account === account) &&
@@ -195,7 +195,7 @@ function* connection(
   one: ConnectionSnapshot,
   state: Pick<MonitorState, "engine" | "now">,
   options: ConnzOptions,
-): Work<JsonObject> {
+): Task<JsonObject> {
   const until = one.stop ?? state.now;
   const { tls } = one;
   const auth = options.auth === true ? one : null;

@@ -16,7 +16,7 @@ import {
   type DialState,
   type Reason,
   type Verdict,
-  type Work,
+  type Task,
 } from "../../core/index.ts";
 import { dated } from "../formats.ts";
 import { type JsonObject, omit } from "../json.ts";
@@ -94,7 +94,7 @@ export function explainOptions(query: Query): ExplainOptions {
 }
 
 /** Throws a `MonitorError` for what nobody can publish to. */
-export function* explainSubject(state: MonitorState, options: ExplainOptions): Work<Explanation> {
+export function* explainSubject(state: MonitorState, options: ExplainOptions): Task<Explanation> {
   const { engine } = state;
   const name = options.account || engine.global.name;
   const subject = utf8ToLatin1(options.subject);
@@ -130,7 +130,7 @@ export function* explainSubject(state: MonitorState, options: ExplainOptions): W
   };
 }
 
-export function* explainz(state: MonitorState, options: ExplainOptions): Work<JsonObject> {
+export function* explainz(state: MonitorState, options: ExplainOptions): Task<JsonObject> {
   const found = yield* explainSubject(state, options);
   return {
     server_id: state.engine.options.serverId,
@@ -163,7 +163,7 @@ export function* explainz(state: MonitorState, options: ExplainOptions): Work<Js
   };
 }
 
-function* members(state: MonitorState, account: Account, subject: Latin1): Work<ExplainedMember[]> {
+function* members(state: MonitorState, account: Account, subject: Latin1): Task<ExplainedMember[]> {
   const { options, output } = state.engine;
   const { route } = options;
   if (route === null) return [];

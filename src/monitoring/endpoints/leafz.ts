@@ -1,5 +1,5 @@
 /** `/leafz`: the leaf links that are up, as nats-server shows them. `/linkz` knows the others too. */
-import { gather, latin1ToUtf8, type Link, type Work } from "../../core/index.ts";
+import { gather, latin1ToUtf8, type Link, type Task } from "../../core/index.ts";
 import { subscriptionsOf } from "../connection-snapshot.ts";
 import { roundTrip, dated } from "../formats.ts";
 import { type JsonObject, omit } from "../json.ts";
@@ -16,7 +16,7 @@ export function leafzOptions(query: Query): LeafzOptions {
   return { subscriptions: queryBool(query, "subs"), account: queryText(query, "acc") };
 }
 
-export function* leafz(state: MonitorState, options: LeafzOptions = {}): Work<JsonObject> {
+export function* leafz(state: MonitorState, options: LeafzOptions = {}): Task<JsonObject> {
   const leafs: JsonObject[] = [];
   for (const link of yield* leafLinks(state.engine, options.account)) {
     leafs.push(yield* leaf(link, options.subscriptions === true));
@@ -30,7 +30,7 @@ export function* leafz(state: MonitorState, options: LeafzOptions = {}): Work<Js
   };
 }
 
-function* leaf(link: Link, listsSubscriptions: boolean): Work<JsonObject> {
+function* leaf(link: Link, listsSubscriptions: boolean): Task<JsonObject> {
   const proxyKey = link.user?.proxyKey ?? "";
   const subjects = yield* gather(listsSubscriptions ? subscriptionsOf(link) : [], ({ subject }) =>
     latin1ToUtf8(subject),

@@ -3,7 +3,7 @@
  * or not, with why it is not and what happens next; accepted links follow. Numbers of a link are null while
  * there is none, never a zero that looks measured.
  */
-import { gather, type Link, type Millis, type Work } from "../../core/index.ts";
+import { gather, type Link, type Millis, type Task } from "../../core/index.ts";
 import { roundTrip, dated, uptime } from "../formats.ts";
 import { type JsonObject, omit } from "../json.ts";
 import { membersView } from "../members.ts";
@@ -21,13 +21,13 @@ export function linkzOptions(query: Query): LinkzOptions {
   return { account: queryText(query, "acc") };
 }
 
-export function* linkz(state: MonitorState, options: LinkzOptions = {}): Work<JsonObject> {
+export function* linkz(state: MonitorState, options: LinkzOptions = {}): Task<JsonObject> {
   const { account = "" } = options;
   const { engine } = state;
   const remotes = state.remotes.filter((remote) => account === "" || remote.account === account);
   const links = yield* leafLinks(engine, account);
   const caches = yield* cachesEntry(state, account);
-  const bounds = yield* gather(engine.output.bounds.reached, (one) =>
+  const bounds = yield* gather(engine.output.limitReports.reached, (one) =>
     account === "" || one.account === account
       ? { bound: one.bound, account: one.account, times: one.times, last: dated(state, one.last) }
       : undefined,
@@ -69,7 +69,7 @@ function acceptedEntry(state: MonitorState, link: Link): JsonObject {
 }
 
 /** What is kept under `max_cache_size`, and how often an account had to forget because of it. */
-function* cachesEntry({ engine }: MonitorState, account: string): Work<JsonObject> {
+function* cachesEntry({ engine }: MonitorState, account: string): Task<JsonObject> {
   const { caches } = engine.accounts;
   const accounts = yield* gather(caches.shares.values(), (share) =>
     (account === "" || share.account === account) && (share.used > 0 || share.evictions > 0)

@@ -5,7 +5,7 @@ import {
   latin1ToUtf8,
   type Link,
   type SubjectRules,
-  type Work,
+  type Task,
 } from "../../core/index.ts";
 import { subscriptionsOf } from "../connection-snapshot.ts";
 import { dated, roundTrip, uptime } from "../formats.ts";
@@ -20,7 +20,7 @@ export interface RoutezOptions {
 
 export const routezOptions = (query: Query): RoutezOptions => querySubs(query);
 
-export function* routez(state: MonitorState, options: RoutezOptions = {}): Work<JsonObject> {
+export function* routez(state: MonitorState, options: RoutezOptions = {}): Task<JsonObject> {
   const { serverId, serverName, route } = state.engine.options;
   const routes: JsonObject[] = [];
   for (const link of routeLinks(state.engine)) {
@@ -55,7 +55,7 @@ export function routeStats(engine: Engine): JsonObject[] {
   }));
 }
 
-function* entry(state: MonitorState, link: Link, options: RoutezOptions): Work<JsonObject> {
+function* entry(state: MonitorState, link: Link, options: RoutezOptions): Task<JsonObject> {
   const { route } = link;
   const told = route?.info?.members ?? {};
   const detail = options.detail === true;

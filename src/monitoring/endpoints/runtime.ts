@@ -1,5 +1,5 @@
 /** The endpoints about the process itself; what they show in Go has no counterpart here, so they stay small. */
-import type { Work } from "../../core/index.ts";
+import type { Task } from "../../core/index.ts";
 import type { JsonObject } from "../json.ts";
 import { MonitorError, type Query, queryBool } from "../query.ts";
 import type { MonitorState } from "../state.ts";
@@ -15,7 +15,7 @@ export function raftz(): never {
 }
 
 /** `/stacksz`: any diagnostic text will do. */
-export function* stacksz(state: MonitorState): Work<string> {
+export function* stacksz(state: MonitorState): Task<string> {
   const { engine, process } = state;
   const leafs = (yield* leafLinks(engine)).length;
   return [

@@ -1,5 +1,5 @@
 /** What STATSZ events and answers say of a server, and who the server is in every system message. */
-import { each, type KindCounts, type Work } from "../../core/index.ts";
+import { each, type KindCounts, type Task } from "../../core/index.ts";
 import { dated } from "../formats.ts";
 import { type JsonObject, omit, sortedObject } from "../json.ts";
 import type { MonitorState } from "../state.ts";
@@ -7,7 +7,7 @@ import { routeStats } from "./routez.ts";
 import { serverTraffic, subscriptionCount, sumOf } from "../traffic.ts";
 import { FEATURE_FLAGS } from "./varz.ts";
 
-export function* statsz(state: MonitorState): Work<JsonObject> {
+export function* statsz(state: MonitorState): Task<JsonObject> {
   const { engine, process } = state;
   const { all, clients } = yield* serverTraffic(state);
   const { slowConsumers: slow, staleConnections: stale } = engine.counters;

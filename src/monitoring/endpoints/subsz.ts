@@ -9,7 +9,7 @@ import {
   sorted,
   type Subscription,
   utf8ToLatin1,
-  type Work,
+  type Task,
 } from "../../core/index.ts";
 import { dated } from "../formats.ts";
 import { type JsonObject, omit } from "../json.ts";
@@ -36,7 +36,7 @@ export function subszOptions(query: Query): SubszOptions {
   };
 }
 
-export function* subsz(state: MonitorState, options: SubszOptions = {}): Work<JsonObject> {
+export function* subsz(state: MonitorState, options: SubszOptions = {}): Task<JsonObject> {
   const { account: only = "", test = "" } = options;
   const subject = utf8ToLatin1(test);
   if (test !== "" && !isValidLiteral(subject)) {
@@ -68,7 +68,7 @@ export function* subsz(state: MonitorState, options: SubszOptions = {}): Work<Js
 }
 
 /** The statistics of some accounts' tables together. Each message received is one lookup. */
-export function* sublistStats(state: MonitorState, accounts: Iterable<Account>): Work<JsonObject> {
+export function* sublistStats(state: MonitorState, accounts: Iterable<Account>): Task<JsonObject> {
   const stats = { count: 0, cached: 0, inserts: 0, removes: 0, lookups: 0, misses: 0 };
   for (const account of accounts) {
     stats.count += account.sublist.count;
@@ -93,7 +93,7 @@ export function* sublistStats(state: MonitorState, accounts: Iterable<Account>):
 }
 
 /** All, or those that match `test`; in one order for all pages. */
-function* subscriptions(accounts: readonly Account[], test: Latin1): Work<Subscription[]> {
+function* subscriptions(accounts: readonly Account[], test: Latin1): Task<Subscription[]> {
   const found: Subscription[] = [];
   const list = (sub: Subscription): void => {
     // As in nats-server: what other servers announced is counted above, but not listed.

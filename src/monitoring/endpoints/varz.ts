@@ -1,5 +1,5 @@
 /** `/varz`: who this server is, how it is configured, and what it has done so far. */
-import { rfc3339, type WallTime, type Work } from "../../core/index.ts";
+import { rfc3339, type WallTime, type Task } from "../../core/index.ts";
 import { nanoseconds, seconds, dated, uptime } from "../formats.ts";
 import { type JsonObject, omit, sortedObject } from "../json.ts";
 import { routeLinks } from "./routez.ts";
@@ -20,7 +20,7 @@ export const FEATURE_FLAGS: Readonly<Record<string, boolean>> = {
   js_snapshot_sources: false,
 };
 
-export function* varz(state: MonitorState): Work<JsonObject> {
+export function* varz(state: MonitorState): Task<JsonObject> {
   const now = yield* runtime(state);
   return { ...identity(state), ...configuration(state), ...now, ...rest(state) };
 }
@@ -71,7 +71,7 @@ function configuration({ engine: { options }, http, config }: MonitorState): Jso
   };
 }
 
-function* runtime(state: MonitorState): Work<JsonObject> {
+function* runtime(state: MonitorState): Task<JsonObject> {
   const { engine, process } = state;
   const { all, clients } = yield* serverTraffic(state);
   const leafnodes = (yield* leafLinks(engine)).length;

@@ -71,7 +71,7 @@ export interface OperatorHost {
 /** Node's timers take no longer ones. */
 const TIMER_MAX = 2 ** 31 - 1;
 /** So many accounts whose tokens found no room have a counter of their own; further ones count under the system account. */
-const NAMED_MOST = 256;
+const MAX_NAMED = 256;
 const BOOTSTRAP_EVERY: Millis = 1000;
 
 export class OperatorMode {
@@ -106,7 +106,8 @@ export class OperatorMode {
       this.#changed(view, before);
     const templates = {
       most: () => host.options.maxTemplateSize,
-      reached: (account: string) => host.engine.output.bounds.tell("max_template_size", account),
+      reached: (account: string) =>
+        host.engine.output.limitReports.tell("max_template_size", account),
     };
     const platform = { crypto, log, templates };
     this.accounts = new OperatorAccounts(this.#resolver, settings.trust, platform, changed);
@@ -299,9 +300,9 @@ export class OperatorMode {
     // The preload comes before there is an engine, and says itself what found no room.
     if (!this.#started) return;
     const named = this.#withoutRoom;
-    if (named.size < NAMED_MOST) named.add(account);
+    if (named.size < MAX_NAMED) named.add(account);
     const whose = named.has(account) ? account : this.settings.systemAccount;
-    this.#host.engine.output.bounds.tell("limit of the resolver", whose);
+    this.#host.engine.output.limitReports.tell("limit of the resolver", whose);
   }
 
   #makeResolver(): AccountResolver {

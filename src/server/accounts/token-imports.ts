@@ -14,7 +14,7 @@ import { hasWildcard, isTextSubset, type Millis } from "../../core/index.ts";
 type ImportView = AccountClaimsView["imports"][number];
 
 /** So many imports of others are looked at for one token. A circle that is not found meets the core's bound. */
-const LOOKS_MOST = 20_000;
+const MAX_LOOKS = 20_000;
 
 export interface HeldImports {
   readonly imports: readonly ImportView[];
@@ -44,7 +44,7 @@ export function heldImports(
   let first: string | null = null;
   const servicesOf = (key: string): readonly Accepted[] => {
     const known = key === view.name ? services : (inForce(key)?.services ?? []);
-    return (looks += known.length) > LOOKS_MOST ? [] : known;
+    return (looks += known.length) > MAX_LOOKS ? [] : known;
   };
   let until: Millis | null = null;
   for (const entry of view.imports) {

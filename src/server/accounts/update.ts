@@ -18,7 +18,7 @@ import {
   WIRE_ERRORS,
   type Engine,
   type Link,
-  type Registry,
+  type IdMap,
 } from "../../core/index.ts";
 
 /** Walks over the links that an account has now; each step is one link's. */
@@ -51,7 +51,7 @@ export function* closeExcess(
 
 export function* closeYoungest(
   engine: Engine,
-  links: readonly Registry<Link>[],
+  links: readonly IdMap<Link>[],
   most: number,
 ): Generator<void> {
   const count = links.reduce((sum, { size }) => sum + size, 0);

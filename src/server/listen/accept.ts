@@ -12,7 +12,7 @@ import {
   type TlsState,
   type WireKind,
 } from "../../core/index.ts";
-import type { Bound } from "../../core/contract/limits.ts";
+import type { LimitName } from "../../core/contract/limits.ts";
 import {
   parseProxyHeader,
   peek,
@@ -50,7 +50,7 @@ export interface AcceptHost {
   /** A handshake failed; `link` is null if none was opened yet. */
   tlsFailed(kind: WireKind, link: Link | null, where: string, error: unknown): void;
   /** Connections ran into a bound before they had an account. */
-  reached(bound: Bound, times?: number): void;
+  reached(bound: LimitName, times?: number): void;
   /** A PROXY header told whom a client's connection comes from. */
   readdress(link: Link, host: string, port: number): void;
   transportFailed(link: Link, reason: ClosedState): void;

@@ -18,7 +18,7 @@ import {
 import { accept, type AcceptHost, type AcceptRules } from "./accept.ts";
 import { checkAdvertised } from "./advertise.ts";
 import { inBackground, logInternal } from "../background.ts";
-import { type Bound, TLS_TIMEOUT } from "../engine-options.ts";
+import { type BoundPorts, TLS_TIMEOUT } from "../engine-options.ts";
 import { listenErrorText } from "../node/os-error.ts";
 import { RateLimit } from "./rate-limit.ts";
 import { StartError } from "../start-error.ts";
@@ -87,7 +87,7 @@ export class Listeners {
   }
 
   /** The ports in use, or the configured ones where nothing listens yet. */
-  get bound(): Bound {
+  get bound(): BoundPorts {
     const { options } = this.#host;
     return {
       clientPort: this.port("clients") || options.port,

@@ -3,7 +3,7 @@
  * chunk, a request's head, the authentication timeout); here is the bound on how many there are. Beyond it the
  * oldest goes: one that was just made has had no time to authenticate.
  */
-import { Registry } from "../../core/index.ts";
+import { IdMap } from "../../core/index.ts";
 import type { Connection } from "../connection.ts";
 import { clearTimeout, setTimeout, type Timer } from "../../transports/timers.ts";
 
@@ -19,7 +19,7 @@ export interface UnauthenticatedHost {
 
 export class Unauthenticated {
   /** In the order of their age. */
-  readonly #connections = new Registry<Connection>();
+  readonly #connections = new IdMap<Connection>();
   #arrivals = 0;
   readonly #host: UnauthenticatedHost;
   #evicted = 0;
@@ -74,10 +74,10 @@ export class Unauthenticated {
     let looked = 0;
     for (const connection of this.#connections) {
       if (connection.link?.state !== "authenticating") return connection;
-      if (++looked === MOST_LOOKED_AT) break;
+      if (++looked === MAX_LOOKED_AT) break;
     }
     return this.#connections.values().next().value ?? null;
   }
 }
 
-const MOST_LOOKED_AT = 64;
+const MAX_LOOKED_AT = 64;

@@ -9,7 +9,7 @@ import {
   finish,
   heapBytes,
   KIND_CLIENT,
-  Registry,
+  IdMap,
   type Account,
   type Ageing,
   type ClosedState,
@@ -17,7 +17,7 @@ import {
   type Millis,
   type RefusedUser,
   type Subscription,
-  type Work,
+  type Task,
 } from "../../core/index.ts";
 import {
   addTraffic,
@@ -104,13 +104,13 @@ export class ClosedRing implements ClosedConnections, ClosedTotals {
   leafs: Traffic = NO_TRAFFIC;
   readonly totals: ClosedTotals = this;
   #max: number;
-  readonly #later: (work: Work) => void;
+  readonly #later: (work: Task) => void;
   #ring: Kept[] = [];
   readonly #accounts = new Map<string, AccountTotals>();
   readonly #byAccount = new WeakMap<Account, ClosedOfAccount>();
   /** Users that were refused, and subscriptions of links that are closing, until these have closed. */
-  readonly #refused = new Registry<{ readonly user: string }>();
-  readonly #held = new Registry<{
+  readonly #refused = new IdMap<{ readonly user: string }>();
+  readonly #held = new IdMap<{
     readonly subs: readonly SubscriptionSnapshot[];
     readonly bytes: number;
   }>();
@@ -118,7 +118,7 @@ export class ClosedRing implements ClosedConnections, ClosedTotals {
   #next = 0;
 
   /** `max` of 0 or less keeps no connections, only totals. `later` does long work. */
-  constructor(max: number, later: (work: Work) => void = finish) {
+  constructor(max: number, later: (work: Task) => void = finish) {
     this.#max = max;
     this.#later = later;
   }

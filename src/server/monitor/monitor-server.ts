@@ -13,7 +13,7 @@ import {
   type ServerResponse,
 } from "node:http";
 import { createServer as createTcpServer, type Server as TcpServer, type Socket } from "node:net";
-import { type LogLevel, type Millis, stackOf, type Work } from "../../core/index.ts";
+import { type LogLevel, type Millis, stackOf, type Task } from "../../core/index.ts";
 import { answer, countRequest, normalBasePath, type MonitorState } from "../../monitoring/index.ts";
 import {
   bind,
@@ -29,7 +29,7 @@ import { clearTimeout, performanceNow, setImmediate, setTimeout } from "../../tr
 import { boundRequests, followBounds } from "../../transports/node/http/http-input.ts";
 import { Answer, refuseUnread } from "../../transports/node/http/http-errors.ts";
 import { NumberedRequest } from "../../transports/node/http/numbered-request.ts";
-import type { Bound, FineBounds } from "../../core/contract/limits.ts";
+import type { LimitName, FineBounds } from "../../core/contract/limits.ts";
 import { AnswerDeadline } from "../../transports/node/http/response-deadline.ts";
 import { isOfTlsRecords } from "../connection.ts";
 
@@ -139,9 +139,9 @@ function watchReader(options: MonitorOptions, socket: Socket): void {
 }
 
 /** The monitor has no account of its own. */
-function tell(options: MonitorOptions, bound: Bound): void {
+function tell(options: MonitorOptions, bound: LimitName): void {
   const { engine } = options.state();
-  engine.output.bounds.tell(bound, engine.options.systemAccount || "$G");
+  engine.output.limitReports.tell(bound, engine.options.systemAccount || "$G");
 }
 
 /** What a connection has sent ahead. */
@@ -290,7 +290,7 @@ function handle(
   response.writeHead(503).end("too many requests wait\n");
 }
 
-function* pageOf(options: MonitorOptions, path: string, search: string): Work<Page> {
+function* pageOf(options: MonitorOptions, path: string, search: string): Task<Page> {
   const madeAt = performanceNow();
   try {
     const reply = yield* answer(options.state(), path, queryOf(search));

@@ -36,7 +36,7 @@ export class Monitoring {
   closing(link: Link): void {
     const { options, output } = this.#server.engine;
     if (!this.closed.closing(link, options.bounds.endingSubscriptions))
-      output.bounds.tell("ending_subscriptions", link.account.name);
+      output.limitReports.tell("ending_subscriptions", link.account.name);
   }
 
   async start(): Promise<void> {

@@ -44,7 +44,7 @@ interface BusyWorker {
 
 /** Who goes first, turn after turn: an attacker may be in any round, and keeps none of the others waiting for ever. */
 const TURNS = ["known", "fresh", "known", "tried"] as const;
-const KNOWN_MOST = 4096;
+const MAX_KNOWN = 4096;
 /** After a failure the main thread hashes for this long, before another worker is tried. */
 const WITHOUT_WORKERS = 60_000;
 /** Node accepts one connection in each round of its loop. Between two hashes in the main thread it rests while logins come. */
@@ -327,5 +327,5 @@ function remember(known: Set<string>, one: string): void {
   known.delete(one);
   known.add(one);
   const [oldest] = known;
-  if (known.size > KNOWN_MOST && oldest !== undefined) known.delete(oldest);
+  if (known.size > MAX_KNOWN && oldest !== undefined) known.delete(oldest);
 }

@@ -12,7 +12,7 @@ import {
   type KeyObject,
 } from "node:crypto";
 import { poolThreads } from "../../transports/node/index.ts";
-import type { Asker, Crypto } from "../../auth/index.ts";
+import type { LoginOrigin, Crypto } from "../../auth/index.ts";
 import type { Millis, WallTime } from "../../core/index.ts";
 import { date, now } from "../clock.ts";
 import { BcryptPool } from "./bcrypt-pool.ts";
@@ -73,7 +73,7 @@ export class NodeCrypto implements Crypto {
     return Uint8Array.from(der.subarray(SPKI_HEADER.length));
   }
 
-  bcryptCompare(plain: string, hash: string, from: Asker, done: (ok: boolean) => void): void {
+  bcryptCompare(plain: string, hash: string, from: LoginOrigin, done: (ok: boolean) => void): void {
     if (from.isAgain === true) this.passwords.compareAgain(plain, hash, from.host, done);
     else this.passwords.compare(plain, hash, from.host, done, from.isWaiting);
   }
@@ -105,7 +105,7 @@ export class NodeCrypto implements Crypto {
 
 /** Keys seen lately: whoever logs in once mostly comes again. */
 const publicKeys = new Map<string, KeyObject>();
-const PUBLIC_KEYS_MOST = 1024;
+const MAX_PUBLIC_KEYS = 1024;
 
 /** Read as a JWK, which costs an eighth of reading DER. */
 function publicKeyObject(key: Uint8Array): KeyObject {
@@ -113,14 +113,14 @@ function publicKeyObject(key: Uint8Array): KeyObject {
   const known = publicKeys.get(x);
   if (known !== undefined) return known;
   const made = createPublicKey({ key: { kty: "OKP", crv: "Ed25519", x }, format: "jwk" });
-  if (publicKeys.size >= PUBLIC_KEYS_MOST) publicKeys.clear();
+  if (publicKeys.size >= MAX_PUBLIC_KEYS) publicKeys.clear();
   publicKeys.set(x, made);
   return made;
 }
 
 /** The few keys that this process signs with: reading one costs many times a signature. */
 const privateKeys = new Map<string, KeyObject>();
-const PRIVATE_KEYS_MOST = 16;
+const MAX_PRIVATE_KEYS = 16;
 
 function privateKeyObject(seed: Uint8Array): KeyObject {
   const name = Buffer.from(seed.buffer, seed.byteOffset, seed.length).toString("latin1");
@@ -128,7 +128,7 @@ function privateKeyObject(seed: Uint8Array): KeyObject {
   if (known !== undefined) return known;
   const key = Buffer.concat([PKCS8_HEADER, seed]);
   const made = createPrivateKey({ key, format: "der", type: "pkcs8" });
-  if (privateKeys.size >= PRIVATE_KEYS_MOST) privateKeys.clear();
+  if (privateKeys.size >= MAX_PRIVATE_KEYS) privateKeys.clear();
   privateKeys.set(name, made);
   return made;
 }

@@ -10,7 +10,7 @@ import { bind } from "../../transports/node/tcp/listen.ts";
 const FIRST = 11_000;
 const END = 30_000;
 /** So many may be in use before the search ends. */
-const MISSES_MOST = 100;
+const MAX_MISSES = 100;
 
 /** `count` different ports that nobody has now. Rejects with node's error if `host` cannot be listened on. */
 export async function freePorts(count: number, host = "127.0.0.1"): Promise<number[]> {
@@ -23,7 +23,7 @@ export async function freePorts(count: number, host = "127.0.0.1"): Promise<numb
         await bind(server, { host, port });
         held.set(port, server);
       } catch (error) {
-        if (++misses > MISSES_MOST || !isTaken(error)) throw error;
+        if (++misses > MAX_MISSES || !isTaken(error)) throw error;
       }
     }
     return [...held.keys()];

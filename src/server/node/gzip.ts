@@ -1,6 +1,6 @@
 /** gzip in small steps: blocks that are compressed one by one make one stream, which any reader takes. */
 import { constants, deflateRawSync } from "node:zlib";
-import type { Work } from "../../core/index.ts";
+import type { Task } from "../../core/index.ts";
 
 const BLOCK = 32 * 1024;
 /** Deflate, no name, no time, an unknown system. */
@@ -13,7 +13,7 @@ const TABLE = Int32Array.from({ length: 256 }, (_, byte) => {
   return crc;
 });
 
-export function* gzipped(payload: Uint8Array): Work<Uint8Array> {
+export function* gzipped(payload: Uint8Array): Task<Uint8Array> {
   const parts: Uint8Array[] = [HEAD];
   let crc = -1;
   let at = 0;

@@ -169,7 +169,7 @@ async function openUdp(target: { readonly host: string; readonly port: number })
 }
 
 /** Bytes that may wait for a slow receiver. */
-const MOST_WAITING = 1 << 20;
+const MAX_WAITING = 1 << 20;
 
 async function openStream(
   target: { readonly path: string } | { readonly host: string; readonly port: number },
@@ -192,14 +192,14 @@ async function openStream(
   return {
     send(message) {
       if (held !== null) {
-        if (held.length < MOST_WAITING) held += `${message}\n`;
+        if (held.length < MAX_WAITING) held += `${message}\n`;
       } else if (!stream.writable) {
         held = `${message}\n`;
         void open()
           .then((fresh) => (stream = fresh).write(held))
           .catch(() => {})
           .finally(() => (held = null));
-      } else if (stream.writableLength < MOST_WAITING) stream.write(`${message}\n`);
+      } else if (stream.writableLength < MAX_WAITING) stream.write(`${message}\n`);
     },
     close: () => ended(stream),
   };
@@ -224,7 +224,7 @@ async function openLoggerCommand(tag: string): Promise<Channel | null> {
   child.stdin.on("error", () => {});
   return {
     send(message) {
-      if (child.stdin.writable && child.stdin.writableLength < MOST_WAITING) {
+      if (child.stdin.writable && child.stdin.writableLength < MAX_WAITING) {
         child.stdin.write(message);
       }
     },

@@ -5,19 +5,19 @@
 import type { MessagePort } from "node:worker_threads";
 import { memoryPair, type MemoryWire } from "../../transports/memory/index.ts";
 import { queueMicrotask } from "../../transports/timers.ts";
-import type { ProcessDoor } from "../program/in-process.ts";
+import type { InProcessConnector } from "../program/in-process.ts";
 
 const DEAF = { data: (): void => {}, drained: (): void => {}, closed: (): void => {} };
 
 /** Lets the client at the other end of the port in. */
-export function openPort(server: ProcessDoor, port: MessagePort): void {
+export function openPort(server: InProcessConnector, port: MessagePort): void {
   const pair = memoryPair({ schedule: queueMicrotask, host: "in-process" }, DEAF, DEAF);
   joinPort(pair.a, port);
   server.openInProcess(pair.b);
 }
 
 /** The server of another thread, for one connection. */
-export function doorThrough(port: MessagePort, maxPending: number): ProcessDoor {
+export function doorThrough(port: MessagePort, maxPending: number): InProcessConnector {
   return {
     openInProcess: (wire) => joinPort(wire, port),
     engine: { options: { maxPending } },

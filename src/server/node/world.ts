@@ -12,7 +12,7 @@ const REST_MS = 0.2;
 
 /** Read at once: a nonce for each connection would be a system call each. */
 const RANDOM_POOL_BYTES = 4096;
-const RANDOM_MOST = 64;
+const MAX_RANDOM = 64;
 const randomPool = new Uint8Array(RANDOM_POOL_BYTES);
 let randomUsed = RANDOM_POOL_BYTES;
 
@@ -60,7 +60,7 @@ export function turns(
 
 /** Every byte is given out once and then forgotten. */
 function unpredictable(length: number): Uint8Array {
-  if (length > RANDOM_MOST) return new Uint8Array(randomBytes(length));
+  if (length > MAX_RANDOM) return new Uint8Array(randomBytes(length));
   if (randomUsed + length > RANDOM_POOL_BYTES) {
     randomFillSync(randomPool);
     randomUsed = 0;

@@ -55,7 +55,7 @@ export type ServerEvent = At &
 type News = ServerEvent extends infer E ? (E extends At ? Omit<E, "at"> : never) : never;
 
 /** Events that wait for one reader. */
-const WAITING_MOST = 4096;
+const MAX_WAITING = 4096;
 
 export class Events {
   readonly #readers = new Set<Reader>();
@@ -149,7 +149,7 @@ class Reader implements AsyncIterableIterator<ServerEvent> {
   }
 
   tell(event: ServerEvent): void {
-    if (this.#waiting.length >= WAITING_MOST) {
+    if (this.#waiting.length >= MAX_WAITING) {
       this.#missed++;
       return;
     }

@@ -23,14 +23,14 @@ import { queueMicrotask } from "../../transports/timers.ts";
 import { MessageError } from "./errors.ts";
 
 /** What a client needs of a server: the server itself, or what leads to it from another thread. */
-export interface ProcessDoor {
+export interface InProcessConnector {
   openInProcess(wire: MemoryWire): unknown;
   readonly engine: { readonly options: { readonly maxPending: number } };
 }
 
 /** Connects; the connection ends with the server and does not reconnect. */
 export async function connectInProcess(
-  server: ProcessDoor,
+  server: InProcessConnector,
   options: ConnectionOptions,
 ): Promise<NatsConnection> {
   // The constructor is private in the types; `connect` would take the process-wide transport.
@@ -83,7 +83,7 @@ export async function connectInProcess(
 }
 
 /** What the client has not taken yet: beyond this the server keeps it, where `max_pending` bounds it and producers wait. */
-const UNREAD_MOST = 1024 * 1024;
+const MAX_UNREAD = 1024 * 1024;
 
 const DEAF: MemoryWireHandler = { data: () => {}, drained: () => {}, closed: () => {} };
 
@@ -91,7 +91,7 @@ class InProcessTransport implements Transport, MemoryWireHandler {
   readonly lang = "nats.js:frond";
   readonly version = FROND_VERSION;
   closeError?: Error;
-  readonly #server: ProcessDoor;
+  readonly #server: InProcessConnector;
   #wire: MemoryWire | null = null;
   #chunks: Uint8Array[] = [];
   #unread = 0;
@@ -102,7 +102,7 @@ class InProcessTransport implements Transport, MemoryWireHandler {
     this.#resolveClosed = resolve;
   });
 
-  constructor(server: ProcessDoor) {
+  constructor(server: InProcessConnector) {
     this.#server = server;
   }
 
@@ -130,7 +130,7 @@ class InProcessTransport implements Transport, MemoryWireHandler {
   data(chunk: Uint8Array): void {
     this.#chunks.push(new Uint8Array(chunk));
     this.#unread += chunk.length;
-    if (this.#unread > UNREAD_MOST) this.#wire?.pause();
+    if (this.#unread > MAX_UNREAD) this.#wire?.pause();
     this.#wake?.();
   }
 
@@ -146,9 +146,9 @@ class InProcessTransport implements Transport, MemoryWireHandler {
     for (;;) {
       const chunk = this.#chunks.shift();
       if (chunk !== undefined) {
-        const wasFull = this.#unread > UNREAD_MOST;
+        const wasFull = this.#unread > MAX_UNREAD;
         this.#unread -= chunk.length;
-        if (wasFull && this.#unread <= UNREAD_MOST) this.#wire?.resume();
+        if (wasFull && this.#unread <= MAX_UNREAD) this.#wire?.resume();
         yield chunk;
         continue;
       }

@@ -33,7 +33,7 @@ import { specOf } from "./spec.ts";
 
 const RTTS_KEPT = 128;
 /** Timers take no more at once. */
-const MOST_WAIT = 2 ** 31 - 1;
+const MAX_WAIT = 2 ** 31 - 1;
 
 export class Remote {
   readonly id: number;
@@ -234,7 +234,7 @@ export class Remote {
     this.#timer = null;
     const deadline = this.dialler.nextDeadline();
     if (deadline === null) return;
-    const wait = Math.min(Math.max(0, deadline - now()), MOST_WAIT);
+    const wait = Math.min(Math.max(0, deadline - now()), MAX_WAIT);
     this.#timer = setTimeout(() => this.#dial(), wait);
   }
 

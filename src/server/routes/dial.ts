@@ -26,8 +26,8 @@ import { TLS_TIMEOUT } from "../engine-options.ts";
 
 const DIAL_TIMEOUT = 1000;
 const DELAY = 1000;
-const DELAY_MOST = 30_000;
-const DOUBLINGS_MOST = 5;
+const MAX_DELAY = 30_000;
+const MAX_DOUBLINGS = 5;
 /** Until the engine's connection takes over, nobody listens. */
 const DEAF: WireHandler = { data: () => {}, drained: () => {}, closed: () => {} };
 
@@ -105,8 +105,8 @@ export class RouteDial {
 
   #policy(): DialPolicy {
     const { connectRetries = 0, connectBackoff = false } = this.#routes.options ?? {};
-    const doublings = Math.min(this.#dialler.attempts - 1, DOUBLINGS_MOST);
-    const delay = connectBackoff ? Math.min(DELAY * 2 ** doublings, DELAY_MOST) : DELAY;
+    const doublings = Math.min(this.#dialler.attempts - 1, MAX_DOUBLINGS);
+    const delay = connectBackoff ? Math.min(DELAY * 2 ** doublings, MAX_DELAY) : DELAY;
     const retries = this.target.isExplicit ? Infinity : Math.max(0, connectRetries);
     return { delay, jitterMax: 0, lossDelay: 0, lossJitter: 0, retries };
   }

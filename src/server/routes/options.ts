@@ -7,7 +7,7 @@ import type { Urls } from "./urls.ts";
 import { TLS_TIMEOUT } from "../engine-options.ts";
 
 const AUTH_TIMEOUT = 2000;
-const PING_INTERVAL_MOST = 30_000;
+const MAX_PING_INTERVAL = 30_000;
 
 /** What a `cluster` block does not say. */
 export interface RouteFacts {
@@ -42,7 +42,7 @@ export function routeOptions(
     accountsComeLater,
     compression: cluster.compression.mode,
     rttThresholds: cluster.compression.rttThresholds,
-    pingInterval: Math.min(cluster.pingInterval ?? options.pingInterval, PING_INTERVAL_MOST),
+    pingInterval: Math.min(cluster.pingInterval ?? options.pingInterval, MAX_PING_INTERVAL),
     pingMax: cluster.pingMax ?? options.pingMax,
     writeDeadline: cluster.writeDeadline ?? options.writeDeadline,
     writeTimeout: cluster.writeTimeout,

@@ -19,7 +19,7 @@ import {
   type LogLevel,
   type MessageTrace,
   type Subscription,
-  type Work,
+  type Task,
 } from "../../core/index.ts";
 import {
   encodeJson,
@@ -40,7 +40,7 @@ export interface SystemBusHost {
   log(level: LogLevel, label: string, text: string): void;
   monitorState(): MonitorState;
   readonly slices: Slices;
-  gzipped(payload: Uint8Array): Work<Uint8Array>;
+  gzipped(payload: Uint8Array): Task<Uint8Array>;
 }
 
 /** What a request is answered. */
@@ -143,7 +143,7 @@ export class SystemBus {
    * Answers a request, on the budget of the account that asks; null: with silence. All that it takes to find the answer is
    * part of `make`; who asks the same again before that begins gets the same answer.
    */
-  answer(request: InternalMessage, make: () => Work<Answer | null>): void {
+  answer(request: InternalMessage, make: () => Task<Answer | null>): void {
     const { source, subject, header, payload } = request;
     const asked = [header ?? NOTHING, payload].map((bytes) => latin1(bytes, 0, bytes.length));
     this.#ask(request, [source?.id ?? 0, subject, ...asked].join(" "), make);
@@ -154,7 +154,7 @@ export class SystemBus {
     this.#ask(request, null, () => atOnce(() => ({ body, isEncoded })));
   }
 
-  #ask(request: InternalMessage, text: string | null, make: () => Work<Answer | null>): void {
+  #ask(request: InternalMessage, text: string | null, make: () => Task<Answer | null>): void {
     const { account, reply, source, header } = request;
     if (reply === "") return;
     const who = source?.account ?? account;
@@ -166,7 +166,7 @@ export class SystemBus {
       answer: (made) => this.#sendMade(account, reply, made),
     });
     if (isTaken) return;
-    this.engine.output.bounds.tell("max_waiting_requests", who.name);
+    this.engine.output.limitReports.tell("max_waiting_requests", who.name);
     this.#send(account, reply, null, this.#refusal());
   }
 
@@ -190,10 +190,10 @@ export class SystemBus {
     { account, isOfHub }: MessageTrace,
     subject: Latin1,
     { accepted, bytes }: { readonly accepted: string; readonly bytes: number },
-    make: () => Work<Json>,
+    make: () => Task<Json>,
   ): void {
     if (this.account === null || account.sublist.buckets(subject).length === 0) return;
-    function* work(): Work<Answer> {
+    function* work(): Task<Answer> {
       return { body: yield* make(), isEncoded: true };
     }
     const isTaken = this.#host.slices.ask({
@@ -203,11 +203,11 @@ export class SystemBus {
       work: () => this.#payloadOf(account, work, accepted === "" ? null : encodingOf(accepted)),
       answer: (made) => this.#sendMade(account, subject, made, isOfHub),
     });
-    if (!isTaken) this.engine.output.bounds.tell("max_waiting_requests", account.name);
+    if (!isTaken) this.engine.output.limitReports.tell("max_waiting_requests", account.name);
   }
 
   /** As `publish`, for a body that grows with the number of connections. */
-  publishLater(subject: string, make: () => Work<Json>): void {
+  publishLater(subject: string, make: () => Task<Json>): void {
     const { account } = this;
     const to = utf8ToLatin1(subject);
     if (account === null || !this.#isHeard(account, to)) return;
@@ -226,16 +226,16 @@ export class SystemBus {
 
   *#payloadOf(
     who: Account,
-    make: () => Work<Answer | null>,
+    make: () => Task<Answer | null>,
     encoding: Encoding | null,
-  ): Work<Payload | null> {
+  ): Task<Payload | null> {
     const answer = yield* make();
     if (answer === null) return null;
     const { body, isEncoded } = answer;
     const most = this.engine.options.maxAnswer;
     const bytes = yield* encoded(typeof body === "string" ? [body] : jsonPieces(body, 0), most);
     if (bytes.length === 0 && body !== "") {
-      this.engine.output.bounds.tell("max_answer", who.name);
+      this.engine.output.limitReports.tell("max_answer", who.name);
       return { header: null, bytes: this.#error(500, `the answer has more than ${most} bytes`) };
     }
     if (encoding === null || !isEncoded) return { header: null, bytes };

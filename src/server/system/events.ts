@@ -4,14 +4,14 @@
  */
 import {
   KIND_LEAF,
-  Registry,
+  IdMap,
   type Account,
   type ClosedState,
   type Engine,
   type Link,
   type Millis,
   type RefusedUser,
-  type Work,
+  type Task,
 } from "../../core/index.ts";
 import {
   accountStat,
@@ -38,7 +38,7 @@ const DISCONNECT = "io.nats.server.advisory.v1.client_disconnect";
 const CONNECTIONS = "io.nats.server.advisory.v1.account_connections";
 const GLOBAL = "$G";
 const STATSZ_FIRST: Millis = 250;
-const STATSZ_MOST: Millis = 10_000;
+const MAX_STATSZ: Millis = 10_000;
 const CONNECTIONS_EVERY: Millis = 30_000;
 
 export class SystemEvents {
@@ -46,7 +46,7 @@ export class SystemEvents {
   readonly #engine: Engine;
   readonly #peers: SystemPeers;
   /** Links that were announced, under the account they were announced for. */
-  readonly #announced = new Registry<Account>();
+  readonly #announced = new IdMap<Account>();
   readonly #refused = new WeakSet<Link>();
   #statszTimer: Timer | null = null;
   #connectionsTimer: Timer | null = null;
@@ -146,7 +146,7 @@ export class SystemEvents {
     if (account.name === GLOBAL) return;
     const bus = this.#bus;
     let head: JsonObject | null = null;
-    const body = function* (): Work<JsonObject> {
+    const body = function* (): Task<JsonObject> {
       const state = bus.state();
       // The same event twice, each message with a number of its own.
       if (head === null) head = bus.head(state, CONNECTIONS);
@@ -172,7 +172,7 @@ export class SystemEvents {
   #scheduleStatsz(): void {
     this.#statszTimer = unref(
       setTimeout(() => {
-        this.#interval = Math.min(this.#interval * 2, STATSZ_MOST);
+        this.#interval = Math.min(this.#interval * 2, MAX_STATSZ);
         this.#engine.at(now(), () => this.publishStatsz());
         this.#scheduleStatsz();
       }, this.#interval),

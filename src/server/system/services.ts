@@ -16,7 +16,7 @@ import {
   type InternalMessage,
   type Latin1,
   type Link,
-  type Work,
+  type Task,
   messageOf,
 } from "../../core/index.ts";
 import {
@@ -93,7 +93,7 @@ export class SystemServices {
   /** The usual way: options, filters, data or an error in the envelope. `undefined` data means silence. */
   #answer(
     request: InternalMessage,
-    work: (state: MonitorState, members: Members) => Work<Json | undefined>,
+    work: (state: MonitorState, members: Members) => Task<Json | undefined>,
     name = "data",
   ): void {
     this.#bus.answer(request, () => this.#found(request, work, name));
@@ -101,9 +101,9 @@ export class SystemServices {
 
   *#found(
     request: InternalMessage,
-    work: (state: MonitorState, members: Members) => Work<Json | undefined>,
+    work: (state: MonitorState, members: Members) => Task<Json | undefined>,
     name: string,
-  ): Work<Answer | null> {
+  ): Task<Answer | null> {
     const bus = this.#bus;
     const members = this.#read(request);
     if (isBad(members)) return { body: this.#refusal(members), isEncoded: false };
@@ -124,7 +124,7 @@ export class SystemServices {
     const body = readBody(request, this.#bus.engine.options);
     const { account } = request.source ?? request;
     if (isBad(body) && body.bound !== null)
-      this.#bus.engine.output.bounds.tell(body.bound, account.name);
+      this.#bus.engine.output.limitReports.tell(body.bound, account.name);
     return body;
   }
 
@@ -297,7 +297,7 @@ export class SystemServices {
   }
 }
 
-function* countSubscribers(account: Account, subject: Latin1, queue: Latin1): Work<number> {
+function* countSubscribers(account: Account, subject: Latin1, queue: Latin1): Task<number> {
   let count = 0;
   if (subject === "") return count;
   yield* account.sublist.eachMatching(subject, (sub) => {
@@ -310,7 +310,7 @@ function* statzOrSilence(
   state: MonitorState,
   members: Members,
   accounts: readonly string[],
-): Work<JsonObject | undefined> {
+): Task<JsonObject | undefined> {
   const data = yield* accstatz(state, {
     accounts,
     includeUnused: members.include_unused === true,

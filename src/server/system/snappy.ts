@@ -2,14 +2,14 @@
  * Snappy's framing format, as answers on the system account use it on request. The chunks are stored, not
  * compressed: what counts is that readers of the format can read them, and such answers are rare.
  */
-import { crc32c, maskedCrc, type Work } from "../../core/index.ts";
+import { crc32c, maskedCrc, type Task } from "../../core/index.ts";
 
 const IDENTIFIER = Uint8Array.from([0xff, 6, 0, 0, 0x73, 0x4e, 0x61, 0x50, 0x70, 0x59]);
 const STORED = 0x01;
 const CHUNK_MAX = 65_536;
 const CHUNK_HEAD = 8;
 
-export function* snappyFramed(payload: Uint8Array): Work<Uint8Array> {
+export function* snappyFramed(payload: Uint8Array): Task<Uint8Array> {
   const chunks = Math.ceil(payload.length / CHUNK_MAX);
   const out = new Uint8Array(IDENTIFIER.length + chunks * CHUNK_HEAD + payload.length);
   const view = new DataView(out.buffer);

@@ -6,7 +6,7 @@ import {
   utf8ToLatin1,
   type MessageTrace,
   type TraceStep,
-  type Work,
+  type Task,
 } from "../../core/index.ts";
 import type { TracedLink } from "../../core/model/message-trace.ts";
 import { omit, sortedObject, type Json, type JsonObject } from "../../monitoring/index.ts";
@@ -21,7 +21,7 @@ export function publishTrace(bus: SystemBus, trace: MessageTrace): void {
   bus.publishEncoded(trace, destination, waits, () => traceJson(bus, trace));
 }
 
-function* traceJson(bus: SystemBus, trace: MessageTrace): Work<JsonObject> {
+function* traceJson(bus: SystemBus, trace: MessageTrace): Task<JsonObject> {
   const { headers, size, at } = trace.request;
   const header = [...headers].map(
     ([name, values]) => [latin1ToUtf8(name), values.map(latin1ToUtf8)] as const,

@@ -1,12 +1,12 @@
 /** What the answers of the service are made from. */
-import type { AccountBook } from "../accounts.ts";
+import type { ServiceAccounts } from "../accounts.ts";
 import type { Challenges } from "./challenges.ts";
-import type { PlanDesk } from "../plans/plan-changes.ts";
+import type { PlanChanges } from "../plans/plan-changes.ts";
 import type { UsageMeter } from "../plans/usage-meter.ts";
 
 export interface ApiDeps {
-  readonly book: AccountBook;
-  readonly desk: PlanDesk;
+  readonly book: ServiceAccounts;
+  readonly desk: PlanChanges;
   readonly meter: UsageMeter;
   readonly challenges: Challenges;
   /** Bound of the HTTP server -> how often it took effect. */

@@ -14,7 +14,7 @@ import { Answer, refuseUnread } from "../../transports/node/http/http-errors.ts"
 import { boundRequests, followBounds } from "../../transports/node/http/http-input.ts";
 import { guardTls } from "../../transports/node/tls/tls-guard.ts";
 import { NumberedRequest } from "../../transports/node/http/numbered-request.ts";
-import { Gathered, stackOf } from "../../core/index.ts";
+import { ByteAccumulator, stackOf } from "../../core/index.ts";
 
 export interface HttpRequest {
   readonly method: string;
@@ -264,7 +264,7 @@ async function readBody(
   most: number,
 ): Promise<string | HttpAnswer> {
   if (Number(request.headers["content-length"] ?? 0) > most) return tooLarge(most);
-  const body = new Gathered();
+  const body = new ByteAccumulator();
   try {
     return await new Promise((resolve, reject) => {
       const take = (chunk: Buffer): void => {

@@ -1,14 +1,14 @@
 /** How much one party may use within a time that begins with its first use. Bounded: whoever came longest ago is forgotten first. */
 import type { Millis } from "../../core/index.ts";
 
-const PARTIES_MOST = 100_000;
+const MAX_PARTIES = 100_000;
 
 interface Used {
   readonly until: Millis;
   readonly amount: number;
 }
 
-export class Allowance {
+export class WindowedLimit {
   readonly #parties = new Map<string, Used>();
 
   /** Uses up some of `most`; false, and nothing is used, if there is not as much left. */
@@ -21,7 +21,7 @@ export class Allowance {
     this.#parties.delete(party);
     this.#parties.set(party, { ...used, amount });
     for (const oldest of this.#parties.keys()) {
-      if (this.#parties.size <= PARTIES_MOST) break;
+      if (this.#parties.size <= MAX_PARTIES) break;
       this.#parties.delete(oldest);
     }
     return true;

@@ -6,7 +6,7 @@ import type { Socket } from "node:net";
 import { rootCertificates } from "node:tls";
 import { type Authenticator, connect, type NatsConnection } from "@nats-io/transport-node";
 import { type Crypto, sections, signNonce } from "../../auth/index.ts";
-import { connectInProcess, type ProcessDoor } from "../../server/program/in-process.ts";
+import { connectInProcess, type InProcessConnector } from "../../server/program/in-process.ts";
 import type { ServiceFolder } from "../setup/folder.ts";
 
 const PATIENCE = 5000;
@@ -15,7 +15,7 @@ const NEW_SOCKETS = "net.client.socket";
 /** Logs in with `sys.creds`; `hub` is a server of this process or a URL. */
 export async function connectToHub(
   folder: ServiceFolder,
-  hub: ProcessDoor | string,
+  hub: InProcessConnector | string,
   crypto: Crypto,
 ): Promise<NatsConnection> {
   const [jwt = "", seed = ""] = sections(folder.creds);

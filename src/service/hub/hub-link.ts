@@ -13,12 +13,12 @@ import {
 } from "../../core/bytes/json-struct.ts";
 import { messageOf, type Millis } from "../../core/index.ts";
 import type { ServiceLog } from "../store/account-store.ts";
-import { Asker } from "./hub-requests.ts";
-import type { Pace } from "../background-pacer.ts";
+import { HubRequests } from "./hub-requests.ts";
+import type { BackgroundPacer } from "../background-pacer.ts";
 
 export interface HubDeps {
   readonly log: ServiceLog;
-  readonly pace: Pace;
+  readonly pace: BackgroundPacer;
   /** A new connection, which does not reconnect by itself. */
   connect(): Promise<NatsConnection>;
   /** Gives a token to a hub of this process; false if the servers have to be told by a request. */
@@ -46,7 +46,7 @@ export interface ServerStats {
 
 const ANSWER_WITHIN: Millis = 2000;
 const RETRY_FIRST: Millis = 100;
-const RETRY_MOST: Millis = 2000;
+const MAX_RETRY: Millis = 2000;
 const AT_ONCE = 8;
 /** Servers of a cluster answer one by one: how long to wait for the next. */
 const STATS_WITHIN: Millis = 1000;
@@ -54,7 +54,7 @@ const STATS_WITHIN: Millis = 1000;
 export class HubLink {
   readonly #deps: HubDeps;
   /** Null while there is none. */
-  #hub: Asker | null = null;
+  #hub: HubRequests | null = null;
   #stopped = false;
   #retry: NodeJS.Timeout | null = null;
   /** Accounts whose servers did not answer: told again with the next chance. */
@@ -132,7 +132,7 @@ export class HubLink {
     while (!this.#stopped) {
       try {
         const connection = await this.#deps.connect();
-        const hub = new Asker(connection);
+        const hub = new HubRequests(connection);
         this.#hub = hub;
         this.#deps.log("debug", "The service is connected to the hub");
         [wait, told] = [RETRY_FIRST, false];
@@ -150,7 +150,7 @@ export class HubLink {
       this.#hub = null;
       if (this.#stopped) return;
       await this.#sleep(wait);
-      wait = Math.min(wait * 2, RETRY_MOST);
+      wait = Math.min(wait * 2, MAX_RETRY);
     }
   }
 
@@ -162,7 +162,7 @@ export class HubLink {
     if (this.#retry !== null) clearTimeout(this.#retry);
   }
 
-  async #tellAll(hub: Asker): Promise<void> {
+  async #tellAll(hub: HubRequests): Promise<void> {
     this.#missed.clear();
     const accounts = this.#deps.accounts()[Symbol.iterator]();
     const first = accounts.next();
@@ -186,16 +186,16 @@ export class HubLink {
     await this.#tellMissed(hub);
   }
 
-  async #tellMissed(hub: Asker): Promise<void> {
+  async #tellMissed(hub: HubRequests): Promise<void> {
     while (this.#hub === hub) {
       for (const account of this.#missed) {
         if (await this.#tell(hub, account)) this.#missed.delete(account);
       }
-      await new Promise((resolve) => setTimeout(resolve, RETRY_MOST).unref());
+      await new Promise((resolve) => setTimeout(resolve, MAX_RETRY).unref());
     }
   }
 
-  async #tell(hub: Asker, account: string): Promise<boolean> {
+  async #tell(hub: HubRequests, account: string): Promise<boolean> {
     let token = await this.#deps.token(account);
     // What is sent last must be what is newest: servers keep what comes last.
     while (token !== null && token.version !== this.#deps.version(account)) {

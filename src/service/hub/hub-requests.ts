@@ -5,7 +5,7 @@
 import { createInbox, type Msg, type NatsConnection } from "@nats-io/nats-core";
 import type { Millis } from "../../core/index.ts";
 
-export class Asker {
+export class HubRequests {
   readonly connection: NatsConnection;
   readonly #waiting = new Map<string, (answer: string | null) => void>();
   #inbox = "";

@@ -3,7 +3,7 @@ import type { ServiceLog } from "../store/account-store.ts";
 import type { PlanChange } from "./plan-changes.ts";
 
 const PATIENCE = 5000;
-const REASON_MOST = 200;
+const MAX_REASON = 200;
 
 /** Null: approved. Anything but a 2xx refuses, and so does no answer. */
 export async function askHook(
@@ -33,7 +33,7 @@ export async function askHook(
     return "the change could not be approved now: nothing was changed, try again later";
   }
   const isText = answer.headers.get("content-type")?.startsWith("text/plain") === true;
-  const text = await beginningOf(answer, !answer.ok && isText ? REASON_MOST : 0);
+  const text = await beginningOf(answer, !answer.ok && isText ? MAX_REASON : 0);
   if (answer.ok) return null;
   return text === ""
     ? "the change of plan was not approved"

@@ -4,12 +4,12 @@
  */
 import { encodeBase64Url, type Crypto } from "../../auth/index.ts";
 import { utf8Bytes } from "../../core/bytes/ascii.ts";
-import type { AccountBook } from "../accounts.ts";
+import type { ServiceAccounts } from "../accounts.ts";
 import type { AccountRow } from "../store/account-row.ts";
-import { Allowance } from "../http/rate-limit.ts";
+import { WindowedLimit } from "../http/rate-limit.ts";
 import type { Plan } from "./plan.ts";
 import { Refusal } from "../refusal.ts";
-import { Turns } from "../keyed-mutex.ts";
+import { KeyedMutex } from "../keyed-mutex.ts";
 
 export interface Mail {
   readonly to: string;
@@ -27,7 +27,7 @@ export interface PlanChange {
   readonly email: string;
 }
 
-export interface DeskDeps {
+export interface PlanChangeDeps {
   readonly crypto: Crypto;
   /** Resolves when somebody else has taken charge of the mail. */
   send(mail: Mail): Promise<void>;
@@ -45,13 +45,13 @@ const ACCOUNT_LENGTH = 56;
 /** One address as people have them: no names, lists or line ends. */
 const ADDRESS = /^[^\s@<>(),;:\\"[\]]{1,64}@[^\s@<>(),;:\\"[\]]{1,189}$/;
 
-export class PlanDesk {
-  readonly #book: AccountBook;
-  readonly #deps: DeskDeps;
-  readonly #turns = new Turns();
-  readonly #mails = new Allowance();
+export class PlanChanges {
+  readonly #book: ServiceAccounts;
+  readonly #deps: PlanChangeDeps;
+  readonly #turns = new KeyedMutex();
+  readonly #mails = new WindowedLimit();
 
-  constructor(book: AccountBook, deps: DeskDeps) {
+  constructor(book: ServiceAccounts, deps: PlanChangeDeps) {
     this.#book = book;
     this.#deps = deps;
   }

@@ -4,7 +4,7 @@
  */
 import { messageOf, type Millis } from "../../core/index.ts";
 import type { AccountRow } from "../store/account-row.ts";
-import type { AccountBook } from "../accounts.ts";
+import type { ServiceAccounts } from "../accounts.ts";
 import type { ServiceLog } from "../store/account-store.ts";
 import type { ServerStats } from "../hub/hub-link.ts";
 import { describeBytes, monthlyData } from "./plan.ts";
@@ -12,7 +12,7 @@ import type { Mail } from "./plan-changes.ts";
 import { monthOf, Usage, type UsageNow, type UsageState } from "./usage.ts";
 
 export interface MeterDeps {
-  readonly book: AccountBook;
+  readonly book: ServiceAccounts;
   readonly log: ServiceLog;
   now(): Millis;
   write(state: UsageState): Promise<void>;

@@ -35,7 +35,7 @@ export interface UsageNow extends Used {
 }
 
 /** A server that is away for longer and comes back is counted as a new one. */
-const DAYS_MISSED_MOST = 7;
+const MAX_DAYS_MISSED = 7;
 const NOTHING: Used = { messages: 0, bytes: 0, connections: 0, leafnodes: 0 };
 
 const dayOf = (now: Millis): string => new Date(now).toISOString().slice(0, 10);
@@ -169,9 +169,9 @@ export class Usage {
   #forgetGone(there: ReadonlySet<string>): void {
     for (const server of this.#servers.keys()) {
       const days = there.has(server) ? 0 : (this.#missed.get(server) ?? 0) + 1;
-      if (days === 0 || days > DAYS_MISSED_MOST) this.#missed.delete(server);
+      if (days === 0 || days > MAX_DAYS_MISSED) this.#missed.delete(server);
       else this.#missed.set(server, days);
-      if (days > DAYS_MISSED_MOST) this.#servers.delete(server);
+      if (days > MAX_DAYS_MISSED) this.#servers.delete(server);
     }
   }
 

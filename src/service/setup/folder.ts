@@ -4,7 +4,12 @@
  */
 import { readdirSync, readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { decoratedJwt, publicKeyOfSeed, type Crypto, type OperatorClaims } from "../../auth/index.ts";
+import {
+  decoratedJwt,
+  publicKeyOfSeed,
+  type Crypto,
+  type OperatorClaims,
+} from "../../auth/index.ts";
 import { loadConfig, type LoadedOptions } from "../../config/index.ts";
 import { decodeOperator, nodeHost } from "../../server/node/host.ts";
 import { hostBelow, withPathsBelow } from "./folder-paths.ts";

@@ -28,7 +28,7 @@ interface Waiting {
 }
 
 /** Changes that share one write at most. */
-const BATCH_MOST = 256;
+const MAX_BATCH = 256;
 const FILES_AT_ONCE = 8;
 const CHECKPOINT_BYTES = 16 * 1024 * 1024;
 /** Files that an index waits for go to the disk so many at a time, and then others have it for themselves. */
@@ -160,7 +160,7 @@ export class AccountStore {
     // Those who ask in this turn of the event loop share the first write as well.
     await Promise.resolve();
     while (this.#waiting.length > 0) {
-      const batch = this.#waiting.splice(0, BATCH_MOST);
+      const batch = this.#waiting.splice(0, MAX_BATCH);
       const fault = await this.#append(batch.map(({ record }) => record));
       for (const { record, resolve, reject } of batch) {
         if (fault !== null) reject(fault);

@@ -32,7 +32,7 @@ const KB = 1024;
 const STEP = 100;
 /** Nothing arrived for so long: nothing will. */
 const STILL_TIME = 60_000;
-const HICCUP_MOST = 1500;
+const MAX_HICCUP = 1500;
 const FOR_EVER = 1e12;
 
 interface Burst {
@@ -191,7 +191,7 @@ class Flow {
   #hiccup(): void {
     const { remotes } = this.#sim;
     if (remotes.length === 0 || !this.#random.chance(0.05)) return;
-    this.#random.pick(remotes).connection?.stall(this.#random.below(HICCUP_MOST));
+    this.#random.pick(remotes).connection?.stall(this.#random.below(MAX_HICCUP));
   }
 
   /** A service that answers, and a client that asks while the bursts run. */

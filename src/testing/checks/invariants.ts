@@ -242,7 +242,7 @@ function checkQuiet(server: SimServer, faults: string[]): void {
 }
 
 /** Of each producer one chunk that was read is taken, with the payload that it had begun, whatever waits already. */
-const READ_MOST = 64 * 1024;
+const MAX_READ = 64 * 1024;
 
 /** What waits for a receiver is bounded, in the engine and in the transport; `payload`: bytes of the largest one. */
 export function checkMemory(sim: Simulation, payload = 100_000): string[] {
@@ -256,7 +256,7 @@ export function checkMemory(sim: Simulation, payload = 100_000): string[] {
       const below = server.socketOf(link)?.backlogBytes ?? 0;
       const waiting = below + (link.paced?.waiting(link) ?? link.out.bytes);
       const most = leaf === null ? options.maxPending : options.leaf.maxPending;
-      if (waiting > (leaf?.remote?.maxPending ?? most) + (READ_MOST + payload) * producers)
+      if (waiting > (leaf?.remote?.maxPending ?? most) + (MAX_READ + payload) * producers)
         faults.push(`${server.name} ${link.label}: ${waiting} bytes wait`);
     }
   }

@@ -22,7 +22,7 @@ export const CROSSING_USERS: Readonly<Record<string, TestUser>> = {
 };
 
 /** Each level of such links can double the copies of a message. */
-const REMOTES_MOST = 8;
+const MAX_REMOTES = 8;
 
 /** Subjects that are shared as a stream, and as a service. */
 const STREAM = "i.";
@@ -73,7 +73,7 @@ export class Crossings {
 
   /** Links of both accounts to accounts of the hub, one each at most. */
   join(leaf: SimServer, hub: SimServer, input: RemoteInput, random: Random): void {
-    if (this.#remotes.length >= REMOTES_MOST) return;
+    if (this.#remotes.length >= MAX_REMOTES) return;
     for (const account of ACCOUNTS) {
       const user = random.pick(ACCOUNTS);
       if (this.#remotes.some((one) => one.server === leaf && one.spec.account === account))

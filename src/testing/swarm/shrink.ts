@@ -6,8 +6,8 @@ import { SimulationError } from "../simulator/simulation.ts";
 import type { SwarmInput, SwarmOutcome } from "./swarm.ts";
 
 /** Runs that are made in search of a shorter one. */
-const RUNS_MOST = 150;
-const LINES_MOST = 40;
+const MAX_RUNS = 150;
+const MAX_LINES = 40;
 
 type Play = (input: SwarmInput) => SwarmOutcome;
 
@@ -41,7 +41,7 @@ class Shrinker {
 
   /** Plays the best run with a change, which is kept if the run still fails in the same way. */
   #fails(change: Partial<SwarmInput>): boolean {
-    if (this.#runs >= RUNS_MOST) return false;
+    if (this.#runs >= MAX_RUNS) return false;
     this.#runs++;
     const outcome = this.#play({ ...this.#best.input, ...change });
     if (!kindsOf(outcome.error).includes(this.#kind)) return false;
@@ -63,7 +63,7 @@ class Shrinker {
   #error(): SimulationError {
     const { input, error, history, steps } = this.#best;
     const { seed, log: _, ...rest } = input;
-    const shown = history.slice(-LINES_MOST);
+    const shown = history.slice(-MAX_LINES);
     const text = [
       `${steps.length} of ${this.#first.steps.length} steps are enough, after ${this.#runs} runs:`,
       ...(shown.length < history.length ? [`(${history.length - shown.length} before)`] : []),

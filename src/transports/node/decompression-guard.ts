@@ -20,7 +20,7 @@ export interface Unpacking {
   flow(): void;
 }
 
-export class Unpacker {
+export class DecompressionGuard {
   readonly #host: Unpacking;
   /** Packed bytes that wait, in memory of our own. */
   #rest: Uint8Array | null = null;
@@ -109,6 +109,6 @@ export class Unpacker {
   }
 }
 
-function runRest(unpacker: Unpacker): void {
+function runRest(unpacker: DecompressionGuard): void {
   unpacker.runRest();
 }

@@ -18,8 +18,16 @@ export {
 export { buildClientTls, buildServerTls, unreadableFiles } from "./tls/tls-options.ts";
 export type { ClientTls, ServerTls, TlsSettings } from "./tls/tls-options.ts";
 export { WebSocketWire } from "./websocket/websocket.ts";
-export { acceptUpgrade, WebSocketAcceptor, WebSocketHandshakeError } from "./websocket/websocket-accept.ts";
-export type { AcceptedWebSocket, WebSocketRequest, WebSocketSettings } from "./websocket/websocket-accept.ts";
+export {
+  acceptUpgrade,
+  WebSocketAcceptor,
+  WebSocketHandshakeError,
+} from "./websocket/websocket-accept.ts";
+export type {
+  AcceptedWebSocket,
+  WebSocketRequest,
+  WebSocketSettings,
+} from "./websocket/websocket-accept.ts";
 export { dialWebSocket } from "./websocket/websocket-dial.ts";
 export { dialThroughProxy } from "./tcp/proxy.ts";
 export type { ProxyDialOptions } from "./tcp/proxy.ts";

@@ -6,7 +6,7 @@ import { S2Workspace } from "../../core/bytes/s2-block.ts";
 import { S2_ERRORS, S2Decoder, type S2Sink } from "../../core/bytes/s2-decode.ts";
 import { S2Encoder } from "../../core/bytes/s2-encode.ts";
 import type { CompressionMode } from "../../core/index.ts";
-import { Unpacker, type Unpacking } from "./decompression-guard.ts";
+import { DecompressionGuard, type Unpacking } from "./decompression-guard.ts";
 import type { WireHandler } from "../wire.ts";
 import { mayPack } from "./compression-budget.ts";
 
@@ -44,7 +44,7 @@ export interface S2Host {
 }
 
 export class S2Reader implements S2Sink, Unpacking {
-  readonly unpacker: Unpacker = new Unpacker(this);
+  readonly unpacker: DecompressionGuard = new DecompressionGuard(this);
   readonly #decoder = new S2Decoder();
   readonly #wire: S2Host;
 

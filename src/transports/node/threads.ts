@@ -7,7 +7,7 @@ import { access, readdirSync, readFileSync } from "node:fs";
 import { performanceNow } from "../timers.ts";
 
 const USUAL = 4;
-const POOL_MOST = 1024;
+const MAX_POOL = 1024;
 /** Those that Node starts by itself. */
 const NODES_OWN = 7;
 const GROUPS = "/proc/self/cgroup";
@@ -31,7 +31,7 @@ export function poolThreads(): number {
   lookedAt = performanceNow();
   // As libuv reads it.
   const given = Number.parseInt(process.env["UV_THREADPOOL_SIZE"] ?? `${USUAL}`, 10) || 1;
-  const wanted = given < 0 ? POOL_MOST : Math.min(given, POOL_MOST);
+  const wanted = given < 0 ? MAX_POOL : Math.min(given, MAX_POOL);
   size = Math.max(0, Math.min(wanted, threadsLeft()));
   // Threads in another container count towards the user's limit too, and only a trial shows them.
   if (!isBlind() && leftToUser() < PLENTY) while (size > 0 && !canStart(size)) size--;

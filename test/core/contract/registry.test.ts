@@ -4,13 +4,13 @@ import { test } from "node:test";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import * as fc from "fast-check";
-import { Registry } from "../../../src/core/index.ts";
+import { IdMap } from "../../../src/core/index.ts";
 
 test("a registry answers as a Map does, whatever comes and goes", () => {
   const step = fc.record({ add: fc.boolean(), id: fc.integer({ min: 1, max: 300 }) });
   fc.assert(
     fc.property(fc.array(step, { maxLength: 2000 }), (steps) => {
-      const [registry, map] = [new Registry<{ at: number }>(), new Map<number, { at: number }>()];
+      const [registry, map] = [new IdMap<{ at: number }>(), new Map<number, { at: number }>()];
       for (const [at, { add, id }] of steps.entries()) {
         if (add) {
           registry.set(id, { at });
@@ -25,7 +25,7 @@ test("a registry answers as a Map does, whatever comes and goes", () => {
 });
 
 test("those that leave while a registry is walked do not come up", () => {
-  const registry = new Registry<{ id: number }>();
+  const registry = new IdMap<{ id: number }>();
   for (let id = 1; id <= 100; id++) registry.set(id, { id });
   const seen: number[] = [];
   for (const { id } of registry) {
@@ -43,7 +43,7 @@ test("those that leave while a registry is walked do not come up", () => {
 test("what came and went is freed by the next short collection", () => {
   setFlagsFromString("--expose-gc");
   const collect = runInNewContext("gc") as (how?: { type: "minor" }) => void;
-  const registry = new Registry<number[]>();
+  const registry = new IdMap<number[]>();
   const visit = (id: number): void => {
     registry.set(
       id,

@@ -418,7 +418,7 @@ test("interest of a member that is beyond our bounds gets no error, which would 
   const member = memberOf(rig);
   rig.send(member, `RS+ $G ${"a.".repeat(3000)}a\r\nRS+ $G a ${"q".repeat(20_000)} 1\r\n`);
   assert.doesNotMatch(rig.textOf(member.id), /-ERR/);
-  const bounds = [...rig.engine.output.bounds.reached].map(({ bound }) => bound);
+  const bounds = [...rig.engine.output.limitReports.reached].map(({ bound }) => bound);
   assert.deepEqual(bounds, ["max_sub_tokens", "queue_name_length"]);
 });
 

@@ -227,7 +227,7 @@ for (const [what, [kind, said, place]] of Object.entries(HEAVY_LOGINS))
     assert.equal(login(said, place), "active");
     assert.equal(Array.from({ length: 200 }, () => login(said, place)).at(-1), "closed");
     assert.equal(login({}), "active", "a usual one still gets in");
-    const reached = [...rig.engine.output.bounds.reached].map(({ bound }) => bound);
+    const reached = [...rig.engine.output.limitReports.reached].map(({ bound }) => bound);
     assert.deepEqual(reached, ["max_subscription_memory"]);
     for (const { id } of rig.engine.links.values()) rig.engine.closed(id, "Read Error", rig.now);
     assert.equal(rig.engine.global.subscriptionBytes, rig.engine.output.subscriptionMemory.used);
@@ -319,7 +319,10 @@ test("max_waiting_messages: what finds no room to wait is delivered at once, and
   const receiver = rig.client(Array.from({ length: 5000 }, (_, i) => `SUB t ${i}\r\n`).join(""));
   for (let i = 0; i < 5; i++)
     rig.send(rig.engine.open("client", PLACE, rig.now), "CONNECT {}\r\nPUB t 0\r\n\r\n");
-  const reached = [...rig.engine.output.bounds.reached].map(({ bound, times }) => [bound, times]);
+  const reached = [...rig.engine.output.limitReports.reached].map(({ bound, times }) => [
+    bound,
+    times,
+  ]);
   assert.deepEqual(reached, [["max_waiting_messages", 3]]);
   assert.ok(receiver.outMsgs >= 3 * 5000);
 });

@@ -6,7 +6,7 @@ import { held } from "../heap.ts";
 import { type Member, Mesh } from "../links/route/mesh.ts";
 import { PLACE, Rig } from "../rig.ts";
 
-const MOST = 4 * 1024 * 1024;
+const MAX = 4 * 1024 * 1024;
 const LONG = "n".repeat(1000);
 
 function leavesNothing(round: (i: number) => void): void {
@@ -14,7 +14,7 @@ function leavesNothing(round: (i: number) => void): void {
   const before = held();
   for (let i = 0; i < 20_000; i++) round(i);
   const grown = held() - before;
-  ok(grown < MOST, `${grown} bytes`);
+  ok(grown < MAX, `${grown} bytes`);
 }
 
 test("the look for requests whose wildcard has gone", () => {
@@ -53,7 +53,7 @@ test("the count of a cluster's interest for a leaf node that has left", () => {
   here.feed(leaf, 'CONNECT {"name":"l"}\r\n');
   ok(leaf.leaf?.untold, "the walk has begun");
   here.engine.close(leaf, "Client Closed");
-  while (!here.engine.output.chores.isEmpty) here.engine.advance(here.engine.now);
+  while (!here.engine.output.jobs.isEmpty) here.engine.advance(here.engine.now);
   leavesNothing(() => here.send(client, "SUB s x\r\nUNSUB x\r\n".repeat(20)));
   ok(client.state === "active");
 });

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 import * as fc from "fast-check";
-import { Sums } from "../../../src/core/model/keyed-sums.ts";
+import { KeyedSums } from "../../../src/core/model/keyed-sums.ts";
 
 test("sums are those of a map that forgets what is 0, whatever is added and taken off", () => {
   const step = fc.record({
@@ -11,7 +11,7 @@ test("sums are those of a map that forgets what is 0, whatever is added and take
   });
   fc.assert(
     fc.property(fc.array(step, { maxLength: 40 }), (steps) => {
-      const [sums, plain] = [new Sums<string>(), new Map<string, number>()];
+      const [sums, plain] = [new KeyedSums<string>(), new Map<string, number>()];
       for (const { key, delta } of steps) {
         sums.add(key, delta);
         const sum = (plain.get(key) ?? 0) + delta;

@@ -1,13 +1,17 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type Told, toldTo, withTold } from "../../../src/core/model/interest/announced-weights.ts";
+import {
+  type AnnouncedWeights,
+  toldTo,
+  withTold,
+} from "../../../src/core/model/interest/announced-weights.ts";
 import { Random } from "../../../src/testing/simulator/random.ts";
 
 test("each link has the weight that it was told last, and nothing stays of what was taken back", () => {
   const random = new Random(1);
   const slots = [0, 1, 29, 30, 31, 32, 59, 60, 999];
   const plain = new Map<number, number>();
-  let list: Told | null = null;
+  let list: AnnouncedWeights | null = null;
   for (let i = 0; i < 3000; i++) {
     const [slot, weight] = [random.pick(slots), random.below(5)];
     plain.set(slot, weight);
@@ -19,7 +23,7 @@ test("each link has the weight that it was told last, and nothing stays of what 
 });
 
 test("a thousand links that are told the same take a bit each", () => {
-  let list: Told | null = null;
+  let list: AnnouncedWeights | null = null;
   for (const weight of [1, 2])
     for (let slot = 0; slot < 1000; slot++) list = withTold(list, slot, weight);
   assert.deepEqual([list?.bits.length, list?.next], [34, null]);

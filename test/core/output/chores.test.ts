@@ -7,7 +7,7 @@ import {
   emptySpec,
   type Engine,
   type Link,
-  type Work,
+  type Task,
 } from "../../../src/core/index.ts";
 import { looksOf } from "../../../src/testing/index.ts";
 import { type Member, Mesh } from "../links/route/mesh.ts";
@@ -15,7 +15,7 @@ import { Rig } from "../rig.ts";
 
 const MANY = 40_000;
 /** A thousand things of a turn, each of which a few loops look at. */
-const MOST = 20_000;
+const MAX = 20_000;
 
 /** Two members of a cluster; two clients of one have subscribed to much. */
 class Crowd {
@@ -97,7 +97,7 @@ test("whoever joins, leaves or is defined anew, no call looks at all subscriptio
     const most = crowd.during(step);
     // Subscriptions of whoever goes are marked at once, so that nothing is delivered there; all else comes later.
     const marked = what === "the member leaves" ? 2 * MANY : MANY;
-    const allowed = /(client|member) leaves|becomes/.test(what) ? marked * 1.1 : MOST;
+    const allowed = /(client|member) leaves|becomes/.test(what) ? marked * 1.1 : MAX;
     assert.ok(most < allowed, `${what}: ${most} looks in one call`);
   }
   assert.equal(engine.global.sublist.count, 0);
@@ -120,16 +120,16 @@ test("few subscriptions with many shadows go in as many turns as many subscripti
 test("an account's long work waits for no more steps of another, however much work that has", () => {
   const { engine, now } = new Rig();
   const steps = { busy: 0, other: 0 };
-  function* work(of: keyof typeof steps): Work {
+  function* work(of: keyof typeof steps): Task {
     for (let i = 0; i < 80; i++) yield void steps[of]++;
   }
-  for (let i = 0; i < 400; i++) engine.output.chores.add(engine.account("busy"), work("busy"));
+  for (let i = 0; i < 400; i++) engine.output.jobs.add(engine.account("busy"), work("busy"));
   assert.ok(steps.busy < 420, `${steps.busy} steps at once`);
   steps.busy = 0;
-  engine.output.chores.add(engine.account("other"), work("other"));
+  engine.output.jobs.add(engine.account("other"), work("other"));
   while (steps.other < 80) engine.advance(now);
   assert.ok(steps.busy <= 100, `${steps.busy} steps went first`);
-  while (!engine.output.chores.isEmpty) engine.advance(now);
+  while (!engine.output.jobs.isEmpty) engine.advance(now);
   assert.ok(steps.busy > 400 * 78);
 });
 
@@ -151,7 +151,7 @@ test("a flood of messages to thousands of receivers holds up neither one to othe
   for (const link of senders.slice(1)) send(link, "PUB flooded 0\r\n\r\n");
   send(senders[0] as Link, "PUB other 0\r\n\r\n");
   send(route, "RMSG $G flooded 0\r\n\r\n");
-  assert.ok(engine.output.chores.hasFor(route));
-  while (other.outMsgs < 5000 || engine.output.chores.hasFor(route)) engine.advance(mesh.now);
+  assert.ok(engine.output.jobs.hasFor(route));
+  while (other.outMsgs < 5000 || engine.output.jobs.hasFor(route)) engine.advance(mesh.now);
   assert.ok(flooded.outMsgs < 5 * 5000, `${flooded.outMsgs} went first`);
 });

@@ -12,7 +12,7 @@ import {
 import { type Ageing, CacheBudget } from "../../../src/core/subject/cache-budget.ts";
 import { askerOf } from "../../../src/core/model/link/link.ts";
 import { TrackedReplies } from "../../../src/core/model/requests/tracked-replies.ts";
-import { type Asker, Requesters } from "../../../src/core/model/requests/requesters.ts";
+import { type RequesterId, Requesters } from "../../../src/core/model/requests/requesters.ts";
 import { awaitedOf } from "../../../src/core/sharing/responses.ts";
 import { PLACE, Rig } from "../rig.ts";
 import { Random } from "../../../src/testing/simulator/random.ts";
@@ -20,7 +20,7 @@ import { looksOf } from "../../../src/testing/index.ts";
 
 /** Links of one user. */
 const ASKERS = Array.from({ length: 501 }, () => ({ user: "u" }));
-const asker = (i: number): Asker => ASKERS[i] as Asker;
+const asker = (i: number): RequesterId => ASKERS[i] as RequesterId;
 
 const IMPORT: ImportSpec = {
   kind: "service",
@@ -101,7 +101,7 @@ test("answers that are awaited have a bound, and a flood of requests takes none 
   const payload = Buffer.from("ok");
   engine.publish({ ...answer, account: engine.account("S"), subject, payload }, rig.now);
   assert.match(rig.textOf(honest.id), /MSG mine 1 2\r\nok/);
-  const [bound] = [...engine.output.bounds.reached];
+  const [bound] = [...engine.output.limitReports.reached];
   assert.deepEqual([bound?.bound, bound?.account], ["max_cache_size", "$G"]);
   assert.equal(rig.log.filter((line) => line.includes("reached max_cache_size")).length, 1);
 });
@@ -248,7 +248,7 @@ for (const crowd of ["accounts", "responders", "users", "links of one user"] as 
       () => {},
     );
     const shared = new TrackedReplies(budget.share("A"));
-    const holder = (name: string): [TrackedReplies, Asker] => {
+    const holder = (name: string): [TrackedReplies, RequesterId] => {
       const from = { user: crowd === "links of one user" ? "u" : name };
       if (crowd === "responders") return [new TrackedReplies(budget.share("A")), from];
       return [crowd === "accounts" ? new TrackedReplies(budget.share(name)) : shared, from];
@@ -286,7 +286,7 @@ test("thousands of requesters are not all looked at for every few requests", () 
     () => {},
   ).share("A");
   const replies = new TrackedReplies(share);
-  const ask = (reply: string, from: Asker): void => replies.add(utf8ToLatin1(reply), from, 0);
+  const ask = (reply: string, from: RequesterId): void => replies.add(utf8ToLatin1(reply), from, 0);
   for (let i = 0; share.used < 3_990_000; i++) ask(`${i}`.padEnd(1000, "x"), { user: "u" });
   for (let i = 0; i < 5000; i++) ask(`flood.${i}`, asker(0));
   assert.ok(share.evictions > 0 && share.evictions < 60, `${share.evictions} times`);
@@ -298,7 +298,7 @@ test("thousands of small links of a heavy user give way before a lighter user do
     () => {},
   ).share("A");
   const replies = new TrackedReplies(share);
-  const flood = (name: string, from: Asker): void =>
+  const flood = (name: string, from: RequesterId): void =>
     replies.add(utf8ToLatin1(name.padEnd(4000, "x")), from, 0);
   for (let i = 0; i < 1000; i++) replies.add(utf8ToLatin1(`honest.${i}`), asker(0), 0);
   for (let i = 0; i < 800; i++) flood(`${i}`, { user: "other" });
@@ -321,7 +321,7 @@ test("users whose long names differ only at the end have a share each", () => {
 });
 
 /** Who floods for the Nth time, beside an honest requester that has reconnected. */
-const DISGUISES: Record<string, (i: number) => Asker> = {
+const DISGUISES: Record<string, (i: number) => RequesterId> = {
   "logins that have gone": () => ({ account: "A", user: "other", network: "n", isGone: true }),
   "many addresses": (i) => ({ account: "A", user: "other", network: `${i}` }),
   "many users of another account": (i) => ({ account: "B", user: `${i}`, network: `${i}` }),
@@ -501,7 +501,7 @@ test("nobody gives way while another holds more, whoever came first", () => {
       () => {},
     ).share("A"),
   );
-  const ask = (reply: string, from: Asker): void => replies.add(utf8ToLatin1(reply), from, 0);
+  const ask = (reply: string, from: RequesterId): void => replies.add(utf8ToLatin1(reply), from, 0);
   for (let i = 0; i < 600; i++) ask(`honest.${i}`, asker(0));
   for (let i = 0; i < 10; i++) ask(`idle.${i}`, { user: `idle ${i}` });
   const flooders = Array.from({ length: 8 }, (_, i) => ({ user: `flooder ${i}` }));

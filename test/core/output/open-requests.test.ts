@@ -2,11 +2,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { defineAccounts, emptySpec, type Link, utf8ToLatin1 } from "../../../src/core/index.ts";
-import { type Asker, type Claim, Requesters } from "../../../src/core/model/requests/requesters.ts";
-import { Queue } from "../../../src/core/model/linked-queue.ts";
+import {
+  type RequesterId,
+  type Claim,
+  Requesters,
+} from "../../../src/core/model/requests/requesters.ts";
+import { LinkedQueue } from "../../../src/core/model/linked-queue.ts";
 import { TrackedReplies } from "../../../src/core/model/requests/tracked-replies.ts";
 import { CacheBudget } from "../../../src/core/subject/cache-budget.ts";
-import { LostWildcards } from "../../../src/core/sharing/removed-wildcards.ts";
+import { RemovedWildcards } from "../../../src/core/sharing/removed-wildcards.ts";
 import { PLACE, Rig } from "../rig.ts";
 
 function login(rig: Rig, user: string, text: string): Link {
@@ -28,7 +32,7 @@ test("a turn compares few long replies with lost wildcards", (t) => {
   for (let i = 0; i < 1000; i++) rig.send(requester, `PUB s ${long}.${i} 0\r\n\r\n`);
   const other = rig.client();
   for (let i = 0; i < 8; i++) rig.send(other, `SUB ${long}.*.z${i} 1\r\nUNSUB 1\r\n`);
-  const { mock } = t.mock.method(LostWildcards.prototype, "concerns");
+  const { mock } = t.mock.method(RemovedWildcards.prototype, "concerns");
   engine.advance((rig.now += 250));
   assert.ok(mock.callCount() > 0 && mock.callCount() < 64, `${mock.callCount()} replies`);
 });
@@ -215,7 +219,7 @@ test("permissions to answer that have expired go before any request through an i
 test("one account's many connections do not make another's light users give way", () => {
   const requesters = new Requesters<string>();
   const claims = new Map<string, Claim<string>>();
-  const add = (asker: Asker, name: string): unknown =>
+  const add = (asker: RequesterId, name: string): unknown =>
     claims.set(name, requesters.add(asker, name, 500));
   const heavy = { account: "E", user: "heavy" };
   for (let i = 0; i < 1200; i++) add({ account: "M", user: "m" }, `m${i}`);
@@ -254,7 +258,7 @@ test("what has expired in other accounts goes before anything that may be answer
 test("the heaviest account comes down to what others hold, and no further", () => {
   const requesters = new Requesters<number>();
   const claims: Claim<number>[] = [];
-  const add = (asker: Asker, count: number): void => {
+  const add = (asker: RequesterId, count: number): void => {
     for (let i = 0; i < count; i++) claims.push(requesters.add(asker, claims.length, 500));
   };
   add({ account: "first", user: "heavy" }, 40);
@@ -278,7 +282,7 @@ test("no queue is looked at for what has expired before its time", (t) => {
   const share = budget.share("A");
   for (let lifetime = 100; lifetime < 400; lifetime++)
     new TrackedReplies(share).add(utf8ToLatin1("box"), { user: "" }, 1, lifetime);
-  const { mock } = t.mock.getter(Queue.prototype, "oldest");
+  const { mock } = t.mock.getter(LinkedQueue.prototype, "oldest");
   assert.deepEqual([share.dropExpired(), mock.callCount()], [false, 0]);
 });
 

@@ -41,7 +41,7 @@ test("one client leaves room for the others of its account, and one account for 
       'notice Account "A" reached max_subscription_memory: those who hold much get no more subscriptions',
     ],
   );
-  const reached = [...rig.engine.output.bounds.reached].map(({ bound, account }) => [
+  const reached = [...rig.engine.output.limitReports.reached].map(({ bound, account }) => [
     bound,
     account,
   ]);

@@ -2,13 +2,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { FINE_BOUNDS } from "../../../src/core/contract/limits.ts";
-import { EndedKeys } from "../../../src/core/routing/replies/ended-requests.ts";
+import { EndedRequests } from "../../../src/core/routing/replies/ended-requests.ts";
 import { Random } from "../../../src/testing/simulator/random.ts";
 
 test("all of the last 16,384 keys are known, and none before them", () => {
   const random = new Random(1);
   const keys = Array.from({ length: 50_000 }, (_, i) => i * 2 ** 32 + random.below(2 ** 30));
-  const ended = new EndedKeys();
+  const ended = new EndedRequests();
   for (const key of keys) ended.add(key, FINE_BOUNDS);
   assert.deepEqual(
     keys.filter((key) => ended.take(key, FINE_BOUNDS) === "taken"),
@@ -17,7 +17,7 @@ test("all of the last 16,384 keys are known, and none before them", () => {
 });
 
 test("a key serves late_answers times, also across a change of ended_requests", () => {
-  const ended = new EndedKeys();
+  const ended = new EndedRequests();
   const bounds = { ...FINE_BOUNDS, endedRequests: 5, lateAnswers: 2 };
   const take = (key: number): string => ended.take(key, bounds);
   assert.equal(take(0), "forged");

@@ -1,7 +1,7 @@
 /** V8 hashes long texts by their length alone. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { HASHED_MOST, LongTextMap } from "../../../src/core/subject/long-text-map.ts";
+import { MAX_HASHED, LongTextMap } from "../../../src/core/subject/long-text-map.ts";
 import { Random } from "../../../src/testing/simulator/random.ts";
 import { PLACE, Rig } from "../rig.ts";
 
@@ -21,13 +21,13 @@ test("it answers as a Map does, also for texts that begin with each other", () =
 test("no long name of a peer becomes the key of a Map", (t) => {
   const rig = new Rig();
   const leaf = rig.engine.open("leaf", PLACE, rig.now);
-  const long = "a".repeat(HASHED_MOST + 1);
+  const long = "a".repeat(MAX_HASHED + 1);
   const { mock } = t.mock.method(Map.prototype, "set");
   rig.send(leaf, `CONNECT {}\r\nLS+ ${long}\r\nLS+ a ${long} 1\r\nLMSG a _GR_.${long} 0\r\n\r\n`);
   mock.restore();
   assert.equal(rig.engine.global.gatewayReplies?.size, 1);
   const keys = mock.calls.map((call): unknown => call.arguments[0]);
-  assert.ok(!keys.some((key) => typeof key === "string" && key.length > HASHED_MOST));
+  assert.ok(!keys.some((key) => typeof key === "string" && key.length > MAX_HASHED));
 });
 
 test("it answers as a Map does while it grows and shrinks", () => {

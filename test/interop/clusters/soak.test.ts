@@ -22,7 +22,7 @@ const MESSAGES = 200;
 const ENDS: readonly NodeJS.Signals[] = ["SIGTERM", "SIGKILL", "SIGUSR2"];
 const MB = 1024 * 1024;
 /** Buffers and compiled code take some in the beginning. */
-const GROWTH_MOST = 60 * MB;
+const MAX_GROWTH = 60 * MB;
 
 interface Ports {
   readonly client: number;
@@ -171,7 +171,7 @@ test(
     t.diagnostic(
       `${rounds} losses; memory ${(early / MB).toFixed()} -> ${(late / MB).toFixed()} MB`,
     );
-    ok(grown < GROWTH_MOST, `memory grew by ${grown} bytes`);
+    ok(grown < MAX_GROWTH, `memory grew by ${grown} bytes`);
   },
 );
 

@@ -5,7 +5,7 @@ import type { Server } from "../../../src/server/index.ts";
 import { dialPlain, type Peer, until } from "../peers.ts";
 import { isMesh, type Member, member } from "./members.ts";
 
-const MOST = 2;
+const MAX = 2;
 const accounts = {
   SYS: {
     users: [{ user: "sys", password: "s" }],
@@ -13,7 +13,7 @@ const accounts = {
   },
   A: {
     users: [{ user: "a", password: "a" }],
-    limits: { maxConnections: MOST, maxLeafnodes: 1 },
+    limits: { maxConnections: MAX, maxLeafnodes: 1 },
     imports: [{ service: { account: "SYS", subject: "$SYS.DEBUG.SUBSCRIBERS" } }],
   },
 };
@@ -41,7 +41,7 @@ test("an account's connections count at all members, also after one has ended", 
   const [one, other] = await pair(t);
   const first = await login(t, one);
   await login(t, one);
-  await until("the other member to know", () => elsewhere(other) === MOST);
+  await until("the other member to know", () => elsewhere(other) === MAX);
   assert.match((await login(t, other)).received, REFUSED);
 
   first.send("QUIT\r\n");
@@ -58,7 +58,7 @@ test("of connections that come to two members at once, the youngest go", async (
   const [one, other] = await pair(t);
   const peers = await Promise.all([one, one, other, other].map(async (at) => login(t, at)));
   const open = (): number => peers.filter(({ closed }) => !closed).length;
-  await until("no more than allowed", () => open() <= MOST);
+  await until("no more than allowed", () => open() <= MAX);
 });
 
 test("leaf nodes of an account count at all members", async (t) => {

@@ -9,7 +9,7 @@ import { crypto } from "./nsc-store.ts";
 import type { NewKey } from "../../../service/setup/init.ts";
 
 const PATIENCE = 15_000;
-const ANSWER_MOST = 64 * 1024 * 1024;
+const MAX_ANSWER = 64 * 1024 * 1024;
 
 export interface Answer {
   readonly status: number;
@@ -93,7 +93,7 @@ export class ServiceClient {
         let length = 0;
         response.on("data", (chunk: Buffer) => {
           length += chunk.length;
-          if (length > ANSWER_MOST) request.destroy(new Error("the answer has no end"));
+          if (length > MAX_ANSWER) request.destroy(new Error("the answer has no end"));
           else chunks.push(chunk);
         });
         response.on("error", failed);

@@ -33,7 +33,7 @@ import {
   addSubscription,
   removeSubscription,
 } from "../../registry/subscriptions.ts";
-import { HASHED_MOST } from "../../subject/long-text-map.ts";
+import { MAX_HASHED } from "../../subject/long-text-map.ts";
 
 export class ClientProtocol extends BaseProtocol implements Protocol {
   readonly verbs = CLIENT_VERBS;
@@ -67,7 +67,7 @@ export class ClientProtocol extends BaseProtocol implements Protocol {
     const occasion = { tlsOptional, addressPending, first: true, ldm: false };
     this.#sendInfo(link, this.#greetings, occasion);
     if (options.maxConnections < 0 || engine.output.counters.clients > options.maxConnections) {
-      engine.output.bounds.tell("max_connections", link.account.name);
+      engine.output.limitReports.tell("max_connections", link.account.name);
       refuse(engine, link, "maxConnections");
       return;
     }
@@ -247,13 +247,13 @@ export class ClientProtocol extends BaseProtocol implements Protocol {
     // A SID in use keeps its subscription, whatever the new subject.
     if (!link.subs.has(sid)) {
       const isLong =
-        queue.length > engine.options.bounds.queueNameLength || sid.length > HASHED_MOST;
+        queue.length > engine.options.bounds.queueNameLength || sid.length > MAX_HASHED;
       if (!isValidInterest(subject) || isLong) {
         const bound =
-          sid.length > HASHED_MOST
+          sid.length > MAX_HASHED
             ? "queue_name_length"
             : boundBeyond(engine, { subject, queue, sid });
-        if (bound !== null) engine.output.bounds.tell(bound, link.account.name);
+        if (bound !== null) engine.output.limitReports.tell(bound, link.account.name);
         refuse(engine, link, "invalidSubject");
         return;
       }

@@ -2,7 +2,7 @@
 import { quoteText } from "../../bytes/ascii.ts";
 import { loggable } from "../../bytes/redaction.ts";
 import type { AcceptedUser, AuthRequest, AuthVerdict } from "../../contract/contract.ts";
-import type { Registry } from "../../contract/id-map.ts";
+import type { IdMap } from "../../contract/id-map.ts";
 import type { LinksHost } from "../host.ts";
 import { WIRE_ERRORS } from "../../protocol/errors.ts";
 import { CLIENT_CONNECT, type Fields } from "../../protocol/connect.ts";
@@ -11,7 +11,7 @@ import { TextMap } from "../../subject/text-map.ts";
 import { anyone } from "./anonymous-user.ts";
 import { credentialsOf } from "../../model/link/credentials.ts";
 import { expireWithUser, firstPing } from "../../runtime/schedule/deadlines.ts";
-import { each, type Work } from "../../contract/task.ts";
+import { each, type Task } from "../../contract/task.ts";
 import { isBeyond } from "../../model/account/limit.ts";
 import { isOpen, type Link, type Subscription } from "../../model/link/link.ts";
 import { applyLimits, endOverfull } from "../../registry/link-limits.ts";
@@ -27,8 +27,8 @@ import {
 import { forgetRules } from "../../registry/release-memory.ts";
 import { dropSubscriptions } from "../../registry/drop-subscriptions.ts";
 
-const FIRST_PING_MOST = 2000;
-const LABEL_MOST = 256;
+const MAX_FIRST_PING = 2000;
+const MAX_LABEL = 256;
 
 export class ClientLogin {
   readonly #engine: LinksHost;
@@ -136,12 +136,12 @@ export class ClientLogin {
     this.#applyUser(link, user);
     if (!engine.output.loginMemory.changed(link)) return;
     if (link.permissions !== null && link.subs !== null)
-      engine.output.chores.add(link.account, this.#reconsiderAll(link, link.subs.values()));
+      engine.output.jobs.add(link.account, this.#reconsiderAll(link, link.subs.values()));
     link.account.forgetResults();
   }
 
   /** The new rules hold at once: until the last subscription was looked at, each delivery is. */
-  *#reconsiderAll(link: Link, subs: Iterable<Subscription>): Work {
+  *#reconsiderAll(link: Link, subs: Iterable<Subscription>): Task {
     link.reconsidering++;
     link.checksDelivery = true;
     yield* each(subs, (sub) => reconsider(this.#engine, sub));
@@ -181,7 +181,7 @@ export class ClientLogin {
     if (link.rtt !== 0) return;
     // The first estimate, as the reference: from accept to CONNECT; the first PONG replaces it.
     link.rtt = Math.max(this.#engine.now - link.opened, 0.001);
-    firstPing(this.#engine, link, FIRST_PING_MOST);
+    firstPing(this.#engine, link, MAX_FIRST_PING);
   }
 
   #merge(link: Link, fields: Fields): void {
@@ -263,10 +263,10 @@ export class ClientLogin {
 
 /** What a client calls itself stands in each line about it. Secrets go first: half of one is not known for what it is. */
 function cut(name: string): string {
-  return name.length > LABEL_MOST ? `${loggable(name).slice(0, LABEL_MOST)}...` : name;
+  return name.length > MAX_LABEL ? `${loggable(name).slice(0, MAX_LABEL)}...` : name;
 }
 
-function countOthers(links: Registry<Link>, self: Link): number {
+function countOthers(links: IdMap<Link>, self: Link): number {
   return links.has(self.id) ? links.size - 1 : links.size;
 }
 

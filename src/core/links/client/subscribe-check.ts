@@ -32,7 +32,7 @@ export function refusalOf(engine: LinksHost, link: Link, asked: Asked): string |
   const maxTokens = engine.options.maxSubTokens;
   if (maxTokens > 0 && subject.split(".").length > maxTokens) {
     const quoted = goQuote(subject);
-    engine.output.bounds.tell("max_sub_tokens", link.account.name);
+    engine.output.limitReports.tell("max_sub_tokens", link.account.name);
     logViolation(
       engine,
       link,
@@ -41,7 +41,7 @@ export function refusalOf(engine: LinksHost, link: Link, asked: Asked): string |
     return `Permissions Violation for Subscription to ${quoted}, too many tokens`;
   }
   if (hasAllSubscriptions(link)) {
-    engine.output.bounds.tell("max_subscriptions", link.account.name);
+    engine.output.limitReports.tell("max_subscriptions", link.account.name);
     engine.log("error", link, WIRE_ERRORS.maxSubscriptions.text);
     return WIRE_ERRORS.maxSubscriptions.text;
   }

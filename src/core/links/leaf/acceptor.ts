@@ -14,7 +14,7 @@ import { hashedEntries } from "../../subject/account-hash.ts";
 import { readFields } from "../peer-fields.ts";
 import { makeNonce } from "../nonce.ts";
 import { needsCompression, S2_MODES, selectCompression } from "./compression.ts";
-import type { Work } from "../../contract/task.ts";
+import type { Task } from "../../contract/task.ts";
 import { credentialsOf } from "../../model/link/credentials.ts";
 import { expireWithUser, schedule } from "../../runtime/schedule/deadlines.ts";
 import {
@@ -80,12 +80,12 @@ export class LeafAcceptor {
       endHandshake(engine, link, fields);
       return;
     }
-    if (link.connected) engine.output.chores.addFor(link, this.#connectAgain(link, leaf, fields));
+    if (link.connected) engine.output.jobs.addFor(link, this.#connectAgain(link, leaf, fields));
     else this.#authenticate(link, leaf, fields);
   }
 
   /** Its subscriptions go first: they are counted for what the peer said of itself before. */
-  *#connectAgain(link: Link, leaf: LeafState, fields: Fields): Work {
+  *#connectAgain(link: Link, leaf: LeafState, fields: Fields): Task {
     yield* takenBack(this.#engine, link);
     leaf.registered = false;
     unbind(this.#engine, link);
@@ -258,7 +258,7 @@ export class LeafAcceptor {
       if (other.gone === null) this.#replace(other, link);
       if (isOpen(other)) gone = other;
     }
-    if (gone !== null) engine.output.turns.hold(link, gone);
+    if (gone !== null) engine.output.deferredInput.hold(link, gone);
   }
 
   /** What was read of the old link is still delivered. */

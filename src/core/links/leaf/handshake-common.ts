@@ -11,7 +11,7 @@ import { WIRE_ERRORS, type WireErrorName } from "../../protocol/errors.ts";
 
 /** Inter-server protocol: 3 = knows message tracing. */
 export const LEAF_PROTO = 3;
-const FIRST_PING_MOST = 1000;
+const MAX_FIRST_PING = 1000;
 
 /** Logs, sends `-ERR` and closes. */
 export function failHandshake(
@@ -66,7 +66,7 @@ export function register(engine: LinksHost, link: Link): void {
   engine.output.announcer.open(link);
   // What could not be told of interest has ended it, and nobody waits for a link that is gone.
   if (!isOpen(link)) return;
-  firstPing(engine, link, FIRST_PING_MOST);
+  firstPing(engine, link, MAX_FIRST_PING);
   engine.observer.ready?.(link);
 }
 

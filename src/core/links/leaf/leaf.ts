@@ -331,11 +331,11 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
     }
     if (!this.#mayAnnounce(link, subject)) return;
     if (end - start > this.#roomOnRoutes(link)) {
-      engine.output.bounds.tell("server_line", link.account.name);
+      engine.output.limitReports.tell("server_line", link.account.name);
       return;
     }
     if (hasAllSubscriptions(link) && link.subs?.has(key) !== true) {
-      engine.output.bounds.tell("max_subscriptions", link.account.name);
+      engine.output.limitReports.tell("max_subscriptions", link.account.name);
       refuse(engine, link, "maxSubscriptions");
       return;
     }

@@ -257,7 +257,7 @@ export class LeafSolicitor {
     for (const other of account.leaves) {
       const isBefore = other.id < link.id && other.leaf?.remote?.id === remote.id;
       if (isBefore && (other.gone !== null || other.endsLater))
-        engine.output.turns.hold(link, other);
+        engine.output.deferredInput.hold(link, other);
     }
     bind(engine, link, account);
     register(engine, link);

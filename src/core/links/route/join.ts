@@ -16,9 +16,9 @@ import type { Fields } from "../../protocol/connect.ts";
 import { failHandshake } from "../leaf/handshake-common.ts";
 import { send } from "../../runtime/output/send.ts";
 
-const FIRST_PING_MOST = 1000;
+const MAX_FIRST_PING = 1000;
 /** The largest pool that another member may ask for. */
-const POOL_MOST = 256;
+const MAX_POOL = 256;
 
 /** `sayInfo` tells the peer its place, before any interest. */
 export function joinCluster(
@@ -33,7 +33,7 @@ export function joinCluster(
   const hasPool = theirs > 0 && options.poolSize > 0;
   const account = route.spec?.account ?? fields.string("route_account");
   const index = fields.int("route_pool_idx");
-  const size = Math.max(options.poolSize, Math.min(theirs, POOL_MOST));
+  const size = Math.max(options.poolSize, Math.min(theirs, MAX_POOL));
   const fault = faultOf(engine, route, options, { account, hasPool, index, size, theirs });
   if (fault !== "") {
     const isMissing = fault.startsWith("Unable to lookup");
@@ -83,7 +83,7 @@ function tellOf(engine: LinksHost, link: Link): void {
   engine.output.announcer.announceNow();
   introduce(engine, link, accountsOn(engine, link), () => {
     engine.log("debug", link, "Sent local subscriptions to route");
-    firstPing(engine, link, FIRST_PING_MOST);
+    firstPing(engine, link, MAX_FIRST_PING);
   });
 }
 

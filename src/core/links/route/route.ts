@@ -39,7 +39,7 @@ import { removeSubscription } from "../../registry/subscriptions.ts";
 import { refuse, send } from "../../runtime/output/send.ts";
 
 /** The largest `max_payload` that a member can have, and headers that it adds. */
-const PAYLOAD_MOST = 65 * 1024 * 1024;
+const MAX_PAYLOAD = 65 * 1024 * 1024;
 const CAPITAL_C = 67;
 const SMALL_C = 99;
 const IRREGULAR_BLANKS = /[\t\r]| {2}/;
@@ -108,7 +108,7 @@ export class RouteProtocol extends BaseProtocol implements Protocol {
 
   /** What a member lets in its own clients' limits have let pass. */
   checkSize(link: Link, size: number): boolean {
-    if (size <= PAYLOAD_MOST) return true;
+    if (size <= MAX_PAYLOAD) return true;
     refuse(this.#engine, link, "maxPayload");
     return false;
   }

@@ -2,7 +2,7 @@
  * An isolated subject space: its subscriptions, the cache of what subjects lead to, its links and the
  * interest that its leaf links announce.
  */
-import { Registry } from "../../contract/id-map.ts";
+import { IdMap } from "../../contract/id-map.ts";
 import { type Latin1, latin1, utf8ToLatin1 } from "../../bytes/ascii.ts";
 import type { InterestTable } from "../interest/interest.ts";
 import type { Link, Subscription } from "../link/link.ts";
@@ -24,7 +24,7 @@ const DOLLAR = 36;
 /** A subscription that has gone, without its names, and what is left of its link once that has closed (`release-memory.ts`). */
 const GONE_BYTES = 4096;
 /** After so many of them what was not looked up since is forgotten: clients that come and go reach no bound. */
-const GONE_MOST = 2048;
+const MAX_GONE = 2048;
 
 export interface AccountLimits {
   /** -1 = unlimited. */
@@ -57,8 +57,8 @@ export class Account {
   readonly sublist = new Sublist<Subscription>(({ id }) => id);
   readonly interest: InterestTable;
   /** Links bound to this account. */
-  readonly clients = new Registry<Link>();
-  readonly leaves = new Registry<Link>();
+  readonly clients = new IdMap<Link>();
+  readonly leaves = new IdMap<Link>();
   /** How many of those leaf links lead to one account of one server. */
   readonly leafPeers = new LongTextMap<number>();
   /** This account's loop detection subject. */
@@ -140,7 +140,7 @@ export class Account {
     // Results for a pattern are put right when they are looked up next. Until then they hold what has gone.
     if (this.#cache.count === 0 || !hasWildcard(sub.subject)) return;
     this.#cache.grow(keptBy(sub.receiver?.target ?? sub));
-    if (++this.#gone % GONE_MOST === 0) this.caches.shrank(this.#cache, this.#cache.age());
+    if (++this.#gone % MAX_GONE === 0) this.caches.shrank(this.#cache, this.#cache.age());
   }
 
   /** Takes out whatever a link has lost, where `remove` failed. */

@@ -9,7 +9,7 @@ import type { Latin1 } from "../../bytes/ascii.ts";
 import type { BufferPool } from "../../bytes/pool.ts";
 import { Batch } from "../flow/outbox.ts";
 import { effort } from "../../contract/effort.ts";
-import type { MatchCache, Weighed } from "../../subject/match-cache.ts";
+import type { MatchCache, Sized } from "../../subject/match-cache.ts";
 
 /** Subscriptions of different links whose frames are byte-equal: same subject, same sid. */
 export interface Fan {
@@ -131,7 +131,7 @@ export class MatchResult {
  * The cached value of a subject: the result, and what filters said of the subject. Subjects that have the same result
  * and about which no filter is asked share one, which keeps a hundred thousand of them near the processor.
  */
-export class Match implements Weighed {
+export class Match implements Sized {
   readonly result: MatchResult;
   /** Where it stands for one subject; null if for many: then no answer of a filter is kept. */
   readonly #cache: MatchCache<Match> | null;
@@ -228,7 +228,7 @@ export function partOf(subs: Iterable<Subscription>): MatchPart {
  * Many clients that get the same have few sids between them. One client may have a hundred thousand for one subject, and
  * this is worked out anew whenever it adds one.
  */
-const SIDS_MOST = 1024;
+const MAX_SIDS = 1024;
 
 /** Puts the parts of all patterns that match together. A group that is in one of them alone is not looked at again. */
 export function buildResult(parts: readonly MatchPart[], pool: BufferPool): MatchResult {
@@ -250,7 +250,7 @@ export function buildResult(parts: readonly MatchPart[], pool: BufferPool): Matc
       }
       const found = bySid[link.headers ? 1 : 0];
       // What one client subscribes to again and again, nobody else has in that way.
-      if (link !== last && shareable(sub) && (found.size < SIDS_MOST || found.has(sub.sid)))
+      if (link !== last && shareable(sub) && (found.size < MAX_SIDS || found.has(sub.sid)))
         addTo(found, sub.sid, sub);
       else singles.push(sub);
       last = link;

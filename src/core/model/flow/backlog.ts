@@ -3,7 +3,7 @@
  * that others read from too. Made when a link's transport first holds output back.
  */
 import type { Millis } from "../../contract/contract.ts";
-import { FORGET_TIME, NO_COST, type Cost } from "./stall-history.ts";
+import { FORGET_TIME, NO_COST, type StallRecord } from "./stall-history.ts";
 import type { Link } from "../link/link.ts";
 
 /**
@@ -11,7 +11,7 @@ import type { Link } from "../link/link.ts";
  * long as it did before has stopped.
  */
 const GAPS = 4;
-const SILENT_MOST: Millis = 5000;
+const MAX_SILENT: Millis = 5000;
 /** What a reader takes so long after it fell behind no kernel has taken for it. */
 const PROOF_TIME: Millis = 200;
 
@@ -40,7 +40,7 @@ export class Backlog {
   #shared = 0;
 
   /** `before`: what connections of the same client cost others that ended. */
-  constructor(before: Cost = NO_COST) {
+  constructor(before: StallRecord = NO_COST) {
     this.#heldBack = before.time;
     this.#heldUntil = before.until;
   }
@@ -75,7 +75,7 @@ export class Backlog {
 
   /** It has stopped; `patience`: how long any reader may take before that is said of it. */
   isSilent(now: Millis, patience: Millis): boolean {
-    return now - this.#movedAt > Math.min(Math.max(patience, GAPS * this.#gap), SILENT_MOST);
+    return now - this.#movedAt > Math.min(Math.max(patience, GAPS * this.#gap), MAX_SILENT);
   }
 
   hold(producer: Link, hold: Hold, now: Millis): void {
@@ -100,7 +100,7 @@ export class Backlog {
     return this.#shared > 0;
   }
 
-  get cost(): Cost {
+  get cost(): StallRecord {
     return { time: this.#heldBack, until: this.#heldUntil };
   }
 

@@ -14,7 +14,7 @@ import type { LinkId, Outlet } from "../../contract/contract.ts";
 import type { Cuts } from "./frame-walk.ts";
 
 /** What waits may keep so many times its bytes in memory. */
-const PINNED_MOST = 4;
+const MAX_PINNED = 4;
 /** Slabs that wait for the transport to let go of them, to be used again. */
 const LENT_MAX_BYTES = 16 * 1024 * 1024;
 const NO_SLABS: (Slab | null)[] = [];
@@ -209,7 +209,7 @@ export class Outbox {
       // Lines and large payloads alternate: the buffer of the lines counts once.
       if (i < first + 2 || slab !== this.#slabs[i - 2]) pinned += slab?.bytes.length ?? 0;
     }
-    if (bytes * PINNED_MOST >= pinned) {
+    if (bytes * MAX_PINNED >= pinned) {
       this.#settled = pieces.length;
       return;
     }

@@ -6,7 +6,7 @@ const HEARD_TIME: Millis = 10_000;
 /** What a message takes at least, besides its payload. */
 const FRAME_BYTES = 16;
 
-export class Share {
+export class ProducerStats {
   /** Bytes of the last chunk of input, with what still came once the producer was paused for it. */
   chunk = 0;
   #total = 0;

@@ -9,23 +9,23 @@ import type { Link } from "../link/link.ts";
 export const FORGET_TIME: Millis = 60_000;
 
 /** For how long producers of others were held back in all, and until when. */
-export interface Cost {
+export interface StallRecord {
   readonly time: Millis;
   readonly until: Millis;
 }
 
-export const NO_COST: Cost = { time: 0, until: 0 };
+export const NO_COST: StallRecord = { time: 0, until: 0 };
 
-export class Costs {
+export class StallHistory {
   /** By account, user and address; the latest come last. */
-  readonly #gone = new Map<string, Cost>();
+  readonly #gone = new Map<string, StallRecord>();
 
-  of(link: Link): Cost {
+  of(link: Link): StallRecord {
     return this.#gone.get(keyOf(link)) ?? NO_COST;
   }
 
   /** A client is gone. */
-  keep(link: Link, cost: Cost, now: Millis): void {
+  keep(link: Link, cost: StallRecord, now: Millis): void {
     for (const [key, { until }] of this.#gone) {
       if (now - until <= FORGET_TIME) break;
       this.#gone.delete(key);

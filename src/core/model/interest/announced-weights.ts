@@ -6,25 +6,29 @@
 /** So many fit a small integer of V8. */
 const BITS = 30;
 
-export interface Told {
+export interface AnnouncedWeights {
   readonly weight: number;
   /** How many bits are set. */
   links: number;
   readonly bits: number[];
-  next: Told | null;
+  next: AnnouncedWeights | null;
 }
 
 /** 0: nothing. */
-export function toldTo(list: Told | null, slot: number): number {
+export function toldTo(list: AnnouncedWeights | null, slot: number): number {
   for (let told = list; told !== null; told = told.next) if (has(told, slot)) return told.weight;
   return 0;
 }
 
 /** Notes what a link knows from now on; returns what stands in place of `list`. */
-export function withTold(list: Told | null, slot: number, weight: number): Told | null {
+export function withTold(
+  list: AnnouncedWeights | null,
+  slot: number,
+  weight: number,
+): AnnouncedWeights | null {
   let first = list;
-  let before: Told | null = null;
-  let same: Told | null = null;
+  let before: AnnouncedWeights | null = null;
+  let same: AnnouncedWeights | null = null;
   for (let told = list; told !== null; told = told.next) {
     if (has(told, slot)) flip(told, slot, -1);
     if (told.weight === weight) same = told;
@@ -40,15 +44,18 @@ export function withTold(list: Told | null, slot: number, weight: number): Told 
 
 /** These slots, for `withoutAll`. */
 export function maskOf(slots: readonly number[]): readonly number[] {
-  const all: Told = { weight: 0, links: 0, bits: [], next: null };
+  const all: AnnouncedWeights = { weight: 0, links: 0, bits: [], next: null };
   for (const slot of slots) flip(all, slot, 1);
   return all.bits;
 }
 
 /** Forgets what many links were told; returns what stands in place of `list`. */
-export function withoutAll(list: Told | null, mask: readonly number[]): Told | null {
+export function withoutAll(
+  list: AnnouncedWeights | null,
+  mask: readonly number[],
+): AnnouncedWeights | null {
   let first = list;
-  let before: Told | null = null;
+  let before: AnnouncedWeights | null = null;
   for (let told = list; told !== null; told = told.next) {
     const { bits } = told;
     for (let word = Math.min(bits.length, mask.length) - 1; word >= 0; word--) {
@@ -63,11 +70,11 @@ export function withoutAll(list: Told | null, mask: readonly number[]): Told | n
   return first;
 }
 
-function has({ bits }: Told, slot: number): boolean {
+function has({ bits }: AnnouncedWeights, slot: number): boolean {
   return (((bits[Math.floor(slot / BITS)] ?? 0) >> (slot % BITS)) & 1) === 1;
 }
 
-function flip(told: Told, slot: number, links: 1 | -1): void {
+function flip(told: AnnouncedWeights, slot: number, links: 1 | -1): void {
   const { bits } = told;
   const word = Math.floor(slot / BITS);
   while (bits.length <= word) bits.push(0);

@@ -13,12 +13,18 @@ import { KIND_CLIENT, KIND_LEAF, KIND_ROUTE } from "../link/kinds.ts";
 import { type LeafState, mayBeTold } from "../link/leaf-state.ts";
 import type { Link, Subscription } from "../link/link.ts";
 import type { MemberInterest } from "./member-interest.ts";
-import { each, type Work } from "../../contract/task.ts";
+import { each, type Task } from "../../contract/task.ts";
 import { Slab } from "../../bytes/pool.ts";
 import { hasWildcard } from "../../subject/subject.ts";
 import { TextMap } from "../../subject/text-map.ts";
-import { Sums } from "../keyed-sums.ts";
-import { maskOf, type Told, toldTo, withoutAll, withTold } from "./announced-weights.ts";
+import { KeyedSums } from "../keyed-sums.ts";
+import {
+  maskOf,
+  type AnnouncedWeights,
+  toldTo,
+  withoutAll,
+  withTold,
+} from "./announced-weights.ts";
 import { effort } from "../../contract/effort.ts";
 
 const STEPS_A_KEY = 32;
@@ -35,16 +41,16 @@ export class InterestEntry {
   /** Through leaf links of which we are the hub, and of which we are the spoke. */
   down = 0;
   up = 0;
-  leaves: Sums<Link> | null = null;
+  leaves: KeyedSums<Link> | null = null;
   /** The part of `down` and `up` that importing accounts have. */
   imported = 0;
   /** Told by other members of the cluster: for their clients, and for leaf nodes of these clusters. */
   near = 0;
-  routed: Sums<string> | null = null;
+  routed: KeyedSums<string> | null = null;
   /** Sums of the links with a cluster name. */
-  clusters: Sums<string> | null = null;
+  clusters: KeyedSums<string> | null = null;
   /** By slot of the link: what was announced (plain: 1). */
-  announced: Told | null = null;
+  announced: AnnouncedWeights | null = null;
   dirty = false;
   /** `LS+ subject CRLF`, made when first needed: a snapshot for a thousand links needs it a thousand times. */
   line: Slab | null = null;
@@ -182,10 +188,11 @@ export class InterestTable {
     const entry = this.#entry(subject, queue);
     // Our own clients' plain interest stands announced already, whatever other leaves add to it.
     if (entry.queue !== "" || entry.local <= 0) this.#mark(entry);
-    (entry.leaves ??= new Sums()).add(link, delta);
+    (entry.leaves ??= new KeyedSums()).add(link, delta);
     if (leaf.isSpoke) entry.up += delta;
     else entry.down += delta;
-    if (leaf.remoteCluster !== "") (entry.clusters ??= new Sums()).add(leaf.remoteCluster, delta);
+    if (leaf.remoteCluster !== "")
+      (entry.clusters ??= new KeyedSums()).add(leaf.remoteCluster, delta);
   }
 
   /** Gives a link its slot; `tellSome` then tells it of the whole account, whose subscriptions are `subs`. */
@@ -249,7 +256,7 @@ export class InterestTable {
   }
 
   /** Takes away a link at once. What is returned makes the entries forget it; null if such work is under way, or not needed. */
-  close(link: Link): Work | null {
+  close(link: Link): Task | null {
     const slot = link.leaf?.slot ?? -1;
     if (slot < 0 || this.#slots[slot] !== link) return null;
     this.#slots[slot] = null;
@@ -266,7 +273,7 @@ export class InterestTable {
   }
 
   /** One walk serves all links that left before it began, however fast they come and go. */
-  *#sweep(): Work {
+  *#sweep(): Task {
     try {
       while (this.#unclean.size > 0) {
         // An iterator that rests keeps every table that its Map outgrows.
@@ -386,11 +393,11 @@ export class InterestTable {
 /** Adds what another member of the cluster told. */
 function addRouted(entry: InterestEntry, origin: string, delta: number): void {
   if (origin === "") entry.near += delta;
-  else (entry.routed ??= new Sums()).add(origin, delta);
+  else (entry.routed ??= new KeyedSums()).add(origin, delta);
 }
 
 /** Interest of leaf nodes behind other members that a leaf link hears of: not that of its own cluster. */
-function routedFor(leaf: LeafState, routed: Sums<string>): number {
+function routedFor(leaf: LeafState, routed: KeyedSums<string>): number {
   let n = 0;
   if (!leaf.isolated)
     for (const [origin, weight] of routed) if (origin !== leaf.remoteCluster) n += weight;

@@ -3,14 +3,14 @@ import { detached, type Latin1 } from "../../bytes/ascii.ts";
 import type { InterestEntry } from "../interest/interest.ts";
 import type { Link } from "./link.ts";
 import type { SubjectFilter } from "./permissions.ts";
-import { ServerState } from "./peer-state.ts";
+import { PeerState } from "./peer-state.ts";
 import type { Millis } from "../../contract/contract.ts";
 import type { Fields } from "../../protocol/connect.ts";
 import type { CrossingFilter, RemoteSpec } from "../../contract/remote-spec.ts";
 
-const ERROR_MOST = 1024;
+const MAX_ERROR = 1024;
 
-export class LeafState extends ServerState {
+export class LeafState extends PeerState {
   /** The peer announces each reply of a service import by itself, not their block. */
   announcesReplies = false;
   /** Looks at every message in both directions; null = nobody does. */
@@ -73,7 +73,7 @@ export class LeafState extends ServerState {
   }
 
   set lastError(text: string) {
-    this.#lastError = detached(text.slice(0, ERROR_MOST));
+    this.#lastError = detached(text.slice(0, MAX_ERROR));
   }
 }
 

@@ -25,16 +25,16 @@ import type { Cookies } from "./credentials.ts";
 import type { LinkKind } from "./kinds.ts";
 import type { LeafState } from "./leaf-state.ts";
 import type { RouteState } from "./route-state.ts";
-import type { ServerState } from "./peer-state.ts";
-import type { Gathered } from "../../bytes/byte-accumulator.ts";
+import type { PeerState } from "./peer-state.ts";
+import type { ByteAccumulator } from "../../bytes/byte-accumulator.ts";
 import type { TextMap } from "../../subject/text-map.ts";
 import type { BufferPool } from "../../bytes/pool.ts";
 import { heapBytes } from "../heap-bytes.ts";
 import { Outbox } from "../flow/outbox.ts";
-import { Share } from "../flow/producer-stats.ts";
+import { ProducerStats } from "../flow/producer-stats.ts";
 import { PacedOutput } from "../flow/paced-output.ts";
 import type { TrackedReplies } from "../requests/tracked-replies.ts";
-import type { Asker } from "../requests/requesters.ts";
+import type { RequesterId } from "../requests/requesters.ts";
 
 /** Called for each message that reaches an internal subscription. */
 export type InternalHandler = (message: InternalMessage) => void;
@@ -229,9 +229,9 @@ export class Link {
   takingBack = 0;
   weighedLogin: WeighedLogin | null = null;
   /** Who it is to those that hold its open requests; made with the first of them. */
-  asker: Asker | null = null;
+  asker: RequesterId | null = null;
   /** Who else waits while it is paused. */
-  readonly share = new Share();
+  readonly share = new ProducerStats();
   /** Reading is paused since a receiver is slower. */
   stalled = false;
   /** The receivers that a paused producer waits for. */
@@ -244,7 +244,7 @@ export class Link {
   /** What waits for this link since its transport takes it too slowly. */
   backlog: Backlog | null = null;
   /** What arrived while `authenticating`; bounded. */
-  held: Gathered | null = null;
+  held: ByteAccumulator | null = null;
   /** The length of its longest CONNECT or INFO. */
   saidBytes = 0;
   /** What it keeps of cookies, HTTP headers and certificates. */
@@ -300,7 +300,7 @@ export class Link {
   }
 
   /** What is known of the server at the other end; null for clients and the server's own links. */
-  get server(): ServerState | null {
+  get server(): PeerState | null {
     return this.leaf ?? this.route;
   }
 
@@ -363,19 +363,19 @@ export interface LinkOrigin {
   readonly maxSubscriptions: number;
 }
 
-const SERVER: Asker = { user: "" };
+const SERVER: RequesterId = { user: "" };
 /** Open requests keep who asked, also when its link has gone. */
-const IDENTITY_MOST = 128;
+const MAX_IDENTITY = 128;
 
 /** `link`: null for the server itself. */
-export function askerOf(link: Link | null): Asker {
+export function askerOf(link: Link | null): RequesterId {
   if (link === null) return SERVER;
   if (link.asker !== null) return link.asker;
   const identity = link.user?.identity ?? "";
   return (link.asker = {
     account: link.account.name,
     share: link.route === null ? link.account.caches : null,
-    user: identity.length > IDENTITY_MOST ? sha256(utf8Bytes(identity)).join() : identity,
+    user: identity.length > MAX_IDENTITY ? sha256(utf8Bytes(identity)).join() : identity,
     network: networkOf(link.host),
     isGone: false,
   });

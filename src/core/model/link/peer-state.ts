@@ -1,7 +1,7 @@
 /** What is known of the server at the other end of a link, whatever the kind: leaf links and routes add their own. */
 import type { CompressionMode } from "../../contract/contract.ts";
 
-export abstract class ServerState {
+export abstract class PeerState {
   /** Its name, or its id where it tells no name. */
   remoteName = "";
   remoteId = "";

@@ -185,7 +185,7 @@ export class SubjectFilter {
   #judge(full: Latin1): Judged {
     if (this.#last?.subject === full) return this.#last;
     if (this.#before?.subject === full) return this.#before;
-    if (full.length > KEPT_MOST) {
+    if (full.length > MAX_KEPT) {
       const all = judgementsOf(full);
       const judged = all.get(this) ?? this.#judgeAnew(full);
       all.set(this, judged);
@@ -231,7 +231,7 @@ export class SubjectFilter {
 }
 
 /** A filter keeps no longer subject: there are thousands of filters, and they outlive their links. */
-const KEPT_MOST = 256;
+const MAX_KEPT = 256;
 /** What all filters said of the last two subjects that were longer. */
 const longSubjects: { readonly subject: Latin1; readonly by: WeakMap<SubjectFilter, Judged> }[] =
   [];

@@ -4,9 +4,9 @@ import type { MemberInfo, RouteSpec } from "../../contract/route-spec.ts";
 import type { Latin1 } from "../../bytes/ascii.ts";
 import type { Fields } from "../../protocol/connect.ts";
 import type { SubjectFilter } from "./permissions.ts";
-import { ServerState } from "./peer-state.ts";
+import { PeerState } from "./peer-state.ts";
 
-export class RouteState extends ServerState {
+export class RouteState extends PeerState {
   /** Whom we dialled; null: the peer dialled us. */
   readonly spec: RouteSpec | null;
   /** Whom to dial when this route ends: also where another one to the same member was dialled. */

@@ -5,8 +5,8 @@
 import type { Latin1 } from "../../bytes/ascii.ts";
 import type { Millis } from "../../contract/contract.ts";
 import type { Ageing, CacheShare } from "../../subject/cache-budget.ts";
-import { type Place, Queue } from "../linked-queue.ts";
-import { type Asker, type Claim, Requesters } from "./requesters.ts";
+import { type Place, LinkedQueue } from "../linked-queue.ts";
+import { type RequesterId, type Claim, Requesters } from "./requesters.ts";
 
 const EXPIRE_AT_ONCE = 512;
 
@@ -33,7 +33,7 @@ export class OpenRequests implements Ageing {
   #dueAt: Millis = Infinity;
   readonly #requesters = new Requesters<OpenRequest>();
   /** By their lifetime, the oldest first. */
-  readonly #expiring = new Map<Millis, Queue<Expiring>>();
+  readonly #expiring = new Map<Millis, LinkedQueue<Expiring>>();
   readonly #share: CacheShare;
 
   constructor(share: CacheShare) {
@@ -61,7 +61,11 @@ export class OpenRequests implements Ageing {
   }
 
   /** It weighs nothing yet: its owner keeps the claim, and then calls `grow`. */
-  claim<T extends OpenRequest>(from: Asker, request: T, responder: Asker | null = null): Claim<T> {
+  claim<T extends OpenRequest>(
+    from: RequesterId,
+    request: T,
+    responder: RequesterId | null = null,
+  ): Claim<T> {
     return this.#requesters.add(from, request, 0, responder) as Claim<T>;
   }
 
@@ -82,7 +86,7 @@ export class OpenRequests implements Ageing {
     if (lifetime < 0) return;
     this.#dueAt = Math.min(this.#dueAt, at + lifetime);
     let queue = this.#expiring.get(lifetime);
-    if (queue === undefined) this.#expiring.set(lifetime, (queue = new Queue()));
+    if (queue === undefined) this.#expiring.set(lifetime, (queue = new LinkedQueue()));
     request.place = queue.add(request);
   }
 

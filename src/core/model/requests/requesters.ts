@@ -3,13 +3,13 @@
  * ones, a bounded number at a time: everybody waits for it.
  */
 import { type CacheShare, ceilingOf, STEP } from "../../subject/cache-budget.ts";
-import { type Place, Queue } from "../linked-queue.ts";
+import { type Place, LinkedQueue } from "../linked-queue.ts";
 
 /** How many requests give way in one step at most, unless it took longer to find them. */
 const STEP_MOST = 512;
 
 /** One login of a link. */
-export interface Asker {
+export interface RequesterId {
   readonly account?: string;
   /** Its account's caches. A route has none: it speaks for all accounts. */
   readonly share?: CacheShare | null;
@@ -19,29 +19,29 @@ export interface Asker {
 }
 
 /** How shares are split, level by level; below them come links. A user's links that have gone are at one place. */
-const LEVELS: readonly ((asker: Asker) => unknown)[] = [
+const LEVELS: readonly ((asker: RequesterId) => unknown)[] = [
   ({ account }) => account,
   ({ user }) => user,
   ({ network, isGone }) => isGone === true || network,
 ];
 
 /** The requests of one requester that one responder holds, the oldest first. */
-class Lane<T> extends Queue<T> {
+class Lane<T> extends LinkedQueue<T> {
   /** The responder's login. */
-  readonly asker: Asker;
+  readonly asker: RequesterId;
   weight = 0;
 
-  constructor(responder: Asker) {
+  constructor(responder: RequesterId) {
     super();
     this.asker = responder;
   }
 }
 
 /** For requests whose responders are not told apart. */
-const ANYBODY: Asker = { user: "" };
+const ANYBODY: RequesterId = { user: "" };
 
 interface Holder {
-  readonly asker: Asker;
+  readonly asker: RequesterId;
   readonly weight: number;
 }
 
@@ -89,13 +89,13 @@ function cut<T extends Holder>(
 }
 
 class Requester<T> {
-  readonly asker: Asker;
+  readonly asker: RequesterId;
   weight = 0;
   count = 0;
   readonly #lane = new Lane<T>(ANYBODY);
-  #lanes: Map<Asker, Lane<T>> | null = null;
+  #lanes: Map<RequesterId, Lane<T>> | null = null;
 
-  constructor(asker: Asker) {
+  constructor(asker: RequesterId) {
     this.asker = asker;
   }
 
@@ -103,9 +103,9 @@ class Requester<T> {
     return [this.#lane, ...(this.#lanes?.values() ?? [])].filter(({ isEmpty }) => !isEmpty);
   }
 
-  laneOf(responder: Asker | null): Lane<T> {
+  laneOf(responder: RequesterId | null): Lane<T> {
     if (responder === null) return this.#lane;
-    const lanes = (this.#lanes ??= new Map<Asker, Lane<T>>());
+    const lanes = (this.#lanes ??= new Map<RequesterId, Lane<T>>());
     let lane = lanes.get(responder);
     if (lane === undefined) lanes.set(responder, (lane = new Lane(responder)));
     return lane;
@@ -131,11 +131,16 @@ export class Requesters<T> {
   /** Bytes of all requests. */
   weight = 0;
   /** Those without a request stay until they are the majority: V8 is slow with a key that comes and goes (`long-text-map.ts`). */
-  readonly #all = new Map<Asker, Requester<T>>();
+  readonly #all = new Map<RequesterId, Requester<T>>();
   #idle = 0;
 
   /** Returns what `remove` takes, once. */
-  add(from: Asker, request: T, weight: number, responder: Asker | null = null): Claim<T> {
+  add(
+    from: RequesterId,
+    request: T,
+    weight: number,
+    responder: RequesterId | null = null,
+  ): Claim<T> {
     let by = this.#all.get(from);
     if (by === undefined) this.#all.set(from, (by = new Requester(from)));
     else if (by.count === 0) this.#idle--;

@@ -5,12 +5,12 @@
  */
 import type { Latin1 } from "../../bytes/ascii.ts";
 import type { Millis } from "../../contract/contract.ts";
-import { each, type Work } from "../../contract/task.ts";
+import { each, type Task } from "../../contract/task.ts";
 import type { CacheShare } from "../../subject/cache-budget.ts";
 import { LongTextMap } from "../../subject/long-text-map.ts";
 import { type Expiring, type OpenRequests, openRequestsOf } from "./open-requests.ts";
 import type { Place } from "../linked-queue.ts";
-import type { Asker, Claim } from "./requesters.ts";
+import type { RequesterId, Claim } from "./requesters.ts";
 
 /** A reply without its subject. */
 const REPLY_BYTES = 440;
@@ -21,7 +21,7 @@ export interface TrackedReply {
   readonly at: Millis;
   claim: Claim<Kept>;
   /** Where several requesters named this reply, each has a claim of its own: one that floods takes away no other's answer. */
-  claims: Map<Asker, Claim<Kept>> | null;
+  claims: Map<RequesterId, Claim<Kept>> | null;
 }
 
 /** One requester's claim to a reply. It expires where it weighs. */
@@ -29,7 +29,7 @@ class Kept implements Expiring {
   readonly by: TrackedReplies;
   readonly table: OpenRequests;
   readonly reply: Latin1;
-  readonly from: Asker;
+  readonly from: RequesterId;
   readonly at: Millis;
   readonly lifetime: Millis;
   place: Place<Expiring> | null = null;
@@ -51,11 +51,11 @@ class Kept implements Expiring {
 export class TrackedReplies {
   weight = 0;
   readonly #share: CacheShare;
-  readonly #responder: Asker;
+  readonly #responder: RequesterId;
   readonly #replies = new LongTextMap<TrackedReply>();
 
   /** `responder`: whose link may answer them. Without one they still give way apart from all others. */
-  constructor(share: CacheShare, responder: Asker = { user: "" }) {
+  constructor(share: CacheShare, responder: RequesterId = { user: "" }) {
     this.#responder = responder;
     this.#share = share;
   }
@@ -69,7 +69,7 @@ export class TrackedReplies {
   }
 
   /** `lifetime`: for how long it may be answered; negative = for ever. */
-  add(reply: Latin1, from: Asker, now: Millis, lifetime: Millis = -1): void {
+  add(reply: Latin1, from: RequesterId, now: Millis, lifetime: Millis = -1): void {
     const table = this.#tableFor(reply, from);
     // More go than come.
     table.expire(lifetime, 2);
@@ -96,7 +96,7 @@ export class TrackedReplies {
   }
 
   /** The link has closed, or is another user now. */
-  *clear(): Work {
+  *clear(): Task {
     // A work's first step is never put off, and its last is not counted. Hundreds of responders may leave at once.
     const isMany = this.size > FEW;
     if (isMany) yield;
@@ -123,7 +123,7 @@ export class TrackedReplies {
    * A request of another account counts there while that holds little, or an exporter's share would be split among all its importers.
    * Further copies, which name the same reply, count in ours: our listeners decide how many there are.
    */
-  #tableFor(reply: Latin1, { share = null }: Asker): OpenRequests {
+  #tableFor(reply: Latin1, { share = null }: RequesterId): OpenRequests {
     const own = this.#share;
     if (share === null || share === own) return openRequestsOf(own);
     const theirs = openRequestsOf(share);
@@ -134,7 +134,7 @@ export class TrackedReplies {
   }
 
   /** The reply is named again, and `from` is about to get a new claim. Returns where several are kept. */
-  #renew(from: Asker, { claim, claims }: TrackedReply): Map<Asker, Claim<Kept>> | null {
+  #renew(from: RequesterId, { claim, claims }: TrackedReply): Map<RequesterId, Claim<Kept>> | null {
     const own = claim.by.asker === from ? claim : claims?.get(from);
     if (own !== undefined) this.#release(own);
     return claims ?? (own === undefined ? new Map([[claim.by.asker, claim]]) : null);

@@ -5,14 +5,14 @@
 import type { Link } from "../../model/link/link.ts";
 import type { Message } from "../../model/message.ts";
 
-export interface OwedCopy {
+export interface DeferredCopy {
   readonly m: Message;
   /** Returns how many got it that are not counted yet. */
   send(source: Link | null): number;
 }
 
 /** Sends what `m` left owing. Copies of the messages around it wait for theirs. */
-export function sendOwed(owed: OwedCopy[], source: Link | null, m: Message): number {
+export function sendOwed(owed: DeferredCopy[], source: Link | null, m: Message): number {
   const whole = m.wire ?? m;
   let sent = 0;
   for (let last = owed.at(-1); last?.m === whole; last = owed.at(-1)) {

@@ -2,7 +2,7 @@
  * One message to thousands of subscriptions that share no frame, such as all those of one client. They get it in turns,
  * and nothing more is taken from who sent it until all of them have it: its messages keep their order.
  */
-import type { Work } from "../../contract/task.ts";
+import type { Task } from "../../contract/task.ts";
 import { askerOf, type Link, type Subscription } from "../../model/link/link.ts";
 import { Message } from "../../model/message.ts";
 import { TRACE_STEP_BYTES } from "../../model/message-trace.ts";
@@ -68,7 +68,7 @@ function deliverInTurns(
   m: Message,
   receivers: Receivers,
 ): number {
-  const { bounds, chores, subscriptionMemory } = engine.output;
+  const { limitReports: bounds, jobs: chores, subscriptionMemory } = engine.output;
   const { waiting } = engine.router;
   const { now, later } = receivers;
   let delivered = deliverEach(engine, source, m, now);
@@ -105,7 +105,7 @@ function* copies(
   m: Message,
   receivers: Receivers,
   size: number,
-): Work {
+): Task {
   const links = new Set<Link>();
   const { dirtyLinks } = engine.output;
   const { owed, waiting } = engine.router;

@@ -104,8 +104,10 @@ function lookAtTurn(
   const isOver = world.isTurnOver?.(now) === true;
   if (isOver) source.parse.rests = true;
   // Its link waits where most copies are made later.
-  const isLong = isOver ? count > FRAMES_AT_ONCE : count > VERY_MANY && !output.turns.has(source);
-  if (isLong) output.turns.slowDown(source);
+  const isLong = isOver
+    ? count > FRAMES_AT_ONCE
+    : count > VERY_MANY && !output.deferredInput.has(source);
+  if (isLong) output.deferredInput.slowDown(source);
 }
 
 /** One encoded frame for all subscribers of a fan, or one each where that cannot be. */

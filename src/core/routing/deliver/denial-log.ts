@@ -14,7 +14,7 @@ import type { Link } from "../../model/link/link.ts";
 /** The refusals of a peer that was forgotten are logged again. */
 const PEERS_KEPT = 1024;
 /** So much of their names tells peers apart. */
-const NAME_MOST = 128;
+const MAX_NAME = 128;
 /** After this time subjects are told anew. */
 const TOLD_FOR: Millis = 3_600_000;
 
@@ -32,7 +32,7 @@ const WORDS = {
 
 const DENIED = { out: "deliver", in: "publish", interest: "subscribe" } as const;
 
-export class Refusals {
+export class DenialLog {
   readonly #engine: RoutingHost;
   readonly #told = new Map<number, Told>();
   /** One message may be refused for thousands of links and queue groups. */
@@ -51,7 +51,7 @@ export class Refusals {
     if (told.subjects.has(hash)) return;
     const { loggedRefusals } = this.#engine.options.bounds;
     if (told.subjects.size > loggedRefusals) {
-      this.#engine.output.bounds.tell("logged_refusals", link.account.name);
+      this.#engine.output.limitReports.tell("logged_refusals", link.account.name);
       return;
     }
     const reason = what === "in" ? receiveRule(link, subject) : sendRule(link, subject);
@@ -89,7 +89,7 @@ export class Refusals {
   }
 
   #of(link: Link, what: string): Told {
-    const name = `${what} ${link.account.name} ${link.name.slice(0, NAME_MOST)}`;
+    const name = `${what} ${link.account.name} ${link.name.slice(0, MAX_NAME)}`;
     const key = this.#hash(utf8ToLatin1(name));
     const { now } = this.#engine;
     let told = this.#told.get(key);

@@ -2,7 +2,7 @@
  * The receivers of messages that wait for their turns. Messages to the same receivers share one list. A list keeps its
  * subscriptions also once they have gone, so it weighs what they do.
  */
-import type { Work } from "../../contract/task.ts";
+import type { Task } from "../../contract/task.ts";
 import { KIND_CLIENT } from "../../model/link/kinds.ts";
 import type { MessageTrace } from "../../model/message-trace.ts";
 import type { Link, Subscription } from "../../model/link/link.ts";
@@ -21,7 +21,7 @@ export class Receivers {
   /** The messages that wait for them. */
   messages = 0;
   /** They go one after the other: one that has begun holds more, and a flood gets no more turns than one message. */
-  readonly line: Work[] = [];
+  readonly line: Task[] = [];
 
   constructor(key: object, subs: readonly Subscription[]) {
     this.key = key;

@@ -7,7 +7,7 @@ import type { RouteOptions } from "../../contract/options.ts";
 import type { Account } from "../../model/account/account.ts";
 import type { Member } from "../../model/link/members.ts";
 import { NO_CLUSTER } from "../../model/interest/member-interest.ts";
-import { gather, some, type Work } from "../../contract/task.ts";
+import { gather, some, type Task } from "../../contract/task.ts";
 import type { Link } from "../../model/link/link.ts";
 import { isSubset } from "../../subject/subject.ts";
 import type { Reason } from "./explain-rules.ts";
@@ -26,7 +26,7 @@ export function* explainMember(
   subject: Latin1,
   member: Member,
   options: RouteOptions,
-): Work<MemberExplanation> {
+): Task<MemberExplanation> {
   const link = member.routeOf(account, options);
   if (link === null) {
     const text = `there is no connection for account ${quoteText(account.name)} yet`;
@@ -37,7 +37,7 @@ export function* explainMember(
   return { member, link, out, in: yield* explainIn(account, subject, member, link) };
 }
 
-function* explainOut(account: Account, subject: Latin1, member: Member, link: Link): Work<Verdict> {
+function* explainOut(account: Account, subject: Latin1, member: Member, link: Link): Task<Verdict> {
   if (link.route?.exportFilter?.allows(subject) === false) {
     return stopped("export", `cluster { permissions { export } } forbids ${goQuote(subject)}`);
   }
@@ -64,7 +64,7 @@ function* explainOut(account: Account, subject: Latin1, member: Member, link: Li
   return { crosses: true, reasons: [], note: notes.join("; ") };
 }
 
-function* explainIn(account: Account, subject: Latin1, member: Member, link: Link): Work<Verdict> {
+function* explainIn(account: Account, subject: Latin1, member: Member, link: Link): Task<Verdict> {
   const told = yield* gather(account.interest.members?.told() ?? [], (entry) =>
     isSubset(subject, entry.subject) ? entry : undefined,
   );

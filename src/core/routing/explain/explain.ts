@@ -6,7 +6,7 @@
  */
 import type { Account } from "../../model/account/account.ts";
 import { goQuote, type Latin1, quoteText } from "../../bytes/ascii.ts";
-import { each, gather, type Work } from "../../contract/task.ts";
+import { each, gather, type Task } from "../../contract/task.ts";
 import type { Link, Subscription } from "../../model/link/link.ts";
 import { hasWildcard, isSubset } from "../../subject/subject.ts";
 import { receiveRule, sendRule, type Reason } from "./explain-rules.ts";
@@ -27,7 +27,7 @@ export interface LinkExplanation {
 }
 
 /** One entry for each leaf link of the account. `subject` is a literal, as latin1 text. */
-export function* explain(account: Account, subject: Latin1): Work<readonly LinkExplanation[]> {
+export function* explain(account: Account, subject: Latin1): Task<readonly LinkExplanation[]> {
   const matching: Subscription[] = [];
   yield* account.sublist.eachMatching(subject, (sub) => matching.push(sub));
   const entries = yield* gather(account.interest.entries(), (entry) =>
@@ -47,7 +47,7 @@ function* explainOut(
   link: Link,
   subject: Latin1,
   matching: readonly Subscription[],
-): Work<Verdict> {
+): Task<Verdict> {
   const state = stateReason(link);
   if (state !== null) return stopped([state]);
   const reasons: Reason[] = [];
@@ -82,7 +82,7 @@ function slowNote(link: Link): string {
 }
 
 /** `entries`: the interest of the account that covers the subject. */
-function* explainIn(link: Link, subject: Latin1, entries: readonly InterestEntry[]): Work<Verdict> {
+function* explainIn(link: Link, subject: Latin1, entries: readonly InterestEntry[]): Task<Verdict> {
   const state = stateReason(link);
   if (state !== null) return stopped([state]);
   const rule = receiveRule(link, subject);
@@ -177,12 +177,12 @@ function stopped(reasons: readonly Reason[], note = ""): Verdict {
 
 const OF_ROUTING = { entry: "", list: null, source: null } as const;
 
-const LISTED_MOST = 8;
+const MAX_LISTED = 8;
 
 /** The first few names, and how many more there are. */
 export function listed(names: ReadonlySet<Latin1>, show: (name: Latin1) => string): string {
   const shown: string[] = [];
-  for (const name of names) if (shown.push(show(name)) === LISTED_MOST) break;
+  for (const name of names) if (shown.push(show(name)) === MAX_LISTED) break;
   const more = names.size - shown.length;
   return `${shown.join(", ")}${more === 0 ? "" : ` and ${more} more`}`;
 }

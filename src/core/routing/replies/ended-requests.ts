@@ -5,7 +5,7 @@
 import type { FineBounds } from "../../contract/limits.ts";
 
 /** Chains are short, as keys are random. This ends one that leads into overwritten places, and may circle there. */
-const CHAIN_MOST = 16;
+const MAX_CHAIN = 16;
 
 /** Keys in the order of their ends; those with the same low bits are chained, the newest first. */
 class Ring {
@@ -38,7 +38,7 @@ class Ring {
   find(key: number): number {
     const { keys, older, newest } = this;
     let at = newest[key & (newest.length - 1)] as number;
-    for (let steps = 0; steps < CHAIN_MOST && keys[at] !== key; steps++) at = older[at] as number;
+    for (let steps = 0; steps < MAX_CHAIN && keys[at] !== key; steps++) at = older[at] as number;
     return keys[at] === key ? at : -1;
   }
 
@@ -54,7 +54,7 @@ class Ring {
 /** What becomes of an answer that nobody awaits. A key that is unknown once others were forgotten may be either. */
 export type LateAnswer = "taken" | "forged" | "ended_requests" | "late_answers";
 
-export class EndedKeys {
+export class EndedRequests {
   #ring = new Ring(1);
 
   add(key: number, bounds: FineBounds): void {

@@ -23,8 +23,8 @@ const HEADER = "Nats-Request-Info";
 const NAME = HEADER.toLowerCase();
 const LINES = linesOf(HEADER);
 /** Servers write one such line, with a user's token at most. What is beyond is not read, and goes. */
-const LINES_MOST = 2;
-const INFO_MOST = 32 * 1024;
+const MAX_LINES = 2;
+const MAX_INFO = 32 * 1024;
 const [TAB, LF, CR, BLANK] = [9, 10, 13, 32];
 
 /** Binds what a leaf link says of a requester to the link's account; null: there is nothing to change. */
@@ -34,7 +34,7 @@ export function enterAsAccount(engine: RoutingHost, link: Link, m: Message): Mes
   const name = utf8ToLatin1(link.account.name);
   let lines = 0;
   const bound = header.replace(LINES, (line, value: string) =>
-    ++lines > LINES_MOST || value.length > INFO_MOST ? "" : boundLine(line, value, name),
+    ++lines > MAX_LINES || value.length > MAX_INFO ? "" : boundLine(line, value, name),
   );
   if (bound === header) return null;
   return engine.router.rewriter.enter(m, sameSubject(m), KEEP_REPLY, latin1Bytes(bound));

@@ -3,12 +3,12 @@ import { type Latin1, latin1, latin1Bytes } from "../../bytes/ascii.ts";
 import type { Message } from "../../model/message.ts";
 import type { CacheShare } from "../../subject/cache-budget.ts";
 import { hashBytes, type HashKey } from "../../subject/hash.ts";
-import { MatchCache, type SubjectBytes, type Weighed } from "../../subject/match-cache.ts";
+import { MatchCache, type SubjectBytes, type Sized } from "../../subject/match-cache.ts";
 
 /** Two objects and a buffer, besides the text and its bytes. */
 const REWRITTEN_BYTES = 200;
 
-export class RewrittenSubject implements SubjectBytes, Weighed {
+export class RewrittenSubject implements SubjectBytes, Sized {
   readonly text: Latin1;
   readonly bytes: Uint8Array;
   readonly subjectStart = 0;

@@ -92,7 +92,7 @@ export class Rewriter {
 
   #refuse(): null {
     const { output, options } = this.#host;
-    output.bounds.tell(
+    output.limitReports.tell(
       "import_depth",
       output.current?.account.name ?? (options.systemAccount || "$G"),
     );

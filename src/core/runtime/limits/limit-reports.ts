@@ -7,13 +7,13 @@ import type { ClosedState } from "../../contract/closed-state.ts";
 import type { Millis } from "../../contract/contract.ts";
 import type { OutputHost } from "../host.ts";
 import type { Link } from "../../model/link/link.ts";
-import { type Bound, CONSEQUENCES } from "../../contract/limits.ts";
+import { type LimitName, CONSEQUENCES } from "../../contract/limits.ts";
 
 /** An account may stand at its bound for long. */
 const TOLD_EVERY: Millis = 600_000;
 
 /** Bounds that end a connection. */
-const CLOSINGS: Partial<Record<ClosedState, Bound>> = {
+const CLOSINGS: Partial<Record<ClosedState, LimitName>> = {
   "Maximum Account Connections Exceeded": "connections of the account",
   "Maximum Control Line Exceeded": "max_control_line",
   "Maximum Message Payload Exceeded": "max_payload",
@@ -29,7 +29,7 @@ export interface Reached {
   toldAt: Millis;
 }
 
-export class Bounds {
+export class LimitReports {
   readonly #engine: OutputHost;
   readonly #reached = new Map<string, Reached>();
 
@@ -42,7 +42,7 @@ export class Bounds {
   }
 
   /** A bound took effect. */
-  tell(bound: Bound, account: string, times = 1): void {
+  tell(bound: LimitName, account: string, times = 1): void {
     const engine = this.#engine;
     const entry = this.#count(bound, account, times);
     if (engine.now - entry.toldAt < TOLD_EVERY) return;
@@ -59,7 +59,7 @@ export class Bounds {
     if (bound !== undefined) this.tell(bound, link.user?.account ?? link.account.name);
   }
 
-  #count(bound: Bound, account: string, times: number): Reached {
+  #count(bound: LimitName, account: string, times: number): Reached {
     const key = `${bound} ${account}`;
     let entry = this.#reached.get(key);
     if (entry === undefined) {

@@ -55,7 +55,7 @@ export class LoginMemory {
     // As with subscriptions, no account takes all.
     const all = this.used + login.usual + account.connectionBytes / TIMES_FREE;
     if ((all >= LITTLE || engine.options.maxConnectionMemory > 0) && all > this.limit) {
-      engine.output.bounds.tell("max_connection_memory", account.name);
+      engine.output.limitReports.tell("max_connection_memory", account.name);
       fail(engine, link, WIRE_ERRORS.maxConnections.text, "Maximum Connections Exceeded");
       return null;
     }

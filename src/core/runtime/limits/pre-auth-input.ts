@@ -1,5 +1,5 @@
 /** What links sent before their verdict: kept, bounded per link and for all together. */
-import { Gathered } from "../../bytes/byte-accumulator.ts";
+import { ByteAccumulator } from "../../bytes/byte-accumulator.ts";
 import { heapBytes } from "../../model/heap-bytes.ts";
 import { isOpen, type Link, USUAL_KEPT, USUAL_LOGIN } from "../../model/link/link.ts";
 import type { OutputHost } from "../host.ts";
@@ -78,13 +78,13 @@ export class HeldInput {
   }
 
   #refuse(link: Link): void {
-    this.#host.output.bounds.tell("max_unauthenticated_pending", link.account.name);
+    this.#host.output.limitReports.tell("max_unauthenticated_pending", link.account.name);
     this.#host.close(link, "Slow Consumer (Pending Bytes)", false);
   }
 
   #keep(link: Link, rest: Uint8Array): boolean {
     const most = this.#host.options.maxUnauthenticatedPending;
-    const held = (link.held ??= new Gathered());
+    const held = (link.held ??= new ByteAccumulator());
     if (held.length + rest.length > most / SHARES) return false;
     const before = held.memory;
     held.add(rest);

@@ -5,9 +5,14 @@
  * The less is free, the less one may hold. So nobody takes all: one link stops at four fifths of what others leave, one
  * account at eight ninths, and whoever holds little still finds room.
  */
-import type { Work } from "../../contract/task.ts";
+import type { Task } from "../../contract/task.ts";
 import type { Account } from "../../model/account/account.ts";
-import { isOpen, type Link, type Subscription, type SubscriptionNames } from "../../model/link/link.ts";
+import {
+  isOpen,
+  type Link,
+  type Subscription,
+  type SubscriptionNames,
+} from "../../model/link/link.ts";
 import { nodeBytes } from "../../subject/sublist.ts";
 import type { OutputHost } from "../host.ts";
 
@@ -70,7 +75,7 @@ export class SubscriptionMemory {
     if (this.leaving === 0) return this.#refuse(account);
     // Who reconnects must not be refused for what its last link held: it gets this one, and waits.
     if (!this.admitsChange(account, more)) return false;
-    this.#engine.output.chores.addFor(link, this.#wait(link, account));
+    this.#engine.output.jobs.addFor(link, this.#wait(link, account));
     return true;
   }
 
@@ -80,7 +85,7 @@ export class SubscriptionMemory {
     return this.#hasRoom(more + spare) || this.#refuse(account);
   }
 
-  *#wait(link: Link, account: Account): Work {
+  *#wait(link: Link, account: Account): Task {
     while (this.leaving > 0 && isOpen(link) && !this.#hasShare(link, account, 0)) yield;
   }
 
@@ -96,7 +101,7 @@ export class SubscriptionMemory {
   }
 
   #refuse({ name }: Account): false {
-    this.#engine.output.bounds.tell("max_subscription_memory", name);
+    this.#engine.output.limitReports.tell("max_subscription_memory", name);
     return false;
   }
 }

@@ -9,7 +9,7 @@
  */
 import type { Millis } from "../../contract/contract.ts";
 import { Backlog } from "../../model/flow/backlog.ts";
-import { Costs } from "../../model/flow/stall-history.ts";
+import { StallHistory } from "../../model/flow/stall-history.ts";
 import { KIND_CLIENT } from "../../model/link/kinds.ts";
 import { isOpen, type Link } from "../../model/link/link.ts";
 import { schedule } from "../schedule/deadlines.ts";
@@ -56,7 +56,7 @@ export class Stalls {
   /** How often a producer had to wait. */
   count = 0;
   readonly #engine: OutputHost;
-  readonly #costs = new Costs();
+  readonly #costs = new StallHistory();
   /** Receivers with a backlog, among those flushed in this call. */
   readonly #behind: Link[] = [];
   /** When others were last held back for a receiver that had stopped. */
@@ -190,7 +190,7 @@ export class Stalls {
   forget(link: Link): void {
     link.resumeAt = 0;
     link.stalled = false;
-    this.#engine.output.turns.release(link, this);
+    this.#engine.output.deferredInput.release(link, this);
     for (const receiver of link.waitsFor) receiver.backlog?.release(link, this.#engine.now);
     link.waitsFor.clear();
   }
@@ -336,7 +336,7 @@ export class Stalls {
     source.stalledAt = engine.now;
     this.#signOfLife(source);
     // What was read of it already waits too.
-    const { turns } = engine.output;
+    const { deferredInput: turns } = engine.output;
     if (turns.has(source)) turns.hold(source, this);
     // Its window has no say as long as we do not read what it would say.
     if (source.paced !== null && !source.dirty) engine.output.markDirty(source);

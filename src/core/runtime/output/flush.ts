@@ -15,7 +15,7 @@
  * than the window goes out whole.
  */
 import { Slab } from "../../bytes/pool.ts";
-import type { Work } from "../../contract/task.ts";
+import type { Task } from "../../contract/task.ts";
 import { ANYWHERE, FrameWalk } from "../../model/flow/frame-walk.ts";
 import { isOpen, type Link } from "../../model/link/link.ts";
 import type { Batch } from "../../model/flow/outbox.ts";
@@ -27,7 +27,7 @@ import { traceOperation } from "../log/protocol-trace.ts";
 import { watchWrite, writeBegan, writeEnded } from "./write-deadline.ts";
 
 /** A client's transport is given no more than this at once. */
-const WRITE_MOST = 1024 * 1024;
+const MAX_WRITE = 1024 * 1024;
 /** More links than these have their output in turns. */
 const LINKS_AT_ONCE = 256;
 const LINKS_IN_STEP = 32;
@@ -56,7 +56,7 @@ function isHeavy(links: readonly Link[]): boolean {
   if (links.length <= FEW_LINKS) return false;
   let bytes = 0;
   for (const { queued, out } of links)
-    if (queued === 0 && out.bytes > WRITE_MOST / 4) bytes += out.bytes;
+    if (queued === 0 && out.bytes > MAX_WRITE / 4) bytes += out.bytes;
   return bytes > BYTES_AT_ONCE;
 }
 
@@ -84,13 +84,13 @@ function flushLinks(
 
 /** A message to thousands of clients takes as many system calls. Nothing more is taken from who sent it until they are made. */
 export function flushInTurns(engine: OutputHost, source: Link, links: readonly Link[]): void {
-  const { chores, stalls } = engine.output;
+  const { jobs: chores, stalls } = engine.output;
   // Its own answers are few.
   flushLinks(engine, source, [source], 0, 1);
   const step = isHeavy(links) ? 1 : LINKS_IN_STEP;
   let at = 0;
   let receivers = 0;
-  function* work(): Work {
+  function* work(): Task {
     for (; at < links.length; at += step) {
       if (at > 0) yield;
       receivers += flushLinks(engine, source, links, at, at + step);
@@ -165,7 +165,7 @@ function flushLink(engine: OutputHost, link: Link): void {
     return;
   }
   if (link.queued > 0) link.out.settle();
-  else if (link.out.bytes <= WRITE_MOST) link.queued = link.out.flush(engine.outlet, link.id);
+  else if (link.out.bytes <= MAX_WRITE) link.queued = link.out.flush(engine.outlet, link.id);
   else flushParts(engine, link);
   if (link.queued === 0) {
     link.lastDrain = engine.now;
@@ -179,7 +179,7 @@ function flushLink(engine: OutputHost, link: Link): void {
 function flushParts({ outlet }: OutputHost, link: Link): void {
   const { out } = link;
   while (out.bytes > 0 && link.queued === 0)
-    link.queued = out.flushSome(outlet, link.id, WRITE_MOST, ANYWHERE);
+    link.queued = out.flushSome(outlet, link.id, MAX_WRITE, ANYWHERE);
 }
 
 /** Hands over what the window has room for. */

@@ -2,14 +2,14 @@
  * PONGs to clients of this process that wait for leaf links. Such a client may hold connections to several servers
  * of the process, and it is faster than any socket: after `flush()` on one, its request through another would arrive
  * before the interest did. So a PONG that follows new subscriptions goes out when every leaf link has worked through
- * the announcement, which its own PONG says, or after `MOST`.
+ * the announcement, which its own PONG says, or after `MAX`.
  */
 import type { Alarmed } from "../../contract/alarms.ts";
 import type { Millis } from "../../contract/contract.ts";
 import type { OutputHost } from "../host.ts";
 import { isOpen, type Link } from "../../model/link/link.ts";
 
-const MOST: Millis = 1000;
+const MAX: Millis = 1000;
 /** Times are compared that were added to and taken from others. */
 const ROUNDING: Millis = 0.01;
 
@@ -47,7 +47,7 @@ export class HeldPongs implements Alarmed {
       if (!link.dirty) engine.output.markDirty(link);
     }
     this.#held.push({ client, since: engine.now, send, leaves });
-    engine.output.alarms.set(this, (this.#held[0] as Held).since + MOST);
+    engine.output.alarms.set(this, (this.#held[0] as Held).since + MAX);
     return true;
   }
 
@@ -66,7 +66,7 @@ export class HeldPongs implements Alarmed {
     const engine = this.#engine;
     const waiting = new Set<Link>();
     this.#held = this.#held.filter(({ client, since, send, leaves }) => {
-      const isDue = engine.now - since >= MOST || [...leaves].every((leaf) => !isOpen(leaf));
+      const isDue = engine.now - since >= MAX || [...leaves].every((leaf) => !isOpen(leaf));
       if (!isOpen(client)) return false;
       if (isDue && !waiting.has(client)) {
         send();
@@ -76,6 +76,6 @@ export class HeldPongs implements Alarmed {
       return true;
     });
     const [first] = this.#held;
-    engine.output.alarms.set(this, first === undefined ? 0 : first.since + MOST);
+    engine.output.alarms.set(this, first === undefined ? 0 : first.since + MAX);
   }
 }

@@ -13,7 +13,11 @@ import { tellMembers } from "./route-interest.ts";
 import { failed } from "../failure.ts";
 import type { Link } from "../../model/link/link.ts";
 import { copyBytes } from "../../model/flow/outbox.ts";
-import { announcementLine, announcementText, type InterestEntry } from "../../model/interest/interest.ts";
+import {
+  announcementLine,
+  announcementText,
+  type InterestEntry,
+} from "../../model/interest/interest.ts";
 import { traceOperation } from "../log/protocol-trace.ts";
 
 /** From so many leaf links in an account on, interest of leaves is announced in batches, this much later. */
@@ -47,7 +51,7 @@ export class Announcer implements Alarmed {
   open(link: Link): void {
     link.account.interest.open(link, link.account.sublist);
     this.#tellSome(link, KEYS_AT_ONCE);
-    if (this.#opening.has(link)) this.#engine.output.turns.hold(link, this);
+    if (this.#opening.has(link)) this.#engine.output.deferredInput.hold(link, this);
   }
 
   /** What a link may know has changed. */
@@ -84,7 +88,7 @@ export class Announcer implements Alarmed {
     }
     if ((link.leaf?.untold ?? null) === null) {
       this.#opening.delete(link);
-      engine.output.turns.release(link, this);
+      engine.output.deferredInput.release(link, this);
     } else {
       this.#opening.add(link);
       engine.output.alarms.set(this, engine.now + NEXT_TURN);

@@ -87,7 +87,7 @@ export function admits(engine: OutputHost, link: Link, frame: number, payload: n
   output.droppedBytes += payload;
   engine.output.counters.dropped.msgs++;
   engine.output.counters.dropped.bytes += payload;
-  engine.output.bounds.tell("max_pending of a leaf link", link.account.name);
+  engine.output.limitReports.tell("max_pending of a leaf link", link.account.name);
   reportDrop(engine, link, output, limit);
   return false;
 }

@@ -2,9 +2,13 @@
 import { type Latin1, latin1ToUtf8 } from "../../bytes/ascii.ts";
 import type { OutputHost } from "../host.ts";
 import type { Account } from "../../model/account/account.ts";
-import { some, type Work } from "../../contract/task.ts";
+import { some, type Task } from "../../contract/task.ts";
 import { isOpen, type Link } from "../../model/link/link.ts";
-import { type MemberEntry, type MemberInterest, NO_CLUSTER } from "../../model/interest/member-interest.ts";
+import {
+  type MemberEntry,
+  type MemberInterest,
+  NO_CLUSTER,
+} from "../../model/interest/member-interest.ts";
 import type { SubjectFilter } from "../../model/link/permissions.ts";
 import { traceOperation } from "../log/protocol-trace.ts";
 import { flushNow } from "./flush.ts";
@@ -43,14 +47,14 @@ export function introduce(
   accounts: readonly Account[],
   done: () => void,
 ): void {
-  function* work(): Work {
+  function* work(): Task {
     const isGone = yield* some(knownOf(link, accounts), (tellOne) => {
       if (isOpen(link)) tellOne?.(engine);
       return !isOpen(link);
     });
     if (!isGone) done();
   }
-  engine.output.chores.addFor(link, work());
+  engine.output.jobs.addFor(link, work());
 }
 
 /** All that a route is to be told, and null for each account. */

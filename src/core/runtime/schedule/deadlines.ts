@@ -16,7 +16,7 @@ const HOUR = 3_600_000;
 /** A deadline met this much later than it was set for means that the driver is overloaded. */
 const LATE = 100;
 const OVERLOAD_GRACE = 1000;
-const OVERLOAD_MOST = 30_000;
+const MAX_OVERLOAD = 30_000;
 const RTT_TIME: Millis = 1000;
 const STEP: Millis = 1;
 
@@ -48,12 +48,12 @@ function fire(engine: OutputHost, link: Link): void {
   if (link.writeAt > 0 && link.writeAt <= now && checkWrite(engine, link)) return;
   if (link.authAt > 0 && link.authAt <= now) {
     // A server that is late itself has not read what the peer sent in time: in a storm that is no peer's fault.
-    if (now - link.authAt > LATE && now - link.opened < OVERLOAD_MOST) {
+    if (now - link.authAt > LATE && now - link.opened < MAX_OVERLOAD) {
       link.authAt = now + OVERLOAD_GRACE;
       return;
     }
     link.authAt = 0;
-    engine.output.bounds.tell("authorization.timeout", link.account.name);
+    engine.output.limitReports.tell("authorization.timeout", link.account.name);
     refuse(engine, link, "authTimeout");
     return;
   }
@@ -77,7 +77,7 @@ function fire(engine: OutputHost, link: Link): void {
   if (link.overfullAt > 0 && link.overfullAt <= now) {
     link.overfullAt = 0;
     engine.log("error", link, WIRE_ERRORS.maxSubscriptions.text);
-    engine.output.bounds.tell("max_subscriptions", link.account.name);
+    engine.output.limitReports.tell("max_subscriptions", link.account.name);
     fail(engine, link, WIRE_ERRORS.maxSubscriptions.text, "Maximum Subscriptions Exceeded");
     return;
   }
@@ -121,7 +121,7 @@ function pingTimer(engine: OutputHost, link: Link): void {
     link.pingsOut = 0;
   }
   // Its PONG is behind input that waits for a turn.
-  if (engine.output.turns.has(link)) link.pingsOut = 0;
+  if (engine.output.deferredInput.has(link)) link.pingsOut = 0;
   // A client's PINGs wait behind its backlog: as long as it takes that, it lives.
   if (link.paced === null && link.queued > 0 && engine.output.stalls.silence(link) < interval)
     link.pingsOut = 0;

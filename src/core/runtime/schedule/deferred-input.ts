@@ -18,7 +18,7 @@ function partyOf(link: Link): Party {
   return link.route === null ? link.account : link;
 }
 
-export class Turns {
+export class DeferredInput {
   /** What they sent and is not taken yet, in memory of our own. */
   readonly #rests = new Map<Link, Uint8Array>();
   /** Who has waited longest comes first. Some may wait no more. */

@@ -3,7 +3,7 @@
  * are counted, not timed, so that a run repeats itself. Accounts take turns, however much work each has.
  */
 import type { Millis } from "../../contract/contract.ts";
-import type { Work } from "../../contract/task.ts";
+import type { Task } from "../../contract/task.ts";
 import { failed } from "../failure.ts";
 import type { OutputHost } from "../host.ts";
 import type { Account } from "../../model/account/account.ts";
@@ -12,13 +12,13 @@ import type { Link } from "../../model/link/link.ts";
 /** Steps of a turn: each looks at few things. */
 const STEPS = 8;
 
-export class Chores {
+export class Jobs {
   readonly #engine: OutputHost;
   /** Whose turn is next comes first: among accounts, and within each. */
-  readonly #waiting = new Map<Account, Work[]>();
+  readonly #waiting = new Map<Account, Task[]>();
   /** Work that goes one after the other, by the one that has begun. */
-  readonly #lines = new Map<Work, Work[]>();
-  readonly #causes = new Map<Work, Link>();
+  readonly #lines = new Map<Task, Task[]>();
+  readonly #causes = new Map<Task, Link>();
   /** Steps that are left of this turn, which began then. */
   #left = STEPS;
   #began: Millis = 0;
@@ -28,20 +28,20 @@ export class Chores {
   }
 
   /** Returns whether it is done already. The first step is never put off; it is all that an account gets whose work waits. */
-  add(account: Account, work: Work): boolean {
+  add(account: Account, work: Task): boolean {
     const { now } = this.#engine;
     if (now !== this.#began) [this.#began, this.#left] = [now, STEPS];
     return this.#goOn(account, work, this.isBusy(account));
   }
 
   /** What a link caused: nothing more is taken from it before the work is done. */
-  addFor(link: Link, work: Work): void {
+  addFor(link: Link, work: Task): void {
     this.#causes.set(work, link);
     if (!this.add(link.account, work)) this.#hold(link, work);
   }
 
   /** The same, behind the other work of a `line`, which is empty at first. All of it has the turns of one. */
-  lineUp(link: Link, work: Work, line: Work[]): void {
+  lineUp(link: Link, work: Task, line: Task[]): void {
     if (line.push(work) === 1) {
       this.#lines.set(work, line);
       this.addFor(link, work);
@@ -56,8 +56,8 @@ export class Chores {
     return this.#waiting.has(account);
   }
 
-  #hold(link: Link, work: Work): void {
-    this.#engine.output.turns.hold(link, work);
+  #hold(link: Link, work: Task): void {
+    this.#engine.output.deferredInput.hold(link, work);
     this.#engine.outlet.pause(link.id);
   }
 
@@ -76,14 +76,14 @@ export class Chores {
     [this.#began, this.#left] = [this.#engine.now, STEPS];
     for (const [account, works] of this.#waiting) {
       for (let count = works.length; count > 0 && this.#left > 0; count--)
-        this.#goOn(account, works.shift() as Work, false);
+        this.#goOn(account, works.shift() as Task, false);
       this.#waiting.delete(account);
       if (works.length > 0) this.#waiting.set(account, works);
       if (this.#left <= 0) return;
     }
   }
 
-  #goOn(account: Account, work: Work, once: boolean): boolean {
+  #goOn(account: Account, work: Task, once: boolean): boolean {
     while (!this.#step(work)) {
       if (--this.#left > 0 && !once) continue;
       this.#putBy(account, work);
@@ -93,13 +93,13 @@ export class Chores {
     return true;
   }
 
-  #putBy(account: Account, work: Work): void {
+  #putBy(account: Account, work: Task): void {
     const works = this.#waiting.get(account);
     if (works === undefined) this.#waiting.set(account, [work]);
     else works.push(work);
   }
 
-  #moveUp(account: Account, done: Work): void {
+  #moveUp(account: Account, done: Task): void {
     const line = this.#lines.get(done);
     if (line === undefined) return;
     this.#lines.delete(done);
@@ -111,7 +111,7 @@ export class Chores {
   }
 
   /** Returns whether that was the last one. */
-  #step(work: Work): boolean {
+  #step(work: Task): boolean {
     try {
       if (work.next().done !== true) return false;
     } catch (error) {
@@ -119,7 +119,7 @@ export class Chores {
     }
     const link = this.#causes.get(work) ?? null;
     this.#causes.delete(work);
-    if (link !== null) this.#engine.output.turns.release(link, work);
+    if (link !== null) this.#engine.output.deferredInput.release(link, work);
     return true;
   }
 }

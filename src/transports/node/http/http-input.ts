@@ -32,7 +32,7 @@ interface Scale {
 }
 
 /** Requests that have not ended or are not answered, which stay on the heap. Beyond the bound the oldest heavy one goes. */
-export class OpenRequests {
+export class PendingHttpRequests {
   readonly #heavy = new Map<() => void, number>();
   readonly #bounds: () => OpenBounds;
   #weight = 0;
@@ -136,7 +136,7 @@ export function boundRequests(
   closed: (bound: HttpBound) => void,
 ): void {
   const open = new Map<Socket, number>();
-  const requests = new OpenRequests(bounds);
+  const requests = new PendingHttpRequests(bounds);
   const scales = new WeakMap<Socket, Scale>();
   const idle = new WeakMap<Socket, Timer>();
   let allAhead = 0;

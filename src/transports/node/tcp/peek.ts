@@ -2,7 +2,7 @@
  * Looks at the first bytes of a wire that was not started yet and leaves them unread, for what must be known
  * before a protocol is chosen: TLS or not, a PROXY header.
  */
-import { Gathered } from "../../../core/bytes/byte-accumulator.ts";
+import { ByteAccumulator } from "../../../core/bytes/byte-accumulator.ts";
 import type { SocketWire } from "./socket-wire.ts";
 import { clearTimeout, setTimeout } from "../../timers.ts";
 
@@ -27,7 +27,7 @@ export function peek<T>(
 ): Promise<T | "timeout" | "closed"> {
   const socket = wire.lend();
   return new Promise((resolve) => {
-    const seen = new Gathered();
+    const seen = new ByteAccumulator();
     const finish = (answer: T | "timeout" | "closed", skip: number): void => {
       clearTimeout(timer);
       socket.removeListener("readable", onReadable);

@@ -14,7 +14,7 @@ import { performanceNow, setImmediate } from "../../timers.ts";
 export const SPIN_MS = 0.1;
 /** Input that comes after a longer pause is sparse: a device that sends now and then must not pay for polling. */
 export const SPARSE_MS = 2;
-const MOST = 16;
+const MAX_CONFIDENCE = 16;
 /** Below this confidence only one input in `PROBE_EVERY` is followed by polling. */
 const CONFIDENT = 8;
 /** Finding input while polling adds 1, finding none takes this. */
@@ -28,7 +28,7 @@ export class Spinner {
   #until = 0;
   #lastInput = -SPARSE_MS;
   #polling = false;
-  #confidence = MOST;
+  #confidence = MAX_CONFIDENCE;
   #skipped = 0;
 
   /** `now` in milliseconds; `soon` runs a turn after the event loop has polled once more. */
@@ -44,7 +44,7 @@ export class Spinner {
     const isSparse = now - this.#lastInput > SPARSE_MS;
     this.#lastInput = now;
     if (this.#polling) {
-      if (this.#confidence < MOST) this.#confidence++;
+      if (this.#confidence < MAX_CONFIDENCE) this.#confidence++;
     } else {
       if (isSparse) return;
       if (this.#confidence < CONFIDENT && ++this.#skipped < PROBE_EVERY) return;

@@ -8,7 +8,7 @@ import { poolThreads } from "../threads.ts";
 import type { Party } from "../../wire.ts";
 
 /** A longer message may take more than a turn. */
-const INFLATE_HERE_MOST = 32 * 1024;
+const MAX_INFLATE_HERE = 32 * 1024;
 /** The usual buffer costs more than all that is in a small message. */
 const FACTOR = 8;
 const SHORT = 1024;
@@ -21,7 +21,7 @@ const AT_ONCE = 2;
 export type Inflated = Uint8Array | "too large" | "invalid";
 
 export function isForElsewhere(input: Uint8Array): boolean {
-  return input.length > INFLATE_HERE_MOST && poolThreads() > AT_ONCE;
+  return input.length > MAX_INFLATE_HERE && poolThreads() > AT_ONCE;
 }
 
 function faultOf(error: unknown): Inflated {
@@ -72,14 +72,14 @@ interface Job {
 }
 
 /** An account has one thread at most. */
-interface Share {
+interface InflateQueue {
   /** By user; whose turn is next comes first. */
   readonly waiting: Map<string, Set<Job>>;
   isRunning: boolean;
 }
 
 /** Whose turn is next comes first. */
-const shares = new Map<object, Share>();
+const shares = new Map<object, InflateQueue>();
 let running = 0;
 
 /** Calls `done` later, once. Accounts take turns, and users within them. What is returned takes a message back that has not begun. */
@@ -110,7 +110,7 @@ function runNext(): void {
   }
 }
 
-function nextOf({ waiting }: Share): Job | undefined {
+function nextOf({ waiting }: InflateQueue): Job | undefined {
   for (const [user, jobs] of waiting) {
     const [job] = jobs;
     jobs.delete(job as Job);
@@ -121,7 +121,7 @@ function nextOf({ waiting }: Share): Job | undefined {
   return undefined;
 }
 
-function run(account: object, share: Share, job: Job): void {
+function run(account: object, share: InflateQueue, job: Job): void {
   share.isRunning = true;
   running++;
   inflateRaw(job.input, optionsFor(job.input, job.limit, BUFFER_ELSEWHERE), (error, output) => {

@@ -13,11 +13,16 @@ import {
 } from "node:http";
 import { isIP } from "node:net";
 import { redactedUrl } from "../../../core/bytes/redaction.ts";
-import { type Bound, FINE_BOUNDS, type FineBounds } from "../../../core/contract/limits.ts";
+import { type LimitName, FINE_BOUNDS, type FineBounds } from "../../../core/contract/limits.ts";
 import type { SocketWire } from "../tcp/socket-wire.ts";
 import { WebSocketWire } from "./websocket.ts";
 import { clearTimeout, setTimeout } from "../../timers.ts";
-import { followBounds, headerBytes, parseOneRequest, OpenRequests } from "../http/http-input.ts";
+import {
+  followBounds,
+  headerBytes,
+  parseOneRequest,
+  PendingHttpRequests,
+} from "../http/http-input.ts";
 
 /** RFC 6455's constant that is hashed with the key. */
 const ACCEPT_GUID = "258EAFA5-E914-47DA-95CA-C5AB0DC85B11";
@@ -76,7 +81,7 @@ export class WebSocketHandshakeError extends Error {
   }
 
   /** The bound that the request ran into, if that is why. */
-  get bound(): Bound | null {
+  get bound(): LimitName | null {
     if (this.message === CROWDED_OUT) return "http_open_requests";
     if (this.status === HEADERS_TOO_LARGE) return "http_headers";
     if (this.message.startsWith("tls: ")) return "tls_records";
@@ -94,13 +99,13 @@ export class WebSocketAcceptor {
   settings: WebSocketSettings;
   readonly #http: Server;
   readonly #bounds: () => FineBounds;
-  readonly #requests: OpenRequests;
+  readonly #requests: PendingHttpRequests;
   readonly #pending = new WeakMap<object, Pending>();
 
   constructor(settings: WebSocketSettings, bounds = (): FineBounds => FINE_BOUNDS) {
     this.settings = settings;
     this.#bounds = bounds;
-    this.#requests = new OpenRequests(bounds);
+    this.#requests = new PendingHttpRequests(bounds);
     // Never listens: it is a parser for sockets handed to it, with the time limit kept here.
     this.#http = createServer({ requireHostHeader: false, insecureHTTPParser: false });
     this.#http.on("upgrade", (request, socket, head) => {

@@ -8,7 +8,7 @@
  * only compressed messages are collected, within a limit.
  */
 import { constants, deflateRawSync } from "node:zlib";
-import { Gathered } from "../../../core/bytes/byte-accumulator.ts";
+import { ByteAccumulator } from "../../../core/bytes/byte-accumulator.ts";
 import { type Inflated, inflateHere, isForElsewhere } from "./inflate.ts";
 
 export const OP_CONTINUATION = 0;
@@ -82,9 +82,9 @@ export class FrameReader {
   #inMessage = false;
   #compressed = false;
   /** A compressed message so far. */
-  readonly #collected = new Gathered();
+  readonly #collected = new ByteAccumulator();
   /** A control frame may stand between the frames of a compressed message: its bytes are kept apart. */
-  readonly #control = new Gathered();
+  readonly #control = new ByteAccumulator();
   /** How much of the last chunk was taken: less than all where the sink had no room. */
   taken = 0;
   /** The mask, rotated so that its low byte applies to the next payload byte; 0 for none. */

@@ -24,7 +24,7 @@ import {
   TOO_LARGE,
 } from "./websocket-frames.ts";
 import { type Inflated, inflateElsewhere } from "./inflate.ts";
-import { Unpacker, type Unpacking } from "../decompression-guard.ts";
+import { DecompressionGuard, type Unpacking } from "../decompression-guard.ts";
 import type { Wire, WireHandler } from "../../wire.ts";
 import { nextTick } from "../../timers.ts";
 import { mayPack } from "../compression-budget.ts";
@@ -70,7 +70,7 @@ export class WebSocketWire implements Wire, FrameSink, Unpacking {
   /** The longest output that is compressed. */
   readonly #packsUpTo: number;
   readonly #reader: FrameReader;
-  readonly #unpacker = new Unpacker(this);
+  readonly #unpacker = new DecompressionGuard(this);
   #paused = true;
   #closing = false;
   #error: Error | null = null;

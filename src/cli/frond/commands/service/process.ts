@@ -7,7 +7,11 @@ import { join, resolve } from "node:path";
 import { validateOptions } from "../../../../config/index.ts";
 import { NodeCrypto } from "../../../../server/node/crypto.ts";
 import { FrondServer } from "../../../../server/server.ts";
-import { hostInUrl, readServiceFolder, type ServiceFolder } from "../../../../service/setup/folder.ts";
+import {
+  hostInUrl,
+  readServiceFolder,
+  type ServiceFolder,
+} from "../../../../service/setup/folder.ts";
 import { accountsFolder } from "../../../../service/store/node-disk.ts";
 import { ServiceThread } from "../../../../service/service-thread.ts";
 import { bannerLines } from "../../../server/banner.ts";
