@@ -1,7 +1,9 @@
-// Writes docs/config.md, docs/lifecycle.md and the types of options from the tables. With --check it only says whether they are current.
+// Writes docs/config.md, docs/lifecycle.md, the table in docs/limits.md and the option types from the
+// tables in the source. With --check it only reports whether they are current.
 import { readFileSync, writeFileSync } from "node:fs";
 import { describeOptions } from "../dist/src/config/index.js";
 import { LINK_LIFE } from "../dist/src/core/contract/link-state.js";
+import { ADVANCED_LIMITS, LIMITS } from "../dist/src/core/contract/limits.js";
 import { DIALLER_LIFE } from "../dist/src/core/links/dialler.js";
 import { SOCKET_LIFE } from "../dist/src/transports/node/tcp/socket-wire.js";
 import { optionsInput } from "./options-input.mjs";
@@ -85,7 +87,46 @@ Who reads from it (\`src/transports/node/tcp/socket-wire.ts\`).
 ${drawing(SOCKET_LIFE)}
 `;
 
+/** @param {number} value @param {string} unit */
+function amount(value, unit) {
+  if (unit === "duration") return value === 0 ? "0" : `${value / 1000} s`;
+  const power = unit === "size" && value > 0 ? [3, 2, 1].find((n) => value % 1024 ** n === 0) : 0;
+  if (!power) return value.toLocaleString("en-US");
+  return `${value / 1024 ** power} ${["", "KiB", "MiB", "GiB"][power]}`;
+}
+
+/**
+ * @param {string} name
+ * @param {import("../src/core/contract/limits.ts").LimitRow} limit
+ */
+function limitCells(name, { unit, min, max, zero, description, effect, ...limit }) {
+  const range = [
+    min === undefined ? "" : `from ${min}${min > 0 && unit === "duration" ? " ms" : ""}`,
+    max === undefined ? "" : `up to ${amount(max, unit)}`,
+  ];
+  const meaning = zero === undefined ? description : `${description} 0 ${zero}.`;
+  const shownRange = range.join(" ").trim() || "any";
+  return [code(name), amount(limit.default, unit), shownRange, cell(meaning), cell(effect)];
+}
+
+const limitsTable = table(
+  ["option", "default", "range", "what it limits", "when it is reached"],
+  [
+    ...Object.entries(LIMITS).map(([name, limit]) => limitCells(name, limit)),
+    ...Object.entries(ADVANCED_LIMITS).map(([name, limit]) =>
+      limitCells(`bounds.${name}`, { min: 1, ...limit }),
+    ),
+  ],
+);
+
+/** docs/limits.md is written by hand, except for the table between its two markers. */
+const limits = readFileSync(new URL("../docs/limits.md", import.meta.url), "utf8").replace(
+  /(<!-- limits:start.*?-->)[\s\S]*(<!-- limits:end -->)/,
+  (_, start, end) => `${start}\n\n${limitsTable}\n\n${end}`,
+);
+
 const files = {
+  "docs/limits.md": limits,
   "docs/config.md": text,
   "docs/lifecycle.md": lifecycle,
   ...Object.fromEntries(

@@ -17,6 +17,7 @@ export {
   readPermissions,
   type InputValue,
   type LoadedOptions,
+  type OptionsOrigin,
   type PlainOptions,
 } from "./load.ts";
 export type * from "./link-filter.ts";

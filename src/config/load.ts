@@ -11,7 +11,7 @@ import type { ConfigHost } from "./config-host.ts";
 import { accountFault, childOf, crossFaults } from "./checks/cross-check.ts";
 import { resolveAccounts } from "./checks/account-hashes.ts";
 import { digestOf } from "./language/digest.ts";
-import type { Options, OptionsOrigin } from "./options.ts";
+import type { Options } from "./options.ts";
 import { parseFile, parseText, SyntaxFault } from "./language/parser.ts";
 import { type Draft, Reading, defaultsOf, readInto, snakeCase } from "./tables/rows.ts";
 import type { OptionsInput, PermissionsInput } from "./options-input.ts";
@@ -20,6 +20,20 @@ import { ConfigPlaces } from "./places.ts";
 import { OPTIONS } from "./tables/schema.ts";
 import { type Shape, shapeFault, SHAPES } from "./tables/shapes.ts";
 import { type ConfigNode, nodeFromPlain } from "./language/value.ts";
+
+/** Where options came from, besides their values. */
+export interface OptionsOrigin {
+  /** Dotted option names that were given (`leafnodes.port`), as opposed to defaulted. */
+  readonly explicit: ReadonlySet<string>;
+  /** Whether some configured password is not a bcrypt hash. */
+  readonly plaintextPasswords: boolean;
+  /** `sha256:<hex>` of the parsed file, or "". */
+  readonly digest: string;
+  /** The file the options were read from, or null. */
+  readonly file: string | null;
+  /** Where each option stands there. */
+  readonly places: ConfigPlaces;
+}
 
 /** Options with what is known of where they came from. */
 export interface LoadedOptions {

@@ -228,39 +228,39 @@ export interface ClusterInput {
 }
 
 export interface BoundsInput {
-  /** The headers of a monitoring request or a WebSocket upgrade. Default: `65536`. */
+  /** Maximum header size of a monitoring request or a WebSocket upgrade. Default: `65536`. */
   readonly httpHeaders?: number | undefined;
-  /** Large HTTP requests that are open, of all connections to one port. Default: `33554432`. */
+  /** Memory for large unfinished HTTP requests on one port. Default: `33554432`. */
   readonly httpOpenRequests?: number | undefined;
-  /** Requests that one connection may send to the monitor ahead of their answers. Default: `64`. */
+  /** Pipelined requests on one monitoring connection. Default: `64`. */
   readonly httpRequestsAhead?: number | undefined;
-  /** Time for a TLS handshake at the monitor, and for the headers of each request. Default: `5s`. */
+  /** Time for the TLS handshake, and for each request's headers, on the monitoring port. Default: `5s`. */
   readonly httpHeaderTimeout?: number | string | undefined;
-  /** How long a connection to the monitor may bring no whole headers, from its start or its last answer. Default: `20s`. */
+  /** How long a monitoring connection may stay open without a request. Default: `20s`. */
   readonly httpIdleTimeout?: number | string | undefined;
-  /** How long a connection may take nothing of the monitor's answer. Default: `10s`. */
+  /** How long a monitoring client may read nothing of a response. Default: `10s`. */
   readonly monitorWriteDeadline?: number | string | undefined;
-  /** Time for a PROXY header. The time to authenticate runs meanwhile. Default: `5s`. */
+  /** Time for a PROXY protocol header. The authentication timeout runs meanwhile. Default: `5s`. */
   readonly proxyHeaderTimeout?: number | string | undefined;
-  /** New keys and session tickets that a TLS peer may send in a second. Default: `64`. */
+  /** Key updates and session tickets that a TLS peer may send per second. Default: `64`. */
   readonly tlsRecords?: number | undefined;
   /** Imports and mappings that a message may pass in a row. Default: `32`. */
   readonly importDepth?: number | undefined;
-  /** The longest subject that a mapping or import makes; a longer one may gain a quarter of this. Names that are cached stay. Default: `16384`. */
+  /** Maximum subject length after a mapping or import. A longer subject may still grow by a quarter of this. A reload does not affect cached results. Default: `16384`. */
   readonly renamedSubject?: number | undefined;
-  /** Requests through service imports that are remembered when they are over, of all accounts. Default: `16384`. */
+  /** Finished requests through service imports that are remembered, in all accounts. Default: `16384`. */
   readonly endedRequests?: number | undefined;
-  /** Answers to such a request that subscribers in the exporter's account still get. Default: `16`. */
+  /** Responses to a finished request that still reach the exporting account. Default: `16`. */
   readonly lateAnswers?: number | undefined;
-  /** Subjects that the rules of one leaf link stop, and that are logged in an hour; one more says that others follow. Default: `64`. */
+  /** Subjects logged per hour as blocked by the rules of one leaf link. Default: `64`. */
   readonly loggedRefusals?: number | undefined;
-  /** Levels of JSON in CONNECT, INFO and requests to the server itself. It can only be lowered. Default: `1000`. */
+  /** Maximum JSON nesting in CONNECT, INFO and system requests. It can only be lowered. Default: `1000`. */
   readonly jsonLevels?: number | undefined;
-  /** Bytes in the name of a queue group. It can only be lowered. Default: `16383`. */
+  /** Maximum length of a queue group name or a subscription id, in bytes. It can only be lowered. Default: `16383`. */
   readonly queueNameLength?: number | undefined;
-  /** Headers of a message that is to be traced. Default: `1024`. */
+  /** Maximum number of headers in a traced message. Default: `1024`. */
   readonly tracedHeaders?: number | undefined;
-  /** Subscriptions that monitoring remembers of connections that are still ending. Default: `8388608`. */
+  /** Memory for the subscriptions that monitoring keeps of closing connections. Default: `8388608`. */
   readonly endingSubscriptions?: number | undefined;
 }
 

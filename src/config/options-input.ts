@@ -135,63 +135,63 @@ export interface OptionsInput {
   readonly profPort?: false | Readonly<Record<string, never>> | undefined;
   /** Not supported yet; may be 0. Default: `0`. */
   readonly profBlockRate?: false | Readonly<Record<string, never>> | undefined;
-  /** Clients at once; 0 nobody. Default: `65536`. */
+  /** Maximum number of client connections. 0 refuses all clients. Default: `65536`. */
   readonly maxConnections?: number | undefined;
-  /** Subscriptions of one client; 0 is unlimited. Default: `0`. */
+  /** Maximum number of subscriptions of one client. 0 means no limit. Default: `0`. */
   readonly maxSubscriptions?: number | undefined;
-  /** Tokens of a subscription's subject; 0 is unlimited. Default: `0`. */
+  /** Maximum number of tokens in a subscription's subject; not checked by default. Default: `0`. */
   readonly maxSubTokens?: number | undefined;
-  /** Longest protocol line. Default: `4096`. */
+  /** Maximum length of a protocol line. Default: `4096`. */
   readonly maxControlLine?: number | undefined;
-  /** Largest message, headers included. Default: `1048576`. */
+  /** Maximum size of a message, including its headers. Default: `1048576`. */
   readonly maxPayload?: number | undefined;
-  /** Bytes that may wait for one client. Default: `67108864`. */
+  /** Maximum output buffered for one client. Default: `67108864`. */
   readonly maxPending?: number | undefined;
-  /** Bytes for all caches together (who gets a subject, closed connections, …); half at most for one account. Only Frond. Default: `67108864`. */
+  /** Memory for all caches, such as subject matches and closed connections. One account may use half. 0 leaves no room for caches. Only Frond. Default: `67108864`. */
   readonly maxCacheSize?: number | undefined;
-  /** Bytes for all clients and leaf nodes that are logged in; one account gets eight ninths. 0 is a third of the JavaScript heap. Only Frond. Default: `0`. */
+  /** Memory for all authenticated clients and leaf nodes. One account may use eight ninths. 0 means a third of the JavaScript heap. Only Frond. Default: `0`. */
   readonly maxConnectionMemory?: number | undefined;
-  /** Bytes for all subscriptions together; those who hold most are refused first. 0 is a third of the JavaScript heap. Only Frond. Default: `0`. */
+  /** Memory for all subscriptions. 0 means a third of the JavaScript heap. Only Frond. Default: `0`. */
   readonly maxSubscriptionMemory?: number | undefined;
-  /** Closed connections monitoring remembers. Default: `10000`. */
+  /** Number of closed connections that monitoring keeps. Default: `10000`. */
   readonly maxClosedClients?: number | undefined;
-  /** Connections that have not authenticated yet; beyond, the oldest is closed. 0 is unlimited. Default: `8192`. */
+  /** Maximum number of connections that have not authenticated yet. 0 means no limit. Only Frond. Default: `8192`. */
   readonly maxUnauthenticated?: number | undefined;
-  /** Bytes kept of what all clients send before they know whether they may; one gets a 64th. Only Frond. Default: `67108864`. */
+  /** Input buffered for all clients while authentication is pending. One client may use 1/64. 0 allows no buffering. Only Frond. Default: `67108864`. */
   readonly maxUnauthenticatedPending?: number | undefined;
-  /** Logins that wait for bcrypt; beyond, they are refused. One address gets a quarter. Only Frond. Default: `4096`. */
+  /** Logins queued for a bcrypt check. One address may use a quarter. 0 allows no queue. Only Frond. Default: `4096`. */
   readonly maxWaitingLogins?: number | undefined;
-  /** Bytes that one account's waiting requests to the server itself may hold; each counts 1 KiB more. Only Frond. Default: `1048576`. */
+  /** Memory for one account's queued monitoring and system requests. Each counts 1 KiB extra. Only Frond. Default: `1048576`. */
   readonly maxWaitingRequests?: number | undefined;
-  /** Bytes in the body of a request to the server itself; the system account gets eight times as many. Only Frond. Default: `8192`. */
+  /** Maximum body size of a system request. The system account may send eight times as much. Only Frond. Default: `8192`. */
   readonly maxRequestOptions?: number | undefined;
-  /** Bytes of input that still wait for their turn, of all connections that were reset. Only Frond. Default: `67108864`. */
+  /** Unprocessed input kept for all connections that were reset. Only Frond. Default: `67108864`. */
   readonly maxClosingPending?: number | undefined;
-  /** Bytes of messages that wait for thousands of receivers, and as many for their lists. 0 is a quarter of max_subscription_memory. Only Frond. Default: `0`. */
+  /** Memory for messages queued for thousands of receivers. Their receiver lists may use as much again. 0 means a quarter of `max_subscription_memory`. Only Frond. Default: `0`. */
   readonly maxWaitingMessages?: number | undefined;
-  /** Bytes of rules that a scoped signing key's template may make for one user. Only Frond. Default: `4194304`. */
+  /** Size of the permissions that a scoped signing key's template gives one user. Only Frond. Default: `4194304`. */
   readonly maxTemplateSize?: number | undefined;
-  /** Service imports that one message may pass, on all its ways together. Only Frond. Default: `1024`. */
+  /** Service imports that one message may pass, summed over all its paths. Only Frond. Default: `1024`. */
   readonly maxImportCrossings?: number | undefined;
-  /** Bounds that few need to change. Only Frond. */
-  readonly bounds?: BoundsInput | undefined;
-  /** A reload may change the bounds that nats-server reads only at a start, such as `max_pending`. Only Frond. Default: `false`. */
-  readonly reloadBounds?: boolean | undefined;
-  /** Lines a minute that are logged about one connection; further ones are counted. Only Frond. Default: `128`. */
+  /** Log lines per minute about one connection. Only Frond. Default: `128`. */
   readonly maxLogLines?: number | undefined;
-  /** Bytes of a trace, or of an answer to a request to the server itself, before it is compressed. Only Frond. Default: `67108864`. */
+  /** Maximum size of a message trace or a system response, before compression. Only Frond. Default: `67108864`. */
   readonly maxAnswer?: number | undefined;
+  /** Advanced limits that rarely need changing. Only Frond. */
+  readonly bounds?: BoundsInput | undefined;
+  /** Let a reload change the limits that nats-server reads only at startup, such as `max_pending`. Only Frond. Default: `false`. */
+  readonly reloadBounds?: boolean | undefined;
   /** How often idle clients are pinged. Default: `2m0s`. */
   readonly pingInterval?: number | string | undefined;
   /** Unanswered pings after which a connection is stale. Default: `2`. */
   readonly pingMax?: number | undefined;
-  /** How long a write may take. Default: `10s`. */
+  /** How long a write to a connection may take. Default: `10s`. */
   readonly writeDeadline?: number | string | undefined;
   /** What a write that takes too long does. Default: `default`. */
   readonly writeTimeout?: "default" | "close" | "retry" | undefined;
   /** Never slow fast producers down. Default: `false`. */
   readonly noFastProducerStall?: boolean | undefined;
-  /** How long in all one slow subscriber may hold back producers that others read from too. Only Frond. Default: `30s`. */
+  /** Total time for which one slow subscriber may pause producers that have other subscribers. 0 allows no such stall. Only Frond. Default: `30s`. */
   readonly maxProducerStall?: number | string | undefined;
   /** How long closing clients takes before a planned exit; at least 30 s. Default: `2m0s`. */
   readonly lameDuckDuration?: number | string | undefined;

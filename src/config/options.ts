@@ -5,13 +5,19 @@
  * `null` stands for "not configured". File paths are kept as given: opening them is the server's business.
  * The tables in `schema-*.ts` are typed against these interfaces, so neither can forget a member.
  */
-import type { ConnectionType, Millis, Permissions } from "../core/index.ts";
-import type { FineBounds } from "../core/contract/limits.ts";
+import type {
+  ConnectionType,
+  ExportDefinition,
+  ImportDefinition,
+  MappingDefinition,
+  Millis,
+  Permissions,
+} from "../core/index.ts";
+import type { Limits } from "../core/contract/limits.ts";
 import type { LinkFilter } from "./link-filter.ts";
-import type { ConfigPlaces } from "./places.ts";
 
 /** Everything a server can be told, defaults applied. */
-export interface Options {
+export interface Options extends Readonly<Limits> {
   readonly host: string;
   /** -1 asks for any free port. */
   readonly port: number;
@@ -47,7 +53,7 @@ export interface Options {
   readonly authorization: AuthorizationOptions | null;
   readonly accounts: readonly AccountOptions[] | null;
   /** Subject mappings of the global account. */
-  readonly mappings: readonly MappingOptions[];
+  readonly mappings: readonly MappingDefinition[];
   readonly noAuthUser: string | null;
   readonly systemAccount: string | null;
   readonly noSystemAccount: boolean;
@@ -78,42 +84,11 @@ export interface Options {
   readonly profPort: number;
   readonly profBlockRate: number;
 
-  /** -1: nobody may connect (`max_connections: 0`). */
-  readonly maxConnections: number;
-  /** Per connection; 0 is unlimited. */
-  readonly maxSubscriptions: number;
-  readonly maxSubTokens: number;
-  readonly maxControlLine: number;
-  readonly maxPayload: number;
-  readonly maxPending: number;
-  /** Of all caches together. */
-  readonly maxCacheSize: number;
-  /** Of all subscriptions together; 0: a third of the heap. */
-  readonly maxSubscriptionMemory: number;
-  /** Of all connections that are logged in; 0: a third of the heap. */
-  readonly maxConnectionMemory: number;
-  readonly maxClosedClients: number;
-  /** 0: no limit. */
-  readonly maxUnauthenticated: number;
-  readonly maxUnauthenticatedPending: number;
-  readonly maxAnswer: number;
-  readonly maxLogLines: number;
-  readonly maxClosingPending: number;
-  /** 0: a quarter of `maxSubscriptionMemory`. */
-  readonly maxWaitingMessages: number;
-  readonly maxTemplateSize: number;
-  readonly maxImportCrossings: number;
-  readonly bounds: FineBounds;
   readonly reloadBounds: boolean;
-  readonly maxRequestOptions: number;
-  readonly maxWaitingRequests: number;
-  readonly maxWaitingLogins: number;
   readonly pingInterval: Millis;
   readonly pingMax: number;
-  readonly writeDeadline: Millis;
   readonly writeTimeout: WriteTimeoutPolicy;
   readonly noFastProducerStall: boolean;
-  readonly maxProducerStall: Millis;
   readonly lameDuckDuration: Millis;
   readonly lameDuckGracePeriod: Millis;
   readonly disableSublistCache: boolean;
@@ -219,71 +194,13 @@ export interface AccountOptions {
   readonly users: readonly UserOptions[];
   readonly nkeys: readonly NkeyUserOptions[];
   readonly defaultPermissions: Permissions | null;
-  readonly exports: readonly ExportOptions[];
-  readonly imports: readonly ImportOptions[];
-  readonly mappings: readonly MappingOptions[];
+  readonly exports: readonly ExportDefinition[];
+  readonly imports: readonly ImportDefinition[];
+  readonly mappings: readonly MappingDefinition[];
   readonly limits: AccountLimits;
   readonly jetstream: boolean;
   readonly msgTrace: { readonly dest: string; readonly sampling: number } | null;
 }
-
-/** One source of a mapping block; definition order matters. */
-export interface MappingOptions {
-  readonly subject: string;
-  readonly destinations: readonly {
-    readonly subject: string;
-    readonly weight: number;
-    readonly cluster: string;
-  }[];
-}
-
-interface AnyExport {
-  readonly subject: string;
-  /** null: public. */
-  readonly accounts: readonly string[] | null;
-  /** 1-based; 0 if not used. */
-  readonly accountTokenPosition: number;
-}
-
-export interface StreamExport extends AnyExport {
-  readonly kind: "stream";
-}
-
-export interface ServiceExport extends AnyExport {
-  readonly kind: "service";
-  readonly responseType: "singleton" | "stream" | "chunked";
-  readonly threshold: Millis;
-  readonly latency: LatencyOptions | null;
-  readonly allowTrace: boolean;
-}
-
-export interface LatencyOptions {
-  readonly subject: string;
-  /** Percent, or `headers`: sampled as the tracing headers of the request say. */
-  readonly sampling: number | "headers";
-}
-
-export type ExportOptions = StreamExport | ServiceExport;
-
-export interface StreamImport {
-  readonly kind: "stream";
-  readonly account: string;
-  readonly subject: string;
-  readonly prefix: string;
-  readonly to: string;
-  readonly allowTrace: boolean;
-}
-
-export interface ServiceImport {
-  readonly kind: "service";
-  readonly account: string;
-  readonly subject: string;
-  /** The local subject; defaults to `subject`. */
-  readonly to: string;
-  readonly share: boolean;
-}
-
-export type ImportOptions = StreamImport | ServiceImport;
 
 export type ResolverOptions =
   | { readonly type: "memory" }
@@ -486,18 +403,4 @@ export interface ClusterOptions {
 
 export interface GatewayOptions {
   readonly name: string | null;
-}
-
-/** Where options came from, besides their values. */
-export interface OptionsOrigin {
-  /** Dotted option names that were given (`leafnodes.port`), as opposed to defaulted. */
-  readonly explicit: ReadonlySet<string>;
-  /** Whether some configured password is not a bcrypt hash. */
-  readonly plaintextPasswords: boolean;
-  /** `sha256:<hex>` of the parsed file, or "". */
-  readonly digest: string;
-  /** The file the options were read from, or null. */
-  readonly file: string | null;
-  /** Where each option stands there. */
-  readonly places: ConfigPlaces;
 }

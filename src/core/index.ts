@@ -52,7 +52,13 @@ export { defineAccounts } from "./sharing/imports.ts";
 export {
   emptySpec,
   type AccountSpec,
+  type ExportDefinition,
+  type ImportDefinition,
   type ImportSpec,
+  type MappingDefinition,
+  type ServiceExportDefinition,
+  type ServiceImportSpec,
+  type StreamImportDefinition,
   type MappingDestination,
   type MappingSpec,
 } from "./model/account/account-spec.ts";

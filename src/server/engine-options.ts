@@ -1,5 +1,6 @@
 /** The configuration as the engine wants it, and how it changes on reload. */
 import type { Options } from "../config/index.ts";
+import { limitsOf } from "../core/contract/limits.ts";
 import type { EngineOptions } from "../core/index.ts";
 
 import { isWildcard, joinHostPort } from "../transports/address.ts";
@@ -34,26 +35,8 @@ export function engineOptions(
     host: advertised.host,
     port: advertised.port,
     headers: !options.noHeaderSupport,
-    maxPayload: options.maxPayload,
-    maxControlLine: options.maxControlLine,
-    maxPending: options.maxPending,
-    writeDeadline: options.writeDeadline,
+    ...limitsOf(options),
     writeTimeout: options.writeTimeout,
-    maxConnections: options.maxConnections,
-    maxSubscriptions: options.maxSubscriptions,
-    maxSubTokens: options.maxSubTokens,
-    maxSubscriptionMemory: options.maxSubscriptionMemory,
-    maxConnectionMemory: options.maxConnectionMemory,
-    maxCacheSize: options.maxCacheSize,
-    maxUnauthenticatedPending: options.maxUnauthenticatedPending,
-    maxAnswer: options.maxAnswer,
-    maxLogLines: options.maxLogLines,
-    maxClosingPending: options.maxClosingPending,
-    maxWaitingMessages: options.maxWaitingMessages,
-    maxImportCrossings: options.maxImportCrossings,
-    bounds: options.bounds,
-    maxRequestOptions: options.maxRequestOptions,
-    maxWaitingRequests: options.maxWaitingRequests,
     // As in nats-server, 0 is no interval but stands for the default.
     pingInterval: options.pingInterval > 0 ? options.pingInterval : DEFAULT_PING_INTERVAL,
     pingMax: options.pingMax,
@@ -78,7 +61,6 @@ export function engineOptions(
     route: null,
     defaultJsDomain: new Map(Object.entries(options.defaultJsDomain)),
     noStall: options.noFastProducerStall,
-    maxStall: options.maxProducerStall,
   };
 }
 

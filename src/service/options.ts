@@ -25,7 +25,7 @@ import {
 } from "../config/tables/rows.ts";
 import { type ConfigNode, quote, typeName } from "../config/language/value.ts";
 import { timeKind } from "../config/tables/limits.ts";
-import { FINE_BOUNDS } from "../core/contract/limits.ts";
+import { DEFAULT_ADVANCED_LIMITS } from "../core/contract/limits.ts";
 import { redactedUrl, type Millis } from "../core/index.ts";
 import {
   completeLimits,
@@ -278,27 +278,27 @@ const BOUNDS = defineSchema<HttpBounds>({
     http_headers: row(atLeastOne, 16_384, "Bytes in a request's headers."),
     http_header_timeout: row(
       timeKind("http_header_timeout"),
-      FINE_BOUNDS.httpHeaderTimeout,
+      DEFAULT_ADVANCED_LIMITS.httpHeaderTimeout,
       "For a TLS handshake, and for headers; a whole request has three times as long.",
     ),
     http_idle_timeout: row(
       timeKind("http_idle_timeout"),
-      FINE_BOUNDS.httpIdleTimeout,
+      DEFAULT_ADVANCED_LIMITS.httpIdleTimeout,
       "Between two requests.",
     ),
     http_open_requests: row(
       atLeastOne,
-      FINE_BOUNDS.httpOpenRequests,
+      DEFAULT_ADVANCED_LIMITS.httpOpenRequests,
       "Bytes of all large requests that are open.",
     ),
     http_requests_ahead: row(
       atLeastOne,
-      FINE_BOUNDS.httpRequestsAhead,
+      DEFAULT_ADVANCED_LIMITS.httpRequestsAhead,
       "Requests sent ahead on one connection.",
     ),
     tls_records: row(
       atLeastOne,
-      FINE_BOUNDS.tlsRecords,
+      DEFAULT_ADVANCED_LIMITS.tlsRecords,
       "New keys that a TLS peer may send in a second.",
     ),
   },

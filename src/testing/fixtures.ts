@@ -17,28 +17,12 @@ import {
   type RouteOptions,
   type World,
 } from "../core/index.ts";
-import { FINE_BOUNDS } from "../core/contract/limits.ts";
+import { DEFAULT_LIMITS } from "../core/contract/limits.ts";
 import { Random } from "./simulator/random.ts";
 
 export interface EngineOptionsInput extends Partial<Omit<EngineOptions, "leaf">> {
   readonly leaf?: Partial<LeafOptions>;
 }
-
-/** Those that nats-server does not have. */
-export const OWN_BOUNDS = {
-  maxSubscriptionMemory: 0,
-  maxConnectionMemory: 0,
-  maxCacheSize: 64 * 1024 * 1024,
-  maxUnauthenticatedPending: 64 * 1024 * 1024,
-  maxAnswer: 67_108_864,
-  maxLogLines: 128,
-  maxClosingPending: 67_108_864,
-  maxWaitingMessages: 0,
-  maxImportCrossings: 1024,
-  bounds: FINE_BOUNDS,
-  maxRequestOptions: 8192,
-  maxWaitingRequests: 1_048_576,
-};
 
 export function engineOptions(input: EngineOptionsInput = {}): EngineOptions {
   const { leaf, ...rest } = input;
@@ -52,15 +36,8 @@ export function engineOptions(input: EngineOptionsInput = {}): EngineOptions {
     host: "127.0.0.1",
     port: 4222,
     headers: true,
-    maxPayload: 1_048_576,
-    maxControlLine: 4096,
-    maxPending: 67_108_864,
-    writeDeadline: 10_000,
+    ...DEFAULT_LIMITS,
     writeTimeout: "default",
-    maxConnections: 65_536,
-    maxSubscriptions: 0,
-    maxSubTokens: 0,
-    ...OWN_BOUNDS,
     pingInterval: 120_000,
     pingMax: 2,
     authTimeout: 2000,
@@ -79,7 +56,6 @@ export function engineOptions(input: EngineOptionsInput = {}): EngineOptions {
     route: null,
     defaultJsDomain: new Map(),
     noStall: false,
-    maxStall: 30_000,
     ...rest,
     leaf: {
       host: "127.0.0.1",
@@ -95,10 +71,10 @@ export function engineOptions(input: EngineOptionsInput = {}): EngineOptions {
       isolated: false,
       pingInterval: 0,
       pingMax: 0,
-      maxPending: 67_108_864,
+      maxPending: DEFAULT_LIMITS.maxPending,
       pendingPolicy: "close",
       maxLag: 5000,
-      writeDeadline: 10_000,
+      writeDeadline: DEFAULT_LIMITS.writeDeadline,
       writeTimeout: "default",
       ...leaf,
     },

@@ -23,7 +23,7 @@ import {
   type RemoteView,
 } from "../../src/monitoring/index.ts";
 import { ClosedRing } from "../../src/server/monitor/closed-ring.ts";
-import { OWN_BOUNDS } from "../../src/testing/fixtures.ts";
+import { engineOptions as defaultEngineOptions } from "../../src/testing/fixtures.ts";
 
 export const START: Millis = Date.UTC(2026, 0, 2, 3, 4, 5);
 
@@ -66,65 +66,14 @@ function accepted(user: string, account: string): AcceptedUser {
 }
 
 function engineOptions(changes: Partial<EngineOptions> = {}): EngineOptions {
-  return {
+  return defaultEngineOptions({
     serverId: "NSERVER",
     serverName: "mon",
-    version: "2.15.3",
     goVersion: "node20",
-    gitCommit: "",
     host: "0.0.0.0",
-    port: 4222,
-    headers: true,
-    maxPayload: 1_048_576,
-    maxControlLine: 4096,
-    maxPending: 67_108_864,
-    writeDeadline: 10_000,
-    writeTimeout: "default",
-    maxConnections: 65_536,
-    maxSubscriptions: 0,
-    maxSubTokens: 0,
-    ...OWN_BOUNDS,
-    pingInterval: 120_000,
-    pingMax: 2,
-    authTimeout: 2000,
-    domain: "",
-    clusterName: "",
-    tlsRequired: false,
-    tlsVerify: false,
-    tlsAvailable: false,
-    connectUrls: [],
-    trace: false,
-    traceLength: 0,
-    traceHeaders: false,
-    xkey: "",
-    systemAccount: "$SYS",
-    websocket: null,
-    leaf: {
-      host: "0.0.0.0",
-      port: 7422,
-      ip: "10.0.0.1:7422",
-      urls: [],
-      tlsRequired: false,
-      tlsVerify: false,
-      authTimeout: 2000,
-      minVersion: "",
-      compression: "off",
-      rttThresholds: [],
-      isolated: false,
-      pingInterval: 0,
-      pingMax: 0,
-      maxPending: 67_108_864,
-      pendingPolicy: "close",
-      maxLag: 5000,
-      writeDeadline: 10_000,
-      writeTimeout: "default",
-    },
-    route: null,
-    defaultJsDomain: new Map(),
-    noStall: false,
-    maxStall: 30_000,
+    leaf: { host: "0.0.0.0", ip: "10.0.0.1:7422", urls: [] },
     ...changes,
-  };
+  });
 }
 
 /** A server with its clock in the test's hand. */

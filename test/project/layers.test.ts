@@ -94,14 +94,23 @@ test("the folders of the core import only those below them", () => {
   deepEqual(upwards, []);
 });
 
-test("files of the core import each other in a circle inside model/ only", () => {
-  const left = new Set(CORE.filter((file) => !file.startsWith("src/core/model/")));
-  // Whoever imports nobody that is left is in no circle.
+/** The files that are in an import cycle among `files`, or import one that is. */
+function inCycles(files: readonly string[]): string[] {
+  const left = new Set(files);
+  // A file that imports none of the remaining files is in no cycle.
   for (let before = -1; before !== left.size;) {
     before = left.size;
     for (const file of left) if (!importsOf(file).some((to) => left.has(to))) left.delete(file);
   }
-  deepEqual([...left], []);
+  return [...left];
+}
+
+test("files of the core import each other in a circle inside model/ only", () => {
+  deepEqual(inCycles(CORE.filter((file) => !file.startsWith("src/core/model/"))), []);
+});
+
+test("files of config form no import cycle, type imports included", () => {
+  deepEqual(inCycles(filesBelow(["src/config"], [".ts"])), []);
 });
 
 test("every project is built by the root project", () => {

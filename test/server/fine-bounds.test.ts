@@ -5,7 +5,7 @@ import { test, type TestContext } from "node:test";
 import { connect as connectTls } from "node:tls";
 import { BOUNDS } from "../../src/config/tables/limits.ts";
 import { snakeCase } from "../../src/config/tables/rows.ts";
-import type { FineBounds } from "../../src/core/contract/limits.ts";
+import type { AdvancedLimits } from "../../src/core/contract/limits.ts";
 import type { Server, StartOptions } from "../../src/server/index.ts";
 import { dialPlain, logged, makeCertificate, skipTls, start, until } from "./peers.ts";
 
@@ -69,7 +69,7 @@ const answeredAgain = (requests: number): Case => ({
   },
 });
 
-const CASES: Readonly<Record<keyof FineBounds, Case>> = {
+const CASES: Readonly<Record<keyof AdvancedLimits, Case>> = {
   httpHeaders: { low: 100, provoke: toMonitor(`${GET}A: ${"a".repeat(200)}\r\n\r\n`) },
   httpOpenRequests: { low: 5000, provoke: toMonitor(`${GET}A: ${"a".repeat(6000)}`) },
   httpRequestsAhead: { low: 2, provoke: toMonitor(`${GET}\r\n`.repeat(8)) },

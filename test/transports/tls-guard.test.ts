@@ -8,7 +8,7 @@ import { Duplex } from "node:stream";
 import { test, type TestContext } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { connect, createServer } from "node:tls";
-import { FINE_BOUNDS } from "../../src/core/contract/limits.ts";
+import { DEFAULT_ADVANCED_LIMITS } from "../../src/core/contract/limits.ts";
 import {
   buildClientTls,
   buildServerTls,
@@ -36,10 +36,13 @@ function relay(socket: Socket): Duplex {
 /** A listener, and why its first connection ended. */
 async function listen(
   t: TestContext,
-  tlsRecords = FINE_BOUNDS.tlsRecords,
+  tlsRecords = DEFAULT_ADVANCED_LIMITS.tlsRecords,
 ): Promise<{ port: number; ended: Promise<unknown>; accepted: Promise<Sockets> }> {
   const { serverCert: certFile, serverKey: keyFile } = makeCertificates();
-  const tls = buildServerTls(tlsSettings({ certFile, keyFile }), { ...FINE_BOUNDS, tlsRecords });
+  const tls = buildServerTls(tlsSettings({ certFile, keyFile }), {
+    ...DEFAULT_ADVANCED_LIMITS,
+    tlsRecords,
+  });
   let end: (why: unknown) => void = () => {};
   const ended = new Promise((resolve) => (end = resolve));
   let accept: (sockets: Sockets) => void = () => {};

@@ -5,7 +5,11 @@
 import {
   compileTransform,
   withAccountHashes,
+  type ExportDefinition,
   type HashedAccounts,
+  type ImportDefinition,
+  type MappingDefinition,
+  type ResponseType,
   type Millis,
   type Permissions,
 } from "../../core/index.ts";
@@ -13,52 +17,11 @@ import { isValidLiteral } from "../../core/subject/subject.ts";
 import type { AccountClaims, ExportClaim, ImportClaim } from "./account.ts";
 import { permissionsOf } from "./user.ts";
 
-interface ViewedStreamExport {
-  readonly kind: "stream";
-  readonly subject: string;
-  /** null: public; [] = by activation token only. */
-  readonly accounts: readonly string[] | null;
-  readonly accountTokenPosition: number;
-  readonly claim: ExportClaim;
-}
-
-interface ViewedServiceExport {
-  readonly kind: "service";
-  readonly subject: string;
-  readonly accounts: readonly string[] | null;
-  readonly accountTokenPosition: number;
-  readonly responseType: "singleton" | "stream" | "chunked";
-  /** 0: the default. */
-  readonly threshold: Millis;
-  readonly latency: { readonly subject: string; readonly sampling: number | "headers" } | null;
-  readonly allowTrace: boolean;
-  readonly claim: ExportClaim;
-}
-
-interface ViewedStreamImport {
-  readonly kind: "stream";
-  readonly account: string;
-  /** In the exporter's space. */
-  readonly subject: string;
-  readonly prefix: string;
-  /** The local subject, or "". */
-  readonly to: string;
-  readonly allowTrace: boolean;
-  readonly claim: ImportClaim;
-}
-
-interface ViewedServiceImport {
-  readonly kind: "service";
-  readonly account: string;
-  readonly subject: string;
-  /** The local subject. */
-  readonly to: string;
-  readonly share: boolean;
-  readonly claim: ImportClaim;
-}
+type ViewedExport = ExportDefinition & { readonly claim: ExportClaim };
+type ViewedImport = ImportDefinition & { readonly claim: ImportClaim };
 
 /** `fault`: why one of its subjects cannot be resolved. */
-type ResolvedImport = (ViewedStreamImport | ViewedServiceImport) & {
+type ResolvedImport = ViewedImport & {
   readonly fault: string | null;
 };
 
@@ -71,16 +34,9 @@ export interface AccountClaimsView {
   readonly issuedAt: number;
   /** When the whole account ends; null = never. */
   readonly expires: Millis | null;
-  readonly exports: readonly (ViewedStreamExport | ViewedServiceExport)[];
+  readonly exports: readonly ViewedExport[];
   readonly imports: readonly ResolvedImport[];
-  readonly mappings: readonly {
-    readonly subject: string;
-    readonly destinations: readonly {
-      readonly subject: string;
-      readonly weight: number;
-      readonly cluster: string;
-    }[];
-  }[];
+  readonly mappings: readonly MappingDefinition[];
   readonly limits: {
     readonly maxConnections: number;
     readonly maxLeafnodes: number;
@@ -139,10 +95,7 @@ function literal(subject: string, accounts: HashedAccounts): string {
   return typeof resolved === "string" ? resolved : subject;
 }
 
-function resolvedImport(
-  view: ViewedStreamImport | ViewedServiceImport,
-  account: string,
-): ResolvedImport {
+function resolvedImport(view: ViewedImport, account: string): ResolvedImport {
   const accounts = { account, imported: view.account };
   const texts = [view.subject, view.to, view.kind === "stream" ? view.prefix : ""];
   const [fault = null] = texts
@@ -181,7 +134,7 @@ function inPercent(sampling: number): number {
   return sampling > 0 && sampling <= 100 ? sampling : 100;
 }
 
-function viewExport(claim: ExportClaim): ViewedStreamExport | ViewedServiceExport {
+function viewExport(claim: ExportClaim): ViewedExport {
   const { subject, accountTokenPosition, latency } = claim;
   const shared = {
     subject,
@@ -203,12 +156,12 @@ function viewExport(claim: ExportClaim): ViewedStreamExport | ViewedServiceExpor
   };
 }
 
-function responseType(text: string): "singleton" | "stream" | "chunked" {
+function responseType(text: string): ResponseType {
   if (text === "Stream") return "stream";
   return text === "Chunked" ? "chunked" : "singleton";
 }
 
-function viewImport(claim: ImportClaim): ViewedStreamImport | ViewedServiceImport {
+function viewImport(claim: ImportClaim): ViewedImport {
   const { account, subject, to, localSubject } = claim;
   if (claim.kind === "service") {
     // The old member `to` is the exporter's subject, the new one names the local subject.

@@ -1,6 +1,11 @@
 /** The functions that stand for accounts, in what accounts share: replaced before anything is compared. */
-import { withAccountHashes, type HashedAccounts } from "../../core/index.ts";
-import type { AccountOptions, ExportOptions, ImportOptions } from "../options.ts";
+import {
+  withAccountHashes,
+  type HashedAccounts,
+  type ExportDefinition,
+  type ImportDefinition,
+} from "../../core/index.ts";
+import type { AccountOptions } from "../options.ts";
 import { quote } from "../language/value.ts";
 
 /** The accounts with literal subjects; `report` is told what cannot be resolved. */
@@ -17,9 +22,9 @@ export function resolveAccounts(
 
 function resolveExport(
   account: string,
-  item: ExportOptions,
+  item: ExportDefinition,
   report: (fault: string) => void,
-): ExportOptions {
+): ExportDefinition {
   const subject = withAccountHashes(item.subject, { account });
   if (typeof subject === "string") return { ...item, subject };
   report(`Error adding ${item.kind} export ${quote(item.subject)}: ${subject.fault}`);
@@ -28,9 +33,9 @@ function resolveExport(
 
 function resolveImport(
   account: string,
-  item: ImportOptions,
+  item: ImportDefinition,
   report: (fault: string) => void,
-): ImportOptions {
+): ImportDefinition {
   const names: HashedAccounts = { account, imported: item.account };
   const resolve = (text: string): string => {
     const resolved = withAccountHashes(text, names);

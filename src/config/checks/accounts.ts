@@ -8,14 +8,11 @@ import {
   isTextSubset,
   isValidLiteral,
   isValidSubject,
+  type ExportDefinition,
+  type ServiceImportSpec,
+  type StreamImportDefinition,
 } from "../../core/index.ts";
-import type {
-  AccountOptions,
-  ExportOptions,
-  Options,
-  ServiceImport,
-  StreamImport,
-} from "../options.ts";
+import type { AccountOptions, Options } from "../options.ts";
 import { GLOBAL_ACCOUNT } from "../tables/authorization.ts";
 import { numbered, patternOf, transformFault } from "./transform.ts";
 import { quote } from "../language/value.ts";
@@ -70,7 +67,7 @@ export function accountFaults(
 }
 
 function exportFaults(
-  item: ExportOptions,
+  item: ExportDefinition,
   known: (name: string) => boolean,
 ): readonly (string | null)[] {
   const faults: string[] = [];
@@ -88,7 +85,7 @@ function exportFaults(
 
 function latencyFault(
   account: AccountOptions,
-  item: ExportOptions,
+  item: ExportDefinition,
   noSystemAccount: boolean,
 ): string | null {
   if (item.kind === "stream" || item.latency === null) return null;
@@ -106,7 +103,7 @@ function latencyFault(
 
 function streamImportFault(
   importer: AccountOptions,
-  item: StreamImport,
+  item: StreamImportDefinition,
   world: World,
 ): string | null {
   const exporter = world.accounts.get(item.account);
@@ -145,7 +142,7 @@ function streamImportFault(
 
 function serviceImportFault(
   importer: AccountOptions,
-  item: ServiceImport,
+  item: ServiceImportSpec,
   world: World,
 ): string | null {
   const exporter = world.accounts.get(item.account);
@@ -219,7 +216,7 @@ function mayImport(
   return lists.length === 0 || lists.some((accounts) => accounts.includes(importer));
 }
 
-const isRestricted = ({ accounts, accountTokenPosition }: ExportOptions): boolean =>
+const isRestricted = ({ accounts, accountTokenPosition }: ExportDefinition): boolean =>
   accounts !== null || accountTokenPosition > 0;
 
 const CIRCLE = "import forms a cycle";

@@ -2,16 +2,16 @@
 import { parseDuration } from "../language/duration.ts";
 import { flag, integer, parseInteger, text } from "./kinds.ts";
 import type {
-  ExportOptions,
-  ImportOptions,
-  LatencyOptions,
-  ServiceExport,
-  ServiceImport,
-} from "../options.ts";
+  ExportDefinition,
+  ImportDefinition,
+  LatencySpec,
+  ServiceExportDefinition,
+  ServiceImportSpec,
+} from "../../core/index.ts";
 import { type Kind, type Reading, snakeCase } from "./rows.ts";
 import { type ConfigNode, quote, typeName } from "../language/value.ts";
 
-const RESPONSE_TYPES: Readonly<Record<string, ServiceExport["responseType"]>> = {
+const RESPONSE_TYPES: Readonly<Record<string, ServiceExportDefinition["responseType"]>> = {
   single: "singleton",
   singleton: "singleton",
   stream: "stream",
@@ -45,9 +45,9 @@ function listOf<T>(
   };
 }
 
-export const exports: Kind<readonly ExportOptions[]> = listOf("Exports", readExport);
+export const exports: Kind<readonly ExportDefinition[]> = listOf("Exports", readExport);
 
-export const imports: Kind<readonly ImportOptions[]> = {
+export const imports: Kind<readonly ImportDefinition[]> = {
   ...listOf("Imports", readImport),
   read(node, reading, key) {
     const list = listOf("Imports", readImport).read(node, reading, key);
@@ -56,14 +56,14 @@ export const imports: Kind<readonly ImportOptions[]> = {
 };
 
 function repeatsImport(
-  earlier: readonly ImportOptions[],
-  item: ImportOptions,
+  earlier: readonly ImportDefinition[],
+  item: ImportDefinition,
   node: ConfigNode,
   reading: Reading,
 ): boolean {
   if (item.kind === "stream") return false;
   const same = earlier.find(
-    (other): other is ServiceImport =>
+    (other): other is ServiceImportSpec =>
       other.kind === "service" && other.to === item.to && other.account === item.account,
   );
   if (same === undefined) return false;
@@ -81,16 +81,16 @@ interface ExportDraft {
   service: string | null;
   accounts: readonly string[];
   accountTokenPosition: number;
-  responseType: ServiceExport["responseType"];
+  responseType: ServiceExportDefinition["responseType"];
   responseSeen: boolean;
   threshold: number;
-  latency: LatencyOptions | null;
+  latency: LatencySpec | null;
   allowTrace: boolean;
   /** The first value that only services may have, by the word in its error. */
   serviceOnly: { readonly word: string; readonly node: ConfigNode } | null;
 }
 
-function readExport(item: ConfigNode, reading: Reading): ExportOptions | undefined {
+function readExport(item: ConfigNode, reading: Reading): ExportDefinition | undefined {
   if (item.value.kind !== "map") {
     const expected = "Export Items should be a map with type entry";
     return reading.error(item, `${expected}, got ${typeName(item)}`);
@@ -203,7 +203,7 @@ function readNames(node: ConfigNode, reading: Reading): readonly string[] {
 function readResponseType(
   node: ConfigNode,
   reading: Reading,
-): ServiceExport["responseType"] | undefined {
+): ServiceExportDefinition["responseType"] | undefined {
   if (node.value.kind !== "string") {
     return reading.error(node, `Expected response type to be string, got ${typeName(node)}`);
   }
@@ -223,7 +223,7 @@ function readThreshold(node: ConfigNode, reading: Reading): number | undefined {
   return reading.error(node, `${expected}, got ${quote(node.value.text)}`);
 }
 
-function readLatency(node: ConfigNode, reading: Reading): LatencyOptions | undefined {
+function readLatency(node: ConfigNode, reading: Reading): LatencySpec | undefined {
   if (node.value.kind === "string") return { subject: node.value.text, sampling: 100 };
   if (node.value.kind !== "map") {
     const expected = "Expected latency entry to be a map/struct or string";
@@ -272,7 +272,7 @@ interface ImportDraft {
   allowTrace: { readonly value: boolean; readonly node: ConfigNode } | null;
 }
 
-function readImport(item: ConfigNode, reading: Reading): ImportOptions | undefined {
+function readImport(item: ConfigNode, reading: Reading): ImportDefinition | undefined {
   if (item.value.kind !== "map") {
     const expected = "Import Items should be a map with type entry";
     return reading.error(item, `${expected}, got ${typeName(item)}`);

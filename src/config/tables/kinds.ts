@@ -38,29 +38,8 @@ export const unlessZero = (kind: Kind<number>): Kind<number> => ({
   },
 });
 
-/** A bound of Frond's own: below zero it would refuse everything. */
-export const notNegative = (kind: Kind<number>): Kind<number> => ({
-  ...kind,
-  read(node, reading, key) {
-    const value = kind.read(node, reading, key);
-    return (value ?? 0) < 0 ? reading.error(node, `${key} value can not be negative`) : value;
-  },
-});
-
 /** An integer, usually written with a unit. */
 export const size: Kind<number> = { ...integer, label: "size" };
-
-/** A size that fits 31 bits. */
-export const smallSize: Kind<number> = {
-  label: "size",
-  read(node, reading, key) {
-    const value = integer.read(node, reading, key);
-    if (value !== undefined && value > 0x7fffffff) {
-      return reading.error(node, `${key} value is too big`);
-    }
-    return value;
-  },
-};
 
 /** Milliseconds of a duration text; `explain` words the error. */
 function fromText(

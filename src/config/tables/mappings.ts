@@ -1,18 +1,17 @@
 /** The `mappings` block: source subjects, each with one or more weighted destinations. */
-import { isValidSubject, withAccountHashes } from "../../core/index.ts";
+import { isValidSubject, withAccountHashes, type MappingDefinition } from "../../core/index.ts";
 import { parseInteger, text } from "./kinds.ts";
-import type { MappingOptions } from "../options.ts";
 import type { Kind, Reading } from "./rows.ts";
 import { transformFault } from "../checks/transform.ts";
 import { type ConfigNode, display, quote } from "../language/value.ts";
 
-type Destination = MappingOptions["destinations"][number];
+type Destination = MappingDefinition["destinations"][number];
 
-export const mappings: Kind<readonly MappingOptions[]> = {
+export const mappings: Kind<readonly MappingDefinition[]> = {
   label: "map of subject to destinations",
   read(node, reading) {
     if (node.value.kind !== "map") return reading.wrongType(node, "map[string]interface {}");
-    const result: MappingOptions[] = [];
+    const result: MappingDefinition[] = [];
     for (const [given, child] of node.value.entries) {
       const subject = resolved(given, quote(given), node, reading);
       if (subject === undefined) continue;

@@ -6,6 +6,7 @@
  * knows an option's name; the rest reads rows. Problems are gathered, never thrown: a row that yields
  * `undefined` has reported why, and the default stays.
  */
+import { camelCase } from "../../core/contract/limits.ts";
 import type { ConfigHost } from "../config-host.ts";
 import { type ConfigProblem, problemAt } from "../config-error.ts";
 import { SHAPES, shapeFault } from "./shapes.ts";
@@ -124,9 +125,6 @@ export function defineSchema<B, C extends keyof B = never>(
     ...(notMap && { notMap }),
   };
 }
-
-const camelCase = (name: string): string =>
-  name.replace(/_([a-z0-9])/g, (_, letter: string) => letter.toUpperCase());
 
 export const snakeCase = (name: string): string =>
   name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);

@@ -1,17 +1,12 @@
-/**
- * The table of all options at the top level of a configuration. Blocks have tables of their own, in the
- * `schema-*.ts` beside this file; nothing else knows an option's name.
- */
+/** The table of the options at the top level of a configuration. Each block has its own table. */
 import {
   duration,
   flag,
   integer,
-  notNegative,
   port,
   readListen,
   record,
   size,
-  smallSize,
   strictDuration,
   text,
   unlessZero,
@@ -24,7 +19,7 @@ import { type Directive, type Kind, type Row, block, defaultsOf, defineSchema } 
 import { accounts } from "./accounts.ts";
 import { AUTHORIZATION } from "./authorization.ts";
 import { ANY_HOST, LEAFNODES, listenDirective, writeTimeout } from "./leafnodes.ts";
-import { BOUNDS } from "./limits.ts";
+import { BOUNDS, LIMIT_ROWS } from "./limits.ts";
 import { cluster } from "./cluster.ts";
 import { keyList, operators, preload, resolver, trustedKeys } from "./resolver.ts";
 import { tlsRow } from "./tls.ts";
@@ -39,22 +34,6 @@ const serverName: Kind<string> = {
     const name = text.read(node, reading, key);
     if (!name?.includes(" ")) return name;
     return reading.error(node, "server name cannot contain spaces");
-  },
-};
-
-/** Nobody may connect when the file says 0. */
-const maxConnections: Kind<number> = {
-  ...integer,
-  read: (node, reading, key) => integer.read(node, reading, key) || -1,
-};
-
-const maxSubTokens: Kind<number> = {
-  label: "number up to 255",
-  read(node, reading, key) {
-    const value = integer.read(node, reading, key);
-    if (value === undefined) return undefined;
-    if (value > 255) return reading.error(node, `${key} value is too big`);
-    return value > 0 ? value : reading.error(node, `${key} value can not be negative`);
   },
 };
 
@@ -157,6 +136,9 @@ const monitorListen = (port: "httpPort" | "httpsPort", doc: string): Directive<O
     reading.given(port);
   },
 });
+
+// A reload logs its changes in the order of the rows, so these two stand where nats-server has them.
+const { write_deadline, max_producer_stall, ...SIZE_LIMITS } = LIMIT_ROWS;
 
 export const OPTIONS = defineSchema<Options, "httpHost">({
   name: "options",
@@ -327,130 +309,18 @@ export const OPTIONS = defineSchema<Options, "httpHost">({
       unsupported: true,
     },
 
-    max_connections: row(maxConnections, 65_536, "hot", "Clients at once; 0 nobody.", "max_conn"),
-    max_subscriptions: row(
-      integer,
-      0,
-      "restart",
-      "Subscriptions of one client; 0 is unlimited.",
-      "max_subs",
-    ),
-    max_sub_tokens: row(
-      maxSubTokens,
-      0,
-      "restart",
-      "Tokens of a subscription's subject; 0 is unlimited.",
-      "max_subscription_tokens",
-    ),
-    max_control_line: row(unlessZero(smallSize), 4096, "hot", "Longest protocol line."),
-    max_payload: row(unlessZero(smallSize), 1_048_576, "hot", "Largest message, headers included."),
-    max_pending: row(
-      unlessZero(size),
-      67_108_864,
-      "restart",
-      "Bytes that may wait for one client.",
-    ),
-    max_cache_size: row(
-      notNegative(size),
-      67_108_864,
-      "hot",
-      "Bytes for all caches together (who gets a subject, closed connections, …); half at most for one account. Only Frond.",
-    ),
-    max_connection_memory: row(
-      notNegative(size),
-      0,
-      "hot",
-      "Bytes for all clients and leaf nodes that are logged in; one account gets eight ninths. 0 is a third of the JavaScript heap. Only Frond.",
-    ),
-    max_subscription_memory: row(
-      notNegative(size),
-      0,
-      "hot",
-      "Bytes for all subscriptions together; those who hold most are refused first. 0 is a third of the JavaScript heap. Only Frond.",
-    ),
-    max_closed_clients: row(
-      unlessZero(integer),
-      10_000,
-      "hot",
-      "Closed connections monitoring remembers.",
-    ),
-    max_unauthenticated: row(
-      notNegative(integer),
-      8192,
-      "hot",
-      "Connections that have not authenticated yet; beyond, the oldest is closed. 0 is unlimited.",
-    ),
-    max_unauthenticated_pending: row(
-      notNegative(size),
-      67_108_864,
-      "hot",
-      "Bytes kept of what all clients send before they know whether they may; one gets a 64th. Only Frond.",
-    ),
-    max_waiting_logins: row(
-      notNegative(integer),
-      4096,
-      "hot",
-      "Logins that wait for bcrypt; beyond, they are refused. One address gets a quarter. Only Frond.",
-    ),
-    max_waiting_requests: row(
-      notNegative(unlessZero(size)),
-      1_048_576,
-      "hot",
-      "Bytes that one account's waiting requests to the server itself may hold; each counts 1 KiB more. Only Frond.",
-    ),
-    max_request_options: row(
-      notNegative(unlessZero(size)),
-      8192,
-      "hot",
-      "Bytes in the body of a request to the server itself; the system account gets eight times as many. Only Frond.",
-    ),
-    max_closing_pending: row(
-      notNegative(unlessZero(size)),
-      67_108_864,
-      "hot",
-      "Bytes of input that still wait for their turn, of all connections that were reset. Only Frond.",
-    ),
-    max_waiting_messages: row(
-      notNegative(size),
-      0,
-      "hot",
-      "Bytes of messages that wait for thousands of receivers, and as many for their lists. 0 is a quarter of max_subscription_memory. Only Frond.",
-    ),
-    max_template_size: row(
-      notNegative(unlessZero(size)),
-      4_194_304,
-      "hot",
-      "Bytes of rules that a scoped signing key's template may make for one user. Only Frond.",
-    ),
-    max_import_crossings: row(
-      notNegative(unlessZero(integer)),
-      1024,
-      "hot",
-      "Service imports that one message may pass, on all its ways together. Only Frond.",
-    ),
+    ...SIZE_LIMITS,
     bounds: row(
       block(BOUNDS),
       defaultsOf(BOUNDS),
       "hot",
-      "Bounds that few need to change. Only Frond.",
+      "Advanced limits that rarely need changing. Only Frond.",
     ),
     reload_bounds: row(
       flag,
       false,
       "hot",
-      "A reload may change the bounds that nats-server reads only at a start, such as `max_pending`. Only Frond.",
-    ),
-    max_log_lines: row(
-      notNegative(unlessZero(integer)),
-      128,
-      "hot",
-      "Lines a minute that are logged about one connection; further ones are counted. Only Frond.",
-    ),
-    max_answer: row(
-      notNegative(unlessZero(size)),
-      67_108_864,
-      "hot",
-      "Bytes of a trace, or of an answer to a request to the server itself, before it is compressed. Only Frond.",
+      "Let a reload change the limits that nats-server reads only at startup, such as `max_pending`. Only Frond.",
     ),
     ping_interval: row(
       unlessZero(duration("ping_interval")),
@@ -464,12 +334,7 @@ export const OPTIONS = defineSchema<Options, "httpHost">({
       "hot",
       "Unanswered pings after which a connection is stale.",
     ),
-    write_deadline: row(
-      unlessZero(duration("write_deadline")),
-      10_000,
-      "hot",
-      "How long a write may take.",
-    ),
+    write_deadline,
     write_timeout: row(
       writeTimeout,
       "default",
@@ -477,12 +342,7 @@ export const OPTIONS = defineSchema<Options, "httpHost">({
       "What a write that takes too long does.",
     ),
     no_fast_producer_stall: row(flag, false, "hot", "Never slow fast producers down."),
-    max_producer_stall: row(
-      duration("max_producer_stall"),
-      30_000,
-      "hot",
-      "How long in all one slow subscriber may hold back producers that others read from too. Only Frond.",
-    ),
+    max_producer_stall,
     lame_duck_duration: row(
       lameDuckDuration,
       120_000,

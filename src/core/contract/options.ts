@@ -2,10 +2,11 @@
  * What one engine is told about itself. The server layer makes it from the configuration and replaces members
  * on reload; the engine reads it anew each time and keeps no copies.
  */
-import type { FineBounds } from "./limits.ts";
+import type { Limits } from "./limits.ts";
 import type { Millis, SubjectRules, TlsState } from "./contract.ts";
 
-export interface EngineOptions {
+/** A negative `maxConnections` refuses all clients, and a `writeDeadline` of 0 never expires. */
+export interface EngineOptions extends Limits {
   readonly serverId: string;
   serverName: string;
   readonly version: string;
@@ -15,22 +16,8 @@ export interface EngineOptions {
   host: string;
   port: number;
   headers: boolean;
-  maxPayload: number;
-  maxControlLine: number;
-  maxPending: number;
-  /** How long a link may take none of what it is sent; 0 = for ever. */
-  writeDeadline: Millis;
-  /** What is done with a client that takes longer. */
+  /** What happens to a client that misses the write deadline. */
   writeTimeout: WriteTimeout;
-  /** Negative: nobody may connect. */
-  maxConnections: number;
-  /** 0 = unlimited. */
-  maxSubscriptions: number;
-  /** 0 = unlimited. */
-  maxSubTokens: number;
-  /** Service imports that one message may come to, on all its ways together. */
-  maxImportCrossings: number;
-  bounds: FineBounds;
   pingInterval: Millis;
   pingMax: number;
   authTimeout: Millis;
@@ -54,28 +41,6 @@ export interface EngineOptions {
   /** Account name -> domain, as `default_js_domain`. */
   defaultJsDomain: ReadonlyMap<string, string>;
   noStall: boolean;
-  /** Bytes of answers that are kept since they may be asked for again; an account gets half at most. */
-  maxCacheSize: number;
-  /** Bytes that all subscriptions may weigh; 0 = a third of the heap. */
-  maxSubscriptionMemory: number;
-  /** The same for all clients and leaf nodes that are logged in. */
-  maxConnectionMemory: number;
-  /** Bytes that all clients together may send before the verdict on them; one gets a 64th. */
-  maxUnauthenticatedPending: number;
-  /** Bytes of a trace, or of an answer to a request to the server itself, before it is compressed. */
-  maxAnswer: number;
-  /** Lines a minute that are logged about one connection; further ones are counted. */
-  maxLogLines: number;
-  /** Bytes of input that still wait for their turn, of all connections that were reset. */
-  maxClosingPending: number;
-  /** Bytes of messages that wait for thousands of receivers, and of their lists; 0: a quarter of `maxSubscriptionMemory`. */
-  maxWaitingMessages: number;
-  /** Bytes in the body of a request to the server itself; the system account gets eight times as many. */
-  maxRequestOptions: number;
-  /** Bytes that one account's waiting requests to the server itself may hold; each counts 1 KiB more. */
-  maxWaitingRequests: number;
-  /** How long one slow receiver may hold back producers that others read from too. */
-  maxStall: Millis;
 }
 
 /** What INFO says to WebSocket clients instead. */

@@ -2,7 +2,7 @@
  * The configured accounts as the core wants them: limits, mappings, exports and imports, and what every
  * account gets from the system account without asking.
  */
-import type { AccountOptions, MappingOptions, Options, ServiceExport } from "../../config/index.ts";
+import type { AccountOptions, Options } from "../../config/index.ts";
 import {
   defineAccounts,
   emptySpec,
@@ -13,6 +13,8 @@ import {
   type MappingSpec,
   type ServiceExportSpec,
   type TraceDestination,
+  type MappingDefinition,
+  type ServiceExportDefinition,
 } from "../../core/index.ts";
 import { closeExcess } from "./update.ts";
 import { now } from "../clock.ts";
@@ -39,12 +41,12 @@ export interface SharedAccount {
   readonly nameTag?: string;
   readonly exports: readonly (ServiceOffer | { readonly kind: "stream" })[];
   readonly imports: AccountOptions["imports"];
-  readonly mappings: readonly MappingOptions[];
+  readonly mappings: readonly MappingDefinition[];
   readonly limits: AccountOptions["limits"];
   readonly msgTrace: AccountOptions["msgTrace"];
 }
 
-type ServiceOffer = Omit<ServiceExport, "accounts" | "accountTokenPosition">;
+type ServiceOffer = Omit<ServiceExportDefinition, "accounts" | "accountTokenPosition">;
 
 /** Defines all accounts of the configuration in the engine; at a reload those of `before` that are gone lose all. */
 export function applyAccounts(engine: Engine, options: Options, before: Options | null): void {
@@ -182,7 +184,7 @@ function traceDestination({ msgTrace }: SharedAccount): TraceDestination | null 
   return { destination: msgTrace.dest, sampling: msgTrace.sampling };
 }
 
-function mappingSpec(mapping: MappingOptions): MappingSpec {
+function mappingSpec(mapping: MappingDefinition): MappingSpec {
   return {
     source: mapping.subject,
     destinations: mapping.destinations.map((one) => ({

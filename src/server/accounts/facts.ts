@@ -1,6 +1,11 @@
 /** What `/accountz` shows of a configured account besides its connections: how it shares and maps. */
-import type { ExportOptions, Options } from "../../config/index.ts";
-import { hasWildcard, type AccountSpec, type MappingSpec } from "../../core/index.ts";
+import type { Options } from "../../config/index.ts";
+import {
+  hasWildcard,
+  type AccountSpec,
+  type MappingSpec,
+  type ExportDefinition,
+} from "../../core/index.ts";
 import type {
   AccountFacts,
   ExportFacts,
@@ -58,7 +63,7 @@ function offered(subject: string, responseType: keyof typeof RESPONSES): ExportF
   };
 }
 
-function exportFacts(item: ExportOptions): ExportFacts {
+function exportFacts(item: ExportDefinition): ExportFacts {
   return {
     name: "",
     subject: item.subject,

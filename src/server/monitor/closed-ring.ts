@@ -3,7 +3,7 @@
  * engine's observer; `/connz?state=closed` and the totals of varz and accstatz read it. What is kept of an account's
  * connections counts into its caches, so that long names and lists of subscriptions have a bound too.
  */
-import { FINE_BOUNDS } from "../../core/contract/limits.ts";
+import { DEFAULT_ADVANCED_LIMITS } from "../../core/contract/limits.ts";
 import {
   each,
   finish,
@@ -161,7 +161,7 @@ export class ClosedRing implements ClosedConnections, ClosedTotals {
    * Before a link drops its subscriptions, which are shown of it afterwards. A link that has ended may take long to close:
    * while such links had more than `bytesMost` of subscriptions, none are kept of others, and the answer is false.
    */
-  closing(link: Link, bytesMost = FINE_BOUNDS.endingSubscriptions): boolean {
+  closing(link: Link, bytesMost = DEFAULT_ADVANCED_LIMITS.endingSubscriptions): boolean {
     if (this.#max <= 0 || link.route !== null || (link.subs?.size ?? 0) === 0) return true;
     if (this.#held.has(link.id)) return true;
     if (link.state !== "closing" && this.#heldBytes > bytesMost) return false;

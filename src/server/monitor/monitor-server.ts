@@ -29,7 +29,7 @@ import { clearTimeout, performanceNow, setImmediate, setTimeout } from "../../tr
 import { boundRequests, followBounds } from "../../transports/node/http/http-input.ts";
 import { Answer, refuseUnread } from "../../transports/node/http/http-errors.ts";
 import { NumberedRequest } from "../../transports/node/http/numbered-request.ts";
-import type { LimitName, FineBounds } from "../../core/contract/limits.ts";
+import type { LimitName, AdvancedLimits } from "../../core/contract/limits.ts";
 import { AnswerDeadline } from "../../transports/node/http/response-deadline.ts";
 import { isOfTlsRecords } from "../connection.ts";
 
@@ -49,7 +49,7 @@ export interface MonitorOptions {
   readonly requests: Map<string, number>;
   /** Nobody logs in here. Beyond so many connections the oldest is closed; 0: no bound. */
   connectionsMost(): number;
-  bounds(): FineBounds;
+  bounds(): AdvancedLimits;
   state(): MonitorState;
   log(level: LogLevel, text: string): void;
 }

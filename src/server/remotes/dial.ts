@@ -1,5 +1,5 @@
 /** From a remote's URL to an open TCP connection: directly, or through the remote's HTTP proxy. */
-import type { FineBounds } from "../../core/contract/limits.ts";
+import type { AdvancedLimits } from "../../core/contract/limits.ts";
 import type { LeafRemoteOptions, ServerUrl } from "../../config/index.ts";
 import {
   buildClientTls,
@@ -13,7 +13,7 @@ import {
 export interface DialContext {
   readonly signal: AbortSignal;
   readonly timeoutMs: number;
-  readonly bounds: FineBounds;
+  readonly bounds: AdvancedLimits;
 }
 
 /** Until the engine's connection takes over, nobody listens. */

@@ -1,5 +1,5 @@
 /** What a `Remote` needs of the server it belongs to. */
-import type { FineBounds } from "../../core/contract/limits.ts";
+import type { AdvancedLimits } from "../../core/contract/limits.ts";
 import type { Crypto } from "../../auth/index.ts";
 import type { LeafRemoteOptions } from "../../config/index.ts";
 import type {
@@ -17,7 +17,7 @@ import type { Remote } from "./remote.ts";
 export interface RemoteHost {
   readonly hub: ConnectionHub;
   readonly crypto: Crypto;
-  readonly bounds: FineBounds;
+  readonly bounds: AdvancedLimits;
   /** Milliseconds. */
   readonly reconnect: number;
   readonly dialTimeout: number;

@@ -1,5 +1,5 @@
 /** The remotes of a server: how they come and go, which link is whose, and what they ask of the server. */
-import type { FineBounds } from "../../core/contract/limits.ts";
+import type { AdvancedLimits } from "../../core/contract/limits.ts";
 import type { Crypto } from "../../auth/index.ts";
 import { type LeafRemoteOptions, remoteIdentity, remoteName } from "../../config/index.ts";
 import type {
@@ -98,7 +98,7 @@ export class LeafRemotes implements RemoteHost {
     return this.#server.options.leafnodes.reconnect;
   }
 
-  get bounds(): FineBounds {
+  get bounds(): AdvancedLimits {
     return this.#server.options.bounds;
   }
 

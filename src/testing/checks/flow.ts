@@ -145,7 +145,7 @@ class Flow {
     const random = this.#random;
     const noStall = this.#input.noStall === true;
     const { maxPending, leaf, linkRates, readerRates, publishers, sizes, burst } = this.#scale;
-    const rules = { maxPending, maxStall: FOR_EVER, leaf, noStall };
+    const rules = { maxPending, maxProducerStall: FOR_EVER, leaf, noStall };
     for (let i = random.between(1, 4); i > 0; i--)
       this.#servers.push(this.#sim.server(`s${i}`, rules));
     // A chain, a star, or something between them.

@@ -105,7 +105,7 @@ test("a producer that others read from waits only when much is held for the slow
 });
 
 test("one slow reader holds others back for max_producer_stall in all, and then runs into max_pending", () => {
-  const rig = new Readers({ maxStall: 5000 });
+  const rig = new Readers({ maxProducerStall: 5000 });
   const fast = rig.reader(false);
   const slow = rig.reader(true);
   const source = rig.client();
@@ -197,7 +197,7 @@ for (const [beside, subjects] of [
 }
 
 test("a slow reader that comes back does not hold others back anew", () => {
-  const rig = new Readers({ maxStall: 5000 });
+  const rig = new Readers({ maxProducerStall: 5000 });
   rig.reader(false);
   const source = rig.client();
   let slow = rig.reader(true);

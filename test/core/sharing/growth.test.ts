@@ -2,14 +2,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type AccountSpec, defineAccounts, emptySpec } from "../../../src/core/index.ts";
-import { FINE_BOUNDS } from "../../../src/core/contract/limits.ts";
+import { DEFAULT_ADVANCED_LIMITS } from "../../../src/core/contract/limits.ts";
 import { PLACE, Rig } from "../rig.ts";
 
 /** The subjects that `$G` hears when `from` publishes, and the bounds that were reached. */
 function heard(spec: Partial<AccountSpec>, from: string, ...subjects: string[]): unknown {
   const users = { g: { account: "$G" }, a: { account: "A" } };
   const rig = new Rig(
-    { maxControlLine: 1 << 20, bounds: { ...FINE_BOUNDS, importDepth: 1 } },
+    { maxControlLine: 1 << 20, bounds: { ...DEFAULT_ADVANCED_LIMITS, importDepth: 1 } },
     {},
     users,
   );

@@ -51,6 +51,41 @@ export interface StreamImportSpec {
   readonly allowTrace: boolean;
 }
 
+// The types below describe what an operator wrote, in a configuration file or an account JWT.
+
+/** Who may import an export. */
+interface ExportAccess {
+  /** The accounts that may import without an activation token; null if the export is public. */
+  readonly accounts: readonly string[] | null;
+  /** Position of the importer's name in the subject, from 1; 0 if not used. */
+  readonly accountTokenPosition: number;
+}
+
+export interface StreamExportDefinition extends ExportAccess {
+  readonly kind: "stream";
+  readonly subject: string;
+}
+
+/** A `threshold` of 0 selects the default. */
+export interface ServiceExportDefinition extends ExportAccess, ServiceExportSpec {
+  readonly kind: "service";
+}
+
+export type ExportDefinition = StreamExportDefinition | ServiceExportDefinition;
+
+/** The local subject is `subject` behind `prefix`, or `to`, or `subject` if both are empty. */
+export interface StreamImportDefinition extends StreamImportSpec {
+  readonly prefix: string;
+}
+
+export type ImportDefinition = StreamImportDefinition | ServiceImportSpec;
+
+/** One source of a mapping block; the order of definitions matters. */
+export interface MappingDefinition {
+  readonly subject: string;
+  readonly destinations: readonly MappingDestination[];
+}
+
 /** The definition of an account that shares nothing and may do anything. */
 export function emptySpec(name: string): AccountSpec {
   return {

@@ -2,7 +2,7 @@
  * The keys of the latest requests through service imports that are over. A second or late answer to one of them is no forgery:
  * subscribers get it, as in nats-server. It may have passed its sender's rules, though, so each key serves only a few times.
  */
-import type { FineBounds } from "../../contract/limits.ts";
+import type { AdvancedLimits } from "../../contract/limits.ts";
 
 /** Chains are short, as keys are random. This ends one that leads into overwritten places, and may circle there. */
 const MAX_CHAIN = 16;
@@ -57,12 +57,12 @@ export type LateAnswer = "taken" | "forged" | "ended_requests" | "late_answers";
 export class EndedRequests {
   #ring = new Ring(1);
 
-  add(key: number, bounds: FineBounds): void {
+  add(key: number, bounds: AdvancedLimits): void {
     this.#sized(bounds).add(key, 0);
   }
 
   /** One more answer with this key; it counts if it is taken. */
-  take(key: number, bounds: FineBounds): LateAnswer {
+  take(key: number, bounds: AdvancedLimits): LateAnswer {
     if (this.#ring.added === 0) return "forged";
     const ring = this.#sized(bounds);
     const [at, { served }] = [ring.find(key), ring];
@@ -72,7 +72,7 @@ export class EndedRequests {
     return "taken";
   }
 
-  #sized({ endedRequests }: FineBounds): Ring {
+  #sized({ endedRequests }: AdvancedLimits): Ring {
     if (this.#ring.keys.length !== endedRequests) this.#ring = this.#ring.resized(endedRequests);
     return this.#ring;
   }

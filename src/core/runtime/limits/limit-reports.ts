@@ -7,7 +7,7 @@ import type { ClosedState } from "../../contract/closed-state.ts";
 import type { Millis } from "../../contract/contract.ts";
 import type { OutputHost } from "../host.ts";
 import type { Link } from "../../model/link/link.ts";
-import { type LimitName, CONSEQUENCES } from "../../contract/limits.ts";
+import { type LimitName, LIMIT_NOTICES } from "../../contract/limits.ts";
 
 /** An account may stand at its bound for long. */
 const TOLD_EVERY: Millis = 600_000;
@@ -47,7 +47,7 @@ export class LimitReports {
     const entry = this.#count(bound, account, times);
     if (engine.now - entry.toldAt < TOLD_EVERY) return;
     entry.toldAt = engine.now;
-    const text = `Account ${quoteText(account)} reached ${bound}: ${CONSEQUENCES[bound]}`;
+    const text = `Account ${quoteText(account)} reached ${bound}: ${LIMIT_NOTICES[bound]}`;
     engine.log("notice", null, text);
   }
 

@@ -321,7 +321,7 @@ export class Stalls {
   /** It has held back others for as long as one may. */
   #isSpent({ backlog }: Link): boolean {
     const { now, options } = this.#engine;
-    return backlog !== null && backlog.heldBack(now) > options.maxStall;
+    return backlog !== null && backlog.heldBack(now) > options.maxProducerStall;
   }
 
   #pause(source: Link, time: Millis): void {

@@ -4,7 +4,7 @@
  */
 import type { IncomingMessage, Server } from "node:http";
 import type { Socket } from "node:net";
-import type { FineBounds } from "../../../core/contract/limits.ts";
+import type { AdvancedLimits } from "../../../core/contract/limits.ts";
 import { clearTimeout, setTimeout, type Timer, unref } from "../../timers.ts";
 import type { NumberedRequest } from "./numbered-request.ts";
 
@@ -20,7 +20,7 @@ const TAB = 9;
 const LF = 10;
 const BLANK = 32;
 
-type OpenBounds = Pick<FineBounds, "httpOpenRequests">;
+type OpenBounds = Pick<AdvancedLimits, "httpOpenRequests">;
 
 /** The scale of one connection. */
 interface Scale {
@@ -113,7 +113,7 @@ export function parseOneRequest(socket: Socket, scale: Scale): () => void {
 /** Node reads these members of a server anew for each connection. */
 export function followBounds(
   server: object,
-  bounds: Pick<FineBounds, "httpHeaders" | "httpHeaderTimeout" | "httpIdleTimeout">,
+  bounds: Pick<AdvancedLimits, "httpHeaders" | "httpHeaderTimeout" | "httpIdleTimeout">,
 ): void {
   const { httpHeaders, httpHeaderTimeout, httpIdleTimeout } = bounds;
   Object.assign(server, {
@@ -132,7 +132,7 @@ type HttpBound = "http_requests_ahead" | "http_open_requests" | "http_idle_timeo
 export function boundRequests(
   server: Server<typeof NumberedRequest>,
   event: "connection" | "secureConnection",
-  bounds: () => OpenBounds & Pick<FineBounds, "httpIdleTimeout" | "httpRequestsAhead">,
+  bounds: () => OpenBounds & Pick<AdvancedLimits, "httpIdleTimeout" | "httpRequestsAhead">,
   closed: (bound: HttpBound) => void,
 ): void {
   const open = new Map<Socket, number>();

@@ -3,7 +3,7 @@
  * it or answers. So, as in Go, the connection ends with an error of TLS, a second handshake, or a flood of keys or tickets.
  */
 import type { TLSSocket } from "node:tls";
-import { FINE_BOUNDS } from "../../../core/contract/limits.ts";
+import { DEFAULT_ADVANCED_LIMITS } from "../../../core/contract/limits.ts";
 import { performanceNow } from "../../timers.ts";
 import { memberOf } from "../tcp/tcp-handle.ts";
 
@@ -16,7 +16,10 @@ class TlsRecordsError extends Error {
  * For a socket whose handshake is done. `recordsMost` is of a second; a key update that is answered counts twice.
  * `_handle` and `_tlsError` are not in node's types.
  */
-export function guardTls(socket: TLSSocket, recordsMost = FINE_BOUNDS.tlsRecords): void {
+export function guardTls(
+  socket: TLSSocket,
+  recordsMost = DEFAULT_ADVANCED_LIMITS.tlsRecords,
+): void {
   const handle: unknown = Reflect.get(socket, "_handle");
   const end = (error: Error): void => {
     if (!socket.destroyed) socket.destroy(error);

@@ -11,7 +11,7 @@ import {
   type SecureContext,
   type SecureContextOptions,
 } from "node:tls";
-import { FINE_BOUNDS } from "../../../core/contract/limits.ts";
+import { DEFAULT_ADVANCED_LIMITS } from "../../../core/contract/limits.ts";
 import { messageOf } from "../../../core/bytes/error-text.ts";
 
 /** The part of a `tls {}` block that matters here; the configuration's `TlsOptions` has this shape. */
@@ -70,7 +70,7 @@ export interface ClientTls {
 }
 
 /** Loads a listener's certificates; throws an Error with the reference's text. */
-export function buildServerTls(settings: TlsSettings, bounds = FINE_BOUNDS): ServerTls {
+export function buildServerTls(settings: TlsSettings, bounds = DEFAULT_ADVANCED_LIMITS): ServerTls {
   const common = commonOptions(settings);
   const identities = loadPairs(settings).map((pair, i) => {
     try {
@@ -96,7 +96,10 @@ export function buildServerTls(settings: TlsSettings, bounds = FINE_BOUNDS): Ser
 }
 
 /** Loads a dialler's certificates; null settings stand for the defaults (system roots, TLS 1.2 and up). */
-export function buildClientTls(settings: TlsSettings | null, bounds = FINE_BOUNDS): ClientTls {
+export function buildClientTls(
+  settings: TlsSettings | null,
+  bounds = DEFAULT_ADVANCED_LIMITS,
+): ClientTls {
   const recordsMost = bounds.tlsRecords;
   if (settings === null) {
     const context = makeContext({ minVersion: "TLSv1.2" });

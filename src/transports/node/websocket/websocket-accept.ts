@@ -13,7 +13,11 @@ import {
 } from "node:http";
 import { isIP } from "node:net";
 import { redactedUrl } from "../../../core/bytes/redaction.ts";
-import { type LimitName, FINE_BOUNDS, type FineBounds } from "../../../core/contract/limits.ts";
+import {
+  type LimitName,
+  DEFAULT_ADVANCED_LIMITS,
+  type AdvancedLimits,
+} from "../../../core/contract/limits.ts";
 import type { SocketWire } from "../tcp/socket-wire.ts";
 import { WebSocketWire } from "./websocket.ts";
 import { clearTimeout, setTimeout } from "../../timers.ts";
@@ -98,11 +102,11 @@ interface Pending {
 export class WebSocketAcceptor {
   settings: WebSocketSettings;
   readonly #http: Server;
-  readonly #bounds: () => FineBounds;
+  readonly #bounds: () => AdvancedLimits;
   readonly #requests: PendingHttpRequests;
   readonly #pending = new WeakMap<object, Pending>();
 
-  constructor(settings: WebSocketSettings, bounds = (): FineBounds => FINE_BOUNDS) {
+  constructor(settings: WebSocketSettings, bounds = (): AdvancedLimits => DEFAULT_ADVANCED_LIMITS) {
     this.settings = settings;
     this.#bounds = bounds;
     this.#requests = new PendingHttpRequests(bounds);
