@@ -39,8 +39,8 @@ for (const release of RELEASES) {
     const missing: string[] = [];
     for (const path of recorded(release, "monitoring-routes")) {
       const answer = await fetch(server.monitoringUrl + path);
-      await answer.text();
-      if (answer.status === 404) missing.push(path);
+      // `/raftz` has status 404 too, with a text of its own.
+      if ((await answer.text()).includes("404 page not found")) missing.push(path);
     }
     deepEqual(missing, []);
   });

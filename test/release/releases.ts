@@ -2,7 +2,7 @@
 import { cpSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { directory } from "../../src/testing/directory.ts";
+import { directory } from "../../src/testing/servers/directory.ts";
 
 export const ROOT = fileURLToPath(new URL("../../../", import.meta.url));
 const RECORDS = join(ROOT, "test/release");
