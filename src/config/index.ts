@@ -1,4 +1,6 @@
 export type * from "./options.ts";
+export type * from "./jetstream-options.ts";
+export { UNLIMITED_JETSTREAM } from "./tables/jetstream.ts";
 export type { ConfigHost } from "./config-host.ts";
 export {
   ConfigError,
@@ -36,3 +38,4 @@ export { textOfBytes } from "./language/characters.ts";
 export { parseDuration } from "./language/duration.ts";
 export { describeOptions } from "./tables/describe.ts";
 export { ConfigPlaces, type PlaceStep } from "./places.ts";
+export { friendlyBytes } from "./reload/show.ts";

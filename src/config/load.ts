@@ -143,10 +143,10 @@ export function readPermissions(input: PermissionsInput): Permissions {
 }
 
 /** Blocks of which overrides replace single members. */
-const MERGED_BLOCKS = ["authorization", "cluster"] as const;
+const MERGED_BLOCKS = ["authorization", "cluster", "jetstream"] as const;
 
 /**
- * Lays overrides, such as a command line's, over loaded options: members of `authorization` and `cluster`
+ * Lays overrides, such as a command line's, over loaded options: members of the `MERGED_BLOCKS`
  * one by one, any other option as a whole. `null` sets an option back to its default (`tls: null` switches TLS off).
  */
 export function applyOverrides(

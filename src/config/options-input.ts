@@ -9,6 +9,7 @@ import type {
   AuthorizationInput,
   BoundsInput,
   ClusterInput,
+  JetstreamInput,
   LeafNodesInput,
   ProxiesInput,
   TlsInput,
@@ -119,15 +120,15 @@ export interface OptionsInput {
   readonly cluster?: ClusterInput | null | undefined;
   /** Not supported yet; may be empty. */
   readonly gateway?: Readonly<Record<string, never>> | null | undefined;
-  /** Not supported yet; may be `false`. Default: `false`. */
-  readonly jetstream?: false | undefined;
+  /** Streams, consumers, key-value and object stores. */
+  readonly jetstream?: boolean | "enabled" | "disabled" | JetstreamInput | undefined;
   /** Not supported yet; may have no port. */
   readonly mqtt?: Readonly<Record<string, never>> | null | undefined;
   /** Not supported yet; may be `false`. Default: `false`. */
   readonly ocsp?: false | Readonly<Record<string, never>> | undefined;
   /** Not supported yet; may be `false`. Default: `false`. */
   readonly ocspCache?: false | Readonly<Record<string, never>> | undefined;
-  /** The directory of JetStream; unused as yet. */
+  /** The same as `store_dir` in `jetstream`. */
   readonly storeDir?: string | null | undefined;
   /** JetStream domains by account: where requests to the JetStream API go. */
   readonly defaultJsDomain?: Readonly<Record<string, string>> | undefined;

@@ -14,6 +14,7 @@ import type {
   Permissions,
 } from "../core/index.ts";
 import type { Limits } from "../core/contract/limits.ts";
+import type { AccountJetStreamOptions, JetStreamOptions } from "./jetstream-options.ts";
 import type { LinkFilter } from "./link-filter.ts";
 
 /** Everything a server can be told, defaults applied. */
@@ -74,8 +75,7 @@ export interface Options extends Readonly<Limits> {
   readonly websocket: WebSocketOptions | null;
   readonly cluster: ClusterOptions | null;
   readonly gateway: GatewayOptions | null;
-  /** Not supported yet: only `false` is accepted. */
-  readonly jetstream: boolean;
+  readonly jetstream: JetStreamOptions;
   readonly mqtt: null;
   readonly ocsp: boolean;
   readonly ocspCache: boolean;
@@ -198,7 +198,7 @@ export interface AccountOptions {
   readonly imports: readonly ImportDefinition[];
   readonly mappings: readonly MappingDefinition[];
   readonly limits: AccountLimits;
-  readonly jetstream: boolean;
+  readonly jetstream: AccountJetStreamOptions | null;
   readonly msgTrace: { readonly dest: string; readonly sampling: number } | null;
 }
 

@@ -313,6 +313,7 @@ export class Engine implements LinksHost {
     if (router.queue.isDelivering) return;
     do {
       router.queue.deliverAll();
+      this.observer.flushing?.();
       output.announcer.announceSoon();
       flushAll(this, this.#producer);
       // Closing a slow consumer takes its interest away, which others must be told.

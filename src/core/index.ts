@@ -137,3 +137,10 @@ export { roomFor } from "./links/pre-auth-size.ts";
 export { ByteAccumulator } from "./bytes/byte-accumulator.ts";
 export { S2Encoder } from "./bytes/s2-encode.ts";
 export { S2Workspace } from "./bytes/s2-block.ts";
+export {
+  domainApi,
+  domainSubjects,
+  isAckSubject,
+  JETSTREAM_API,
+  storedSubjectAt,
+} from "./subject/jetstream.ts";

@@ -41,6 +41,7 @@ export function engineOptions(input: EngineOptionsInput = {}): EngineOptions {
     pingInterval: 120_000,
     pingMax: 2,
     authTimeout: 2000,
+    jetstream: false,
     domain: "",
     clusterName: "",
     tlsRequired: false,

@@ -154,7 +154,7 @@ export const FLAGS: readonly Flag[] = [
     ),
   ]),
   ...table("JetStream", [
-    row("js jetstream", "switch", "jetstream", "", "JetStream (not supported yet)"),
+    row("js jetstream", "switch", "jetstream", "", "Enable JetStream"),
     row("sd store_dir", "text", "storeDir", "<dir>", "Where JetStream keeps its data"),
   ]),
   ...table("Authorization", [

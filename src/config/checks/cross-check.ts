@@ -25,6 +25,10 @@ export function crossFaults(options: Options, root: ConfigNode): readonly Config
     const fault = `auth_callout allowed account ${quote(name)} not found in configured accounts`;
     problems.push(problemAt(null, fault));
   }
+  const storeDir = childOf(root, "store_dir") ?? childOf(root, "storedir");
+  if (storeDir !== null && options.jetstream.storeDir !== null) {
+    problems.push(problemAt(storeDir, "Duplicate 'store_dir' configuration"));
+  }
   return problems;
 }
 

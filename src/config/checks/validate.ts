@@ -2,6 +2,7 @@
  * What only the start of a server refuses: options that are well-formed one by one, but cannot work together.
  * The order is nats-server's, whose first text is what it prints. What needs a JWT decoded is left to auth.
  */
+import { jetStreamFault } from "./jetstream.ts";
 import { withAccountHashes } from "../../core/index.ts";
 import { formatDuration } from "../../core/index.ts";
 import { isPublicNkey } from "./nkey-format.ts";
@@ -55,7 +56,7 @@ export function validateOptions(options: Options): readonly string[] {
     options.cluster && clusterFault(options.cluster),
     options.websocket && webSocketFault(options, options.websocket),
     systemAccountFault(options),
-    jetStreamDomainFault(options),
+    jetStreamFault(options),
     monitoringFault(options),
   ].filter((fault) => fault !== null);
 }
@@ -254,15 +255,6 @@ function systemAccountFault(options: Options): string | null {
   if (systemAccount === null || systemAccount === "") return null;
   const defined = (accounts ?? []).some(({ name }) => name === systemAccount);
   return defined ? null : "error resolving system account: account missing";
-}
-
-function jetStreamDomainFault({ operator, defaultJsDomain, accounts }: Options): string | null {
-  if (operator.length > 0) return null;
-  const known = [GLOBAL_ACCOUNT, SYSTEM_ACCOUNT, ...(accounts ?? []).map(({ name }) => name)];
-  const missing = Object.keys(defaultJsDomain).find((name) => !known.includes(name));
-  if (missing === undefined) return null;
-  const reference = `references non existing account ${quote(missing)}`;
-  return `in non operator mode, \`default_js_domain\` ${reference}`;
 }
 
 function monitoringFault({ httpPort, httpsPort, tls }: Options): string | null {

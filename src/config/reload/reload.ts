@@ -9,6 +9,7 @@ import type { Options, TlsOptions } from "../options.ts";
 import { type OptionChange, type OptionsDiff, diffLeafNodes } from "./leafnodes.ts";
 import { boundsLog, fineBoundsLog, withoutBounds } from "./limits.ts";
 import { diffCluster } from "./cluster.ts";
+import { diffJetStream } from "./jetstream.ts";
 import { effective } from "./effective.ts";
 import { showMillis, showOption } from "./show.ts";
 import { snakeCase } from "../tables/rows.ts";
@@ -66,6 +67,8 @@ const SPECIAL = new Set<Member>([
   "tls",
   "leafnodes",
   "cluster",
+  "jetstream",
+  "storeDir",
   "websocket",
   "proxies",
   "noAuthUser",
@@ -94,9 +97,10 @@ export function diffOptions(old: Options, next: Options): OptionsDiff {
   for (const refusal of leafnodes.refusals) {
     diff.refusals.push(`config reload not supported for LeafNode: ${refusal}`);
   }
-  const cluster = diffCluster(before, after);
-  diff.changes.push(...cluster.changes);
-  diff.refusals.push(...cluster.refusals);
+  for (const block of [diffCluster(before, after), diffJetStream(before, after)]) {
+    diff.changes.push(...block.changes);
+    diff.refusals.push(...block.refusals);
+  }
   const plain = ({ websocket }: Options) => websocket && { ...websocket, tls: null };
   const [was, is] = [plain(before), plain(after)];
   if (!same(was, is)) {

@@ -2,6 +2,7 @@
 import { isValidLiteral } from "../../core/index.ts";
 import { exports, imports } from "./account-sharing.ts";
 import { integer, parseInteger, text } from "./kinds.ts";
+import { accountJetStream } from "./jetstream.ts";
 import { mappings } from "./mappings.ts";
 import { isPublicNkey } from "../checks/nkey-format.ts";
 import type { AccountLimits, AccountOptions } from "../options.ts";
@@ -34,31 +35,6 @@ const accountKey: Kind<string> = {
     return reading.error(node, `Not a valid public nkey for an account: ${quote(value)}`);
   },
 };
-
-/** JetStream of an account: nothing here can switch it on. */
-const jetstream: Kind<boolean> = {
-  label: "`disabled`",
-  read(node, reading) {
-    const { value } = node;
-    if (value.kind === "boolean") return value.value ? unsupported(node, reading) : false;
-    if (value.kind === "string") {
-      const word = value.text.toLowerCase();
-      if (word === "disabled" || word === "disable") return false;
-      if (word === "enabled" || word === "enable") return unsupported(node, reading);
-      const expected = "Expected 'enabled' or 'disabled' for string value";
-      return reading.error(node.path === null ? null : node, `${expected}, got '${value.text}'`);
-    }
-    return value.kind === "map"
-      ? unsupported(node, reading)
-      : reading.error(
-          node.path === null ? null : node,
-          `Expected map, bool or string to define JetStream, got ${typeName(node)}`,
-        );
-  },
-};
-
-const unsupported = (node: ConfigNode, reading: Reading): undefined =>
-  reading.error(node, "jetstream is not supported yet");
 
 const msgTrace: Kind<AccountOptions["msgTrace"]> = {
   label: "subject or `{dest, sampling}`",
@@ -179,11 +155,10 @@ const ACCOUNT = defineSchema<AccountOptions, "name" | "users" | "nkeys">({
     },
     jetstream: {
       aliases: [],
-      kind: jetstream,
-      fallback: false,
+      kind: accountJetStream,
+      fallback: null,
       reload: "hot",
-      unsupported: true,
-      doc: "JetStream is not supported yet; only `disabled` is accepted.",
+      doc: "Gives the account JetStream, with limits if it is a block.",
     },
     msg_trace: {
       aliases: ["trace_dest"],

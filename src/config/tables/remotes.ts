@@ -271,7 +271,7 @@ export const REMOTE = defineSchema<LeafRemoteOptions>({
       kind: clusterMigrate,
       fallback: null,
       reload: "hot",
-      doc: "Accepted for files shared with nats-server; JetStream is not supported yet.",
+      doc: "Has no effect: only JetStream clusters use it.",
     },
     isolate_leafnode_interest: {
       aliases: ["isolate"],

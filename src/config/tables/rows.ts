@@ -17,6 +17,8 @@ export type ReloadClass = "hot" | "restart";
 
 /** How a value is read, checked and typed. */
 export interface Kind<T> extends Labelled {
+  /** A 0 in a file is a value, although the option has no default. */
+  readonly keepsZero?: true;
   read(node: ConfigNode, reading: Reading, key: string): T | undefined;
 }
 
@@ -263,7 +265,8 @@ function readMember<B>(
   reading.leave();
   if (read === undefined) return;
   const hasDefault = row.fallback === null || typeof row.fallback === "string";
-  const value = hasDefault && saysNothing(read, child) ? row.fallback : read;
+  const isUnset = hasDefault && row.kind.keepsZero !== true && saysNothing(read, child);
+  const value = isUnset ? row.fallback : read;
   reading.given(member);
   draft[member] = value as B[keyof B & string];
   row.also?.(draft, value);

@@ -24,7 +24,8 @@ import { cluster } from "./cluster.ts";
 import { keyList, operators, preload, resolver, trustedKeys } from "./resolver.ts";
 import { tlsRow } from "./tls.ts";
 import { gateway, mqtt } from "./unsupported-listeners.ts";
-import { jetstream, onlyOff } from "./unsupported.ts";
+import { jetstream, JETSTREAM_OFF } from "./jetstream.ts";
+import { onlyOff } from "./unsupported.ts";
 import { WEBSOCKET } from "./websocket.ts";
 import { type ConfigNode, quote, typeName } from "../language/value.ts";
 
@@ -278,8 +279,10 @@ export const OPTIONS = defineSchema<Options, "httpHost">({
       unsupported: true,
     },
     jetstream: {
-      ...row(jetstream, false, "restart", "Not supported yet; may be `false`."),
-      unsupported: true,
+      ...row(jetstream, JETSTREAM_OFF, "hot", "Streams, consumers, key-value and object stores."),
+      also(draft, { storeDir }) {
+        if (storeDir !== null) draft.storeDir = storeDir;
+      },
     },
     mqtt: {
       ...row(mqtt, null, "restart", "Not supported yet; may have no port."),
@@ -293,7 +296,7 @@ export const OPTIONS = defineSchema<Options, "httpHost">({
       ...row(onlyOff("ocsp_cache", false), false, "restart", "Not supported yet; may be `false`."),
       unsupported: true,
     },
-    store_dir: row(text, null, "hot", "The directory of JetStream; unused as yet.", "storedir"),
+    store_dir: row(text, null, "restart", "The same as `store_dir` in `jetstream`.", "storedir"),
     default_js_domain: row(
       record(text, (node) => `error default_js_domain config: unsupported type ${typeName(node)}`),
       {},

@@ -57,21 +57,3 @@ export const onlyOff = <T>(key: string, off: T): Kind<T> => ({
   label: "`false` or empty",
   read: (node, reading) => (isSwitchedOff(key, node) ? off : refuse(key, node, reading)),
 });
-
-/** An empty block switches JetStream on, so only a plain no will do. */
-export const jetstream: Kind<boolean> = {
-  label: "`false`",
-  read(node, reading) {
-    const { value } = node;
-    const word = value.kind === "string" ? value.text.toLowerCase() : null;
-    if (word !== null && !/^(enabled?|disabled?)$/.test(word)) {
-      const expected = "Expected 'enabled' or 'disabled' for string value";
-      return reading.error(node, `${expected}, got '${word}'`);
-    }
-    const asked =
-      value.kind === "map"
-        ? [...value.entries].find(([name]) => /^enabled?$/i.test(name))?.[1]
-        : node;
-    return asked !== undefined && isOff(asked) ? false : refuse("jetstream", node, reading);
-  },
-};

@@ -21,6 +21,8 @@ export interface EngineOptions extends Limits {
   pingInterval: Millis;
   pingMax: number;
   authTimeout: Millis;
+  /** This server hosts JetStream, as INFO and CONNECT say. */
+  jetstream: boolean;
   /** The JetStream domain shown in INFO and CONNECT; "" = none. */
   domain: string;
   clusterName: string;

@@ -37,6 +37,8 @@ export interface EngineObserver {
   memberLameDuck?(link: Link, info: MemberInfo): void;
   clusterRenamed?(name: string, isDynamic: boolean): void;
   accountCreated?(account: Account): void;
+  /** The input of a call is routed and its output is about to be flushed. More may be added to it. */
+  flushing?(): void;
   /** A traced message was routed: the trace is to be sent where it asks for. */
   traced?(trace: MessageTrace): void;
 }

@@ -41,7 +41,7 @@ import {
   randomKey,
   subjectHolds,
 } from "./reply-key.ts";
-import { isJetStreamAction } from "../subject/jetstream.ts";
+import { isAckSubject, isJetStreamAction } from "../subject/jetstream.ts";
 import { effort } from "../contract/effort.ts";
 
 /** Replies looked at for a lost wildcard: within the call that loses it, and in each turn after that. */
@@ -395,8 +395,7 @@ export function responsesOf(engine: SharingHost, account: Account): Responses {
 
 /** `$JS.ACK.…`: acknowledged where it came from, whatever accounts it crosses. */
 export function isAck(m: Message): boolean {
-  if (m.replyEnd - m.replyStart < 8 || m.bytes[m.replyStart] !== 36) return false;
-  return latin1(m.bytes, m.replyStart, m.replyStart + 8) === "$JS.ACK.";
+  return isAckSubject(m.bytes, m.replyStart, m.replyEnd);
 }
 
 /** Requests with one reply. */

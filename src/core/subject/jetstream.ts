@@ -1,4 +1,7 @@
-/** Subjects of JetStream that do something when a message is published to them. */
+/**
+ * Everything that the core knows about JetStream's subjects: which ones trigger an action, which
+ * stay inside a domain, and how an acknowledgement subject carries the stored subject.
+ */
 
 /** What every subject of JetStream begins with. A client may name none of them as a reply. */
 export const JETSTREAM_PREFIX = "$JS.";
@@ -16,4 +19,55 @@ const ACTING = new Set(["ACK", "FC", "SNAPSHOT", "EVENT"]);
 export function isJetStreamAction(subject: string): boolean {
   if (!subject.startsWith(JETSTREAM_PREFIX)) return false;
   return ACTING.has(subject.split(".", 2)[1] ?? "") || isJetStreamRequest(subject);
+}
+
+/** Every request to the JetStream of the server that a client is connected to. */
+export const JETSTREAM_API = "$JS.API.>";
+
+/** These never cross a leaf link between domains. */
+export const DOMAIN_LOCAL: readonly string[] = [JETSTREAM_API, "$KV.>", "$OBJ.>"];
+
+/** On the system account, neither does the traffic of JetStream clusters. */
+export const SYSTEM_LOCAL: readonly string[] = ["$JSC.>", "$NRG.>"];
+
+/** Every request to the JetStream of a domain. */
+export const domainApi = (domain: string): string => `$JS.${domain}.API.>`;
+
+const API_GROUPS = ["STREAM", "CONSUMER", "DIRECT", "META", "SERVER", "ACCOUNT"];
+
+/** The subjects that reach a domain from anywhere, each with the subject it has inside the domain. */
+export function domainSubjects(domain: string): { remote: string; local: string }[] {
+  return ["INFO", ...API_GROUPS.map((group) => `${group}.>`), "$KV.>", "$OBJ.>"].map((rest) => ({
+    remote: `$JS.${domain}.API.${rest}`,
+    local: rest.startsWith("$") ? rest : `$JS.API.${rest}`,
+  }));
+}
+
+const ACK_PREFIX = "$JS.ACK.";
+const DOT = 46;
+const AT = 64;
+/** `$JS.ACK.<stream>.<consumer>.<delivered>.<sseq>.<cseq>.<time>.` */
+const DOTS_BEFORE_STORED = 8;
+
+/** HOT PATH. Whether the bytes are the subject that acknowledges a delivery. */
+export function isAckSubject(bytes: Uint8Array, start: number, end: number): boolean {
+  if (end - start < ACK_PREFIX.length) return false;
+  for (let i = 0; i < ACK_PREFIX.length; i++) {
+    if (bytes[start + i] !== ACK_PREFIX.charCodeAt(i)) return false;
+  }
+  return true;
+}
+
+/**
+ * HOT PATH. Between servers, a delivery's reply is `<ack subject>@<stored subject>`. Returns the
+ * position of that `@`, or -1.
+ */
+export function storedSubjectAt(bytes: Uint8Array, start: number, end: number): number {
+  if (!isAckSubject(bytes, start, end)) return -1;
+  let dots = 0;
+  for (let i = start; i < end; i++) {
+    if (bytes[i] === DOT) dots++;
+    else if (bytes[i] === AT && dots >= DOTS_BEFORE_STORED) return i + 1 < end ? i : -1;
+  }
+  return -1;
 }

@@ -16,23 +16,13 @@ import {
   type MappingDefinition,
   type ServiceExportDefinition,
 } from "../../core/index.ts";
+import { switchedDomains, withDomains } from "../jetstream/domains.ts";
 import { closeExcess } from "./update.ts";
 import { now } from "../clock.ts";
 
 const GLOBAL = "$G";
 const DEFAULT_SYSTEM = "$SYS";
 const SERVICE_THRESHOLD = 120_000;
-const JETSTREAM_API = [
-  "INFO",
-  "STREAM.>",
-  "CONSUMER.>",
-  "DIRECT.>",
-  "META.>",
-  "SERVER.>",
-  "ACCOUNT.>",
-  "$KV.>",
-  "$OBJ.>",
-];
 const UNLIMITED = { maxConnections: -1, maxLeafnodes: -1, maxSubscriptions: -1, maxPayload: -1 };
 
 /** What an account's definition is made of: from the configuration, or from claims. */
@@ -58,7 +48,8 @@ export function applyAccounts(engine: Engine, options: Options, before: Options 
   const names = new Set(specs.map((spec) => spec.name));
   const gone = byToken || before === null ? [] : accountSpecs(before);
   const lost = gone.filter((spec) => !names.has(spec.name)).map((spec) => emptySpec(spec.name));
-  const all = [...specs, ...lost];
+  const remapped = byToken && before !== null ? switchedDomains(engine, options, before) : [];
+  const all = [...specs, ...lost, ...remapped];
   engine.at(now(), () => {
     const limits = new Map(all.map(({ name }) => [name, engine.accounts.get(name)?.limits]));
     defineAccounts(engine, all);
@@ -77,8 +68,8 @@ function enforceLimits(engine: Engine, { name }: AccountSpec): void {
 }
 
 /** Defines one account whose claims were loaded or replaced. */
-export function applyAccount(engine: Engine, account: SharedAccount, system: string): void {
-  defineAccounts(engine, [accountSpec(account, system)]);
+export function applyAccount(engine: Engine, account: SharedAccount, options: Options): void {
+  defineAccounts(engine, [withDomains(accountSpec(account, systemAccountOf(options)), options)]);
 }
 
 /** The name of the system account; "" if there is none. */
@@ -97,21 +88,9 @@ function accountSpecs(options: Options): readonly AccountSpec[] {
       accounts.set(name, { name, ...nothing, mappings, limits: UNLIMITED });
     }
   }
-  return [...accounts.values()].map((account) => {
-    const spec = accountSpec(account, system);
-    const domain = options.defaultJsDomain[account.name] ?? "";
-    return domain === ""
-      ? spec
-      : { ...spec, mappings: [...spec.mappings, ...domainMappings(domain)] };
-  });
-}
-
-/** `default_js_domain`: the plain names of the JetStream API stand for those of a domain behind a leaf link. */
-function domainMappings(domain: string): readonly MappingSpec[] {
-  return JETSTREAM_API.map((subject) => ({
-    source: subject.startsWith("$") ? subject : `$JS.API.${subject}`,
-    destinations: [{ subject: `$JS.${domain}.API.${subject}`, weight: 100, cluster: "" }],
-  }));
+  return [...accounts.values()].map((account) =>
+    withDomains(accountSpec(account, system), options),
+  );
 }
 
 function accountSpec(account: SharedAccount, system: string): AccountSpec {

@@ -2,7 +2,7 @@
 import type { Options } from "../../config/index.ts";
 import type { Engine, LogLevel } from "../../core/index.ts";
 import { buildClientTls } from "../../transports/node/index.ts";
-import { applyAccount, systemAccountOf } from "../accounts/accounts.ts";
+import { applyAccount } from "../accounts/accounts.ts";
 import type { ConnectionHub } from "../connection.ts";
 import type { OperatorHost } from "../accounts/operator.ts";
 import type { Slices } from "../slices.ts";
@@ -46,7 +46,7 @@ export function authenticationHost(server: Served): OperatorHost {
     },
     openDirectory: (path) => new JwtDirectory(path, server.sharedTokens),
     serverInfo: () => server.system.bus.info(),
-    applyAccount: (view) => applyAccount(server.engine, view, systemAccountOf(server.options)),
+    applyAccount: (view) => applyAccount(server.engine, view, server.options),
     afterCall: () => server.hub.afterCall(),
   };
 }

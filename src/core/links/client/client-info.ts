@@ -38,6 +38,7 @@ export function clientInfo(engine: LinksHost, link: Link, occasion: InfoOccasion
         ? options.tlsAvailable || (options.tlsRequired && occasion.tlsOptional)
         : websocket.tls,
     max_payload: link.maxPayload,
+    jetstream: options.jetstream,
     client_id: link.id,
     client_ip: occasion.addressPending === true ? undefined : link.host,
     nonce: occasion.first ? link.nonce : undefined,

@@ -4,6 +4,7 @@
  *
  * Permissions are swapped here: what the user may publish is what the link may receive.
  */
+import { setDomainBorder } from "./domain-border.ts";
 import { SubjectFilter } from "../../model/link/permissions.ts";
 import type { AuthVerdict, CompressionMode } from "../../contract/contract.ts";
 import type { LinksHost } from "../host.ts";
@@ -21,7 +22,6 @@ import {
   clusterFault,
   endHandshake,
   failHandshake,
-  jetStreamDenies,
   LEAF_PROTO,
   register,
   refuseHandshake,
@@ -169,7 +169,7 @@ export class LeafAcceptor {
     engine.output.loginMemory.count(link, login);
     applyLimits(engine, link);
     endOverfull(engine, link);
-    jetStreamDenies(engine, link);
+    setDomainBorder(engine, link);
     this.#sendInfo(link, { connectInfo: account.name });
     // At once: interest may be long, and the peer waits for this line with a deadline.
     flushNow(engine, link);
@@ -337,6 +337,7 @@ export class LeafAcceptor {
       tls_required: leaf.tlsRequired && link.connectionType !== "LEAFNODE_WS",
       tls_verify: leaf.tlsVerify && link.connectionType !== "LEAFNODE_WS",
       max_payload: options.maxPayload,
+      jetstream: options.jetstream,
       ip: leaf.ip,
       client_id: link.id,
       nonce: occasion.nonce === true ? link.nonce : undefined,

@@ -1,10 +1,9 @@
-/** What both sides of a leaf link's handshake do: failing, gossip, JetStream's border, joining in. */
-import { SubjectFilter } from "../../model/link/permissions.ts";
+/** What both sides of a leaf link's handshake do: failing, gossip, joining in. */
+import { logDomainBorder } from "./domain-border.ts";
 import type { LinksHost } from "../host.ts";
 import type { Fields } from "../../protocol/connect.ts";
 import type { ClosedState } from "../../contract/closed-state.ts";
 import { firstPing } from "../../runtime/schedule/deadlines.ts";
-import type { LeafState } from "../../model/link/leaf-state.ts";
 import { isOpen, type Link } from "../../model/link/link.ts";
 import { fail, refuse } from "../../runtime/output/send.ts";
 import { WIRE_ERRORS, type WireErrorName } from "../../protocol/errors.ts";
@@ -61,33 +60,11 @@ export function register(engine: LinksHost, link: Link): void {
   // What was written on the way may have ended the link.
   if (leaf === null || !isOpen(link)) return;
   leaf.registered = true;
-  logDomains(engine, link, leaf);
+  logDomainBorder(engine, link, leaf);
   engine.output.announcer.announceNow();
   engine.output.announcer.open(link);
   // What could not be told of interest has ended it, and nobody waits for a link that is gone.
   if (!isOpen(link)) return;
   firstPing(engine, link, MAX_FIRST_PING);
   engine.observer.ready?.(link);
-}
-
-/** JetStream's API stays on its side of a link between domains; this server has no JetStream of its own. */
-export function jetStreamDenies({ options }: LinksHost, { leaf, account }: Link): void {
-  if (leaf === null) return;
-  const deny = ["$JS.API.>", "$KV.>", "$OBJ.>"];
-  if (account.name === options.systemAccount) deny.push("$JSC.>", "$NRG.>");
-  else if (options.defaultJsDomain.get(account.name) === "") return;
-  leaf.quietSend = leaf.quietReceive = new SubjectFilter({ allow: null, deny });
-}
-
-/** What nats-server logs of that border. */
-function logDomains(engine: LinksHost, link: Link, leaf: LeafState): void {
-  const { systemAccount, domain } = engine.options;
-  if (link.account.name === systemAccount) {
-    const cluster = leaf.remoteCluster === "" ? "" : `/${leaf.remoteCluster}`;
-    engine.log("notice", link, `System account connected from ${leaf.remoteName}${cluster}`);
-    engine.log("notice", link, "JetStream not extended, domains differ");
-  } else if (leaf.quietSend !== null) {
-    const domains = `local "${domain}", remote "${leaf.remoteDomain}"`;
-    engine.log("notice", link, `JetStream using domains: ${domains}`);
-  }
 }

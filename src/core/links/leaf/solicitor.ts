@@ -2,6 +2,7 @@
  * The soliciting side of a leaf link's handshake: what is checked in INFO, TLS and compression on the way, CONNECT,
  * and the permissions that the hub's answer brings.
  */
+import { setDomainBorder } from "./domain-border.ts";
 import { isBeforeBlocks } from "../../model/link/leaf-state.ts";
 import { messageOf } from "../../bytes/error-text.ts";
 import { SubjectFilter } from "../../model/link/permissions.ts";
@@ -20,7 +21,6 @@ import {
   endHandshake,
   failHandshake,
   gossip,
-  jetStreamDenies,
   LEAF_PROTO,
   register,
   refuseHandshake,
@@ -51,7 +51,7 @@ export class LeafSolicitor {
     link.verbose = link.pedantic = false;
     link.echo = false;
     link.enter("dial");
-    jetStreamDenies(engine, link);
+    setDomainBorder(engine, link);
     leaf.isolated = remote.isolated || engine.options.leaf.isolated;
     leaf.handshakeBy = engine.now + remote.firstInfoTimeout;
     schedule(engine, link);
@@ -142,6 +142,7 @@ export class LeafSolicitor {
     leaf.announcesReplies = isBeforeBlocks(fields.string("version"));
     leaf.remoteCluster = cluster;
     leaf.remoteDomain = fields.string("domain");
+    setDomainBorder(this.#engine, link);
     leaf.proto = fields.int("proto");
     if (link.paced !== null)
       link.paced.window.trusted = remote.hub || !fields.string("go").startsWith("go");
@@ -209,6 +210,7 @@ export class LeafSolicitor {
       is_hub: remote.hub,
       cluster: options.clusterName,
       headers: link.headers,
+      jetstream: options.jetstream,
       deny_pub: remote.denyImports,
       isolate: remote.requestIsolation,
       compress_mode: leaf.compression,

@@ -92,6 +92,8 @@ export class Account {
   gatewayReplies: TrackedReplies | null = null;
   /** Told of every subscription of a client or leaf: its imports; null = none. */
   observer: SubscriptionObserver | null = null;
+  /** Called with the subject of each subscription that enters or leaves the sublist. */
+  onInterestChange: ((subject: Latin1) => void) | null = null;
   readonly #cache: MatchCache<Match>;
   readonly #results: SharedResults;
   #gone = 0;
@@ -130,11 +132,13 @@ export class Account {
 
   insert(sub: Subscription): void {
     this.sublist.insert(sub.subject, sub);
+    this.onInterestChange?.(sub.subject);
     this.#cache.forget(sub.subject);
   }
 
   remove(sub: Subscription): void {
     if (!this.sublist.remove(sub.subject, sub)) return;
+    this.onInterestChange?.(sub.subject);
     this.#results.clear();
     this.#cache.forget(sub.subject);
     // Results for a pattern are put right when they are looked up next. Until then they hold what has gone.

@@ -4,21 +4,17 @@
  * without it; other servers, and imports on the way to them, get the message as it came.
  */
 import { type Match, MatchResult, type QueueGroup, queueGroup } from "../../model/account/match.ts";
-import { copyOf, latin1 } from "../../bytes/ascii.ts";
+import { copyOf } from "../../bytes/ascii.ts";
 import type { RoutingHost } from "../host.ts";
 import { type Message, subjectOf } from "../../model/message.ts";
 import { deliver } from "../deliver/deliver.ts";
 import type { SubjectBytes } from "./rewrite.ts";
+import { storedSubjectAt } from "../../subject/jetstream.ts";
 import { hashBytes } from "../../subject/hash.ts";
 import type { Link } from "../../model/link/link.ts";
 import { deliverOrAnswer } from "../publish.ts";
 
-const PREFIX = "$JS.ACK.";
 const DOLLAR = 36;
-const DOT = 46;
-const AT = 64;
-/** `$JS.ACK.<stream>.<consumer>.<delivered>.<sseq>.<cseq>.<time>.` */
-const DOTS_BEFORE = 8;
 
 /** What receivers here see of a message in place of its subject and its reply. */
 export interface StoredNames {
@@ -41,6 +37,10 @@ export function deliverFromPeer(
   m: Message,
   match: Match,
 ): number {
+  const { singles, count } = match.result;
+  // A receiver inside the server gets the message as it came, as an import or a mirror needs it.
+  if (count === 1 && (singles[0]?.receiver ?? null) !== null)
+    return deliver(engine, source, m, match);
   const names = storedNames(engine, source, m);
   if (names === null) return deliver(engine, source, m, match);
   const { local, wire } = partsOf(match.result);
@@ -61,25 +61,13 @@ export function storedNames(
   source: Link | null,
   m: Message,
 ): StoredNames | null {
-  const at = source?.kind.isServer === true ? storedAt(m) : -1;
+  // Only other servers and this server's own JetStream speak for stored messages.
+  if (source !== null && !source.kind.isServer) return null;
+  const at = storedSubjectAt(m.bytes, m.replyStart, m.replyEnd);
   if (at < 0) return null;
   const bytes = copyOf(m.bytes, at + 1, m.replyEnd);
   const subject = { bytes, hash: hashBytes(engine.accounts.hashKey, bytes, 0, bytes.length) };
   return { subject, reply: copyOf(m.bytes, m.replyStart, at) };
-}
-
-/** Where the `@` stands before the stored subject, or -1. */
-function storedAt(m: Message): number {
-  const { bytes, replyStart, replyEnd } = m;
-  if (replyEnd === 0 || bytes[replyStart] !== DOLLAR) return -1;
-  if (latin1(bytes, replyStart, Math.min(replyEnd, replyStart + PREFIX.length)) !== PREFIX)
-    return -1;
-  let dots = 0;
-  for (let i = replyStart; i < replyEnd; i++) {
-    if (bytes[i] === DOT) dots++;
-    else if (bytes[i] === AT && dots >= DOTS_BEFORE) return i + 1 < replyEnd ? i : -1;
-  }
-  return -1;
 }
 
 interface Parts {

@@ -1,0 +1,64 @@
+/** The checked values of the `jetstream` blocks of a server and of an account. */
+import type { Millis } from "../core/index.ts";
+
+export interface JetStreamOptions {
+  /** False keeps the rest: a server without JetStream may still name its domain. */
+  readonly enabled: boolean;
+  /** As the block gives it. `Options.storeDir` is the one in force. */
+  readonly storeDir: string | null;
+  /** Null: derived from the machine. */
+  readonly maxMemoryStore: number | null;
+  readonly maxFileStore: number | null;
+  /** "" for none. */
+  readonly domain: string;
+  readonly syncInterval: Millis | "always";
+  readonly strict: boolean;
+  readonly key: string;
+  readonly prevKey: string;
+  readonly cipher: "chacha" | "aes";
+  readonly limits: JetStreamServerLimits;
+  readonly maxBufferedMsgs: number;
+  readonly maxBufferedSize: number;
+  readonly requestQueueLimit: number;
+  /** Null: as `requestQueueLimit`. */
+  readonly infoQueueLimit: number | null;
+  readonly extensionHint: string;
+  readonly uniqueTag: string;
+  readonly maxOutstandingCatchup: number | null;
+  readonly maxConcurrentIo: number;
+  readonly metaCompact: number;
+  readonly metaCompactSize: number;
+  readonly metaCompactSync: boolean;
+  readonly tpm: null;
+}
+
+/** 0 means that a limit is not set. */
+export interface JetStreamServerLimits {
+  readonly maxAckPending: number;
+  readonly maxHaAssets: number;
+  readonly maxRequestBatch: number;
+  readonly duplicateWindow: Millis;
+  /** Negative: unlimited. */
+  readonly defaultMaxConsumers: number;
+  readonly batch: JetStreamBatchLimits;
+}
+
+export interface JetStreamBatchLimits {
+  readonly maxInflightPerStream: number;
+  readonly maxInflightTotal: number;
+  readonly maxMsgs: number;
+  readonly timeout: Millis;
+}
+
+/** -1 means unlimited. */
+export interface AccountJetStreamOptions {
+  readonly maxMemory: number;
+  readonly maxStore: number;
+  readonly maxStreams: number;
+  readonly maxConsumers: number;
+  readonly maxAckPending: number;
+  readonly memoryMaxStreamBytes: number;
+  readonly storeMaxStreamBytes: number;
+  readonly maxBytesRequired: boolean;
+  readonly clusterTraffic: string;
+}
