@@ -3,7 +3,49 @@
  * the machine sleeps. Dates come from the machine's clock, which is asked anew each time.
  */
 import type { Millis, WallTime } from "../core/index.ts";
-import { clearInterval, performanceNow, setInterval, unref } from "../transports/timers.ts";
+import {
+  clearInterval,
+  clearTimeout,
+  performanceNow,
+  setImmediate,
+  setInterval,
+  setTimeout,
+  type Timer,
+  unref,
+} from "../transports/timers.ts";
+
+/** A source of time and callbacks. Each scheduling method returns a function that cancels the call. */
+export interface Clock {
+  now(): Millis;
+  /** Calls `fire` at `deadline`, never synchronously. With `mayExit` the process need not wait. */
+  at(deadline: Millis, fire: () => void, mayExit: boolean): () => void;
+  /** Calls `fire` right after the input that is already waiting. */
+  soon(fire: () => void): () => void;
+}
+
+/** `setTimeout` treats a longer delay (about 24 days) as one millisecond. */
+const MAX_TIMEOUT = 2 ** 31 - 1;
+
+export const systemClock: Clock = {
+  now,
+  at(deadline, fire, mayExit) {
+    let handle: Timer;
+    const schedule = (): void => {
+      const delay = Math.max(0, Math.ceil(deadline - now()));
+      handle = delay > MAX_TIMEOUT ? setTimeout(schedule, MAX_TIMEOUT) : setTimeout(fire, delay);
+      if (mayExit) unref(handle);
+    };
+    schedule();
+    return () => clearTimeout(handle);
+  },
+  soon(fire) {
+    let isCancelled = false;
+    setImmediate(() => {
+      if (!isCancelled) fire();
+    });
+    return () => void (isCancelled = true);
+  },
+};
 
 /** Only so that the numbers are as large as dates: what they have in common ends when the clock is set. */
 const origin = Date.now() - performanceNow();

@@ -68,7 +68,7 @@ async function waitForTokens(server: FrondServer): Promise<void> {
 
 /** The certificates that clients are shown. */
 function fingerprints({ listeners }: FrondServer): string {
-  const identities = listeners.clientTls?.identities ?? [];
+  const identities = listeners.tls("clients")?.identities ?? [];
   return identities.map(({ certificate }) => certificate.fingerprint256).join();
 }
 

@@ -31,29 +31,32 @@ import { date, now, watchClock } from "./clock.ts";
 import { Connection, ConnectionHub } from "./connection.ts";
 import { engineOptions } from "./engine-options.ts";
 import { LameDuck } from "./lame-duck.ts";
-import { Listeners, type ListenersHost } from "./listen/listeners.ts";
+import type { ListenersHost } from "./listen/listener-kinds.ts";
+import { Listeners } from "./listen/listeners.ts";
 import { PrintableLogger, type Logger } from "./logger.ts";
-import { NodeCrypto } from "./node/crypto.ts";
+import type { NodeCrypto } from "./node/crypto.ts";
+import { nodePlatform, type ServerPlatform } from "./node/platform.ts";
 import { gzipped } from "./node/gzip.ts";
 import { operatorSettings, withOperator } from "./accounts/operator-settings.ts";
-import { machineUptime, nodeWorld } from "./node/world.ts";
+import { machineUptime } from "./node/world.ts";
 import { Events } from "./program/events.ts";
 import { LeafRemotes } from "./remotes/leaf-remotes.ts";
 import { StartError } from "./start-error.ts";
 import { publishTrace } from "./system/trace-events.ts";
 import { Unauthenticated, type UnauthenticatedHost } from "./listen/unauthenticated.ts";
 import type { MonitorState } from "../monitoring/index.ts";
-import { Alarm } from "./alarm.ts";
+import { EngineTimer } from "./engine-timer.ts";
 import { closingLine } from "./close-log-line.ts";
 import { Monitoring } from "./monitor/monitoring.ts";
 import type { Authenticate } from "./program/authenticate.ts";
 import { Slices } from "./slices.ts";
 import { logInternal } from "./background.ts";
 import { Routes } from "./routes/routes.ts";
-import { randomBytes } from "node:crypto";
 import type { IncomingHttpHeaders } from "node:http";
 
 export interface ServerDeps {
+  /** Node's by default. */
+  readonly platform?: ServerPlatform;
   readonly logger: Logger;
   readonly origin: OptionsOrigin | null;
   /** As monitoring shows it. The arguments of a program around the server are its own: they are not shown. */
@@ -77,7 +80,8 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
     (error) => logInternal(this.log.bind(this), "long work", error),
     (turn) => this.drive(turn),
   );
-  readonly crypto = new NodeCrypto();
+  readonly platform: ServerPlatform;
+  readonly crypto: NodeCrypto;
   readonly engine: Engine;
   readonly remotes = new LeafRemotes(this);
   readonly started: number = now();
@@ -87,13 +91,13 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
   readonly authentication: Authentication;
   readonly unauthenticated = new Unauthenticated(this);
   readonly listeners = new Listeners(this);
-  readonly routes = new Routes(this);
+  readonly routes: Routes;
   readonly system: System;
   /** What a program hears. */
   readonly events = new Events();
   /** What a request to reload does; set by who knows where the configuration comes from. */
   onReloadRequest: (() => Promise<void>) | null = null;
-  readonly #alarm: Alarm;
+  readonly #timer: EngineTimer;
   #unwatchClock = (): void => {};
   #stopping: Promise<void> | null = null;
   #lameDuck: LameDuck | null = null;
@@ -103,6 +107,9 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
   readonly #monitoring: Monitoring;
 
   constructor(options: Options, deps: ServerDeps) {
+    this.platform = deps.platform ?? nodePlatform();
+    this.crypto = this.platform.crypto;
+    this.routes = new Routes(this);
     const operator = operatorSettings(options, this.crypto);
     this.options = withOperator(options, operator);
     this.logger = new PrintableLogger(deps.logger);
@@ -113,11 +120,11 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
     this.sharedTokens = deps.sharedTokens ?? null;
     this.#monitoring = new Monitoring(this, deps.commandLine ?? process.argv.slice(0, 2));
     this.origin = deps.origin;
-    const seed = new Uint8Array(randomBytes(32));
+    const seed = new Uint8Array(this.crypto.randomBytes(32));
     this.serverId = encodePublicKey("server", this.crypto.publicKey(seed));
     const auth = authenticationHost(this);
     this.authentication = new Authentication(auth, operator, encodeSeed("server", seed));
-    const world = nodeWorld(
+    const world = this.platform.world(
       (level, label, text) => this.log(level, label, text),
       () => this.logger.debugEnabled,
     );
@@ -147,10 +154,10 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
       },
     });
     this.hub.engine = this.engine;
-    this.#alarm = new Alarm(this.engine);
+    this.#timer = new EngineTimer(this.engine, this.platform.clock);
     applyAccounts(this.engine, this.options, null);
     this.system = new System(this);
-    this.hub.afterCall = () => this.#alarm.arm();
+    this.hub.afterCall = () => this.#timer.update();
   }
 
   log(level: LogLevel, label: string, text: string): void {
@@ -291,7 +298,11 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
     return link;
   }
 
-  // What acceptors ask for.
+  // What listeners and remotes call.
+
+  accountFault(account: string): Promise<string | null> {
+    return this.authentication.operator?.accountFault(account) ?? Promise.resolve(null);
+  }
 
   openLink(kind: WireKind, connection: Connection, place: LinkPlace): Link {
     const link = this.hub.open(connection, () => this.engine.open(kind, place, now()));
@@ -304,7 +315,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
 
   tlsEstablished(link: Link, tls: TlsState): void {
     this.engine.tlsEstablished(link.id, tls, now());
-    this.#alarm.arm();
+    this.#timer.update();
   }
 
   tlsFailed(kind: WireKind, link: Link | null, where: string, error: unknown): void {
@@ -320,7 +331,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
     const connection = this.hub.get(link.id);
     this.engine.closed(link.id, reason, now());
     connection?.wire.destroy();
-    this.#alarm.arm();
+    this.#timer.update();
   }
 
   readdress(link: Link, host: string, port: number): void {
@@ -374,7 +385,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
   /** Work on the engine at this moment; its deadlines are looked at afterwards. */
   drive(work: () => void): void {
     this.engine.at(now(), work);
-    this.#alarm.arm();
+    this.#timer.update();
   }
 
   #applyOptions(): void {
@@ -382,7 +393,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
     this.slices.add(this.engine.accounts.caches.follow());
     this.#monitoring.closed.max = this.options.maxClosedClients;
     this.crypto.passwords.options.waitingMax = this.options.maxWaitingLogins;
-    this.remotes.lendName();
+    this.remotes.defaultClusterName();
     if (!this.logger.traceEnabled) this.engine.options.trace = false;
   }
 
@@ -446,7 +457,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
       if (link.user !== null && outstays(link.user, date()))
         this.engine.refuse(link, "userExpired");
     this.authentication.operator?.clockSet();
-    this.#alarm.arm();
+    this.#timer.update();
   }
 
   async #stop(): Promise<void> {
@@ -464,7 +475,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
     this.drive(() => {
       for (const link of this.engine.links.values()) this.engine.close(link, "Server Shutdown");
     });
-    this.#alarm.stop();
+    this.#timer.stop();
     await Promise.all([this.crypto.close(), this.hub.allLeft()]);
     this.events.end();
     this.log("notice", "", "Server Exiting..");

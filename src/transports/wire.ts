@@ -46,6 +46,9 @@ export interface LastInput {
   reached(): void;
 }
 
+/** Ignores all events: the handler of a wire that has no owner yet. */
+export const NO_HANDLER: WireHandler = { data: () => {}, drained: () => {}, closed: () => {} };
+
 export interface WireHandler {
   /** The chunk is borrowed for the call: its memory is read into again afterwards. */
   data(chunk: Uint8Array): void;

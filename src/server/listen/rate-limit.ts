@@ -5,7 +5,7 @@ import { clearTimeout, setTimeout, type Timer } from "../../transports/timers.ts
 const WINDOW_MS = 1000;
 
 export class RateLimit {
-  readonly #limit: number;
+  readonly limit: number;
   readonly #report: (rejected: number) => void;
   #count = 0;
   #until: Millis = 0;
@@ -14,7 +14,7 @@ export class RateLimit {
 
   /** `report` is called at most once a second, with the number of refusals since. */
   constructor(limit: number, report: (rejected: number) => void) {
-    this.#limit = limit;
+    this.limit = limit;
     this.#report = report;
   }
 
@@ -23,7 +23,7 @@ export class RateLimit {
       this.#count = 0;
       this.#until = now + WINDOW_MS;
     }
-    if (this.#count++ < this.#limit) return true;
+    if (this.#count++ < this.limit) return true;
     this.#rejected++;
     this.#timer ??= setTimeout(() => {
       this.#timer = null;

@@ -1,21 +1,21 @@
 /**
- * What a leaf link proves to its hub: a creds file (read anew at each attempt), an nkey seed, and user, password
- * or token from the URL.
+ * The credentials that a leaf remote sends to its hub: a credentials file (read at each attempt), an
+ * nkey seed, and the user, password or token in its URL.
  */
-import { readFileSync, statSync } from "node:fs";
 import { publicKeyOfSeed, sections, signNonce, type Crypto } from "../../auth/index.ts";
 import type { LeafRemoteOptions, ServerUrl } from "../../config/index.ts";
 import { type Credentials, messageOf } from "../../core/index.ts";
-import { fileErrorText } from "../node/os-error.ts";
+import type { Platform } from "../platform.ts";
 
-/** Null stands for a malformed file: no CONNECT is sent. Throws with the text for the log. */
+/** Returns null for a malformed file; no CONNECT is sent then. Throws with the text for the log. */
 export function remoteCredentials(
   remote: LeafRemoteOptions,
   url: ServerUrl,
   nonce: string,
-  crypto: Crypto,
+  { crypto, files }: Platform,
 ): Partial<Credentials> | null {
-  const signing = remote.credentials !== null ? fromFile(remote.credentials, nonce, crypto) : {};
+  const path = remote.credentials;
+  const signing = path === null ? {} : fromFile(files.readCredentials(path), nonce, crypto);
   if (signing === null) return null;
   const proof =
     remote.nkey === null ? signing : { ...signing, ...fromSeed(remote.nkey, nonce, crypto) };
@@ -36,37 +36,31 @@ function fromSeed(seed: string, nonce: string, crypto: Crypto): Partial<Credenti
   return { nkey, sig };
 }
 
-function fromFile(path: string, nonce: string, crypto: Crypto): Partial<Credentials> | null {
-  const [jwt, seed] = sections(contentOf(path));
+function fromFile(content: string, nonce: string, crypto: Crypto): Partial<Credentials> | null {
+  const [jwt, seed] = sections(content);
   if (jwt === undefined || seed === undefined) return null;
   const sig = signNonce(crypto, seed, nonce);
   if (sig === null) throw new Error("Credentials file has malformed seed");
   return { jwt, sig };
 }
 
-function contentOf(path: string): string {
-  try {
-    return readFileSync(path, "latin1");
-  } catch (error) {
-    throw new Error(fileErrorText("open", path, error), { cause: error });
-  }
-}
-
-/** A line for the log where others than the owner's group can read the secret; null otherwise. */
-export function credentialsWarning({ credentials }: LeafRemoteOptions): string | null {
-  if (credentials === null || process.platform === "win32") return null;
-  const mode = statSync(credentials, { throwIfNoEntry: false })?.mode ?? 0;
-  if ((mode & WORLD_READABLE) === 0) return null;
+/** A log line if every user of the machine can read the credentials file; otherwise null. */
+export function credentialsWarning(
+  { credentials }: LeafRemoteOptions,
+  { files }: Platform,
+): string | null {
+  if (credentials === null || !files.isWorldReadable(credentials)) return null;
   return `Credentials file "${credentials}" can be read by every user of this machine: chmod 600 it`;
 }
 
-const WORLD_READABLE = 0o004;
-
-/** What keeps the file from being read now; it is asked again at each attempt. Null: nothing. */
-export function credentialsFault({ credentials }: LeafRemoteOptions): string | null {
+/** A log line if the credentials file cannot be read now; each attempt reads it again. */
+export function credentialsFault(
+  { credentials }: LeafRemoteOptions,
+  { files }: Platform,
+): string | null {
   if (credentials === null) return null;
   try {
-    contentOf(credentials);
+    files.readCredentials(credentials);
     return null;
   } catch (error) {
     const reason = messageOf(error);

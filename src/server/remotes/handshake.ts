@@ -1,92 +1,162 @@
 /**
- * What a remote's connection goes through before the first INFO: TLS where it comes first, and the upgrade to a
- * WebSocket. The link is open already, so that its log lines name it.
+ * The transport handshakes of a leaf remote: TLS, before or after the first INFO, and the WebSocket
+ * upgrade. The link is already open, so that log lines can name it.
  */
-import { joinHostPort } from "../../transports/address.ts";
 import type { LeafRemoteOptions, ServerUrl } from "../../config/index.ts";
-import { type Link, messageOf } from "../../core/index.ts";
-import {
-  dialWebSocket,
-  TlsHandshakeError,
-  upgradeClientTls,
-  type ClientTls,
-  type SocketWire,
-  type Wire,
-  type WireHandler,
-} from "../../transports/node/index.ts";
-import type { RemoteHost } from "./host.ts";
+import { type ClosedState, type Link, type LogLevel, messageOf } from "../../core/index.ts";
+import type { TlsState } from "../../core/index.ts";
+import { joinHostPort } from "../../transports/address.ts";
+import { NO_HANDLER, type Wire } from "../../transports/wire.ts";
+import type { Connection } from "../connection.ts";
 import { TLS_TIMEOUT } from "../engine-options.ts";
+import type { Upgrade } from "../platform.ts";
 
-/** The upgrade gives up this much before the engine would miss INFO, so that the log names the right one. */
-const EARLIER_MS = 20;
-const DEAF: WireHandler = { data: () => {}, drained: () => {}, closed: () => {} };
+/** The upgrade times out this much before the wait for INFO, so that the log names the upgrade. */
+const UPGRADE_MARGIN = 20;
 
-export interface EarlyHandshake {
+const PROXY_TLS_MISMATCH =
+  "TLS configuration mismatch: Hub requires TLS but leafnode remote is not configured for TLS. " +
+  "When using a proxy, ensure TLS leafnode configuration matches the Hub requirements.";
+
+export interface HandshakeHost {
+  log(level: LogLevel, label: string, text: string): void;
+  tlsEstablished(link: Link, tls: TlsState): void;
+  transportFailed(link: Link, reason: ClosedState): void;
+}
+
+/** The remote whose connection it is. */
+interface HandshakeRemote {
   readonly options: LeafRemoteOptions;
-  readonly url: ServerUrl;
-  /** Some earlier INFO demanded TLS of this remote. */
-  readonly sticksToTls: boolean;
-  readonly tls: ClientTls | null;
-  readonly serverName: string;
-  readonly host: RemoteHost;
+  readonly dialler: {
+    readonly currentUrl: ServerUrl;
+    readonly needsTls: boolean;
+    readonly serverName: string;
+    wrongName(): void;
+  };
 }
 
 export function isWebSocketUrl(url: ServerUrl): boolean {
   return url.scheme.startsWith("ws");
 }
 
-/** Whether TLS is wanted whatever INFO says. */
-export function wantsTls(options: LeafRemoteOptions, url: ServerUrl, sticks: boolean): boolean {
-  return options.tls !== null || url.scheme === "tls" || url.scheme === "wss" || sticks;
+/** Whether the remote uses TLS even if the hub's INFO does not require it. */
+export function wantsTls({ options, dialler }: HandshakeRemote): boolean {
+  const { scheme } = dialler.currentUrl;
+  return options.tls !== null || scheme === "tls" || scheme === "wss" || dialler.needsTls;
 }
 
-/** Whether anything is to be done before INFO. */
-export function hasEarlyHandshake(options: LeafRemoteOptions, url: ServerUrl): boolean {
-  return isWebSocketUrl(url) || options.tls?.handshakeFirst.enabled === true;
-}
+export class Handshake {
+  /** Why the handshake failed; "" if it has not. */
+  error = "";
+  readonly #host: HandshakeHost;
+  readonly #remote: HandshakeRemote;
+  readonly #connection: Connection;
+  readonly #upgrade: Upgrade;
 
-/** Why an upgrade failed; TLS has an error of its own. */
-export class WebSocketDialError extends Error {}
+  constructor(
+    host: HandshakeHost,
+    remote: HandshakeRemote,
+    connection: Connection,
+    upgrade: Upgrade,
+  ) {
+    this.#host = host;
+    this.#remote = remote;
+    this.#connection = connection;
+    this.#upgrade = upgrade;
+  }
 
-/**
- * Makes the wire ready to be read INFO from. Rejects with a TlsHandshakeError or a WebSocketDialError; the wire
- * is closed then.
- */
-export async function earlyHandshake(
-  wire: SocketWire,
-  link: Link,
-  about: EarlyHandshake,
-): Promise<Wire> {
-  const { options, url, host } = about;
-  // Whatever ends the connection now is told by the promise.
-  wire.handler = DEAF;
-  const websocket = isWebSocketUrl(url);
-  if (!websocket || wantsTls(options, url, about.sticksToTls)) {
-    const tls = about.tls ?? host.defaultTls();
-    if (tls === null) throw new TlsHandshakeError("no TLS settings", {});
-    host.log("debug", link.label, "Starting TLS leafnode client handshake");
-    const { serverName } = about;
+  /** Runs what comes before the first INFO (TLS first, the WebSocket upgrade), then starts reading. */
+  async beforeInfo(): Promise<void> {
+    const connection = this.#connection;
+    const { link } = connection;
+    const { options, dialler } = this.#remote;
+    const isWebSocket = isWebSocketUrl(dialler.currentUrl);
+    if (!isWebSocket && options.tls?.handshakeFirst.enabled !== true) {
+      connection.wire.resume();
+      return;
+    }
+    if (link === null) return;
+    // If the connection ends during a handshake, its promise reports that.
+    connection.wire.handler = NO_HANDLER;
+    if (wantsTls(this.#remote)) {
+      this.#host.log("debug", link.label, "Starting TLS leafnode client handshake");
+      try {
+        await this.#startTls(link);
+      } catch (error) {
+        // The engine may have timed out first, and has logged that.
+        if (connection.link !== null) this.#tlsFailed(link, error);
+        return;
+      }
+    }
+    const wire = isWebSocket ? await this.#startWebSocket(link) : connection.wire;
+    if (wire === null) return;
+    connection.wire = wire;
+    wire.handler = connection;
+    if (connection.link === null) wire.destroy();
+    else wire.resume();
+  }
+
+  /** Switches to TLS after the first INFO, because the hub or the options require it. */
+  async afterInfo(): Promise<void> {
+    const { link, wire } = this.#connection;
+    if (link === null) return;
+    const { options, dialler } = this.#remote;
+    if (options.proxy !== null && options.tls === null && dialler.currentUrl.scheme !== "tls") {
+      this.#fail(link, PROXY_TLS_MISMATCH, "TLS Handshake Failure");
+      return;
+    }
+    try {
+      await this.#startTls(link);
+      wire.resume();
+    } catch (error) {
+      this.#tlsFailed(link, error);
+    }
+  }
+
+  async #startTls(link: Link): Promise<void> {
+    const { options, dialler } = this.#remote;
     const timeoutMs = options.tls?.timeout ?? TLS_TIMEOUT;
-    host.tlsEstablished(link, await upgradeClientTls(wire, tls, { serverName, timeoutMs }));
+    const state = await this.#upgrade.tls({ serverName: dialler.serverName, timeoutMs });
+    this.#host.tlsEstablished(link, state);
   }
-  if (!websocket) return wire;
-  let upgraded;
-  try {
-    upgraded = await dialWebSocket(wire, {
-      host: joinHostPort(url.host, url.port),
-      path: url.path,
-      compression: options.wsCompression,
-      noMasking: options.wsNoMasking,
-      maxPayload: link.maxPayload,
-      timeoutMs: Math.max(1, options.firstInfoTimeout - EARLIER_MS),
-    });
-  } catch (error) {
-    throw new WebSocketDialError(messageOf(error), {
-      cause: error,
-    });
+
+  /** Resolves with null if the upgrade failed. */
+  async #startWebSocket(link: Link): Promise<Wire | null> {
+    const { options, dialler } = this.#remote;
+    const url = dialler.currentUrl;
+    try {
+      const wire = await this.#upgrade.webSocket({
+        host: joinHostPort(url.host, url.port),
+        path: url.path,
+        compression: options.wsCompression,
+        noMasking: options.wsNoMasking,
+        maxPayload: link.maxPayload,
+        timeoutMs: Math.max(1, options.firstInfoTimeout - UPGRADE_MARGIN),
+      });
+      link.deflate = wire.compression;
+      const traits = `compression=${wire.compression} masking=${wire.masks}`;
+      this.#host.log("debug", link.label, `Leafnode ${traits}`);
+      return wire;
+    } catch (error) {
+      const text = `Error soliciting websocket connection: ${messageOf(error)}`;
+      if (this.#connection.link !== null) this.#fail(link, text, "Read Error");
+      return null;
+    }
   }
-  link.deflate = upgraded.compression;
-  const traits = `compression=${upgraded.compression} masking=${upgraded.masks}`;
-  host.log("debug", link.label, `Leafnode ${traits}`);
-  return upgraded;
+
+  #tlsFailed(link: Link, error: unknown): void {
+    this.error = messageOf(error);
+    // The certificate is for another name: the next attempt must not use the remembered one.
+    if (/x509: certificate is/.test(this.error)) this.#remote.dialler.wrongName();
+    const { certificates = "" } = error as { certificates?: string };
+    const line = `TLS leafnode handshake error: ${this.error}${certificates}`;
+    this.#host.log("error", link.label, line);
+    this.#host.transportFailed(link, "TLS Handshake Failure");
+  }
+
+  #fail(link: Link, error: string, reason: ClosedState): void {
+    this.error = error;
+    this.#host.log("error", link.label, error);
+    this.#host.transportFailed(link, reason);
+  }
 }

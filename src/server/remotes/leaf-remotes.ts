@@ -1,71 +1,59 @@
-/** The remotes of a server: how they come and go, which link is whose, and what they ask of the server. */
-import type { AdvancedLimits } from "../../core/contract/limits.ts";
-import type { Crypto } from "../../auth/index.ts";
+/** The leaf remotes of a server: adds and removes them, and finds the remote of a link. */
 import { type LeafRemoteOptions, remoteIdentity, remoteName } from "../../config/index.ts";
-import type {
-  ClosedState,
-  Link,
-  LinkPlace,
-  LogLevel,
-  RemoteSpec,
-  TlsState,
-} from "../../core/index.ts";
-import { buildClientTls, type ClientTls } from "../../transports/node/index.ts";
-import { now } from "../clock.ts";
-import type { Connection, ConnectionHub } from "../connection.ts";
-import type { FrondServer } from "../server.ts";
+import type { Link } from "../../core/index.ts";
 import { StartError } from "../start-error.ts";
 import { credentialsFault, credentialsWarning } from "./credentials.ts";
-import type { RemoteHost } from "./host.ts";
-import { Remote } from "./remote.ts";
+import { Remote, type RemoteHost } from "./remote.ts";
 
-export class LeafRemotes implements RemoteHost {
+export class LeafRemotes {
   readonly all: Remote[] = [];
-  readonly #server: FrondServer;
-  /** Whose a link is, and whom to tell of its end. */
-  readonly #byLink = new Map<Link, { remote: Remote; closed: (link: Link) => void }>();
-  #next = 1;
+  readonly #host: RemoteHost;
+  readonly #byLink = new Map<Link, Remote>();
+  #nextId = 1;
 
-  constructor(server: FrondServer) {
-    this.#server = server;
+  constructor(host: RemoteHost) {
+    this.#host = host;
   }
 
   of(link: Link): Remote | undefined {
-    return this.#byLink.get(link)?.remote;
+    return this.#byLink.get(link);
   }
 
   add(options: LeafRemoteOptions): Remote {
-    const remote = this.#make(options);
+    const remote = this.#create(options);
     remote.start();
     return remote;
   }
 
-  /** One that no configuration names: it stays through reloads. */
+  /** Adds a remote that is not in the configuration; reloads keep it. */
   addByProgram(options: LeafRemoteOptions): Remote {
     const identity = remoteIdentity(options);
     if (this.all.some((other) => other.identity === identity)) {
       throw new StartError("BAD_OPTIONS", `duplicate remote ${remoteName(options)}`);
     }
-    const remote = this.#make(options);
+    const remote = this.#create(options);
     remote.addedByProgram = true;
-    this.lendName();
+    this.defaultClusterName();
     remote.start();
     return remote;
   }
 
-  #make(options: LeafRemoteOptions): Remote {
-    const remote = new Remote(this.#next++, options, this);
+  #create(options: LeafRemoteOptions): Remote {
+    const host = this.#host;
+    const remote: Remote = new Remote(this.#nextId++, options, host, (link) => {
+      this.#byLink.set(link, remote);
+    });
     this.all.push(remote);
-    const warning = credentialsWarning(options);
-    if (warning !== null) this.log("warn", "", warning);
-    const fault = credentialsFault(options);
-    if (fault !== null) this.log("error", "", fault);
+    const warning = credentialsWarning(options, host.platform);
+    if (warning !== null) host.log("warn", "", warning);
+    const fault = credentialsFault(options, host.platform);
+    if (fault !== null) host.log("error", "", fault);
     return remote;
   }
 
-  /** As for configured remotes: a name instead of that of a cluster. */
-  lendName(): void {
-    const { engine, options } = this.#server;
+  /** A server with remotes and no cluster uses its own name as the cluster name. */
+  defaultClusterName(): void {
+    const { engine, options } = this.#host;
     if (engine.options.clusterName !== "" || !this.all.some((one) => one.addedByProgram)) return;
     engine.options.clusterName = options.serverName ?? "";
   }
@@ -76,87 +64,11 @@ export class LeafRemotes implements RemoteHost {
     remote.stop("Client Closed", true);
   }
 
-  /** A link of any kind has ended. */
+  /** Call this for every link that ends, of any kind. */
   closed(link: Link): void {
-    const known = this.#byLink.get(link);
+    const owner = this.#byLink.get(link);
     this.#byLink.delete(link);
-    known?.closed(link);
-    if (link.leaf?.solicited === true) for (const remote of this.all) remote.ended(link);
-  }
-
-  // What remotes ask for.
-
-  get hub(): ConnectionHub {
-    return this.#server.hub;
-  }
-
-  get crypto(): Crypto {
-    return this.#server.crypto;
-  }
-
-  get reconnect(): number {
-    return this.#server.options.leafnodes.reconnect;
-  }
-
-  get bounds(): AdvancedLimits {
-    return this.#server.options.bounds;
-  }
-
-  get dialTimeout(): number {
-    return this.#server.options.leafnodes.dialTimeout;
-  }
-
-  get connectErrorReports(): number {
-    return this.#server.options.connectErrorReports;
-  }
-
-  get reconnectErrorReports(): number {
-    return this.#server.options.reconnectErrorReports;
-  }
-
-  log(level: LogLevel, label: string, text: string): void {
-    this.#server.log(level, label, text);
-  }
-
-  clientTls(remote: LeafRemoteOptions): ClientTls | null {
-    if (remote.tls === null) return null;
-    const tls = buildClientTls(remote.tls, this.bounds);
-    // The block's list holds for solicited links too, as in nats-server.
-    const pinned = this.#server.options.leafnodes.tls?.pinnedCerts ?? [];
-    return pinned.length === 0 ? tls : { ...tls, pinnedCerts: new Set(pinned) };
-  }
-
-  defaultTls(): ClientTls | null {
-    return buildClientTls(null, this.bounds);
-  }
-
-  accountFault(account: string): Promise<string | null> {
-    return this.#server.authentication.operator?.accountFault(account) ?? Promise.resolve(null);
-  }
-
-  openRemote(
-    remote: Remote,
-    connection: Connection,
-    place: LinkPlace,
-    spec: RemoteSpec,
-    closed: (link: Link) => void,
-  ): void {
-    const { hub, engine } = this.#server;
-    const link = hub.open(connection, () => engine.open("leaf", place, now(), spec));
-    remote.link = link;
-    if (link.state === "closed") closed(link);
-    else this.#byLink.set(link, { remote, closed });
-  }
-
-  tlsEstablished(link: Link, tls: TlsState): void {
-    this.#server.tlsEstablished(link, tls);
-  }
-
-  transportFailed(link: Link, reason: ClosedState): void {
-    this.#server.transportFailed(link, reason);
-  }
-
-  closeLink(link: Link, reason: ClosedState): void {
-    this.#server.closeLink(link, reason);
+    owner?.linkClosed(link);
+    if (link.leaf?.solicited === true) for (const remote of this.all) remote.otherLinkClosed(link);
   }
 }

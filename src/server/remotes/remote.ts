@@ -1,86 +1,97 @@
 /**
- * One configured remote: opens the connections that its dialler asks for, and hands each to the engine. It is also what
- * link views show: state and history, whether the link is up or not.
+ * One leaf remote: dials its hub and hands each connection to the engine. It keeps the state and the
+ * history that monitoring shows, whether the link is up or not.
  */
-import { joinHostPort } from "../../transports/address.ts";
-import { remoteIdentity, type LeafRemoteOptions, type ServerUrl } from "../../config/index.ts";
 import {
-  Dialler,
+  type LeafRemoteOptions,
+  type Options,
+  remoteIdentity,
+  type ServerUrl,
+} from "../../config/index.ts";
+import {
+  type ClosedState,
+  type Dialler,
   type DialPolicy,
   type DialState,
   type DialUrl,
-  redactedUrl,
-  type ClosedState,
+  type Engine,
   type Link,
   type Millis,
-  messageOf,
+  redactedUrl,
+  type RemoteSpec,
 } from "../../core/index.ts";
-import { TlsHandshakeError, upgradeClientTls } from "../../transports/node/index.ts";
-import type { ClientTls, SocketWire } from "../../transports/node/index.ts";
-import { clearTimeout, setTimeout } from "../../transports/timers.ts";
+import { joinHostPort } from "../../transports/address.ts";
 import { inBackground } from "../background.ts";
-import { now } from "../clock.ts";
-import { Connection } from "../connection.ts";
-import { dialRemote } from "./dial.ts";
-import {
-  earlyHandshake,
-  hasEarlyHandshake,
-  isWebSocketUrl,
-  WebSocketDialError,
-} from "./handshake.ts";
-import type { RemoteHost } from "./host.ts";
-import { specOf } from "./spec.ts";
+import { Connection, type ConnectionHub } from "../connection.ts";
+import { DialLoop } from "../dial-loop.ts";
+import type { Connector, Outgoing, Platform } from "../platform.ts";
+import { crossingFilter } from "../program/link-filter.ts";
+import { remoteCredentials } from "./credentials.ts";
+import { Handshake, type HandshakeHost, isWebSocketUrl, wantsTls } from "./handshake.ts";
 
-const RTTS_KEPT = 128;
-/** Timers take no more at once. */
-const MAX_WAIT = 2 ** 31 - 1;
+/** What a remote needs of its server. */
+export interface RemoteHost extends HandshakeHost {
+  readonly platform: Platform;
+  readonly options: Options;
+  readonly engine: Engine;
+  readonly hub: ConnectionHub;
+  /** Why no link can be bound to this account now, as a log line; null if one can. */
+  accountFault(account: string): Promise<string | null>;
+  closeLink(link: Link, reason: ClosedState): void;
+}
+
+const MAX_RTT_SAMPLES = 128;
 
 export class Remote {
   readonly id: number;
   options: LeafRemoteOptions;
-  /** What tells it apart at a reload: its options as they were given, whatever was rotated since. */
+  /** Identifies the remote at a reload. Rotating credentials does not change it. */
   readonly identity: string;
-  readonly dialler: Dialler<ServerUrl>;
   link: Link | null = null;
-  /** Dropped on this remote's links before the one that is up. */
-  #droppedBefore = 0;
   readonly rtts: number[] = [];
-  /** Added through the library: a reload of the file leaves it alone. */
+  /** Added through the library, so a reload keeps it. */
   addedByProgram = false;
   readonly #host: RemoteHost;
-  #tls: ClientTls | null;
-  #timer: NodeJS.Timeout | null = null;
-  /** Ends the attempt that is under way. */
-  #stop = new AbortController();
-  /** What went wrong with the link that is about to end. */
-  #linkError = "";
-  /** Another remote's link into the same cluster: this one takes its place when it ends. */
-  #behind: Link | null = null;
+  readonly #loop: DialLoop<ServerUrl>;
+  readonly #linkOpened: (link: Link) => void;
+  #connector: Connector;
+  #handshake: Handshake | null = null;
+  /** Messages dropped on this remote's earlier links. */
+  #droppedBefore = 0;
+  /** Another remote's link into the same cluster. This remote redials when that link ends. */
+  #standbyFor: Link | null = null;
   #rotation: ((options: LeafRemoteOptions) => LeafRemoteOptions) | null = null;
 
-  constructor(id: number, options: LeafRemoteOptions, host: RemoteHost) {
+  constructor(
+    id: number,
+    options: LeafRemoteOptions,
+    host: RemoteHost,
+    linkOpened: (link: Link) => void,
+  ) {
     this.id = id;
     this.options = options;
     this.identity = remoteIdentity(options);
     this.#host = host;
-    this.#tls = host.clientTls(options);
+    this.#linkOpened = linkOpened;
+    this.#connector = this.#newConnector();
     const [first = NO_URL, ...others] = options.urls;
-    const policy = (): DialPolicy => this.#policy();
-    const dialHost = {
-      get policy(): DialPolicy {
-        return policy();
-      },
-      random: Math.random,
-      discovered: sibling,
+    const owner = {
+      policy: () => this.#policy(),
+      attempt: (url: ServerUrl, signal: AbortSignal) => this.#attempt(url, signal),
+      discovered: discoveredUrl,
     };
-    this.dialler = new Dialler(dialHost, [first, ...others], !options.noRandomize, now());
+    this.#loop = new DialLoop(host.platform, [first, ...others], owner, !options.noRandomize);
+  }
+
+  get dialler(): Dialler<ServerUrl> {
+    return this.#loop.dialler;
   }
 
   get account(): string {
     return this.options.account;
   }
 
-  /** What its options let through, for link views. */
+  /** The import and export rules, for monitoring. */
   get rules(): LeafRemoteOptions {
     return this.options;
   }
@@ -117,7 +128,7 @@ export class Remote {
     return this.dialler.currentUrl;
   }
 
-  /** Messages that were not sent since the link was full. */
+  /** Messages dropped because the link's buffer was full. */
   get dropped(): number {
     return this.#droppedBefore + (this.link?.paced?.droppedMsgs ?? 0);
   }
@@ -149,109 +160,106 @@ export class Remote {
       this.#host.log("debug", "", "Empty remote leafnode definition, nothing to connect");
       return;
     }
-    this.#stop = new AbortController();
-    this.dialler.start(now());
-    this.#dial();
+    this.#loop.start();
+    this.#loop.dial();
   }
 
-  /** Ends the link and all attempts. */
+  /** Closes the link and stops dialling. Unless `final`, `start` can resume it. */
   stop(reason: ClosedState, final: boolean): void {
-    if (final) this.dialler.end(now());
-    else this.dialler.stop(now());
-    this.#giveUp();
+    if (final) this.#loop.end();
+    else this.#loop.stop();
     if (this.link !== null) this.#host.closeLink(this.link, reason);
   }
 
-  /** Lame duck mode: the link may live on, but there is no next attempt. */
+  /** For lame duck mode: the link stays, but is not dialled again. */
   pauseDialling(): void {
-    this.dialler.rest();
-    this.#giveUp();
+    this.#loop.pause();
   }
 
-  #giveUp(): void {
-    this.#stop.abort();
-    this.#arm();
-  }
-
-  /** The hub's URLs as it gossips them. */
+  /** The hub announced the addresses of its cluster. */
   discovered(hosts: readonly string[], websocket: boolean): void {
     if (this.options.ignoreDiscoveredServers) return;
     if (isWebSocketUrl(this.currentUrl) === websocket) this.dialler.discovered(hosts);
   }
 
-  /** New options for a remote of the same identity; they count from the next connection on. */
+  /** Sets new options of the same identity. They apply from the next connection on. */
   replaceOptions(options: LeafRemoteOptions): void {
     const before = this.options;
     this.options = this.#rotation === null ? options : this.#rotation(options);
-    this.#tls = this.#host.clientTls(options);
+    this.#connector = this.#newConnector();
     const texts = (of: LeafRemoteOptions): string => of.urls.map((url) => url.text).join(" ");
     if (texts(before) !== texts(this.options)) {
       this.dialler.setUrls(this.options.urls, !this.options.noRandomize);
     }
   }
 
-  /** Other credentials, from the next connection on; a reload that names the same ones as before keeps them. */
+  /** Changes the credentials from the next connection on. The change survives reloads. */
   rotate(change: (options: LeafRemoteOptions) => LeafRemoteOptions): void {
-    this.#rotation = null;
-    const given = this.options;
     this.#rotation = change;
-    this.replaceOptions(given);
+    this.replaceOptions(this.options);
   }
 
   /** Closes the link, or ends the pause between attempts, and dials at once. */
   redial(): void {
-    this.dialler.redial(now());
+    this.#loop.redial();
     if (this.link !== null) this.#host.closeLink(this.link, "Client Closed");
-    else this.#arm();
-  }
-
-  /** Some link has ended. */
-  ended(link: Link): void {
-    if (this.#behind !== link) return;
-    this.#behind = null;
-    if (this.link === null) this.redial();
   }
 
   needsTls(): void {
     this.dialler.needsTls = true;
   }
 
-  /** The link of this remote is past its handshake. */
+  /** This remote's link has completed its handshake. */
   ready(): void {
-    this.dialler.up(now());
+    this.#loop.up();
     const text = `Connected leafnode to "${this.currentUrl.host}"`;
     this.#host.log("notice", this.link?.label ?? "", text);
   }
 
+  measured(rtt: Millis): void {
+    this.rtts.push(rtt);
+    if (this.rtts.length > MAX_RTT_SAMPLES) this.rtts.shift();
+  }
+
+  linkClosed(link: Link): void {
+    this.link = null;
+    this.#standbyFor = link.leaf?.behind ?? null;
+    this.#droppedBefore += link.paced?.droppedMsgs ?? 0;
+    const error = link.leaf?.lastError || this.#handshake?.error || (link.closedReason ?? "");
+    this.#handshake = null;
+    this.#loop.down(error, link.leaf?.connectDelay ?? 0);
+  }
+
+  otherLinkClosed(link: Link): void {
+    if (this.#standbyFor !== link) return;
+    this.#standbyFor = null;
+    if (this.link === null) this.redial();
+  }
+
   #policy(): DialPolicy {
-    const delay = this.#host.reconnect;
+    const delay = this.#host.options.leafnodes.reconnect;
     const jitterMax = Math.max(this.options.reconnectMax, delay);
     return { delay, jitterMax, lossDelay: delay, lossJitter: 0, retries: Infinity };
   }
 
-  #arm(): void {
-    if (this.#timer !== null) clearTimeout(this.#timer);
-    this.#timer = null;
-    const deadline = this.dialler.nextDeadline();
-    if (deadline === null) return;
-    const wait = Math.min(Math.max(0, deadline - now()), MAX_WAIT);
-    this.#timer = setTimeout(() => this.#dial(), wait);
+  #newConnector(): Connector {
+    const host = this.#host;
+    return host.platform.connector({
+      tls: this.options.tls,
+      // As in nats-server, the listener's pinned certificates apply to outgoing links too.
+      pinnedCerts: host.options.leafnodes.tls?.pinnedCerts ?? [],
+      proxy: this.options.proxy,
+      limits: () => host.options.bounds,
+    });
   }
 
-  #dial(): void {
-    const url = this.dialler.dial(now());
-    if (url === null) {
-      this.#arm();
-      return;
-    }
-    const { signal } = this.#stop;
+  #attempt(url: ServerUrl, signal: AbortSignal): void {
     this.#inBackground(this.#connect(url, signal), () => {
-      // A defect costs the attempt at hand.
+      // An internal error fails this attempt only.
       if (signal.aborted) return;
       if (this.link !== null) this.#host.closeLink(this.link, "Read Error");
-      else if (this.state === "connecting") this.dialler.failed(now(), "Internal error");
-      else if (this.state === "handshake") this.dialler.down(now(), "Internal error", 0);
-      this.#arm();
+      else if (this.state === "connecting") this.#loop.failed("Internal error");
+      else if (this.state === "handshake") this.#loop.down("Internal error");
     });
   }
 
@@ -260,160 +268,92 @@ export class Remote {
   }
 
   async #connect(url: ServerUrl, signal: AbortSignal): Promise<void> {
+    const host = this.#host;
     const where = joinHostPort(url.host, url.port);
-    this.#host.log("debug", "", `Trying to connect as leafnode to remote server on "${where}"`);
-    let wire: SocketWire;
+    host.log("debug", "", `Trying to connect as leafnode to remote server on "${where}"`);
+    const timeoutMs = this.options.dialTimeout ?? host.options.leafnodes.dialTimeout;
+    const opening = this.#connector.connect(url, { signal, timeoutMs });
+    const outgoing = await this.#loop.connect(opening, (error) => this.#logFailure(where, error));
+    if (outgoing === null) return;
+    let fault: string | null;
     try {
-      const timeoutMs = this.options.dialTimeout ?? this.#host.dialTimeout;
-      wire = await dialRemote(this.options, url, { signal, timeoutMs, bounds: this.#host.bounds });
+      fault = await host.accountFault(this.options.account);
     } catch (error) {
-      if (!signal.aborted) this.#unreachable(where, error);
-      return;
+      outgoing.wire.destroy();
+      throw error;
     }
-    // Stopped in the meantime: nobody would end the link.
-    if (signal.aborted) wire.destroy();
+    if (signal.aborted) outgoing.wire.destroy();
+    else if (fault === null) this.#open(outgoing);
     else {
-      this.dialler.connected(now());
-      await this.#connected(wire, signal);
+      // In operator mode the local account may not be known yet.
+      host.log("notice", "", "Leafnode connection closed: Missing Account");
+      host.log("error", "", fault);
+      outgoing.wire.destroy();
+      this.#loop.down(fault);
     }
   }
 
-  #unreachable(where: string, error: unknown): void {
-    const { dialler } = this;
-    const text = messageOf(error);
-    dialler.failed(now(), text);
-    this.#arm();
-    const every = dialler.wasEverUp
-      ? this.#host.reconnectErrorReports
-      : this.#host.connectErrorReports;
-    const isLoud = dialler.refusals === 1 || dialler.refusals % every === 0;
+  #logFailure(where: string, error: string): void {
+    const { wasEverUp, refusals } = this.dialler;
+    const { connectErrorReports, reconnectErrorReports } = this.#host.options;
+    const every = wasEverUp ? reconnectErrorReports : connectErrorReports;
     this.#host.log(
-      isLoud ? "error" : "debug",
+      this.#loop.shouldReport(every) ? "error" : "debug",
       "",
-      `Error trying to connect as leafnode to remote server "${where}" (attempt ${dialler.refusals}): ${text}`,
+      `Error trying to connect as leafnode to remote server "${where}" (attempt ${refusals}): ${error}`,
     );
   }
 
-  async #connected(wire: SocketWire, signal: AbortSignal): Promise<void> {
-    let fault: string | null;
-    try {
-      fault = await this.#host.accountFault(this.options.account);
-    } catch (error) {
-      wire.destroy();
-      throw error;
-    }
-    if (signal.aborted) wire.destroy();
-    else if (fault === null) this.#open(wire);
-    else {
-      // In operator mode the local account may not be known yet: nothing can be bound to it.
-      this.#host.log("notice", "", "Leafnode connection closed: Missing Account");
-      this.#host.log("error", "", fault);
-      wire.destroy();
-      this.dialler.down(now(), fault, 0);
-      this.#arm();
-    }
-  }
-
-  #open(wire: SocketWire): void {
-    const url = this.currentUrl;
-    const connection = new Connection(wire, this.#host.hub);
+  #open({ wire, upgrade }: Outgoing): void {
+    const { hub, engine, platform } = this.#host;
+    const connection = new Connection(wire, hub);
     wire.handler = connection;
-    const guard = (work: Promise<void>): void => this.#inBackground(work, () => wire.destroy());
-    connection.startTls = () => guard(this.#upgrade(wire, connection));
-    this.#linkError = "";
+    const handshake = upgrade && new Handshake(this.#host, this, connection, upgrade);
+    this.#handshake = handshake;
+    const run = (step: Promise<void>): void => this.#inBackground(step, () => wire.destroy());
+    if (handshake !== null) connection.startTls = () => run(handshake.afterInfo());
     const place = {
       host: wire.remoteHost,
       port: wire.remotePort,
-      connectionType: isWebSocketUrl(url) ? ("LEAFNODE_WS" as const) : ("LEAFNODE" as const),
+      connectionType: isWebSocketUrl(this.currentUrl) ? "LEAFNODE_WS" : "LEAFNODE",
       tls: wire.tls,
+    } as const;
+    const link = hub.open(connection, () =>
+      engine.open("leaf", place, platform.clock.now(), this.#spec()),
+    );
+    this.link = link;
+    if (link.state === "closed") this.linkClosed(link);
+    else this.#linkOpened(link);
+    if (handshake === null) wire.resume();
+    else run(handshake.beforeInfo());
+  }
+
+  /** What the engine needs to know of this remote for one connection. */
+  #spec(): RemoteSpec {
+    const { options, currentUrl: url } = this;
+    return {
+      id: String(this.id),
+      address: joinHostPort(url.host, url.port),
+      account: options.account,
+      hub: options.hub,
+      denyImports: options.denyImports,
+      denyExports: options.denyExports,
+      allowImports: options.allowImports,
+      allowExports: options.allowExports,
+      isolated: options.isolateLeafnodeInterest,
+      requestIsolation: options.requestIsolation,
+      compression: options.compression.mode,
+      rttThresholds: options.compression.rttThresholds,
+      firstInfoTimeout: options.firstInfoTimeout,
+      maxPending: options.maxPending,
+      pendingPolicy: options.pendingPolicy,
+      maxLag: options.maxLag,
+      filter: options.filter && crossingFilter(options.filter),
+      tls: wantsTls(this),
+      websocket: isWebSocketUrl(url),
+      // Read when CONNECT is sent, because the credentials may have been rotated by then.
+      credentials: (nonce) => remoteCredentials(this.options, url, nonce, this.#host.platform),
     };
-    const spec = specOf(this, this.#host.crypto);
-    this.#host.openRemote(this, connection, place, spec, (link) => this.#closed(link));
-    if (hasEarlyHandshake(this.options, url)) guard(this.#handshake(wire, connection));
-    else wire.resume();
-  }
-
-  #closed(link: Link): void {
-    this.link = null;
-    this.#behind = link.leaf?.behind ?? null;
-    this.#droppedBefore += link.paced?.droppedMsgs ?? 0;
-    if (this.state === "stopped" || this.state === "disabled") return;
-    const error = link.leaf?.lastError || this.#linkError || (link.closedReason ?? "");
-    this.dialler.down(now(), error, link.leaf?.connectDelay ?? 0);
-    this.#arm();
-  }
-
-  /** TLS first, or the upgrade to a WebSocket. */
-  async #handshake(wire: SocketWire, connection: Connection): Promise<void> {
-    const { link } = connection;
-    if (link === null) return;
-    try {
-      const ready = await earlyHandshake(wire, link, {
-        options: this.options,
-        url: this.currentUrl,
-        sticksToTls: this.dialler.needsTls,
-        tls: this.#tls,
-        serverName: this.dialler.serverName,
-        host: this.#host,
-      });
-      connection.wire = ready;
-      ready.handler = connection;
-      if (connection.link === null) ready.destroy();
-      else ready.resume();
-    } catch (error) {
-      // The engine may have lost its patience first, and said so.
-      if (connection.link === null) return;
-      if (!(error instanceof WebSocketDialError)) {
-        this.tlsFailed(link, error);
-        return;
-      }
-      this.#linkError = `Error soliciting websocket connection: ${error.message}`;
-      this.#host.log("error", link.label, this.#linkError);
-      this.#host.transportFailed(link, "Read Error");
-    }
-  }
-
-  /** INFO demands TLS, or the options do. */
-  async #upgrade(wire: SocketWire, connection: Connection): Promise<void> {
-    const { link } = connection;
-    if (link === null) return;
-    const { options } = this;
-    if (options.proxy !== null && options.tls === null && this.currentUrl.scheme !== "tls") {
-      this.#linkError =
-        "TLS configuration mismatch: Hub requires TLS but leafnode remote is not configured for TLS. " +
-        "When using a proxy, ensure TLS leafnode configuration matches the Hub requirements.";
-      this.#host.log("error", link.label, this.#linkError);
-      this.#host.transportFailed(link, "TLS Handshake Failure");
-      return;
-    }
-    const tls = this.#tls ?? this.#host.defaultTls();
-    if (tls === null) return;
-    try {
-      const state = await upgradeClientTls(wire, tls, {
-        serverName: this.dialler.serverName,
-        timeoutMs: options.tls?.timeout ?? 2000,
-      });
-      this.#host.tlsEstablished(link, state);
-      wire.resume();
-    } catch (error) {
-      this.tlsFailed(link, error);
-    }
-  }
-
-  tlsFailed(link: Link | null, error: unknown): void {
-    const text = messageOf(error);
-    this.#linkError = text;
-    const certificates = error instanceof TlsHandshakeError ? error.certificates : "";
-    // A remembered name that does not fit is forgotten for the next attempt.
-    if (/x509: certificate is/.test(text)) this.dialler.wrongName();
-    const line = `TLS leafnode handshake error: ${text}${certificates}`;
-    this.#host.log("error", link?.label ?? "", line);
-    if (link !== null) this.#host.transportFailed(link, "TLS Handshake Failure");
-  }
-
-  measured(rtt: Millis): void {
-    this.rtts.push(rtt);
-    if (this.rtts.length > RTTS_KEPT) this.rtts.shift();
   }
 }
 
@@ -428,6 +368,6 @@ const NO_URL: ServerUrl = {
 };
 
 /** The URL of another server of the hub's cluster; credentials are found in the configured ones. */
-function sibling({ host, port }: DialUrl, like: ServerUrl): ServerUrl {
+function discoveredUrl({ host, port }: DialUrl, like: ServerUrl): ServerUrl {
   return { ...like, host, port, user: null, password: null, text: joinHostPort(host, port) };
 }

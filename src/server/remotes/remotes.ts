@@ -3,6 +3,7 @@
  * that leave the others alone. What a program adds, a reload of the configuration leaves in place.
  */
 import {
+  type ConfigHost,
   optionsFromObject,
   validateOptions,
   type LeafRemoteOptions,
@@ -11,9 +12,8 @@ import {
 } from "../../config/index.ts";
 import type { DialState, Millis } from "../../core/index.ts";
 import { roundTripStats, type CredentialsKind } from "../../monitoring/index.ts";
-import { nodeHost } from "../node/host.ts";
-import type { Remote } from "./remote.ts";
-import type { FrondServer } from "../server.ts";
+import type { LeafRemotes } from "./leaf-remotes.ts";
+import type { Remote, RemoteHost } from "./remote.ts";
 import { StartError } from "../start-error.ts";
 
 /** Who we are at the hub: a credentials file, an nkey seed (`SU…`), a user, or a token. */
@@ -68,11 +68,15 @@ export interface RemoteLink {
   };
 }
 
+interface RemotesServer extends Pick<RemoteHost, "options" | "platform"> {
+  readonly remotes: LeafRemotes;
+}
+
 export class Remotes implements Iterable<RemoteSnapshot> {
-  readonly #server: FrondServer;
+  readonly #server: RemotesServer;
 
   /** @internal */
-  constructor(server: FrondServer) {
+  constructor(server: RemotesServer) {
     this.#server = server;
   }
 
@@ -92,7 +96,10 @@ export class Remotes implements Iterable<RemoteSnapshot> {
   /** Joins another server. Throws a `ConfigError`, or a `StartError` for what cannot be here. */
   add(input: RemoteOptionsInput): RemoteSnapshot {
     const server = this.#server;
-    const loaded = optionsFromObject({ leafnodes: { remotes: [input] } }, nodeHost());
+    const loaded = optionsFromObject(
+      { leafnodes: { remotes: [input] } },
+      server.platform.files.config,
+    );
     const options = loaded.options.leafnodes.remotes[0] as LeafRemoteOptions;
     const { leafnodes } = server.options;
     const faults = validateOptions({
@@ -111,7 +118,7 @@ export class Remotes implements Iterable<RemoteSnapshot> {
   /** Uses other credentials from now on: the link is closed and dialled anew at once, no other is touched. */
   rotate(id: number, credentials: RemoteCredentials): void {
     const remote = this.#find(id);
-    remote.rotate(checkedRotation(remote.options, credentials));
+    remote.rotate(checkedRotation(remote.options, credentials, this.#server.platform.files.config));
     remote.redial();
   }
 
@@ -141,6 +148,7 @@ export class Remotes implements Iterable<RemoteSnapshot> {
 function checkedRotation(
   options: LeafRemoteOptions,
   given: RemoteCredentials,
+  configHost: ConfigHost | null,
 ): (options: LeafRemoteOptions) => LeafRemoteOptions {
   const change = (before: LeafRemoteOptions): LeafRemoteOptions => ({
     ...before,
@@ -151,7 +159,7 @@ function checkedRotation(
   const { credentials, nkey } = change(options);
   const urls = options.urls.map(({ scheme, host, port }) => addressOf(scheme, host, port));
   // The tables of options judge seeds and file names.
-  optionsFromObject({ leafnodes: { remotes: [{ urls, credentials, nkey }] } }, nodeHost());
+  optionsFromObject({ leafnodes: { remotes: [{ urls, credentials, nkey }] } }, configHost);
   return change;
 }
 

@@ -1,14 +1,14 @@
 /** What the routes need of the server they belong to. */
-import type { Crypto } from "../../auth/index.ts";
 import type { Options } from "../../config/index.ts";
 import type { ClosedState, Engine, Link, LogLevel } from "../../core/index.ts";
 import type { ConnectionHub } from "../connection.ts";
 import type { Listeners } from "../listen/listeners.ts";
+import type { Platform } from "../platform.ts";
 
 export interface RoutesHost {
   readonly hub: ConnectionHub;
   readonly engine: Engine;
-  readonly crypto: Crypto;
+  readonly platform: Platform;
   readonly options: Options;
   readonly authentication: { readonly operator: { readonly accountsComeLater: boolean } | null };
   readonly listeners: Listeners;

@@ -2,7 +2,7 @@
  * The cluster as this server sees to it: which routes are dialled, and whom members are told of. Members and their routes
  * themselves are the engine's.
  */
-import type { ClusterOptions, Options, ServerUrl } from "../../config/index.ts";
+import type { ClusterOptions, Options, ServerUrl, TlsOptions } from "../../config/index.ts";
 import { parseServerUrl } from "../../config/index.ts";
 import {
   type Engine,
@@ -19,7 +19,8 @@ import {
   type RouteSpec,
 } from "../../core/index.ts";
 import { routeLinks } from "../../monitoring/index.ts";
-import { buildClientTls, type ClientTls, type SocketWire } from "../../transports/node/index.ts";
+import type { Wire } from "../../transports/wire.ts";
+import type { Connector } from "../platform.ts";
 import { now } from "../clock.ts";
 import { joinHostPort } from "../../transports/address.ts";
 import { Connection } from "../connection.ts";
@@ -35,7 +36,8 @@ const AGAIN_DELAY = 1000;
 const AGAIN_JITTER = 100;
 
 export class Routes {
-  tls: ClientTls | null = null;
+  /** Opens outgoing routes with the current TLS settings. */
+  connector: Connector;
   readonly #host: RoutesHost;
   readonly #dials = new Set<RouteDial>();
   readonly #addresses: Addresses;
@@ -50,6 +52,7 @@ export class Routes {
   constructor(host: RoutesHost) {
     this.#host = host;
     this.#addresses = new Addresses(host);
+    this.connector = this.#newConnector(null);
   }
 
   /** Null without a cluster. */
@@ -61,10 +64,6 @@ export class Routes {
   /** For views. */
   get dials(): RouteDial[] {
     return [...this.#dials];
-  }
-
-  get tlsTimeout(): number | null {
-    return this.options?.tls?.timeout ?? null;
   }
 
   get #engine(): Engine {
@@ -95,13 +94,14 @@ export class Routes {
   amend(options: EngineOptions): EngineOptions {
     const cluster = this.options;
     if (cluster === null) return options;
-    if (cluster.name === null) this.#dynamicName ??= nuidOf(this.#host.crypto.randomBytes(22));
+    if (cluster.name === null)
+      this.#dynamicName ??= nuidOf(this.#host.platform.crypto.randomBytes(22));
     const clusterName = cluster.name ?? this.#dynamicName ?? "";
     const route = routeOptions(this.#host.options, cluster, {
       port: this.#host.listeners.port("routes") || cluster.port,
       isNameDynamic: cluster.name === null && this.#isNameDynamic,
       urls: this.#addresses.own,
-      authorize: routeAuthorizer(cluster, this.#host.crypto),
+      authorize: routeAuthorizer(cluster, this.#host.platform.crypto),
       accountsComeLater: this.#host.authentication.operator?.accountsComeLater ?? false,
     });
     return this.#addresses.amend({ ...options, clusterName, route });
@@ -123,10 +123,14 @@ export class Routes {
 
   loadTls(): void {
     const tls = this.options?.tls ?? null;
-    this.tls = tls && buildClientTls(tls, this.#host.options.bounds);
+    this.connector = this.#newConnector(tls);
     if (tls?.insecure !== true) return;
     const what = "TLS certificate chain and hostname of solicited routes will not be verified";
     this.log("warn", "", `${what}. DO NOT USE IN PRODUCTION!`);
+  }
+
+  #newConnector(tls: TlsOptions | null): Connector {
+    return this.#host.platform.connector({ tls, limits: () => this.#host.options.bounds });
   }
 
   /** Accounts that are to have routes of their own: members are asked first, while the old configuration holds. */
@@ -207,12 +211,12 @@ export class Routes {
   }
 
   #solicit(urls: readonly ServerUrl[], accounts: readonly string[]): void {
-    const fixed = { isExplicit: true, gossipMode: GOSSIP.default, isAgain: false };
+    const fixed = { isExplicit: true, gossipMode: GOSSIP.default, isReconnect: false };
     for (const account of accounts) for (const url of urls) this.#dial({ url, account, ...fixed });
   }
 
   #dial(target: RouteTarget, delay = 0): void {
-    if (!this.#isStopped) this.#dials.add(new RouteDial(this, target, delay));
+    if (!this.#isStopped) this.#dials.add(new RouteDial(this, this.#host.platform, target, delay));
   }
 
   // What a dial asks for.
@@ -235,10 +239,10 @@ export class Routes {
     return addressesToSelf(this.#host.listeners.port("routes"));
   }
 
-  isReported(attempt: number, isFirstConnect: boolean): boolean {
+  /** Every n-th failed attempt is logged as an error. */
+  errorReportInterval(isReconnect: boolean): number {
     const { connectErrorReports, reconnectErrorReports } = this.#host.options;
-    const every = isFirstConnect ? connectErrorReports : reconnectErrorReports;
-    return attempt === 1 || attempt % every === 0;
+    return isReconnect ? reconnectErrorReports : connectErrorReports;
   }
 
   /** Whom a certificate must name: an address has no name, so that of a configured route counts. */
@@ -247,12 +251,12 @@ export class Routes {
     return this.options?.routes.find((url) => !isAddress(url.host))?.host ?? host;
   }
 
-  tlsFailed(wire: SocketWire, error: unknown): void {
+  tlsFailed(wire: Wire, error: unknown): void {
     this.#host.tlsFailed("route", null, `${wire.remoteHost}:${wire.remotePort}`, error);
     wire.destroy();
   }
 
-  open(dial: RouteDial, wire: SocketWire): void {
+  open(dial: RouteDial, wire: Wire): void {
     const { url, isExplicit, account, gossipMode } = dial.target;
     const connection = new Connection(wire, this.#host.hub);
     wire.handler = connection;
@@ -315,7 +319,7 @@ export class Routes {
     if (dial === undefined) {
       if (route.redial === null || !route.registered) return;
       const { isExplicit } = route.redial;
-      const delay = (isExplicit ? AGAIN_DELAY : 0) + Math.random() * AGAIN_JITTER;
+      const delay = (isExplicit ? AGAIN_DELAY : 0) + this.#host.platform.random() * AGAIN_JITTER;
       this.#dialAgain(route.redial, delay);
     } else if (route.redial === null) dial.end();
     else dial.refused(link.closedReason ?? "");
@@ -337,7 +341,7 @@ export class Routes {
         isExplicit,
         account,
         gossipMode: GOSSIP.default,
-        isAgain: true,
+        isReconnect: true,
       },
       delay,
     );
@@ -370,7 +374,7 @@ export class Routes {
     }
     for (const name of accounts) {
       const { gossipMode } = info;
-      const fixed = { isExplicit: false, isAgain: false, gossipMode, account: name };
+      const fixed = { isExplicit: false, isReconnect: false, gossipMode, account: name };
       const isUnderWay = [...this.#dials].some(
         ({ target }) =>
           target.account === name && target.url.host === url.host && target.url.port === url.port,

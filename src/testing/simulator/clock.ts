@@ -2,6 +2,8 @@
  * Virtual time: callbacks in the order of their time, and among equal times in the order they were asked for.
  * Nothing happens but inside `run`, so a simulation is a plain loop without promises.
  */
+import type { Clock } from "../../server/clock.ts";
+
 export interface Alarm {
   readonly at: number;
   readonly order: number;
@@ -41,6 +43,15 @@ export class VirtualClock {
     if (alarm === null || alarm.fire === null) return;
     alarm.fire = null;
     this.#live--;
+  }
+
+  /** This clock in the form that the server layer's timers take. */
+  asClock(): Clock {
+    const at = (time: number, fire: () => void): (() => void) => {
+      const alarm = this.at(time, fire);
+      return () => this.cancel(alarm);
+    };
+    return { now: () => this.now, at, soon: (fire) => at(this.now, fire) };
   }
 
   /** Nothing happens any more: a run that went wrong need not be seen to its end. */

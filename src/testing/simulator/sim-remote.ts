@@ -1,13 +1,14 @@
-/** A simulated remote: the core's dialler, driven on virtual time and over the simulated network. */
+/** A simulated remote: the server's dial loop, on virtual time and over the simulated network. */
 import {
   isOpen,
-  Dialler,
+  type Dialler,
   type DialPolicy,
   type DialUrl,
   type Link,
   type RemoteSpec,
 } from "../../core/index.ts";
-import type { Alarm } from "./clock.ts";
+import { DialLoop } from "../../server/dial-loop.ts";
+import { Timer } from "../../server/timer.ts";
 import { remoteSpec } from "../fixtures.ts";
 import { FAST_LINE, type LineOptions, type SimConnection } from "./network.ts";
 import type { SimServer } from "./sim-server.ts";
@@ -43,10 +44,11 @@ export class SimRemote {
   isUp = false;
   /** Grows whenever the path over this remote breaks; what is sent across such a change may be lost. */
   epoch = 0;
-  dialler: Dialler<DialUrl>;
+  #loop: DialLoop<DialUrl>;
   readonly #urls: readonly [DialUrl, ...DialUrl[]];
   readonly #policy: DialPolicy;
-  #alarm: Alarm | null = null;
+  /** The connection attempt that is under way. */
+  #attempt: Timer | null = null;
 
   constructor(server: SimServer, hub: SimServer, input: RemoteInput = {}) {
     const { reconnect = 1000, reconnectMax = 8000, others = [], ...rest } = input;
@@ -66,7 +68,11 @@ export class SimRemote {
       ...spec,
       credentials: () => (this.user === "" ? {} : { user: this.user, pass: this.pass }),
     });
-    this.dialler = this.#newDialler();
+    this.#loop = this.#newLoop();
+  }
+
+  get dialler(): Dialler<DialUrl> {
+    return this.#loop.dialler;
   }
 
   /** What the engine is told for the next link. */
@@ -88,15 +94,14 @@ export class SimRemote {
   }
 
   start(): void {
-    this.dialler = this.#newDialler();
-    this.dialler.start(this.#now);
-    this.#arm();
+    this.#loop = this.#newLoop();
+    this.#loop.start();
   }
 
   /** No more attempts; a link that is up stays. */
   stop(): void {
-    this.dialler.end(this.#now);
-    this.#arm();
+    this.#loop.end();
+    this.#attempt?.cancel();
     this.broke();
     this.connection = null;
     this.link = this.hubLink = null;
@@ -110,14 +115,13 @@ export class SimRemote {
 
   /** Ends the link, or the pause between attempts, and dials at once. */
   redial(): void {
-    this.dialler.redial(this.#now);
+    this.#loop.redial();
     if (this.link !== null) this.server.end(this.link);
-    else if (this.dialler.state === "waiting") this.#arm();
   }
 
   ready(): void {
     this.isUp = true;
-    this.dialler.up(this.#now);
+    this.#loop.up();
   }
 
   linkClosed(link: Link): void {
@@ -125,50 +129,27 @@ export class SimRemote {
     this.broke();
     this.link = this.hubLink = null;
     this.connection = null;
-    if (this.dialler.state === "stopped") return;
     const error = link.leaf?.lastError || (link.closedReason ?? "");
-    this.dialler.down(this.#now, error, link.leaf?.connectDelay ?? 0);
-    this.#arm();
+    this.#loop.down(error, link.leaf?.connectDelay ?? 0);
   }
 
-  get #now(): number {
-    return this.server.sim.clock.now;
-  }
-
-  #newDialler(): Dialler<DialUrl> {
-    const { random } = this.server.sim;
-    const host = {
-      policy: this.#policy,
-      random: (): number => random.next(),
-      discovered: (address: DialUrl): DialUrl => address,
-    };
-    return new Dialler(host, this.#urls, false, this.#now);
-  }
-
-  #arm(): void {
-    const { clock } = this.server.sim;
-    clock.cancel(this.#alarm);
-    const deadline = this.dialler.nextDeadline();
-    this.#alarm = deadline === null ? null : clock.at(deadline, () => this.#dial());
+  #newLoop(): DialLoop<DialUrl> {
+    const owner = { policy: () => this.#policy, attempt: () => this.#dial() };
+    return new DialLoop(this.server.runtime, this.#urls, owner);
   }
 
   #dial(): void {
-    this.#alarm = null;
-    if (this.dialler.dial(this.#now) === null) return;
     const isReachable = !this.isPartitioned;
-    const delay = isReachable ? 2 * this.line.latency : DIAL_TIMEOUT;
-    this.#alarm = this.server.sim.clock.after(delay, () => {
-      this.#alarm = null;
+    const finish = (): void => {
       if (isReachable && !this.isPartitioned && this.hub.isRunning) this.#connected();
-      else {
-        this.dialler.failed(this.#now, "connection refused");
-        this.#arm();
-      }
-    });
+      else this.#loop.failed("connection refused");
+    };
+    const delay = isReachable ? 2 * this.line.latency : DIAL_TIMEOUT;
+    this.#attempt = new Timer(finish, this.server.runtime).after(delay);
   }
 
   #connected(): void {
-    this.dialler.connected(this.#now);
+    this.#loop.connected();
     const connection = this.server.sim.connect(this.line);
     this.connection = connection;
     this.broke();

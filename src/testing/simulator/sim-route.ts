@@ -2,11 +2,26 @@
  * One member of a simulated cluster dials another, until all connections between the two stand, and again whenever one
  * has ended. Members do not find each other here, as they do by gossip: `Simulation.cluster` joins every two.
  */
-import { isOpen, type Link, type RouteSpec } from "../../core/index.ts";
+import {
+  type DialPolicy,
+  type DialUrl,
+  isOpen,
+  type Link,
+  type RouteSpec,
+} from "../../core/index.ts";
+import { DialLoop } from "../../server/dial-loop.ts";
 import { FAST_LINE, type LineOptions, type SimConnection } from "./network.ts";
 import type { SimServer } from "./sim-server.ts";
 
-const AGAIN_DELAY = 1000;
+const RETRY_DELAY = 1000;
+const ROUTE_PORT = 6222;
+const POLICY: DialPolicy = {
+  delay: RETRY_DELAY,
+  jitterMax: 0,
+  lossDelay: 0,
+  lossJitter: 0,
+  retries: Infinity,
+};
 
 export class SimRoute {
   readonly from: SimServer;
@@ -37,26 +52,35 @@ export class SimRoute {
     for (const connection of this.connections.values()) connection.cut();
   }
 
+  /** Dials until one more connection is open. */
   dial(delay = 0): void {
     const { from, to } = this;
-    const { clock } = from.sim;
     const { life } = from;
-    clock.after(delay + 2 * this.line.latency, () => {
-      if (!from.isRunning || from.life !== life) return;
-      if (to.isRunning && !this.isPartitioned) this.#connected();
-      else this.dial(AGAIN_DELAY);
+    const finish = (): void => {
+      if (!from.isRunning || from.life !== life) loop.end();
+      else if (!to.isRunning || this.isPartitioned) loop.failed("connection refused");
+      else {
+        loop.end();
+        this.#connected();
+      }
+    };
+    const url = { host: to.name, port: ROUTE_PORT };
+    const loop: DialLoop<DialUrl> = new DialLoop(from.runtime, [url], {
+      policy: () => POLICY,
+      attempt: () => void from.sim.clock.after(2 * this.line.latency, finish),
     });
+    loop.start(delay);
   }
 
   /** A connection has ended: another takes its place, unless it was one too many. */
   closed(link: Link): void {
-    if (this.connections.delete(link) && link.route?.redial !== null) this.dial(AGAIN_DELAY);
+    if (this.connections.delete(link) && link.route?.redial !== null) this.dial(RETRY_DELAY);
   }
 
   #connected(): void {
     const connection = this.from.sim.connect(this.line);
     this.to.acceptRoute(connection.b);
-    const address = `${this.to.name}:6222`;
+    const address = `${this.to.name}:${ROUTE_PORT}`;
     const spec: RouteSpec = {
       address,
       isExplicit: true,

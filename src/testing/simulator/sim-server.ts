@@ -17,7 +17,8 @@ import {
   wallTime,
   type WallTime,
 } from "../../core/index.ts";
-import type { Alarm } from "./clock.ts";
+import { EngineTimer } from "../../server/engine-timer.ts";
+import type { Runtime } from "../../server/platform.ts";
 import { DEFECT, Defects } from "../checks/injected-defects.ts";
 import {
   engineOptions,
@@ -54,8 +55,9 @@ export class SimServer implements Outlet {
   readonly lines: LogLine[] = [];
   readonly #wires = new Map<LinkId, SimWire>();
   #opening: SimWire | null = null;
-  #alarm: Alarm | null = null;
-  #alarmAt = 0;
+  /** Virtual time and seeded chance, for the timers and dial loops that real servers use too. */
+  readonly runtime: Runtime;
+  #timer: EngineTimer;
 
   constructor(
     sim: Simulation,
@@ -69,7 +71,9 @@ export class SimServer implements Outlet {
     this.name = name;
     this.#input = input;
     this.authenticator = authenticator;
+    this.runtime = { clock: sim.clock.asClock(), random: () => sim.random.next() };
     this.engine = this.#makeEngine();
+    this.#timer = new EngineTimer(this.engine, this.runtime.clock);
   }
 
   #makeEngine(): Engine {
@@ -203,25 +207,14 @@ export class SimServer implements Outlet {
 
   /** Looks at the engine's next deadline after it was called. */
   rearm(): void {
-    const next = this.engine.nextDeadline();
-    if (this.#alarm !== null && next !== null && this.#alarmAt <= next) return;
-    this.sim.clock.cancel(this.#alarm);
-    this.#alarm = null;
-    if (next === null || !this.isRunning) return;
-    this.#alarmAt = next;
-    this.#alarm = this.sim.clock.at(next, () => {
-      this.#alarm = null;
-      this.engine.advance(this.sim.clock.now);
-      this.rearm();
-    });
+    this.#timer.update();
   }
 
   /** Ends the process. `silent`: the machine is gone, and no peer hears of it. */
   crash(silent = false): void {
     if (!this.isRunning) return;
     this.isRunning = false;
-    this.sim.clock.cancel(this.#alarm);
-    this.#alarm = null;
+    this.#timer.stop();
     for (const remote of this.remotes) remote.stop();
     for (const route of this.routes) route.connections.clear();
     for (const { socket } of this.#wires.values()) {
@@ -235,6 +228,7 @@ export class SimServer implements Outlet {
     if (this.isRunning) return;
     this.isRunning = true;
     this.engine = this.#makeEngine();
+    this.#timer = new EngineTimer(this.engine, this.runtime.clock);
     for (const remote of this.remotes) remote.start();
     for (const route of this.routes) route.dial();
   }

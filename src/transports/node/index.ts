@@ -1,5 +1,5 @@
 export { dialTcp, listenTcp, resolveHost } from "./tcp/tcp.ts";
-export type { Listener } from "./tcp/tcp.ts";
+export type { Listener, ListenOptions } from "./tcp/tcp.ts";
 export { bind } from "./tcp/listen.ts";
 export type { BoundAddress } from "./tcp/listen.ts";
 export { plainAddress, SocketWire, wireFromSocket } from "./tcp/socket-wire.ts";

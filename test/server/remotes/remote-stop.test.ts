@@ -5,8 +5,8 @@ import { once } from "node:events";
 import { test, type TestContext } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { type LeafRemoteOptions, optionsFromObject } from "../../../src/config/index.ts";
-import { Remote } from "../../../src/server/remotes/remote.ts";
-import type { RemoteHost } from "../../../src/server/remotes/host.ts";
+import { nodePlatform } from "../../../src/server/node/platform.ts";
+import { Remote, type RemoteHost } from "../../../src/server/remotes/remote.ts";
 
 /** A port that takes connections, and a remote's options for it. */
 async function listener(t: TestContext): Promise<LeafRemoteOptions> {
@@ -31,18 +31,17 @@ test("a remote that is stopped while its account is looked up opens no link", as
   let opened = 0;
   let found: (fault: null) => void = () => {};
   const host = {
-    reconnect: 1000,
-    dialTimeout: 1000,
+    platform: nodePlatform(),
+    options: optionsFromObject({}).options,
     log: () => {},
-    clientTls: () => null,
     accountFault: () => {
       asked = true;
       return new Promise<null>((resolve) => (found = resolve));
     },
-    openRemote: () => void opened++,
+    hub: { open: () => void opened++ },
     closeLink: () => {},
   };
-  const remote = new Remote(1, options, host as unknown as RemoteHost);
+  const remote = new Remote(1, options, host as unknown as RemoteHost, () => {});
   remote.start();
   // oxlint-disable-next-line eslint/no-unmodified-loop-condition -- `accountFault` above sets it
   while (!asked) await sleep(5);
@@ -58,17 +57,16 @@ test("a defect costs a remote the attempt at hand, and the next one comes after 
   const lines: string[] = [];
   let asked = 0;
   const host = {
-    reconnect: 1,
-    dialTimeout: 1000,
+    platform: nodePlatform(),
+    options: optionsFromObject({ leafnodes: { reconnect: 1 } }).options,
     log: (_level: string, _label: string, text: string) => void lines.push(text),
-    clientTls: () => null,
     accountFault: () => {
       if (++asked < 3) throw new Error("a defect");
       return Promise.resolve("no such account");
     },
     closeLink: () => {},
   };
-  const remote = new Remote(1, options, host as unknown as RemoteHost);
+  const remote = new Remote(1, options, host as unknown as RemoteHost, () => {});
   remote.start();
   t.after(() => remote.stop("Client Closed", true));
   while (remote.lastError !== "no such account") await sleep(5);

@@ -1,0 +1,48 @@
+/** One timer for all deadlines of an engine. Real and simulated servers both use it. */
+import type { Engine } from "../core/index.ts";
+import type { Clock } from "./clock.ts";
+import { Timer } from "./timer.ts";
+
+export class EngineTimer {
+  readonly #engine: Engine;
+  readonly #clock: Clock;
+  readonly #timer: Timer;
+  /** When the timer fires. Infinity: it is not set. -Infinity: it was stopped. */
+  #deadline = Infinity;
+
+  constructor(engine: Engine, clock: Clock) {
+    this.#engine = engine;
+    this.#clock = clock;
+    this.#timer = new Timer(() => this.#fire(), { clock });
+  }
+
+  /**
+   * Call this after every call into the engine. The timer only moves forward: firing too early is
+   * cheaper than setting it for each chunk of input.
+   */
+  update(): void {
+    const deadline = this.#engine.nextDeadline();
+    if (deadline === null) this.#clear();
+    else if (deadline < this.#deadline) {
+      this.#deadline = deadline;
+      if (deadline <= this.#clock.now()) this.#timer.soon();
+      else this.#timer.at(deadline);
+    }
+  }
+
+  stop(): void {
+    this.#timer.cancel();
+    this.#deadline = -Infinity;
+  }
+
+  #clear(): void {
+    this.#timer.cancel();
+    if (this.#deadline !== -Infinity) this.#deadline = Infinity;
+  }
+
+  #fire(): void {
+    this.#deadline = Infinity;
+    this.#engine.advance(this.#clock.now());
+    this.update();
+  }
+}

@@ -1,0 +1,178 @@
+/** The table of listeners: a new kind of port is one row here. */
+import type { Options, TlsOptions } from "../../config/index.ts";
+import type { WireKind } from "../../core/index.ts";
+import type { ListenerView } from "../../monitoring/index.ts";
+import { joinHostPort } from "../../transports/address.ts";
+import { type ServerTls, type SocketWire, WebSocketAcceptor } from "../../transports/node/index.ts";
+import { inBackground } from "../background.ts";
+import { TLS_TIMEOUT } from "../engine-options.ts";
+import type { ServerPlatform } from "../node/platform.ts";
+import { accept, type AcceptHost, type AcceptRules } from "./accept.ts";
+import { RateLimit } from "./rate-limit.ts";
+import { acceptWebSocket } from "./websocket-listener.ts";
+
+export interface ListenersHost extends AcceptHost {
+  readonly platform: ServerPlatform;
+  readonly options: Options;
+  /** Whether there is a port for clients. */
+  readonly takesClients: boolean;
+}
+
+/** A configured host and port; -1 asks for any free port. */
+export interface Endpoint {
+  readonly host: string;
+  readonly port: number;
+}
+
+/** Turns the connections of one open listener into links. */
+export interface Acceptor {
+  accept(wire: SocketWire, tls: ServerTls | null): void;
+  close?(): void;
+}
+
+export interface ListenerKind {
+  /** Where to listen; null if the options do not enable this listener. */
+  endpoint(host: ListenersHost): Endpoint | null;
+  tls(options: Options): TlsOptions | null;
+  /** Whether a connection without TLS may begin with something else, such as an HTTP request. */
+  hasPreamble?(options: Options): boolean;
+  readonly schemes: { readonly plain: string; readonly tls: string };
+  /** Its name in /healthz, and its position in the list there. */
+  readonly health: { readonly name: ListenerView["name"]; readonly rank: number };
+  listenError(endpoint: Endpoint, reason: string): string;
+  /** Logs the lines of a start; `address` is `host:port`. */
+  announce?(host: ListenersHost, address: string): void;
+  acceptor(host: ListenersHost): Acceptor;
+}
+
+export type ListenerName = keyof typeof LISTENERS;
+
+const NATS_SCHEMES = { plain: "nats", tls: "nats" };
+const TLS_FIRST = { enabled: true, fallback: null };
+
+/** In the order of opening. Routes come last, because other servers then send clients here. */
+export const LISTENERS = {
+  websocket: {
+    endpoint: ({ options }) => ifEnabled(options.websocket),
+    tls: ({ websocket }) => websocket?.tls ?? null,
+    hasPreamble: () => true,
+    schemes: { plain: "ws", tls: "wss" },
+    health: { name: "websocket", rank: 3 },
+    listenError: (_, reason) => `Unable to listen for websocket connections: ${reason}`,
+    announce(host, address) {
+      const hasTls = (host.options.websocket?.tls ?? null) !== null;
+      const url = `${hasTls ? "wss" : "ws"}://${address}`;
+      host.log("notice", "", `Listening for websocket clients on ${url}`);
+      if (hasTls) return;
+      host.log("warn", "", "Websocket not configured with TLS. DO NOT USE IN PRODUCTION!");
+    },
+    acceptor: webSocketAcceptor,
+  },
+  leaves: {
+    endpoint: ({ options }) => ifEnabled(options.leafnodes),
+    tls: ({ leafnodes }) => leafnodes.tls,
+    schemes: NATS_SCHEMES,
+    health: { name: "leafnode", rank: 1 },
+    listenError: ({ port }, reason) => `Error listening on leafnode port: ${port} - ${reason}`,
+    announce: (host, address) =>
+      host.log("notice", "", `Listening for leafnode connections on ${address}`),
+    acceptor: (host) => ({
+      accept: (wire, tls) => accept(host, wire, rules("leaf", tls, host.options.leafnodes.tls)),
+    }),
+  },
+  clients: {
+    endpoint: ({ options, takesClients }) => (takesClients ? options : null),
+    tls: ({ tls }) => tls,
+    hasPreamble: ({ proxyProtocol }) => proxyProtocol,
+    schemes: { plain: "nats", tls: "tls" },
+    health: { name: "server", rank: 0 },
+    listenError: ({ host, port }, reason) =>
+      `Error listening on port: ${joinHostPort(host, Math.max(port, 0))}, "${reason}"`,
+    announce: announceClients,
+    acceptor: clientAcceptor,
+  },
+  routes: {
+    endpoint: ({ options }) => ifEnabled(options.cluster),
+    // Cluster members always present certificates to each other.
+    tls: ({ cluster }) => (cluster?.tls == null ? null : { ...cluster.tls, verify: true }),
+    schemes: NATS_SCHEMES,
+    health: { name: "route", rank: 2 },
+    listenError: ({ port }, reason) => `Error listening on router port: ${port} - ${reason}`,
+    acceptor: (host) => ({
+      accept(wire, tls) {
+        const usual = rules("route", tls, host.options.cluster?.tls ?? null);
+        accept(host, wire, { ...usual, handshakeFirst: TLS_FIRST });
+      },
+    }),
+  },
+} satisfies Record<string, ListenerKind>;
+
+const ifEnabled = (block: Endpoint | null): Endpoint | null =>
+  block === null || block.port === 0 ? null : block;
+
+/** The rules of a listener that has no PROXY protocol, optional TLS or rate limit. */
+function rules(kind: WireKind, tls: ServerTls | null, options: TlsOptions | null): AcceptRules {
+  return {
+    kind,
+    tls,
+    tlsTimeout: options?.timeout ?? TLS_TIMEOUT,
+    allowNonTls: false,
+    handshakeFirst: options?.handshakeFirst ?? { enabled: false, fallback: null },
+    proxyProtocol: false,
+    handshakes: null,
+  };
+}
+
+function clientAcceptor(host: ListenersHost): Acceptor {
+  let handshakes: RateLimit | null = null;
+  const report = (rejected: number): void => {
+    host.log("warn", "", `Rejected ${rejected} connections due to TLS rate limiting`);
+    host.reached("connection_rate_limit", rejected);
+  };
+  return {
+    accept(wire, tls) {
+      const { tls: options, allowNonTls, proxyProtocol } = host.options;
+      // A reload may have changed the rate.
+      const rate = options?.connectionRateLimit ?? 0;
+      if (rate !== (handshakes?.limit ?? 0)) {
+        handshakes?.close();
+        handshakes = rate <= 0 ? null : new RateLimit(rate, report);
+      }
+      const usual = rules("client", tls, options);
+      accept(host, wire, { ...usual, allowNonTls, proxyProtocol, handshakes });
+    },
+    close: () => handshakes?.close(),
+  };
+}
+
+function announceClients(host: ListenersHost, address: string): void {
+  const { tls, allowNonTls } = host.options;
+  host.log("notice", "", `Listening for client connections on ${address}`);
+  if (tls === null) return;
+  host.log("notice", "", `TLS ${allowNonTls ? "available" : "required"} for client connections`);
+  if (tls.handshakeFirst.enabled && tls.handshakeFirst.fallback === null) {
+    const who = `Clients that are not using "TLS Handshake First" option`;
+    host.log("warn", "", `${who} will fail to connect`);
+  }
+}
+
+function webSocketAcceptor(host: ListenersHost): Acceptor {
+  let acceptor: WebSocketAcceptor | null = null;
+  return {
+    accept(wire, tls) {
+      const { websocket, maxPayload, leafnodes } = host.options;
+      if (websocket === null) return wire.destroy();
+      acceptor ??= new WebSocketAcceptor(websocket, () => host.options.bounds);
+      acceptor.settings = websocket;
+      const accepted = acceptWebSocket(host, wire, {
+        acceptor,
+        tls,
+        tlsTimeout: websocket.tls?.timeout ?? TLS_TIMEOUT,
+        maxPayload,
+        cookies: websocket,
+        acceptsLeaves: leafnodes.port !== 0,
+      });
+      return inBackground(host.log.bind(host), "accept", accepted, () => wire.destroy());
+    },
+  };
+}
