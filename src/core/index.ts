@@ -144,3 +144,7 @@ export {
   JETSTREAM_API,
   storedSubjectAt,
 } from "./subject/jetstream.ts";
+export { sha256 } from "./bytes/sha256.ts";
+export { encodeBlock } from "./bytes/s2-block.ts";
+export { decodeBlock } from "./bytes/s2-decode.ts";
+export { HASH_KEY_BYTES, hashBytes, hashKey, hashStep, type HashKey } from "./subject/hash.ts";

@@ -1,2 +1,14 @@
 /** A log store over a small disk interface. It knows no platform and no protocol. */
+export { ByteReader, ByteWriter, copyBytes, MalformedError, textOf, viewOf } from "./bytes.ts";
+export { openDataKey } from "./data-key.ts";
 export { StorageError, type Completion, type Disk, type StorageHost } from "./disk.ts";
+export { Log } from "./log.ts";
+export type { LogIndex } from "./log-index.ts";
+export type { LogOptions, LogOwner } from "./log-state.ts";
+export { MemoryDisk } from "./memory-disk.ts";
+export { folderName, isFolderName, nameOfFolder } from "./names.ts";
+export type { Cipher, Encryption } from "./pack.ts";
+export { RecordView } from "./reader.ts";
+export type { ScannedFrame } from "./scan.ts";
+export { OWNER_COLUMN } from "./segment.ts";
+export { pause, readFile, replaceFile, runSteps, type Steps } from "./steps.ts";

@@ -1,3 +1,4 @@
 /** Storage for streams and consumers. */
 export type * from "./message-store.ts";
 export { MessageView } from "./message-view.ts";
+export { ROOT, StreamCatalog, streamFolder } from "./stream-catalog.ts";

@@ -1,0 +1,75 @@
+/** A consumer's stored state: a snapshot and the changes since, as the records of a log. */
+import { copyBytes, Log, RecordView, type Completion } from "../../storage/index.ts";
+import type { ConsumerStore } from "./message-store.ts";
+import { StoredAsset, type Place, type StoreContext } from "./stored-asset.ts";
+
+/** The first byte of a record. */
+const CHANGE = 0;
+const SNAPSHOT = 1;
+const SEGMENT_BYTES = 1024 * 1024;
+
+export class ConsumerJournal extends StoredAsset implements ConsumerStore {
+  readonly isPersistent = true;
+  journalBytes = 0;
+  protected readonly log: Log;
+
+  constructor(context: StoreContext, place: Place) {
+    super(context, place);
+    const { host, syncInterval } = context;
+    this.log = new Log({ ...place, host, syncInterval, segmentBytes: SEGMENT_BYTES });
+  }
+
+  read(): Uint8Array[] {
+    const record = new RecordView();
+    const { index } = this.log;
+    let entries: Uint8Array[] = [];
+    for (let seq = index.next(0); seq !== 0; seq = index.next(seq + 1)) {
+      if (!this.log.read(seq, record)) continue;
+      if (record.bytes[record.start] === SNAPSHOT) entries = [];
+      entries.push(record.bytes.subarray(record.start + 1, record.end));
+    }
+    this.journalBytes = entries.reduce((sum, entry) => sum + entry.length, 0);
+    return entries;
+  }
+
+  append(bytes: Uint8Array, start: number, end: number): void {
+    this.#add(CHANGE, bytes, start, end);
+  }
+
+  replace(snapshot: Uint8Array): void {
+    this.journalBytes = 0;
+    this.log.removeBelow(this.#add(SNAPSHOT, snapshot, 0, snapshot.length));
+  }
+
+  #add(kind: number, bytes: Uint8Array, start: number, end: number): number {
+    const at = this.log.begin(1 + end - start);
+    this.log.buffer.bytes[at] = kind;
+    copyBytes(bytes, start, end, this.log.buffer.bytes, at + 1);
+    this.journalBytes += end - start;
+    return this.log.end();
+  }
+}
+
+/** The store of a consumer whose state ends with the process. */
+export function volatileConsumer(context: StoreContext, initialMeta: string): ConsumerStore {
+  let meta = initialMeta;
+  const succeed = (done: Completion): void => context.host.defer(() => done(null));
+  return {
+    isPersistent: false,
+    failure: null,
+    journalBytes: 0,
+    get meta() {
+      return meta;
+    },
+    saveMeta(text, done) {
+      meta = text;
+      if (done !== undefined) succeed(done);
+    },
+    whenCommitted: succeed,
+    read: () => [],
+    append() {},
+    replace() {},
+    flush() {},
+    destroy() {},
+  };
+}

@@ -1,0 +1,430 @@
+/** HOT PATH. The message store: one log per stream, on a disk or in memory. */
+import { wallTime, type Latin1, type WallTime } from "../../core/index.ts";
+import { ByteReader, ByteWriter, folderName, Log, RecordView, viewOf } from "../../storage/index.ts";
+import type { Completion, LogIndex, LogOwner } from "../../storage/index.ts";
+import { ConsumerJournal, volatileConsumer } from "./consumer-journal.ts";
+import { COLUMNS, MessageIndex, SUBJECT } from "./message-index.ts";
+import * as record from "./message-record.ts";
+import type * as api from "./message-store.ts";
+import { MessageView } from "./message-view.ts";
+import { discardFolder, recoverAssets, StoredAsset } from "./stored-asset.ts";
+import type { Place, StoreContext } from "./stored-asset.ts";
+import { SubjectSet } from "./subject-set.ts";
+import { SubjectTable } from "./subject-table.ts";
+
+/** Smaller than on a disk, because removed messages stay in memory until their segment goes. */
+const MEMORY_SEGMENT_BYTES = 2 * 1024 * 1024;
+/** The time of the last message, for when that message is gone. */
+const LAST_TIME_NOTE = "last-time";
+const USER_NOTE_PREFIX = "x:";
+
+const setOf = (filter: api.StoreFilter | null | undefined): SubjectSet | null =>
+  filter instanceof SubjectSet ? filter : filter ? new SubjectSet(filter.patterns) : null;
+
+export class LogMessageStore extends StoredAsset implements api.MessageStore {
+  readonly kind: api.StorageKind;
+  listener: api.StoreListener | null = null;
+  bytes = 0;
+
+  protected readonly log: Log;
+  readonly #rows: LogIndex;
+  readonly #subjects: SubjectTable;
+  readonly #index: MessageIndex;
+  readonly #consumers = new Map<string, ConsumerJournal>();
+  readonly #record = new RecordView();
+  readonly #scratch = new MessageView();
+  /** The first sequence, or 0 if the store is empty. */
+  #first = 0;
+  #firstTime: (api.Timestamp & { seq: number }) | null = null;
+  #lastTime = Number.NaN;
+  #lastNanos = 0;
+  #isAsync = false;
+  #isRestored = false;
+  #metaSyncs = 0;
+
+  constructor(context: StoreContext, place: Place, kind: api.StorageKind, segmentBytes?: number) {
+    super(context, place);
+    this.kind = kind;
+    this.#subjects = new SubjectTable(context.hashKey);
+    const size = segmentBytes ?? (place.disk.isVolatile ? MEMORY_SEGMENT_BYTES : undefined);
+    this.log = new Log({
+      ...place,
+      ...(size !== undefined && { segmentBytes: size }),
+      host: context.host,
+      syncInterval: context.syncInterval,
+      owner: this.#owner(),
+    });
+    const rows = (this.#rows = this.log.index);
+    this.#index = new MessageIndex(rows, this.#subjects);
+    this.#first = rows.next(0);
+    if (!this.#isRestored) this.#linkRecovered();
+    this.#recoverLastTime();
+  }
+
+  get messages(): number {
+    return this.#rows.count;
+  }
+
+  get firstSeq(): number {
+    if (this.#first !== 0) return this.#first;
+    return this.lastSeq === 0 ? 0 : this.lastSeq + 1;
+  }
+
+  get lastSeq(): number {
+    return this.log.lastSeq;
+  }
+
+  get numSubjects(): number {
+    return this.#subjects.size;
+  }
+
+  get numDeleted(): number {
+    return this.#first === 0 ? 0 : this.lastSeq - this.#first + 1 - this.messages;
+  }
+
+  get lost(): api.MessageStore["lost"] {
+    const { seqs, bytes } = this.log.lost;
+    return seqs.length === 0 ? null : { msgs: seqs, bytes };
+  }
+
+  get committedSeq(): number {
+    return this.#isAsync ? this.lastSeq : this.log.committedSeq;
+  }
+
+  get syncedSeq(): number {
+    return this.log.syncedSeq;
+  }
+
+  get pendingBytes(): number {
+    return this.log.pendingBytes;
+  }
+
+  firstTime(): api.Timestamp | null {
+    while (this.#first !== 0 && this.#firstTime?.seq !== this.#first) {
+      const seq = this.#first;
+      const stamp = this.timeAt(seq);
+      if (stamp !== null) this.#firstTime = { time: stamp.time, nanos: stamp.nanos, seq };
+      else if (this.#first === seq) return null;
+    }
+    return this.#first === 0 ? null : this.#firstTime;
+  }
+
+  lastTime(): api.Timestamp | null {
+    if (Number.isNaN(this.#lastTime)) return null;
+    return { time: wallTime(this.#lastTime), nanos: this.#lastNanos };
+  }
+
+  deleted(limit: number): number[] {
+    const gaps: number[] = [];
+    const count = Math.min(limit, this.numDeleted);
+    for (let seq = this.#first; gaps.length < count; seq++) if (!this.has(seq)) gaps.push(seq);
+    return gaps;
+  }
+
+  sizeOf(subjectLength: number, headerLength: number, payloadLength: number): number {
+    const length = record.recordLength(subjectLength, headerLength, payloadLength);
+    return record.countedSize(this.kind, length, headerLength > 0);
+  }
+
+  store(m: MessageView): number {
+    const log = this.log;
+    if (log.failure !== null) return 0;
+    const subjectLength = m.subjectEnd - m.subjectStart;
+    if (subjectLength === 0 || subjectLength > record.MAX_SUBJECT_BYTES) {
+      throw new RangeError(`cannot store a subject of ${subjectLength} bytes`);
+    }
+    const headerLength = m.headerEnd - m.headerStart;
+    const length = record.recordLength(subjectLength, headerLength, m.payloadEnd - m.payloadStart);
+    const at = log.begin(length);
+    record.writeRecord(m, log.buffer, at);
+    const id = this.#subjects.intern(m.subjectBytes, m.subjectStart, m.subjectEnd);
+    this.#rows.table[this.#rows.at + SUBJECT] = 2 * id + (headerLength > 0 ? 1 : 0);
+    this.#index.link(log.lastSeq);
+    this.bytes += record.countedSize(this.kind, length, headerLength > 0);
+    this.#lastTime = m.time;
+    this.#lastNanos = m.nanos;
+    if (this.#first === 0) this.#first = log.lastSeq;
+    return log.end();
+  }
+
+  skipTo(lastSeq: number): void {
+    this.log.skipTo(lastSeq);
+  }
+
+  atomically(work: () => void): void {
+    this.log.atomically(work);
+  }
+
+  sync(done: Completion): void {
+    this.log.sync(done);
+  }
+
+  override whenCommitted(done: Completion): void {
+    if (this.#metaSyncs > 0) this.log.sync(done);
+    else if (this.#isAsync) this.context.host.defer(() => done(null));
+    else this.log.whenCommitted(done);
+  }
+
+  /** A stream's metadata is always synced, whatever the sync interval. */
+  override saveMeta(meta: string, done?: Completion): void {
+    super.saveMeta(meta);
+    this.#metaSyncs++;
+    this.log.sync((error) => {
+      this.#metaSyncs--;
+      done?.(error);
+    });
+  }
+
+  remove(seq: number, erase = false): boolean {
+    if (!this.#rows.seek(seq)) return false;
+    const size = this.#currentSize();
+    const subject = this.#forget(seq);
+    if (erase) {
+      this.#saveLastTime();
+      this.log.erase(seq);
+    } else this.log.remove(seq);
+    if (seq === this.#first) this.#first = this.#rows.next(seq + 1);
+    this.listener?.removed(seq, subject, size);
+    return true;
+  }
+
+  purge({ filter, below = 0, keep = 0, each }: api.PurgeRequest = {}): number {
+    const set = setOf(filter);
+    let end = below > 0 ? below : this.lastSeq + 1;
+    for (let kept = 0; kept < keep && end > 0; kept++) end = this.#index.previous(set, end - 1);
+    const isPrefix = set === null && each === undefined;
+    // The oldest message goes first, so the search can always start where the filter's matches do.
+    const restarts = set?.literals?.length === 1;
+    let count = 0;
+    for (let seq = this.#index.next(set, 0); seq !== 0 && seq < end; count++) {
+      this.#rows.seek(seq);
+      const subject = this.#forget(seq);
+      if (!isPrefix) {
+        this.log.remove(seq);
+        if (seq === this.#first) this.#first = this.#rows.next(seq + 1);
+        each?.(seq, subject);
+      }
+      seq = this.#index.next(set, restarts ? 0 : seq + 1);
+    }
+    if (isPrefix) this.log.removeBelow(end);
+    this.#first = this.#rows.next(this.#first);
+    return count;
+  }
+
+  load(seq: number, into: MessageView): boolean {
+    if (!this.log.read(seq, this.#record) || !record.readRecord(this.#record, into)) return false;
+    into.seq = seq;
+    return true;
+  }
+
+  loadNext(filter: api.StoreFilter | null, from: number, into: MessageView): boolean {
+    for (let seq = this.nextSeq(filter, from); seq !== 0; seq = this.nextSeq(filter, seq + 1)) {
+      if (this.load(seq, into)) return true;
+      // A damaged message is gone now. One that remains had a read error and must not be skipped.
+      if (this.has(seq)) return false;
+    }
+    return false;
+  }
+
+  timeAt(seq: number): api.Timestamp | null {
+    const m = this.#scratch;
+    return this.load(seq, m) ? { time: m.time, nanos: m.nanos } : null;
+  }
+
+  seqAtTime(time: WallTime, nanos: number): number {
+    const m = this.#scratch;
+    let low = this.#first;
+    let high = this.lastSeq + 1;
+    while (low !== 0 && low < high) {
+      const middle = low + Math.floor((high - low) / 2);
+      const isOlder =
+        this.loadNext(null, middle, m) && (m.time < time || (m.time === time && m.nanos < nanos));
+      if (isOlder) low = m.seq + 1;
+      else high = middle;
+    }
+    return this.#rows.next(low) || this.lastSeq + 1;
+  }
+
+  filter(patterns: readonly Latin1[]): api.StoreFilter | null {
+    const matchesAll = patterns.length === 0 || patterns.some((pattern) => pattern === ">");
+    return matchesAll ? null : new SubjectSet(patterns);
+  }
+
+  has(seq: number): boolean {
+    return this.#rows.seek(seq);
+  }
+
+  subjectAt(seq: number): Latin1 | null {
+    return this.#rows.seek(seq) ? this.#subjects.nameOf(this.#index.currentId) : null;
+  }
+
+  sizeAt(seq: number): number {
+    return this.#rows.seek(seq) ? this.#currentSize() : 0;
+  }
+
+  nextSeq(filter: api.StoreFilter | null, from: number): number {
+    return this.#index.next(setOf(filter), from);
+  }
+
+  previousSeq(filter: api.StoreFilter | null, from: number): number {
+    return this.#index.previous(setOf(filter), from);
+  }
+
+  numPending(filter: api.StoreFilter | null, from: number): number {
+    return this.#index.countFrom(setOf(filter), from);
+  }
+
+  lastPerSubject(filter: api.StoreFilter | null, upTo = Infinity): number[] {
+    return this.#index.lastPerSubject(setOf(filter), upTo);
+  }
+
+  eachSubject(filter: api.StoreFilter | null, visit: (subject: Latin1, n: number) => void): void {
+    this.#index.eachId(setOf(filter), (id) => visit(this.#subjects.nameOf(id), this.subjectCount(id)));
+  }
+
+  findSubject(bytes: Uint8Array, start: number, end: number): number {
+    const id = this.#subjects.find(bytes, start, end);
+    return this.subjectCount(id) === 0 ? 0 : id;
+  }
+
+  subjectCount(handle: number): number {
+    return this.#subjects.counts[handle] as number;
+  }
+
+  subjectFirstSeq(handle: number): number {
+    return this.#subjects.firsts[handle] as number;
+  }
+
+  subjectLastSeq(handle: number): number {
+    return this.#subjects.lasts[handle] as number;
+  }
+
+  getNote(key: string): string | null {
+    return this.log.getNote(USER_NOTE_PREFIX + key);
+  }
+
+  setNote(key: string, value: string | null): void {
+    this.log.setNote(USER_NOTE_PREFIX + key, value);
+  }
+
+  configure({ compress, isAsync }: api.StoreSettings): void {
+    this.#isAsync = isAsync;
+    const isCompressed = compress && !this.place.disk.isVolatile;
+    this.log.setCompression(isCompressed ? this.context.workspace() : null);
+  }
+
+  recoverConsumers(): api.Recovered<api.ConsumerStore>[] {
+    const { disk, folder } = this.place;
+    return recoverAssets(this.context, disk, `${folder}/consumers`, (at, name) =>
+      this.#openConsumer(at, name),
+    );
+  }
+
+  createConsumer(name: string, meta: string, inMemory: boolean): api.ConsumerStore {
+    const { disk } = this.place;
+    if (disk.isVolatile) return volatileConsumer(this.context, meta);
+    const folder = `${this.place.folder}/consumers/${folderName(name)}`;
+    this.#consumers.get(folder)?.destroy();
+    if (disk.list(folder).length > 0) discardFolder(this.context, disk, folder);
+    if (inMemory) return volatileConsumer(this.context, meta);
+    const consumer = this.#openConsumer(folder, name);
+    consumer.initialize(name, meta);
+    return consumer;
+  }
+
+  override close(done: Completion): void {
+    const assets = [...this.#consumers.values()];
+    let left = assets.length + 1;
+    let failure: Parameters<Completion>[0] = null;
+    const closed: Completion = (error) => {
+      failure ??= error;
+      if (--left === 0) done(failure);
+    };
+    for (const consumer of assets) consumer.close(closed);
+    super.close(closed);
+  }
+
+  protected override abandon(): void {
+    for (const consumer of this.#consumers.values()) consumer.retire();
+    super.abandon();
+  }
+
+  #openConsumer(folder: string, name: string): ConsumerJournal {
+    const consumer =
+      this.#consumers.get(folder) ??
+      new ConsumerJournal(this.context, {
+        ...this.place,
+        folder,
+        label: `consumer '${name}' of ${this.place.label}`,
+        released: () => this.#consumers.delete(folder),
+      });
+    this.#consumers.set(folder, consumer);
+    return consumer;
+  }
+
+  #currentSize(): number {
+    const { table, at, length } = this.#rows;
+    return record.countedSize(this.kind, length, ((table[at + SUBJECT] as number) & 1) === 1);
+  }
+
+  /** Takes the message at the cursor out of the totals, and returns its subject. */
+  #forget(seq: number): Latin1 {
+    const subject = this.#subjects.nameOf(this.#index.currentId);
+    this.bytes -= this.#currentSize();
+    this.#index.unlink(seq);
+    return subject;
+  }
+
+  #linkRecovered(): void {
+    for (let seq = this.#rows.next(0); seq !== 0; seq = this.#rows.next(seq + 1)) {
+      this.bytes += this.#currentSize();
+      this.#index.link(seq);
+    }
+    this.#subjects.releaseUnused();
+  }
+
+  #saveLastTime(): void {
+    if (Number.isNaN(this.#lastTime)) return;
+    this.log.setNote(LAST_TIME_NOTE, `${this.#lastTime} ${this.#lastNanos}`);
+  }
+
+  #recoverLastTime(): void {
+    const [time, nanos] = this.log.getNote(LAST_TIME_NOTE)?.split(" ").map(Number) ?? [];
+    if (time === undefined || nanos === undefined) return;
+    if (time < this.#lastTime || (time === this.#lastTime && nanos < this.#lastNanos)) return;
+    this.#lastTime = time;
+    this.#lastNanos = nanos;
+  }
+
+  #owner(): LogOwner {
+    const m = this.#scratch;
+    return {
+      columns: COLUMNS,
+      recovered: (frame, table, at) => {
+        if (!record.readRecord(frame, m)) return false;
+        const id = this.#subjects.intern(m.subjectBytes, m.subjectStart, m.subjectEnd);
+        table[at + SUBJECT] = 2 * id + (m.headerStart > m.subjectEnd ? 1 : 0);
+        this.#lastTime = m.time;
+        this.#lastNanos = m.nanos;
+        return true;
+      },
+      damaged: (seq) => void this.remove(seq),
+      beforeRoll: () => this.#saveLastTime(),
+      saveState: () => {
+        const out = new ByteWriter().varint(this.bytes).varint(this.#lastNanos);
+        const at = out.extend(8);
+        out.view.setFloat64(at, this.#lastTime, true);
+        this.#subjects.save(out);
+        return out.written();
+      },
+      restoreState: (state) => {
+        const saved = new ByteReader(state);
+        this.bytes = saved.varint();
+        this.#lastNanos = saved.varint();
+        this.#lastTime = viewOf(saved.take(8)).getFloat64(0, true);
+        this.#subjects.restore(saved);
+        this.#isRestored = true;
+      },
+    };
+  }
+}

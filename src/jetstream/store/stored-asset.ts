@@ -1,0 +1,155 @@
+/** What the stores of streams and consumers share: a log in a folder of its own, with metadata. */
+import type { HashKey, Millis, S2Workspace } from "../../core/index.ts";
+import { folderName, isFolderName, nameOfFolder, StorageError } from "../../storage/index.ts";
+import type { Cipher, Completion, Disk, Log, StorageHost } from "../../storage/index.ts";
+import type { Durable, Recovered } from "./message-store.ts";
+
+/** Damage to one frame must not lose a stream's configuration, so two notes hold it. */
+const META_NOTES = ["meta", "meta-copy"] as const;
+const NAME_NOTES = ["name", "name-copy"] as const;
+const TRASH_PREFIX = "deleted.";
+
+/** What all stores of one server share. */
+export interface StoreContext {
+  readonly host: StorageHost;
+  readonly syncInterval: Millis | "always";
+  readonly hashKey: HashKey;
+  workspace(): S2Workspace;
+  /** Delays the closing of the storage until the returned function is called. */
+  busy(): () => void;
+}
+
+/** Where a store keeps its files. */
+export interface Place {
+  readonly disk: Disk;
+  readonly folder: string;
+  readonly cipher: Cipher | null;
+  readonly label: string;
+  /** Called when the store is retired or destroyed. */
+  released(): void;
+}
+
+const ignore = (): void => {};
+
+export abstract class StoredAsset implements Durable {
+  protected abstract readonly log: Log;
+  protected readonly context: StoreContext;
+  protected readonly place: Place;
+  #isRetired = false;
+
+  constructor(context: StoreContext, place: Place) {
+    this.context = context;
+    this.place = place;
+  }
+
+  get failure(): StorageError | null {
+    return this.log.failure;
+  }
+
+  get meta(): string {
+    return this.#readTwice(META_NOTES);
+  }
+
+  /** Empty if the store was never initialized, or if its metadata is lost. */
+  get name(): string {
+    return this.meta === "" ? "" : this.#readTwice(NAME_NOTES);
+  }
+
+  /** Whether the store has never held a record. */
+  get isBlank(): boolean {
+    return this.log.lastSeq === 0;
+  }
+
+  initialize(name: string, meta: string): void {
+    for (const key of NAME_NOTES) this.log.setNote(key, name);
+    this.saveMeta(meta);
+  }
+
+  saveMeta(meta: string, done?: Completion): void {
+    for (const key of META_NOTES) this.log.setNote(key, meta);
+    if (done !== undefined) this.whenCommitted(done);
+  }
+
+  flush(): void {
+    this.log.flush();
+  }
+
+  whenCommitted(done: Completion): void {
+    this.log.whenCommitted(done);
+  }
+
+  /** Writes and syncs everything. The store must not be used afterwards. */
+  close(done: Completion): void {
+    this.log.close(done);
+  }
+
+  protected abandon(): void {
+    this.log.abandon(this.context.busy());
+  }
+
+  /** Stops without writing and leaves the files. A later `destroy` does nothing. */
+  retire(): void {
+    if (this.#isRetired) return;
+    this.#isRetired = true;
+    this.abandon();
+    this.place.released();
+  }
+
+  destroy(): void {
+    if (this.#isRetired) return;
+    this.retire();
+    discardFolder(this.context, this.place.disk, this.place.folder);
+  }
+
+  #readTwice([first, second]: readonly [string, string]): string {
+    return this.log.getNote(first) ?? this.log.getNote(second) ?? "";
+  }
+}
+
+/** Deletes a folder atomically: it is renamed at once and removed in the background. */
+export function discardFolder(context: StoreContext, disk: Disk, folder: string): void {
+  const parent = folder.slice(0, Math.max(0, folder.lastIndexOf("/")));
+  const trash = `${parent}/${TRASH_PREFIX}${Math.floor(context.host.random() * 2 ** 48)}`;
+  const done = context.busy();
+  if (disk.list(folder).length === 0 || disk.isVolatile) return disk.remove(folder, done);
+  try {
+    disk.rename(folder, trash);
+  } catch (error) {
+    if (!(error instanceof StorageError)) throw error;
+    // A full disk may refuse the rename, and must not prevent making room.
+    return disk.remove(folder, done);
+  }
+  disk.syncFolder(parent, () => disk.remove(trash, done));
+}
+
+/** Opens the stores in the subfolders of `parent`, and removes what a crash left half done. */
+export function recoverAssets<Store extends StoredAsset>(
+  context: StoreContext,
+  disk: Disk,
+  parent: string,
+  open: (folder: string, name: string) => Store,
+): Recovered<Store>[] {
+  const found: Recovered<Store>[] = [];
+  for (const entry of disk.list(parent).sort()) {
+    const folder = `${parent}/${entry}`;
+    if (entry.startsWith(TRASH_PREFIX)) disk.remove(folder, ignore);
+    if (!isFolderName(entry)) continue;
+    const name = nameOfFolder(entry);
+    const offline = (reason: string): void => {
+      found.push({ name, store: null, reason, destroy: () => discardFolder(context, disk, folder) });
+    };
+    try {
+      const store = open(folder, name);
+      if (folderName(store.name) === entry) found.push({ name: store.name, store });
+      else if (store.isBlank && store.meta === "") store.destroy();
+      else {
+        store.retire();
+        offline(`the metadata in ${disk.describe(folder)} is damaged or belongs to another name`);
+      }
+    } catch (error) {
+      if (!(error instanceof StorageError)) throw error;
+      offline(error.message);
+    }
+  }
+  return found;
+}

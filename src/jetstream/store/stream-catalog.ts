@@ -1,0 +1,111 @@
+/** The streams of one server: their folders, their creation and their recovery. */
+import { HASH_KEY_BYTES, hashKey, S2Workspace, type Millis } from "../../core/index.ts";
+import { folderName, isFolderName, MemoryDisk, nameOfFolder } from "../../storage/index.ts";
+import type { Cipher, Disk, StorageHost } from "../../storage/index.ts";
+import { LogMessageStore } from "./log-message-store.ts";
+import type { Recovered, StorageKind, StreamStorage } from "./message-store.ts";
+import { discardFolder, recoverAssets, type StoreContext } from "./stored-asset.ts";
+
+/** Frond's folder inside `<store_dir>/jetstream`. An account name cannot contain a dot. */
+export const ROOT = "frond.store";
+const STREAMS = `${ROOT}/streams`;
+
+export interface CatalogOptions {
+  readonly host: StorageHost;
+  /** The `jetstream` folder. Without a disk, file streams are kept in memory too. */
+  readonly disk?: Disk | null;
+  readonly syncInterval?: Millis | "always";
+  readonly cipher?: Cipher | null;
+  /** The size of a stream's segment files. Tests make it small. */
+  readonly segmentBytes?: number;
+}
+
+export const streamFolder = (account: string, name: string): string =>
+  `${STREAMS}/${folderName(account)}/${folderName(name)}`;
+
+export class StreamCatalog implements StreamStorage {
+  readonly context: StoreContext;
+  readonly #options: CatalogOptions;
+  readonly #stores = new Map<string, LogMessageStore>();
+  #workspace: S2Workspace | null = null;
+  #busy = 0;
+  #whenIdle: (() => void)[] = [];
+
+  constructor(options: CatalogOptions) {
+    const { host } = options;
+    this.#options = options;
+    this.context = {
+      host,
+      syncInterval: options.syncInterval ?? 120_000,
+      hashKey: hashKey(Uint8Array.from({ length: HASH_KEY_BYTES }, () => host.random() * 256)),
+      workspace: () => (this.#workspace ??= new S2Workspace()),
+      busy: () => {
+        this.#busy++;
+        return () => {
+          if (--this.#busy === 0) for (const idle of this.#whenIdle.splice(0)) host.defer(idle);
+        };
+      },
+    };
+  }
+
+  accounts(): string[] {
+    const { disk } = this.#options;
+    const isUsed = (entry: string): boolean =>
+      isFolderName(entry) && (disk?.list(`${STREAMS}/${entry}`).some(isFolderName) ?? false);
+    return disk?.list(STREAMS).filter(isUsed).map(nameOfFolder) ?? [];
+  }
+
+  recover(account: string): Recovered<LogMessageStore>[] {
+    const { disk } = this.#options;
+    if (!disk) return [];
+    const parent = `${STREAMS}/${folderName(account)}`;
+    return recoverAssets(this.context, disk, parent, (folder, name) =>
+      this.open(folder, account, name, "file"),
+    );
+  }
+
+  create(account: string, name: string, kind: StorageKind, meta: string): LogMessageStore {
+    const store = this.openEmpty(streamFolder(account, name), account, name, kind);
+    store.initialize(name, meta);
+    return store;
+  }
+
+  /** Deletes what is in the folder, and opens a store there that has no metadata yet. */
+  openEmpty(folder: string, account: string, name: string, kind: StorageKind): LogMessageStore {
+    const { disk } = this.#options;
+    this.#stores.get(folder)?.destroy();
+    if (disk && disk.list(folder).length > 0) discardFolder(this.context, disk, folder);
+    return this.open(folder, account, name, kind);
+  }
+
+  open(folder: string, account: string, name: string, kind: StorageKind): LogMessageStore {
+    const known = this.#stores.get(folder);
+    if (known !== undefined) return known;
+    const disk = kind === "file" ? this.#options.disk : null;
+    const place = {
+      disk: disk ?? new MemoryDisk(),
+      folder,
+      cipher: disk ? (this.#options.cipher ?? null) : null,
+      label: `stream '${account} > ${name}'`,
+      released: () => this.#stores.delete(folder),
+    };
+    const store = new LogMessageStore(this.context, place, kind, this.#options.segmentBytes);
+    this.#stores.set(folder, store);
+    return store;
+  }
+
+  close(done: () => void): void {
+    const { host, busy } = this.context;
+    const allStarted = busy();
+    this.#whenIdle.push(done);
+    for (const store of this.#stores.values()) {
+      const closed = busy();
+      store.close((error) => {
+        if (error !== null) host.log("error", `Cannot save stream '${store.name}': ${error.message}`);
+        closed();
+      });
+    }
+    this.#stores.clear();
+    allStarted();
+  }
+}

@@ -1,0 +1,178 @@
+/** HOT PATH. Interns the subjects of a stream, and keeps each one's count and sequence range. */
+import { hashBytes, hashStep, latin1, latin1Bytes } from "../../core/index.ts";
+import type { HashKey, Latin1 } from "../../core/index.ts";
+import type { ByteReader, ByteWriter } from "../../storage/index.ts";
+
+const INITIAL_CAPACITY = 8;
+
+function isNamed(name: string, bytes: Uint8Array, start: number, end: number): boolean {
+  if (name.length !== end - start) return false;
+  // Subjects of one stream usually differ near their end.
+  for (let i = name.length - 1; i >= 0; i--) if (name.charCodeAt(i) !== bytes[start + i]) return false;
+  return true;
+}
+
+function grown<T extends Int32Array | Float64Array>(from: T, into: T): T {
+  into.set(from);
+  return into;
+}
+
+/** Ids are small positive integers, and are reused. Id 0 stands for no subject. */
+export class SubjectTable {
+  /** The number of subjects that have messages. */
+  size = 0;
+  readonly names: Latin1[] = [""];
+  counts = new Int32Array(INITIAL_CAPACITY);
+  firsts = new Float64Array(INITIAL_CAPACITY);
+  lasts = new Float64Array(INITIAL_CAPACITY);
+
+  readonly #key: HashKey;
+  #hashes = new Int32Array(INITIAL_CAPACITY);
+  #buckets = new Int32Array(INITIAL_CAPACITY);
+  /** The next id in the same bucket, or in the free list. */
+  #chain = new Int32Array(INITIAL_CAPACITY);
+  #free = 0;
+  #recent = 0;
+  /** The subject that became empty last. It stays interned, because a queue refills it soon. */
+  #idle = 0;
+
+  constructor(key: HashKey) {
+    this.#key = key;
+  }
+
+  /** May return an id whose count is 0. */
+  find(bytes: Uint8Array, start: number, end: number): number {
+    if (this.#recent !== 0 && isNamed(this.nameOf(this.#recent), bytes, start, end)) {
+      return this.#recent;
+    }
+    const hash = hashBytes(this.#key, bytes, start, end);
+    let id = this.#buckets[this.#bucketOf(hash)] as number;
+    while (id !== 0 && !(this.#hashes[id] === hash && isNamed(this.nameOf(id), bytes, start, end))) {
+      id = this.#chain[id] as number;
+    }
+    return (this.#recent = id);
+  }
+
+  findText(subject: Latin1): number {
+    let hash = this.#key[0] as number;
+    for (let i = 0; i < subject.length; i++) hash = hashStep(this.#key, hash, subject.charCodeAt(i));
+    let id = this.#buckets[this.#bucketOf(hash)] as number;
+    while (id !== 0 && this.names[id] !== subject) id = this.#chain[id] as number;
+    return id;
+  }
+
+  intern(bytes: Uint8Array, start: number, end: number): number {
+    const known = this.find(bytes, start, end);
+    if (known !== 0) return known;
+    const id = this.#free !== 0 ? this.#free : this.#newId();
+    this.#free = this.#chain[id] as number;
+    this.#insert(id, bytes, start, end);
+    return (this.#recent = id);
+  }
+
+  nameOf(id: number): Latin1 {
+    return this.names[id] as Latin1;
+  }
+
+  /** Counts a message, which must be the subject's newest. */
+  added(id: number, seq: number): void {
+    if ((this.counts[id] = (this.counts[id] as number) + 1) === 1) {
+      this.firsts[id] = seq;
+      this.size++;
+    }
+    this.lasts[id] = seq;
+  }
+
+  /** Uncounts a message. The neighbours are its subject's previous and next sequence, or 0. */
+  removed(id: number, previous: number, next: number): void {
+    if (previous === 0) this.firsts[id] = next;
+    if (next === 0) this.lasts[id] = previous;
+    if ((this.counts[id] = (this.counts[id] as number) - 1) > 0) return;
+    this.size--;
+    if (this.#idle !== id && this.#idle !== 0 && this.counts[this.#idle] === 0) {
+      this.#release(this.#idle);
+    }
+    this.#idle = id;
+  }
+
+  /** Frees the ids that have no messages. */
+  releaseUnused(): void {
+    for (let id = 1; id < this.names.length; id++) {
+      if (this.counts[id] === 0 && this.names[id] !== "") this.#release(id);
+    }
+    this.#idle = 0;
+  }
+
+  save(out: ByteWriter): void {
+    out.varint(this.names.length);
+    for (let id = 1; id < this.names.length; id++) {
+      const count = this.counts[id] as number;
+      out.varint(count);
+      if (count === 0) continue;
+      out.varint(this.firsts[id] as number).varint(this.lasts[id] as number);
+      out.varint(this.nameOf(id).length).put(latin1Bytes(this.nameOf(id)));
+    }
+  }
+
+  /** Fills an empty table with the same ids as the saved one. */
+  restore(saved: ByteReader): void {
+    for (let left = saved.varint() - 1; left > 0; left--) {
+      const id = this.#newId();
+      if ((this.counts[id] = saved.varint()) === 0) {
+        this.#chain[id] = this.#free;
+        this.#free = id;
+        continue;
+      }
+      this.firsts[id] = saved.varint();
+      this.lasts[id] = saved.varint();
+      const length = saved.varint();
+      this.#insert(id, saved.bytes, saved.at, (saved.at += length));
+      this.size++;
+    }
+  }
+
+  #bucketOf(hash: number): number {
+    return (hash ^ (hash >>> 15)) & (this.#buckets.length - 1);
+  }
+
+  #insert(id: number, bytes: Uint8Array, start: number, end: number): void {
+    this.names[id] = latin1(bytes, start, end);
+    this.#hashes[id] = hashBytes(this.#key, bytes, start, end);
+    this.#link(id);
+  }
+
+  #link(id: number): void {
+    const bucket = this.#bucketOf(this.#hashes[id] as number);
+    this.#chain[id] = this.#buckets[bucket] as number;
+    this.#buckets[bucket] = id;
+  }
+
+  #release(id: number): void {
+    const bucket = this.#bucketOf(this.#hashes[id] as number);
+    const after = this.#chain[id] as number;
+    let before = this.#buckets[bucket] as number;
+    if (before === id) this.#buckets[bucket] = after;
+    else {
+      while (this.#chain[before] !== id) before = this.#chain[before] as number;
+      this.#chain[before] = after;
+    }
+    this.names[id] = "";
+    this.#chain[id] = this.#free;
+    this.#free = id;
+    if (this.#recent === id) this.#recent = 0;
+  }
+
+  #newId(): number {
+    if (this.names.length === this.counts.length) {
+      const capacity = 2 * this.counts.length;
+      this.counts = grown(this.counts, new Int32Array(capacity));
+      this.firsts = grown(this.firsts, new Float64Array(capacity));
+      this.lasts = grown(this.lasts, new Float64Array(capacity));
+      this.#hashes = grown(this.#hashes, new Int32Array(capacity));
+      this.#chain = grown(this.#chain, new Int32Array(capacity));
+      this.#buckets = new Int32Array(capacity);
+      for (let id = 1; id < this.names.length; id++) if (this.names[id] !== "") this.#link(id);
+    }
+    return this.names.push("") - 1;
+  }
+}

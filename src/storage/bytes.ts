@@ -1,0 +1,114 @@
+/** Byte helpers for stored formats: views, copies, and variable-length integers. */
+import { latin1, latin1ToUtf8 } from "../core/index.ts";
+
+export const NO_BYTES: Uint8Array = new Uint8Array(0);
+
+/** Up to this length, a loop is faster than creating a subarray. */
+const MAX_LOOP_COPY = 40;
+
+export const viewOf = (bytes: Uint8Array): DataView =>
+  new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+
+export const textOf = (utf8: Uint8Array): string => latin1ToUtf8(latin1(utf8, 0, utf8.length));
+
+/** Copies `from[start, end)` to `to[at]` and returns the position after it. */
+export function copyBytes(
+  from: Uint8Array,
+  start: number,
+  end: number,
+  to: Uint8Array,
+  at: number,
+): number {
+  if (end - start > MAX_LOOP_COPY) to.set(from.subarray(start, end), at);
+  else for (let i = start, j = at; i < end; i++, j++) to[j] = from[i] as number;
+  return at + end - start;
+}
+
+/** A byte array that grows as it is written. */
+export class ByteWriter {
+  bytes = NO_BYTES;
+  view = viewOf(NO_BYTES);
+  length = 0;
+
+  /** Adds `count` bytes with undefined content and returns where they start. */
+  extend(count: number): number {
+    const start = this.length;
+    if (start + count > this.bytes.length) {
+      const larger = new Uint8Array(Math.max(256, start + count, 2 * this.bytes.length));
+      larger.set(this.bytes.subarray(0, start));
+      this.bytes = larger;
+      this.view = viewOf(larger);
+    }
+    this.length = start + count;
+    return start;
+  }
+
+  put(bytes: Uint8Array, start = 0, end = bytes.length): this {
+    const at = this.extend(end - start);
+    copyBytes(bytes, start, end, this.bytes, at);
+    return this;
+  }
+
+  /** Writes an unsigned LEB128 integer of at most 53 bits. */
+  varint(value: number): this {
+    for (let rest = value; ; rest = Math.floor(rest / 128)) {
+      const at = this.extend(1);
+      this.bytes[at] = rest < 128 ? rest : (rest % 128) + 128;
+      if (rest < 128) return this;
+    }
+  }
+
+  /** The bytes written so far, as a view. */
+  written(): Uint8Array {
+    return this.bytes.subarray(0, this.length);
+  }
+
+  /** Empties the writer and gives up its memory, so that views of it stay valid. */
+  release(): void {
+    if (this.bytes !== NO_BYTES) this.view = viewOf(NO_BYTES);
+    this.bytes = NO_BYTES;
+    this.length = 0;
+  }
+}
+
+/** Thrown by a `ByteReader` that meets the end of its input or an oversized number. */
+export class MalformedError extends Error {}
+
+/** Reads untrusted bytes with bounds checks. */
+export class ByteReader {
+  readonly bytes: Uint8Array;
+  readonly end: number;
+  at: number;
+
+  constructor(bytes: Uint8Array, start = 0, end = bytes.length) {
+    this.bytes = bytes;
+    this.at = start;
+    this.end = end;
+  }
+
+  get remaining(): number {
+    return this.end - this.at;
+  }
+
+  byte(): number {
+    if (this.at >= this.end) throw new MalformedError("unexpected end of data");
+    return this.bytes[this.at++] as number;
+  }
+
+  take(count: number): Uint8Array {
+    if (count > this.remaining) throw new MalformedError("unexpected end of data");
+    return this.bytes.subarray(this.at, (this.at += count));
+  }
+
+  /** Reads an unsigned LEB128 integer of at most 53 bits. */
+  varint(): number {
+    let value = 0;
+    for (let scale = 1; scale < 2 ** 64; scale *= 128) {
+      const byte = this.byte();
+      value += (byte & 127) * scale;
+      if (value > Number.MAX_SAFE_INTEGER) break;
+      if (byte < 128) return value;
+    }
+    throw new MalformedError("number is too large");
+  }
+}

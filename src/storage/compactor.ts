@@ -1,0 +1,266 @@
+/**
+ * Reclaims the space of removed records in the background. It deletes segments without live
+ * records, and rewrites and merges those that are mostly garbage.
+ *
+ * A file is deleted or replaced only after the rest of the log is synced. Otherwise a power failure
+ * could lose both a record and the newer one that replaced it.
+ */
+import { ByteReader, copyBytes, MalformedError, NO_BYTES } from "./bytes.ts";
+import { StorageError, type Completion } from "./disk.ts";
+import { Encoder } from "./encoder.ts";
+import * as frame from "./frame.ts";
+import type { LogState } from "./log-state.ts";
+import { eachRange, Removals } from "./removals.ts";
+import { Scanner, type ScannedFrame } from "./scan.ts";
+import { OWNER_COLUMN, REMOVED, type Segment } from "./segment.ts";
+import { runSteps, type Steps } from "./steps.ts";
+import type { WriteQueue } from "./write-queue.ts";
+
+export const REWRITE_FILE = "rewrite.tmp";
+
+/** What the compactor needs from its log. */
+export interface Compacted {
+  sync(done: Completion): void;
+  /** Reports and removes a record that is damaged. */
+  lose(seq: number, segment: Segment): void;
+}
+
+export class Compactor {
+  readonly #state: LogState;
+  readonly #queue: WriteQueue;
+  readonly #log: Compacted;
+  #isRunning = false;
+  #whenStopped: (() => void) | null = null;
+  #lastError = "";
+
+  constructor(state: LogState, queue: WriteQueue, log: Compacted) {
+    this.#state = state;
+    this.#queue = queue;
+    this.#log = log;
+  }
+
+  /** Works until there is nothing to reclaim. After an error, the next call tries again. */
+  start(): void {
+    if (this.#isRunning || this.#whenStopped !== null) return;
+    this.#isRunning = true;
+    runSteps(this.#state.host, this.#run(), (error) => {
+      this.#isRunning = false;
+      if (this.#whenStopped !== null) return this.#whenStopped();
+      if (error !== null && error.message !== this.#lastError && this.#queue.failure === null) {
+        const text = `Storage of ${this.#state.options.label} cannot reclaim space`;
+        this.#state.host.log("warn", `${text}: ${error.message}`);
+      }
+      this.#lastError = error?.message ?? "";
+    });
+  }
+
+  stop(stopped: () => void): void {
+    this.#whenStopped = stopped;
+    if (!this.#isRunning) stopped();
+  }
+
+  *#run(): Steps {
+    while (this.#whenStopped === null) {
+      const unused = this.#findUnused();
+      const group = unused === null && this.#queue.failure === null ? this.#findRewrite() : [];
+      if (unused !== null) yield* this.#delete(unused);
+      else if (group.length > 0) yield* this.#rewrite(group);
+      else return;
+    }
+  }
+
+  /** A segment that has no live record and no REMOVE frame that an older segment needs. */
+  #findUnused(): Segment | null {
+    const { segments } = this.#state.index;
+    let removedUpTo = 0;
+    for (let i = 0; i + 1 < segments.length; i++) {
+      const segment = segments[i] as Segment;
+      // On a full disk the log cannot be synced, but deleting is the only way to make room.
+      const isSafe =
+        this.#queue.failure === null ||
+        (segment.replacedByWrite <= this.#queue.written && (segments.at(-1)?.written ?? 0) > 0);
+      if (segment.live === 0 && segment.lowestRemoved > removedUpTo && isSafe) return segment;
+      if (segment.live < segment.count) removedUpTo = segment.last;
+    }
+    return null;
+  }
+
+  *#delete(segment: Segment): Steps {
+    if (this.#queue.failure?.code === "full") yield (done) => this.#queue.syncWritten(done);
+    else yield (done) => this.#log.sync(done);
+    this.#checkRunning();
+    yield* this.#deleteFiles([segment]);
+    const { segments } = this.#state.index;
+    segments.splice(segments.indexOf(segment), 1);
+  }
+
+  *#deleteFiles(segments: readonly Segment[]): Steps {
+    const { disk, options } = this.#state;
+    for (const segment of segments) {
+      this.#queue.forget(segment);
+      yield (done) => disk.remove(segment.path, done);
+    }
+    yield (done) => disk.syncFolder(options.folder, done);
+  }
+
+  /** The first segment that is worth rewriting, with the neighbours that can be merged into it. */
+  #findRewrite(): Segment[] {
+    const sealed = this.#state.index.segments.slice(0, -1);
+    const limit = this.#state.segmentBytes;
+    const isWasteful = (segment: Segment): boolean => {
+      // The head of a queue or of a log with limits will be deleted whole, without copying.
+      const isHead = segment === sealed[0] && segment.firstLive === segment.count - segment.live;
+      return segment.isStale || (segment.garbageBytes > segment.liveBytes && !isHead);
+    };
+    let from = sealed.findIndex(isWasteful);
+    if (from < 0) return [];
+    let to = from;
+    let bytes = (sealed[from] as Segment).liveBytes;
+    const joins = (segment: Segment | undefined): boolean => {
+      if (segment === undefined || bytes + segment.liveBytes > limit) return false;
+      if (segment.liveBytes > limit / 8 && !isWasteful(segment)) return false;
+      bytes += segment.liveBytes;
+      return true;
+    };
+    while (joins(sealed[from - 1])) from--;
+    while (joins(sealed[to + 1])) to++;
+    return sealed.slice(from, to + 1);
+  }
+
+  /** The new file takes the name of the first source. Recovery ignores sources that remain. */
+  *#rewrite(sources: readonly Segment[]): Steps {
+    const state = this.#state;
+    const { disk } = state;
+    const temporary = state.pathOf(REWRITE_FILE);
+    const wasStale = sources.filter((source) => source.isStale);
+    const copy = new Copy(state, sources);
+    for (const source of sources) source.isRewriting = true;
+    for (const source of wasStale) source.isStale = false;
+    try {
+      yield (done) => this.#log.sync(done);
+      yield (done) => disk.remove(temporary, done);
+      for (const bytes of copy.chunks()) {
+        const position = copy.target.size - bytes.length;
+        yield (done) => disk.write(temporary, position, bytes, done);
+        this.#checkRunning();
+      }
+      yield (done) => disk.sync(temporary, done);
+      yield (done) => this.#log.sync(done);
+      this.#checkRunning();
+      copy.eachMissing((seq, source) => this.#log.lose(seq, source));
+      disk.rename(temporary, copy.target.path);
+    } catch (error) {
+      for (const source of wasStale) source.isStale = true;
+      yield (done) => disk.remove(temporary, done);
+      throw error;
+    } finally {
+      for (const source of sources) source.isRewriting = false;
+    }
+    copy.replaceSources();
+    yield (done) => disk.syncFolder(state.options.folder, done);
+    if (sources.length > 1) yield* this.#deleteFiles(sources.slice(1));
+  }
+
+  #checkRunning(): void {
+    if (this.#whenStopped !== null) throw new StorageError("closed", "the store is closed");
+  }
+}
+
+/** Copies the live records of adjacent segments into a new one. */
+class Copy {
+  readonly target: Segment;
+  readonly #state: LogState;
+  readonly #sources: readonly Segment[];
+  readonly #encoder: Encoder;
+  readonly #removals = new Removals();
+  /** The last sequence of the segments before the sources. */
+  readonly #olderUpTo: number;
+
+  constructor(state: LogState, sources: readonly Segment[]) {
+    const { segments } = state.index;
+    const first = sources[0] as Segment;
+    this.#state = state;
+    this.#sources = sources;
+    this.#olderUpTo = segments[segments.indexOf(first) - 1]?.last ?? 0;
+    this.target = state.newSegment(first.name);
+    this.#encoder = new Encoder(this.target, { ...state.codec }, !state.disk.isVolatile);
+  }
+
+  /** The bytes of the new file. Each chunk ends at `target.size` and is valid until the next. */
+  *chunks(): Generator<Uint8Array, void, void> {
+    const encoder = this.#encoder;
+    const scanner = new Scanner(this.#state.disk, this.#state.codec);
+    const visitor = { frame: (current: ScannedFrame) => this.#copy(current), damage: () => {} };
+    encoder.writeSignature();
+    for (const source of this.#sources) {
+      const scan = scanner.scan(source, visitor);
+      while (scan.next().done !== true) {
+        yield encoder.out.written();
+        encoder.out.length = 0;
+      }
+    }
+    const { last } = this.#sources.at(-1) as Segment;
+    this.target.lowestRemoved = this.#removals.lowest;
+    if (this.#removals.lowest === Infinity) encoder.control(frame.LAST, last, NO_BYTES);
+    else encoder.control(frame.REMOVE, last, this.#removals.take(0));
+    yield encoder.out.written();
+  }
+
+  /** Visits the live records that the scan did not find. */
+  eachMissing(visit: (seq: number, source: Segment) => void): void {
+    let row = 0;
+    for (const source of this.#sources) {
+      for (let from = source.firstLive; from < source.count; from++) {
+        if (source.lengthOf(from) === REMOVED) continue;
+        const seq = source.seqOf(from);
+        while (row < this.target.count && this.target.seqOf(row) < seq) row++;
+        if (row === this.target.count || this.target.seqOf(row) !== seq) visit(seq, source);
+      }
+    }
+  }
+
+  /** Puts the target into the index, with the changes that were made during the copy. */
+  replaceSources(): void {
+    const { index } = this.#state;
+    const { target } = this;
+    target.resize(target.count);
+    for (let row = 0; row < target.count; row++) {
+      if (!index.seek(target.seqOf(row))) target.remove(row);
+      else {
+        for (let column = OWNER_COLUMN; column < target.stride; column++) {
+          target.table[row * target.stride + column] = index.table[index.at + column] as number;
+        }
+      }
+    }
+    target.written = target.size;
+    target.isStale = this.#sources.some((source) => source.isStale);
+    target.replacedByWrite = Math.max(...this.#sources.map((source) => source.replacedByWrite));
+    const position = index.segments.indexOf(this.#sources[0] as Segment);
+    index.segments.splice(position, this.#sources.length, target);
+  }
+
+  #copy({ kind, seq, bytes, start, end }: ScannedFrame): void {
+    if (kind === frame.REMOVE) return this.#keepRemovals(new ByteReader(bytes, start, end));
+    if (kind !== frame.RECORD && kind !== frame.MEMBER) return;
+    if (seq <= Math.max(this.target.last, this.#olderUpTo) || !this.#state.index.seek(seq)) return;
+    const at = this.#encoder.begin(frame.RECORD, seq, end - start);
+    copyBytes(bytes, start, end, this.#encoder.target.bytes, at);
+    this.target.add(seq, this.target.size, end - start);
+    this.#encoder.end();
+  }
+
+  /** Keeps the removals of records that are still in older files. */
+  #keepRemovals(body: ByteReader): void {
+    const keep = (seq: number): void => this.#removals.add(seq, seq);
+    try {
+      body.varint();
+      eachRange(body, (from, to) => {
+        if (from > this.#olderUpTo) return;
+        this.#state.index.eachRemoved(from, Math.min(to, this.#olderUpTo), keep);
+      });
+    } catch (error) {
+      // Recovery has already reported a malformed frame.
+      if (!(error instanceof MalformedError)) throw error;
+    }
+  }
+}

@@ -1,0 +1,99 @@
+/** HOT PATH. Builds the bytes of one segment file, frame by frame. */
+import { utf8Bytes } from "../core/index.ts";
+import { ByteWriter } from "./bytes.ts";
+import { HEADER_BYTES, NOTE, PACK, sealFrame, signature, writeHeader } from "./frame.ts";
+import { encodePack, type Codec } from "./pack.ts";
+import type { Segment } from "./segment.ts";
+
+/** A compressed pack is closed at this size. Larger packs would slow down random reads. */
+const PACK_BYTES = 32 * 1024;
+
+export class Encoder {
+  /** Finished frames. They belong at `segment.size - out.length` in the file. */
+  readonly out = new ByteWriter();
+  /** The buffer that holds the frame between `begin` and `end`. */
+  target = this.out;
+  segment: Segment;
+
+  readonly #pack = new ByteWriter();
+  readonly #codec: Codec;
+  readonly #isChecked: boolean;
+  #frameStart = 0;
+  #seq = 0;
+
+  constructor(segment: Segment, codec: Codec, isChecked: boolean) {
+    this.segment = segment;
+    this.#codec = codec;
+    this.#isChecked = isChecked;
+  }
+
+  writeSignature(): void {
+    const bytes = signature();
+    this.out.put(bytes);
+    this.segment.size += bytes.length;
+  }
+
+  /**
+   * Starts a record and returns the position of its body in `target`. Until `end`, `segment.size`
+   * is the file offset of the frame or of its pack.
+   */
+  begin(kind: number, seq: number, length: number): number {
+    const isPacked = this.#codec.compression !== null || this.#codec.cipher !== null;
+    return this.#begin(isPacked ? this.#pack : this.out, kind, seq, length);
+  }
+
+  end(): void {
+    if (this.target === this.out) this.#seal();
+    else if (this.#codec.compression === null || this.#pack.length >= PACK_BYTES) this.closePack();
+  }
+
+  /** Writes a frame other than a record. It shares no pack, so that damage loses only this frame. */
+  control(kind: number, seq: number, body: Uint8Array): void {
+    this.closePack();
+    const isSecret = kind === NOTE && this.#codec.cipher !== null;
+    const at = this.#begin(isSecret ? this.#pack : this.out, kind, seq, body.length);
+    this.target.bytes.set(body, at);
+    if (isSecret) this.closePack();
+    else this.#seal();
+    this.segment.last = seq;
+  }
+
+  /** Returns the size of the frame. */
+  note(seq: number, key: string, value: string): number {
+    const name = utf8Bytes(key);
+    const body = new ByteWriter().varint(name.length).put(name).put(utf8Bytes(value)).written();
+    this.control(NOTE, seq, body);
+    return HEADER_BYTES + body.length;
+  }
+
+  closePack(): void {
+    if (this.#pack.length === 0) return;
+    const { flags, bytes } = encodePack(this.#pack.written(), this.#codec, this.segment.name);
+    const at = this.#begin(this.out, PACK, this.#seq, 1 + bytes.length);
+    this.out.bytes[at] = flags;
+    this.out.bytes.set(bytes, at + 1);
+    this.#seal();
+    this.#pack.length = 0;
+    this.segment.packs++;
+  }
+
+  /** Frees the buffers that are empty. */
+  trim(): void {
+    if (this.out.length === 0) this.out.release();
+    if (this.#pack.length === 0) this.#pack.release();
+  }
+
+  #begin(target: ByteWriter, kind: number, seq: number, length: number): number {
+    const at = target.extend(HEADER_BYTES + length);
+    writeHeader(target.view, at, kind, seq, length);
+    this.target = target;
+    this.#frameStart = at;
+    this.#seq = seq;
+    return at + HEADER_BYTES;
+  }
+
+  #seal(): void {
+    if (this.#isChecked) sealFrame(this.out.view, this.#frameStart, this.segment.salt);
+    this.segment.size += this.out.length - this.#frameStart;
+  }
+}

@@ -1,0 +1,457 @@
+/**
+ * HOT PATH. An append-only log of numbered records, any of which can be removed.
+ *
+ * Changes are visible at once and are written in batches. Callbacks run inside `flush()` or in a
+ * task of the host, never inside a call that changes the log.
+ */
+import type { Millis, S2Workspace } from "../core/index.ts";
+import { ByteWriter, copyBytes, NO_BYTES, viewOf } from "./bytes.ts";
+import { CHECKPOINT_FILE, readCheckpoint, writeCheckpoint } from "./checkpoint.ts";
+import { Compactor, REWRITE_FILE } from "./compactor.ts";
+import { StorageError, type Completion } from "./disk.ts";
+import { Encoder } from "./encoder.ts";
+import * as frame from "./frame.ts";
+import type { LogIndex } from "./log-index.ts";
+import { LogState, type LogOptions } from "./log-state.ts";
+import { encodeMark, MARK_FILE, readMark } from "./mark.ts";
+import { Reader, RecordView } from "./reader.ts";
+import { recover } from "./recovery.ts";
+import { Removals } from "./removals.ts";
+import { isSegmentName, OFFSET, segmentName, type Segment } from "./segment.ts";
+import { runSteps, type Steps } from "./steps.ts";
+import { WriteQueue } from "./write-queue.ts";
+
+/** A batch is written early once it has this size. */
+const MAX_BATCH_BYTES = 256 * 1024;
+/** Compaction and the release of buffers follow activity after this delay. */
+const UPKEEP_DELAY: Millis = 1000;
+/** A segment whose compressed packs are smaller than this on average is compressed again. */
+const MIN_PACK_BYTES = 4096;
+
+const ignore = (): void => {};
+
+export class Log {
+  /** Finds records by sequence. Callers may move its cursor and change their own columns. */
+  readonly index: LogIndex;
+
+  readonly #state: LogState;
+  readonly #queue: WriteQueue;
+  readonly #encoder: Encoder;
+  readonly #reader: Reader;
+  readonly #compactor: Compactor;
+  readonly #removals = new Removals();
+  readonly #changedNotes = new Set<string>();
+  /** The last sequence at the end of the previous batch. */
+  #batchAfter = 0;
+  #isSkipUnwritten = false;
+  /** The first sequence of the atomic group that is open, or 0. */
+  #groupStart = 0;
+  #markedSeq = 0;
+  #isMarking = false;
+  #isFlushDue = false;
+  #isClosed = false;
+  #wasUsed = false;
+  #cancelUpkeep: (() => void) | null = null;
+
+  /** Opens or creates the log. Throws a `StorageError` if its files cannot be read. */
+  constructor(options: LogOptions) {
+    const state = (this.#state = new LogState(options));
+    const { disk } = state;
+    this.index = state.index;
+    const files = disk.list(options.folder);
+    const names = files.filter(isSegmentName).sort();
+    this.#markedSeq = readMark(disk, state.pathOf(MARK_FILE));
+    const hasCheckpoint = files.includes(CHECKPOINT_FILE) && readCheckpoint(state, names);
+    const isIncomplete = !hasCheckpoint && recover(state, names, this.#markedSeq);
+    for (const name of [CHECKPOINT_FILE, REWRITE_FILE]) {
+      if (files.includes(name)) disk.remove(state.pathOf(name), ignore);
+    }
+    this.#batchAfter = state.lastSeq;
+    this.#queue = new WriteQueue({ ...options, beforeSync: () => this.#writeMark() });
+    this.#queue.adopt(this.index.segments, state.lastSeq);
+    const active = this.index.segments.at(-1) ?? this.#addSegment(1);
+    this.#encoder = new Encoder(active, state.codec, !disk.isVolatile);
+    this.#reader = new Reader(this.#readBytes, state.codec, !disk.isVolatile);
+    this.#compactor = new Compactor(state, this.#queue, {
+      sync: (done) => this.sync(done),
+      lose: (seq, segment) => this.#lose(seq, segment),
+    });
+    if (isIncomplete || active.size === 0) this.#writePreamble();
+    this.#touch();
+  }
+
+  get lastSeq(): number {
+    return this.#state.lastSeq;
+  }
+
+  /** Records up to this sequence are written, and also synced if `syncInterval` is "always". */
+  get committedSeq(): number {
+    const { options, disk, lastSeq } = this.#state;
+    if (disk.isVolatile) return lastSeq;
+    return options.syncInterval === "always" ? this.#queue.syncedSeq : this.#queue.writtenSeq;
+  }
+
+  get syncedSeq(): number {
+    return this.#state.disk.isVolatile ? this.#state.lastSeq : this.#queue.syncedSeq;
+  }
+
+  /** The error that blocks writes. Changes are still queued, so callers must stop appending. */
+  get failure(): StorageError | null {
+    return this.#queue.failure;
+  }
+
+  get pendingBytes(): number {
+    return this.#queue.pendingBytes + this.#encoder.out.length;
+  }
+
+  /** The records that were lost to damage. */
+  get lost(): { readonly seqs: readonly number[]; readonly bytes: number } {
+    return this.#state.lost;
+  }
+
+  /** Where the body of a record goes between `begin` and `end`. */
+  get buffer(): ByteWriter {
+    return this.#encoder.target;
+  }
+
+  /** Copies a record in and returns its sequence. */
+  append(bytes: Uint8Array, start = 0, end = bytes.length): number {
+    const at = this.begin(end - start);
+    copyBytes(bytes, start, end, this.buffer.bytes, at);
+    return this.end();
+  }
+
+  /** Starts a record and moves the cursor to it. Returns the position of its body in `buffer`. */
+  begin(length: number): number {
+    if (length > frame.MAX_RECORD_BYTES) throw new RangeError("the record is too large");
+    if (this.#groupStart === 0) this.#rollIfFull();
+    const { segment } = this.#encoder;
+    const seq = ++this.#state.lastSeq;
+    this.index.moveTo(segment, segment.add(seq, segment.size, length));
+    this.index.count++;
+    return this.#encoder.begin(this.#groupStart === 0 ? frame.RECORD : frame.MEMBER, seq, length);
+  }
+
+  /** Completes the record and returns its sequence. */
+  end(): number {
+    this.#encoder.end();
+    if (this.#encoder.out.length >= MAX_BATCH_BYTES) this.#drain();
+    this.#changed();
+    return this.#state.lastSeq;
+  }
+
+  /** After a crash, either all records appended by `work` exist or none of them does. */
+  atomically(work: () => void): void {
+    if (this.#groupStart > 0) return work();
+    this.#rollIfFull();
+    const first = (this.#groupStart = this.lastSeq + 1);
+    try {
+      work();
+    } finally {
+      this.#groupStart = 0;
+      this.#control(frame.COMMIT, new ByteWriter().varint(first).written());
+      this.#changed();
+    }
+  }
+
+  /** Raises the last sequence without a record. */
+  skipTo(lastSeq: number): void {
+    if (lastSeq <= this.lastSeq) return;
+    this.#state.lastSeq = lastSeq;
+    this.#isSkipUnwritten = true;
+    this.#changed();
+  }
+
+  /** Points `into` at a record's body, which is never overwritten. False if it cannot be read. */
+  read(seq: number, into: RecordView): boolean {
+    if (this.#isClosed || !this.index.seek(seq)) return false;
+    const { segment, table, at, length } = this.index;
+    const offset = table[at + OFFSET] as number;
+    if (offset === segment.size) this.#encoder.closePack();
+    this.#touch();
+    try {
+      if (this.#reader.read(segment, offset, seq, length, into)) return true;
+    } catch (error) {
+      if (!(error instanceof StorageError)) throw error;
+      const text = `Storage of ${this.#state.options.label} cannot read sequence ${seq}`;
+      this.#state.host.log("error", `${text}: ${error.message}`);
+      return false;
+    }
+    this.#lose(seq, segment);
+    return false;
+  }
+
+  /** Removes a record. False if it does not exist. */
+  remove(seq: number): boolean {
+    if (!this.index.seek(seq)) return false;
+    this.#removedFrom(this.index.segment);
+    this.index.removeCurrent();
+    this.#recordRemoval(seq, seq);
+    return true;
+  }
+
+  /** Removes all records below a sequence. */
+  removeBelow(seq: number): void {
+    const before = this.index.count;
+    const from = this.index.segments.find((segment) => segment.live > 0);
+    const first = from?.seqOf(from.firstLive) ?? seq;
+    const last = Math.min(seq - 1, this.lastSeq);
+    if (first <= last) this.index.removeRange(first, last, this.#removedFrom);
+    if (this.index.count < before) this.#recordRemoval(first, last);
+  }
+
+  /** Removes a record and overwrites it on the disk: in place, or soon by a rewrite of its file. */
+  erase(seq: number): boolean {
+    if (this.#state.disk.isVolatile) return this.remove(seq);
+    if (!this.index.seek(seq)) return false;
+    const { segment, table, at, length } = this.index;
+    const position = table[at + OFFSET] as number;
+    if (this.#isStandalone(segment, position, seq, length) && !segment.isRewriting) {
+      const bytes = new Uint8Array(frame.HEADER_BYTES + length);
+      frame.writeHeader(viewOf(bytes), 0, frame.ERASED, seq, length);
+      frame.sealFrame(viewOf(bytes), 0, segment.salt);
+      this.remove(seq);
+      this.#endBatch();
+      this.#queue.push({ segment, position, bytes, seq: this.#completeSeq() });
+      return true;
+    }
+    segment.isStale = true;
+    return this.remove(seq);
+  }
+
+  /** Notes are small named values. Each new segment repeats them. */
+  getNote(key: string): string | null {
+    return this.#state.notes.get(key) || null;
+  }
+
+  setNote(key: string, value: string | null): void {
+    if (this.getNote(key) === value) return;
+    this.#state.notes.set(key, value ?? "");
+    if (this.#state.disk.isVolatile) return;
+    this.#changedNotes.add(key);
+    this.#changed();
+  }
+
+  /** Applies to records appended from now on. Null turns compression off. */
+  setCompression(workspace: S2Workspace | null): void {
+    this.#encoder.closePack();
+    this.#state.codec.compression = workspace;
+  }
+
+  /** Starts writing the current batch, and calls the callbacks that are due. */
+  flush(): void {
+    this.#endBatch();
+    this.#queue.settle();
+  }
+
+  /** Calls back when all changes so far are committed. See `committedSeq`. */
+  whenCommitted(done: Completion): void {
+    if (this.#state.options.syncInterval === "always") return this.sync(done);
+    this.#endBatch();
+    this.#queue.whenWritten(done);
+  }
+
+  /** Calls back when all changes so far are durable. */
+  sync(done: Completion): void {
+    this.#endBatch();
+    this.#queue.whenSynced(done);
+  }
+
+  /** Writes and syncs all changes. The log must not be changed afterwards. */
+  close(done: Completion): void {
+    if (this.#isClosed) return done(null);
+    runSteps(this.#state.host, this.#close(), (error) => this.abandon(() => done(error)));
+  }
+
+  /** Stops without writing, and calls back once no disk operation is in flight. */
+  abandon(done: () => void): void {
+    this.#isClosed = true;
+    this.#cancelUpkeep?.();
+    this.#reader.clear();
+    const afterMark = (): void => {
+      if (this.#isMarking) this.#state.host.after(1, afterMark);
+      else done();
+    };
+    this.#queue.stop(() => this.#compactor.stop(afterMark));
+  }
+
+  *#close(): Steps {
+    yield (done) => this.#compactor.stop(() => done(null));
+    yield (done) => this.sync(done);
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    yield* writeCheckpoint(this.#state);
+  }
+
+  #isStandalone(segment: Segment, offset: number, seq: number, length: number): boolean {
+    if (offset === segment.size) return false;
+    try {
+      const isIntact = this.#reader.read(segment, offset, seq, length, new RecordView());
+      return isIntact && this.#reader.wasStandalone;
+    } catch (error) {
+      if (error instanceof StorageError) return false;
+      throw error;
+    }
+  }
+
+  #lose(seq: number, segment: Segment): void {
+    if (!this.index.seek(seq)) return;
+    const cause = `${this.#state.disk.describe(segment.path)} is damaged`;
+    this.#state.reportLoss(seq, seq, frame.HEADER_BYTES + this.index.length, cause);
+    this.#state.options.owner?.damaged(seq);
+    this.remove(seq);
+  }
+
+  readonly #removedFrom = (segment: Segment): void => {
+    if (this.#queue.failure === null) segment.replacedByWrite = this.#queue.queued + 1;
+  };
+
+  #recordRemoval(from: number, to: number): void {
+    if (!this.#state.disk.isVolatile) this.#removals.add(from, to);
+    this.#changed();
+  }
+
+  /** Reads from the file, or from the buffer that still waits to be written there. */
+  readonly #readBytes = (segment: Segment, position: number, into: Uint8Array): number => {
+    if (position < segment.written) {
+      const length = Math.min(into.length, segment.written - position);
+      const part = length === into.length ? into : into.subarray(0, length);
+      return this.#state.disk.read(segment.path, position, part);
+    }
+    const chunk = this.#queue.chunks.find(
+      (c) => c.segment === segment && c.position <= position && position < c.position + c.bytes.length,
+    );
+    const bytes = chunk?.bytes ?? this.#encoder.out.written();
+    const start = position - (chunk?.position ?? segment.size - bytes.length);
+    return copyBytes(bytes, start, Math.min(bytes.length, start + into.length), into, 0);
+  };
+
+  #changed(): void {
+    if (this.#isFlushDue) return;
+    this.#isFlushDue = true;
+    this.#state.host.defer(this.#deferredFlush);
+    this.#touch();
+  }
+
+  readonly #deferredFlush = (): void => {
+    this.#isFlushDue = false;
+    this.flush();
+  };
+
+  /** Adds the batch's removals and notes after its records, and queues the write. */
+  #endBatch(): void {
+    if (this.#isClosed || this.#groupStart > 0) return;
+    const { segment } = this.#encoder;
+    const { lastSeq, notes } = this.#state;
+    if (this.#removals.lowest < Infinity) {
+      segment.lowestRemoved = Math.min(segment.lowestRemoved, this.#removals.lowest);
+      this.#control(frame.REMOVE, this.#removals.take(lastSeq - this.#batchAfter));
+    } else if (this.#isSkipUnwritten) this.#control(frame.LAST, NO_BYTES);
+    this.#isSkipUnwritten = false;
+    this.#batchAfter = lastSeq;
+    if (this.#changedNotes.size > 0) {
+      for (const key of this.#changedNotes) {
+        segment.garbageBytes += this.#encoder.note(lastSeq, key, notes.get(key) ?? "");
+      }
+      this.#changedNotes.clear();
+    }
+    this.#encoder.closePack();
+    this.#drain();
+  }
+
+  #control(kind: number, body: Uint8Array): void {
+    this.#encoder.control(kind, this.lastSeq, body);
+    this.#encoder.segment.garbageBytes += frame.HEADER_BYTES + body.length;
+  }
+
+  #completeSeq(): number {
+    return this.#groupStart > 0 ? this.#groupStart - 1 : this.lastSeq;
+  }
+
+  /** Queues the finished frames. No pack may be open. */
+  #drain(): void {
+    const { out, segment } = this.#encoder;
+    if (out.length === 0) return;
+    const position = segment.size - out.length;
+    const seq = this.#completeSeq();
+    // A small batch that has to wait is copied, so that it does not hold on to a large buffer.
+    const isCopied = this.#queue.chunks.length > 0 && out.length < out.bytes.length / 2;
+    const bytes = isCopied ? out.bytes.slice(0, out.length) : out.written();
+    if (this.#queue.push({ segment, position, bytes, seq }) || isCopied) out.length = 0;
+    else out.release();
+  }
+
+  #addSegment(id: number): Segment {
+    const salt = Math.floor(this.#state.host.random() * 2 ** 32);
+    const segment = this.#state.newSegment(segmentName(id, salt));
+    segment.last = this.lastSeq;
+    this.index.segments.push(segment);
+    return segment;
+  }
+
+  /** Makes the current segment independent of older ones. */
+  #writePreamble(): void {
+    if (this.#encoder.segment.size === 0) this.#encoder.writeSignature();
+    this.#encoder.control(frame.LAST, this.lastSeq, NO_BYTES);
+    const notes = this.#state.disk.isVolatile ? [] : this.#state.notes;
+    for (const [key, value] of notes) this.#encoder.note(this.lastSeq, key, value);
+    this.#changed();
+  }
+
+  #rollIfFull(): void {
+    const { liveBytes, garbageBytes } = this.#encoder.segment;
+    if (liveBytes + garbageBytes < this.#state.segmentBytes) return;
+    const { count } = this.#encoder.segment;
+    this.#roll();
+    // Equal segments need equal tables, and growing one leaves garbage behind.
+    this.#encoder.segment.resize(count + 1);
+    this.#state.host.defer(() => this.#compactor.start());
+  }
+
+  #roll(): void {
+    this.#state.options.owner?.beforeRoll();
+    this.#endBatch();
+    const sealed = this.#encoder.segment;
+    sealed.last = this.lastSeq;
+    if (sealed.table.length > (sealed.count + 64) * sealed.stride) sealed.resize(sealed.count);
+    if (this.#state.codec.compression !== null && sealed.packs > 1) {
+      sealed.isStale ||= sealed.liveBytes / sealed.packs < MIN_PACK_BYTES && sealed.live > 0;
+    }
+    this.#encoder.segment = this.#addSegment(sealed.id + 1);
+    this.#writePreamble();
+    this.#state.unloadOthers(this.index.segment === sealed ? null : this.index.segment);
+  }
+
+  #touch(): void {
+    this.#wasUsed = true;
+    if (this.#cancelUpkeep === null && !this.#isClosed) {
+      this.#cancelUpkeep = this.#state.host.after(UPKEEP_DELAY, this.#upkeep);
+    }
+  }
+
+  readonly #upkeep = (): void => {
+    this.#cancelUpkeep = null;
+    const { isStale, garbageBytes, liveBytes } = this.#encoder.segment;
+    const isWasteful = garbageBytes > Math.max(2 * liveBytes, this.#state.segmentBytes / 16);
+    if ((isStale || isWasteful) && this.failure === null) this.#roll();
+    this.#writeMark();
+    this.#compactor.start();
+    const isIdle = !this.#wasUsed && this.failure === null;
+    if (isIdle) {
+      this.#reader.clear();
+      this.#encoder.trim();
+    } else this.#touch();
+    this.#wasUsed = false;
+  };
+
+  #writeMark(): void {
+    const { disk } = this.#state;
+    const seq = this.#queue.writtenSeq;
+    if (disk.isVolatile || this.#isMarking || seq <= this.#markedSeq) return;
+    this.#isMarking = true;
+    disk.write(this.#state.pathOf(MARK_FILE), 0, encodeMark(seq), (error) => {
+      this.#isMarking = false;
+      if (error === null) this.#markedSeq = seq;
+    });
+  }
+}

@@ -1,0 +1,70 @@
+/** The body of a PACK frame: frames that are compressed with S2, encrypted, or both. */
+import { decodeBlock, encodeBlock, type S2Workspace } from "../core/index.ts";
+import { viewOf } from "./bytes.ts";
+import { StorageError } from "./disk.ts";
+import { MAX_RECORD_BYTES } from "./frame.ts";
+
+/** Authenticated encryption. Each `context` has a key of its own. */
+export interface Cipher {
+  seal(context: string, plain: Uint8Array): Uint8Array;
+  /** Null if the bytes were changed or were sealed with another key. */
+  open(context: string, sealed: Uint8Array): Uint8Array | null;
+}
+
+/** Encryption with the operator's keys, which protect only the randomly generated data key. */
+export interface Encryption {
+  /** Generates a data key and returns it wrapped with the current key. */
+  createKey(): Uint8Array;
+  /**
+   * Unwraps a data key, or returns null if no configured key fits. `rewrapped` is set if only the
+   * previous key fits, and must replace the stored value.
+   */
+  openKey(wrapped: Uint8Array): { cipher: Cipher; rewrapped: Uint8Array | null } | null;
+}
+
+/** How new frames are encoded. */
+export interface Codec {
+  /** Null turns compression off. */
+  compression: S2Workspace | null;
+  readonly cipher: Cipher | null;
+}
+
+const COMPRESSED = 1;
+export const ENCRYPTED = 2;
+
+/** The first byte of the body is `flags`, and `bytes` follow it. */
+export function encodePack(
+  frames: Uint8Array,
+  codec: Codec,
+  context: string,
+): { flags: number; bytes: Uint8Array } {
+  let flags = 0;
+  let bytes = frames;
+  if (codec.compression !== null) {
+    const out = new Uint8Array(frames.length);
+    const end = encodeBlock("s2_fast", codec.compression, frames, out, 4, frames.length - 1);
+    if (end > 0) {
+      viewOf(out).setUint32(0, frames.length, true);
+      bytes = out.subarray(0, end);
+      flags |= COMPRESSED;
+    }
+  }
+  if (codec.cipher === null) return { flags, bytes };
+  return { flags: flags | ENCRYPTED, bytes: codec.cipher.seal(context, bytes) };
+}
+
+/** The frames of a pack, or null if it is malformed. Throws if the key is missing or wrong. */
+export function decodePack(body: Uint8Array, codec: Codec, context: string): Uint8Array | null {
+  const flags = body[0] ?? 0;
+  let bytes = body.subarray(1);
+  if ((flags & ENCRYPTED) !== 0) {
+    const plain = codec.cipher?.open(context, bytes) ?? null;
+    if (plain === null) throw new StorageError("key", "the data is encrypted with another key");
+    bytes = plain;
+  }
+  if ((flags & COMPRESSED) === 0) return bytes;
+  const length = bytes.length < 4 ? Infinity : viewOf(bytes).getUint32(0, true);
+  if (length > 2 * MAX_RECORD_BYTES) return null;
+  const frames = new Uint8Array(length);
+  return decodeBlock(bytes, 4, bytes.length, frames, length) ? frames : null;
+}

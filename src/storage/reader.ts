@@ -1,0 +1,171 @@
+/**
+ * HOT PATH. Reads records through a few cached windows of the files. A window grows while it is
+ * read sequentially. Its memory is never reused, so returned bytes stay valid.
+ */
+import { NO_BYTES, viewOf } from "./bytes.ts";
+import * as frame from "./frame.ts";
+import { decodePack, type Codec } from "./pack.ts";
+import type { Segment } from "./segment.ts";
+
+const { HEADER_BYTES } = frame;
+const MAX_WINDOWS = 8;
+const MAX_READ_AHEAD = 128 * 1024;
+/** A read that starts at most this far after a window counts as sequential. */
+const MAX_SEQUENTIAL_GAP = 4096;
+/** Small reads share a slab, because allocating a buffer costs more than reading it. */
+const SLAB_BYTES = 16 * 1024;
+const NO_VIEW = viewOf(NO_BYTES);
+
+/** Fills `into` from a file position, and returns how many bytes were available. */
+export type ReadSource = (segment: Segment, position: number, into: Uint8Array) => number;
+
+/** A record's body as `bytes[start, end)`. */
+export class RecordView {
+  bytes = NO_BYTES;
+  view = NO_VIEW;
+  start = 0;
+  end = 0;
+}
+
+/** The file range `[from, to)`, which starts at `bytes[at]`. */
+class Window {
+  segment: Segment | null = null;
+  from = 0;
+  to = 0;
+  bytes = NO_BYTES;
+  view = NO_VIEW;
+  at = 0;
+}
+
+export class Reader {
+  /** Whether the last record read was outside any pack or atomic group. */
+  wasStandalone = false;
+
+  readonly #source: ReadSource;
+  readonly #codec: Codec;
+  readonly #isChecked: boolean;
+  #windows: Window[] = [];
+  #victim = 0;
+  /** The last decoded pack. `at` is the frame that was found last. */
+  #pack = new Window();
+  #slab = new Window();
+
+  constructor(source: ReadSource, codec: Codec, isChecked: boolean) {
+    this.#source = source;
+    this.#codec = codec;
+    this.#isChecked = isChecked;
+  }
+
+  /** Frees all cached data. */
+  clear(): void {
+    this.#windows = [];
+    this.#pack = new Window();
+    this.#slab = new Window();
+  }
+
+  /** Reads the record whose frame or pack is at `offset`. False if it is damaged. */
+  read(segment: Segment, offset: number, seq: number, length: number, into: RecordView): boolean {
+    if (this.#pack.segment === segment && this.#pack.from === offset) {
+      return this.#readPacked(seq, into);
+    }
+    let window = this.#window(segment, offset, HEADER_BYTES, HEADER_BYTES + length);
+    if (window === null) return false;
+    const stored = frame.lengthAt(window.view, window.at + offset - window.from);
+    const size = HEADER_BYTES + stored;
+    if (stored < 0 || offset + size > segment.size) return false;
+    if (offset + size > window.to) window = this.#window(segment, offset, size, size);
+    if (window === null) return false;
+    const { bytes, view } = window;
+    const at = window.at + offset - window.from;
+    if (this.#isChecked && !frame.isChecksumValid(view, at, segment.salt)) return false;
+    if (frame.kindAt(view, at) === frame.PACK) {
+      const body = bytes.subarray(at + HEADER_BYTES, at + size);
+      return this.#openPack(segment, offset, body) && this.#readPacked(seq, into);
+    }
+    this.wasStandalone = frame.kindAt(view, at) === frame.RECORD;
+    return frame.kindAt(view, at) !== frame.ERASED && select(window, at, seq, into);
+  }
+
+  #openPack(segment: Segment, offset: number, body: Uint8Array): boolean {
+    const bytes = decodePack(body, this.#codec, segment.name);
+    if (bytes === null) return false;
+    const pack = this.#pack;
+    pack.segment = segment;
+    pack.from = offset;
+    pack.bytes = bytes;
+    pack.view = viewOf(bytes);
+    pack.at = 0;
+    return true;
+  }
+
+  #readPacked(seq: number, into: RecordView): boolean {
+    const pack = this.#pack;
+    const { view } = pack;
+    this.wasStandalone = false;
+    let at = pack.at > 0 && frame.seqAt(view, pack.at) <= seq ? pack.at : 0;
+    while (at + HEADER_BYTES <= pack.bytes.length && frame.isPlausible(view, at)) {
+      const end = at + HEADER_BYTES + frame.lengthAt(view, at);
+      if (end > pack.bytes.length) break;
+      pack.at = at;
+      if (select(pack, at, seq, into)) return true;
+      at = end;
+    }
+    return false;
+  }
+
+  /** A window with at least `needed` bytes from `offset`. A new one has `expected` if available. */
+  #window(segment: Segment, offset: number, needed: number, expected: number): Window | null {
+    let predecessor: Window | null = null;
+    for (const window of this.#windows) {
+      if (window.segment !== segment || offset < window.from) continue;
+      if (offset + needed <= window.to) return window;
+      if (offset <= window.to + MAX_SEQUENTIAL_GAP) predecessor = window;
+    }
+    const ahead = predecessor === null ? 0 : 4 * (predecessor.to - predecessor.from);
+    const wanted = Math.max(expected, Math.min(ahead, MAX_READ_AHEAD));
+    const length = Math.min(wanted, segment.size - offset);
+    const window = predecessor ?? this.#evict();
+    window.segment = null;
+    this.#allocate(window, length);
+    const count = this.#source(segment, offset, window.bytes.subarray(window.at, window.at + length));
+    window.segment = segment;
+    window.from = offset;
+    window.to = offset + count;
+    return count >= needed ? window : null;
+  }
+
+  #evict(): Window {
+    if (this.#windows.length < MAX_WINDOWS) this.#victim = this.#windows.push(new Window()) - 1;
+    else this.#victim = (this.#victim + 1) % MAX_WINDOWS;
+    return this.#windows[this.#victim] as Window;
+  }
+
+  #allocate(window: Window, length: number): void {
+    if (length > SLAB_BYTES / 4) {
+      window.bytes = new Uint8Array(length);
+      window.view = viewOf(window.bytes);
+      window.at = 0;
+      return;
+    }
+    const slab = this.#slab;
+    if (slab.at + length > slab.bytes.length) {
+      slab.bytes = new Uint8Array(SLAB_BYTES);
+      slab.view = viewOf(slab.bytes);
+      slab.at = 0;
+    }
+    window.bytes = slab.bytes;
+    window.view = slab.view;
+    window.at = slab.at;
+    slab.at += length;
+  }
+}
+
+/** Points `into` at the frame's body if the frame has this sequence. */
+function select(window: Window, at: number, seq: number, into: RecordView): boolean {
+  if (frame.seqAt(window.view, at) !== seq) return false;
+  into.bytes = window.bytes;
+  into.view = window.view;
+  into.start = at + HEADER_BYTES;
+  into.end = into.start + frame.lengthAt(window.view, at);
+  return true;
+}

@@ -1,0 +1,174 @@
+/** Rebuilds a log's index from its segment files, and cuts off a torn tail. */
+import { finish } from "../core/index.ts";
+import { ByteReader, MalformedError, textOf } from "./bytes.ts";
+import * as frame from "./frame.ts";
+import type { LogState } from "./log-state.ts";
+import { eachRange } from "./removals.ts";
+import { Scanner, type Damage, type ScannedFrame, type ScanVisitor } from "./scan.ts";
+import type { Segment } from "./segment.ts";
+
+/**
+ * Scans the named segments into `state`. Returns whether the last segment lacks notes or the last
+ * sequence, which must then be written again before older segments may be deleted.
+ */
+export function recover(state: LogState, names: readonly string[], mark: number): boolean {
+  const scanner = new Scanner(state.disk, state.codec);
+  let isIncomplete = false;
+  let missingUpTo = 0;
+  for (const name of names) {
+    const segment = state.newSegment(name);
+    segment.size = Math.max(0, state.disk.size(segment.path));
+    segment.last = state.lastSeq;
+    // Equal segments need equal tables, and growing one leaves garbage behind.
+    segment.resize(state.index.segments.at(-1)?.count ?? 0);
+    state.index.segments.push(segment);
+    const replay = new Replay(state, segment, missingUpTo);
+    finish(scanner.scan(segment, replay));
+    isIncomplete = replay.finish(name === names.at(-1));
+    missingUpTo = replay.missingUpTo;
+    segment.resize(segment.count);
+    state.unloadOthers(null);
+  }
+  if (mark <= state.lastSeq) return isIncomplete;
+  state.reportLoss(state.lastSeq + 1, mark, 0, "the end of the log did not reach the disk");
+  state.lastSeq = mark;
+  return true;
+}
+
+/** Applies the frames of one segment. */
+class Replay implements ScanVisitor {
+  /** The highest sequence that was lost to damage. */
+  missingUpTo: number;
+  readonly #state: LogState;
+  readonly #segment: Segment;
+  readonly #notes = new Set<string>();
+  #hasFrames = false;
+  /** Damage that no intact frame has followed yet. */
+  #damage: Damage[] = [];
+  /** The first member of the atomic group that is open, or 0. */
+  #groupStart = 0;
+
+  constructor(state: LogState, segment: Segment, missingUpTo: number) {
+    this.#state = state;
+    this.#segment = segment;
+    this.missingUpTo = missingUpTo;
+  }
+
+  damage(damage: Damage): void {
+    this.#damage.push(damage);
+  }
+
+  frame(current: ScannedFrame): void {
+    const { kind, seq } = current;
+    const state = this.#state;
+    const isRecord = kind === frame.RECORD || kind === frame.MEMBER;
+    const isNew = isRecord || kind === frame.ERASED;
+    if (this.#damage.length > 0) this.#reportDamage(isNew ? seq - 1 : seq, "is damaged");
+    this.#hasFrames = true;
+    if ((isRecord || kind === frame.NOTE) && !current.isEncrypted && state.codec.cipher !== null) {
+      this.#segment.isStale = true;
+    }
+    if (this.#groupStart > 0 && kind !== frame.MEMBER && kind !== frame.COMMIT) {
+      if (kind !== frame.ERASED) this.#abortGroup(Infinity);
+    }
+    // A sequence that does not rise is left over from an interrupted merge of segments.
+    if (isRecord && seq > state.lastSeq) this.#record(current);
+    else this.#control(current);
+    if (seq > state.lastSeq) state.lastSeq = seq;
+    this.#segment.last = state.lastSeq;
+  }
+
+  /** Returns whether the segment lacks notes or the last sequence. */
+  finish(isLast: boolean): boolean {
+    const state = this.#state;
+    const segment = this.#segment;
+    const tail = this.#damage[0];
+    this.#abortGroup(Infinity);
+    const cause = isLast ? "ended with an incomplete write, which was cut off" : "is damaged";
+    if (tail !== undefined) this.#reportDamage(0, cause);
+    if (isLast && (tail !== undefined || !this.#hasFrames)) {
+      segment.size = this.#hasFrames ? (tail?.offset ?? 0) : 0;
+      state.disk.truncate(segment.path, segment.size);
+    }
+    segment.written = segment.size;
+    segment.last = state.lastSeq;
+    return tail !== undefined || !this.#hasFrames || this.#notes.size < state.notes.size;
+  }
+
+  #record(current: ScannedFrame): void {
+    const { index, options } = this.#state;
+    const segment = this.#segment;
+    const { seq, start, end } = current;
+    const row = segment.add(seq, current.offset, end - start);
+    index.count++;
+    if (current.kind === frame.MEMBER && this.#groupStart === 0) this.#groupStart = seq;
+    if (options.owner?.recovered(current, segment.table, row * segment.stride) !== false) return;
+    index.removeRange(seq, seq);
+    this.#state.reportLoss(seq, seq, end - start, "the record is malformed");
+  }
+
+  #control({ kind, seq, bytes, start, end }: ScannedFrame): void {
+    const body = new ByteReader(bytes, start, end);
+    this.#segment.garbageBytes += frame.HEADER_BYTES + end - start;
+    try {
+      if (kind === frame.REMOVE) this.#remove(seq, body);
+      else if (kind === frame.COMMIT) this.#commit(body.varint());
+      else if (kind === frame.NOTE) {
+        const key = textOf(body.take(body.varint()));
+        this.#state.notes.set(key, textOf(body.take(body.remaining)));
+        this.#notes.add(key);
+      }
+    } catch (error) {
+      if (!(error instanceof MalformedError)) throw error;
+      this.#state.reportLoss(1, 0, 0, `${this.#place()} has a malformed frame`);
+    }
+  }
+
+  #remove(seq: number, body: ByteReader): void {
+    const batch = body.varint();
+    // The removed records may have been replaced by one of this batch. If that one is lost,
+    // applying the removals would lose the old value as well.
+    if (batch > 0 && this.missingUpTo > seq - batch) return;
+    eachRange(body, (from, to) => {
+      this.#segment.lowestRemoved = Math.min(this.#segment.lowestRemoved, from);
+      this.#state.index.removeRange(from, to);
+    });
+  }
+
+  #commit(first: number): void {
+    this.#abortGroup(this.missingUpTo >= first ? Infinity : first - 1);
+    this.#groupStart = 0;
+  }
+
+  /** Removes the uncommitted members up to a sequence. */
+  #abortGroup(upTo: number): void {
+    const from = this.#groupStart;
+    const to = Math.min(upTo, this.#state.lastSeq);
+    this.#groupStart = 0;
+    if (from === 0 || from > to) return;
+    this.#state.index.removeRange(from, to);
+    this.missingUpTo = Math.max(this.missingUpTo, to);
+    this.#state.reportLoss(from, to, 0, `${this.#place()} has an incomplete atomic batch`);
+  }
+
+  /** `upTo` is the last sequence before the next intact frame. */
+  #reportDamage(upTo: number, cause: string): void {
+    const state = this.#state;
+    for (const { offset, length, kind, seq } of this.#damage) {
+      const to = kind === 0 ? upTo : seq;
+      const isSingle = kind === frame.RECORD || kind === frame.MEMBER;
+      const from = Math.max(state.lastSeq + 1, isSingle ? seq : 0);
+      const hasRecords = isSingle || kind === 0 || kind === frame.PACK;
+      const text = `${this.#place()} ${cause} (${length} bytes at offset ${offset})`;
+      state.reportLoss(from, hasRecords ? to : 0, length, text);
+      if (hasRecords && to >= from) this.missingUpTo = to;
+      state.lastSeq = Math.max(state.lastSeq, to);
+      this.#segment.garbageBytes += length;
+    }
+    this.#damage = [];
+  }
+
+  #place(): string {
+    return this.#state.disk.describe(this.#segment.path);
+  }
+}

@@ -1,0 +1,42 @@
+/** The body of a REMOVE frame: ranges of removed sequences. */
+import { ByteReader, ByteWriter } from "./bytes.ts";
+
+/** Collects removed sequences, and joins adjacent ones into ranges. */
+export class Removals {
+  /** The lowest sequence added since the last `take`; Infinity if there is none. */
+  lowest = Infinity;
+  readonly #ranges = new ByteWriter();
+  #from = 0;
+  #to = -1;
+
+  add(from: number, to: number): void {
+    if (from < this.lowest) this.lowest = from;
+    if (from !== this.#to + 1) {
+      this.#closeRange();
+      this.#from = from;
+    }
+    this.#to = to;
+  }
+
+  /** Returns the body. `batch` is the number of sequences that were appended with these removals. */
+  take(batch: number): Uint8Array {
+    this.#closeRange();
+    const body = new ByteWriter().varint(batch).put(this.#ranges.written()).written();
+    this.#ranges.length = 0;
+    this.lowest = Infinity;
+    return body;
+  }
+
+  #closeRange(): void {
+    if (this.#to >= this.#from) this.#ranges.varint(this.#from).varint(this.#to - this.#from);
+    this.#to = -1;
+  }
+}
+
+/** Visits the ranges of a body whose batch size has been read. */
+export function eachRange(body: ByteReader, visit: (from: number, to: number) => void): void {
+  while (body.remaining > 0) {
+    const from = body.varint();
+    visit(from, from + body.varint());
+  }
+}

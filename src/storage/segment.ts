@@ -1,0 +1,147 @@
+/** One file of a log, and the in-memory index of its records. */
+import { HEADER_BYTES } from "./frame.ts";
+
+/** Columns of the index. The owner's columns follow these. */
+export const OFFSET = 0;
+/** The record's length, or `REMOVED`. */
+export const LENGTH = 1;
+export const OWNER_COLUMN = 2;
+export const REMOVED = -1;
+
+const NO_ROWS = new Int32Array(0);
+const FILE_NAME = /^(\d{10})-([0-9a-f]{8})\.log$/;
+
+export function segmentName(id: number, salt: number): string {
+  return `${String(id).padStart(10, "0")}-${(salt >>> 0).toString(16).padStart(8, "0")}.log`;
+}
+
+export const isSegmentName = (name: string): boolean => FILE_NAME.test(name);
+
+export class Segment {
+  readonly name: string;
+  readonly path: string;
+  readonly salt: number;
+  /** Numbers per row of `table`. */
+  readonly stride: number;
+  /** The log's last sequence at the end of this segment. */
+  last = 0;
+  /** The size of the file once the queued writes have completed. */
+  size = 0;
+  /** How much of the file has been written. */
+  written = 0;
+
+  /** One row per record in the file, in order. Empty while the index is unloaded. */
+  table: Int32Array = NO_ROWS;
+  /** The sequence of each row. Null while they are consecutive from `base`. */
+  seqs: Float64Array | null = null;
+  base = 0;
+  count = 0;
+  live = 0;
+  /** All rows before this one are removed. */
+  firstLive = 0;
+
+  /** Frame bytes before compression: those that a rewrite would keep, and those it would drop. */
+  liveBytes = 0;
+  garbageBytes = 0;
+  /** The lowest sequence that a REMOVE frame in this file names. */
+  lowestRemoved = Infinity;
+  packs = 0;
+  /** Must be rewritten: it holds erased or unencrypted data, or would compress much better. */
+  isStale = false;
+  isRewriting = false;
+  /** The last write that may hold a record which replaced one of this segment. */
+  replacedByWrite = 0;
+
+  constructor(folder: string, name: string, stride: number) {
+    this.name = name;
+    this.path = `${folder}/${name}`;
+    this.salt = Number.parseInt(name.slice(11, 19), 16) | 0;
+    this.stride = stride;
+  }
+
+  get id(): number {
+    return Number(this.name.slice(0, 10));
+  }
+
+  get isLoaded(): boolean {
+    return this.table !== NO_ROWS || this.count === 0;
+  }
+
+  /** Adds a row and returns its number. */
+  add(seq: number, offset: number, length: number): number {
+    const row = this.count;
+    if (row * this.stride === this.table.length) this.resize(Math.max(16, 2 * row));
+    if (row === 0) this.base = seq;
+    if (this.seqs === null && seq !== this.base + row) {
+      this.seqs = new Float64Array(this.table.length / this.stride);
+      for (let i = 0; i < row; i++) this.seqs[i] = this.base + i;
+    }
+    if (this.seqs !== null) this.seqs[row] = seq;
+    this.table[row * this.stride + OFFSET] = offset;
+    this.table[row * this.stride + LENGTH] = length;
+    this.count++;
+    this.live++;
+    this.liveBytes += HEADER_BYTES + length;
+    this.last = seq;
+    return row;
+  }
+
+  resize(rows: number): void {
+    if (rows * this.stride === this.table.length) return;
+    const table = new Int32Array(rows * this.stride);
+    table.set(this.table.subarray(0, this.count * this.stride));
+    this.table = table;
+    if (this.seqs === null) return;
+    const seqs = new Float64Array(rows);
+    seqs.set(this.seqs.subarray(0, this.count));
+    this.seqs = seqs;
+  }
+
+  /** Frees the table. Only for a segment with consecutive sequences and no removed record. */
+  unload(): void {
+    this.table = NO_ROWS;
+  }
+
+  seqOf(row: number): number {
+    return this.seqs === null ? this.base + row : (this.seqs[row] as number);
+  }
+
+  lengthOf(row: number): number {
+    return this.table[row * this.stride + LENGTH] as number;
+  }
+
+  /** The first row whose sequence is at least `seq`, or `count`. */
+  rowFrom(seq: number): number {
+    const seqs = this.seqs;
+    if (seq <= this.base) return 0;
+    if (seqs === null) return Math.min(seq - this.base, this.count) | 0;
+    let low = 0;
+    let high = this.count;
+    while (low < high) {
+      const middle = (low + high) >> 1;
+      if ((seqs[middle] as number) < seq) low = middle + 1;
+      else high = middle;
+    }
+    return low;
+  }
+
+  /** Marks a live row as removed. */
+  remove(row: number): void {
+    const bytes = HEADER_BYTES + this.lengthOf(row);
+    this.table[row * this.stride + LENGTH] = REMOVED;
+    this.live--;
+    this.liveBytes -= bytes;
+    this.garbageBytes += bytes;
+    while (this.firstLive < this.count && this.lengthOf(this.firstLive) === REMOVED) {
+      this.firstLive++;
+    }
+  }
+
+  /** Marks all rows as removed, without needing the table. */
+  removeAll(): void {
+    this.garbageBytes += this.liveBytes;
+    this.live = this.liveBytes = 0;
+    this.firstLive = this.count;
+    for (let at = LENGTH; at < this.table.length; at += this.stride) this.table[at] = REMOVED;
+  }
+}

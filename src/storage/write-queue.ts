@@ -1,0 +1,238 @@
+/** Writes a log's chunks in order, retries after failures, and shares each fsync among its waiters. */
+import type { Millis } from "../core/index.ts";
+import { StorageError, type Completion, type Disk, type StorageHost } from "./disk.ts";
+import type { Segment } from "./segment.ts";
+
+const RETRY_DELAY: Millis = 500;
+
+export interface Chunk {
+  readonly segment: Segment;
+  readonly position: number;
+  readonly bytes: Uint8Array;
+  /** Records up to this sequence are complete once the chunk is written. */
+  readonly seq: number;
+}
+
+interface Waiter {
+  /** The number of writes that must have completed. */
+  readonly writes: number;
+  readonly done: Completion;
+}
+
+export interface WriteQueueOptions {
+  readonly disk: Disk;
+  readonly host: StorageHost;
+  readonly folder: string;
+  readonly syncInterval: Millis | "always";
+  /** Called before each round of fsyncs. */
+  beforeSync(): void;
+}
+
+export class WriteQueue {
+  failure: StorageError | null = null;
+  /** Counts of chunks. Recovered data counts as the first, because it may not be synced yet. */
+  queued = 1;
+  written = 1;
+  synced = 0;
+  writtenSeq = 0;
+  syncedSeq = 0;
+  pendingBytes = 0;
+  readonly chunks: Chunk[] = [];
+
+  readonly #options: WriteQueueOptions;
+  readonly #dirty = new Set<string>();
+  readonly #forgotten = new WeakSet<Segment>();
+  #isFolderDirty = true;
+  readonly #writeWaiters: Waiter[] = [];
+  readonly #syncWaiters: Waiter[] = [];
+  #isWriting = false;
+  #isPumping = false;
+  #isSyncing = false;
+  /** A failed fsync may have dropped data, so only a restart and its recovery clear it. */
+  #isBroken = false;
+  #isSettleDue = false;
+  #cancelRetry: (() => void) | null = null;
+  #cancelInterval: (() => void) | null = null;
+  #whenStopped: (() => void) | null = null;
+
+  constructor(options: WriteQueueOptions) {
+    this.#options = options;
+  }
+
+  /** Takes over the files that recovery found. */
+  adopt(segments: readonly Segment[], lastSeq: number): void {
+    for (const segment of segments) this.#dirty.add(segment.path);
+    this.writtenSeq = lastSeq;
+    if (segments.length > 0) this.#scheduleSync();
+  }
+
+  /** Returns true if the chunk is already written, so that its buffer may be reused. */
+  push(chunk: Chunk): boolean {
+    this.chunks.push(chunk);
+    this.queued++;
+    this.pendingBytes += chunk.bytes.length;
+    if (this.failure === null) this.#pump();
+    return this.chunks.length === 0;
+  }
+
+  /** Discards queued writes to a file that is being deleted. */
+  forget(segment: Segment): void {
+    this.#forgotten.add(segment);
+  }
+
+  whenWritten(done: Completion): void {
+    this.#writeWaiters.push({ writes: this.queued, done });
+    this.#settleSoon();
+  }
+
+  whenSynced(done: Completion): void {
+    this.#syncWaiters.push({ writes: this.queued, done });
+    this.#settleSoon();
+  }
+
+  /** Syncs what has been written. Unlike `whenSynced`, this also works while writes fail. */
+  syncWritten(done: Completion): void {
+    this.#syncFiles([...this.#dirty], true, done);
+  }
+
+  /** Calls the waiters whose outcome is known, and starts an fsync if others need one. */
+  settle(): void {
+    this.#release(this.#writeWaiters, this.written);
+    this.#release(this.#syncWaiters, this.synced);
+    const wanted = this.#syncWaiters[0]?.writes ?? Infinity;
+    if (wanted <= this.written && wanted > this.synced) this.#sync();
+  }
+
+  /** Fails all waiters, and calls `stopped` once no disk operation is in flight. */
+  stop(stopped: () => void): void {
+    this.failure = new StorageError("closed", "the store is closed");
+    this.#isBroken = true;
+    this.#cancelRetry?.();
+    this.#cancelInterval?.();
+    this.#whenStopped = stopped;
+    this.#settleSoon();
+    this.#checkStopped();
+  }
+
+  #checkStopped(): void {
+    const stopped = this.#whenStopped;
+    if (stopped === null || this.#isWriting || this.#isSyncing) return;
+    this.#whenStopped = null;
+    stopped();
+  }
+
+  #release(waiters: Waiter[], reached: number): void {
+    let count = 0;
+    while (count < waiters.length && (waiters[count] as Waiter).writes <= reached) count++;
+    const failure = this.failure;
+    if (count === 0 && failure === null) return;
+    for (const waiter of waiters.splice(0, failure === null ? count : waiters.length)) {
+      waiter.done(waiter.writes <= reached ? null : failure);
+    }
+  }
+
+  #settleSoon(): void {
+    if (this.#isSettleDue || this.#writeWaiters.length + this.#syncWaiters.length === 0) return;
+    this.#isSettleDue = true;
+    this.#options.host.defer(() => {
+      this.#isSettleDue = false;
+      this.settle();
+    });
+  }
+
+  #pump(): void {
+    if (this.#isPumping) return;
+    this.#isPumping = true;
+    while (!this.#isWriting && !this.#isBroken && this.#cancelRetry === null) {
+      const chunk = this.chunks[0];
+      if (chunk === undefined) break;
+      this.#isWriting = true;
+      if (this.#forgotten.has(chunk.segment)) this.#wrote(null);
+      else this.#options.disk.write(chunk.segment.path, chunk.position, chunk.bytes, this.#wrote);
+    }
+    this.#isPumping = false;
+  }
+
+  readonly #wrote = (error: StorageError | null): void => {
+    this.#isWriting = false;
+    if (this.#isBroken) return this.#checkStopped();
+    if (error !== null) return this.#fail(error);
+    const { segment, position, bytes, seq } = this.chunks.shift() as Chunk;
+    segment.written = Math.max(segment.written, position + bytes.length);
+    this.written++;
+    this.writtenSeq = seq;
+    this.pendingBytes -= bytes.length;
+    this.#dirty.add(segment.path);
+    if (position === 0) this.#isFolderDirty = true;
+    if (this.failure !== null && this.chunks.length === 0) {
+      this.failure = null;
+      this.#options.host.log("notice", `Writing to ${this.#place()} works again`);
+    }
+    if (this.failure === null) this.#scheduleSync();
+    this.#settleSoon();
+    this.#pump();
+  };
+
+  #place(): string {
+    return this.#options.disk.describe(this.#options.folder);
+  }
+
+  #fail(error: StorageError): void {
+    const { host } = this.#options;
+    if (this.failure === null) {
+      host.log("error", `Cannot write to ${this.#place()}, retrying: ${error.message}`);
+    }
+    this.failure = error;
+    this.#cancelRetry = host.after(RETRY_DELAY, () => {
+      this.#cancelRetry = null;
+      this.#pump();
+    });
+    this.#settleSoon();
+  }
+
+  #scheduleSync(): void {
+    const { disk, host, syncInterval } = this.#options;
+    if (disk.isVolatile || syncInterval === "always") return this.#sync();
+    this.#cancelInterval ??= host.after(syncInterval, () => {
+      this.#cancelInterval = null;
+      this.#sync();
+    });
+  }
+
+  #sync(): void {
+    if (this.#isSyncing || this.#isBroken || this.synced === this.written) return;
+    const { written, writtenSeq } = this;
+    const paths = [...this.#dirty];
+    const withFolder = this.#isFolderDirty;
+    this.#dirty.clear();
+    this.#isFolderDirty = false;
+    this.#isSyncing = true;
+    this.#options.beforeSync();
+    this.#syncFiles(paths, withFolder, (error) => {
+      this.#isSyncing = false;
+      if (this.#isBroken) return this.#checkStopped();
+      if (error === null) {
+        this.synced = written;
+        this.syncedSeq = writtenSeq;
+        if (this.written > written) this.#scheduleSync();
+      } else {
+        this.failure = error;
+        this.#isBroken = true;
+        const text = `Cannot sync ${this.#place()}; it is read-only until the next start`;
+        this.#options.host.log("error", `${text}: ${error.message}`);
+      }
+      this.#settleSoon();
+    });
+  }
+
+  #syncFiles(paths: string[], withFolder: boolean, done: Completion): void {
+    const { disk, folder } = this.#options;
+    if (disk.isVolatile) return done(null);
+    const path = paths.shift();
+    if (path === undefined) return withFolder ? disk.syncFolder(folder, done) : done(null);
+    disk.sync(path, (error) => {
+      if (error === null) this.#syncFiles(paths, withFolder, done);
+      else done(error);
+    });
+  }
+}
