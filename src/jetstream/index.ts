@@ -4,3 +4,4 @@ export { API_LEVEL } from "./constants.ts";
 export { ApiError, apiError } from "./errors.ts";
 export { Outbound } from "./host.ts";
 export type { Bus, Closable, Handler, Host, Inbound, Target, Timer } from "./host.ts";
+export { memoryStorage, openStorage } from "./open-storage.ts";

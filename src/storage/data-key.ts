@@ -21,7 +21,9 @@ export function* openDataKey(
   }
   // The file holds the same value twice, because losing it would lose all data.
   const half = (stored?.length ?? 0) >> 1;
-  const copies = stored ? [stored.subarray(0, half), stored.subarray(half)] : [encryption.createKey()];
+  const copies = stored
+    ? [stored.subarray(0, half), stored.subarray(half)]
+    : [encryption.createKey()];
   for (const copy of copies) {
     const opened = encryption.openKey(copy);
     if (opened === null) continue;

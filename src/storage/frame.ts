@@ -91,7 +91,9 @@ export function isPlausible(view: DataView, at: number): boolean {
 }
 
 export function isHeaderValid(view: DataView, at: number, salt: number): boolean {
-  return isPlausible(view, at) && view.getInt32(at + 16, true) >>> 8 === headerCheck(view, at, salt);
+  return (
+    isPlausible(view, at) && view.getInt32(at + 16, true) >>> 8 === headerCheck(view, at, salt)
+  );
 }
 
 /** The whole frame must be within the view. */

@@ -319,7 +319,8 @@ export class Log {
       return this.#state.disk.read(segment.path, position, part);
     }
     const chunk = this.#queue.chunks.find(
-      (c) => c.segment === segment && c.position <= position && position < c.position + c.bytes.length,
+      (c) =>
+        c.segment === segment && c.position <= position && position < c.position + c.bytes.length,
     );
     const bytes = chunk?.bytes ?? this.#encoder.out.written();
     const start = position - (chunk?.position ?? segment.size - bytes.length);

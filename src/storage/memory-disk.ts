@@ -11,7 +11,7 @@ export class MemoryFile {
 
   read(position: number, into: Uint8Array): number {
     const length = Math.max(0, Math.min(into.length, this.size - position));
-    for (let done = 0; done < length; ) {
+    for (let done = 0; done < length;) {
       const start = (position + done) % PAGE_BYTES;
       const count = Math.min(length - done, PAGE_BYTES - start);
       const page = this.#page(position + done, start + count);
@@ -22,7 +22,7 @@ export class MemoryFile {
   }
 
   write(position: number, bytes: Uint8Array): void {
-    for (let done = 0; done < bytes.length; ) {
+    for (let done = 0; done < bytes.length;) {
       const start = (position + done) % PAGE_BYTES;
       const count = Math.min(bytes.length - done, PAGE_BYTES - start);
       const part = count === bytes.length ? bytes : bytes.subarray(done, done + count);

@@ -127,7 +127,11 @@ export class Reader {
     const window = predecessor ?? this.#evict();
     window.segment = null;
     this.#allocate(window, length);
-    const count = this.#source(segment, offset, window.bytes.subarray(window.at, window.at + length));
+    const count = this.#source(
+      segment,
+      offset,
+      window.bytes.subarray(window.at, window.at + length),
+    );
     window.segment = segment;
     window.from = offset;
     window.to = offset + count;

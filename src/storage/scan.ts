@@ -120,7 +120,7 @@ export class Scanner {
     if (bytes === null) return false;
     const view = viewOf(bytes);
     this.#frame.isEncrypted = ((body[0] ?? 0) & ENCRYPTED) !== 0;
-    for (let inner = 0; inner < bytes.length; ) {
+    for (let inner = 0; inner < bytes.length;) {
       if (inner + HEADER_BYTES > bytes.length || !frame.isPlausible(view, inner)) return false;
       const end = inner + HEADER_BYTES + frame.lengthAt(view, inner);
       if (end > bytes.length) return false;

@@ -1,6 +1,13 @@
 /** HOT PATH. The message store: one log per stream, on a disk or in memory. */
 import { wallTime, type Latin1, type WallTime } from "../../core/index.ts";
-import { ByteReader, ByteWriter, folderName, Log, RecordView, viewOf } from "../../storage/index.ts";
+import {
+  ByteReader,
+  ByteWriter,
+  folderName,
+  Log,
+  RecordView,
+  viewOf,
+} from "../../storage/index.ts";
 import type { Completion, LogIndex, LogOwner } from "../../storage/index.ts";
 import { ConsumerJournal, volatileConsumer } from "./consumer-journal.ts";
 import { COLUMNS, MessageIndex, SUBJECT } from "./message-index.ts";
@@ -279,7 +286,9 @@ export class LogMessageStore extends StoredAsset implements api.MessageStore {
   }
 
   eachSubject(filter: api.StoreFilter | null, visit: (subject: Latin1, n: number) => void): void {
-    this.#index.eachId(setOf(filter), (id) => visit(this.#subjects.nameOf(id), this.subjectCount(id)));
+    this.#index.eachId(setOf(filter), (id) =>
+      visit(this.#subjects.nameOf(id), this.subjectCount(id)),
+    );
   }
 
   findSubject(bytes: Uint8Array, start: number, end: number): number {

@@ -136,7 +136,12 @@ export function recoverAssets<Store extends StoredAsset>(
     if (!isFolderName(entry)) continue;
     const name = nameOfFolder(entry);
     const offline = (reason: string): void => {
-      found.push({ name, store: null, reason, destroy: () => discardFolder(context, disk, folder) });
+      found.push({
+        name,
+        store: null,
+        reason,
+        destroy: () => discardFolder(context, disk, folder),
+      });
     };
     try {
       const store = open(folder, name);

@@ -6,7 +6,7 @@ import { LogMessageStore } from "./log-message-store.ts";
 import type { Recovered, StorageKind, StreamStorage } from "./message-store.ts";
 import { discardFolder, recoverAssets, type StoreContext } from "./stored-asset.ts";
 
-/** Frond's folder inside `<store_dir>/jetstream`. An account name cannot contain a dot. */
+/** Frond's folder inside `<store_dir>/jetstream`, beside the account folders of nats-server. */
 export const ROOT = "frond.store";
 const STREAMS = `${ROOT}/streams`;
 
@@ -101,7 +101,8 @@ export class StreamCatalog implements StreamStorage {
     for (const store of this.#stores.values()) {
       const closed = busy();
       store.close((error) => {
-        if (error !== null) host.log("error", `Cannot save stream '${store.name}': ${error.message}`);
+        if (error !== null)
+          host.log("error", `Cannot save stream '${store.name}': ${error.message}`);
         closed();
       });
     }

@@ -8,7 +8,8 @@ const INITIAL_CAPACITY = 8;
 function isNamed(name: string, bytes: Uint8Array, start: number, end: number): boolean {
   if (name.length !== end - start) return false;
   // Subjects of one stream usually differ near their end.
-  for (let i = name.length - 1; i >= 0; i--) if (name.charCodeAt(i) !== bytes[start + i]) return false;
+  for (let i = name.length - 1; i >= 0; i--)
+    if (name.charCodeAt(i) !== bytes[start + i]) return false;
   return true;
 }
 
@@ -47,7 +48,10 @@ export class SubjectTable {
     }
     const hash = hashBytes(this.#key, bytes, start, end);
     let id = this.#buckets[this.#bucketOf(hash)] as number;
-    while (id !== 0 && !(this.#hashes[id] === hash && isNamed(this.nameOf(id), bytes, start, end))) {
+    while (
+      id !== 0 &&
+      !(this.#hashes[id] === hash && isNamed(this.nameOf(id), bytes, start, end))
+    ) {
       id = this.#chain[id] as number;
     }
     return (this.#recent = id);
@@ -55,7 +59,8 @@ export class SubjectTable {
 
   findText(subject: Latin1): number {
     let hash = this.#key[0] as number;
-    for (let i = 0; i < subject.length; i++) hash = hashStep(this.#key, hash, subject.charCodeAt(i));
+    for (let i = 0; i < subject.length; i++)
+      hash = hashStep(this.#key, hash, subject.charCodeAt(i));
     let id = this.#buckets[this.#bucketOf(hash)] as number;
     while (id !== 0 && this.names[id] !== subject) id = this.#chain[id] as number;
     return id;

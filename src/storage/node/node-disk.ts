@@ -130,7 +130,7 @@ export class NodeDisk implements Disk {
     try {
       file = this.#open(path, true);
       if (!usesPool) {
-        for (let at = 0; at < bytes.length; ) {
+        for (let at = 0; at < bytes.length;) {
           at += fs.writeSync(file.fd, bytes, at, bytes.length - at, position + at);
         }
       }
@@ -277,6 +277,7 @@ export class NodeDisk implements Disk {
     const isWithin = (other: string): boolean =>
       path === "" || other === path || other.startsWith(`${path}/`);
     for (const other of this.#files.keys()) if (isWithin(other)) this.#evict(other);
-    for (const other of this.#durableFolders) if (isWithin(other)) this.#durableFolders.delete(other);
+    for (const other of this.#durableFolders)
+      if (isWithin(other)) this.#durableFolders.delete(other);
   }
 }
