@@ -97,7 +97,7 @@ websocket { host: 127.0.0.1, port: ${ports.websocket}, no_tls: true, compression
   }
 }
 
-const file = fileURLToPath(new URL("hardening.md", import.meta.url));
+const file = fileURLToPath(new URL("results/hardening.md", import.meta.url));
 const words = process.argv.slice(2);
 const isChosen = (/** @type {Attack} */ { name }) =>
   words.length === 0 || words.some((word) => name.includes(word));

@@ -5,7 +5,7 @@
  * generator, a warm-up, a measurement. What counts is the median of the rounds and the ratio of the medians.
  *
  *   node bench/run.mjs [--rounds 5] [--only NAME,…] [--side frond|nats-server] [--node PATH]
- *                      [--against COMMIT] [--node-args="…"] [--quick] [--json FILE] [--readme] [--list]
+ *                      [--against COMMIT] [--node-args="…"] [--quick] [--json FILE] [--record] [--list]
  *
  * `--only` takes parts of row names; a part that is a whole name means that row alone. `--quick` is a smoke
  * test: one short round. The exit code tells whether everything ran, not whether the targets were met; with
@@ -17,7 +17,7 @@ import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { newestNode } from "../scripts/newest-node.mjs";
 import { generate } from "./lib/generator.mjs";
-import { asMarkdown, asText, intoReadme, machine } from "./lib/report.mjs";
+import { asText, machine, record } from "./lib/report.mjs";
 import { commitSide, frondSide, natsSide, startServer } from "./lib/servers.mjs";
 import { compare, compareCommits, summarize } from "./lib/statistics.mjs";
 import { rows } from "./rows/index.mjs";
@@ -41,7 +41,7 @@ const { values: options } = parseArgs({
     "node-args": { type: "string", default: "" },
     quick: { type: "boolean", default: false },
     json: { type: "string" },
-    readme: { type: "boolean", default: false },
+    record: { type: "boolean", default: false },
     list: { type: "boolean", default: false },
   },
 });
@@ -165,14 +165,19 @@ async function main() {
     rounds,
     rows: results,
   };
-  const whole = !options.quick && options.only === undefined && frond?.overridden === false;
   const major = /Node (\d+)/.exec(report.frond)?.[1] ?? "none";
-  const isTable = whole && other !== null && against === undefined;
-  const name = `${isTable ? "" : "tmp-"}node-${major}`;
   mkdirSync(here("results"), { recursive: true });
-  writeFileSync(options.json ?? here(`results/${name}.json`), JSON.stringify(report, null, 2));
-  writeFileSync(here(`results/${name}.md`), asMarkdown(report));
-  if (options.readme) intoReadme(here("README.md"), name, asMarkdown(report));
+  const raw = options.json ?? here(`results/tmp-node-${major}.json`);
+  writeFileSync(raw, JSON.stringify(report, null, 2));
+  if (options.record) {
+    if (options.quick || frond?.overridden !== false || other === null || against !== undefined)
+      throw new Error("--record takes only full-length runs of Frond beside nats-server");
+    record(
+      here(`results/node-${major}.json`),
+      report,
+      rows.map(({ name }) => name),
+    );
+  }
   const failed = results.filter(({ errors }) => errors.length > 0);
   const missed = results.flatMap(({ lines }) => lines.filter(({ pass }) => pass === false));
   const verdict = against === undefined ? "targets missed" : "lines slower";

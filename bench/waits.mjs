@@ -83,7 +83,7 @@ function summary(rounds) {
   return { worst: least(1), p99: least(0.99) };
 }
 
-const file = fileURLToPath(new URL("waits.md", import.meta.url));
+const file = fileURLToPath(new URL("results/waits.md", import.meta.url));
 const words = process.argv.slice(2);
 const isChosen = (/** @type {Wait} */ { name }) =>
   words.length === 0 || words.some((word) => name.includes(word));

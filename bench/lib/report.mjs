@@ -1,5 +1,5 @@
-/** The table, as text for a terminal and as Markdown for `bench/README.md`; and what it was measured on. */
-import { readFileSync, writeFileSync } from "node:fs";
+/** Prints benchmark results as a table, and records them with the machine they were measured on. */
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { availableParallelism, cpus, release, totalmem, type } from "node:os";
 
 /**
@@ -8,7 +8,8 @@ import { availableParallelism, cpus, release, totalmem, type } from "node:os";
  * @typedef {{ row: string, lines: Line[], details: Record<string, Record<string, number>>, errors: string[] }} RowResult
  * @typedef {{ date: string, machine: string, frond: string, otherName: string, other: string,
  *   generatorNode: string, rounds: number, rows: RowResult[] }} Report
- *   `otherName`: whom Frond is measured beside, `nats-server` or `before`
+ *   `otherName`: what Frond is compared with, `nats-server` or `before`
+ * @typedef {RowResult & { run: Omit<Report, "rows"> }} RecordedRow
  */
 
 /**
@@ -99,33 +100,15 @@ export function asText(rows, other) {
 }
 
 /**
- * @param {Report} report
- * @returns {string}
- */
-export function asMarkdown(report) {
-  const head = columns(report.otherName);
-  const table = [head, head.map(() => "---"), ...report.rows.flatMap(cells)];
-  return [
-    `Frond ${report.frond}; ${report.otherName} ${report.other}; generator on Node ${report.generatorNode}. ` +
-      `${report.machine}. ${report.date}, medians of ${report.rounds} alternating rounds (least-most).`,
-    "",
-    ...table.map((line) => `| ${line.join(" | ")} |`),
-    "",
-  ].join("\n");
-}
-
-/**
- * Puts a table between the markers of that name in `bench/README.md`.
+ * Replaces the rows that `report` measured in a results file, and keeps the file's other rows.
  * @param {string} file
- * @param {string} name
- * @param {string} markdown
+ * @param {Report} report
+ * @param {string[]} order the names of all rows
  */
-export function intoReadme(file, name, markdown) {
-  const text = readFileSync(file, "utf8");
-  const begin = `<!-- ${name} -->`;
-  const end = `<!-- /${name} -->`;
-  const from = text.indexOf(begin);
-  const to = text.indexOf(end);
-  if (from < 0 || to < from) throw new Error(`${file} has no markers ${begin} … ${end}`);
-  writeFileSync(file, `${text.slice(0, from + begin.length)}\n\n${markdown}\n${text.slice(to)}`);
+export function record(file, { rows, ...run }, order) {
+  /** @type {RecordedRow[]} */
+  const old = existsSync(file) ? JSON.parse(readFileSync(file, "utf8")) : [];
+  const measured = rows.filter(({ errors }) => errors.length === 0).map((row) => ({ ...row, run }));
+  const all = order.flatMap((name) => [...measured, ...old].find(({ row }) => row === name) ?? []);
+  writeFileSync(file, `${JSON.stringify(all, null, 2)}\n`);
 }

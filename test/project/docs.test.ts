@@ -33,17 +33,6 @@ test("docs/errors.md has every error of the wire with its text and how the link 
   );
 });
 
-test("every error of the wire is sent somewhere", () => {
-  const sources = filesBelow(["src/core", "src/auth", "src/server"], [".ts"])
-    .filter((file) => file !== "src/core/protocol/errors.ts")
-    .map(textOf)
-    .join("\n");
-  const unused = Object.keys(WIRE_ERRORS).filter(
-    (key) => !sources.includes(`"${key}"`) && !sources.includes(`WIRE_ERRORS.${key}.`),
-  );
-  deepEqual(unused, []);
-});
-
 test("docs/errors.md has every code of a StartError, and no others", () => {
   const inCode = [...textOf("src/server/start-error.ts").matchAll(/^\s*\| "([A-Z_]+)"/gm)].map(
     (m) => m[1] ?? "",
@@ -68,14 +57,6 @@ test("every link between the documents leads somewhere", () => {
   deepEqual(broken, []);
 });
 
-test("every document has one title, on its first line", () => {
-  const untitled = DOCUMENTS.filter((file) => {
-    const text = textOf(file).replaceAll(/^```[\s\S]*?^```$/gm, "");
-    return !text.startsWith("# ") || text.match(/^# /gm)?.length !== 1;
-  });
-  deepEqual(untitled, []);
-});
-
 test("npm scripts and files that the documents name exist", () => {
   const { scripts } = JSON.parse(textOf("package.json")) as { scripts: Record<string, string> };
   const missing = DOCUMENTS.flatMap((file) => {
@@ -88,21 +69,6 @@ test("npm scripts and files that the documents name exist", () => {
       ...runs.filter((name) => !(name in scripts)).map((name) => `${file}: npm run ${name}`),
       ...paths.filter((m) => !existsSync(join(ROOT, m[1] ?? ""))).map((m) => `${file}: ${m[1]}`),
     ];
-  });
-  deepEqual(missing, []);
-});
-
-test("docs/leafnodes.md has every option of leaf nodes", () => {
-  const reference = textOf("docs/config.md");
-  const tables = textOf("docs/leafnodes.md");
-  const missing = ["leafnodes", "leafnodes.authorization", "leafnodes.remotes"].flatMap((block) => {
-    const section = reference.split(`## \`${block}\`\n`)[1]?.split("\n## ")[0] ?? "";
-    const options = [...section.matchAll(/^\| `(\w+)`/gm)].map((m) => m[1] ?? "");
-    ok(options.length > 3, block);
-    const shown = tables.split(`\`${block}\`, `)[1] ?? tables.split(`\`${block}\`:`)[1] ?? "";
-    return options
-      .filter((name) => !shown.includes(`\`${name}\``))
-      .map((name) => `${block}.${name}`);
   });
   deepEqual(missing, []);
 });

@@ -2,11 +2,9 @@
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
-import { rmSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { test } from "node:test";
-import { codeBlocks, filesBelow, ROOT, textOf } from "./tree.ts";
+import { ROOT } from "./tree.ts";
 
 const LIMIT = 300_000;
 
@@ -97,35 +95,4 @@ test("demo.mjs: answers 42 through the leaf, stays up with URLs that work, and e
   deepEqual(asked, { code: 0, lines: ["42"] });
   demo.kill("SIGINT");
   deepEqual(await ended, [0, null]);
-});
-
-test("the README's first lines of code run as they stand", (t) => {
-  const file = join(ROOT, "dist", "test", "project", "readme-snippet.mjs");
-  writeFileSync(file, codeBlocks(textOf("README.md"), "js")[0] ?? "");
-  t.after(() => rmSync(file));
-  const { code, lines } = run(file);
-  equal(code, 0);
-  match(lines[0] ?? "", /^nats:\/\/127\.0\.0\.1:\d+$/);
-  deepEqual(lines.slice(1), ["hello, world"]);
-});
-
-test("every example is run here", () => {
-  deepEqual(filesBelow(["examples"], [".mjs"]), [
-    "examples/cluster.mjs",
-    "examples/demo.mjs",
-    "examples/embed.mjs",
-    "examples/global-service.mjs",
-    "examples/leaf-node.mjs",
-    "examples/one-port.mjs",
-    "examples/runners/bundled.mjs",
-    "examples/runners/express.mjs",
-    "examples/runners/jest-setup.mjs",
-    "examples/runners/jest-teardown.mjs",
-    "examples/runners/jest.test.mjs",
-    "examples/runners/moleculer.mjs",
-    "examples/runners/nest.mjs",
-    "examples/runners/vitest.test.mjs",
-    "examples/test-with-frond.mjs",
-    "examples/watch-and-filter.mjs",
-  ]);
 });

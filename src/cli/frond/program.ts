@@ -8,7 +8,7 @@ import { VERBS } from "./verbs.ts";
 import { FROND_VERSION } from "../../server/version.ts";
 
 /** Builds the program; a fresh one for each run, as commander keeps what it parsed. */
-function createProgram(): Command {
+export function createProgram(): Command {
   const program = new Command("frond")
     .description(
       "NATS Utility\n\nPublishes, subscribes, asks, answers and measures, with any NATS server.",

@@ -1,0 +1,139 @@
+/**
+ * Follows pages of the manual as a new user would, each in an empty folder beside the clone:
+ * `node scripts/try-docs.mjs [PAGE…]`. The ports that the pages name must be free.
+ *
+ * - A block whose first line is `# name.conf` is saved under that name.
+ * - A `js` block is run as a program, and an `sh` block by bash. Both must exit with 0.
+ * - An `sh background` block keeps running until the page ends.
+ * - A `text` block lists lines that the block before it must print.
+ */
+import { spawn } from "node:child_process";
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { delimiter, dirname, join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { fileURLToPath } from "node:url";
+import { referenceCli } from "./reference.mjs";
+
+/** @typedef {{ kind: string, text: string }} Block */
+
+/** The pages, and which of their blocks to run. */
+const PAGES = {
+  // CI runs the two commands that start with `npm ci` in the clone itself.
+  "README.md": (/** @type {Block} */ { text }) => !text.startsWith("npm ci"),
+  "docs/tutorial.md": () => true,
+  "docs/api.md": () => true,
+  "docs/auth.md": () => true,
+  "docs/clusters.md": (/** @type {Block} */ { kind }) => kind === "js",
+};
+const TIMEOUT_MS = 180_000;
+/** A person takes a moment between two commands, in which a reload or shutdown completes. */
+const PAUSE_MS = 1000;
+
+const root = fileURLToPath(new URL("..", import.meta.url));
+
+/**
+ * A new user's folder and environment. Pages that do not install Frond themselves get links to it.
+ * @param {string} home
+ * @param {Block[]} blocks
+ */
+function newUser(home, blocks) {
+  const cwd = join(home, "project");
+  mkdirSync(join(cwd, "node_modules"), { recursive: true });
+  symlinkSync(root, join(home, "frond"));
+  mkdirSync(join(home, "global", "bin"), { recursive: true });
+  if (!blocks.some(({ text }) => text.startsWith("npm install"))) {
+    symlinkSync(root, join(cwd, "node_modules", "frond"));
+    for (const name of ["frond", "frond-server"])
+      symlinkSync(join(root, "dist", "bin", `${name}.js`), join(home, "global", "bin", name));
+  }
+  const tools = dirname(String(referenceCli({ install: true })));
+  const env = {
+    ...process.env,
+    PATH: [join(home, "global", "bin"), tools, process.env["PATH"]].join(delimiter),
+    XDG_CONFIG_HOME: join(home, "config"),
+    XDG_DATA_HOME: join(home, "data"),
+    npm_config_prefix: join(home, "global"),
+  };
+  return { cwd, env };
+}
+
+/**
+ * Runs one block until it exits or, in the background, until it has printed what is expected.
+ * @param {Block} block
+ * @param {string[]} expected
+ * @param {ReturnType<typeof newUser>} user
+ * @param {number[]} groups collects the process groups to stop
+ */
+async function run({ kind, text }, expected, user, groups) {
+  if (kind === "js") writeFileSync(join(user.cwd, "app.mjs"), text);
+  const command = kind === "js" ? "node app.mjs" : text;
+  const child = spawn("bash", ["-ec", command], {
+    ...user,
+    detached: true,
+    stdio: ["ignore", "pipe", "pipe"],
+  });
+  if (child.pid !== undefined) groups.push(child.pid);
+  let output = "";
+  const missing = () => expected.filter((line) => !output.includes(line));
+  /** @type {Promise<string | null>} */
+  const outcome = new Promise((resolve) => {
+    for (const stream of [child.stdout, child.stderr]) {
+      stream.on("data", (chunk) => {
+        output += chunk;
+        if (kind === "sh background" && missing().length === 0) resolve(null);
+      });
+    }
+    child.on("close", (code) => {
+      if (code !== 0) resolve(`exited with ${code}`);
+      else resolve(missing().length === 0 ? null : `did not print ${missing().join(", ")}`);
+    });
+  });
+  const failure = await Promise.race([outcome, sleep(TIMEOUT_MS, "timed out", { ref: false })]);
+  if (failure !== null) throw new Error(`${text}\n${failure}:\n${output}`);
+  if (kind !== "js") await sleep(PAUSE_MS);
+}
+
+/** @param {string} page @param {(block: Block) => boolean} wanted */
+async function follow(page, wanted) {
+  const markdown = readFileSync(join(root, page), "utf8");
+  const blocks = [...markdown.matchAll(/^```(.*)\n([\s\S]*?)^```$/gm)]
+    .map(([, kind = "", text = ""]) => ({ kind, text }))
+    .filter(wanted);
+  const home = mkdtempSync(join(tmpdir(), "frond-docs-"));
+  /** @type {number[]} */
+  const groups = [];
+  try {
+    const user = newUser(home, blocks);
+    for (const [i, block] of blocks.entries()) {
+      const file = /^# (\S+\.conf)\n/.exec(block.text)?.[1];
+      if (file !== undefined) writeFileSync(join(user.cwd, file), block.text);
+      if (!["js", "sh", "sh background"].includes(block.kind)) continue;
+      const next = blocks[i + 1];
+      await run(block, next?.kind === "text" ? next.text.trim().split("\n") : [], user, groups);
+    }
+  } finally {
+    for (const group of groups) {
+      try {
+        process.kill(-group, "SIGKILL");
+      } catch {
+        // The block has already exited.
+      }
+    }
+    await sleep(PAUSE_MS);
+    rmSync(home, { recursive: true, force: true });
+  }
+}
+
+const chosen = Object.entries(PAGES).filter(
+  ([page]) => process.argv.length === 2 || process.argv.includes(page),
+);
+let failed = 0;
+for (const [page, wanted] of chosen) {
+  await follow(page, wanted).catch((error) => {
+    failed++;
+    console.log(`${page}:\n${error.message}\n`);
+  });
+}
+console.log(`pages: ${chosen.length - failed} passed, ${failed} failed`);
+process.exitCode = failed === 0 ? 0 : 1;
