@@ -23,7 +23,9 @@ import { parseAst } from "rolldown/parseAst";
 const COMMANDS = ["frond", "frond-server"];
 const LIBRARY = { frond: "server/index", service: "service/index", testing: "testing/public" };
 /** Started by their names, beside the code that starts them. */
-const WORKERS = ["server/node/bcrypt-worker", "service/service-worker"];
+const BCRYPT_WORKER = "server/node/bcrypt-worker";
+const SERVICE_WORKER = "service/service-worker";
+const WORKERS = [BCRYPT_WORKER, SERVICE_WORKER];
 
 const root = fileURLToPath(new URL("..", import.meta.url));
 /** @type {{ dependencies: Record<string, string> }} */
@@ -109,8 +111,8 @@ async function bundle(entries, external, output) {
 }
 
 await bundle(
-  { ...LIBRARY, ...Object.fromEntries(WORKERS.map((path) => [path, path])) },
-  [...installed, "nodemailer"],
+  { ...LIBRARY, [BCRYPT_WORKER]: BCRYPT_WORKER },
+  installed,
   {
     dir: `${root}/dist/esm`,
     format: "esm",
@@ -125,6 +127,9 @@ await bundle(
     },
   },
 );
+// The service's thread shares no objects with the program, so one build of it is enough. It has
+// nodemailer built in, which therefore cannot conflict with a user's own version.
+writeFileSync(`${root}/dist/esm/${SERVICE_WORKER}.js`, 'import "../../cjs/service-worker.js";\n');
 const commands = Object.fromEntries(COMMANDS.map((name) => [`${name}-command`, `cli/${name}`]));
 const workers = Object.fromEntries(WORKERS.map((path) => [path.replace(/.*\//, ""), path]));
 const warm = { "warm-code": "cli/warm-code" };

@@ -2,7 +2,7 @@
  * The library: `startServer` and what it returns. What this file exports is what `import … from "frond"` gives, and is kept
  * by semver; `api/` has its declarations.
  */
-import type { ConnectionOptions, NatsConnection } from "@nats-io/nats-core";
+import type { ConnectionOptions, NatsConnection } from "@nats-io/transport-node";
 import { finish } from "../core/index.ts";
 import { explainSubject, MonitorError, type Explanation } from "../monitoring/index.ts";
 import { nodeHost } from "./node/host.ts";

@@ -14,9 +14,12 @@ interface Package {
     string | Record<"import" | "require", { readonly types: string; readonly default: string }>
   >;
   readonly dependencies: Record<string, string>;
-  readonly devDependencies: Record<string, string>;
+  readonly peerDependencies?: Record<string, string>;
   readonly scripts: Record<string, string>;
 }
+
+/** Leaves room for features, and catches a large dependency that is bundled by mistake. */
+const MAX_UNPACKED_SIZE = 8_000_000;
 
 const manifest = JSON.parse(textOf("package.json")) as Package;
 
@@ -45,7 +48,11 @@ test("the package holds what runs, its declarations and the documents of the roo
   const folders = new Set(files.filter((file) => file.includes("/")).map((file) => dirname(file)));
   const tops = [...folders].map((folder) => folder.split("/").slice(0, 2).join("/"));
   deepEqual([...new Set(tops)].toSorted(), ["dist/bin", "dist/cjs", "dist/esm"]);
-  ok(packed.unpackedSize < 2_800_000, `${packed.unpackedSize} bytes`);
+  deepEqual(
+    files.filter((file) => /\.map$|\.test\.|node_modules|tsbuildinfo/.test(file)),
+    [],
+  );
+  ok(packed.unpackedSize < MAX_UNPACKED_SIZE, `${packed.unpackedSize} bytes`);
 });
 
 test("everything the package exports and runs is in it", () => {
@@ -60,12 +67,17 @@ test("everything the package exports and runs is in it", () => {
   deepEqual(missing, []);
 });
 
-test("every dependency has an exact version and runs nothing at install", () => {
-  const versions = Object.entries({ ...manifest.dependencies, ...manifest.devDependencies });
+test("dependencies are ranges, so that they share a copy with the user's own", () => {
   deepEqual(
-    versions.filter(([, version]) => !/^\d+\.\d+\.\d+(-[\w.]+)?$/.test(version)),
+    Object.entries(manifest.dependencies).filter(([, range]) => !range.startsWith("^")),
     [],
   );
+  // transport-node pins its own nats-core; a second dependency on it could be another copy.
+  ok(!("@nats-io/nats-core" in manifest.dependencies));
+  equal(manifest.peerDependencies, undefined);
+});
+
+test("nothing runs at install", () => {
   for (const name of Object.keys(manifest.dependencies)) {
     const file = join(ROOT, "node_modules", name, "package.json");
     ok(existsSync(file), `${name} is not installed`);

@@ -1,8 +1,10 @@
 /**
- * An official client (`@nats-io/nats-core`) connected to a server of this process without a socket.
+ * Connects an official client to a server of this process without a socket.
  *
- * nats-core takes transports from one factory per process, which other connections of the program depend on, also when
- * they reconnect. So it stays as it is: what it makes for a connection of ours is put aside.
+ * The client comes from `@nats-io/transport-node`, which pins its own `nats-core`: a second
+ * dependency on `nats-core` could resolve to another copy, with other types and error classes.
+ * The client takes transports from one factory per process, on which the program's other
+ * connections depend. The factory therefore stays, and its result is replaced for our connection.
  */
 import {
   NatsConnectionImpl,
@@ -12,7 +14,7 @@ import {
   type NatsConnection,
   type Server,
   type Transport,
-} from "@nats-io/nats-core/internal";
+} from "@nats-io/transport-node";
 import {
   memoryPair,
   type MemoryWire,

@@ -2,7 +2,7 @@
  * The service's connection to the servers, as a user of the system account. It tells them of new tokens, all of them
  * whenever it has reached a hub, and asks what moves in the accounts. While there is no hub it keeps trying.
  */
-import type { NatsConnection } from "@nats-io/nats-core";
+import type { NatsConnection } from "@nats-io/transport-node";
 import {
   listOf,
   readStruct,

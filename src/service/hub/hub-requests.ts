@@ -2,7 +2,7 @@
  * Requests to a hub, many at a time, over one subscription. The client's own `request` makes an error for each before
  * anything has gone wrong, which is a good part of what telling a hub costs.
  */
-import { createInbox, type Msg, type NatsConnection } from "@nats-io/nats-core";
+import { createInbox, type Msg, type NatsConnection } from "@nats-io/transport-node";
 import type { Millis } from "../../core/index.ts";
 
 export class HubRequests {
