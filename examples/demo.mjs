@@ -51,11 +51,11 @@ Both servers are up; any NATS client works with them:
   hub   ${hubUrl}
   leaf  ${leaf.clientUrl}   (no password: it is your own machine)
 
-Try, in other terminals:
+Try, in other terminals in this folder:
 
-  npx frond --server ${leaf.clientUrl} request q ""
-  npx frond --server ${hubUrl} subscribe "orders.>"
-  npx frond --server ${leaf.clientUrl} publish orders.new "made at the leaf"
+  node dist/bin/frond.js --server ${leaf.clientUrl} request q ""
+  node dist/bin/frond.js --server ${hubUrl} subscribe "orders.>"
+  node dist/bin/frond.js --server ${leaf.clientUrl} publish orders.new "made at the leaf"
 
 Ctrl-C ends it.`);
 

@@ -14,7 +14,7 @@ import {
   type Crypto,
 } from "../auth/index.ts";
 import { utf8Bytes } from "../core/bytes/ascii.ts";
-import type { AccountRow, Change } from "./store/account-row.ts";
+import { type AccountRow, type Change, stoppedText } from "./store/account-row.ts";
 import { type AccountStore, StoreError, type ServiceLog } from "./store/account-store.ts";
 import { WindowedLimit } from "./http/rate-limit.ts";
 import { sameName, type ServiceOptions } from "./options.ts";
@@ -185,7 +185,8 @@ export class ServiceAccounts {
   known(account: string): AccountRow {
     const row = this.#deps.store.row(account);
     if (row !== null && row.state !== "deleted") return row;
-    throw new Refusal(404, "NO_ACCOUNT", "the service knows no such account: run nsc push first");
+    const unknown = "the service knows no such account: run nsc push first";
+    throw new Refusal(404, "NO_ACCOUNT", row === null ? unknown : stoppedText(row));
   }
 
   /** The plan by its name. Throws a `Refusal`. */
@@ -375,7 +376,7 @@ function isKnown(post: Post, row: AccountRow, stored: AccountWords | null): bool
   throw replayed();
 }
 
-function refuseStopped({ state }: AccountRow): void {
-  if (state === "active") return;
-  throw new Refusal(403, "STOPPED", `the account was ${state} by the operator of this service`);
+/** Throws a `Refusal` for an account that the operator has suspended or deleted. */
+export function refuseStopped(row: AccountRow): void {
+  if (row.state !== "active") throw new Refusal(403, "STOPPED", stoppedText(row));
 }

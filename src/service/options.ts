@@ -67,6 +67,8 @@ export interface ServiceOptions {
   readonly listen: { readonly host: string; readonly port: number };
   /** What users are told; null: where it listens. */
   readonly publicUrl: string | null;
+  /** Tells users how to get the `frond` command, on the page and in answers to nsc. */
+  readonly installHint: string;
   readonly store: string;
   readonly newAccounts: NewAccountsOptions;
   readonly mail: MailOptions;
@@ -306,12 +308,16 @@ const BOUNDS = defineSchema<HttpBounds>({
 
 export const HTTP_BOUNDS: HttpBounds = defaultsOf(BOUNDS);
 
+/** It names no package: the name `frond` on npm does not belong to this project. */
+const INSTALL_HINT = "To get the frond command, ask the operator of this service.";
+
 const SERVICE = defineSchema<ServiceOptions>({
   name: "service",
   computed: {},
   rows: {
     listen: row(listen, { host: "127.0.0.1", port: 9090 }, "Where the account service listens."),
     public_url: row(httpUrl, null, "What users are told."),
+    install_hint: row(text, INSTALL_HINT, "Tells users how to get the `frond` command."),
     store: row(text, "store", "The folder of accounts, journal and usage."),
     new_accounts: row(block(NEW_ACCOUNTS), defaultsOf(NEW_ACCOUNTS), "Limits of new accounts."),
     mail: row(block(MAIL), defaultsOf(MAIL), "How mails are sent."),

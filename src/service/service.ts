@@ -3,7 +3,7 @@
  * runs it hands in the way to the hub.
  */
 import { join } from "node:path";
-import type { NatsConnection } from "@nats-io/nats-core";
+import type { NatsConnection } from "@nats-io/transport-node";
 import { messageOf } from "../core/index.ts";
 import type { Crypto } from "../auth/index.ts";
 import { ServiceAccounts, type AccountsSettings } from "./accounts.ts";
@@ -14,11 +14,12 @@ import type { ServiceFolder } from "./setup/folder.ts";
 import { askHook } from "./plans/approval-hook.ts";
 import { type HttpAnswer, type HttpRequest, HttpServer, words } from "./http/http-server.ts";
 import { HubLink } from "./hub/hub-link.ts";
-import { sendMail } from "./plans/mail.ts";
+import { hubAddresses } from "./setup/hub-addresses.ts";
+import { type Mail, sendMail } from "./plans/mail.ts";
 import { NodeDisk } from "./store/node-disk.ts";
 import { counted } from "./plans/plan.ts";
 import { BackgroundPacer } from "./background-pacer.ts";
-import { PlanChanges, type Mail } from "./plans/plan-changes.ts";
+import { PlanChanges } from "./plans/plan-changes.ts";
 import { systemAccountJwt } from "./setup/system-account.ts";
 import { readUsage, writeUsage } from "./plans/usage-files.ts";
 import { UsageMeter } from "./plans/usage-meter.ts";
@@ -110,6 +111,8 @@ export class AccountService {
       desk,
       meter: this.#meter,
       challenges: new Challenges(crypto),
+      addresses: () => hubAddresses(this.#folder),
+      installHint: () => this.#folder.service.installHint,
       operatorJwt: () => this.#folder.operatorJwt,
       systemAccount: () => this.#system,
       boundsReached: http.reached,
@@ -206,13 +209,16 @@ export class AccountService {
     }
   }
 
-  #send(mail: Mail): Promise<void> {
+  async #send(mail: Mail): Promise<void> {
+    const { log } = this.#deps;
     const { mail: options, store } = this.#folder.service;
-    return sendMail(options, join(store, "mail"), mail).catch((error: unknown) => {
-      const reason = messageOf(error);
-      this.#deps.log("error", `A mail could not be sent: ${reason}`);
+    try {
+      if ((await sendMail(options, join(store, "mail"), mail)) === "accepted") return;
+      log("warn", "The mail server took a mail but did not confirm it; it counts as sent");
+    } catch (error) {
+      log("error", `A mail could not be sent: ${messageOf(error)}`);
       throw error;
-    });
+    }
   }
 
   *#accounts(): Generator<string> {

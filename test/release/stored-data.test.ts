@@ -24,13 +24,8 @@ test("a service folder keeps accounts, plans, states, usage and an open confirma
   const [port] = await freePorts(1);
   edit(join(rig.dir, "service.conf"), (text) => text.replaceAll(":11043", `:${port}`));
   await rig.startService();
-  const system = {
-    key: "ACIDCE3ZUTNR3IU7IKXZDDLE5OMAUMKRJVV3KXCKUHCMTTHHTJPR33O4",
-    seed: readFileSync(join(rig.dir, "keys/system.nk"), "utf8").trim(),
-  };
   const accounts = async () => {
-    const proof = await rig.proof(system, "admin");
-    const { body } = await rig.ask("GET", "/api/v1/admin/accounts", undefined, proof);
+    const { body } = await rig.admin("GET", "");
     type Row = Record<"account" | "name" | "plan" | "state", string> & { usage: { bytes: number } };
     return body["accounts"] as Row[];
   };

@@ -11,7 +11,7 @@ import { HttpServer } from "../../src/service/http/http-server.ts";
 import { HTTP_BOUNDS } from "../../src/service/options.ts";
 import { newKey } from "../../src/service/setup/init.ts";
 import { natsServer, ServerUnderTest, skipWithout, until } from "../interop/servers.ts";
-import { makeCertificates, skipReason } from "../transports/certificates.ts";
+import { makeCertificates } from "../transports/certificates.ts";
 import { accountJwt, crypto, userOf } from "./book.ts";
 import { Person, TestService } from "./rig.ts";
 
@@ -48,7 +48,7 @@ test(
   },
 );
 
-test("a renewed certificate is shown after a reload", { skip: skipReason }, async (t) => {
+test("a renewed certificate is shown after a reload",  async (t) => {
   const made = makeCertificates();
   const person = new Person();
   const renew = (cert: string, key: string): void => {
@@ -82,7 +82,7 @@ test("a renewed certificate is shown after a reload", { skip: skipReason }, asyn
 test(
   "whoever says nothing has no connection for long, with TLS as without",
   // Node's own patience is twice as long.
-  { skip: skipReason, timeout: 60_000 },
+  { timeout: 60_000 },
   async (t) => {
     const { serverCert, serverKey } = makeCertificates();
     const [cert, key] = [readFileSync(serverCert, "utf8"), readFileSync(serverKey, "utf8")];

@@ -89,6 +89,14 @@ export class Rig {
     return `${challenge}.${signNonce(this.crypto, seed, challenge) ?? ""}`;
   }
 
+  /** A request of the operator, below `/api/v1/admin/accounts`. */
+  async admin(method: string, path: string, body?: unknown): Promise<Answer> {
+    const key = readServiceFolder(this.dir, this.crypto).operator.systemAccount;
+    const seed = readFileSync(join(this.dir, "keys/system.nk"), "utf8").trim();
+    const proof = await this.proof({ key, seed }, "admin");
+    return this.ask(method, `/api/v1/admin/accounts${path}`, body, proof);
+  }
+
   async edit(key: NewKey, plan: string, email = ""): Promise<Answer> {
     const path = `/api/v1/accounts/${key.key}/plan`;
     return this.ask("PUT", path, { plan, email }, await this.proof(key, "edit"));

@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { shownState } from "../../src/service/store/account-row.ts";
 import type { ServerStats } from "../../src/service/hub/hub-link.ts";
 import { completeLimits, DEFAULT_PLANS } from "../../src/service/plans/plan.ts";
-import type { Mail } from "../../src/service/plans/plan-changes.ts";
+import type { Mail } from "../../src/service/plans/mail.ts";
 import { UsageMeter } from "../../src/service/plans/usage-meter.ts";
 import { Usage } from "../../src/service/plans/usage.ts";
 import { newKey } from "../../src/service/setup/init.ts";
@@ -128,4 +128,42 @@ test("an account is told at 80 %, closed at 100 % where its plan says so, and op
   crypto.time += 20 * DAY;
   equal(await use(1600), "");
   equal(book.limitsOf(book.known(account.key))["conn"], 5);
+});
+
+test("a warning mail that fails is tried again, also after a restart, and sent once", async () => {
+  const limits = completeLimits({ data: 1000 });
+  const { book } = await openBook(undefined, { plans: DEFAULT_PLANS.map((p) => ({ ...p, limits })) });
+  const account = newKey(crypto, "account");
+  await book.push(account.key, accountJwt(account, { name: "see evil.example/x" }), "");
+  await book.change(account.key, "x", "plan", () => ({ email: "ann@example.com" }));
+  const live = { account: account.key, messages: 1, bytes: 900, connections: 1, leafnodes: 0 };
+  const sent: Mail[] = [];
+  let [attempts, events, isDown] = [0, 0, true];
+  let stored = "null";
+  const start = () =>
+    new UsageMeter(new Usage(JSON.parse(stored), crypto.now()), {
+      book,
+      log: () => undefined,
+      now: () => crypto.now(),
+      stats: async () => [{ server: "N1", accounts: [live] }],
+      write: async (state) => void (stored = JSON.stringify(state)),
+      send: async (mail) => {
+        attempts++;
+        if (isDown) throw new Error("the mail server is down");
+        sent.push(mail);
+      },
+      announce: () => void events++,
+    });
+  const first = start();
+  for (let round = 0; round < 16; round++) await first.ask();
+  equal(attempts, 5, "the pause doubles");
+  isDown = false;
+  await start().ask();
+  await start().ask();
+  deepEqual(
+    sent.map(({ subject }) => subject),
+    ["80 % of your data is used"],
+  );
+  ok(!sent[0]?.text.includes("evil.example"));
+  equal(events, 1);
 });

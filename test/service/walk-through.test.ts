@@ -15,10 +15,10 @@ import {
   ServerUnderTest,
   skipWithout,
 } from "../interop/servers.ts";
-import { makeCertificates, skipReason } from "../transports/certificates.ts";
+import { makeCertificates } from "../transports/certificates.ts";
 import { mailOf, nsc, Person, TestService } from "./rig.ts";
 
-const certificates = skipReason === false ? makeCertificates() : null;
+const certificates = makeCertificates();
 const CA = certificates?.ca ?? "";
 const TRUST = { SSL_CERT_FILE: CA, NODE_EXTRA_CA_CERTS: CA };
 
@@ -48,7 +48,7 @@ async function startService(t: TestContext, person: Person, hub: Program): Promi
 
 suite(
   "a new user joins",
-  { skip: skipReason || skipWithout(nsc, natsServer), timeout: 300_000 },
+  { skip: skipWithout(nsc, natsServer), timeout: 300_000 },
   () => {
     for (const hub of [frondServer, natsServer]) {
       test(`a service with a hub of ${hub.name}`, async (t) => {

@@ -1,10 +1,13 @@
 /** What the operator's own tools ask for, proved by the key of the system account, which never changes. */
+import { printable } from "../../core/index.ts";
 import { type AccountRow, readSavedRow } from "../store/account-row.ts";
 import type { ApiDeps } from "./api-deps.ts";
 import { type HttpAnswer, type HttpRequest, json, members } from "./http-server.ts";
 import { Refusal } from "../refusal.ts";
 
 const PREFIX = "/api/v1/admin/accounts";
+const MAX_REASON = 200;
+const ACTIVE = { state: "active", reason: "" } as const;
 
 export async function answerAdmin(
   { book, meter }: ApiDeps,
@@ -38,8 +41,10 @@ export async function answerAdmin(
   }
   if (method === "GET") return json(200, show(book.known(account)));
   switch (`${method} ${verb}`) {
-    case "POST suspend":
-      return json(200, show(await book.change(account, "operator", "suspend", () => SUSPENDED)));
+    case "POST suspend": {
+      const suspended = { state: "suspended", reason: reasonIn(body) } as const;
+      return json(200, show(await book.change(account, "operator", "suspend", () => suspended)));
+    }
     case "POST resume":
       return json(200, show(await book.change(account, "operator", "resume", () => ACTIVE)));
     case "POST delete":
@@ -59,5 +64,11 @@ function savedRow(row: unknown): AccountRow {
   throw new Refusal(400, "BAD_ROW", `the backup holds no such account: ${read}`);
 }
 
-const SUSPENDED = { state: "suspended" } as const;
-const ACTIVE = { state: "active" } as const;
+function reasonIn(body: string): string {
+  const { reason = "" } = body.trim() === "" ? {} : members(body);
+  if (typeof reason === "string" && reason.length <= MAX_REASON && printable(reason) === reason) {
+    return reason.trim();
+  }
+  const text = `the reason must be one line of at most ${MAX_REASON} characters`;
+  throw new Refusal(400, "BAD_REASON", text);
+}

@@ -3,6 +3,7 @@ import type { ServiceAccounts } from "../accounts.ts";
 import type { Challenges } from "./challenges.ts";
 import type { PlanChanges } from "../plans/plan-changes.ts";
 import type { UsageMeter } from "../plans/usage-meter.ts";
+import type { HubAddresses } from "../setup/hub-addresses.ts";
 
 export interface ApiDeps {
   readonly book: ServiceAccounts;
@@ -11,6 +12,9 @@ export interface ApiDeps {
   readonly challenges: Challenges;
   /** Bound of the HTTP server -> how often it took effect. */
   readonly boundsReached: ReadonlyMap<string, number>;
+  addresses(): HubAddresses;
+  /** Tells users how to get the `frond` command. */
+  installHint(): string;
   operatorJwt(): string;
   systemAccount(): { readonly id: string; readonly jwt: string };
   hubIsUp(): boolean;

@@ -3,7 +3,7 @@
  * page, health and metrics. Each answer is made from the book, the desk and the meter.
  */
 import { isPublicKey } from "../../auth/index.ts";
-import { type AccountRow, shownState } from "../store/account-row.ts";
+import { type AccountRow, closedReason, shownState } from "../store/account-row.ts";
 import { answerAdmin } from "./admin-api.ts";
 import type { ApiDeps } from "./api-deps.ts";
 import { ACTIONS, type Action } from "./challenges.ts";
@@ -72,7 +72,8 @@ export class Api {
     const lines = [`plan ${plan.name}: ${describePlan(plan)}`];
     if (isNew) {
       const typed = TYPED_AS_IS.test(row.name) ? row.name : account;
-      lines.push(`choose another plan with: npx frond plan edit --account ${typed}`);
+      lines.push(`choose another plan with: frond plan edit --account ${typed}`);
+      lines.push(this.#deps.installHint());
     }
     if (row.blocked !== "")
       lines.push("the month's data is used up: the account is closed until it ends");
@@ -97,6 +98,11 @@ export class Api {
         return json(200, { status: "ok", hub: this.#deps.hubIsUp() ? "connected" : "away" });
       case "GET /metrics":
         return metrics(this.#deps, this.counts, request.isLocal);
+      case "GET /api/v1/service": {
+        const { client, leaf } = this.#deps.addresses();
+        const hint = this.#deps.installHint();
+        return json(200, { client_url: client, leaf_url: leaf, install_hint: hint });
+      }
       case "GET /api/v1/plans":
         return json(200, {
           plans: book.settings.plans.map(({ name, price, default: isDefault, email, limits }) => {
@@ -151,11 +157,13 @@ export class Api {
 
   async #show(row: AccountRow): Promise<object> {
     const { account, name, plan, pending } = row;
+    const reason = closedReason(row);
     return {
       account,
       name,
       plan,
       state: shownState(row),
+      ...(reason !== null && { reason }),
       limits: await this.#deps.book.signedLimits(row),
       ...(pending !== null && { pending: { plan: pending.plan, email: pending.email } }),
     };

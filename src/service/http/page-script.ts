@@ -8,8 +8,9 @@ const make = (tag, text, ...children) => {
   element.append(...children);
   return element;
 };
+const capitalised = (text) => text.charAt(0).toUpperCase() + text.slice(1);
 const say = (text, bad = false) => {
-  $("message").textContent = text.charAt(0).toUpperCase() + text.slice(1);
+  $("message").textContent = capitalised(text);
   $("message").className = bad ? "bad" : "";
 };
 const ask = async (method, path, body, proof) => {
@@ -31,7 +32,7 @@ const attempt = async (button, work) => {
 const command = (place, text) => {
   const copy = make("button", "Copy");
   copy.type = "button";
-  copy.setAttribute("aria-label", "Copy the command: " + text);
+  copy.setAttribute("aria-label", "Copy: " + text);
   copy.onclick = async () => {
     try { await navigator.clipboard.writeText(text); copy.textContent = "Copied"; }
     catch { getSelection().selectAllChildren(place.firstChild); }
@@ -69,6 +70,26 @@ const showName = async (base) => {
   const { name } = JSON.parse(new TextDecoder().decode(Uint8Array.from(atob(part), (c) => c.charCodeAt(0))));
   $("name").textContent = name;
   document.title = name + ": accounts and plans";
+  return name;
+};
+const leafConf = (url, operator) => [
+  'listen: "127.0.0.1:4111"',
+  "leafnodes {",
+  "  remotes = [ {",
+  "    url: " + JSON.stringify(url),
+  "    credentials: " + JSON.stringify("~/.local/share/nats/nsc/keys/creds/" + operator + "/my-account/my-user.creds"),
+  "  } ]",
+  "}",
+].join("\n");
+const showService = async (operator) => {
+  const { client_url, leaf_url, install_hint } = await ask("GET", "api/v1/service");
+  $("install-hint").textContent = install_hint;
+  $("client-part").hidden = !client_url;
+  $("leaf-part").hidden = !leaf_url;
+  $("connect").hidden = !client_url && !leaf_url;
+  command($("client-url"), client_url);
+  command($("leaf-url"), leaf_url);
+  command($("leaf-conf"), leafConf(leaf_url, await operator));
 };
 const STATES = { active: "active", suspended: "suspended by the operator", blocked: "closed until the month ends" };
 const showAccount = (account, usage) => {
@@ -79,6 +100,11 @@ const showAccount = (account, usage) => {
   ];
   if (account.pending) rows.splice(1, 0, ["Next plan", account.pending.plan + ", once " + account.pending.email + " is confirmed"]);
   $("account").replaceChildren(make("h3", account.name || account.account), facts(rows));
+  if (account.reason) {
+    const reason = make("p", capitalised(account.reason).replace(/[^.!?]$/, "$&.") + ' Servers refuse its connections with "maximum account active connections exceeded".');
+    reason.className = "reason";
+    $("account").firstChild.after(reason);
+  }
   if (usage.limit > 0) {
     const bar = make("progress");
     bar.max = usage.limit;
@@ -96,7 +122,7 @@ $("ask").onsubmit = (event) => {
   void attempt(event.submitter, async () => {
     id = $("id").value.trim();
     const made = await Promise.all(["show", "usage"].map((action) => ask("POST", "api/v1/challenges", { account: id, action })));
-    command($("sign"), "npx frond plan sign --account " + id + " " + made.map((each) => each.challenge).join(" "));
+    command($("sign"), "frond plan sign --account " + id + " " + made.map((each) => each.challenge).join(" "));
     $("prove").hidden = false;
     $("proof").value = "";
     $("proof").focus();
@@ -115,7 +141,7 @@ $("prove").onsubmit = (event) => {
 
 const token = new URLSearchParams(location.search).get("token");
 const base = new URL("jwt/v1", location.href).href;
-void showName(base).catch(() => {});
+const operator = showName(base).catch(() => "OPERATOR");
 if (location.pathname.endsWith("/verify")) {
   // The secret does not stay in the address, where others could read it.
   history.replaceState(null, "", location.pathname);
@@ -131,9 +157,9 @@ if (location.pathname.endsWith("/verify")) {
     operator: "nsc add operator -u " + base + "/operator",
     account: "nsc add account my-account",
     user: "nsc add user --account my-account my-user",
-    edit: "npx frond plan edit --account my-account",
+    edit: "frond plan edit --account my-account",
   };
   for (const place of document.querySelectorAll("[data-command]")) command(place, commands[place.dataset.command]);
-  showPlans().catch((error) => say(error.message, true));
+  Promise.all([showPlans(), showService(operator)]).catch((error) => say(error.message, true));
 }
 `;

@@ -31,6 +31,11 @@ code {
   border-radius: 0.5rem; background: var(--code); font: 0.9rem/1.5 ui-monospace, monospace;
 }
 code span { flex: 1; min-width: 0; padding: 0.6rem 0; overflow-wrap: anywhere; }
+#leaf-conf { align-items: flex-start; }
+#leaf-conf span { white-space: pre-wrap; }
+#connect code { margin-bottom: 1.25rem; }
+#install-hint { white-space: pre-line; overflow-wrap: anywhere; }
+.reason { margin-top: 0.75rem; color: var(--bad); overflow-wrap: anywhere; }
 .plans { margin: 0 0 1.5rem; padding: 0; list-style: none; display: grid; gap: 1rem; grid-template-columns: repeat(auto-fit, minmax(15rem, 1fr)); }
 .plans li { padding: 1.25rem; border: 1px solid var(--line); border-radius: 0.75rem; background: var(--card); }
 .price { margin: 0.1rem 0 1rem; color: var(--soft); }

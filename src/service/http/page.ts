@@ -25,11 +25,22 @@ const BODY = `<header>
     </ol>
   </section>
 
+  <section aria-labelledby="connect-title" id="connect" hidden>
+    <h2 id="connect-title">Connect</h2>
+    <div id="client-part"><p>Clients connect with their credentials to</p><code id="client-url"></code></div>
+    <div id="leaf-part">
+      <p>Leaf nodes connect to</p><code id="leaf-url"></code>
+      <p>To run one, choose a plan with leaf nodes and save this as <kbd>leaf.conf</kbd></p><code id="leaf-conf"></code>
+      <p class="note">Start it with <kbd>frond-server -c leaf.conf</kbd> or <kbd>nats-server -c leaf.conf</kbd>.</p>
+    </div>
+  </section>
+
   <section aria-labelledby="plans-title">
     <h2 id="plans-title">Plans</h2>
     <ul id="plans" class="plans"></ul>
     <p>Change your plan with</p>
     <code data-command="edit"></code>
+    <p class="note" id="install-hint"></p>
   </section>
 
   <section aria-labelledby="account-title">

@@ -4,18 +4,14 @@
  */
 import { encodeBase64Url, type Crypto } from "../../auth/index.ts";
 import { utf8Bytes } from "../../core/bytes/ascii.ts";
-import type { ServiceAccounts } from "../accounts.ts";
+import { refuseStopped, type ServiceAccounts } from "../accounts.ts";
 import type { AccountRow } from "../store/account-row.ts";
 import { WindowedLimit } from "../http/rate-limit.ts";
+import type { Mail } from "./mail.ts";
+import { harmlessName, oneLine, readAddress } from "./mail-address.ts";
 import type { Plan } from "./plan.ts";
 import { Refusal } from "../refusal.ts";
 import { KeyedMutex } from "../keyed-mutex.ts";
-
-export interface Mail {
-  readonly to: string;
-  readonly subject: string;
-  readonly text: string;
-}
 
 /** What the hook is told. Both may be refused; only `changing` has an effect right after. */
 export interface PlanChange {
@@ -29,7 +25,7 @@ export interface PlanChange {
 
 export interface PlanChangeDeps {
   readonly crypto: Crypto;
-  /** Resolves when somebody else has taken charge of the mail. */
+  /** Rejects only if the mail cannot arrive. */
   send(mail: Mail): Promise<void>;
   /** Null: approved; else why not. */
   ask(change: PlanChange): Promise<string | null>;
@@ -42,8 +38,6 @@ const HOUR = 3_600_000;
 const MAILS_AN_HOUR = 10;
 /** The token of a mail is the public key of the account and a secret behind it. */
 const ACCOUNT_LENGTH = 56;
-/** One address as people have them: no names, lists or line ends. */
-const ADDRESS = /^[^\s@<>(),;:\\"[\]]{1,64}@[^\s@<>(),;:\\"[\]]{1,189}$/;
 
 export class PlanChanges {
   readonly #book: ServiceAccounts;
@@ -61,9 +55,7 @@ export class PlanChanges {
     return this.#turns.take(account, async () => {
       const row = this.#book.known(account);
       const plan = this.#book.plan(planName);
-      if (row.state !== "active") {
-        throw new Refusal(403, "STOPPED", "the account was suspended by the operator");
-      }
+      refuseStopped(row);
       if (plan.email === "required") return this.#verifyFirst(row, plan, email);
       await this.#approve("changing", row, plan, row.email);
       return this.#book.change(account, account, "plan", () => ({
@@ -113,12 +105,13 @@ export class PlanChanges {
   async #verifyFirst(row: AccountRow, plan: Plan, email: string): Promise<AccountRow> {
     const { crypto } = this.#deps;
     const { account } = row;
-    if (!ADDRESS.test(email)) {
+    const address = readAddress(email);
+    if (address === null) {
       const text = `the plan ${plan.name} needs an e-mail address that can be verified`;
       throw new Refusal(400, "BAD_EMAIL", text);
     }
-    // Whoever has many accounts must not fill a stranger's mailbox either.
-    for (const party of [account, email.toLowerCase()]) {
+    // The limit also counts per address, so that many accounts cannot fill one mailbox.
+    for (const party of [account, address.toLowerCase()]) {
       if (this.#mails.take(party, 1, MAILS_AN_HOUR, HOUR, crypto.elapsed())) continue;
       throw new Refusal(
         429,
@@ -155,14 +148,12 @@ export class PlanChanges {
 }
 
 function verification(row: AccountRow, plan: Plan, to: string, url: string): Mail {
-  // Strangers choose names and addresses: a name must not become a link in somebody's mail.
-  const name = row.name.replaceAll(/[^\p{L}\p{N}_ -]+/gu, " ");
   return {
     to,
     subject: `Confirm the plan ${plan.name}`,
     text: [
-      `The account "${name}" (${row.account})`,
-      `asked for the plan ${plan.name}, and gave this address.`,
+      `The account "${harmlessName(row.name)}" (${row.account})`,
+      `asked for the plan ${oneLine(plan.name)}, and gave this address.`,
       "",
       "Open this page and confirm, and the plan is yours:",
       "",

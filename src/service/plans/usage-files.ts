@@ -31,6 +31,6 @@ function stateOf(text: string): UsageState {
 export async function writeUsage(dir: string, state: UsageState): Promise<void> {
   const path = join(dir, `${state.day}.json`);
   await mkdir(dir, { recursive: true, mode: 0o700 });
-  await writeFile(`${path}.part`, JSON.stringify(state), { mode: 0o600 });
+  await writeFile(`${path}.part`, JSON.stringify(state), { mode: 0o600, flush: true });
   await rename(`${path}.part`, path);
 }

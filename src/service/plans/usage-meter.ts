@@ -8,7 +8,8 @@ import type { ServiceAccounts } from "../accounts.ts";
 import type { ServiceLog } from "../store/account-store.ts";
 import type { ServerStats } from "../hub/hub-link.ts";
 import { describeBytes, monthlyData } from "./plan.ts";
-import type { Mail } from "./plan-changes.ts";
+import type { Mail } from "./mail.ts";
+import { harmlessName } from "./mail-address.ts";
 import { monthOf, Usage, type UsageNow, type UsageState } from "./usage.ts";
 
 export interface MeterDeps {
@@ -24,6 +25,8 @@ export interface MeterDeps {
 
 const EVERY: Millis = 4000;
 const WARN_AT = 80;
+/** The pause before a failed mail is tried again doubles up to this many rounds: an hour. */
+const MAX_RETRY_ROUNDS = 3_600_000 / EVERY;
 
 export class UsageMeter {
   readonly #deps: MeterDeps;
@@ -32,6 +35,9 @@ export class UsageMeter {
   #asking: Promise<void> | null = null;
   /** The month in which accounts were judged last. */
   #judged = "";
+  #round = 0;
+  /** By account: the round of the next attempt to mail it, and the pause before that round. */
+  readonly #retries = new Map<string, { readonly at: number; readonly pause: number }>();
 
   constructor(usage: Usage, deps: MeterDeps) {
     this.#deps = deps;
@@ -71,6 +77,7 @@ export class UsageMeter {
     const changed = this.#usage.take(await this.#deps.stats(), this.#deps.now());
     const acted = await this.#judgeAll();
     if (changed || acted) await this.#deps.write(this.#usage.state());
+    if (await this.#sendWarnings()) await this.#deps.write(this.#usage.state());
   }
 
   async #judgeAll(): Promise<boolean> {
@@ -85,10 +92,7 @@ export class UsageMeter {
       const row = book.find(account);
       if (row === null || row.state === "deleted") continue;
       const { blocked } = await this.settle(row);
-      const limit = monthlyData(book.planOf(row));
-      const used = limit > 0 ? (this.of(account).bytes * 100) / limit : 0;
-      const percent = used >= 100 ? 100 : used >= WARN_AT ? WARN_AT : 0;
-      acted = (await this.#tell(account, percent, blocked !== "")) || acted;
+      acted = this.#warn({ ...row, blocked }) || acted;
     }
     return acted;
   }
@@ -105,28 +109,62 @@ export class UsageMeter {
     return book.change(row.account, "service", what, () => ({ blocked }));
   }
 
-  async #tell(account: string, percent: number, blocked: boolean): Promise<boolean> {
-    if (!this.#usage.tell(account, percent)) return false;
-    const { book, log } = this.#deps;
-    const row = book.known(account);
-    const limit = monthlyData(book.planOf(row));
-    const { bytes } = this.of(account);
-    const used = `has used ${describeBytes(bytes)} of its ${describeBytes(limit)} this month`;
-    const then = blocked ? "; it is closed until the month ends" : "";
-    log("warn", `Account ${account} ${used}${then}`);
-    this.#deps.announce(account, {
-      type: "io.frond.usage",
-      account,
-      percent,
-      bytes,
-      limit,
-      blocked,
-    });
-    if (row.email === "") return true;
-    const subject = `${percent} % of your data is used`;
-    const text = `The account "${row.name}" (${account})\n${used}${then}.\n`;
-    // Whoever runs the service has the line in the log.
-    await this.#deps.send({ to: row.email, subject, text }).catch(() => undefined);
+  /** The highest threshold that the account has reached (0 for none), and a sentence about it. */
+  #level(row: AccountRow): { percent: number; bytes: number; limit: number; text: string } {
+    const limit = monthlyData(this.#deps.book.planOf(row));
+    const { bytes } = this.of(row.account);
+    const used = limit > 0 ? (bytes * 100) / limit : 0;
+    const percent = used >= 100 ? 100 : used >= WARN_AT ? WARN_AT : 0;
+    const closed = row.blocked === "" ? "" : "; it is closed until the month ends";
+    const text = `has used ${describeBytes(bytes)} of its ${describeBytes(limit)} this month`;
+    return { percent, bytes, limit, text: text + closed };
+  }
+
+  /** Logs and announces a threshold that is newly reached, and queues its mail. */
+  #warn(row: AccountRow): boolean {
+    const { account } = row;
+    const { text, ...level } = this.#level(row);
+    if (!this.#usage.tell(account, level.percent)) return false;
+    this.#deps.log("warn", `Account ${account} ${text}`);
+    const blocked = row.blocked !== "";
+    this.#deps.announce(account, { type: "io.frond.usage", account, ...level, blocked });
+    if (row.email !== "") this.#usage.unsent.add(account);
+    this.#retries.delete(account);
     return true;
+  }
+
+  /** Sends the queued mails that are due; returns whether the queue changed. */
+  async #sendWarnings(): Promise<boolean> {
+    const { unsent } = this.#usage;
+    const before = unsent.size;
+    const round = ++this.#round;
+    for (const account of unsent) {
+      const { at = 0, pause = 0 } = this.#retries.get(account) ?? {};
+      if (at > round) continue;
+      try {
+        await this.#sendWarning(account);
+      } catch {
+        const next = Math.min(pause * 2 || 1, MAX_RETRY_ROUNDS);
+        this.#retries.set(account, { at: round + next, pause: next });
+        // The others wait for the next round: a mail server that is down must not stall metering.
+        break;
+      }
+      unsent.delete(account);
+      this.#retries.delete(account);
+    }
+    return unsent.size !== before;
+  }
+
+  /** Sends nothing if a new month, a larger plan or a deletion has made the warning obsolete. */
+  async #sendWarning(account: string): Promise<void> {
+    const row = this.#deps.book.find(account);
+    if (row === null || row.state === "deleted") return;
+    const { percent, text } = this.#level(row);
+    if (percent === 0) return;
+    await this.#deps.send({
+      to: row.email,
+      subject: `${percent} % of your data is used`,
+      text: `The account "${harmlessName(row.name)}" (${account})\n${text}.\n`,
+    });
   }
 }

@@ -26,6 +26,8 @@ export interface UsageState {
   readonly servers: Readonly<Record<string, ByAccount<readonly [number, number]>>>;
   /** Per cent of the month's data that the account was told of. */
   readonly told: ByAccount<number>;
+  /** Accounts whose warning mail has not been sent yet. */
+  readonly unsent?: readonly string[];
   /** Days in a row on which servers did not answer; those of whom nothing is said did. */
   readonly missed?: Readonly<Record<string, number>>;
 }
@@ -42,6 +44,8 @@ const dayOf = (now: Millis): string => new Date(now).toISOString().slice(0, 10);
 export const monthOf = (now: Millis): string => dayOf(now).slice(0, 7);
 
 export class Usage {
+  /** Accounts whose warning mail has not been sent yet. */
+  readonly unsent = new Set<string>();
   #day: string;
   #today = new Map<string, Used>();
   #month = new Map<string, Used>();
@@ -64,6 +68,7 @@ export class Usage {
     for (const [server, totals] of Object.entries(state.servers)) {
       this.#servers.set(server, new Map(Object.entries(totals)));
     }
+    for (const account of state.unsent ?? []) this.unsent.add(account);
     for (const entry of Object.entries(state.missed ?? {})) this.#missed.set(...entry);
   }
 
@@ -135,6 +140,7 @@ export class Usage {
         [...this.#servers].map(([server, totals]) => [server, Object.fromEntries(totals)]),
       ),
       told: Object.fromEntries(this.#told),
+      unsent: [...this.unsent],
       missed: Object.fromEntries(this.#missed),
     };
   }

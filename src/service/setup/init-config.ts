@@ -35,6 +35,7 @@ resolver { type: full, dir: "store/hub", allow_delete: false, interval: "2m" }
 service {
   listen: ${at(http)}
   public_url: ${quote(publicUrl)}
+  # install_hint: "Get the frond command from https://example.com/downloads"
   store: "store"
   new_accounts { per_address: 10, every: "1h" }
   # mail { smtp: "smtps://user:password@mail.example.com", from: "service@example.com" }

@@ -2,15 +2,7 @@
  * A new service's folder: an operator with a signing key, a system account with a user, and a configuration to edit.
  * All of it or nothing is there in the end.
  */
-import {
-  chmodSync,
-  existsSync,
-  mkdirSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  writeFileSync,
-} from "node:fs";
+import { chmodSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { createSecureContext } from "node:tls";
 import { messageOf } from "../../core/index.ts";
@@ -23,6 +15,7 @@ import {
 } from "../../auth/index.ts";
 import { nodeHost } from "../../server/node/host.ts";
 import { makeDirectory } from "../../server/node/resolver-files.ts";
+import { syncDirectorySync, syncParents, writeSynced } from "../store/durable-files.ts";
 import { credsText } from "./creds-text.ts";
 import { FILES, hostInUrl } from "./folder.ts";
 import { serviceConfText } from "./init-config.ts";
@@ -77,7 +70,9 @@ export async function initService(
   try {
     if (fault !== null) throw new Error(fault);
     chmodSync(root, 0o700);
-    return writeFolder(root, { ...options, ...ports }, plans, crypto);
+    const result = writeFolder(root, { ...options, ...ports }, plans, crypto);
+    if (made !== null) syncParents(root, made);
+    return result;
   } catch (error) {
     if (made !== null) rmSync(made, { recursive: true, force: true });
     else for (const name of readdirSync(root)) rmSync(join(root, name), { recursive: true });
@@ -149,15 +144,17 @@ function writeFolder(
     sub: user.key,
     nats: { pub: {}, sub: {}, subs: -1, data: -1, payload: -1, type: "user", version: 2 },
   });
-  const secret = { mode: 0o600 };
+  const secret = 0o600;
   const keys = join(root, FILES.keys);
   mkdirSync(keys, { mode: 0o700 });
-  writeFileSync(join(keys, "operator.nk"), `${operator.seed}\n`, secret);
-  writeFileSync(join(keys, "signing.nk"), `${signing.seed}\n`, secret);
-  writeFileSync(join(keys, "system.nk"), `${system.seed}\n`, secret);
-  writeFileSync(join(root, FILES.creds), credsText(userJwt, user.seed), secret);
-  writeFileSync(join(root, FILES.operator), `${operatorJwt}\n`);
+  writeSynced(join(keys, "operator.nk"), `${operator.seed}\n`, secret);
+  writeSynced(join(keys, "signing.nk"), `${signing.seed}\n`, secret);
+  writeSynced(join(keys, "system.nk"), `${system.seed}\n`, secret);
+  writeSynced(join(root, FILES.creds), credsText(userJwt, user.seed), secret);
+  writeSynced(join(root, FILES.operator), `${operatorJwt}\n`, 0o644);
   const text = serviceConfText({ ...options, publicUrl: base, system: system.key }, plans);
-  writeFileSync(join(root, FILES.config), text, secret);
+  writeSynced(join(root, FILES.config), text, secret);
+  syncDirectorySync(keys);
+  syncDirectorySync(root);
   return { dir: root, accountServerUrl, operatorKey: operator.key };
 }

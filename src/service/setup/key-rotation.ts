@@ -1,5 +1,5 @@
 /** A new signing key for a service. The operator's own key says so, and is needed for nothing else. */
-import { readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { readFileSync, rmSync } from "node:fs";
 import { join, resolve } from "node:path";
 import {
   decodeWhole,
@@ -8,6 +8,7 @@ import {
   publicKeyOfSeed,
   type Crypto,
 } from "../../auth/index.ts";
+import { replaceFile, syncDirectorySync } from "../store/durable-files.ts";
 import { FILES, seedFiles } from "./folder.ts";
 import { newKey } from "./init.ts";
 
@@ -37,9 +38,8 @@ export function rotateSigningKey(
   const keys = retire ? before.slice(-1) : [...before];
   if (!retire) {
     const signing = newKey(crypto, "operator");
-    writeFileSync(join(root, FILES.keys, `${signing.key}.nk`), `${signing.seed}\n`, {
-      mode: 0o600,
-    });
+    // The seed must be on the disk before the token that names its key.
+    replaceFile(join(root, FILES.keys, `${signing.key}.nk`), `${signing.seed}\n`);
     keys.push(signing.key);
   }
   const jwt = encodeToken(crypto, seed, subject, {
@@ -48,10 +48,10 @@ export function rotateSigningKey(
     sub: subject,
     nats: { ...nats, signing_keys: keys },
   });
-  writeFileSync(`${file}.part`, `${jwt}\n`);
-  renameSync(`${file}.part`, file);
+  replaceFile(file, `${jwt}\n`, 0o644);
   for (const [key, path] of seedFiles(join(root, FILES.keys), crypto)) {
     if (before.includes(key) && !keys.includes(key)) rmSync(path);
   }
+  syncDirectorySync(join(root, FILES.keys));
   return keys.at(-1) ?? "";
 }

@@ -34,11 +34,25 @@ export interface AccountRow {
   /** `2026-12`: closed until that month ends, because its data is used up. */
   readonly blocked: string;
   readonly pending: PendingPlan | null;
+  /** Why the operator suspended the account; absent or "" if no reason was given. */
+  readonly reason?: string;
 }
 
 /** For people: `blocked` is an active account whose data is used up. */
 export function shownState({ state, blocked }: Pick<AccountRow, "state" | "blocked">): string {
   return state === "active" && blocked !== "" ? "blocked" : state;
+}
+
+/** What happened to an account that is not active, with the operator's reason. */
+export function stoppedText({ state, reason = "" }: AccountRow): string {
+  return `the account was ${state} by the operator of this service${reason && `: ${reason}`}`;
+}
+
+/** Why servers refuse the account's connections; null if they do not. */
+export function closedReason(row: AccountRow): string | null {
+  if (row.state !== "active") return stoppedText(row);
+  if (row.blocked === "") return null;
+  return `the account has used its data for ${row.blocked}, and is closed until the month ends`;
 }
 
 const SAVED = struct("account", {
@@ -51,6 +65,7 @@ const SAVED = struct("account", {
   signedAt: uint,
   state: string,
   blocked: string,
+  reason: string,
 });
 
 /** A row as a backup has it, without what was pending; a text says why it is none. */
@@ -61,7 +76,8 @@ export function readSavedRow(json: string): AccountRow | string {
   const { postedAt = 0, takenAt = 0, signedAt = 0 } = row;
   const state = STATES.find((each) => each === row.state) ?? "suspended";
   const times = { postedAt, takenAt, signedAt };
-  return { account, name, plan, email, ...times, mark: "", state, blocked, pending: null };
+  const status = { state, blocked, pending: null, ...(row.reason ? { reason: row.reason } : {}) };
+  return { account, name, plan, email, ...times, mark: "", ...status };
 }
 
 /** Why a row changed, as the journal says it. */

@@ -2,12 +2,13 @@
  * Backups of a service while it runs. The journal is copied last and only grows, so whatever the other copies missed
  * stands in it, and the next start on the copy puts it right.
  */
-import { copyFileSync, existsSync, mkdirSync, readdirSync, statSync } from "node:fs";
+import { chmodSync, closeSync, copyFileSync, existsSync, fsyncSync, openSync, readdirSync, statSync } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
 import type { Crypto } from "../../auth/index.ts";
 import type { AccountRow } from "./account-row.ts";
 import { AccountStore } from "./account-store.ts";
 import { FILES, readServiceFolder } from "../setup/folder.ts";
+import { hasCode, makeDirectoryDurably, syncDirectorySync } from "./durable-files.ts";
 import { NodeDisk } from "./node-disk.ts";
 
 /** Copies a service's folder into a new one. */
@@ -26,23 +27,36 @@ export function copyService(from: string, to: string, crypto: Crypto): void {
   for (const name of [...first, inStore("accounts"), inStore("usage"), inStore("journal")]) {
     copy(join(root, name), join(target, name));
   }
+  for (const dir of [join(target, inStore("")), target]) {
+    if (existsSync(dir)) syncDirectorySync(dir);
+  }
 }
 
 function copy(from: string, to: string): void {
   const found = statSync(from, { throwIfNoEntry: false });
   if (found?.isDirectory() === true) {
-    mkdirSync(to, { recursive: true, mode: 0o700 });
+    makeDirectoryDurably(to);
     for (const name of readdirSync(from)) copy(join(from, name), join(to, name));
+    syncDirectorySync(to);
     return;
   }
-  // Halves of files that are just being written.
+  // A `.part` file is still being written.
   if (found === undefined || from.endsWith(".part")) return;
-  mkdirSync(dirname(to), { recursive: true, mode: 0o700 });
+  makeDirectoryDurably(dirname(to));
   try {
     copyFileSync(from, to);
   } catch (error) {
-    // Gone since: the journal says why.
-    if (!(error instanceof Error && "code" in error && error.code === "ENOENT")) throw error;
+    // The file was removed meanwhile, and the journal has that change.
+    if (hasCode(error, "ENOENT")) return;
+    throw error;
+  }
+  // Windows syncs only handles that may write, and a key file may be read-only.
+  chmodSync(to, found.mode | 0o200);
+  const fd = openSync(to, "r+");
+  try {
+    fsyncSync(fd);
+  } finally {
+    closeSync(fd);
   }
 }
 

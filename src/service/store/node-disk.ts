@@ -1,13 +1,12 @@
 /**
- * A store's folder: `journal`, `index` and `accounts/<account>.jwt`, the layout of a FULL resolver. All of it is
- * readable by its owner only.
+ * The store's folder: `journal`, `index` and `accounts/<account>.jwt`, the layout of a FULL
+ * resolver. Only its owner can read it.
  *
- * What is small and mostly in the system's memory is done at once: a file costs a third of what it does in the pool
- * of threads. Only what waits for the disk itself waits there.
+ * Small reads and writes are synchronous, which costs a third of a call through the thread pool.
+ * Only syncs, which wait for the disk, use the pool.
  */
 import {
   closeSync,
-  existsSync,
   fdatasync,
   openSync,
   readFileSync,
@@ -20,12 +19,12 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { makeDirectory } from "../../server/node/resolver-files.ts";
 import type { ServiceDisk } from "./disk.ts";
+import { hasCode, syncDirectory } from "./durable-files.ts";
 
 const SUFFIX = ".jwt";
 const MODE = 0o600;
 /** Of the four threads of the pool: whoever waits for the journal must find one free. */
 const SYNCS_AT_ONCE = 2;
-const datasync = promisify(fdatasync);
 
 /** Where a store keeps a token of each account. */
 export const accountsFolder = (store: string): string => join(store, "accounts");
@@ -82,8 +81,14 @@ export class NodeDisk implements ServiceDisk {
   }
 
   async truncateJournal(length: number): Promise<void> {
-    await this.#journal.truncate(length);
-    await this.#journal.sync();
+    // Windows does not truncate through a handle that was opened for appending.
+    const file = await open(join(this.#dir, "journal"), "r+");
+    try {
+      await file.truncate(length);
+      await file.sync();
+    } finally {
+      await file.close();
+    }
   }
 
   async appendJournal(bytes: Uint8Array): Promise<void> {
@@ -104,7 +109,7 @@ export class NodeDisk implements ServiceDisk {
     try {
       return readFileSync(this.#file(account), "utf8");
     } catch (error) {
-      if (isMissing(error)) return null;
+      if (hasCode(error, "ENOENT")) return null;
       throw error;
     }
   }
@@ -124,10 +129,7 @@ export class NodeDisk implements ServiceDisk {
     const left = [...accounts];
     const work = async (): Promise<void> => {
       for (let account = left.pop(); account !== undefined; account = left.pop()) {
-        const path = this.#file(account);
-        if (!existsSync(path)) continue;
-        const file = openSync(path, "r");
-        await datasync(file).finally(() => closeSync(file));
+        await syncFile(this.#file(account));
       }
     };
     await Promise.all(Array.from({ length: SYNCS_AT_ONCE }, work));
@@ -143,20 +145,24 @@ export class NodeDisk implements ServiceDisk {
   }
 }
 
-/** Names are safe in a crash once their directory is. */
-async function syncDirectory(path: string): Promise<void> {
-  const directory = await open(path, "r");
-  await directory.sync().finally(() => directory.close());
+async function syncFile(path: string): Promise<void> {
+  let fd: number;
+  try {
+    // Windows syncs only handles that may write.
+    fd = openSync(path, "r+");
+  } catch (error) {
+    // The account was deleted, or its file is a read-only copy that the service did not write.
+    if (hasCode(error, "ENOENT", "EACCES", "EPERM")) return;
+    throw error;
+  }
+  await promisify(fdatasync)(fd).finally(() => closeSync(fd));
 }
 
 async function orNull<T>(work: Promise<T>): Promise<T | null> {
   try {
     return await work;
   } catch (error) {
-    if (isMissing(error)) return null;
+    if (hasCode(error, "ENOENT")) return null;
     throw error;
   }
 }
-
-const isMissing = (error: unknown): boolean =>
-  error instanceof Error && "code" in error && error.code === "ENOENT";

@@ -163,16 +163,18 @@ function addAccounts(service: Command): void {
     delete: ["Close an account for good", "deleted"],
   } as const;
   for (const [verb, [description, done]] of Object.entries(verbs)) {
-    accounts
+    const command = accounts
       .command(verb)
       .description(description)
       .argument("<dir>", "The service's folder")
       .argument("<account>", "Name or public key")
-      .action(async (dir: string, account: string) => {
+      .action(async (dir: string, account: string, { reason }: { reason?: string }) => {
         const admin = await Admin.of(dir);
-        await admin.ask("POST", `/${await admin.find(account)}/${verb}`);
+        const body = reason === undefined ? undefined : { reason };
+        await admin.ask("POST", `/${await admin.find(account)}/${verb}`, body);
         outLine(`${done} ${account}`);
       });
+    if (verb === "suspend") command.option("--reason <text>", "Shown to the account's owner");
   }
 }
 

@@ -2,6 +2,7 @@
 import { readFileSync } from "node:fs";
 import type { Command } from "commander";
 import { isPublicKey, publicKeyOfSeed } from "../../../../auth/index.ts";
+import { printable } from "../../../../core/index.ts";
 import { describeBytes, describePlan, type Plan } from "../../../../service/plans/plan.ts";
 import type { NewKey } from "../../../../service/setup/init.ts";
 import { CliError } from "../../errors.ts";
@@ -29,6 +30,8 @@ export interface ShownAccount {
   readonly name: string;
   readonly plan: string;
   readonly state?: string;
+  /** Why servers refuse the account. */
+  readonly reason?: string;
   readonly limits: Plan["limits"];
   readonly pending?: { readonly plan: string; readonly email: string };
 }
@@ -239,13 +242,18 @@ function plansTable(plans: readonly Plan[]): string {
   return renderTable({ title: "Plans", headings: ["Name", "Price", "Allows", "Needs"], rows });
 }
 
-function accountText({ account, name, plan, state, limits, pending }: ShownAccount): string {
+function accountText(shown: ShownAccount): string {
+  const { account, name, plan, state, reason, limits, pending } = shown;
   const rows: [string, string][] = [
     ["Account", account],
     ["Plan", plan],
     ["State", state ?? "active"],
     ["Allows", describePlan({ limits })],
   ];
+  if (reason !== undefined) {
+    rows.push(["Reason", printable(reason)]);
+    rows.push(["Clients see", '"maximum account active connections exceeded"']);
+  }
   if (pending !== undefined) {
     rows.push(["Waiting", `${pending.plan}, until ${pending.email} is confirmed`]);
   }

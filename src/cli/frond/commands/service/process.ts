@@ -8,10 +8,10 @@ import { validateOptions } from "../../../../config/index.ts";
 import { NodeCrypto } from "../../../../server/node/crypto.ts";
 import { FrondServer } from "../../../../server/server.ts";
 import {
-  hostInUrl,
   readServiceFolder,
   type ServiceFolder,
 } from "../../../../service/setup/folder.ts";
+import { hubAddresses } from "../../../../service/setup/hub-addresses.ts";
 import { accountsFolder } from "../../../../service/store/node-disk.ts";
 import { ServiceThread } from "../../../../service/service-thread.ts";
 import { bannerLines } from "../../../server/banner.ts";
@@ -92,18 +92,12 @@ class ServiceProcess {
   }
 
   #addresses(): readonly string[] {
-    const { hub, publicUrl } = this.#folder;
-    const { host, port, tls, leafnodes } = hub.options;
-    const told = (where: string): string => {
-      const anywhere = where === "" || where === "0.0.0.0" || where === "::";
-      return anywhere ? new URL(publicUrl).hostname : hostInUrl(where);
-    };
-    const own = `${tls === null ? "nats" : "tls"}://${told(host)}:${port}`;
-    const leafScheme = leafnodes.tls === null ? "nats-leaf" : "tls";
+    const { client, leaf } = hubAddresses(this.#folder);
+    const hub = this.#hubUrl === null ? client : withoutSecrets(this.#hubUrl);
     return [
-      `Account service: ${publicUrl}/jwt/v1`,
-      `Hub: ${this.#hubUrl === null ? own : withoutSecrets(this.#hubUrl)}`,
-      `Leaf nodes: ${leafScheme}://${told(leafnodes.host)}:${leafnodes.port}`,
+      `Account service: ${this.#folder.publicUrl}/jwt/v1`,
+      ...(hub === null ? [] : [`Hub: ${hub}`]),
+      ...(leaf === null ? [] : [`Leaf nodes: ${leaf}`]),
     ];
   }
 
