@@ -110,23 +110,19 @@ async function bundle(entries, external, output) {
   return files.filter((file) => file.type === "chunk");
 }
 
-await bundle(
-  { ...LIBRARY, [BCRYPT_WORKER]: BCRYPT_WORKER },
-  installed,
-  {
-    dir: `${root}/dist/esm`,
-    format: "esm",
-    preserveModules: true,
-    preserveModulesRoot: `${root}/dist/src`,
-    comments: false,
-    // Shorter, but with its names and its statements.
-    minify: {
-      mangle: false,
-      compress: { joinVars: false, sequences: false },
-      codegen: { removeWhitespace: true },
-    },
+await bundle({ ...LIBRARY, [BCRYPT_WORKER]: BCRYPT_WORKER }, installed, {
+  dir: `${root}/dist/esm`,
+  format: "esm",
+  preserveModules: true,
+  preserveModulesRoot: `${root}/dist/src`,
+  comments: false,
+  // Shorter, but with its names and its statements.
+  minify: {
+    mangle: false,
+    compress: { joinVars: false, sequences: false },
+    codegen: { removeWhitespace: true },
   },
-);
+});
 // The service's thread shares no objects with the program, so one build of it is enough. It has
 // nodemailer built in, which therefore cannot conflict with a user's own version.
 writeFileSync(`${root}/dist/esm/${SERVICE_WORKER}.js`, 'import "../../cjs/service-worker.js";\n');

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { test, type TestContext } from "node:test";
 import type { ConnectionOptions, NatsConnection, Status } from "@nats-io/nats-core";
 import { connect } from "@nats-io/transport-node";
-import { makeCertificates, skipReason } from "../transports/certificates.ts";
+import { makeCertificates } from "../transports/certificates.ts";
 import { frondServer, Running, ServerUnderTest, until } from "./servers.ts";
 import { directory } from "../../src/testing/servers/directory.ts";
 import { freePorts } from "../../src/server/node/free-ports.ts";
@@ -105,47 +105,39 @@ test("a reload changes who may come in, and what may not change is refused", asy
   await renewed.flush();
 });
 
-test(
-  "TLS: a client that knows the authority gets in, others do not",
-  { skip: skipReason },
-  async (t) => {
-    const certificates = makeCertificates();
-    const server = await ServerUnderTest.start(
-      t,
-      frondServer,
-      `listen: "127.0.0.1:-1"
+test("TLS: a client that knows the authority gets in, others do not", async (t) => {
+  const certificates = makeCertificates();
+  const server = await ServerUnderTest.start(
+    t,
+    frondServer,
+    `listen: "127.0.0.1:-1"
      tls { cert_file: "${certificates.serverCert}", key_file: "${certificates.serverKey}" }`,
-    );
-    const servers = `localhost:${await server.clientPort()}`;
-    const client = await clientOf(t, { servers, tls: { caFile: certificates.ca } });
-    await client.flush();
-    equal(client.info?.tls_required, true);
-    await rejects(
-      connect({ servers, reconnect: false, tls: {} }),
-      /self.signed|unable to (get|verify)/i,
-    );
-  },
-);
+  );
+  const servers = `localhost:${await server.clientPort()}`;
+  const client = await clientOf(t, { servers, tls: { caFile: certificates.ca } });
+  await client.flush();
+  equal(client.info?.tls_required, true);
+  await rejects(
+    connect({ servers, reconnect: false, tls: {} }),
+    /self.signed|unable to (get|verify)/i,
+  );
+});
 
-test(
-  "TLS: with verify, a client needs a certificate of its own",
-  { skip: skipReason },
-  async (t) => {
-    const certificates = makeCertificates();
-    const server = await ServerUnderTest.start(
-      t,
-      frondServer,
-      `listen: "127.0.0.1:-1"
+test("TLS: with verify, a client needs a certificate of its own", async (t) => {
+  const certificates = makeCertificates();
+  const server = await ServerUnderTest.start(
+    t,
+    frondServer,
+    `listen: "127.0.0.1:-1"
      tls {
        cert_file: "${certificates.serverCert}", key_file: "${certificates.serverKey}"
        ca_file: "${certificates.ca}", verify: true
      }`,
-    );
-    const servers = `localhost:${await server.clientPort()}`;
-    const tls = { caFile: certificates.ca };
-    const own = { certFile: certificates.clientCert, keyFile: certificates.clientKey };
-    const client = await clientOf(t, { servers, tls: { ...tls, ...own } });
-    await client.flush();
-    await rejects(connect({ servers, reconnect: false, tls, timeout: 3000 }));
-  },
-);
+  );
+  const servers = `localhost:${await server.clientPort()}`;
+  const tls = { caFile: certificates.ca };
+  const own = { certFile: certificates.clientCert, keyFile: certificates.clientKey };
+  const client = await clientOf(t, { servers, tls: { ...tls, ...own } });
+  await client.flush();
+  await rejects(connect({ servers, reconnect: false, tls, timeout: 3000 }));
+});

@@ -1,9 +1,7 @@
 import assert from "node:assert/strict";
-import { execFileSync } from "node:child_process";
 import { request } from "node:http";
 import { request as secureRequest } from "node:https";
 import { connect } from "node:net";
-import { join } from "node:path";
 import { test, type TestContext } from "node:test";
 import type { LogLevel } from "../../src/core/index.ts";
 import type { MonitorState } from "../../src/monitoring/index.ts";
@@ -16,7 +14,7 @@ import { buildServerTls } from "../../src/transports/node/index.ts";
 import { Slices } from "../../src/server/slices.ts";
 import { StartError } from "../../src/server/start-error.ts";
 import { Fixture } from "./fixtures.ts";
-import { directory } from "../../src/testing/servers/directory.ts";
+import { issue, saved } from "../transports/x509.ts";
 import { freePorts } from "../../src/server/node/free-ports.ts";
 
 interface Started extends Monitor {
@@ -197,27 +195,8 @@ test("a path that is not clean is redirected to the one that is", async (t) => {
   }
 });
 
-/** A certificate of its own, or null where openssl is missing. */
-function certificate(): { certFile: string; keyFile: string } | null {
-  const folder = directory();
-  const [certFile, keyFile] = [join(folder, "cert.pem"), join(folder, "key.pem")];
-  const subject = ["-subj", "/CN=localhost", "-days", "2", "-nodes"];
-  const key = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1"];
-  try {
-    const files = ["-keyout", keyFile, "-out", certFile];
-    execFileSync("openssl", ["req", "-x509", ...key, ...subject, ...files], { stdio: "ignore" });
-    return { certFile, keyFile };
-  } catch {
-    return null;
-  }
-}
-
 test("over TLS it answers without a client certificate, and logs what is no TLS", async (t) => {
-  const files = certificate();
-  if (files === null) {
-    t.skip("openssl is not installed; certificates cannot be made");
-    return;
-  }
+  const files = saved(issue({ subject: "/CN=localhost" }));
   const tls = buildServerTls({
     ...files,
     caFile: null,

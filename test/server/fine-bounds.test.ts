@@ -7,7 +7,7 @@ import { BOUNDS } from "../../src/config/tables/limits.ts";
 import { snakeCase } from "../../src/config/tables/rows.ts";
 import type { AdvancedLimits } from "../../src/core/contract/limits.ts";
 import type { Server, StartOptions } from "../../src/server/index.ts";
-import { dialPlain, logged, makeCertificate, skipTls, start, until } from "./peers.ts";
+import { dialPlain, logged, makeCertificate, start, until } from "./peers.ts";
 
 interface Case {
   readonly low: number;
@@ -97,7 +97,6 @@ const CASES: Readonly<Record<keyof AdvancedLimits, Case>> = {
   },
   tlsRecords: {
     low: 1,
-    skip: skipTls,
     // A hub sends two session tickets.
     async provoke(t, server) {
       const leafnodes = { host: "127.0.0.1", port: -1, tls: makeCertificate() };
@@ -185,29 +184,24 @@ test("the WebSocket listener follows http_headers, up as well", async (t) => {
   match(await ask(), / 400 /);
 });
 
-test("who leaves before its TLS handshake is gone at once", { skip: skipTls }, async (t) => {
+test("who leaves before its TLS handshake is gone at once", async (t) => {
   const { server } = await start(t, { httpsPort: -1, tls: makeCertificate(), bounds: PATIENT });
   const socket = connectTcp(monitorPort(server), "127.0.0.1").resume().end();
   await until("the end", () => socket.destroyed);
 });
 
 for (const isSecure of [false, true]) {
-  const skip = isSecure && skipTls;
-  test(
-    `who has sent all it will gets a long answer${isSecure ? ", under TLS" : ""}`,
-    { skip },
-    async (t) => {
-      const options = isSecure ? { httpsPort: -1, tls: makeCertificate() } : { httpPort: -1 };
-      const { server } = await start(t, { ...options, bounds: PATIENT });
-      for (let i = 0; i < 20_000; i++) server.subscribe(`s${i}`, () => {});
-      await server.flush();
-      const to = { host: "127.0.0.1", port: monitorPort(server), rejectUnauthorized: false };
-      const socket = isSecure ? connectTls(to) : connectTcp(to);
-      let answer = "";
-      socket.on("data", (chunk: Buffer) => (answer += chunk.toString()));
-      socket.end("GET /connz?subs=1 HTTP/1.1\r\nHost: x\r\n\r\n");
-      await until("the end", () => socket.destroyed);
-      ok(answer.includes('"s19999"'), answer.slice(0, 100));
-    },
-  );
+  test(`who has sent all it will gets a long answer${isSecure ? ", under TLS" : ""}`, async (t) => {
+    const options = isSecure ? { httpsPort: -1, tls: makeCertificate() } : { httpPort: -1 };
+    const { server } = await start(t, { ...options, bounds: PATIENT });
+    for (let i = 0; i < 20_000; i++) server.subscribe(`s${i}`, () => {});
+    await server.flush();
+    const to = { host: "127.0.0.1", port: monitorPort(server), rejectUnauthorized: false };
+    const socket = isSecure ? connectTls(to) : connectTcp(to);
+    let answer = "";
+    socket.on("data", (chunk: Buffer) => (answer += chunk.toString()));
+    socket.end("GET /connz?subs=1 HTTP/1.1\r\nHost: x\r\n\r\n");
+    await until("the end", () => socket.destroyed);
+    ok(answer.includes('"s19999"'), answer.slice(0, 100));
+  });
 }

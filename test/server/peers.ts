@@ -1,15 +1,12 @@
 /** What tests of listeners and remotes need: servers with their log, certificates, raw connections, a proxy. */
 import assert from "node:assert/strict";
-import { execFileSync } from "node:child_process";
-import { writeFileSync } from "node:fs";
 import { createServer as createHttp } from "node:http";
 import { connect as connectTcp, type Socket } from "node:net";
-import { join } from "node:path";
 import type { TestContext } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { type ClientOptions, WebSocket } from "ws";
 import { type Server, startServer, type StartOptions } from "../../src/server/index.ts";
-import { directory } from "../../src/testing/servers/directory.ts";
+import { issue, saved } from "../transports/x509.ts";
 
 /** A server that ends with the test, and the lines it logged. */
 export async function start(
@@ -136,31 +133,8 @@ export async function startProxy(t: TestContext): Promise<{ url: string; targets
   return { url: `http://127.0.0.1:${address.port}`, targets };
 }
 
-/** false when openssl is there, else why the test is skipped. */
-export const skipTls: string | false = openSslMissing();
-
-function openSslMissing(): string | false {
-  try {
-    execFileSync("openssl", ["version"], { stdio: "ignore" });
-    return false;
-  } catch {
-    return "openssl is not installed; certificates cannot be made";
-  }
-}
-
 /** A self-signed certificate for `localhost` alone. */
 export function makeCertificate(): { certFile: string; keyFile: string; timeout: number } {
-  const folder = directory();
-  const certFile = join(folder, "cert.pem");
-  const keyFile = join(folder, "key.pem");
-  writeFileSync(keyFile, "");
-  execFileSync(
-    "openssl",
-    ["req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes"].concat(
-      ["-keyout", keyFile, "-out", certFile, "-subj", "/CN=localhost", "-days", "2"],
-      ["-addext", "subjectAltName=DNS:localhost"],
-    ),
-    { stdio: "ignore" },
-  );
-  return { certFile, keyFile, timeout: PATIENCE };
+  const certificate = issue({ subject: "/CN=localhost", altNames: ["DNS:localhost"] });
+  return { ...saved(certificate), timeout: PATIENCE };
 }

@@ -48,7 +48,7 @@ test(
   },
 );
 
-test("a renewed certificate is shown after a reload",  async (t) => {
+test("a renewed certificate is shown after a reload", async (t) => {
   const made = makeCertificates();
   const person = new Person();
   const renew = (cert: string, key: string): void => {

@@ -20,7 +20,9 @@ test("no answer names a download, unless the operator has configured one", async
   match(pushed, /with: frond plan edit --account shop/);
   const others = await Promise.all(["/", "/api/v1/service"].map((path) => rig.ask("GET", path)));
   doesNotMatch([pushed, ...others.map(({ text }) => text)].join(), /npx|npm|dlx|bunx/);
-  await rig.reload((text) => text.replace(/# install_hint: .*/, 'install_hint: "apt install ours"'));
+  await rig.reload((text) =>
+    text.replace(/# install_hint: .*/, 'install_hint: "apt install ours"'),
+  );
   match(await pushNew(rig), /^apt install ours$/m);
   equal((await rig.ask("GET", "/api/v1/service")).body["install_hint"], "apt install ours");
 });

@@ -132,7 +132,9 @@ test("an account is told at 80 %, closed at 100 % where its plan says so, and op
 
 test("a warning mail that fails is tried again, also after a restart, and sent once", async () => {
   const limits = completeLimits({ data: 1000 });
-  const { book } = await openBook(undefined, { plans: DEFAULT_PLANS.map((p) => ({ ...p, limits })) });
+  const { book } = await openBook(undefined, {
+    plans: DEFAULT_PLANS.map((p) => ({ ...p, limits })),
+  });
   const account = newKey(crypto, "account");
   await book.push(account.key, accountJwt(account, { name: "see evil.example/x" }), "");
   await book.change(account.key, "x", "plan", () => ({ email: "ann@example.com" }));

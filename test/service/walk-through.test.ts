@@ -46,62 +46,58 @@ async function startService(t: TestContext, person: Person, hub: Program): Promi
   return TestService.start(t, dir, ["--hub", `tls://${clients}`], TRUST);
 }
 
-suite(
-  "a new user joins",
-  { skip: skipWithout(nsc, natsServer), timeout: 300_000 },
-  () => {
-    for (const hub of [frondServer, natsServer]) {
-      test(`a service with a hub of ${hub.name}`, async (t) => {
-        const person = new Person(TRUST);
-        const service = await startService(t, person, hub);
-        const added = await person.nsc(`add operator -u ${await service.url()}/jwt/v1/operator`);
-        match(added, /imported operator "NGS"/);
-        const account = await person.nsc("add account leaftest");
-        match(account, /pushed account jwt to the account server/);
-        match(account, /> plan Free/);
-        match(account, /added account "leaftest"/);
-        match(await person.nsc("describe account"), /Max Leaf Node Connections \| Not Allowed/);
-        await person.nsc("add user leaftestuser");
-        const creds = join(person.home, "data/nats/nsc/keys/creds/NGS/leaftest/leaftestuser.creds");
-        const leafUrl = await service.leafnodes();
-        const early = await leaf(t, frondServer, leafUrl, creds);
-        await early.said(/maximum account active connections exceeded/i);
-        early.child.kill("SIGKILL");
+suite("a new user joins", { skip: skipWithout(nsc, natsServer), timeout: 300_000 }, () => {
+  for (const hub of [frondServer, natsServer]) {
+    test(`a service with a hub of ${hub.name}`, async (t) => {
+      const person = new Person(TRUST);
+      const service = await startService(t, person, hub);
+      const added = await person.nsc(`add operator -u ${await service.url()}/jwt/v1/operator`);
+      match(added, /imported operator "NGS"/);
+      const account = await person.nsc("add account leaftest");
+      match(account, /pushed account jwt to the account server/);
+      match(account, /> plan Free/);
+      match(account, /added account "leaftest"/);
+      match(await person.nsc("describe account"), /Max Leaf Node Connections \| Not Allowed/);
+      await person.nsc("add user leaftestuser");
+      const creds = join(person.home, "data/nats/nsc/keys/creds/NGS/leaftest/leaftestuser.creds");
+      const leafUrl = await service.leafnodes();
+      const early = await leaf(t, frondServer, leafUrl, creds);
+      await early.said(/maximum account active connections exceeded/i);
+      early.child.kill("SIGKILL");
 
-        const edited = await person.frond(
-          "plan edit --account leaftest --plan Developer --email ann@example.com --yes",
-        );
-        match(edited, /verification mail sent to ann@example\.com/);
-        match(await person.frond("plan show --account leaftest"), /Plan: Free/);
-        await confirm(person, service);
-        match(await person.nsc("pull"), /pulled "leaftest" from the account server/);
-        const limits = await person.nsc("describe account");
-        for (const line of [
-          /Max Connections +\| 50 /,
-          /Max Leaf Node Connections \| 2 /,
-          /Max Data +\| 5\.0 GB/,
-          /Max Msg Payload +\| 4\.0 kB/,
-          /Max Subscriptions +\| 50 /,
-          /Exports Allows Wildcards +\| False/,
-          /Jetstream +\| Disabled/,
-        ]) {
-          match(limits, line);
-        }
+      const edited = await person.frond(
+        "plan edit --account leaftest --plan Developer --email ann@example.com --yes",
+      );
+      match(edited, /verification mail sent to ann@example\.com/);
+      match(await person.frond("plan show --account leaftest"), /Plan: Free/);
+      await confirm(person, service);
+      match(await person.nsc("pull"), /pulled "leaftest" from the account server/);
+      const limits = await person.nsc("describe account");
+      for (const line of [
+        /Max Connections +\| 50 /,
+        /Max Leaf Node Connections \| 2 /,
+        /Max Data +\| 5\.0 GB/,
+        /Max Msg Payload +\| 4\.0 kB/,
+        /Max Subscriptions +\| 50 /,
+        /Exports Allows Wildcards +\| False/,
+        /Jetstream +\| Disabled/,
+      ]) {
+        match(limits, line);
+      }
 
-        const reply = [...nsc.command, "tool", "reply", "q", "42"];
-        const answering = new Running(t, reply, person.home, person.env);
-        await answering.said(/listening/i);
-        for (const kind of [frondServer, natsServer]) {
-          const joined = await leaf(t, kind, leafUrl, creds);
-          equal(await answered(await joined.clientPort()), "42");
-        }
-        await used(person);
-        const third = await leaf(t, natsServer, leafUrl, creds);
-        await third.said(/maximum account active connections exceeded/i);
-      });
-    }
-  },
-);
+      const reply = [...nsc.command, "tool", "reply", "q", "42"];
+      const answering = new Running(t, reply, person.home, person.env);
+      await answering.said(/listening/i);
+      for (const kind of [frondServer, natsServer]) {
+        const joined = await leaf(t, kind, leafUrl, creds);
+        equal(await answered(await joined.clientPort()), "42");
+      }
+      await used(person);
+      const third = await leaf(t, natsServer, leafUrl, creds);
+      await third.said(/maximum account active connections exceeded/i);
+    });
+  }
+});
 
 /** A leaf node of the account, as a user would configure it. */
 function leaf(t: TestContext, kind: Program, url: string, creds: string): Promise<ServerUnderTest> {

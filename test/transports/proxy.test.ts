@@ -9,7 +9,7 @@ import {
   dialThroughProxy,
   type ProxyDialOptions,
 } from "../../src/transports/node/index.ts";
-import { makeCertificates, skipReason, tlsSettings } from "./certificates.ts";
+import { makeCertificates, tlsSettings } from "./certificates.ts";
 import { Recorder } from "./wires.ts";
 
 async function start(t: { after(fn: () => void): void }, server: NetServer): Promise<number> {
@@ -98,7 +98,7 @@ test("an answer that comes in pieces is not read again from its start for each",
   );
 });
 
-test("an https proxy is spoken to over TLS", { skip: skipReason }, async (t) => {
+test("an https proxy is spoken to over TLS", async (t) => {
   const certificates = makeCertificates();
   const saw: ProxySaw = { target: "", authorization: "" };
   const proxy = createHttps({

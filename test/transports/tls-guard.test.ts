@@ -16,7 +16,7 @@ import {
   listenTcp,
   serverSocket,
 } from "../../src/transports/node/index.ts";
-import { makeCertificates, skipReason as skip, tlsSettings } from "./certificates.ts";
+import { makeCertificates, tlsSettings } from "./certificates.ts";
 
 interface Sockets {
   readonly raw: Socket;
@@ -73,7 +73,7 @@ async function greet(t: TestContext, port: number): Promise<{ upstream: Socket; 
   return { upstream, socket };
 }
 
-test("a client that asks for a second handshake is closed", { skip }, async (t) => {
+test("a client that asks for a second handshake is closed", async (t) => {
   const { port, ended } = await listen(t);
   const socket = connect({
     host: "127.0.0.1",
@@ -86,7 +86,7 @@ test("a client that asks for a second handshake is closed", { skip }, async (t) 
   assert.match(String(await ended), /no renegotiation/);
 });
 
-test("so is a server", { skip }, async (t) => {
+test("so is a server", async (t) => {
   const { serverCert, serverKey } = makeCertificates();
   const [cert, key] = [serverCert, serverKey].map((file) => readFileSync(file));
   const server = createServer({ cert, key, maxVersion: "TLSv1.2" }, (socket) => {
@@ -106,14 +106,14 @@ test("so is a server", { skip }, async (t) => {
   );
 });
 
-test("a bad record ends the connection", { skip }, async (t) => {
+test("a bad record ends the connection", async (t) => {
   const { port, ended } = await listen(t);
   const { upstream } = await greet(t, port);
   upstream.write(Buffer.concat([Buffer.from([23, 3, 3, 0, 32]), Buffer.alloc(32)]));
   assert.match(String(await ended), /bad record mac/);
 });
 
-test("nothing is read behind the peer's last record", { skip }, async (t) => {
+test("nothing is read behind the peer's last record", async (t) => {
   const { port, accepted } = await listen(t);
   const { upstream, socket } = await greet(t, port);
   // As for a peer that waits for a verdict, or for its receivers.
@@ -173,25 +173,21 @@ for (const [count, most, outcome] of [
   [2000, 64, /too many non-advancing records/],
   [2000, 4096, /^data$/],
 ] as const)
-  test(
-    `${count} key updates ${count < most ? "are fine" : "end the connection"} where ${most} may come`,
-    { skip },
-    async (t) => {
-      const { port, ended, accepted } = await listen(t, most);
-      const upstream = connectTcp(port, "127.0.0.1").on("error", () => {});
-      t.after(() => upstream.destroy());
-      const socket = connect({
-        socket: relay(upstream),
-        rejectUnauthorized: false,
-        ciphers: "TLS_AES_128_GCM_SHA256",
-      });
-      let log = "";
-      socket.on("error", () => {}).on("keylog", (line) => (log += String(line)));
-      const { secure } = await accepted;
-      await once(secure, "secure");
-      const [, secret = ""] = /CLIENT_TRAFFIC_SECRET_0 \w+ (\w+)/.exec(log) ?? [];
-      const data = new Promise((resolve) => secure.once("data", resolve));
-      upstream.write(new Records(Buffer.from(secret, "hex")).updatesAnd(count, "data"));
-      assert.match(String(await Promise.race([data, ended])), outcome);
-    },
-  );
+  test(`${count} key updates ${count < most ? "are fine" : "end the connection"} where ${most} may come`, async (t) => {
+    const { port, ended, accepted } = await listen(t, most);
+    const upstream = connectTcp(port, "127.0.0.1").on("error", () => {});
+    t.after(() => upstream.destroy());
+    const socket = connect({
+      socket: relay(upstream),
+      rejectUnauthorized: false,
+      ciphers: "TLS_AES_128_GCM_SHA256",
+    });
+    let log = "";
+    socket.on("error", () => {}).on("keylog", (line) => (log += String(line)));
+    const { secure } = await accepted;
+    await once(secure, "secure");
+    const [, secret = ""] = /CLIENT_TRAFFIC_SECRET_0 \w+ (\w+)/.exec(log) ?? [];
+    const data = new Promise((resolve) => secure.once("data", resolve));
+    upstream.write(new Records(Buffer.from(secret, "hex")).updatesAnd(count, "data"));
+    assert.match(String(await Promise.race([data, ended])), outcome);
+  });

@@ -18,12 +18,7 @@ import {
   wireFromSocket,
   type TlsSettings,
 } from "../../src/transports/node/index.ts";
-import {
-  makeCertificates,
-  skipReason,
-  tlsSettings,
-  type TestCertificates,
-} from "./certificates.ts";
+import { makeCertificates, tlsSettings, type TestCertificates } from "./certificates.ts";
 import { Recorder, socketPair, type WirePair } from "./wires.ts";
 
 /** A limit for what must happen, however busy the machine is. */
@@ -35,7 +30,7 @@ const encode = (text: string): Uint8Array => new TextEncoder().encode(text);
 const sentIssuer = (socket: TLSSocket): boolean =>
   (socket.getPeerCertificate(true).issuerCertificate as unknown) !== undefined;
 
-describe("tls", { skip: skipReason }, () => {
+describe("tls", () => {
   let certificates: TestCertificates;
   before(() => {
     certificates = makeCertificates();

@@ -137,6 +137,7 @@ const sequence = (...parts: (Buffer | number[])[]): Buffer => der(0x30, ...parts
 function der(tag: number, ...parts: (Buffer | number[] | string)[]): Buffer {
   const body = Buffer.concat(parts.map((part) => Buffer.from(part)));
   const { length } = body;
-  const size = length < 128 ? [length] : length < 256 ? [0x81, length] : [0x82, length >> 8, length];
+  const size =
+    length < 128 ? [length] : length < 256 ? [0x81, length] : [0x82, length >> 8, length];
   return Buffer.concat([Buffer.from([tag, ...size]), body]);
 }

@@ -2,7 +2,16 @@
  * Backups of a service while it runs. The journal is copied last and only grows, so whatever the other copies missed
  * stands in it, and the next start on the copy puts it right.
  */
-import { chmodSync, closeSync, copyFileSync, existsSync, fsyncSync, openSync, readdirSync, statSync } from "node:fs";
+import {
+  chmodSync,
+  closeSync,
+  copyFileSync,
+  existsSync,
+  fsyncSync,
+  openSync,
+  readdirSync,
+  statSync,
+} from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
 import type { Crypto } from "../../auth/index.ts";
 import type { AccountRow } from "./account-row.ts";

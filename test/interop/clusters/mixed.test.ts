@@ -4,7 +4,7 @@
  */
 import { deepEqual } from "node:assert/strict";
 import { test } from "node:test";
-import { makeCertificates, skipReason } from "../../transports/certificates.ts";
+import { makeCertificates } from "../../transports/certificates.ts";
 import { frondServer, natsServer, oldNatsServer, type Program, skipWithout } from "../servers.ts";
 import { Cluster, type ClusterInput, type MemberInput } from "./cluster.ts";
 import { observe, type Observation } from "./observe.ts";
@@ -67,9 +67,7 @@ test("mixed clusters", { skip: skipWithout(natsServer), concurrency }, async (t)
     expected = await seen(one, { members: members([n, n, n]), leaf: n });
   });
   const mixes = Object.entries(MIXES).map(([name, input]) =>
-    t.test(name, { skip: name === "TLS" ? skipReason : false }, async (one) =>
-      deepEqual(await seen(one, input()), expected),
-    ),
+    t.test(name, async (one) => deepEqual(await seen(one, input()), expected)),
   );
   await Promise.all(mixes);
 });

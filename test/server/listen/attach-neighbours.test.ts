@@ -8,7 +8,7 @@ import { connect as connectTcp, type AddressInfo, type Socket } from "node:net";
 import { test, type TestContext } from "node:test";
 import { WebSocket, WebSocketServer } from "ws";
 import { startServer, type UpgradeDecision } from "../../../src/server/index.ts";
-import { dialWebSocket, logged, makeCertificate, skipTls, start, until } from "../peers.ts";
+import { dialWebSocket, logged, makeCertificate, start, until } from "../peers.ts";
 
 const PING = 'CONNECT {"verbose":false}\r\nPING\r\n';
 
@@ -92,27 +92,23 @@ test("servers that follow each other on a port leave nothing behind", async (t) 
   equal(http.listenerCount("upgrade"), 0);
 });
 
-test(
-  "clients and leaf nodes come over https, below a path of the proxy's",
-  { skip: skipTls },
-  async (t) => {
-    const { certFile, keyFile } = makeCertificate();
-    const http = createSecure({ cert: readFileSync(certFile), key: readFileSync(keyFile) });
-    const address = await listen(t, http);
-    const { server } = await start(t, { port: null });
-    server.attach(http, { path: "apps/seven/nats" });
-    await pong(t, `wss://${address}/apps/seven/nats`);
-    const url = `wss://localhost:${new URL(`http://${address}`).port}/apps/seven/nats`;
-    const leaf = await startServer({
-      leafnodes: { remotes: [{ url, tls: { caFile: certFile } }] },
-    });
-    t.after(() => leaf.stop());
-    await leaf.ready({ links: true, timeout: 120_000 });
-    server.subscribe("q", (message) => void message.respond("a"));
-    await leaf.ready({ interest: "q", timeout: 120_000 });
-    equal((await leaf.request("q", "", { timeout: 60_000 })).string(), "a");
-  },
-);
+test("clients and leaf nodes come over https, below a path of the proxy's", async (t) => {
+  const { certFile, keyFile } = makeCertificate();
+  const http = createSecure({ cert: readFileSync(certFile), key: readFileSync(keyFile) });
+  const address = await listen(t, http);
+  const { server } = await start(t, { port: null });
+  server.attach(http, { path: "apps/seven/nats" });
+  await pong(t, `wss://${address}/apps/seven/nats`);
+  const url = `wss://localhost:${new URL(`http://${address}`).port}/apps/seven/nats`;
+  const leaf = await startServer({
+    leafnodes: { remotes: [{ url, tls: { caFile: certFile } }] },
+  });
+  t.after(() => leaf.stop());
+  await leaf.ready({ links: true, timeout: 120_000 });
+  server.subscribe("q", (message) => void message.respond("a"));
+  await leaf.ready({ interest: "q", timeout: 120_000 });
+  equal((await leaf.request("q", "", { timeout: 60_000 })).string(), "a");
+});
 
 test("a check that throws, says no, or says nothing in time refuses the upgrade", async (t) => {
   const http = createServer();

@@ -11,7 +11,6 @@ import {
   logged,
   makeCertificate,
   type Peer,
-  skipTls,
   start,
   until,
 } from "../peers.ts";
@@ -166,7 +165,7 @@ function dialTls(port: number, certFile: string): TLSSocket {
   return socket;
 }
 
-test("connection_rate_limit refuses handshakes in the clear", { skip: skipTls }, async (t) => {
+test("connection_rate_limit refuses handshakes in the clear", async (t) => {
   const tls = { ...makeCertificate(), connectionRateLimit: 2 };
   const { server, log } = await start(t, { tls });
   const peers: Peer[] = [];
@@ -180,7 +179,7 @@ test("connection_rate_limit refuses handshakes in the clear", { skip: skipTls },
   await logged(log, /warn Rejected \d+ connections due to TLS rate limiting/);
 });
 
-test("a plain client and a TLS one behind a PROXY header", { skip: skipTls }, async (t) => {
+test("a plain client and a TLS one behind a PROXY header", async (t) => {
   const tls = makeCertificate();
   const { server } = await start(t, { tls, allowNonTls: true, proxyProtocol: true });
   const header = "PROXY TCP4 203.0.113.9 10.0.0.1 1234 4222\r\n";
@@ -204,25 +203,21 @@ test("a plain client and a TLS one behind a PROXY header", { skip: skipTls }, as
   assert.match(received, /203\.0\.113\.9/);
 });
 
-test(
-  "a reload closes clients whose certificate is not pinned any more",
-  { skip: skipTls },
-  async (t) => {
-    const pair = makeCertificate();
-    const withPins = (pinnedCerts: string[]): StartOptions => ({
-      tls: { ...pair, caFile: pair.certFile, handshakeFirst: true, pinnedCerts },
-    });
-    const { server, log } = await start(t, withPins([]));
-    const socket = dialTls(server.inner.clientPort, pair.certFile);
-    t.after(() => socket.destroy());
-    let closed = false;
-    socket.on("close", () => (closed = true));
-    await new Promise((resolve) => socket.once("data", resolve));
-    await server.reload(withPins(["0".repeat(64)]));
-    await logged(log, /Disconnect 1 clients due to pinned certs reload/);
-    await until("the end", () => closed);
-  },
-);
+test("a reload closes clients whose certificate is not pinned any more", async (t) => {
+  const pair = makeCertificate();
+  const withPins = (pinnedCerts: string[]): StartOptions => ({
+    tls: { ...pair, caFile: pair.certFile, handshakeFirst: true, pinnedCerts },
+  });
+  const { server, log } = await start(t, withPins([]));
+  const socket = dialTls(server.inner.clientPort, pair.certFile);
+  t.after(() => socket.destroy());
+  let closed = false;
+  socket.on("close", () => (closed = true));
+  await new Promise((resolve) => socket.once("data", resolve));
+  await server.reload(withPins(["0".repeat(64)]));
+  await logged(log, /Disconnect 1 clients due to pinned certs reload/);
+  await until("the end", () => closed);
+});
 
 test("who is one too many for its account is told of under that account", async (t) => {
   const users = [{ user: "a", password: "b" }];

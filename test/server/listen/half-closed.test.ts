@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { connect as connectTls } from "node:tls";
 import { WebSocket } from "ws";
 import type { Server, StartOptions } from "../../../src/server/index.ts";
-import { makeCertificate, skipTls, start, until } from "../peers.ts";
+import { makeCertificate, start, until } from "../peers.ts";
 
 /** More than a kernel takes for somebody who does not read. */
 const MESSAGES = 1500;
@@ -65,7 +65,6 @@ const WAYS = [
   },
   {
     name: "TLS",
-    skip: skipTls,
     options: (): StartOptions => ({
       tls: { ...makeCertificate(), handshakeFirst: true, timeout: LONG },
     }),

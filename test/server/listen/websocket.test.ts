@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import type { StartOptions } from "../../../src/server/index.ts";
-import { dialPlain, dialWebSocket, logged, makeCertificate, skipTls, start } from "../peers.ts";
+import { dialPlain, dialWebSocket, logged, makeCertificate, start } from "../peers.ts";
 
 const websocket = { host: "127.0.0.1", port: -1, noTls: true };
 const CONNECT = 'CONNECT {"verbose":false}\r\n';
@@ -102,7 +102,7 @@ test("compressed messages come in where max_payload is 0", async (t) => {
   await web.until(/MSG a 1 0/);
 });
 
-test("wss, and a reload that replaces the certificate", { skip: skipTls }, async (t) => {
+test("wss, and a reload that replaces the certificate", async (t) => {
   const first = makeCertificate();
   const withTls = (tls: typeof first): StartOptions => ({
     websocket: { host: "127.0.0.1", port: -1, tls },

@@ -7,28 +7,24 @@ import type { AddressInfo } from "node:net";
 import { test } from "node:test";
 import { accountGet } from "../../../src/server/node/resolver-http.ts";
 import { buildClientTls, type TlsSettings } from "../../../src/transports/node/index.ts";
-import { makeCertificates, skipReason, tlsSettings } from "../../transports/certificates.ts";
+import { makeCertificates, tlsSettings } from "../../transports/certificates.ts";
 
-test(
-  "no resolver uses a connection that another one has verified",
-  { skip: skipReason },
-  async (t) => {
-    const { ca, serverCert, serverKey, clientCert, clientKey } = makeCertificates();
-    const [cert, key, roots] = [serverCert, serverKey, ca].map((file) => readFileSync(file));
-    const options = { cert, key, ca: roots, requestCert: true };
-    const server = createServer(options, (_, response) => response.end("token"));
-    await once(server.listen(0, "127.0.0.1"), "listening");
-    t.after(() => server.close().closeAllConnections());
-    const url = `https://127.0.0.1:${(server.address() as AddressInfo).port}/A`;
-    const ask = async (settings: Partial<TlsSettings>, tries = 60): Promise<string> => {
-      const get = accountGet(buildClientTls(tlsSettings(settings)));
-      const said = JSON.stringify(await new Promise((resolve) => get(url, resolve)));
-      // A busy machine may miss the resolver's own time limit.
-      return said.includes("deadline exceeded") && tries > 1 ? ask(settings, tries - 1) : said;
-    };
-    const own = { certFile: clientCert, keyFile: clientKey };
-    assert.equal(await ask({ ...own, caFile: ca }), '{"body":"token"}');
-    assert.match(await ask({ ...own, caFile: clientCert }), /"reason"/);
-    assert.match(await ask({ caFile: ca }), /"reason"/);
-  },
-);
+test("no resolver uses a connection that another one has verified", async (t) => {
+  const { ca, serverCert, serverKey, clientCert, clientKey } = makeCertificates();
+  const [cert, key, roots] = [serverCert, serverKey, ca].map((file) => readFileSync(file));
+  const options = { cert, key, ca: roots, requestCert: true };
+  const server = createServer(options, (_, response) => response.end("token"));
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  t.after(() => server.close().closeAllConnections());
+  const url = `https://127.0.0.1:${(server.address() as AddressInfo).port}/A`;
+  const ask = async (settings: Partial<TlsSettings>, tries = 60): Promise<string> => {
+    const get = accountGet(buildClientTls(tlsSettings(settings)));
+    const said = JSON.stringify(await new Promise((resolve) => get(url, resolve)));
+    // A busy machine may miss the resolver's own time limit.
+    return said.includes("deadline exceeded") && tries > 1 ? ask(settings, tries - 1) : said;
+  };
+  const own = { certFile: clientCert, keyFile: clientKey };
+  assert.equal(await ask({ ...own, caFile: ca }), '{"body":"token"}');
+  assert.match(await ask({ ...own, caFile: clientCert }), /"reason"/);
+  assert.match(await ask({ caFile: ca }), /"reason"/);
+});

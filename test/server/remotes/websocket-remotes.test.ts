@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { createServer } from "node:net";
 import { type TestContext, test } from "node:test";
 import type { Server, StartOptions } from "../../../src/server/index.ts";
-import { logged, makeCertificate, skipTls, start, startProxy, until } from "../peers.ts";
+import { logged, makeCertificate, start, startProxy, until } from "../peers.ts";
 
 const LOCAL = { host: "127.0.0.1", port: -1 };
 
@@ -136,31 +136,27 @@ test("a server that does not answer the upgrade is given up after first_info_tim
   await logged(log, /Error soliciting websocket connection: i\/o timeout/);
 });
 
-test(
-  "wss, tls and a dead TCP URL in one remote are tried in order",
-  { skip: skipTls },
-  async (t) => {
-    const tls = makeCertificate();
-    const { server: hub } = await startHub(t, {
-      leafnodes: { ...LOCAL, tls },
-      websocket: { ...LOCAL, tls },
-    });
-    const trust = { caFile: tls.certFile };
-    const dead = "nats://127.0.0.1:1";
-    const { leafPort, websocketPort } = hub.inner;
-    // The certificate names localhost alone: the addresses are verified against the name of another URL.
-    const tcp = await startLeaf(t, {
-      urls: [dead, `tls://127.0.0.1:${leafPort}`, "tls://localhost:1"],
-      noRandomize: true,
-      tls: trust,
-    });
-    await until("up over TLS", () => up(tcp.server));
-    const web = await startLeaf(t, {
-      urls: [`wss://localhost:1`, `wss://localhost:${websocketPort}`],
-      noRandomize: true,
-      tls: trust,
-    });
-    await until("up over wss", () => up(web.server));
-    await crosses(hub, web.server);
-  },
-);
+test("wss, tls and a dead TCP URL in one remote are tried in order", async (t) => {
+  const tls = makeCertificate();
+  const { server: hub } = await startHub(t, {
+    leafnodes: { ...LOCAL, tls },
+    websocket: { ...LOCAL, tls },
+  });
+  const trust = { caFile: tls.certFile };
+  const dead = "nats://127.0.0.1:1";
+  const { leafPort, websocketPort } = hub.inner;
+  // The certificate names localhost alone: the addresses are verified against the name of another URL.
+  const tcp = await startLeaf(t, {
+    urls: [dead, `tls://127.0.0.1:${leafPort}`, "tls://localhost:1"],
+    noRandomize: true,
+    tls: trust,
+  });
+  await until("up over TLS", () => up(tcp.server));
+  const web = await startLeaf(t, {
+    urls: [`wss://localhost:1`, `wss://localhost:${websocketPort}`],
+    noRandomize: true,
+    tls: trust,
+  });
+  await until("up over wss", () => up(web.server));
+  await crosses(hub, web.server);
+});

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { StartOptions } from "../../../src/server/index.ts";
-import { logged, makeCertificate, skipTls, until } from "../peers.ts";
+import { logged, makeCertificate, until } from "../peers.ts";
 import { isMesh, type Member, member } from "./members.ts";
 
 type Cluster = NonNullable<StartOptions["cluster"]>;
@@ -104,7 +104,7 @@ test("a new password alone ends the routes that had the old one", async (t) => {
   await logged(two.log, /Authorization Violation/);
 });
 
-test("new certificates, one member after the other", { skip: skipTls }, async (t) => {
+test("new certificates, one member after the other", async (t) => {
   const tls = (): object => {
     const { certFile, keyFile, timeout } = makeCertificate();
     return { certFile, keyFile, caFile: certFile, timeout, insecure: true };

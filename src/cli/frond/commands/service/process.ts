@@ -7,10 +7,7 @@ import { join, resolve } from "node:path";
 import { validateOptions } from "../../../../config/index.ts";
 import { NodeCrypto } from "../../../../server/node/crypto.ts";
 import { FrondServer } from "../../../../server/server.ts";
-import {
-  readServiceFolder,
-  type ServiceFolder,
-} from "../../../../service/setup/folder.ts";
+import { readServiceFolder, type ServiceFolder } from "../../../../service/setup/folder.ts";
 import { hubAddresses } from "../../../../service/setup/hub-addresses.ts";
 import { accountsFolder } from "../../../../service/store/node-disk.ts";
 import { ServiceThread } from "../../../../service/service-thread.ts";
