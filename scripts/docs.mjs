@@ -2,7 +2,12 @@
 // tables in the source. With --check it only reports whether they are current.
 import { readFileSync, writeFileSync } from "node:fs";
 import { describeOptions } from "../dist/src/config/index.js";
-import { LINK_LIFE } from "../dist/src/core/contract/link-state.js";
+import {
+  LINK_LIFE,
+  LINK_PHASES,
+  TRANSPORT_LIFE,
+  TRANSPORT_PHASES,
+} from "../dist/src/core/contract/link-state.js";
 import { ADVANCED_LIMITS, LIMITS } from "../dist/src/core/contract/limits.js";
 import { DIALLER_LIFE } from "../dist/src/core/links/dialler.js";
 import { SOCKET_LIFE } from "../dist/src/transports/node/tcp/socket-wire.js";
@@ -63,16 +68,51 @@ function drawing(life) {
   return ["```mermaid", "stateDiagram-v2", `    [*] --> ${start}`, ...arrows, "```"].join("\n");
 }
 
-const lifecycle = `# Lives of links, remotes and sockets
+const phases = Object.entries(LINK_PHASES).map(([phase, { state, meaning }]) => [
+  code(phase),
+  code(state),
+  meaning,
+]);
+const usualPhases = [
+  ["client", "`awaitingConnect`, `checkingConnect`, `accepted`"],
+  ["accepted leaf link", "`awaitingConnect`, `checkingConnect`, `accepted`, `registered`"],
+  ["dialled leaf link", "`awaitingInfo`, `sendingConnect`, `accepted`, `registered`"],
+  [
+    "accepted route",
+    "`awaitingConnect`, `checkingConnect`, `awaitingInfo`, `accepted`, `registered`",
+  ],
+  ["dialled route", "`awaitingInfo`, `accepted`, `registered`"],
+];
+const transportPhases = Object.entries(TRANSPORT_PHASES).map(([phase, text]) => [
+  code(phase),
+  text,
+]);
 
-Generated from the tables of transitions by \`npm run docs\`; do not edit. An event that a state does not list is a
-defect: it ends the connection at hand, and the log says where.
+const lifecycle = `# Life cycles of links, remotes and sockets
+
+Generated from the transition tables by \`npm run docs\`; do not edit. An event that a phase does not list is a
+bug: it closes that connection, and the log says where.
 
 ## A link
 
-A connection of any kind, as the engine sees it (\`src/core/contract/link-state.ts\`).
+A link is a connection of any kind, as the engine sees it (\`src/core/contract/link-state.ts\`). \`link.phase\` is its
+position in the handshake. \`link.state\` groups the phases for the parser and the router: messages flow only while
+it is \`active\`.
+
+${table(["phase", "state", "meaning"], phases)}
 
 ${drawing(LINK_LIFE)}
+
+${table(["link", "usual phases"], usualPhases)}
+
+## The connection under a link
+
+A connection can end in any phase of its link. The link stays open until the input that was already read is
+processed, so a message sent just before a disconnect is still delivered. \`link.shutdown.transport\` tracks this.
+
+${table(["phase", "meaning"], transportPhases)}
+
+${drawing(TRANSPORT_LIFE)}
 
 ## A remote
 

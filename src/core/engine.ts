@@ -30,7 +30,7 @@ import type { Counters } from "./model/counters.ts";
 import { KINDS, type WireKind } from "./model/link/kinds.ts";
 import { type InternalHandler, isOpen, Link, type Subscription } from "./model/link/link.ts";
 import type { EngineObserver } from "./model/observer.ts";
-import { expireWithUser } from "./runtime/schedule/deadlines.ts";
+import { expireWithUser, watchDeadlines } from "./runtime/schedule/deadlines.ts";
 import { failed } from "./runtime/failure.ts";
 import { drained, flushAll } from "./runtime/output/flush.ts";
 import { Output } from "./runtime/output/output.ts";
@@ -38,20 +38,17 @@ import { refuse, sendUtf8 } from "./runtime/output/send.ts";
 import { mayLog } from "./runtime/log/violations.ts";
 import type { WireErrorName } from "./protocol/errors.ts";
 import { Accounts, GLOBAL } from "./registry/accounts.ts";
-import {
-  closeLink,
-  closeOnceSent,
-  cutOff,
-  getsLastTurns,
-  hasRoomForLast,
-  isUnfinished,
-} from "./registry/close.ts";
+import { closeLink, closeOnceSent, cutOff, getsLastTurns, isUnfinished } from "./registry/close.ts";
 import { InternalLinks } from "./registry/internal-links.ts";
 import { applyLimits, endOverfull } from "./registry/link-limits.ts";
 import { labelOf, type LinkPlace, originOf } from "./registry/link-origin.ts";
 import { removeSubscription } from "./registry/subscriptions.ts";
 import type { ServerMessage } from "./model/server-message.ts";
 import { Router } from "./routing/router.ts";
+import { Scheduler } from "./runtime/schedule/scheduler.ts";
+import { Limits } from "./runtime/limits/limits.ts";
+import { Members } from "./model/link/members.ts";
+import type { Cluster } from "./runtime/host.ts";
 
 export class Engine implements LinksHost {
   readonly options: EngineOptions;
@@ -61,7 +58,10 @@ export class Engine implements LinksHost {
   observer: EngineObserver;
   now: Millis = 0;
   readonly links = new IdMap<Link>();
+  readonly scheduler: Scheduler;
+  readonly limits: Limits;
   readonly output: Output;
+  readonly cluster: Cluster = { members: new Members() };
   readonly accounts: Accounts;
   readonly router: Router;
   readonly internal: InternalLinks;
@@ -69,8 +69,6 @@ export class Engine implements LinksHost {
   readonly #input: Input;
   /** The link whose input this call is about. */
   #producer: Link | null = null;
-  /** The last turn was one of input that waits. */
-  #hadInput = false;
   /** A call of the driver is under way (`guard.ts`), and the link that it is opening. */
   isGuarded = false;
   opening: Link | null = null;
@@ -87,6 +85,8 @@ export class Engine implements LinksHost {
     this.outlet = outlet;
     this.authenticator = authenticator;
     this.observer = observer;
+    this.scheduler = new Scheduler(this);
+    this.limits = new Limits(this);
     this.output = new Output(this);
     this.accounts = new Accounts(this);
     this.router = new Router(this);
@@ -123,8 +123,9 @@ export class Engine implements LinksHost {
     const link = new Link(id, KINDS[kind], account, this.output.pool, origin, now);
     this.opening = link;
     this.links.set(id, link);
+    watchDeadlines(this, link);
     this.#protocolOf(link).opened(link, place, remote);
-    this.output.heldInput.shookHands(link, place.headerBytes);
+    this.limits.preAuth.chargeHandshake(link, place.headerBytes);
     this.flush();
     return link;
   }
@@ -146,44 +147,47 @@ export class Engine implements LinksHost {
     if (this.output.announcer.isPending) this.flush();
   }
 
-  /** The transport is gone. What was read of it is still taken, in turns as ever. */
+  /** The connection is lost. Input that was already read is still processed, in the usual turns. */
   closed(id: LinkId, reason: ClosedState, now: Millis): void {
     const link = this.links.get(id);
     if (link === undefined) return;
     this.now = now;
-    link.hasPacked = false;
-    link.gone ??= link.hasEnded || link.endsLater ? "Client Closed" : reason;
+    const { shutdown } = link;
+    const wasOrderly = shutdown.transport === "halfClosed" || shutdown.transport === "flushing";
+    shutdown.connectionLost("disconnect", wasOrderly ? "Client Closed" : reason);
     if (getsLastTurns(this, link)) cutOff(this, link);
-    else this.close(link, link.gone);
+    else this.close(link, shutdown.disconnectReason);
     this.flush();
   }
 
   /**
-   * The same where the driver still holds `packed` bytes of its input. True: there is room for them, and the driver delivers them
-   * as it is asked to, and `closed` behind them.
+   * The connection is lost while the driver still holds `packed` bytes of compressed input. If this
+   * returns true, they fit: the driver delivers them when it is resumed, and then calls `closed`.
    */
   closing(id: LinkId, reason: ClosedState, packed: number, now: Millis): boolean {
     const link = this.links.get(id);
-    if (link?.state !== "active" || !hasRoomForLast(this, link, packed)) return false;
+    const { deferredInput } = this.scheduler;
+    if (link?.state !== "active" || !deferredInput.chargeLastInput(link, packed)) return false;
     this.now = now;
-    link.gone ??= reason;
-    link.hasPacked = true;
+    link.shutdown.connectionLost("unpack", reason);
     cutOff(this, link);
-    // Its driver is asked in its turn.
-    this.output.deferredInput.add(link, new Uint8Array(0), true);
+    // Queues a turn, in which the driver is resumed.
+    deferredInput.add(link, new Uint8Array(0), true);
     this.flush();
     return true;
   }
 
-  /** The peer sends no more. It gets what waits for it, in the time that a live one has, and then the link closes. */
+  /** The peer half-closed the connection. It still receives its pending messages. */
   ended(id: LinkId, now: Millis): void {
     const link = this.links.get(id);
     if (link === undefined) return;
     this.now = now;
-    // Nobody waits any more for who only said PING; who said more may have sent a message.
-    const saidMore = link.held !== null && link.held.length > "PING\r\n".length;
-    link.endsLater = saidMore || isUnfinished(this, link);
-    if (link.endsLater) return;
+    // Delay the close if more than a PING is buffered: it may hold a message.
+    const mayHoldMessage = (link.login.bufferedInput?.length ?? 0) > "PING\r\n".length;
+    if (mayHoldMessage || isUnfinished(this, link)) {
+      if (link.shutdown.transport === "open") link.shutdown.inputEnded("halfClose");
+      return;
+    }
     closeOnceSent(this, link);
     this.flush();
   }
@@ -195,36 +199,24 @@ export class Engine implements LinksHost {
     this.now = now;
     link.tls = tls;
     this.#protocolOf(link).tlsEstablished(link);
-    this.output.heldInput.shookHands(link);
+    this.limits.preAuth.chargeHandshake(link);
     this.flush();
   }
 
   /** When `advance` must next be called; null = never. */
   nextDeadline(): Millis | null {
-    const isBehind = this.#input.isBehind || !this.output.jobs.isEmpty;
-    return isBehind ? this.now : this.output.nextDeadline();
+    return this.scheduler.nextDeadline(this.now);
   }
 
+  /** Fires the timers that are due, then runs one slice of jobs or of deferred input. */
   advance(now: Millis): void {
     this.now = now;
-    this.output.advance(now);
-    // By turns, so that each has a whole one.
-    const { jobs: chores } = this.output;
-    const isChore = !chores.isEmpty && (this.#hadInput || !this.#input.isBehind);
-    this.#hadInput = !isChore;
-    if (isChore) chores.turn();
+    const { scheduler } = this;
+    scheduler.timers.fire(now);
+    const slice = scheduler.nextSlice();
+    if (slice === "jobs") scheduler.jobs.runSlice();
     this.flush();
-    if (isChore) return;
-    const turn = this.#input.next();
-    if (turn === null) return;
-    const [link, rest] = turn;
-    if (rest.length > 0) this.#take(link, rest, true);
-    if (!isOpen(link) || this.#input.isWaiting(link)) return;
-    if (link.hasPacked) this.outlet.resume(link.id);
-    else if (link.gone !== null) this.closed(link.id, link.gone, now);
-    else if (link.endsLater) this.ended(link.id, now);
-    // Also in the middle of a handshake; a verdict lets its link go on itself.
-    else if (link.state !== "authenticating" && !link.stalled) this.outlet.resume(link.id);
+    if (slice === "input") this.#takeDeferredInput(now);
   }
 
   /** Work of the driver's own on the engine: at this time, guarded, and with what it produced sent. */
@@ -248,13 +240,13 @@ export class Engine implements LinksHost {
   publish(message: ServerMessage, now: Millis): void {
     this.#setTime(now);
     this.router.queue.add(message);
-    if (this.output.current === null) this.flush();
+    if (this.scheduler.current === null) this.flush();
   }
 
   /** Gives a paused authentication its verdict. */
   authenticated(link: Link, verdict: AuthVerdict): void {
     if (link.state !== "authenticating") return;
-    const held = this.output.heldInput.release(link);
+    const held = this.limits.preAuth.release(link);
     try {
       this.#protocolOf(link).decided(link, verdict);
     } catch (error) {
@@ -263,7 +255,7 @@ export class Engine implements LinksHost {
     if (isOpen(link)) this.outlet.resume(link.id);
     if (held !== null) this.#input.feed(link, held, true);
     this.flush();
-    if (link.endsLater) this.ended(link.id, this.now);
+    if (link.shutdown.transport === "halfClosed") this.ended(link.id, this.now);
   }
 
   /** Asks the authenticator again about a live client, after a reload. */
@@ -290,7 +282,7 @@ export class Engine implements LinksHost {
 
   /** Ends a link; what is queued goes out first where `flush`. Never throws. */
   close(link: Link, reason: ClosedState, flush = true): void {
-    closeLink(this, link, reason, flush && link.gone === null);
+    closeLink(this, link, reason, flush && !link.shutdown.isDisconnected);
     this.#input.forget(link);
   }
 
@@ -326,11 +318,27 @@ export class Engine implements LinksHost {
 
   /** For calls that a handler may make in the middle of a link's turn, which is measured from `now`. */
   #setTime(now: Millis): void {
-    if (this.output.current === null) this.now = now;
+    if (this.scheduler.current === null) this.now = now;
   }
 
   #protocolOf(link: Link): LinkProtocol {
     return protocolOf(this.protocols, link);
+  }
+
+  /** Gives one waiting link its turn. Once its input is used up, reading resumes or it closes. */
+  #takeDeferredInput(now: Millis): void {
+    const { deferredInput } = this.scheduler;
+    const turn = deferredInput.next();
+    if (turn === null) return;
+    const [link, input] = turn;
+    if (input.length > 0) this.#take(link, input, true);
+    if (!isOpen(link) || deferredInput.has(link)) return;
+    const { transport, disconnectReason } = link.shutdown;
+    if (transport === "unpacking") this.outlet.resume(link.id);
+    else if (transport === "disconnected") this.closed(link.id, disconnectReason, now);
+    else if (transport === "halfClosed") this.ended(link.id, now);
+    // An authenticating link is resumed by its verdict, a stalled one by its receivers.
+    else if (link.state !== "authenticating" && !link.stalled) this.outlet.resume(link.id);
   }
 
   /** Feeds input and sends out what it produced; who sent it waits for receivers that are slow. */

@@ -8,7 +8,7 @@ import type { MonitorState } from "./state.ts";
 export function membersFault({ engine, routeDials }: MonitorState, wanted: number): string | null {
   const { route } = engine.options;
   if (route === null) return wanted <= 1 ? null : "this server is in no cluster";
-  const there = [...engine.output.members].filter((member) => member.isComplete(route));
+  const there = [...engine.cluster.members].filter((member) => member.isComplete(route));
   if (there.length + 1 >= wanted) return null;
   const names = there.map(({ name }) => name).join(", ");
   const failing = routeDials
@@ -25,7 +25,7 @@ export function membersView(state: MonitorState): JsonObject | undefined {
   if (route === null) return undefined;
   return {
     name: clusterName,
-    members: [...engine.output.members].map((member) => entry(state, member, route)),
+    members: [...engine.cluster.members].map((member) => entry(state, member, route)),
     dialled: routeDials.map(({ address, isConfigured, account, attempts, lastError }) => ({
       address,
       is_configured: isConfigured,

@@ -43,9 +43,7 @@ export function* accountTraffic(
 /** Leaf links that are past their handshake, of one account or, with "", of all. */
 export function leafLinks(engine: Engine, account = ""): Task<Link[]> {
   return gather(engine.links, (link) =>
-    link.leaf?.registered === true && (account === "" || link.account.name === account)
-      ? link
-      : undefined,
+    link.isRegistered && (account === "" || link.account.name === account) ? link : undefined,
   );
 }
 

@@ -54,11 +54,10 @@ export class Connection implements WireHandler {
   }
 
   lastInput(): LastInput {
-    const { options, output } = this.#hub.engine;
+    const { options, limits } = this.#hub.engine;
     return {
       most: options.maxClosingPending * LAST_PART,
-      reached: () =>
-        output.limitReports.tell("max_closing_pending", this.link?.account.name ?? "$G"),
+      reached: () => limits.report("max_closing_pending", this.link?.account.name ?? "$G"),
     };
   }
 
@@ -70,7 +69,7 @@ export class Connection implements WireHandler {
     const { link } = this;
     if (link === null) return;
     const bound = link.state === "awaitingConnect" ? "max_control_line" : "max_payload";
-    this.#hub.engine.output.limitReports.tell(bound, link.account.name);
+    this.#hub.engine.limits.report(bound, link.account.name);
   }
 
   drained(queued: number): void {
@@ -159,7 +158,7 @@ export class ConnectionHub implements Outlet {
   gone(id: LinkId, error: Error | null): void {
     this.#connections.delete(id);
     const link = isOfTlsRecords(error) ? this.engine.links.get(id) : undefined;
-    if (link !== undefined) this.engine.output.limitReports.tell("tls_records", link.account.name);
+    if (link !== undefined) this.engine.limits.report("tls_records", link.account.name);
     this.engine.closed(id, reasonOf(error), now());
     this.afterCall();
   }

@@ -101,7 +101,7 @@ function reauthorize(server: FrondServer, askAgain: boolean): void {
   const { engine } = server;
   engine.at(now(), () => {
     for (const link of engine.links.values()) {
-      if (link.kind === KIND_CLIENT && link.connected && link.state === "active") {
+      if (link.kind === KIND_CLIENT && link.hasConnect && link.state === "active") {
         if (isCalloutUser(server, link)) keepCalloutUser(server, link, askAgain);
         else engine.reauthorize(link);
         if (isOpen(link)) server.system.events.connected(link);
@@ -135,7 +135,7 @@ function closeAboveLimit(server: FrondServer, limit: number): void {
   const excess: Link[] = limit < 0 ? clients : clients.slice(limit);
   if (excess.length === 0) return;
   for (const link of excess) {
-    engine.output.limitReports.tell("max_connections", link.account.name);
+    engine.limits.report("max_connections", link.account.name);
     engine.refuse(link, "maxConnections");
   }
   server.log("notice", "", `Closed ${excess.length} connections to fall within max_connections`);

@@ -114,8 +114,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
     this.options = withOperator(options, operator);
     this.logger = new PrintableLogger(deps.logger);
     this.crypto.passwords.warn = (text) => this.log("warn", "", text);
-    this.crypto.passwords.full = () =>
-      this.engine.output.limitReports.tell("max_waiting_logins", "$G");
+    this.crypto.passwords.full = () => this.engine.limits.report("max_waiting_logins", "$G");
     this.takesClients = deps.takesClients ?? true;
     this.sharedTokens = deps.sharedTokens ?? null;
     this.#monitoring = new Monitoring(this, deps.commandLine ?? process.argv.slice(0, 2));
@@ -347,7 +346,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
   }
 
   reached(bound: LimitName, times = 1): void {
-    this.drive(() => this.engine.output.limitReports.tell(bound, "$G", times));
+    this.drive(() => this.engine.limits.report(bound, "$G", times));
   }
 
   throttle(link: Link): void {
@@ -367,7 +366,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
   }
 
   evicted(count: number): void {
-    this.engine.output.limitReports.tell("max_unauthenticated", "$G", count);
+    this.engine.limits.report("max_unauthenticated", "$G", count);
     const limit = `max_unauthenticated is ${this.options.maxUnauthenticated}`;
     this.log("warn", "", `Closed ${count} connections that had not authenticated: ${limit}`);
   }

@@ -75,7 +75,7 @@ function tables(rig: Rig): unknown {
       subjects.sort(),
       entries.sort(),
       told.sort(),
-      rig.engine.output.subscriptionMemory.used,
+      rig.engine.limits.subscriptions.used,
     ];
   });
 }

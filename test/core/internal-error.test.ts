@@ -93,20 +93,19 @@ test("an observer that throws when time passes costs the link whose turn it was"
   assert.equal(good.state, "active");
 });
 
-test("an alarm that throws costs nothing else", () => {
+test("a timer that throws costs nothing else", () => {
   const rig = new Rig();
   const fired: string[] = [];
-  const alarm = (name: string) => ({
-    alarmAt: 0,
-    alarm: () => {
+  for (const name of ["bad", "good"]) {
+    const timer = rig.engine.scheduler.timers.create(name, () => {
       fired.push(name);
-      if (name === "bad") throw new Error("the alarm is broken");
-    },
-  });
-  for (const name of ["bad", "good"]) rig.engine.output.alarms.set(alarm(name), rig.now + 10);
+      if (name === "bad") throw new Error("the timer is broken");
+    });
+    timer.set(rig.now + 10);
+  }
   rig.engine.advance((rig.now += 20));
   assert.deepEqual(fired, ["bad", "good"]);
-  assert.equal(rig.engine.output.alarms.next, null);
+  assert.equal(rig.engine.scheduler.timers.next, null);
 });
 
 test("what a closed slow consumer leaves is announced at once, not with the next input", () => {
@@ -119,6 +118,6 @@ test("what a closed slow consumer leaves is announced at once, not with the next
   const slow = rig.client("SUB foo 1\r\n");
   slow.queued = 0;
   rig.send(rig.client(), `PUB foo 5000\r\n${"x".repeat(5000)}\r\n`);
-  assert.equal(slow.closedReason, "Slow Consumer (Pending Bytes)");
+  assert.equal(slow.shutdown.reason, "Slow Consumer (Pending Bytes)");
   assert.equal(rig.engine.output.announcer.isPending, false);
 });

@@ -8,7 +8,7 @@ test("an event that a link's state does not list throws", () => {
   const rig = new Rig();
   const link = rig.client();
   assert.equal(link.state, "active");
-  assert.throws(() => link.enter("end"), /a link that is active cannot "end"/);
+  assert.throws(() => link.enter("end"), /a link that is accepted cannot "end"/);
   rig.engine.close(link, "Client Closed");
   assert.equal(link.state, "closed");
   for (const event of ["accept", "connect", "close"] as const)

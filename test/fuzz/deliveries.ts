@@ -232,7 +232,7 @@ class DeliveryRun implements ClientRun, HostRun {
   #link(): void {
     this.#leafLinks = this.#leafLinks.filter(({ ends }) => {
       if (!ends.some(({ wire }) => wire.ended)) return true;
-      const reasons = ends.map(({ wire }) => wire.link?.closedReason ?? "-").join(" / ");
+      const reasons = ends.map(({ wire }) => wire.link?.shutdown.reason ?? "-").join(" / ");
       if (this.calm) this.fault(`a leaf link ended: ${reasons}`);
       for (const { host, wire } of ends) host.wires.hangUp(host.engine, wire);
       return false;

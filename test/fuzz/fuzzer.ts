@@ -166,7 +166,7 @@ class Batch {
   #counts(): string {
     const { engine } = this;
     const { clients: count } = engine.counters;
-    let text = `${engine.links.size} links, ${count} clients, ${engine.output.members.size} members`;
+    let text = `${engine.links.size} links, ${count} clients, ${engine.cluster.members.size} members`;
     for (const account of engine.accounts.values()) {
       // An account that comes into being holds nothing but its loop detection subject.
       const { clients, leaves, sublist } = account;
@@ -277,7 +277,7 @@ class Batch {
     for (const { copy } of wire.held) wire.text += latin1Text(copy);
     const wrong = wrongOutput(wire.text, role);
     if (wrong !== null) this.#problem ??= `to the ${role} link: ${wrong}`;
-    if (link.parse.carry !== null || link.held !== null)
+    if (link.parse.carry !== null || link.login.bufferedInput !== null)
       this.#problem ??= "a closed link holds input";
     if (link.out.bytes > 0) this.#problem ??= "a closed link holds output";
   }
@@ -287,7 +287,7 @@ class Batch {
     const payload = link.kind === KIND_ROUTE ? ROUTE_PAYLOAD : MAX_PAYLOAD;
     const limit = 2 * (payload + 16 * MAX_CONTROL_LINE) + 65_536;
     if (carry > limit) this.#problem ??= `carries ${carry} bytes of a unit`;
-    const held = link.held?.memory ?? 0;
+    const held = link.login.bufferedInput?.memory ?? 0;
     if (held > 2 * 1024 * 1024) this.#problem ??= `holds ${held} bytes of input`;
     const pending = link.out.bytes + link.queued;
     if (pending > 2 * MAX_PENDING) this.#problem ??= `${pending} bytes wait`;
@@ -298,7 +298,7 @@ class Batch {
     for (const [link, role] of this.#good) {
       const wire = this.#wires.get(link.id);
       if (wire === undefined || !isOpen(link)) {
-        this.#problem ??= `a good ${role} was closed: ${link.closedReason}`;
+        this.#problem ??= `a good ${role} was closed: ${link.shutdown.reason}`;
         return;
       }
       // A PONG for each PING: they keep it from being stale, and pace what a leaf link is sent.

@@ -125,7 +125,7 @@ test("headers that are too long are refused", async (t) => {
   assert.equal(await answer(60 * 1024), "HTTP/1.1 200");
   assert.equal(await answer(64 * 1024), "HTTP/1.1 431");
   assert.deepEqual(
-    [...state.engine.output.limitReports.reached].map(({ bound }) => bound),
+    [...state.engine.limits.reached].map(({ bound }) => bound),
     ["http_headers"],
   );
 });
@@ -230,7 +230,7 @@ test("over TLS it answers without a client certificate, and logs what is no TLS"
     .on("error", () => {})
     .resume();
   await new Promise((resolve) => silent.once("close", resolve));
-  const reached = [...monitor.state.engine.output.limitReports.reached].map(({ bound }) => bound);
+  const reached = [...monitor.state.engine.limits.reached].map(({ bound }) => bound);
   assert.deepEqual(reached, ["http_header_timeout"]);
 });
 

@@ -74,11 +74,11 @@ const BOUNDS: Readonly<Record<string, Bound>> = {
   },
   max_connection_memory: {
     low: { maxConnectionMemory: 7 },
-    inForce: ({ engine }) => engine.output.loginMemory.limit,
+    inForce: ({ engine }) => engine.limits.logins.limit,
   },
   max_subscription_memory: {
     low: { maxSubscriptionMemory: 7 },
-    inForce: ({ engine }) => engine.output.subscriptionMemory.limit,
+    inForce: ({ engine }) => engine.limits.subscriptions.limit,
   },
   max_waiting_messages: {
     low: { maxWaitingMessages: 7 },

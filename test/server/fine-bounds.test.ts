@@ -149,7 +149,7 @@ const CASES: Readonly<Record<keyof AdvancedLimits, Case>> = {
       }
       // As when both have ended, and their closing takes long.
       const { links, observer } = server.inner.engine;
-      for (const link of links.values()) if (link.connected) observer.closing?.(link);
+      for (const link of links.values()) if (link.hasConnect) observer.closing?.(link);
     },
   },
 };
@@ -167,7 +167,7 @@ for (const [member, one] of Object.entries(CASES)) {
     await logged(log, new RegExp(`Reloaded: bounds ${name} = ${one.low}(ms)?$`));
     await one.provoke(t, server);
     await logged(log, new RegExp(`Account ".+" reached ${name}: `));
-    ok([...server.inner.engine.output.limitReports.reached].some(({ bound }) => bound === name));
+    ok([...server.inner.engine.limits.reached].some(({ bound }) => bound === name));
   });
 }
 

@@ -123,9 +123,9 @@ for (const [direction, minutes] of [
       assert.equal(server.engine.counters.staleConnections.leafs, 0);
     assertInOrder(sub);
     assert.equal(sub.received.length + dropped(remote, direction), sent());
-    const { limitReports: bounds } = (direction === "hub to leaf" ? hub : leaf).engine.output;
+    const { limits } = (direction === "hub to leaf" ? hub : leaf).engine;
     assert.deepEqual(
-      [...bounds.reached].map(({ bound, times }) => [bound, times]),
+      [...limits.reached].map(({ bound, times }) => [bound, times]),
       [["max_pending of a leaf link", dropped(remote, direction)]],
     );
     assert.ok(mostPending() <= MAX_PENDING, `${mostPending()} bytes waited`);

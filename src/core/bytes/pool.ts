@@ -3,7 +3,6 @@
  * pieces of it that wait in outboxes, the transports that were handed one. When the last of them has dropped it, it
  * goes back to its pool; one that is forgotten instead (with a closed link) is left to the collector.
  */
-import type { Alarmed } from "../contract/alarms.ts";
 import type { Millis } from "../contract/contract.ts";
 
 /** What a PING or a few lines of interest need, and how many of those are kept. */
@@ -51,8 +50,7 @@ export class Slab {
  * Free slabs by size. What a burst needed (the backlog of a receiver that stalled) is used again if the next burst
  * follows soon, rather than being left to the collector beside its successor, and is let go if none does.
  */
-export class BufferPool implements Alarmed {
-  alarmAt = 0;
+export class BufferPool {
   /** What outboxes take. */
   readonly size: number;
   readonly #allocate: (length: number) => Uint8Array;
@@ -62,8 +60,9 @@ export class BufferPool implements Alarmed {
   #bytes = 0;
   /** The least of `#bytes` since the last look: what nobody needed. */
   #unused = 0;
+  #isTrimDue = false;
 
-  /** `onSurplus` asks for a call of `alarm` in `TRIM_MS`. */
+  /** `onSurplus` asks for a call of `trim` in `TRIM_MS`. */
   constructor(
     size: number,
     allocate: (length: number) => Uint8Array,
@@ -71,7 +70,10 @@ export class BufferPool implements Alarmed {
   ) {
     this.size = size;
     this.#allocate = allocate;
-    this.#onSurplus = (): void => onSurplus(TRIM_MS);
+    this.#onSurplus = (): void => {
+      this.#isTrimDue = true;
+      onSurplus(TRIM_MS);
+    };
   }
 
   /** A slab for a link that had little to say last time: a thousand of them at once must not cost much. */
@@ -101,14 +103,15 @@ export class BufferPool implements Alarmed {
     if (list === undefined) this.#lists.set(size, [slab]);
     else list.push(slab);
     this.#bytes += size;
-    if (this.#bytes > KEEP_BYTES && this.alarmAt === 0) {
+    if (this.#bytes > KEEP_BYTES && !this.#isTrimDue) {
       this.#unused = this.#bytes;
       this.#onSurplus();
     }
   }
 
   /** Lets go of what was not needed since the surplus was noticed. */
-  alarm(): void {
+  trim(): void {
+    this.#isTrimDue = false;
     let surplus = Math.min(this.#unused, this.#bytes - KEEP_BYTES);
     for (const [size, list] of this.#lists) {
       while (surplus > 0 && list.pop() !== undefined) {

@@ -1,9 +1,63 @@
-/** The life of a link of any kind, from its transport to its end. */
+/**
+ * The state machines of a link. `LINK_LIFE` follows the protocol from the first byte to the close.
+ * `TRANSPORT_LIFE` follows the connection underneath, which can end in any phase while input that
+ * was already read is still being parsed.
+ */
 import type { Life } from "./state-table.ts";
 
-/**
- * `authenticating` waits for a verdict with reading paused; `closing` has been told to close and takes no more input.
- */
+export type LinkPhase =
+  | "awaitingConnect"
+  | "anonymous"
+  | "checkingConnect"
+  | "authenticating"
+  | "awaitingInfo"
+  | "sendingConnect"
+  | "accepted"
+  | "registered"
+  | "closing"
+  | "closed";
+
+export type LinkEvent =
+  /** This server dialled, so the peer sends INFO first. */
+  | "dial"
+  /** A CONNECT arrived. */
+  | "connect"
+  /** A hub's INFO was accepted, and this server answers it. */
+  | "answer"
+  /** The authenticator will answer later. */
+  | "wait"
+  /** A route's CONNECT was accepted; its INFO is still to come. */
+  | "admit"
+  | "accept"
+  /** The handshake with another server is complete. */
+  | "register"
+  /** A leaf node sent a second CONNECT. */
+  | "unregister"
+  | "close"
+  | "end";
+
+const CLOSES = { close: "closing" } as const;
+const VERDICTS = { admit: "awaitingInfo", accept: "accepted" } as const;
+
+export const LINK_LIFE: Life<LinkPhase, LinkEvent> = {
+  awaitingConnect: {
+    dial: "awaitingInfo",
+    connect: "checkingConnect",
+    accept: "anonymous",
+    ...CLOSES,
+  },
+  anonymous: { connect: "checkingConnect", ...CLOSES },
+  checkingConnect: { wait: "authenticating", ...VERDICTS, ...CLOSES },
+  authenticating: { ...VERDICTS, ...CLOSES },
+  awaitingInfo: { answer: "sendingConnect", accept: "accepted", ...CLOSES },
+  sendingConnect: { accept: "accepted", ...CLOSES },
+  accepted: { connect: "checkingConnect", register: "registered", ...CLOSES },
+  registered: { unregister: "accepted", ...CLOSES },
+  closing: { end: "closed" },
+  closed: {},
+};
+
+/** What the parser and the router need to know of a phase. Messages flow only while `active`. */
 export type LinkState =
   | "awaitingInfo"
   | "awaitingConnect"
@@ -12,33 +66,69 @@ export type LinkState =
   | "closing"
   | "closed";
 
-export type LinkEvent =
-  /** We dialled: the peer speaks first. */
-  | "dial"
-  /** The peer says who it is, maybe not for the first time. */
-  | "connect"
-  /** The verdict on it takes time. */
-  | "wait"
-  /** A peer that we let in is yet to say more: the other member of a cluster. */
-  | "admit"
-  | "accept"
-  | "close"
-  | "end";
-
-const CLOSES = { close: "closing" } as const;
-
-export const LINK_LIFE: Life<LinkState, LinkEvent> = {
+/** The state that each phase belongs to, and its description in `docs/lifecycle.md`. */
+export const LINK_PHASES: Readonly<
+  Record<LinkPhase, { readonly state: LinkState; readonly meaning: string }>
+> = {
   awaitingConnect: {
-    ...CLOSES,
-    dial: "awaitingInfo",
-    connect: "awaitingConnect",
-    wait: "authenticating",
-    admit: "awaitingInfo",
-    accept: "active",
+    state: "awaitingConnect",
+    meaning: "The peer opened the connection and has not sent CONNECT.",
   },
-  awaitingInfo: { ...CLOSES, accept: "active" },
-  authenticating: { ...CLOSES, admit: "awaitingInfo", accept: "active" },
-  active: { ...CLOSES, connect: "awaitingConnect" },
-  closing: { end: "closed" },
-  closed: {},
+  anonymous: {
+    state: "active",
+    meaning: "A client of a server without authentication has not sent CONNECT, and need not.",
+  },
+  checkingConnect: { state: "awaitingConnect", meaning: "The peer's CONNECT is being checked." },
+  authenticating: {
+    state: "authenticating",
+    meaning: "The authenticator answers later. Further input is buffered.",
+  },
+  awaitingInfo: {
+    state: "awaitingInfo",
+    meaning: "A hub or cluster member must send INFO, and again after compression starts.",
+  },
+  sendingConnect: {
+    state: "awaitingInfo",
+    meaning: "The hub's INFO was accepted. Without usable credentials the link times out here.",
+  },
+  accepted: {
+    state: "active",
+    meaning: "A client is logged in. A dialled leaf link waits here for the hub's second INFO.",
+  },
+  registered: {
+    state: "active",
+    meaning: "The handshake with another server is complete, and interest is exchanged.",
+  },
+  closing: { state: "closing", meaning: "The link releases what it holds and takes no input." },
+  closed: { state: "closed", meaning: "The engine has forgotten the link." },
+};
+
+export type TransportPhase = "open" | "halfClosed" | "flushing" | "unpacking" | "disconnected";
+
+export type TransportEvent =
+  /** The peer sent its last byte, and some of its input is not processed yet. */
+  | "halfClose"
+  /** The peer sent its last byte, and all of its input is processed. */
+  | "flush"
+  /** The connection is lost while the driver still holds compressed input. */
+  | "unpack"
+  | "disconnect";
+
+const LOSSES = { unpack: "unpacking", disconnect: "disconnected" } as const;
+
+export const TRANSPORT_LIFE: Life<TransportPhase, TransportEvent> = {
+  open: { halfClose: "halfClosed", flush: "flushing", ...LOSSES },
+  halfClosed: { flush: "flushing", ...LOSSES },
+  flushing: LOSSES,
+  unpacking: LOSSES,
+  disconnected: LOSSES,
+};
+
+/** The description of each transport phase in `docs/lifecycle.md`. */
+export const TRANSPORT_PHASES: Readonly<Record<TransportPhase, string>> = {
+  open: "Both directions work.",
+  halfClosed: "The peer sends no more. Its last input waits for authentication or for its turn.",
+  flushing: "All input is processed. The link closes once its pending output is written.",
+  unpacking: "The connection is lost. The driver still delivers compressed input that it read.",
+  disconnected: "The connection is lost. Remaining input is processed, and output is discarded.",
 };

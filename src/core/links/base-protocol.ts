@@ -55,7 +55,7 @@ export abstract class BaseProtocol {
   /** Another server tells of interest, or of another weight; `names.sid` is what it will take it back by. */
   protected interested(link: Link, names: SubscriptionNames, weight: number): void {
     const engine = this.#engine;
-    if (link.gone !== null) return;
+    if (link.shutdown.isDisconnected) return;
     link.subs ??= new TextMap();
     const { subject, account = link.account } = names;
     // Of a hundred thousand subjects that nobody here wants yet, none is looked for among those of the link.
@@ -67,13 +67,13 @@ export abstract class BaseProtocol {
     }
     if (!isValidInterest(subject) || names.queue.length > engine.options.bounds.queueNameLength) {
       const bound = boundBeyond(engine, names);
-      if (bound !== null) engine.output.limitReports.tell(bound, account.name);
+      if (bound !== null) engine.limits.report(bound, account.name);
       engine.log("error", link, "Could not insert subscription: sublist: invalid subject");
       // A member ends the route at an error, and says the same again when it is back: it has no such bounds.
       if (bound === null || link.route === null) refuse(engine, link, "invalidSubscription");
       return;
     }
-    if (!engine.output.subscriptionMemory.admits(link, account)) {
+    if (!engine.limits.subscriptions.admits(link, account)) {
       // A member of the cluster would end the route at an error, for all accounts.
       if (link.route === null) refuse(engine, link, "maxSubscriptions");
       return;
@@ -99,4 +99,10 @@ export function boundBeyond(
 ): LimitName | null {
   if (queue.length > options.bounds.queueNameLength) return "queue_name_length";
   return subject.split(".", MAX_TOKENS + 1).length > MAX_TOKENS ? "max_sub_tokens" : null;
+}
+
+/** The authenticator will answer later. The link is closed if its login does not fit meanwhile. */
+export function awaitVerdict(engine: OutputHost, link: Link): void {
+  link.enter("wait");
+  engine.limits.preAuth.chargeLogin(link);
 }

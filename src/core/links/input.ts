@@ -6,7 +6,6 @@ import { isOpen, type Link } from "../model/link/link.ts";
 import { failed } from "../runtime/failure.ts";
 import type { DeferredInput } from "../runtime/schedule/deferred-input.ts";
 import { parseChunk } from "../protocol/parser.ts";
-import { hasRoomForLast } from "../registry/close.ts";
 import type { LinksHost } from "./host.ts";
 import { protocolOf, type Protocols } from "./protocols.ts";
 
@@ -16,57 +15,43 @@ interface InputHost extends LinksHost {
 
 export class Input {
   readonly #engine: InputHost;
-  readonly #turns: DeferredInput;
+  readonly #deferredInput: DeferredInput;
 
   constructor(engine: InputHost) {
     this.#engine = engine;
-    this.#turns = engine.output.deferredInput;
-  }
-
-  /** Somebody waits for a turn. */
-  get isBehind(): boolean {
-    return !this.#turns.isEmpty;
-  }
-
-  isWaiting(link: Link): boolean {
-    return this.#turns.has(link);
-  }
-
-  /** Whose turn it is, with what it sent. */
-  next(): [Link, Uint8Array] | null {
-    return this.#turns.next();
+    this.#deferredInput = engine.scheduler.deferredInput;
   }
 
   forget(link: Link): void {
-    this.#engine.output.heldInput.release(link);
-    this.#turns.closed(link);
+    this.#engine.limits.preAuth.release(link);
+    this.#deferredInput.closed(link);
   }
 
   /** With `owned`, the chunk's bytes stay as they are after the call. */
   feed(link: Link, chunk: Uint8Array, owned: boolean): void {
     if (!isOpen(link)) return;
     link.lastByte = this.#engine.now;
-    const waits = this.isWaiting(link) || this.#turns.putsBy(link);
+    const waits = this.#deferredInput.has(link) || this.#deferredInput.mustDefer(link);
     const taken = waits || link.state === "authenticating" ? 0 : this.#parse(link, chunk, owned);
     if (taken === chunk.length || !isOpen(link)) return;
     const rest = chunk.subarray(taken);
-    if (link.state === "authenticating") this.#engine.output.heldInput.hold(link, rest);
+    if (link.state === "authenticating") this.#engine.limits.preAuth.buffer(link, rest);
     else if (waits || link.parse.rests) {
-      this.#turns.add(link, rest, owned);
+      this.#deferredInput.add(link, rest, owned);
       this.#engine.outlet.pause(link.id);
       // It was counted while it was packed.
-      if (link.hasPacked && !hasRoomForLast(this.#engine, link, 0))
-        this.#engine.close(link, link.gone ?? "Read Error");
+      if (link.shutdown.transport === "unpacking" && !this.#deferredInput.chargeLastInput(link, 0))
+        this.#engine.close(link, link.shutdown.disconnectReason);
     }
   }
 
   /** Its protocol takes each unit. Returns how many bytes were taken. */
   #parse(link: Link, chunk: Uint8Array, owned: boolean): number {
     const engine = this.#engine;
-    const { output, router } = engine;
+    const { scheduler, output, router } = engine;
     // What was received may open the link's window, or show that it tells nothing.
     if (link.paced?.isHeld === true && !link.dirty) output.markDirty(link);
-    output.current = link;
+    scheduler.current = link;
     router.incoming.begin(owned);
     let taken = chunk.length;
     try {
@@ -76,7 +61,7 @@ export class Input {
       failed(engine, link, "receive", error);
     }
     router.run.close();
-    output.current = null;
+    scheduler.current = null;
     return taken;
   }
 }

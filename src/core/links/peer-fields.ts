@@ -12,8 +12,8 @@ export function readFields(
   json: string,
   type: JsonStruct,
 ): Fields | string {
-  link.saidBytes = Math.max(link.saidBytes, json.length);
+  link.login.longestLine = Math.max(link.login.longestLine, json.length);
   const fields = parseFields(json, type, engine.options.bounds.jsonLevels);
-  if (fields === TOO_DEEP) engine.output.limitReports.tell("json_levels", link.account.name);
+  if (fields === TOO_DEEP) engine.limits.report("json_levels", link.account.name);
   return fields;
 }

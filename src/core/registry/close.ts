@@ -27,20 +27,20 @@ const STEPS: readonly Step[] = [
     if (engine.links.delete(link.id) && link.kind === KIND_CLIENT) engine.output.counters.clients--;
   },
   (engine, link) => unbind(engine, link),
-  (engine, link) => {
+  (_, link) => {
     link.enter("end");
     link.parse.carry = null;
-    engine.output.timers.remove(link);
+    link.deadlines.stop();
   },
   countTotals,
   (engine, link) => logHidden(engine, link, link.logLines),
-  (engine, link, reason) => engine.output.limitReports.closed(link, reason),
+  (engine, link, reason) => engine.limits.reportClose(link, reason),
   (engine, link, reason, flush) => engine.outlet.close(link.id, flush, reason),
   (engine, link, reason) => engine.observer.closed?.(link, reason),
   (engine, link) => {
     if (link.route === null) return;
-    const isLast = engine.output.members.remove(link);
-    if (link.route.registered) engine.observer.routeDown?.(link, isLast);
+    const isLast = engine.cluster.members.remove(link);
+    if (link.isRegistered) engine.observer.routeDown?.(link, isLast);
   },
   (_, link) => releaseMemory(link),
 ];
@@ -54,7 +54,7 @@ export function closeLink(
 ): void {
   if (link.state === "closed" || link.state === "closing") return;
   link.enter("close");
-  link.closedReason = reason;
+  link.shutdown.reason = reason;
   for (const step of STEPS) {
     try {
       step(engine, link, reason, flush);
@@ -64,10 +64,10 @@ export function closeLink(
   }
 }
 
-/** It gets nothing new, and closes as soon as its transport has taken what waits. */
+/** Closes a half-closed link once its pending output is written. It gets no new messages. */
 export function closeOnceSent(engine: RegistryHost, link: Link): void {
-  if (!isOpen(link) || link.hasEnded) return;
-  link.hasEnded = true;
+  if (!isOpen(link) || link.shutdown.transport === "flushing") return;
+  if (!link.shutdown.isDisconnected) link.shutdown.inputEnded("flush");
   engine.output.stalls.forget(link);
   engine.output.stalls.releaseAll(link);
   engine.observer.closing?.(link);
@@ -75,31 +75,28 @@ export function closeOnceSent(engine: RegistryHost, link: Link): void {
   endIfSent(engine, link);
 }
 
-/** Something that it sent is not taken yet; of a leaf node, whose next link must not overtake it, also: not delivered to all. */
-export function isUnfinished({ output }: RegistryHost, link: Link): boolean {
-  return output.deferredInput.hasInput(link) || (link.leaf !== null && output.jobs.hasFor(link));
+/**
+ * Whether some of a link's input is not parsed yet. For a leaf link, also whether a message is not
+ * delivered to all receivers yet, because the peer's next link must not overtake it.
+ */
+export function isUnfinished({ scheduler }: RegistryHost, link: Link): boolean {
+  return (
+    scheduler.deferredInput.hasInput(link) || (link.leaf !== null && scheduler.jobs.hasFor(link))
+  );
 }
 
-/** Whether a link that loses its transport needs last turns, and there is room for what it holds until then. */
+/** Whether a link that loses its connection has input left to process, and that input fits. */
 export function getsLastTurns(engine: RegistryHost, link: Link): boolean {
-  return isUnfinished(engine, link) && hasRoomForLast(engine, link, 0);
+  return isUnfinished(engine, link) && engine.scheduler.deferredInput.chargeLastInput(link, 0);
 }
 
-/** Counts what waits of a link without a transport, and `packed` bytes that its driver still holds, until it closes. */
-export function hasRoomForLast(engine: RegistryHost, link: Link, packed: number): boolean {
-  if (engine.output.deferredInput.keepLast(link, packed, engine.options.maxClosingPending))
-    return true;
-  engine.output.limitReports.tell("max_closing_pending", link.account.name);
-  return false;
-}
-
-/** Its transport is gone, and its last input is still to be taken: it gets nothing more, and waits for nobody. */
+/** Ends the output of a disconnected link, which stays open until its last input is processed. */
 export function cutOff(engine: RegistryHost, link: Link): void {
   engine.output.stalls.forget(link);
   discardOutput(engine, link);
-  link.queued = link.writeAt = 0;
+  link.queued = link.deadlines.write = 0;
   engine.observer.closing?.(link);
-  engine.output.jobs.addFor(link, takenBack(engine, link));
+  engine.scheduler.jobs.addFor(link, takenBack(engine, link));
 }
 
 function countTotals({ output }: RegistryHost, link: Link): void {

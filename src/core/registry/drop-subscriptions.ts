@@ -11,14 +11,14 @@ import { releaseMemory } from "./release-memory.ts";
 import { withdraw } from "./subscriptions.ts";
 
 export function dropSubscriptions(engine: OutputHost, link: Link): void {
-  if (link.subs !== null) engine.output.jobs.add(link.account, takenBack(engine, link));
+  if (link.subs !== null) engine.scheduler.jobs.add(link.account, takenBack(engine, link));
 }
 
 /** What is left to do, also for what an error left half removed. */
 export function takenBack(engine: OutputHost, link: Link): Task {
   const subs = link.subs ?? new TextMap<Subscription>();
   link.subs = null;
-  link.takingBack++;
+  link.shutdown.cleanupJobs++;
   let isWhole = true;
   for (const sub of subs.values()) {
     isWhole &&= !sub.closed;
@@ -34,7 +34,7 @@ function* takeBack(
   wasWhole: boolean,
 ): Task {
   let isWhole = wasWhole;
-  engine.output.subscriptionMemory.leaving++;
+  engine.limits.subscriptions.leaving++;
   yield* each(subs.values(), (sub) => {
     try {
       withdraw(engine, sub);
@@ -43,9 +43,9 @@ function* takeBack(
       logFailure(engine, link, "removeSubscription", error);
     }
   });
-  engine.output.subscriptionMemory.leaving--;
+  engine.limits.subscriptions.leaving--;
   if (!isWhole) purge(engine, link, subs);
-  link.takingBack--;
+  link.shutdown.cleanupJobs--;
   if (link.state === "closed") releaseMemory(link);
 }
 

@@ -1,6 +1,5 @@
 /** The limits of one link: the least of what the server, its account and its user allow. */
 import type { RegistryHost } from "./host.ts";
-import { schedule } from "../runtime/schedule/deadlines.ts";
 import { KIND_CLIENT } from "../model/link/kinds.ts";
 import { isBeyond, leastOf, NO_LIMIT } from "../model/account/limit.ts";
 import type { Link } from "../model/link/link.ts";
@@ -28,8 +27,8 @@ export function endOverfull(engine: RegistryHost, link: Link): void {
       ? hasAllSubscriptions(link)
       : link.leaf?.solicited === false && isBeyond(link.maxSubscriptions, link.subs?.size || 1);
   if (!isOverfull) return;
-  link.overfullAt = engine.now + OVERFULL_GRACE;
-  schedule(engine, link);
+  link.deadlines.overfull = engine.now + OVERFULL_GRACE;
+  link.deadlines.schedule();
 }
 
 /** `max_subscriptions` knows no "none at all": 0 stands for unlimited there, and for nothing elsewhere. */

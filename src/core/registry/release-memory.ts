@@ -16,12 +16,12 @@ const MAX_NAME = 128;
 /** Of a closed link; again when its subscriptions have been taken back, which are counted under its names. */
 export function releaseMemory(link: Link): void {
   const { leaf, route, server } = link;
-  link.cookies = link.credentials = link.tls = link.user = link.peer = null;
+  link.login.cookies = link.login.credentials = link.tls = link.user = link.peer = null;
   link.label = shortened(link.label);
   if (route !== null) route.pendingConnect = null;
   if (leaf !== null) leaf.pendingInfo = null;
   forgetRules(link);
-  if (server === null || link.takingBack > 0) return;
+  if (server === null || link.shutdown.cleanupJobs > 0) return;
   server.remoteName = shortened(server.remoteName);
   if (leaf === null) return;
   for (const name of ["remoteId", "remoteCluster", "remoteDomain", "remoteAccount"] as const)

@@ -17,7 +17,7 @@ export function bind(engine: OutputHost, link: Link, account: Account): void {
   if (leaf !== null) leaf.peerKey = `${leaf.remoteId} ${leaf.remoteAccount}`;
   countPeer(link, 1);
   // What came along with its CONNECT is input of this account.
-  if (engine.output.current === link && engine.output.deferredInput.putsBy(link))
+  if (engine.scheduler.current === link && engine.scheduler.deferredInput.mustDefer(link))
     link.parse.rests = true;
 }
 
@@ -31,16 +31,16 @@ function countPeer({ account: { leafPeers }, leaf }: Link, more: number): void {
 /** Takes a link out of its account. */
 export function unbind(engine: OutputHost, link: Link): void {
   // What it had as that user in that account.
-  if (link.replies !== null) engine.output.jobs.add(link.account, link.replies.clear());
+  if (link.replies !== null) engine.scheduler.jobs.add(link.account, link.replies.clear());
   if (link.asker !== null) link.asker.isGone = true;
   link.replies = link.asker = null;
-  engine.output.loginMemory.forget(link);
+  engine.limits.logins.forget(link);
   const { account, kind } = link;
   if (kind.listedIn === null || !account[kind.listedIn].delete(link.id) || !kind.isServer) return;
   countPeer(link, -1);
   engine.output.announcer.changed(account);
   const work = account.interest.close(link);
-  if (work !== null) engine.output.jobs.add(account, work);
+  if (work !== null) engine.scheduler.jobs.add(account, work);
 }
 
 export function newSubscription(
@@ -53,7 +53,7 @@ export function newSubscription(
 
 export function addSubscription(engine: OutputHost, sub: Subscription): void {
   const { account } = sub;
-  engine.output.subscriptionMemory.weigh(sub, bytesOf(sub));
+  engine.limits.subscriptions.setSize(sub, bytesOf(sub));
   account.insert(sub);
   account.interest.count(sub, sub.weight);
   engine.output.announcer.changed(account);
@@ -70,7 +70,7 @@ export function removeSubscription(engine: OutputHost, sub: Subscription): void 
 
 /** Takes a subscription that is closed out of the tables of its account. */
 export function withdraw(engine: OutputHost, sub: Subscription): void {
-  engine.output.subscriptionMemory.weigh(sub, 0);
+  engine.limits.subscriptions.setSize(sub, 0);
   if (engine.options.trace) traceRemoval(engine, sub);
   const { account } = sub;
   account.remove(sub);

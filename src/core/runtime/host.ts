@@ -1,66 +1,71 @@
-/** What sending asks of the engine. */
+/**
+ * The parts of the engine that `runtime/` and the folders above it use. They are declared as
+ * interfaces, so that the classes behind them do not import each other in a cycle.
+ */
 import type { LinkId, LogLevel, Millis, Outlet, World } from "../contract/contract.ts";
 import type { ClosedState } from "../contract/closed-state.ts";
 import type { IdMap } from "../contract/id-map.ts";
 import type { EngineOptions } from "../contract/options.ts";
-import type { Link, Subscription, WeighedLogin } from "../model/link/link.ts";
+import type { Link, Subscription } from "../model/link/link.ts";
 import type { Members } from "../model/link/members.ts";
 import type { EngineObserver } from "../model/observer.ts";
 import type { Batch } from "../model/flow/outbox.ts";
 import type { BufferPool } from "../bytes/pool.ts";
 import type { Task } from "../contract/task.ts";
 import type { DeferredInput } from "./schedule/deferred-input.ts";
-import type { Alarms } from "../contract/alarms.ts";
 import type { Account } from "../model/account/account.ts";
 import type { Counters } from "../model/counters.ts";
-import type { TimerQueue } from "../model/link/timer-queue.ts";
+import type { TimerQueue } from "../contract/timer-queue.ts";
 import type { LimitName } from "../contract/limits.ts";
+import type { LoginCharge } from "../model/link/link-parts.ts";
 
-/** What the files of this folder, and those above, ask of each other. */
+/** Buffers, backpressure and the list of links to flush (`output/output.ts`). */
 export interface SharedOutput {
   readonly pool: BufferPool;
-  readonly timers: TimerQueue;
-  readonly alarms: Alarms;
   readonly counters: Counters;
-  readonly limitReports: BoundsTold;
   readonly announcer: InterestAnnouncer;
-  readonly heldInput: InputHeld;
   readonly heldPongs: PongKeeper;
   readonly stalls: BackPressure;
-  readonly jobs: ChoreKeeper;
-  readonly subscriptionMemory: SubscriptionScale;
-  readonly loginMemory: LoginScale;
-  /** Input that waits. */
-  readonly deferredInput: DeferredInput;
   readonly dirtyLinks: Link[];
   readonly batches: Batch[];
-  /** The rest of the cluster. */
-  readonly members: Members;
-  /** Peers are told to go elsewhere. */
+  /** The server is in lame duck mode: peers are told to connect elsewhere. */
   readonly lameDuck: boolean;
-  /** The link whose chunk is being parsed. */
-  current: Link | null;
   markDirty(link: Link): void;
   openBatch(batch: Batch): void;
   nextLinkId(): LinkId;
   nextSubId(): number;
 }
 
-/** What links say before the verdict on them. */
-interface InputHeld {
-  /** The weight of its HTTP headers and certificates counts until `accept`. The link may be closed for it. */
-  shookHands(link: Link, headerBytes?: number): void;
-  accept(link: Link): void;
-  /** The verdict comes later. The link is closed if there is no room to keep its CONNECT. */
-  begin(link: Link): void;
-  hold(link: Link, rest: Uint8Array): void;
-  release(link: Link): Uint8Array | null;
+/** Memory budgets, and reports of limits that took effect (`limits/limits.ts`). */
+interface SharedLimits {
+  readonly preAuth: PreAuthLimit;
+  readonly subscriptions: SubscriptionLimit;
+  readonly logins: LoginLimit;
+  /** Counts that a limit took effect, and logs it now and then. */
+  report(limit: LimitName, account: string): void;
+  reportClose(link: Link, reason: ClosedState): void;
 }
 
-interface BoundsTold {
-  /** A bound took effect. */
-  tell(bound: LimitName, account: string): void;
-  closed(link: Link, reason: ClosedState): void;
+/** Work that happens later (`schedule/scheduler.ts`). */
+interface SharedScheduler {
+  readonly timers: TimerQueue;
+  readonly jobs: JobQueue;
+  readonly deferredInput: DeferredInput;
+  /** The link whose input is being parsed. */
+  current: Link | null;
+}
+
+/** What this server knows of its cluster. */
+export interface Cluster {
+  readonly members: Members;
+}
+
+interface PreAuthLimit {
+  chargeHandshake(link: Link, headerBytes?: number): void;
+  chargeLogin(link: Link): void;
+  releaseLogin(link: Link): void;
+  buffer(link: Link, input: Uint8Array): void;
+  release(link: Link): Uint8Array | null;
 }
 
 interface InterestAnnouncer {
@@ -75,28 +80,25 @@ interface InterestAnnouncer {
   finish(link: Link): void;
 }
 
-interface ChoreKeeper {
-  /** Does at once what is short, and the rest in turns. Returns whether it is done. */
-  add(account: Account, work: Task): boolean;
-  /** What a link caused: nothing more is taken from it before the work is done. */
-  addFor(link: Link, work: Task): void;
-  /** The same, behind the other work of a `line`. */
-  lineUp(link: Link, work: Task, line: Task[]): void;
+interface JobQueue {
+  add(account: Account, task: Task): boolean;
+  addFor(link: Link, task: Task): void;
+  addInOrder(link: Link, task: Task, sequence: Task[]): void;
   isBusy(account: Account): boolean;
   hasFor(link: Link): boolean;
 }
 
-interface SubscriptionScale {
+interface SubscriptionLimit {
   readonly limit: number;
   leaving: number;
-  weigh(sub: Subscription, bytes: number): void;
+  setSize(sub: Subscription, bytes: number): void;
   admits(link: Link, account: Account): boolean;
   admitsChange(account: Account): boolean;
 }
 
-interface LoginScale {
-  admit(link: Link, account: Account): WeighedLogin | null;
-  count(link: Link, login: WeighedLogin): void;
+interface LoginLimit {
+  admit(link: Link, account: Account): LoginCharge | null;
+  count(link: Link, login: LoginCharge): void;
   enter(link: Link): boolean;
   changed(link: Link): boolean;
   forget(link: Link): void;
@@ -128,6 +130,9 @@ export interface OutputHost {
   readonly observer: EngineObserver;
   readonly links: IdMap<Link>;
   readonly output: SharedOutput;
+  readonly limits: SharedLimits;
+  readonly scheduler: SharedScheduler;
+  readonly cluster: Cluster;
   log(level: LogLevel, link: Link | null, text: string): void;
   /** Ends a link; what is queued goes out first where `flush`. Never throws. */
   close(link: Link, reason: ClosedState, flush?: boolean): void;

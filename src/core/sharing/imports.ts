@@ -80,7 +80,7 @@ class AccountImports implements SubscriptionObserver {
     for (const stream of this.#retired.keys()) stream.heirs = streams;
     this.#streams = streams;
     for (const table of [this.#queued, this.#plain])
-      if (!table.isWalked) this.#engine.output.jobs.add(this.#account, this.#walk(table));
+      if (!table.isWalked) this.#engine.scheduler.jobs.add(this.#account, this.#walk(table));
   }
 
   /** A change does not send it back to its start: however often they come, every subscription has its turn. */
@@ -103,7 +103,7 @@ class AccountImports implements SubscriptionObserver {
   #renew(sub: Subscription): void {
     if (this.#tableOf(sub).get(sub)?.[0]?.version === this.#version) return;
     this.#dropShadows(sub);
-    if (this.#engine.output.subscriptionMemory.admitsChange(this.#account)) this.added(sub);
+    if (this.#engine.limits.subscriptions.admitsChange(this.#account)) this.added(sub);
   }
 
   /** No subscription has shadows in the imports that were gone by that version. */
@@ -144,7 +144,7 @@ class AccountImports implements SubscriptionObserver {
     }
     if (shadows === null) return;
     this.#tableOf(sub).set(sub, shadows);
-    this.#engine.output.subscriptionMemory.weigh(sub, bytes);
+    this.#engine.limits.subscriptions.setSize(sub, bytes);
     // Only what is noted here enters the exporter's tables, and it is noted until it has left them: no error orphans it.
     for (const shadow of shadows) shadow.add();
   }
@@ -162,7 +162,7 @@ class AccountImports implements SubscriptionObserver {
   #dropShadows(sub: Subscription): void {
     const shadows = this.#tableOf(sub).get(sub);
     if (shadows === undefined) return;
-    if (!sub.closed) this.#engine.output.subscriptionMemory.weigh(sub, bytesOf(sub));
+    if (!sub.closed) this.#engine.limits.subscriptions.setSize(sub, bytesOf(sub));
     for (const shadow of shadows) shadow.remove();
     this.#tableOf(sub).delete(sub);
   }

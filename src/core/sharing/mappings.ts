@@ -130,14 +130,14 @@ export class AccountMappings implements Mappings {
     if (transform === null) return null;
     const known = results[chosen] ?? null;
     if (known !== null) return known;
-    const { accounts, options, output, world } = this.#engine;
+    const { accounts, options, limits, world } = this.#engine;
     const text = transform.apply(
       mapped.subject,
       () => world.random(),
       options.bounds.renamedSubject,
     );
     if (text === null) {
-      output.limitReports.tell("renamed_subject", this.#account);
+      limits.report("renamed_subject", this.#account);
       return this.#dropped;
     }
     const made = new RewrittenSubject(text, accounts.hashKey);

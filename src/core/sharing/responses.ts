@@ -6,7 +6,6 @@
  * Entries are bounded in time: by the first answer, the end of the requester's interest, or the export's
  * threshold. Nothing is subscribed, or announced to leaf links, before the first request.
  */
-import type { Alarmed } from "../contract/alarms.ts";
 import { copyOf, latin1, type Latin1, latin1Bytes, utf8ToLatin1 } from "../bytes/ascii.ts";
 import type { Millis } from "../contract/contract.ts";
 import { each } from "../contract/task.ts";
@@ -15,7 +14,7 @@ import { askerOf, type Link, type Receiver, type Subscription } from "../model/l
 import { deliverFromPeer } from "../routing/rewrite/stored-subject.ts";
 import { IMPORTED_AS_ANSWER, type Message } from "../model/message.ts";
 import type { MessageTrace } from "../model/message-trace.ts";
-import { type Place, LinkedQueue } from "../model/linked-queue.ts";
+import { type Place, LinkedQueue } from "../contract/linked-queue.ts";
 import {
   type OpenRequest,
   type OpenRequests,
@@ -43,6 +42,7 @@ import {
 } from "./reply-key.ts";
 import { isAckSubject, isJetStreamAction } from "../subject/jetstream.ts";
 import { effort } from "../contract/effort.ts";
+import type { Timer } from "../contract/timer-queue.ts";
 
 /** Replies looked at for a lost wildcard: within the call that loses it, and in each turn after that. */
 const LOOKED_AT_ONCE = 64;
@@ -121,8 +121,8 @@ export class Response implements OpenRequest {
   }
 }
 
-export class Responses implements Receiver, Alarmed, OwedAnswers {
-  alarmAt: Millis = 0;
+export class Responses implements Receiver, OwedAnswers {
+  readonly #timer: Timer;
   readonly #engine: SharingHost;
   readonly #account: Account;
   readonly #prefix: Uint8Array;
@@ -134,6 +134,7 @@ export class Responses implements Receiver, Alarmed, OwedAnswers {
 
   constructor(engine: SharingHost, account: Account) {
     this.#engine = engine;
+    this.#timer = engine.scheduler.timers.create("response", (now) => this.#expire(now));
     this.#account = account;
     const block = randomKey(engine);
     this.#keyBase = keyBaseOf(block);
@@ -169,9 +170,9 @@ export class Responses implements Receiver, Alarmed, OwedAnswers {
     // Subscribers would get it under a stored subject, which nats-server 2.9 takes from behind any `@`.
     if (!isOurs || (m.replyEnd !== 0 && latin1(m.bytes, m.replyStart, m.replyEnd).includes("@")))
       return true;
-    const { router, options, output } = this.#engine;
+    const { router, options, limits } = this.#engine;
     const late = router.endedKeys.take(this.#keyBase + key, options.bounds);
-    if (late !== "taken" && late !== "forged") output.limitReports.tell(late, this.#account.name);
+    if (late !== "taken" && late !== "forged") limits.report(late, this.#account.name);
     return late !== "taken";
   }
 
@@ -213,13 +214,13 @@ export class Responses implements Receiver, Alarmed, OwedAnswers {
     let key = randomKey(engine);
     while (this.#entries.has(key)) key = randomKey(engine);
     const hash = hashBytes(engine.accounts.hashKey, bytes, 0, bytes.length);
-    const to = { importer, bytes, hash, from: askerOf(engine.output.current), measurement };
+    const to = { importer, bytes, hash, from: askerOf(engine.scheduler.current), measurement };
     const response = new Response(this, key, to, offer, engine.now);
     this.#entries.set(key, response);
     this.#wait(response);
     awaitedOf(importer).add(latin1(bytes, 0, bytes.length), response);
     const due = engine.now + offer.threshold;
-    if (this.alarmAt === 0 || due < this.alarmAt) engine.output.alarms.set(this, due);
+    if (this.#timer.at === 0 || due < this.#timer.at) this.#timer.set(due);
     return response;
   }
 
@@ -234,7 +235,7 @@ export class Responses implements Receiver, Alarmed, OwedAnswers {
       one.measurement?.abandoned(this.#engine);
       for (const next of one.owner.#drop(one)) behalf.push(next);
     };
-    this.#engine.output.jobs.add(this.#account, each(behalf, end));
+    this.#engine.scheduler.jobs.add(this.#account, each(behalf, end));
   }
 
   /** Forgets one; those that were asked on behalf of it are still there. */
@@ -341,7 +342,7 @@ export class Responses implements Receiver, Alarmed, OwedAnswers {
   }
 
   /** A bounded number of requests expire in one turn. */
-  alarm(now: Millis): void {
+  #expire(now: Millis): void {
     let left = EXPIRE_AT_ONCE;
     let next = Infinity;
     for (const [threshold, queue] of this.#waiting) {
@@ -357,7 +358,7 @@ export class Responses implements Receiver, Alarmed, OwedAnswers {
     }
     if (next === Infinity) return;
     const soonest = now + (left > 0 ? SWEEP_LEAST : NEXT_TURN);
-    this.#engine.output.alarms.set(this, Math.max(next, soonest));
+    this.#timer.set(Math.max(next, soonest));
   }
 
   #suffixOf({ measurement }: Response): string {
@@ -414,8 +415,8 @@ class Sharing extends Set<Response> {
  * The answers that an account's requesters wait for, by the reply they listen on. What one of them does costs the same
  * however many others wait: only a bounded number of replies is looked at in one go.
  */
-export class Awaited implements Alarmed {
-  alarmAt: Millis = 0;
+export class Awaited {
+  #timer: Timer | null = null;
   readonly #account: Account;
   /** Mostly there is one response a reply. */
   readonly #responses = new LongTextMap<Response | Sharing>();
@@ -480,11 +481,12 @@ export class Awaited implements Alarmed {
     this.#lost.add(sub);
     this.#left = this.size;
     // A round that is under way goes on in its own time.
-    if (this.alarmAt === 0) this.#look(Math.min(LOOKED_AT_ONCE, this.#paidFor));
+    if ((this.#timer?.at ?? 0) === 0) this.#look(Math.min(LOOKED_AT_ONCE, this.#paidFor));
   }
 
-  alarm(): void {
-    this.#look(LOOKED_AT_LATER);
+  #lookLater({ scheduler, now }: SharingHost): void {
+    this.#timer ??= scheduler.timers.create("lost reply", () => this.#look(LOOKED_AT_LATER));
+    if (this.#timer.at === 0) this.#timer.set(now + (this.#paidFor > 0 ? NEXT_TURN : SLOW_TURN));
   }
 
   #look(most: number): void {
@@ -503,8 +505,7 @@ export class Awaited implements Alarmed {
     }
     if (effort.steps >= enough) this.#paidFor = 0;
     if (this.#left === 0 || this.size === 0) this.#round = null;
-    else if (this.alarmAt === 0)
-      engine.output.alarms.set(this, engine.now + (this.#paidFor > 0 ? NEXT_TURN : SLOW_TURN));
+    else this.#lookLater(engine);
   }
 
   #check(engine: SharingHost, reply: Latin1): void {
@@ -513,7 +514,7 @@ export class Awaited implements Alarmed {
     // Many requests may have the same reply: they are given up in turns, and only once.
     this.#responses.delete(reply);
     const all = known instanceof Sharing ? known : [known];
-    engine.output.jobs.add(
+    engine.scheduler.jobs.add(
       this.#account,
       each(all, (response) => response.giveUp()),
     );

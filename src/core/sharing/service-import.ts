@@ -138,7 +138,7 @@ export class ServiceImport implements Receiver {
   }
 
   #mayCross(m: Message): boolean {
-    const { options, output, router } = this.#engine;
+    const { options, limits, router } = this.#engine;
     const most = options.maxImportCrossings;
     // Each crossing may cause a metric or an answer of the server's, and so those have fewer.
     const isOwn = router.queue.isDelivering;
@@ -147,15 +147,15 @@ export class ServiceImport implements Receiver {
       isOwn ? Math.min(most, Math.max(OWN_LEAST, most / OWN_PART)) : most,
     );
     if (may && !router.rewriter.isFull) return true;
-    output.limitReports.tell(may ? "import_depth" : "max_import_crossings", this.#importer.name);
+    limits.report(may ? "import_depth" : "max_import_crossings", this.#importer.name);
     return false;
   }
 
   #fits({ subjectStart, subjectEnd }: Message): boolean {
-    const { options, output } = this.#engine;
+    const { options, limits } = this.#engine;
     const length = subjectEnd - subjectStart;
     if (length + this.#gain <= longestRenamed(length, options.bounds.renamedSubject)) return true;
-    output.limitReports.tell("renamed_subject", this.#importer.name);
+    limits.report("renamed_subject", this.#importer.name);
     return false;
   }
 

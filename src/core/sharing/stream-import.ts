@@ -121,7 +121,7 @@ export class StreamImport {
         renamed.length <= longestRenamed(length, engine.options.bounds.renamedSubject)
       )
         return renamed;
-      engine.output.limitReports.tell("renamed_subject", importer.name);
+      engine.limits.report("renamed_subject", importer.name);
       return null;
     };
     const rewrite = (text: Latin1): Latin1 => {

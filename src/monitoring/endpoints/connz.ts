@@ -166,7 +166,7 @@ function* openLinks(engine: Engine, name: string, filter: Latin1): Task<Link[]> 
   const account = engine.accounts.get(name);
   const all = yield* gather(engine.links, (link) =>
     (account === undefined || link.account === account) &&
-    (link.kind === KIND_LEAF ? link.leaf?.registered === true : link.kind === KIND_CLIENT)
+    (link.kind === KIND_LEAF ? link.isRegistered : link.kind === KIND_CLIENT)
       ? link
       : undefined,
   );

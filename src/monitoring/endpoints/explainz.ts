@@ -164,11 +164,11 @@ export function* explainz(state: MonitorState, options: ExplainOptions): Task<Js
 }
 
 function* members(state: MonitorState, account: Account, subject: Latin1): Task<ExplainedMember[]> {
-  const { options, output } = state.engine;
+  const { options, cluster } = state.engine;
   const { route } = options;
   if (route === null) return [];
   const explained: ExplainedMember[] = [];
-  for (const member of output.members) {
+  for (const member of cluster.members) {
     const found = yield* explainMember(account, subject, member, route);
     explained.push({
       name: member.name,
@@ -207,7 +207,7 @@ function linkEntry(
   return {
     remoteId: null,
     url: `${link.host}:${link.port}`,
-    state: leaf?.registered === true ? "up" : "handshake",
+    state: link.isRegistered ? "up" : "handshake",
     since: dated(state, link.opened),
     lastError: leaf?.lastError ?? "",
     linkId: link.id,

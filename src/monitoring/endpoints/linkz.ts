@@ -27,7 +27,7 @@ export function* linkz(state: MonitorState, options: LinkzOptions = {}): Task<Js
   const remotes = state.remotes.filter((remote) => account === "" || remote.account === account);
   const links = yield* leafLinks(engine, account);
   const caches = yield* cachesEntry(state, account);
-  const bounds = yield* gather(engine.output.limitReports.reached, (one) =>
+  const bounds = yield* gather(engine.limits.reached, (one) =>
     account === "" || one.account === account
       ? { bound: one.bound, account: one.account, times: one.times, last: dated(state, one.last) }
       : undefined,
@@ -36,7 +36,7 @@ export function* linkz(state: MonitorState, options: LinkzOptions = {}): Task<Js
   const accepted = yield* gather(links, (link) =>
     link.leaf?.solicited === true ? undefined : acceptedEntry(state, link),
   );
-  const { limit, used } = engine.output.subscriptionMemory;
+  const { limit, used } = engine.limits.subscriptions;
   return {
     server_id: engine.options.serverId,
     server_name: engine.options.serverName,

@@ -40,8 +40,10 @@ export function* routez(state: MonitorState, options: RoutezOptions = {}): Task<
 
 /** Routes that take part in the cluster. */
 export function routeLinks(engine: Engine): Link[] {
-  const links = [...engine.output.members].flatMap(({ routes }) => routes);
-  return links.filter(({ route }) => route?.registered === true).sort((a, b) => a.id - b.id);
+  const links = [...engine.cluster.members].flatMap(({ routes }) => routes);
+  return links
+    .filter((link) => link.route !== null && link.isRegistered)
+    .sort((a, b) => a.id - b.id);
 }
 
 /** What system messages say of each route. */

@@ -20,7 +20,7 @@ export function* stacksz(state: MonitorState): Task<string> {
   const leafs = (yield* leafLinks(engine)).length;
   return [
     `frond, one event loop: ${engine.counters.clients} clients, ${leafs} leaf links`,
-    `accounts ${engine.accounts.size}, deadlines ${engine.output.timers.size}`,
+    `accounts ${engine.accounts.size}, deadlines ${engine.scheduler.timers.pending.length}`,
     `heap ${process.heapUsed} of ${process.heapTotal} bytes, resident ${process.memory}`,
     "",
   ].join("\n");

@@ -35,7 +35,7 @@ export function* statsz(state: MonitorState): Task<JsonObject> {
     stale_connection_stats: byKind(stale),
     stalled_clients: omit(engine.output.stalls.count),
     routes: omit(routeStats(engine)),
-    active_servers: 1 + engine.output.members.size,
+    active_servers: 1 + engine.cluster.members.size,
     gomaxprocs: process.cores,
   };
 }

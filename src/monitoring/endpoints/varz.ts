@@ -88,7 +88,7 @@ function* runtime(state: MonitorState): Task<JsonObject> {
     connections: engine.counters.clients,
     total_connections: engine.counters.totalClients,
     routes: routeLinks(engine).length,
-    remotes: engine.output.members.size,
+    remotes: engine.cluster.members.size,
     leafnodes,
     in_msgs: all.inMsgs,
     in_bytes: all.inBytes,

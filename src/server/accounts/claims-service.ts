@@ -99,7 +99,7 @@ export class ClaimsResponder {
   /** Servers that may answer: how many are behind leaf links is not known, and the first of them speaks for all. */
   get others(): number {
     const behindLeaves = (this.#link?.account.leaves.size ?? 0) > 0 ? 1 : 0;
-    return this.#host.engine.output.members.size + behindLeaves;
+    return this.#host.engine.cluster.members.size + behindLeaves;
   }
 
   /** Asks the other servers for an account; `later` is called once. */

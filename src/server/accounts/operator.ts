@@ -106,8 +106,7 @@ export class OperatorMode {
       this.#changed(view, before);
     const templates = {
       most: () => host.options.maxTemplateSize,
-      reached: (account: string) =>
-        host.engine.output.limitReports.tell("max_template_size", account),
+      reached: (account: string) => host.engine.limits.report("max_template_size", account),
     };
     const platform = { crypto, log, templates };
     this.accounts = new OperatorAccounts(this.#resolver, settings.trust, platform, changed);
@@ -302,7 +301,7 @@ export class OperatorMode {
     const named = this.#withoutRoom;
     if (named.size < MAX_NAMED) named.add(account);
     const whose = named.has(account) ? account : this.settings.systemAccount;
-    this.#host.engine.output.limitReports.tell("limit of the resolver", whose);
+    this.#host.engine.limits.report("limit of the resolver", whose);
   }
 
   #makeResolver(): AccountResolver {

@@ -141,7 +141,7 @@ function watchReader(options: MonitorOptions, socket: Socket): void {
 /** The monitor has no account of its own. */
 function tell(options: MonitorOptions, bound: LimitName): void {
   const { engine } = options.state();
-  engine.output.limitReports.tell(bound, engine.options.systemAccount || "$G");
+  engine.limits.report(bound, engine.options.systemAccount || "$G");
 }
 
 /** What a connection has sent ahead. */

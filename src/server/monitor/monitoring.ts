@@ -34,9 +34,9 @@ export class Monitoring {
 
   /** A link is about to drop its subscriptions. */
   closing(link: Link): void {
-    const { options, output } = this.#server.engine;
+    const { options, limits } = this.#server.engine;
     if (!this.closed.closing(link, options.bounds.endingSubscriptions))
-      output.limitReports.tell("ending_subscriptions", link.account.name);
+      limits.report("ending_subscriptions", link.account.name);
   }
 
   async start(): Promise<void> {

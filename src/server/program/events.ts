@@ -76,7 +76,7 @@ export class Events {
     if (this.#readers.size === 0) return;
     if (link.kind === KIND_CLIENT && link.user !== null) {
       this.#tell({ type: "client.closed", ...of(link), reason });
-    } else if (link.kind === KIND_LEAF && link.server?.registered === true) {
+    } else if (link.kind === KIND_LEAF && link.isRegistered) {
       this.#tell({ type: "link.down", ...of(link), reason });
     }
   }

@@ -225,7 +225,7 @@ export class Remote {
     this.link = null;
     this.#standbyFor = link.leaf?.behind ?? null;
     this.#droppedBefore += link.paced?.droppedMsgs ?? 0;
-    const error = link.leaf?.lastError || this.#handshake?.error || (link.closedReason ?? "");
+    const error = link.leaf?.lastError || this.#handshake?.error || (link.shutdown.reason ?? "");
     this.#handshake = null;
     this.#loop.down(error, link.leaf?.connectDelay ?? 0);
   }

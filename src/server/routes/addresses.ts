@@ -71,7 +71,7 @@ export class Addresses {
       !same(connectUrls, before.connectUrls) ||
       !same(websocket?.connectUrls, before.websocket?.connectUrls);
     if (isNews) tellClients(engine, engine.output.lameDuck);
-    if (!same(leaf.urls, before.leaf.urls)) engine.protocols.leaf.handshake.tellUrls();
+    if (!same(leaf.urls, before.leaf.urls)) engine.protocols.leaf.announceUrls();
   }
 }
 

@@ -276,7 +276,7 @@ export class Routes {
     };
     const { hub, engine } = this.#host;
     const link = hub.open(connection, () => engine.open("route", place, now(), spec));
-    if (link.state === "closed") dial.refused(link.closedReason ?? "");
+    if (link.state === "closed") dial.refused(link.shutdown.reason ?? "");
     else {
       dial.link = link;
       wire.resume();
@@ -294,7 +294,7 @@ export class Routes {
     const { route } = link;
     if (route === null || route.info === null) return;
     if (isFirst) this.#addresses.come(route.remoteId, route.info);
-    const { pool = [] } = this.#engine.output.members.get(route.remoteId) ?? {};
+    const { pool = [] } = this.#engine.cluster.members.get(route.remoteId) ?? {};
     const isFirstOfPool = pool.filter((one) => one !== null).length === 1;
     // The connection of an account may have come before those of the pool.
     if (route.isDedicated || isFirstOfPool) this.#spread(link, route.info);
@@ -317,12 +317,12 @@ export class Routes {
       return;
     }
     if (dial === undefined) {
-      if (route.redial === null || !route.registered) return;
+      if (route.redial === null || !link.isRegistered) return;
       const { isExplicit } = route.redial;
       const delay = (isExplicit ? AGAIN_DELAY : 0) + this.#host.platform.random() * AGAIN_JITTER;
       this.#dialAgain(route.redial, delay);
     } else if (route.redial === null) dial.end();
-    else dial.refused(link.closedReason ?? "");
+    else dial.refused(link.shutdown.reason ?? "");
   }
 
   #dialAgain(spec: RouteSpec, delay: number): void {
@@ -359,7 +359,7 @@ export class Routes {
     const { serverId, account } = info;
     if (cluster === null || serverId === this.#engine.options.serverId) return;
     if (account !== "" && cluster.poolSize < 0) return;
-    if (this.#engine.output.members.get(serverId)?.isJoinedFor(account) === true) return;
+    if (this.#engine.cluster.members.get(serverId)?.isJoinedFor(account) === true) return;
     const url = parseServerUrl(info.ip, 0);
     if (url === null || isConfigured(cluster.routes, info, url)) return;
     const { user = "", password = "" } = cluster.authorization ?? {};
@@ -368,7 +368,7 @@ export class Routes {
     // A member without pools tells of no account.
     if (
       account === "" &&
-      this.#engine.output.members.get(link.route?.remoteId ?? "")?.isAlone === true
+      this.#engine.cluster.members.get(link.route?.remoteId ?? "")?.isAlone === true
     ) {
       accounts.push(...pinnedAccounts(this.#host.options, cluster));
     }
@@ -385,12 +385,12 @@ export class Routes {
 
   /** Tells the other members of one that has come. */
   #spread(link: Link, info: MemberInfo): void {
-    const { output, protocols } = this.#engine;
+    const { cluster, protocols } = this.#engine;
     const spec = link.route?.spec ?? null;
     const isFound = spec !== null && !spec.isExplicit;
     if (isFound && spec.gossipMode !== GOSSIP.override) return;
     if (info.gossipMode === GOSSIP.disabled) return;
-    for (const member of output.members) {
+    for (const member of cluster.members) {
       if (member.id === info.serverId || (info.account !== "" && member.isAlone)) continue;
       const to = member.dedicated.get(info.account) ?? member.pool.find((one) => one !== null);
       if (to != null) protocols.route.tellOf(to, info, modeFor(to, spec));
@@ -399,9 +399,9 @@ export class Routes {
 
   /** One connection of each member hears of this server again. */
   #tellMembers(): void {
-    const { output, protocols } = this.#engine;
+    const { cluster, protocols } = this.#engine;
     this.#host.drive(() => {
-      for (const { pool } of output.members) {
+      for (const { pool } of cluster.members) {
         const link = pool.find((one) => one !== null);
         if (link != null) protocols.route.sendInfo(link);
       }

@@ -166,7 +166,7 @@ export class SystemBus {
       answer: (made) => this.#sendMade(account, reply, made),
     });
     if (isTaken) return;
-    this.engine.output.limitReports.tell("max_waiting_requests", who.name);
+    this.engine.limits.report("max_waiting_requests", who.name);
     this.#send(account, reply, null, this.#refusal());
   }
 
@@ -203,7 +203,7 @@ export class SystemBus {
       work: () => this.#payloadOf(account, work, accepted === "" ? null : encodingOf(accepted)),
       answer: (made) => this.#sendMade(account, subject, made, isOfHub),
     });
-    if (!isTaken) this.engine.output.limitReports.tell("max_waiting_requests", account.name);
+    if (!isTaken) this.engine.limits.report("max_waiting_requests", account.name);
   }
 
   /** As `publish`, for a body that grows with the number of connections. */
@@ -235,7 +235,7 @@ export class SystemBus {
     const most = this.engine.options.maxAnswer;
     const bytes = yield* encoded(typeof body === "string" ? [body] : jsonPieces(body, 0), most);
     if (bytes.length === 0 && body !== "") {
-      this.engine.output.limitReports.tell("max_answer", who.name);
+      this.engine.limits.report("max_answer", who.name);
       return { header: null, bytes: this.#error(500, `the answer has more than ${most} bytes`) };
     }
     if (encoding === null || !isEncoded) return { header: null, bytes };

@@ -124,7 +124,7 @@ export class SystemServices {
     const body = readBody(request, this.#bus.engine.options);
     const { account } = request.source ?? request;
     if (isBad(body) && body.bound !== null)
-      this.#bus.engine.output.limitReports.tell(body.bound, account.name);
+      this.#bus.engine.limits.report(body.bound, account.name);
     return body;
   }
 
@@ -249,7 +249,7 @@ export class SystemServices {
     const link = this.#linkOf(request, "ldm");
     if (link === undefined) return;
     if (link === null || link.kind !== KIND_CLIENT) this.#fail(request, "no such client id");
-    else if (link.protocol < 1 || !link.firstPongSent) {
+    else if (link.login.protocol < 1 || !link.login.firstPongSent) {
       const why =
         "client does not support Lame Duck Mode or is not ready to receive the notification";
       this.#fail(request, why);

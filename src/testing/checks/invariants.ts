@@ -174,7 +174,7 @@ export function toldToMembers({ accounts }: Engine): Announced {
 /** What `hearer` knows of another member. */
 export function knownOf({ options }: Engine, hearer: Engine): Announced {
   const known: Announced = new Map();
-  for (const { subs } of hearer.output.members.get(options.serverId)?.routes ?? [])
+  for (const { subs } of hearer.cluster.members.get(options.serverId)?.routes ?? [])
     for (const { account, origin, subject, queue, weight } of subs?.values() ?? [])
       known.set([account.name, origin, subject, queue].join("|"), weight);
   return known;
@@ -182,7 +182,7 @@ export function knownOf({ options }: Engine, hearer: Engine): Announced {
 
 /** The engine's table for a link against the recount, and against `wanted`. */
 function checkTable(server: SimServer, account: Account, link: Link, faults: string[]): void {
-  if (link.leaf === null || !link.leaf.registered) return;
+  if (link.leaf === null || !link.isRegistered) return;
   const where = `${server.name}/${account.name} ${link.label}`;
   const told = announcedTo(account, link);
   for (const entry of account.interest.entries()) {
@@ -233,7 +233,7 @@ function checkQuiet(server: SimServer, faults: string[]): void {
     if (link.out.bytes > 0 || link.queued > 0) {
       faults.push(`${where}: ${link.out.bytes} bytes unsent, ${link.queued} queued`);
     }
-    if (link.held !== null) faults.push(`${where}: holds input`);
+    if (link.login.bufferedInput !== null) faults.push(`${where}: holds input`);
     if (link.parse.carry !== null)
       faults.push(`${where}: holds ${link.parse.length} bytes of a unit`);
     if (link.stalled || server.socketOf(link)?.isPaused === true)
@@ -282,8 +282,8 @@ export function checkNothingLeaks(sim: Simulation, stage: "clients gone" | "link
       if (engine.links.size > 0) faults.push(`${where}: ${engine.links.size} links`);
       if (server.socketCount > 0) faults.push(`${where}: ${server.socketCount} sockets`);
       engine.advance(sim.clock.now + 10_000_000);
-      if (engine.output.timers.size > 0)
-        faults.push(`${where}: ${engine.output.timers.size} timers`);
+      const timers = engine.scheduler.timers.pending.filter(({ name }) => name === "link");
+      if (timers.length > 0) faults.push(`${where}: ${timers.length} timers`);
     }
   }
   return faults;
@@ -316,8 +316,8 @@ function checkAccount(
       !standing.has(subject) && (stage === "links gone" || !subject.startsWith("$LDS.")),
   );
   let weighed = [...account.sublist].reduce((sum, { bytes }) => sum + bytes, 0);
-  for (const { weighedLogin } of account.leaves) weighed += weighedLogin?.bytes ?? 0;
-  const rules = new Set([...account.leaves].map(({ weighedLogin }) => weighedLogin?.rules));
+  for (const { login } of account.leaves) weighed += login.charge?.bytes ?? 0;
+  const rules = new Set([...account.leaves].map(({ login }) => login.charge?.rules));
   for (const one of rules) weighed += one?.bytes ?? 0;
   if (account.subscriptionBytes !== weighed)
     faults.push(`${where}: ${account.subscriptionBytes - weighed} bytes of subscriptions are left`);

@@ -129,7 +129,7 @@ export class SimRemote {
     this.broke();
     this.link = this.hubLink = null;
     this.connection = null;
-    const error = link.leaf?.lastError || (link.closedReason ?? "");
+    const error = link.leaf?.lastError || (link.shutdown.reason ?? "");
     this.#loop.down(error, link.leaf?.connectDelay ?? 0);
   }
 

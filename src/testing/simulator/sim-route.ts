@@ -42,7 +42,7 @@ export class SimRoute {
   }
 
   #isComplete({ engine }: SimServer, other: SimServer): boolean {
-    const { members } = engine.output;
+    const { members } = engine.cluster;
     const { route, serverId } = other.engine.options;
     return route !== null && members.get(serverId)?.isComplete(route) === true;
   }

@@ -248,7 +248,7 @@ export class SimServer implements Outlet {
     engine.at(this.sim.clock.now, () => {
       defineAccounts(engine, this.accounts);
       for (const link of engine.links.values()) {
-        const isKnown = link.kind === KIND_CLIENT && link.connected && link.state === "active";
+        const isKnown = link.kind === KIND_CLIENT && link.hasConnect && link.state === "active";
         if (isKnown) engine.reauthorize(link);
       }
     });

@@ -62,7 +62,7 @@ test("long CONNECTs that wait count too, and keep no usual login out", () => {
     assert.equal(states.filter((state) => state === "authenticating").length, 4);
     for (const length of [10, 20_000, 20_000, 5000]) assert.equal(login(length), "authenticating");
     assert.deepEqual(
-      [...rig.engine.output.limitReports.reached].map(({ bound }) => bound),
+      [...rig.engine.limits.reached].map(({ bound }) => bound),
       ["max_unauthenticated_pending"],
     );
     for (const { id } of rig.engine.links.values()) rig.engine.closed(id, "Read Error", rig.now);

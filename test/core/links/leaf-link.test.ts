@@ -61,7 +61,7 @@ test("leaf links have an interval of pings and a bound of unanswered ones of the
   const client = rig.engine.open("client", PLACE, rig.now);
   rig.send(client, `CONNECT {"user":"a","verbose":false}\r\nPING\r\n`);
   for (let i = 0; i < 60; i++) rig.engine.advance((rig.now += 100));
-  assert.equal(leaf.closedReason, "Stale Connection");
+  assert.equal(leaf.shutdown.reason, "Stale Connection");
   assert.equal(client.state, "active");
 });
 
@@ -156,7 +156,7 @@ test("a link that ends while it is accepted leaves nothing behind", () => {
   assert.equal(link.state, "closed");
   assert.equal(leaves.size, 0);
   assert.equal(link.leaf?.slot, -1);
-  assert.equal(link.leaf?.registered, false);
+  assert.equal(link.isRegistered, false);
   assert.deepEqual(
     [...interest.entries()].filter((entry) => entry.announced !== null),
     [],

@@ -44,5 +44,5 @@ test("PINGs of a leaf that reads nothing do not pile up PONGs in the transport",
   stuck = true;
   engine.options.maxPending = engine.options.leaf.maxPending = 100_000;
   for (let i = 0; i < 20; i++) rig.send(leaf, "PING\r\n".repeat(1000));
-  assert.equal(leaf.closedReason, "Slow Consumer (Pending Bytes)");
+  assert.equal(leaf.shutdown.reason, "Slow Consumer (Pending Bytes)");
 });

@@ -408,7 +408,7 @@ test("a line that would be too long for a route stays here, and ends no link", (
       const link = rig.engine.open("leaf", PLACE, rig.now);
       const long = "x".repeat(length);
       rig.send(link, `CONNECT {"cluster":"${"c".repeat(200)}"}\r\n${line.replace("#", long)}\r\n`);
-      assert.equal(link.closedReason, null, line);
+      assert.equal(link.shutdown.reason, null, line);
       assert.equal(rig.textOf(member.id).includes(long), length < 65_000, line);
     }
 });
@@ -418,7 +418,7 @@ test("interest of a member that is beyond our bounds gets no error, which would 
   const member = memberOf(rig);
   rig.send(member, `RS+ $G ${"a.".repeat(3000)}a\r\nRS+ $G a ${"q".repeat(20_000)} 1\r\n`);
   assert.doesNotMatch(rig.textOf(member.id), /-ERR/);
-  const bounds = [...rig.engine.output.limitReports.reached].map(({ bound }) => bound);
+  const bounds = [...rig.engine.limits.reached].map(({ bound }) => bound);
   assert.deepEqual(bounds, ["max_sub_tokens", "queue_name_length"]);
 });
 
@@ -440,5 +440,5 @@ test("a leaf whose cluster's name fills a route's line announces nothing", () =>
   const rig = new Rig({ clusterName: "C", route: routeOptions() });
   const link = rig.engine.open("leaf", PLACE, rig.now);
   rig.send(link, `CONNECT {"cluster":"${"\xff".repeat(30_000)}"}\r\nLS+ a\r\n`);
-  assert.equal(link.closedReason, "Maximum Control Line Exceeded");
+  assert.equal(link.shutdown.reason, "Maximum Control Line Exceeded");
 });

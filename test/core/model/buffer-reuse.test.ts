@@ -162,7 +162,7 @@ test("what a stalled receiver's backlog took serves the next one's, and is let g
     const slow = rig.client("SUB foo 1\r\n");
     holder.slow.add(slow.id);
     for (let i = 0; i < 40; i++) sendInChunks(rig, pub, "x");
-    assert.equal(slow.closedReason, "Slow Consumer (Pending Bytes)");
+    assert.equal(slow.shutdown.reason, "Slow Consumer (Pending Bytes)");
     return rig.allocated - before;
   };
   const first = stall();
@@ -175,12 +175,14 @@ test("what a stalled receiver's backlog took serves the next one's, and is let g
   }
   const third = stall();
   assert.ok(third > 0.6 * first && third < first, `${third} of ${first}`);
-  assert.equal(rig.engine.output.alarms.next !== null, true);
+  const { timers } = rig.engine.scheduler;
+  const isTrimDue = () => timers.pending.some(({ name }) => name === "buffer pool");
+  assert.equal(isTrimDue(), true);
   for (let i = 0; i < 3; i++) {
     rig.now += 1000;
     rig.engine.advance(rig.now);
   }
-  assert.equal(rig.engine.output.alarms.next, null, "nothing is left to be done");
+  assert.equal(isTrimDue(), false, "nothing is left to be done");
 });
 
 test("small ranges of shared frames do not keep their buffers while receivers are stuck", () => {

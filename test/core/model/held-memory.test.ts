@@ -227,10 +227,10 @@ for (const [what, [kind, said, place]] of Object.entries(HEAVY_LOGINS))
     assert.equal(login(said, place), "active");
     assert.equal(Array.from({ length: 200 }, () => login(said, place)).at(-1), "closed");
     assert.equal(login({}), "active", "a usual one still gets in");
-    const reached = [...rig.engine.output.limitReports.reached].map(({ bound }) => bound);
+    const reached = [...rig.engine.limits.reached].map(({ bound }) => bound);
     assert.deepEqual(reached, ["max_subscription_memory"]);
     for (const { id } of rig.engine.links.values()) rig.engine.closed(id, "Read Error", rig.now);
-    assert.equal(rig.engine.global.subscriptionBytes, rig.engine.output.subscriptionMemory.used);
+    assert.equal(rig.engine.global.subscriptionBytes, rig.engine.limits.subscriptions.used);
     assert.ok(rig.engine.global.subscriptionBytes < 10_000);
   });
 
@@ -291,7 +291,7 @@ for (const [what, login] of Object.entries(LOGINS))
     assert.ok(count < 2000 && grown < 2 * LIMIT, `${count} hold ${(grown / MB).toFixed(1)} MB`);
     assert.match(rig.log.join(), /reached max_(connection|subscription)_memory/);
     for (const { id } of rig.engine.links.values()) rig.engine.closed(id, "Read Error", rig.now);
-    const { loginMemory, subscriptionMemory } = rig.engine.output;
+    const { logins: loginMemory, subscriptions: subscriptionMemory } = rig.engine.limits;
     assert.deepEqual([loginMemory.used, subscriptionMemory.used], [0, 0]);
   });
 
@@ -319,10 +319,7 @@ test("max_waiting_messages: what finds no room to wait is delivered at once, and
   const receiver = rig.client(Array.from({ length: 5000 }, (_, i) => `SUB t ${i}\r\n`).join(""));
   for (let i = 0; i < 5; i++)
     rig.send(rig.engine.open("client", PLACE, rig.now), "CONNECT {}\r\nPUB t 0\r\n\r\n");
-  const reached = [...rig.engine.output.limitReports.reached].map(({ bound, times }) => [
-    bound,
-    times,
-  ]);
+  const reached = [...rig.engine.limits.reached].map(({ bound, times }) => [bound, times]);
   assert.deepEqual(reached, [["max_waiting_messages", 3]]);
   assert.ok(receiver.outMsgs >= 3 * 5000);
 });
@@ -440,7 +437,7 @@ test("the rules of users count as subscriptions do, once for all links of a user
   for (let i = 0; i < 100; i++) assert.equal(client(rig, "0", "", "").state, "active");
   for (const { id } of rig.engine.links.values()) rig.engine.closed(id, "Read Error", rig.now);
   assert.equal(rig.engine.account("A").weighedRules.size, 0);
-  assert.ok(rig.engine.output.subscriptionMemory.used < 10_000);
+  assert.ok(rig.engine.limits.subscriptions.used < 10_000);
 });
 
 test("equal rules of connected users are kept once, however many users there are", () => {
@@ -455,11 +452,11 @@ test("equal rules of connected users are kept once, however many users there are
   });
   const round = (): Link[] => Array.from({ length: 100 }, (_, i) => client(rig, `${i}`, "", ""));
   const first = round();
-  const { used } = rig.engine.output.subscriptionMemory;
+  const { used } = rig.engine.limits.subscriptions;
   assert.ok(used > 100 * 40_000);
   for (const [i, link] of round().entries())
     assert.equal(link.user?.permissions, first[i]?.user?.permissions);
-  assert.equal(rig.engine.output.subscriptionMemory.used, used);
+  assert.equal(rig.engine.limits.subscriptions.used, used);
 });
 
 test("a leaf node that waits for a second verdict does not keep the rules of its first", () => {
@@ -550,7 +547,7 @@ for (const [what, [line, count]] of Object.entries(SUBSCRIPTIONS)) {
     assert.ok(grown < 2 * LIMIT, `${(grown / MB).toFixed(1)} MB are held`);
     assert.ok(wasRefused);
     // Used after the measurement, or the collector may take the whole server before it.
-    assert.ok(rig.engine.output.subscriptionMemory.used <= LIMIT);
+    assert.ok(rig.engine.limits.subscriptions.used <= LIMIT);
   });
 }
 

@@ -53,7 +53,7 @@ test("the count of a cluster's interest for a leaf node that has left", () => {
   here.feed(leaf, 'CONNECT {"name":"l"}\r\n');
   ok(leaf.leaf?.untold, "the walk has begun");
   here.engine.close(leaf, "Client Closed");
-  while (!here.engine.output.jobs.isEmpty) here.engine.advance(here.engine.now);
+  while (!here.engine.scheduler.jobs.isEmpty) here.engine.advance(here.engine.now);
   leavesNothing(() => here.send(client, "SUB s x\r\nUNSUB x\r\n".repeat(20)));
   ok(client.state === "active");
 });

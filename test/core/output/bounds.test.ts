@@ -17,7 +17,7 @@ for (const [bound, options, sent] of REACHED) {
     const rig = new Rig(options);
     const before = rig.log.length;
     rig.send(rig.client(), sent);
-    const reached = [...rig.engine.output.limitReports.reached];
+    const reached = [...rig.engine.limits.reached];
     assert.deepEqual(
       reached.map(({ bound: name, account, times }) => [name, account, times]),
       [[bound, "$G", 1]],

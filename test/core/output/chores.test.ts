@@ -123,13 +123,13 @@ test("an account's long work waits for no more steps of another, however much wo
   function* work(of: keyof typeof steps): Task {
     for (let i = 0; i < 80; i++) yield void steps[of]++;
   }
-  for (let i = 0; i < 400; i++) engine.output.jobs.add(engine.account("busy"), work("busy"));
+  for (let i = 0; i < 400; i++) engine.scheduler.jobs.add(engine.account("busy"), work("busy"));
   assert.ok(steps.busy < 420, `${steps.busy} steps at once`);
   steps.busy = 0;
-  engine.output.jobs.add(engine.account("other"), work("other"));
+  engine.scheduler.jobs.add(engine.account("other"), work("other"));
   while (steps.other < 80) engine.advance(now);
   assert.ok(steps.busy <= 100, `${steps.busy} steps went first`);
-  while (!engine.output.jobs.isEmpty) engine.advance(now);
+  while (!engine.scheduler.jobs.isEmpty) engine.advance(now);
   assert.ok(steps.busy > 400 * 78);
 });
 
@@ -151,7 +151,7 @@ test("a flood of messages to thousands of receivers holds up neither one to othe
   for (const link of senders.slice(1)) send(link, "PUB flooded 0\r\n\r\n");
   send(senders[0] as Link, "PUB other 0\r\n\r\n");
   send(route, "RMSG $G flooded 0\r\n\r\n");
-  assert.ok(engine.output.jobs.hasFor(route));
-  while (other.outMsgs < 5000 || engine.output.jobs.hasFor(route)) engine.advance(mesh.now);
+  assert.ok(engine.scheduler.jobs.hasFor(route));
+  while (other.outMsgs < 5000 || engine.scheduler.jobs.hasFor(route)) engine.advance(mesh.now);
   assert.ok(flooded.outMsgs < 5 * 5000, `${flooded.outMsgs} went first`);
 });

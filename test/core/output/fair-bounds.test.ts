@@ -101,7 +101,7 @@ test("answers that are awaited have a bound, and a flood of requests takes none 
   const payload = Buffer.from("ok");
   engine.publish({ ...answer, account: engine.account("S"), subject, payload }, rig.now);
   assert.match(rig.textOf(honest.id), /MSG mine 1 2\r\nok/);
-  const [bound] = [...engine.output.limitReports.reached];
+  const [bound] = [...engine.limits.reached];
   assert.deepEqual([bound?.bound, bound?.account], ["max_cache_size", "$G"]);
   assert.equal(rig.log.filter((line) => line.includes("reached max_cache_size")).length, 1);
 });

@@ -46,11 +46,7 @@ for (const kind of ["client", "leaf"] as const) {
       assert.ok(loud() > before, "it is worth a line");
       assert.ok(loud() - before <= 128, `${loud() - before} lines`);
       const ofAccount = rig.log.filter((line) => line.startsWith("notice Account "));
-      assert.equal(
-        ofAccount.length,
-        [...rig.engine.output.limitReports.reached].length,
-        "one a bound",
-      );
+      assert.equal(ofAccount.length, [...rig.engine.limits.reached].length, "one a bound");
       rig.engine.advance((rig.now += 61_000));
       rig.send(link, text);
       assert.match(rig.log.join("\n"), /lines like those before were not logged/);
@@ -98,7 +94,7 @@ for (const [bound, kind, text] of [
     const rig = new Rig({ maxSubscriptions: 3, maxControlLine: 40_000 });
     for (let i = 0; i < 2; i++) rig.send(opened(rig, kind), text);
     assert.equal(rig.log.filter((line) => line.includes(`"$G" reached ${bound}:`)).length, 1);
-    const counted = [...rig.engine.output.limitReports.reached].map((one) => [
+    const counted = [...rig.engine.limits.reached].map((one) => [
       one.bound,
       one.account,
       one.times,

@@ -7,7 +7,7 @@ import {
   type Claim,
   Requesters,
 } from "../../../src/core/model/requests/requesters.ts";
-import { LinkedQueue } from "../../../src/core/model/linked-queue.ts";
+import { LinkedQueue } from "../../../src/core/contract/linked-queue.ts";
 import { TrackedReplies } from "../../../src/core/model/requests/tracked-replies.ts";
 import { CacheBudget } from "../../../src/core/subject/cache-budget.ts";
 import { RemovedWildcards } from "../../../src/core/sharing/removed-wildcards.ts";

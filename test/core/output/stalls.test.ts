@@ -90,7 +90,7 @@ test("the only producer of a slow reader waits early, goes on when there is room
     rig.fill(source);
     assert.ok(rig.waiting(slow) < 20);
   }
-  assert.equal(slow.closedReason, null);
+  assert.equal(slow.shutdown.reason, null);
   assert.ok(slow.outMsgs > 190);
 });
 
@@ -101,7 +101,7 @@ test("a producer that others read from waits only when much is held for the slow
   const source = rig.client();
   const sent = rig.fill(source);
   assert.ok(sent > 40 && sent < 64, `paused after ${sent} MB`);
-  assert.equal(slow.closedReason, null);
+  assert.equal(slow.shutdown.reason, null);
 });
 
 test("one slow reader holds others back for max_producer_stall in all, and then runs into max_pending", () => {
@@ -110,14 +110,14 @@ test("one slow reader holds others back for max_producer_stall in all, and then 
   const slow = rig.reader(true);
   const source = rig.client();
   let time = 0;
-  for (; slow.closedReason === null && time < 60_000; time += 100) {
+  for (; slow.shutdown.reason === null && time < 60_000; time += 100) {
     rig.fill(source, 10);
     rig.pass(100);
-    if (slow.closedReason === null) rig.take(slow, MB / 4);
+    if (slow.shutdown.reason === null) rig.take(slow, MB / 4);
   }
-  assert.equal(slow.closedReason, "Slow Consumer (Pending Bytes)");
+  assert.equal(slow.shutdown.reason, "Slow Consumer (Pending Bytes)");
   assert.ok(time >= 5000 && time < 15_000, `closed after ${time} ms`);
-  assert.equal(fast.closedReason, null);
+  assert.equal(fast.shutdown.reason, null);
 });
 
 test("readers that have stopped cost the others little, however many come", () => {
@@ -127,7 +127,7 @@ test("readers that have stopped cost the others little, however many come", () =
   let paused = 0;
   for (let i = 0; i < 10; i++) {
     const stuck = rig.reader(true);
-    while (stuck.closedReason === null) {
+    while (stuck.shutdown.reason === null) {
       rig.fill(source, 10);
       rig.pass(5);
       if (rig.paused.has(source.id)) paused += 5;
@@ -155,7 +155,7 @@ for (const others of [false, true]) {
         rig.fill(source, 10);
         rig.pass(20);
       }
-      assert.equal(slow.closedReason, null);
+      assert.equal(slow.shutdown.reason, null);
       assert.ok(source.inMsgs - before > 5, "the others get something all the while");
     }
     assert.equal(slow.outMsgs, source.inMsgs);
@@ -188,7 +188,7 @@ for (const [beside, subjects] of [
           rig.send(source, chunkFor(subjects[sent++ % subjects.length] ?? ""));
         }
         rig.pass(10);
-        if (slow.closedReason === null && time % rest === 0) rig.take(slow, bytes);
+        if (slow.shutdown.reason === null && time % rest === 0) rig.take(slow, bytes);
       }
       assert.ok(longest <= 100, `${longest} ms`);
       assert.ok(sent > 1000, `${sent} chunks`);
@@ -206,7 +206,7 @@ test("a slow reader that comes back does not hold others back anew", () => {
     for (let i = 0; i < 100 && !rig.paused.has(source.id); i++) rig.send(source, chunkFor("foo"));
     if (rig.paused.has(source.id)) paused += 20;
     rig.pass(20);
-    if (slow.closedReason !== null) {
+    if (slow.shutdown.reason !== null) {
       slow = rig.reader(true);
       came++;
     } else if (time % 100 === 0) rig.take(slow, 1024);
@@ -225,7 +225,7 @@ test("a client that reads its own messages slowly sends them slowly", () => {
     rig.fill(client);
     assert.ok(rig.waiting(client) < 20);
   }
-  assert.equal(client.closedReason, null);
+  assert.equal(client.shutdown.reason, null);
   assert.equal(client.outMsgs, client.inMsgs);
 });
 
@@ -236,10 +236,10 @@ test("a client is not taken for dead while its PINGs wait behind what it is taki
   while (rig.waiting(slow) > 1) {
     rig.pass(500);
     rig.take(slow, MB / 8);
-    assert.equal(slow.closedReason, null);
+    assert.equal(slow.shutdown.reason, null);
   }
   for (let i = 0; i < 10; i++) rig.pass(500);
-  assert.equal(slow.closedReason, "Stale Connection");
+  assert.equal(slow.shutdown.reason, "Stale Connection");
 });
 
 test("a client that sends no more has as long as any other for what waits, and closes then", () => {
@@ -252,16 +252,16 @@ test("a client that sends no more has as long as any other for what waits, and c
   rig.fill(source, 1);
   assert.equal(slow.outMsgs, outMsgs, "nothing new comes");
   while (rig.waiting(slow) > 0) {
-    assert.equal(slow.closedReason, null);
+    assert.equal(slow.shutdown.reason, null);
     rig.pass(900);
     rig.take(slow, MB / 4);
   }
-  assert.equal(slow.closedReason, "Client Closed");
+  assert.equal(slow.shutdown.reason, "Client Closed");
   const stuck = rig.reader(true);
   rig.fill(source);
   rig.engine.ended(stuck.id, rig.now);
   for (let i = 0; i < 11; i++) rig.pass(1000);
-  assert.notEqual(stuck.closedReason, null);
+  assert.notEqual(stuck.shutdown.reason, null);
 });
 
 test("what a kernel took at first makes no reader of one who never read, however late one looks", () => {
@@ -272,7 +272,7 @@ test("what a kernel took at first makes no reader of one who never read, however
   rig.send(source, MEGABYTE);
   rig.takePart();
   let paused = 0;
-  for (let time = 0; stuck.closedReason === null; time += 20) {
+  for (let time = 0; stuck.shutdown.reason === null; time += 20) {
     assert.ok(time < 10_000);
     if (rig.paused.has(source.id)) paused += 20;
     else rig.send(source, MEGABYTE);
@@ -286,12 +286,12 @@ test("a client that takes nothing does not stop its only producer for ever", () 
   const stuck = rig.reader(true);
   const source = rig.client();
   let sent = rig.fill(source);
-  for (let time = 0; time < 60_000 && stuck.closedReason === null; time += 100) {
+  for (let time = 0; time < 60_000 && stuck.shutdown.reason === null; time += 100) {
     rig.pass(100);
     sent += rig.fill(source, 1);
   }
   assert.ok(sent > 60, `${sent} MB`);
-  assert.equal(stuck.closedReason, "Slow Consumer (Pending Bytes)");
+  assert.equal(stuck.shutdown.reason, "Slow Consumer (Pending Bytes)");
   assert.equal(rig.paused.has(source.id), false);
 });
 
@@ -300,7 +300,7 @@ test("with no_fast_producer_stall nobody waits, and a slow client goes without",
   const slow = rig.reader(true);
   const source = rig.client();
   assert.equal(rig.fill(source, 100), 100);
-  assert.equal(slow.closedReason, null);
+  assert.equal(slow.shutdown.reason, null);
   assert.ok(rig.waiting(slow) < 64);
 });
 

@@ -41,10 +41,7 @@ test("one client leaves room for the others of its account, and one account for 
       'notice Account "A" reached max_subscription_memory: those who hold much get no more subscriptions',
     ],
   );
-  const reached = [...rig.engine.output.limitReports.reached].map(({ bound, account }) => [
-    bound,
-    account,
-  ]);
+  const reached = [...rig.engine.limits.reached].map(({ bound, account }) => [bound, account]);
   assert.deepEqual(reached, [["max_subscription_memory", "A"]]);
 });
 
@@ -52,7 +49,7 @@ test("without the option the bound is a third of the heap", () => {
   const rig = new Rig({}, {}, USERS);
   rig.engine.world.heapLimit = (): number => 6 * MB;
   assert.ok(isRefused(rig, client(rig, "a", subs(4000))));
-  const { used } = rig.engine.output.subscriptionMemory;
+  const { used } = rig.engine.limits.subscriptions;
   assert.ok(used > 1.5 * MB && used < 2 * MB, `${used} bytes`);
 });
 
@@ -62,7 +59,7 @@ test("imports that come later count too, and all is given back", () => {
   const usedWith = (imports: number): number => {
     defineAccounts(engine, [importing(imports)]);
     rig.takeTurns();
-    return engine.output.subscriptionMemory.used;
+    return engine.limits.subscriptions.used;
   };
   const link = client(rig, "a", subs(500, ">"));
   const plain = usedWith(0);
@@ -83,7 +80,7 @@ test("a member of the cluster that tells of too much keeps its routes", () => {
   const routes = small.engine.links.size;
   large.client(Array.from({ length: 3000 }, (_, i) => `SUB a.${i} ${i}\r\n`).join(""));
   mesh.settle();
-  const { used } = small.engine.output.subscriptionMemory;
+  const { used } = small.engine.limits.subscriptions;
   assert.ok(used > MB / 2 && used < MB, `${used} bytes`);
   assert.equal(small.engine.links.size, routes);
 });

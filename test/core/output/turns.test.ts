@@ -252,7 +252,7 @@ for (const [how, end] of Object.entries(ENDS))
       const got = rig.textOf(receiver.id).match(/MSG/g)?.length ?? 0;
       assert.equal(got, make(0).includes("1\r\nx") ? COUNT : 0, "nothing is lost");
       assert.equal(rig.textOf(busy.id).includes("PONG"), how === "sends no more");
-      assert.equal(busy.closedReason, how === "is gone" ? "Read Error" : "Client Closed");
+      assert.equal(busy.shutdown.reason, how === "is gone" ? "Read Error" : "Client Closed");
       assert.equal(rig.engine.global.sublist.count, 2);
     });
   }
@@ -387,7 +387,7 @@ test("hundreds of links whose one message takes a turn do not take them all befo
     Buffer.from(`${many((i) => `SUB x.${i} x${i}\r\n`)}PUB b 0\r\n\r\n`),
     now,
   );
-  assert.ok(engine.output.deferredInput.has(other));
+  assert.ok(engine.scheduler.deferredInput.has(other));
   while (other.outMsgs === 0) engine.advance(now);
   assert.ok(groups.outMsgs < 50 * 5000, `${groups.outMsgs} went first`);
   rig.takeTurns();
@@ -423,13 +423,13 @@ test("a route does not wait behind the links of the account that it last spoke o
   const [here, there] = [mesh.member("here"), mesh.member("there")];
   mesh.dial(here, there);
   mesh.settle();
-  const { links, output, global } = here.engine;
+  const { links, scheduler, global } = here.engine;
   const route = [...links.values()].find((link) => link.route?.isDedicated === false) as Link;
   route.account = global;
   for (const link of [...Array.from({ length: 20 }, () => here.client("")), route])
-    output.deferredInput.add(link, Buffer.from("PING\r\n"), true);
-  output.deferredInput.next();
-  assert.equal(output.deferredInput.next()?.[0], route);
+    scheduler.deferredInput.add(link, Buffer.from("PING\r\n"), true);
+  scheduler.deferredInput.next();
+  assert.equal(scheduler.deferredInput.next()?.[0], route);
 });
 
 test("a link whose driver still holds its last input leaves its queue groups at once, and closes behind that input", () => {
@@ -470,10 +470,10 @@ test("so does its unfinished message", () => {
 test("a client whose input waits is not stale", () => {
   const rig = new Rig({ pingInterval: 1000 });
   const link = rig.client();
-  rig.engine.output.deferredInput.hold(link, rig);
+  rig.engine.scheduler.deferredInput.hold(link, rig);
   for (let i = 0; i < 20; i++) rig.engine.advance((rig.now += 1000));
   assert.equal(link.state, "active");
-  rig.engine.output.deferredInput.release(link, rig);
+  rig.engine.scheduler.deferredInput.release(link, rig);
   for (let i = 0; i < 20; i++) rig.engine.advance((rig.now += 1000));
-  assert.equal(link.closedReason, "Stale Connection");
+  assert.equal(link.shutdown.reason, "Stale Connection");
 });

@@ -105,7 +105,7 @@ test("a deadline that a reload takes away ends nobody", () => {
   bench.engine.advance(START + 300);
   bench.engine.advance(START + 10_000);
   assert.equal(bench.closed, null);
-  assert.equal(bench.stuck?.writeAt, 0);
+  assert.equal(bench.stuck?.deadlines.write, 0);
 });
 
 test("with write_timeout close a client must take all of it by the deadline", () => {

@@ -11,7 +11,7 @@ for (const verb of ["CONNECT", "PUB", "SUB", "INFO"]) {
     const blanks = " ".repeat(32 * 1024);
     rig.send(link, verb);
     for (let i = 0; i < 64 && isOpen(link); i++) rig.send(link, blanks);
-    assert.equal(link.closedReason, "Maximum Control Line Exceeded");
+    assert.equal(link.shutdown.reason, "Maximum Control Line Exceeded");
   });
 }
 

@@ -150,7 +150,7 @@ test("a leaf node that has its interest told again and again, and reads none, is
   const rig: Rig = new Rig(limits, { writev: take, write: (link, frame) => take(link, [frame]) });
   rig.client(times(100, `SUB ${"x".repeat(1000)}# #\r\n`).join(""));
   const leaf = join(rig, "leaf", {}, "CONNECT {}\r\n".repeat(100));
-  assert.equal(leaf.closedReason, "Slow Consumer (Pending Bytes)");
+  assert.equal(leaf.shutdown.reason, "Slow Consumer (Pending Bytes)");
   assert.ok(held < 2e6, `${held} bytes`);
 });
 

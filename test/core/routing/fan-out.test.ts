@@ -74,5 +74,5 @@ test("a slow pair of receivers with many overlapping subscriptions is closed wit
   const receivers = [rig.client(subs), rig.client(subs)];
   const pub = rig.client();
   rig.send(pub, "PUB foo 1\r\nx\r\n".repeat(2000));
-  for (const link of receivers) assert.equal(link.closedReason, "Slow Consumer (Pending Bytes)");
+  for (const link of receivers) assert.equal(link.shutdown.reason, "Slow Consumer (Pending Bytes)");
 });

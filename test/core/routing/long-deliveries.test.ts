@@ -280,7 +280,7 @@ for (const [count, name, served] of [
     sim.run(2000);
     assert.equal(honest.received.length, 1);
     assert.equal(subs.filter(({ received }) => received.length === 1).length, served);
-    const bounds = [...hub.engine.output.limitReports.reached].map(({ bound }) => bound);
+    const bounds = [...hub.engine.limits.reached].map(({ bound }) => bound);
     assert.deepEqual(bounds, served < count ? ["server_line"] : []);
   });
 

@@ -46,7 +46,7 @@ function copies(specs: readonly AccountSpec[]): { counts: number[]; bounds: stri
     rig.takeTurns();
     return takers.reduce((sum, { outMsgs }) => sum + outMsgs, 0) - before;
   });
-  return { counts, bounds: [...rig.engine.output.limitReports.reached].map(({ bound }) => bound) };
+  return { counts, bounds: [...rig.engine.limits.reached].map(({ bound }) => bound) };
 }
 
 test("imports that branch and meet again make a bounded number of copies", () => {
@@ -101,7 +101,7 @@ test("a message of the server itself has fewer crossings, since each of a reques
   } as const;
   rig.engine.publish({ ...empty, account: rig.engine.global, subject: utf8ToLatin1("u") }, rig.now);
   deepEqual(
-    [...rig.engine.output.limitReports.reached].map(({ times }) => times),
+    [...rig.engine.limits.reached].map(({ times }) => times),
     [100 - 16],
   );
 });

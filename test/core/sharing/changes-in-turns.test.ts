@@ -36,7 +36,7 @@ function importing({ engine }: Pick<Rig, "engine">, ...subjects: string[]): void
 /** Publishes once in each turn that the change takes; returns how often. */
 function meanwhile(rig: Rig, publisher: Link): number {
   let sent = 0;
-  for (; !rig.engine.output.jobs.isEmpty; sent++) {
+  for (; !rig.engine.scheduler.jobs.isEmpty; sent++) {
     rig.send(publisher, "PUB s.last 0\r\n\r\n");
     rig.engine.advance(rig.now);
   }
@@ -170,7 +170,7 @@ test("a change of services alone costs subscriptions nothing", () => {
     allowTrace: false,
   } as const;
   defineAccounts(rig.engine, [{ ...emptySpec("A"), exports: [offer] }]);
-  assert.ok(rig.engine.output.jobs.isEmpty);
+  assert.ok(rig.engine.scheduler.jobs.isEmpty);
 });
 
 for (const [what, subject, to] of [

@@ -21,7 +21,7 @@ function heard(spec: Partial<AccountSpec>, from: string, ...subjects: string[]):
   rig.takeTurns();
   return [
     rig.textOf(listener.id).match(/^MSG /gm)?.length ?? 0,
-    [...rig.engine.output.limitReports.reached].map(({ bound, account }) => `${account} ${bound}`),
+    [...rig.engine.limits.reached].map(({ bound, account }) => `${account} ${bound}`),
   ];
 }
 

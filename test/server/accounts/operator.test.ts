@@ -314,10 +314,10 @@ test("the log and the counters say when a resolver's limit takes effect, and a r
   const refused = new Key("account");
   assert.match(await push(system, operator.token(refused)), /store is full/);
   await logged(log, /reached limit of the resolver: /);
-  const [reached] = server.inner.engine.output.limitReports.reached;
+  const [reached] = server.inner.engine.limits.reached;
   assert.deepEqual([reached?.account, reached?.times], [refused.public, 1]);
   for (let i = 0; i < 260; i++) await push(system, operator.token(new Key("account")));
-  const last = [...server.inner.engine.output.limitReports.reached].at(-1);
+  const last = [...server.inner.engine.limits.reached].at(-1);
   assert.deepEqual([last?.account, last?.times], [operator.system.public, 5]);
   await server.reload({ ...operator.options(), resolver: { ...resolver, limit: 2 } });
   assert.equal(await push(system, operator.token(new Key("account"))), "jwt updated");

@@ -51,7 +51,7 @@ test("a WebSocket handshake that takes too long is closed, logged and counted", 
   const { server, log } = await start(t, { websocket });
   await dialPlain(t, server.inner.websocketPort).end();
   await logged(log, /Account "\$G" reached handshake_timeout/);
-  const reached = [...server.inner.engine.output.limitReports.reached];
+  const reached = [...server.inner.engine.limits.reached];
   assert.deepEqual(
     reached.map(({ bound, times }) => [bound, times]),
     [["handshake_timeout", 1]],
@@ -131,7 +131,7 @@ test("beyond max_unauthenticated the oldest goes, and who authenticated stays", 
     log,
     /warn Closed 1 connections that had not authenticated: max_unauthenticated is 2/,
   );
-  const reached = [...server.inner.engine.output.limitReports.reached];
+  const reached = [...server.inner.engine.limits.reached];
   assert.deepEqual(
     reached.map(({ bound, times }) => [bound, times]),
     [["max_unauthenticated", 1]],
@@ -234,7 +234,7 @@ test("who is one too many for its account is told of under that account", async 
   second.send(`CONNECT ${JSON.stringify(login)}\r\nPING\r\n`);
   await second.end();
   await logged(log, /error .* "A\/user:a" - maximum account active connections exceeded/);
-  const reached = [...server.inner.engine.output.limitReports.reached];
+  const reached = [...server.inner.engine.limits.reached];
   assert.deepEqual(
     reached.map(({ bound, account, times }) => [bound, account, times]),
     [["connections of the account", "A", 2]],

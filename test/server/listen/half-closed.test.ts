@@ -107,7 +107,9 @@ for (const { name, skip, options, dial } of WAYS) {
     half.end();
     // The server knows of the end while most still waits.
     await until("the server's word", () =>
-      [...server.inner.engine.links.values()].some(({ hasEnded }) => hasEnded),
+      [...server.inner.engine.links.values()].some(
+        ({ shutdown }) => shutdown.transport === "flushing",
+      ),
     );
     half.resume();
     await until("the last PONG", () => last.includes("PONG\r\n"));

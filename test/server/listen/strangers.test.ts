@@ -88,7 +88,7 @@ test("before authentication little is unpacked in all, also where it never ends 
   const socket = await upgraded(t, server.inner.websocketPort, "", "/leafnode");
   socket.resume().write(frame(0x82, Buffer.from('INFO {"compression":"s2_fast"}\r\n')));
   const [link] = server.inner.engine.links.values();
-  await until("compression", () => link?.leaf?.negotiated === true);
+  await until("compression", () => (link?.leaf?.agreedCompression ?? null) !== null);
   const emptyFrames = Buffer.alloc(6000, frame(0x82, Buffer.alloc(0)));
   const writer = new S2Writer("s2_fast");
   for (let i = 0; i < 100; i++) socket.write(Buffer.concat(writer.pack([emptyFrames])));

@@ -219,7 +219,7 @@ test("a reload closes no client for want of room in the queue, and hashes each p
     await until("a login", () => clients() === before + i);
   }
   const hashed = t.mock.method(Worker.prototype, "postMessage");
-  const changed = t.mock.method(engine.output.loginMemory, "changed");
+  const changed = t.mock.method(engine.limits.logins, "changed");
   await server.reload({ ...options, authorization: authorization(hashSync("right", 4)) });
   await until("all verdicts", () => changed.mock.callCount() + before + 20 - clients() >= 20);
   assert.deepEqual([clients(), hashed.mock.callCount()], [before + 20, 1]);

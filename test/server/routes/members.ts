@@ -37,9 +37,9 @@ export async function member(
 
 /** Names of the members that a server has all its connections to. */
 export function neighbours({ server }: Member): string[] {
-  const { options, output } = server.inner.engine;
+  const { options, cluster } = server.inner.engine;
   const size = Math.max(1, options.route?.poolSize ?? 1);
-  return [...output.members]
+  return [...cluster.members]
     .filter(({ pool }) => pool.filter((link) => link !== null).length === size)
     .map(({ name }) => name)
     .sort();

@@ -41,7 +41,7 @@ export function clientInfo(engine: LinksHost, link: Link, occasion: InfoOccasion
     jetstream: options.jetstream,
     client_id: link.id,
     client_ip: occasion.addressPending === true ? undefined : link.host,
-    nonce: occasion.first ? link.nonce : undefined,
+    nonce: occasion.first ? link.login.nonce : undefined,
     cluster: options.clusterName,
     domain: options.domain,
     connect_urls: websocket?.connectUrls ?? options.connectUrls,

@@ -22,7 +22,7 @@ import { mayAskForTrace, acceptTraced, traceOversized } from "../../routing/trac
 import { clientInfo, type InfoOccasion } from "./client-info.ts";
 import { ClientLogin } from "./login.ts";
 import { refusalOf } from "./subscribe-check.ts";
-import { gotPong, pingInterval, schedule } from "../../runtime/schedule/deadlines.ts";
+import { gotPong, pingInterval } from "../../runtime/schedule/deadlines.ts";
 import { isBeyond } from "../../model/account/limit.ts";
 import type { Link } from "../../model/link/link.ts";
 import { logPeerError } from "../../runtime/log/peer-text.ts";
@@ -61,26 +61,26 @@ export class ClientProtocol extends BaseProtocol implements Protocol {
     link.account.clients.set(link.id, link);
     const { authenticator, options } = engine;
     const required = authenticator.required(link.connectionType);
-    if (authenticator.needsNonce()) link.nonce = makeNonce(engine);
+    if (authenticator.needsNonce()) link.login.nonce = makeNonce(engine);
     engine.log("debug", link, "Client connection created");
     const { tlsOptional = false, addressPending = false } = place;
     const occasion = { tlsOptional, addressPending, first: true, ldm: false };
     this.#sendInfo(link, this.#greetings, occasion);
     if (options.maxConnections < 0 || engine.output.counters.clients > options.maxConnections) {
-      engine.output.limitReports.tell("max_connections", link.account.name);
+      engine.limits.report("max_connections", link.account.name);
       refuse(engine, link, "maxConnections");
       return;
     }
     if (!required) {
       // It is in, and need never send CONNECT.
-      if (!engine.output.loginMemory.enter(link)) return;
+      if (!engine.limits.logins.enter(link)) return;
       link.enter("accept");
     } else {
       const websocket = link.connectionType === "WEBSOCKET" ? options.websocket : null;
-      link.authAt = engine.now + (websocket?.authTimeout ?? options.authTimeout);
+      link.deadlines.auth = engine.now + (websocket?.authTimeout ?? options.authTimeout);
     }
-    link.pingAt = engine.now + pingInterval(engine, link);
-    schedule(engine, link);
+    link.deadlines.ping = engine.now + pingInterval(engine, link);
+    link.deadlines.schedule();
   }
 
   /** Its listener sees to TLS; there is nothing to go on with. */
@@ -189,10 +189,10 @@ export class ClientProtocol extends BaseProtocol implements Protocol {
     const engine = this.#engine;
     send(engine, link, "PONG\r\n");
     if (engine.options.trace) traceOperation(engine, link, "->>", "PONG");
-    link.firstPongSent = true;
-    if (!link.connected || link.sentConnectInfo) return;
-    link.sentConnectInfo = true;
-    if (link.protocol < 1) return;
+    link.login.firstPongSent = true;
+    if (!link.hasConnect || link.login.sentConnectInfo) return;
+    link.login.sentConnectInfo = true;
+    if (link.login.protocol < 1) return;
     this.#sendInfo(link, this.#connectInfos, { tlsOptional: false, first: false, ldm: false });
   }
 
@@ -237,7 +237,7 @@ export class ClientProtocol extends BaseProtocol implements Protocol {
     const queue = count === 3 ? token(1) : "";
     const sid = token(count - 1);
     // It would take messages away from the other members of its queue group.
-    if (link.gone !== null) return;
+    if (link.shutdown.isDisconnected) return;
     const refusal = refusalOf(engine, link, { subject, queue, sid });
     if (refusal !== null) {
       sendError(engine, link, refusal);
@@ -253,7 +253,7 @@ export class ClientProtocol extends BaseProtocol implements Protocol {
           sid.length > MAX_HASHED
             ? "queue_name_length"
             : boundBeyond(engine, { subject, queue, sid });
-        if (bound !== null) engine.output.limitReports.tell(bound, link.account.name);
+        if (bound !== null) engine.limits.report(bound, link.account.name);
         refuse(engine, link, "invalidSubject");
         return;
       }

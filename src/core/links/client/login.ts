@@ -26,6 +26,7 @@ import {
 } from "../../registry/subscriptions.ts";
 import { forgetRules } from "../../registry/release-memory.ts";
 import { dropSubscriptions } from "../../registry/drop-subscriptions.ts";
+import { awaitVerdict } from "../base-protocol.ts";
 
 const MAX_FIRST_PING = 2000;
 const MAX_LABEL = 256;
@@ -47,7 +48,8 @@ export class ClientLogin {
       engine.close(link, verdict.reason);
       return;
     }
-    engine.output.heldInput.accept(link);
+    link.enter("accept");
+    engine.limits.preAuth.releaseLogin(link);
     const account = engine.accounts.of(verdict.account);
     bind(engine, link, account);
     this.#applyUser(link, verdict);
@@ -58,8 +60,8 @@ export class ClientLogin {
       refuse(engine, link, "maxAccountConnections");
       return;
     }
-    if (!engine.output.loginMemory.enter(link)) return;
-    if (link.protocol !== 0 && link.protocol !== 1) {
+    if (!engine.limits.logins.enter(link)) return;
+    if (link.login.protocol !== 0 && link.login.protocol !== 1) {
       refuse(engine, link, "invalidClientProtocol");
       return;
     }
@@ -92,7 +94,7 @@ export class ClientLogin {
   reauthorize(link: Link): void {
     const engine = this.#engine;
     if (!engine.authenticator.required(link.connectionType)) {
-      this.#reauthorized(link, anyone(link.credentials));
+      this.#reauthorized(link, anyone(link.login.credentials));
       return;
     }
     const later = (verdict: AuthVerdict): void => {
@@ -134,9 +136,9 @@ export class ClientLogin {
   userChanged(link: Link, user: AcceptedUser): void {
     const engine = this.#engine;
     this.#applyUser(link, user);
-    if (!engine.output.loginMemory.changed(link)) return;
+    if (!engine.limits.logins.changed(link)) return;
     if (link.permissions !== null && link.subs !== null)
-      engine.output.jobs.add(link.account, this.#reconsiderAll(link, link.subs.values()));
+      engine.scheduler.jobs.add(link.account, this.#reconsiderAll(link, link.subs.values()));
     link.account.forgetResults();
   }
 
@@ -156,7 +158,7 @@ export class ClientLogin {
     const fields = readFields(engine, link, json, CLIENT_CONNECT);
     if (engine.options.trace) traceOperation(engine, link, "<<-", describeConnect(fields));
     if (typeof fields === "string") return fields;
-    if (link.connected) {
+    if (link.hasConnect) {
       dropSubscriptions(engine, link);
       bind(engine, link, engine.accounts.global);
       forgetRules(link);
@@ -176,8 +178,8 @@ export class ClientLogin {
 
   /** CONNECT (or what stands in for it) has come. */
   #begin(link: Link): void {
-    link.connected = true;
-    link.authAt = 0;
+    link.enter("connect");
+    link.deadlines.auth = 0;
     if (link.rtt !== 0) return;
     // The first estimate, as the reference: from accept to CONNECT; the first PONG replaces it.
     link.rtt = Math.max(this.#engine.now - link.opened, 0.001);
@@ -191,7 +193,7 @@ export class ClientLogin {
     const headers = fields.bool("headers");
     if (headers !== undefined) link.headers = headers && this.#engine.options.headers;
     link.noResponders = fields.bool("no_responders") ?? link.noResponders;
-    if (fields.has("protocol")) link.protocol = fields.int("protocol");
+    if (fields.has("protocol")) link.login.protocol = fields.int("protocol");
     const peer = (link.peer ??= { name: "", lang: "", version: "" });
     for (const key of ["name", "lang", "version"] as const) {
       if (fields.has(key)) peer[key] = fields.string(key);
@@ -213,16 +215,15 @@ export class ClientLogin {
       });
       return;
     }
-    link.credentials = credentialsOf(fields, link.cookies, link.credentials);
-    link.enter("connect");
+    link.login.credentials = credentialsOf(fields, link.login.cookies, link.login.credentials);
     const verdict = authenticator.required(link.connectionType)
       ? authenticator.authenticate(this.#request(link), (later) =>
           engine.authenticated(link, later),
         )
-      : anyone(link.credentials);
+      : anyone(link.login.credentials);
     if (verdict !== null) this.decided(link, verdict);
     else {
-      this.#engine.output.heldInput.begin(link);
+      awaitVerdict(engine, link);
       this.#relabel(link);
     }
   }
@@ -232,12 +233,12 @@ export class ClientLogin {
       link: link.id,
       kind: "client",
       connectionType: link.connectionType,
-      credentials: link.credentials ?? credentialsOf(null),
+      credentials: link.login.credentials ?? credentialsOf(null),
       name: link.peer?.name ?? "",
       lang: link.peer?.lang ?? "",
       version: link.peer?.version ?? "",
-      protocol: link.protocol,
-      nonce: link.nonce,
+      protocol: link.login.protocol,
+      nonce: link.login.nonce,
       host: link.host,
       isWaiting: () => isOpen(link),
       tls: link.tls,

@@ -32,7 +32,7 @@ export function refusalOf(engine: LinksHost, link: Link, asked: Asked): string |
   const maxTokens = engine.options.maxSubTokens;
   if (maxTokens > 0 && subject.split(".").length > maxTokens) {
     const quoted = goQuote(subject);
-    engine.output.limitReports.tell("max_sub_tokens", link.account.name);
+    engine.limits.report("max_sub_tokens", link.account.name);
     logViolation(
       engine,
       link,
@@ -41,10 +41,10 @@ export function refusalOf(engine: LinksHost, link: Link, asked: Asked): string |
     return `Permissions Violation for Subscription to ${quoted}, too many tokens`;
   }
   if (hasAllSubscriptions(link)) {
-    engine.output.limitReports.tell("max_subscriptions", link.account.name);
+    engine.limits.report("max_subscriptions", link.account.name);
     engine.log("error", link, WIRE_ERRORS.maxSubscriptions.text);
     return WIRE_ERRORS.maxSubscriptions.text;
   }
-  const hasRoom = engine.output.subscriptionMemory.admits(link, link.account);
+  const hasRoom = engine.limits.subscriptions.admits(link, link.account);
   return hasRoom ? null : WIRE_ERRORS.maxSubscriptions.text;
 }

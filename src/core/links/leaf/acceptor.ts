@@ -17,7 +17,7 @@ import { makeNonce } from "../nonce.ts";
 import { needsCompression, S2_MODES, selectCompression } from "./compression.ts";
 import type { Task } from "../../contract/task.ts";
 import { credentialsOf } from "../../model/link/credentials.ts";
-import { expireWithUser, schedule } from "../../runtime/schedule/deadlines.ts";
+import { expireWithUser } from "../../runtime/schedule/deadlines.ts";
 import {
   clusterFault,
   endHandshake,
@@ -38,6 +38,7 @@ import { bind, unbind } from "../../registry/subscriptions.ts";
 import { takenBack } from "../../registry/drop-subscriptions.ts";
 import { cutOff, getsLastTurns } from "../../registry/close.ts";
 import { forgetRules } from "../../registry/release-memory.ts";
+import { awaitVerdict } from "../base-protocol.ts";
 
 export class LeafAcceptor {
   readonly #engine: LinksHost;
@@ -48,11 +49,11 @@ export class LeafAcceptor {
 
   opened(link: Link): void {
     const engine = this.#engine;
-    link.nonce = makeNonce(engine);
+    link.login.nonce = makeNonce(engine);
     link.verbose = link.pedantic = false;
     link.echo = false;
-    link.authAt = engine.now + engine.options.leaf.authTimeout;
-    schedule(engine, link);
+    link.deadlines.auth = engine.now + engine.options.leaf.authTimeout;
+    link.deadlines.schedule();
     engine.log("notice", link, "Leafnode connection created ");
     if (link.connectionType === "LEAFNODE_WS") {
       engine.log("debug", link, `Leafnode compression=${link.deflate}`);
@@ -63,7 +64,8 @@ export class LeafAcceptor {
   /** An INFO may come before CONNECT: we announced a mode and the peer has not answered yet. */
   awaitsNegotiation(link: Link): boolean {
     const leaf = link.leaf;
-    if (leaf === null || leaf.solicited || leaf.negotiated || link.deflate) return false;
+    if (leaf === null || leaf.solicited || leaf.agreedCompression !== null || link.deflate)
+      return false;
     return needsCompression(this.#engine.options.leaf.compression);
   }
 
@@ -80,14 +82,14 @@ export class LeafAcceptor {
       endHandshake(engine, link, fields);
       return;
     }
-    if (link.connected) engine.output.jobs.addFor(link, this.#connectAgain(link, leaf, fields));
+    if (link.hasConnect) engine.scheduler.jobs.addFor(link, this.#connectAgain(link, leaf, fields));
     else this.#authenticate(link, leaf, fields);
   }
 
   /** Its subscriptions go first: they are counted for what the peer said of itself before. */
   *#connectAgain(link: Link, leaf: LeafState, fields: Fields): Task {
     yield* takenBack(this.#engine, link);
-    leaf.registered = false;
+    if (link.phase === "registered") link.enter("unregister");
     unbind(this.#engine, link);
     forgetRules(link);
     this.#engine.output.stalls.check(link);
@@ -96,15 +98,14 @@ export class LeafAcceptor {
 
   #authenticate(link: Link, leaf: LeafState, fields: Fields): void {
     const engine = this.#engine;
-    link.connected = true;
-    link.authAt = 0;
+    link.enter("connect");
+    link.deadlines.auth = 0;
     leaf.pendingInfo = fields;
     if (fields.string("account") !== "" || fields.bool("new_account") === true) {
       this.#refuse(link, "");
       return;
     }
     link.peer = { name: fields.string("name"), lang: "", version: fields.string("version") };
-    link.enter("connect");
     const websocket = link.connectionType === "LEAFNODE_WS";
     const verdict = engine.authenticator.authenticate(
       {
@@ -115,7 +116,7 @@ export class LeafAcceptor {
         name: link.peer.name,
         lang: "",
         version: link.peer.version,
-        nonce: link.nonce,
+        nonce: link.login.nonce,
         host: link.host,
         isWaiting: () => isOpen(link),
         tls: link.tls,
@@ -123,7 +124,7 @@ export class LeafAcceptor {
       },
       (later) => engine.authenticated(link, later),
     );
-    if (verdict === null) engine.output.heldInput.begin(link);
+    if (verdict === null) awaitVerdict(engine, link);
     else this.decided(link, verdict);
   }
 
@@ -161,12 +162,13 @@ export class LeafAcceptor {
     }
     this.#learnPeer(link, fields);
     this.#hubPermissions(link, fields);
-    const login = engine.output.loginMemory.admit(link, account);
+    const login = engine.limits.logins.admit(link, account);
     if (login === null) return;
     this.#dropDuplicate(link, account.name);
-    engine.output.heldInput.accept(link);
+    link.enter("accept");
+    engine.limits.preAuth.releaseLogin(link);
     bind(engine, link, account);
-    engine.output.loginMemory.count(link, login);
+    engine.limits.logins.count(link, login);
     applyLimits(engine, link);
     endOverfull(engine, link);
     setDomainBorder(engine, link);
@@ -176,7 +178,7 @@ export class LeafAcceptor {
     register(engine, link);
   }
 
-  /** Steps 6 to 9 of what the accepting side checks in CONNECT. */
+  /** Refuses a CONNECT from a client or a gateway, or with an unusable cluster name. */
   #acceptable(link: Link, fields: Fields): boolean {
     const engine = this.#engine;
     const cluster = fields.string("cluster");
@@ -214,8 +216,8 @@ export class LeafAcceptor {
     leaf.isSpoke = fields.bool("is_hub") === true;
     const mode = fields.string("compress_mode");
     // Negotiated: the label is what both sides settled on, framing or not.
-    if (!leaf.negotiated) {
-      leaf.compression = mode === "off" ? "off" : needsLabel(this.#engine, mode);
+    if (leaf.agreedCompression === null) {
+      leaf.assumedCompression = mode === "off" ? "off" : needsLabel(this.#engine, mode);
     }
   }
 
@@ -248,17 +250,17 @@ export class LeafAcceptor {
     const leaf = link.leaf;
     if (leaf === null || leaf.remoteName === "" || leaf.remoteAccount === "") return;
     // Its last turn may hold another CONNECT: two that are gone must not wait for each other.
-    if (link.gone !== null) return;
+    if (link.shutdown.isDisconnected) return;
     let gone: Link | null = null;
     for (const other of engine.accounts.of(account).leaves) {
       const o = other.leaf;
       if (o === null || other === link || o.solicited) continue;
       if (o.remoteName !== leaf.remoteName || o.remoteCluster !== leaf.remoteCluster) continue;
       if (o.remoteAccount !== leaf.remoteAccount) continue;
-      if (other.gone === null) this.#replace(other, link);
+      if (!other.shutdown.isDisconnected) this.#replace(other, link);
       if (isOpen(other)) gone = other;
     }
-    if (gone !== null) engine.output.deferredInput.hold(link, gone);
+    if (gone !== null) engine.scheduler.deferredInput.hold(link, gone);
   }
 
   /** What was read of the old link is still delivered. */
@@ -271,7 +273,7 @@ export class LeafAcceptor {
     }
     sendError(engine, old, WIRE_ERRORS.duplicateLeaf.text);
     flushNow(engine, old);
-    old.gone = "Duplicate Remote LeafNode Connection";
+    old.shutdown.connectionLost("disconnect", "Duplicate Remote LeafNode Connection");
     cutOff(engine, old);
   }
 
@@ -280,14 +282,14 @@ export class LeafAcceptor {
     const engine = this.#engine;
     const leaf = link.leaf;
     if (leaf === null) return;
-    if (!leaf.negotiated) {
-      leaf.negotiated = true;
+    if (leaf.agreedCompression === null) {
+      leaf.agreedCompression = leaf.compression;
       if (needsCompression(engine.options.leaf.compression)) this.#acceptCompression(link, fields);
       return;
     }
     if (
       fields.bool("connect_info") === true ||
-      (!link.connected && fields.string("remote_account") !== "")
+      (!link.hasConnect && fields.string("remote_account") !== "")
     ) {
       fail(engine, link, WIRE_ERRORS.authorization.text, "Protocol Violation");
       return;
@@ -307,10 +309,10 @@ export class LeafAcceptor {
       failHandshake(engine, link, mode.message, "Protocol Violation");
       return;
     }
-    leaf.compression = mode;
-    link.authAt = link.connected ? 0 : engine.now + engine.options.leaf.authTimeout;
-    schedule(engine, link);
-    if (!S2_MODES.includes(mode) || link.connected) return;
+    leaf.agreedCompression = mode;
+    link.deadlines.auth = link.hasConnect ? 0 : engine.now + engine.options.leaf.authTimeout;
+    link.deadlines.schedule();
+    if (!S2_MODES.includes(mode) || link.hasConnect) return;
     flushNow(engine, link);
     engine.outlet.compress(link.id, "write", mode);
     this.#sendInfo(link, { nonce: true });
@@ -340,7 +342,7 @@ export class LeafAcceptor {
       jetstream: options.jetstream,
       ip: leaf.ip,
       client_id: link.id,
-      nonce: occasion.nonce === true ? link.nonce : undefined,
+      nonce: occasion.nonce === true ? link.login.nonce : undefined,
       cluster: options.clusterName,
       domain: options.domain,
       compression: second || link.deflate ? undefined : announcedMode(leaf.compression, link),
@@ -359,7 +361,7 @@ export class LeafAcceptor {
   }
 
   /** Servers of this cluster came or went. */
-  tellUrls(link: Link): void {
+  announceUrls(link: Link): void {
     this.#sendInfo(link, {});
   }
 

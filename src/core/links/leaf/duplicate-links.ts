@@ -15,7 +15,7 @@ const LONG_DELAY = 30_000;
 export function endsSecondLink(engine: LinksHost, link: Link): boolean {
   for (const other of link.account.leaves) {
     if (other === link || !areJoined(link, other)) continue;
-    const isNewer = link.leaf?.registered !== true || other.id < link.id;
+    const isNewer = !link.isRegistered || other.id < link.id;
     const [first, second] = isNewer ? [other, link] : [link, other];
     refuseBehind(engine, second, first);
     if (second === link) return true;

@@ -59,7 +59,7 @@ export function register(engine: LinksHost, link: Link): void {
   const leaf = link.leaf;
   // What was written on the way may have ended the link.
   if (leaf === null || !isOpen(link)) return;
-  leaf.registered = true;
+  link.enter("register");
   logDomainBorder(engine, link, leaf);
   engine.output.announcer.announceNow();
   engine.output.announcer.open(link);

@@ -1,6 +1,16 @@
 /**
- * The leaf node protocol in both roles once bytes are parsed: LS+ LS- LMSG HMSG, permissions on both ends,
- * loop detection. The handshake is in `handshake.ts`. `accept` is on the hot path.
+ * The leaf node protocol in both roles: interest (LS+, LS-), messages (LMSG, HMSG), permissions and
+ * loop detection. `accept` is on the hot path.
+ *
+ * The two sides of the handshake are in `acceptor.ts` and `solicitor.ts`:
+ *
+ *     accepting                                soliciting
+ *     INFO #1 {nonce, leafnode_urls …}   ->
+ *     [                                  <-    INFO {compression}        S2 from here on
+ *     INFO #1' (the same, in S2)         ->  ]
+ *                                        <-    CONNECT {…}
+ *     INFO #2 {connect_info, import …}   ->
+ *     LS+ …                              <->   LS+ …
  */
 import { buildResult, Match, partOf } from "../../model/account/match.ts";
 import {
@@ -28,10 +38,13 @@ import { enterAsAccount } from "../../routing/rewrite/leaf-identity.ts";
 import { mayAnswer, trackGatewayReply } from "../../routing/replies/reply-permissions.ts";
 import { mayAskForTrace, acceptTraced } from "../../routing/trace/trace-request.ts";
 import { gotPong } from "../../runtime/schedule/deadlines.ts";
-import { logPeerError } from "../../runtime/log/peer-text.ts";
+import { describeInfo, logPeerError } from "../../runtime/log/peer-text.ts";
 import { USUAL_LINE } from "../../routing/deliver/server-frame.ts";
 import { takeFromPeer } from "../../routing/rewrite/stored-subject.ts";
-import { LeafHandshake } from "./handshake.ts";
+import { LeafAcceptor } from "./acceptor.ts";
+import { levelForRtt, S2_MODES } from "./compression.ts";
+import { endHandshake } from "./handshake-common.ts";
+import { LeafSolicitor } from "./solicitor.ts";
 import {
   awaitedBy,
   gatewaysOf,
@@ -48,6 +61,9 @@ import type { Link, Subscription } from "../../model/link/link.ts";
 import { traceMessage, traceText, traceOperation } from "../../runtime/log/protocol-trace.ts";
 import { send, fail, refuse } from "../../runtime/output/send.ts";
 import { removeSubscription } from "../../registry/subscriptions.ts";
+import { readFields } from "../peer-fields.ts";
+import { INFO } from "../../protocol/connect.ts";
+import { flushNow } from "../../runtime/output/flush.ts";
 
 const LOOP_DELAY = 30_000;
 const PONG_BYTES = 6;
@@ -55,33 +71,41 @@ const PONG_BYTES = 6;
 export class LeafProtocol extends BaseProtocol implements Protocol {
   readonly verbs = LEAF_VERBS;
   readonly fastVerb = new Uint8Array([76, 77, 83, 71, 32]); // "LMSG "
-  readonly handshake: LeafHandshake;
+  readonly #acceptor: LeafAcceptor;
+  readonly #solicitor: LeafSolicitor;
   readonly #engine: LinksHost;
   readonly #tokens = new Tokens();
 
   constructor(engine: LinksHost) {
     super(engine);
     this.#engine = engine;
-    this.handshake = new LeafHandshake(engine);
+    this.#acceptor = new LeafAcceptor(engine);
+    this.#solicitor = new LeafSolicitor(engine);
   }
 
   opened(link: Link, _place: LinkPlace, remote: RemoteSpec | null): void {
     link.leaf = new LeafState(remote !== null, remote, remote?.hub === false);
-    if (remote === null) this.handshake.opened(link);
-    else this.handshake.dialled(link, remote);
+    if (remote === null) this.#acceptor.opened(link);
+    else this.#solicitor.dialled(link, remote);
   }
 
   tlsEstablished(link: Link): void {
-    if (link.leaf?.solicited === true) this.handshake.tlsDone(link);
+    if (link.leaf?.solicited === true) this.#solicitor.tlsDone(link);
   }
 
   userChanged(link: Link, user: AcceptedUser): void {
     link.user = user;
   }
 
+  /** Tells the leaf nodes that dialled this server where else they may connect. */
+  announceUrls(): void {
+    for (const link of this.#engine.links.values())
+      if (link.isRegistered && link.leaf?.solicited === false) this.#acceptor.announceUrls(link);
+  }
+
   mayComeFirst(link: Link, firstByte: number): boolean {
     if (link.state !== "awaitingConnect" || firstByte === 67 || firstByte === 99) return true;
-    if ((firstByte === 73 || firstByte === 105) && this.handshake.awaitsNegotiation(link))
+    if ((firstByte === 73 || firstByte === 105) && this.#acceptor.awaitsNegotiation(link))
       return true;
     return this.refuseFirst(link);
   }
@@ -98,7 +122,7 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
 
   #roomOnRoutes(link: Link): number {
     const most = super.maxControlLine(link);
-    if (this.#engine.options.route === null || link.leaf === null || !link.connected) return most;
+    if (this.#engine.options.route === null || link.leaf === null || !link.hasConnect) return most;
     // A character takes three bytes at most.
     const names = 3 * link.leaf.remoteCluster.length + link.account.wireName.length;
     return Math.max(0, most - LINE_ROOM - names);
@@ -199,10 +223,10 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
         this.#unsubscribe(link, latin1(bytes, start, end));
         return false;
       case "CONNECT":
-        this.handshake.connect(link, latin1ToUtf8(latin1(bytes, start, end)));
+        this.#acceptor.connect(link, latin1ToUtf8(latin1(bytes, start, end)));
         return false;
       case "INFO":
-        this.handshake.info(link, latin1ToUtf8(latin1(bytes, start, end)));
+        this.#info(link, latin1ToUtf8(latin1(bytes, start, end)));
         return false;
       default: {
         reactToError(engine, link, logPeerError(engine, link, "Leafnode", bytes, start, end));
@@ -216,12 +240,36 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
     if (engine.options.trace) traceOperation(engine, link, "<<-", verb);
     if (verb === "PONG") {
       gotPong(engine, link);
-      this.handshake.rttChanged(link);
+      this.#adaptCompression(link);
     } else if (verb === "PING") {
       link.lastActivity = engine.now;
       this.#pong(link);
       if (engine.options.trace) traceOperation(engine, link, "->>", "PONG");
     } else if (verb === "+OK" && link.paced !== null) link.paced.heldUpAt = engine.now;
+  }
+
+  #info(link: Link, json: string): void {
+    const engine = this.#engine;
+    const fields = readFields(engine, link, json, INFO);
+    if (engine.options.trace) traceOperation(engine, link, "<<-", describeInfo(fields));
+    if (typeof fields === "string") endHandshake(engine, link, fields);
+    else if (link.leaf?.solicited === true) this.#solicitor.info(link, fields);
+    else this.#acceptor.info(link, fields);
+  }
+
+  /** With `s2_auto`, a new round-trip time may call for another compression level. */
+  #adaptCompression(link: Link): void {
+    const engine = this.#engine;
+    const leaf = link.leaf;
+    if (leaf === null || !S2_MODES.includes(leaf.compression)) return;
+    const own = leaf.remote?.compression ?? engine.options.leaf.compression;
+    if (own !== "s2_auto") return;
+    const thresholds = leaf.remote?.rttThresholds ?? engine.options.leaf.rttThresholds;
+    const mode = levelForRtt(link.rtt, thresholds);
+    if (mode === leaf.compression) return;
+    leaf.agreedCompression = mode;
+    flushNow(engine, link);
+    engine.outlet.compress(link.id, "write", mode);
   }
 
   /** In order with what flows freely, and in front of what is held. */
@@ -238,7 +286,7 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
   }
 
   decided(link: Link, verdict: AuthVerdict): void {
-    this.handshake.decided(link, verdict);
+    this.#acceptor.decided(link, verdict);
   }
 
   /**
@@ -331,11 +379,11 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
     }
     if (!this.#mayAnnounce(link, subject)) return;
     if (end - start > this.#roomOnRoutes(link)) {
-      engine.output.limitReports.tell("server_line", link.account.name);
+      engine.limits.report("server_line", link.account.name);
       return;
     }
     if (hasAllSubscriptions(link) && link.subs?.has(key) !== true) {
-      engine.output.limitReports.tell("max_subscriptions", link.account.name);
+      engine.limits.report("max_subscriptions", link.account.name);
       refuse(engine, link, "maxSubscriptions");
       return;
     }

@@ -13,7 +13,6 @@ import { type Fields, LEAF_CONNECT, parseFields } from "../../protocol/connect.t
 import { infoLine } from "../../protocol/info.ts";
 import { hashedEntries } from "../../subject/account-hash.ts";
 import { S2_MODES, selectCompression } from "./compression.ts";
-import { schedule } from "../../runtime/schedule/deadlines.ts";
 import { loopText } from "./errors.ts";
 import { endsSecondLink } from "./duplicate-links.ts";
 import {
@@ -26,7 +25,7 @@ import {
   refuseHandshake,
 } from "./handshake-common.ts";
 import { isBeyond } from "../../model/account/limit.ts";
-import { isOpen, type Link } from "../../model/link/link.ts";
+import { type Link } from "../../model/link/link.ts";
 import type { RemoteSpec } from "../../contract/remote-spec.ts";
 import { describeConnect } from "../../runtime/log/peer-text.ts";
 import { traceOperation } from "../../runtime/log/protocol-trace.ts";
@@ -53,19 +52,19 @@ export class LeafSolicitor {
     link.enter("dial");
     setDomainBorder(engine, link);
     leaf.isolated = remote.isolated || engine.options.leaf.isolated;
-    leaf.handshakeBy = engine.now + remote.firstInfoTimeout;
-    schedule(engine, link);
+    link.deadlines.handshake = engine.now + remote.firstInfoTimeout;
+    link.deadlines.schedule();
     const whither = `${link.account.label} (${remote.address})`;
     engine.log("notice", link, `Leafnode connection created for account: ${whither} `);
   }
 
   info(link: Link, fields: Fields): void {
-    if (link.state === "awaitingInfo" && !link.connected) this.#firstInfo(link, fields);
-    else if (link.leaf?.registered !== true && fields.bool("connect_info") === true)
+    if (link.phase === "awaitingInfo") this.#firstInfo(link, fields);
+    else if (link.phase === "accepted" && fields.bool("connect_info") === true)
       this.#secondInfo(link, fields);
     else {
       gossip(this.#engine, link, fields);
-      if (link.leaf?.registered !== true || endsSecondLink(this.#engine, link)) return;
+      if (!link.isRegistered || endsSecondLink(this.#engine, link)) return;
       this.#newPermissions(link, fields);
     }
   }
@@ -111,8 +110,7 @@ export class LeafSolicitor {
       engine.close(link, "Incorrect Port");
       return;
     }
-    if (!leaf.negotiated) {
-      leaf.negotiated = true;
+    if (leaf.agreedCompression === null) {
       const rtt = engine.now - link.opened;
       const peer = fields.string("compression");
       const mode = link.deflate
@@ -122,7 +120,7 @@ export class LeafSolicitor {
         failHandshake(engine, link, mode.message, "Protocol Violation");
         return;
       }
-      leaf.compression = mode;
+      leaf.agreedCompression = mode;
       if (S2_MODES.includes(mode)) {
         this.#startCompression(link, remote.compression === "s2_auto" ? "s2_auto" : mode, mode);
         return;
@@ -134,8 +132,7 @@ export class LeafSolicitor {
       refuseHandshake(engine, link, fault);
       return;
     }
-    leaf.gotInfo = true;
-    link.nonce = fields.string("nonce");
+    link.login.nonce = fields.string("nonce");
     link.headers = engine.options.headers && fields.bool("headers") === true;
     leaf.remoteName = fields.string("server_name") || fields.string("server_id");
     leaf.remoteId = fields.string("server_id");
@@ -149,7 +146,8 @@ export class LeafSolicitor {
     gossip(engine, link, fields);
     this.#spokePermissions(link, fields, remote);
     this.#sendConnect(link, remote);
-    if (isOpen(link) && fields.bool("info_on_connect") !== true) this.#secondInfo(link, fields);
+    if (link.phase === "accepted" && fields.bool("info_on_connect") !== true)
+      this.#secondInfo(link, fields);
   }
 
   #startCompression(link: Link, announced: string, mode: CompressionMode): void {
@@ -180,12 +178,12 @@ export class LeafSolicitor {
     const engine = this.#engine;
     const leaf = link.leaf;
     if (leaf === null) return;
-    link.connected = true;
-    leaf.handshakeBy = engine.now + CONNECT_PROCESS_TIME;
-    schedule(engine, link);
+    link.enter("answer");
+    link.deadlines.handshake = engine.now + CONNECT_PROCESS_TIME;
+    link.deadlines.schedule();
     let credentials: ReturnType<RemoteSpec["credentials"]>;
     try {
-      credentials = remote.credentials(link.nonce);
+      credentials = remote.credentials(link.login.nonce);
     } catch (error) {
       const text = messageOf(error);
       leaf.lastError = text;
@@ -225,7 +223,8 @@ export class LeafSolicitor {
       traceOperation(engine, link, "->>", describeConnect(parseFields(json, LEAF_CONNECT)));
     }
     engine.log("debug", link, "Remote leafnode connect msg sent");
-    engine.output.heldInput.accept(link);
+    link.enter("accept");
+    engine.limits.preAuth.releaseLogin(link);
   }
 
   #secondInfo(link: Link, fields: Fields): void {
@@ -233,7 +232,7 @@ export class LeafSolicitor {
     const leaf = link.leaf;
     const remote = leaf?.remote ?? null;
     if (leaf === null || remote === null) return;
-    leaf.handshakeBy = 0;
+    link.deadlines.handshake = 0;
     leaf.remoteAccount = fields.string("remote_account");
     this.#spokePermissions(link, fields, remote);
     gossip(engine, link, fields);
@@ -258,8 +257,8 @@ export class LeafSolicitor {
     // However soon a driver dials again, nothing overtakes the last turns of the link before.
     for (const other of account.leaves) {
       const isBefore = other.id < link.id && other.leaf?.remote?.id === remote.id;
-      if (isBefore && (other.gone !== null || other.endsLater))
-        engine.output.deferredInput.hold(link, other);
+      if (isBefore && (other.shutdown.isDisconnected || other.shutdown.transport === "halfClosed"))
+        engine.scheduler.deferredInput.hold(link, other);
     }
     bind(engine, link, account);
     register(engine, link);
@@ -286,7 +285,7 @@ export class LeafSolicitor {
       send: fields.rules("export"),
       receive: fields.rules("import"),
     };
-    if (given.send === null && given.receive === null && leaf.registered) return;
+    if (given.send === null && given.receive === null && link.isRegistered) return;
     const accounts = { account: link.account.name, leafRemote: leaf.remoteAccount || null };
     const denyExports = hashedEntries(remote.denyExports, accounts);
     const denyImports = hashedEntries(remote.denyImports, accounts);

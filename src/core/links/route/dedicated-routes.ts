@@ -2,12 +2,12 @@
  * An account gets connections of its own while the cluster runs. Every member is asked first, on the connection that
  * the account used until then, and forgets what it knew of the account there; when all have answered it may move.
  */
-import type { Alarmed } from "../../contract/alarms.ts";
 import type { Millis } from "../../contract/contract.ts";
 import type { Link } from "../../model/link/link.ts";
 import type { Member } from "../../model/link/members.ts";
 import { removeSubscription } from "../../registry/subscriptions.ts";
 import type { LinksHost } from "../host.ts";
+import type { Timer } from "../../contract/timer-queue.ts";
 
 const PATIENCE: Millis = 2000;
 
@@ -18,13 +18,14 @@ interface Question {
   answers: number;
 }
 
-export class Pinning implements Alarmed {
-  alarmAt: Millis = 0;
+export class Pinning {
+  readonly #timer: Timer;
   readonly #engine: LinksHost;
   #open: Question | null = null;
 
   constructor(engine: LinksHost) {
     this.#engine = engine;
+    this.#timer = engine.scheduler.timers.create("dedicated route", () => this.#end(false));
   }
 
   /** `ask` sends the question about one account over one connection. */
@@ -34,11 +35,11 @@ export class Pinning implements Alarmed {
     ask: (link: Link, account: string) => void,
     done: (isConfirmed: boolean) => void,
   ): void {
-    const { accounts: known, options, now, output } = this.#engine;
+    const { accounts: known, options, now, cluster } = this.#engine;
     this.#end(false);
     const question: Question = { id, accounts, done, answers: 0 };
     for (const name of accounts) {
-      for (const member of output.members) {
+      for (const member of cluster.members) {
         const account = known.get(name);
         const link =
           account === undefined || options.route === null || member.isAlone
@@ -54,26 +55,22 @@ export class Pinning implements Alarmed {
       return;
     }
     this.#open = question;
-    output.alarms.set(this, now + PATIENCE);
+    this.#timer.set(now + PATIENCE);
   }
 
   answered(id: string): void {
     if (this.#open?.id === id && --this.#open.answers === 0) this.#end(true);
   }
 
-  alarm(): void {
-    this.#end(false);
-  }
-
   #end(isConfirmed: boolean): void {
     const question = this.#open;
     if (question === null) return;
     this.#open = null;
-    const { output } = this.#engine;
-    output.alarms.set(this, 0);
+    const { cluster } = this.#engine;
+    this.#timer.cancel();
     if (isConfirmed) {
       for (const account of question.accounts)
-        for (const member of output.members)
+        for (const member of cluster.members)
           if (!member.isAlone) forgetPooled(this.#engine, member, account);
     }
     question.done(isConfirmed);

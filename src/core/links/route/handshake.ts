@@ -22,7 +22,7 @@ import type { RouteCredentials, RouteOptions } from "../../contract/options.ts";
 import type { LinksHost } from "../host.ts";
 import { isOpen, type Link } from "../../model/link/link.ts";
 import type { RouteState } from "../../model/link/route-state.ts";
-import { pingInterval, schedule } from "../../runtime/schedule/deadlines.ts";
+import { pingInterval } from "../../runtime/schedule/deadlines.ts";
 import { describeConnect, describeInfo } from "../../runtime/log/peer-text.ts";
 import { traceOperation } from "../../runtime/log/protocol-trace.ts";
 import { readFields } from "../peer-fields.ts";
@@ -41,6 +41,7 @@ import { reconfigure, setPermissions } from "./reconfigure.ts";
 import { processUpdate } from "./update.ts";
 import { refuse, sendUtf8 } from "../../runtime/output/send.ts";
 import { flushNow } from "../../runtime/output/flush.ts";
+import { awaitVerdict } from "../base-protocol.ts";
 
 const LET_IN: AuthVerdict = anyone(null);
 const TURNED_AWAY: AuthVerdict = {
@@ -67,8 +68,8 @@ export class RouteHandshake {
     const options = this.#begin(link);
     engine.log("notice", link, "Route connection created");
     if (options !== null && options.authorize !== null) {
-      link.authAt = engine.now + options.authTimeout;
-      schedule(engine, link);
+      link.deadlines.auth = engine.now + options.authTimeout;
+      link.deadlines.schedule();
     }
     this.#say(link, { compression: options?.compression ?? "" });
   }
@@ -92,7 +93,7 @@ export class RouteHandshake {
     const engine = this.#engine;
     const { route } = engine.options;
     link.verbose = link.pedantic = false;
-    link.nonce = makeNonce(engine);
+    link.login.nonce = makeNonce(engine);
     link.maxPayload = link.maxSubscriptions = -1;
     if (link.route !== null && route !== null) {
       link.route.configured = route.compression;
@@ -100,8 +101,8 @@ export class RouteHandshake {
     }
     // A peer that says nothing is given as long as one that answers no PING.
     const interval = pingInterval(engine, link);
-    link.pingAt = engine.now + interval * ((route?.pingMax || engine.options.pingMax) + 1);
-    schedule(engine, link);
+    link.deadlines.ping = engine.now + interval * ((route?.pingMax || engine.options.pingMax) + 1);
+    link.deadlines.schedule();
     return route;
   }
 
@@ -115,7 +116,7 @@ export class RouteHandshake {
       engine.close(link, "Protocol Violation");
       return;
     }
-    link.connected = true;
+    link.enter("connect");
     route.pendingConnect = fields;
     const asked = {
       user: fields.string("user"),
@@ -126,7 +127,7 @@ export class RouteHandshake {
     };
     route.asked = engine.options.route?.isRotating === true ? null : asked;
     const allowed = this.#authorize(link, asked);
-    if (allowed === null) engine.output.heldInput.begin(link);
+    if (allowed === null) awaitVerdict(engine, link);
     else this.decided(link, allowed);
   }
 
@@ -148,7 +149,7 @@ export class RouteHandshake {
     const fields = route?.pendingConnect ?? null;
     if (route === null || fields === null) return;
     route.pendingConnect = null;
-    link.authAt = 0;
+    link.deadlines.auth = 0;
     if (!isAllowed) {
       engine.log("error", link, "authentication error");
       refuse(engine, link, "authorization");
@@ -204,7 +205,7 @@ export class RouteHandshake {
       return;
     }
     const info = memberInfo(fields, link.host);
-    if (route.registered) processUpdate(engine, link, fields, info, this.#pinning);
+    if (link.isRegistered) processUpdate(engine, link, fields, info, this.#pinning);
     else this.#first(link, route, fields, info);
   }
 
@@ -217,8 +218,7 @@ export class RouteHandshake {
       engine.close(link, "Duplicate Server Name");
       return;
     }
-    if (!route.negotiated) {
-      route.negotiated = true;
+    if (route.agreedCompression === null) {
       if (this.#negotiate(link, route, options, fields.string("compression"))) return;
     }
     link.peer = { name: info.serverName, lang: "", version: fields.string("version") };
@@ -244,7 +244,7 @@ export class RouteHandshake {
       failHandshake(engine, link, mode.message, "Protocol Violation");
       return true;
     }
-    route.compression = mode;
+    route.agreedCompression = mode;
     if (!S2_MODES.includes(mode)) return false;
     const compression = this.#modeToSay(route, options);
     if (route.spec !== null) this.#say(link, { compression });
@@ -311,14 +311,14 @@ export class RouteHandshake {
     const mode = levelForRtt(link.rtt, options.rttThresholds);
     if (mode === route.compression) return;
     engine.log("debug", link, `Compression mode changed to ${mode}`);
-    route.compression = mode;
+    route.agreedCompression = mode;
     flushNow(engine, link);
     engine.outlet.compress(link.id, "write", mode);
   }
 
   #modeToSay(route: RouteState, options: RouteOptions): string {
     if (options.compression === "s2_auto" && S2_MODES.includes(route.compression)) return "s2_auto";
-    return route.negotiated ? route.compression : options.compression;
+    return route.agreedCompression ?? options.compression;
   }
 
   #say(link: Link, say: Partial<InfoOccasion> & Pick<InfoOccasion, "compression">): void {

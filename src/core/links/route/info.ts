@@ -35,7 +35,7 @@ export function ownInfo(engine: LinksHost, link: Link, occasion: InfoOccasion): 
     tls_verify: route.tlsVerify,
     max_payload: options.maxPayload,
     ip: route.ip,
-    nonce: link.nonce,
+    nonce: link.login.nonce,
     cluster: options.clusterName,
     cluster_dynamic: route.isNameDynamic,
     domain: options.domain,

@@ -40,8 +40,8 @@ export function joinCluster(
     failHandshake(engine, link, fault, isMissing ? "Missing Account" : "Protocol Violation");
     return;
   }
-  const isFirst = engine.output.members.get(route.remoteId) === undefined;
-  const member = engine.output.members.of(route.remoteId);
+  const isFirst = engine.cluster.members.get(route.remoteId) === undefined;
+  const member = engine.cluster.members.of(route.remoteId);
   member.name = route.remoteName;
   const isPlaced =
     account === ""
@@ -55,8 +55,9 @@ export function joinCluster(
   }
   const suffix = account === "" ? "" : ` for account "${account}"`;
   engine.log("debug", link, `Registering remote route "${route.remoteId}"${suffix}`);
-  engine.output.heldInput.accept(link);
-  route.registered = true;
+  link.enter("accept");
+  engine.limits.preAuth.releaseLogin(link);
+  link.enter("register");
   sayInfo();
   const isGrowing = account === "" && hasPool && route.spec !== null;
   const takesPart = (): void => {

@@ -3,36 +3,39 @@
  * interest of such an account is announced on the pool, like that of all others; `nats-server` does not announce it, and
  * messages go one way only.
  */
-import type { Alarmed } from "../../contract/alarms.ts";
 import type { Millis } from "../../contract/contract.ts";
 import type { RouteOptions } from "../../contract/options.ts";
 import type { Account } from "../../model/account/account.ts";
 import type { Member } from "../../model/link/members.ts";
 import { takeBack, tellEverything } from "../../runtime/output/route-interest.ts";
 import type { LinksHost } from "../host.ts";
+import type { Timer } from "../../contract/timer-queue.ts";
 
 /** How long both sides have to set up the account's own connection. */
 const PATIENCE: Millis = 2000;
 
-export class OneSidedAccounts implements Alarmed {
-  alarmAt: Millis = 0;
+export class OneSidedAccounts {
+  readonly #timer: Timer;
   readonly #engine: LinksHost;
 
   constructor(engine: LinksHost) {
     this.#engine = engine;
+    this.#timer = engine.scheduler.timers.create("one-sided account", (now) =>
+      this.#checkMembers(now),
+    );
   }
 
   /** A connection of a pool has come. */
   watch(): void {
-    const { now, options, output } = this.#engine;
-    if (this.alarmAt === 0 && (options.route?.accounts.length ?? 0) > 0)
-      output.alarms.set(this, now + PATIENCE);
+    const { now, options } = this.#engine;
+    if (this.#timer.at === 0 && (options.route?.accounts.length ?? 0) > 0)
+      this.#timer.set(now + PATIENCE);
   }
 
-  alarm(now: Millis): void {
-    const { options, output } = this.#engine;
+  #checkMembers(now: Millis): void {
+    const { options, cluster } = this.#engine;
     if (options.route === null) return;
-    for (const member of output.members) {
+    for (const member of cluster.members) {
       const isNew = member.pool.some((link) => link !== null && link.opened + PATIENCE > now);
       if (isNew) this.watch();
       else if (!member.isAlone) this.#check(member, options.route);

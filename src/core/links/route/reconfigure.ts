@@ -20,7 +20,7 @@ export function reconfigure(
   sayInfo: () => void,
 ): void {
   const { route } = link;
-  if (route === null || !route.registered) return;
+  if (route === null || !link.isRegistered) return;
   authorizeAgain(engine, link, route, options);
   changeCompression(engine, link, route, options);
   if (link.state === "active") changePermissions(engine, link, route, options, sayInfo);
@@ -63,7 +63,7 @@ function changeCompression(
     return;
   }
   const level = compression === "s2_auto" ? levelForRtt(link.rtt, rttThresholds) : compression;
-  route.compression = level as CompressionMode;
+  route.agreedCompression = level as CompressionMode;
   flushNow(engine, link);
   engine.outlet.compress(link.id, "write", route.compression);
 }
@@ -97,8 +97,8 @@ export function setPermissions(route: RouteState, permissions: RouteOptions["per
 }
 
 /** The accounts whose interest a route carries. */
-export function accountsOn({ accounts, options, output }: LinksHost, link: Link): Account[] {
-  const member = output.members.get(link.route?.remoteId ?? "");
+export function accountsOn({ accounts, options, cluster }: LinksHost, link: Link): Account[] {
+  const member = cluster.members.get(link.route?.remoteId ?? "");
   const { route } = options;
   if (member === undefined || route === null) return [];
   return [...accounts.values()].filter((account) => member.routeOf(account, route) === link);

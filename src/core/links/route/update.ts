@@ -46,7 +46,7 @@ function agree(engine: LinksHost, link: Link, info: MemberInfo): void {
   if (options === null || !engine.accounts.has(info.account)) return;
   if (!options.accounts.includes(info.account))
     options.accounts = [...options.accounts, info.account];
-  forgetPooled(engine, engine.output.members.get(link.route?.remoteId ?? ""), info.account);
+  forgetPooled(engine, engine.cluster.members.get(link.route?.remoteId ?? ""), info.account);
   const { route_account: _, ...members } = info.members;
   sendUtf8(engine, link, `INFO ${JSON.stringify(members)}\r\n`);
 }

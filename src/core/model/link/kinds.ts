@@ -36,6 +36,11 @@ export interface LinkKind {
   readonly shownAs: "Client" | "Leafnode" | "Router" | "System";
   /** Servers get one copy of a message, whatever the number of subscriptions behind them, and choose no queue groups. */
   readonly isServer: boolean;
+  /**
+   * One connection carries the traffic of many accounts. It is scheduled and charged apart from
+   * them, and is not sent an error about one of them, because the peer would close it for all.
+   */
+  readonly carriesManyAccounts: boolean;
   /** Output is held here and sent a window at a time, so that a slow line is known, and what is urgent overtakes. */
   readonly isPaced: boolean;
   /** What stands before a link's id in log lines, and over a WebSocket. */
@@ -57,6 +62,7 @@ export const KINDS: Readonly<Record<KindName, LinkKind>> = {
     id: 0,
     shownAs: "Client",
     isServer: false,
+    carriesManyAccounts: false,
     isPaced: false,
     tag: "cid",
     websocketTag: "wid",
@@ -71,6 +77,7 @@ export const KINDS: Readonly<Record<KindName, LinkKind>> = {
     id: 4,
     shownAs: "Leafnode",
     isServer: true,
+    carriesManyAccounts: false,
     isPaced: true,
     tag: "lid",
     websocketTag: "lid_ws",
@@ -86,6 +93,7 @@ export const KINDS: Readonly<Record<KindName, LinkKind>> = {
     id: 1,
     shownAs: "Router",
     isServer: true,
+    carriesManyAccounts: true,
     isPaced: false,
     tag: "rid",
     websocketTag: "rid",
@@ -101,6 +109,7 @@ export const KINDS: Readonly<Record<KindName, LinkKind>> = {
     id: 3,
     shownAs: "System",
     isServer: false,
+    carriesManyAccounts: false,
     isPaced: false,
     tag: "sid",
     websocketTag: "sid",

@@ -42,18 +42,14 @@ export class LeafState extends PeerState {
   #lastError = "";
   /** INFO, as far as the handshake still needs it. */
   pendingInfo: Fields | null = null;
-  /** INFO #1 was processed. */
-  gotInfo = false;
   /** Keys of interest that the peer has not been told of yet, as there are many; no message goes there before. */
   untold: Iterator<InterestEntry | null> | null = null;
   /** It has heard of all once, and only its permissions changed since: messages need not wait. */
   isToldAgain = false;
   /** Keys of interest that stand announced to the peer. */
   announced = 0;
-  /** Interest held from the peer: the text of LS+ less the weight -> the subscription's key in `link.subs`. */
+  /** The link's index in its account's interest table, or -1. */
   slot = -1;
-  /** When INFO (solicited) or INFO #2 must have come. */
-  handshakeBy: Millis = 0;
   /** Added to the reconnect interval after this link closes. */
   connectDelay: Millis = 0;
   /** The link into the same cluster for whose sake this one was refused. */

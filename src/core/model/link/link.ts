@@ -1,10 +1,17 @@
 /**
- * One connection of any kind, and a subscription it holds. `Link` is plain state with all fields set in one
- * order, so that the hot path stays monomorphic; what a link does is in `client.ts`, `leaf.ts` and `routing/`.
+ * A connection of any kind, and the subscriptions that it holds. `Link` is plain state; its
+ * behaviour is in `links/` and `routing/`. Fields that messages touch are flat, and all fields are
+ * set in one order, so that the hot path stays monomorphic. The rest is in `link-parts.ts`.
  */
 import type { Account } from "../account/account.ts";
 import { after } from "../../contract/state-table.ts";
-import { LINK_LIFE, type LinkEvent, type LinkState } from "../../contract/link-state.ts";
+import {
+  LINK_LIFE,
+  LINK_PHASES,
+  type LinkEvent,
+  type LinkPhase,
+  type LinkState,
+} from "../../contract/link-state.ts";
 import { type Latin1, latin1Bytes, utf8Bytes } from "../../bytes/ascii.ts";
 import { sha256 } from "../../bytes/sha256.ts";
 import { networkOf } from "../../bytes/network.ts";
@@ -12,7 +19,6 @@ import type { LinkPermissions, SubjectFilter } from "./permissions.ts";
 import type {
   AcceptedUser,
   ConnectionType,
-  Credentials,
   LinkId,
   Millis,
   TlsState,
@@ -20,13 +26,11 @@ import type {
 import type { Message } from "../message.ts";
 import { ParseState } from "../../protocol/parse-state.ts";
 import type { Backlog, Waits } from "../flow/backlog.ts";
-import type { ClosedState } from "../../contract/closed-state.ts";
 import type { Cookies } from "./credentials.ts";
 import type { LinkKind } from "./kinds.ts";
 import type { LeafState } from "./leaf-state.ts";
 import type { RouteState } from "./route-state.ts";
 import type { PeerState } from "./peer-state.ts";
-import type { ByteAccumulator } from "../../bytes/byte-accumulator.ts";
 import type { TextMap } from "../../subject/text-map.ts";
 import type { BufferPool } from "../../bytes/pool.ts";
 import { heapBytes } from "../heap-bytes.ts";
@@ -35,6 +39,7 @@ import { ProducerStats } from "../flow/producer-stats.ts";
 import { PacedOutput } from "../flow/paced-output.ts";
 import type { TrackedReplies } from "../requests/tracked-replies.ts";
 import type { RequesterId } from "../requests/requesters.ts";
+import { Deadlines, Login, Shutdown } from "./link-parts.ts";
 
 /** Called for each message that reaches an internal subscription. */
 export type InternalHandler = (message: InternalMessage) => void;
@@ -126,15 +131,6 @@ export class Subscription {
   }
 }
 
-/** What a link that is in counts for, in bytes. */
-export interface WeighedLogin {
-  /** Among connections. */
-  readonly usual: number;
-  /** Among the subscriptions of its account: its own, and large rules that it shares with others. */
-  readonly bytes: number;
-  readonly rules: LinkPermissions | null;
-}
-
 /** What CONNECT said, for monitoring and events. */
 export interface PeerNames {
   name: string;
@@ -145,130 +141,107 @@ export interface PeerNames {
 export class Link {
   readonly id: LinkId;
   readonly kind: LinkKind;
+  /** The position in `LINK_LIFE`, and the state that this phase belongs to. `enter` sets both. */
+  readonly phase: LinkPhase = "awaitingConnect";
   readonly state: LinkState = "awaitingConnect";
-  /** Of a route: the account that its last line was about. */
+  /** On a route, the account that the current line is about. */
   account: Account;
   readonly out: Outbox;
-  /** What is sent a window at a time; null: the transport alone sets the pace. */
+  /** The send window of a leaf link. Null where the transport alone sets the pace. */
   readonly paced: PacedOutput | null;
   readonly parse: ParseState;
-  /** Bytes that the transport holds for this link. */
+  /** Output bytes that the transport has not written yet. */
   queued = 0;
-  /** On the engine's list of links to flush. */
+  /** The link is on the engine's list of links to flush. */
   dirty = false;
+
+  // Options from CONNECT.
   echo = true;
   verbose = true;
   pedantic = true;
   headers = false;
   noResponders = false;
-  /** Publishing is restricted: the filter is part of the match cache's answer. */
-  publishFilter: SubjectFilter | null = null;
-  /** The message at hand is permitted only as the answer to a request (`allow_responses`). */
-  isAnswering = false;
-  /** Deliveries need a look: deny lists that overlap a subscription, tracked replies, a leaf's send filter. */
-  checksDelivery = false;
-  /** The program itself: it takes all its output within a round of the event loop, so it is never a slow consumer. */
-  readsAtOnce = false;
-  /** How many walks hold its subscriptions against new rules. */
-  reconsidering = 0;
+
+  // Permissions and limits.
   permissions: LinkPermissions | null = null;
-  /** By sid, or by what a server will take them back by. */
-  subs: TextMap<Subscription> | null = null;
-  leaf: LeafState | null = null;
-  route: RouteState | null = null;
+  /** The publish permissions, whose verdicts the match cache keeps. Null permits everything. */
+  publishFilter: SubjectFilter | null = null;
+  /** The current message is permitted only as the answer to a request (`allow_responses`). */
+  isAnswering = false;
+  /** Each delivery must be checked: for deny lists, tracked replies or a leaf's send filter. */
+  checksDelivery = false;
+  /** The number of jobs that are checking the link's subscriptions against new permissions. */
+  reconsidering = 0;
+  /** The reply subjects that `allow_responses` lets this link publish to. */
+  replies: TrackedReplies | null = null;
   maxPayload: number;
   maxSubscriptions: number;
+
+  /** Subscriptions by sid, or by the key that another server unsubscribes with. */
+  subs: TextMap<Subscription> | null = null;
+  /** The memory that the subscriptions take. */
+  subscriptionBytes = 0;
+  /** The link has subscribed since its last PING. */
+  hasNewInterest = false;
+  leaf: LeafState | null = null;
+  route: RouteState | null = null;
+
+  // Traffic and keepalive.
   inMsgs = 0;
   inBytes = 0;
   outMsgs = 0;
   outBytes = 0;
+  lastActivity: Millis;
+  /** When the peer last sent any byte, and when the transport last took output. */
+  lastByte: Millis;
+  lastDrain: Millis;
+  pingsOut = 0;
+  pingSent: Millis = 0;
+  /** In milliseconds; 0 until it is measured. */
+  rtt = 0;
+  rttAt: Millis = 0;
+
+  // Backpressure on the link as a producer.
+  readonly share = new ProducerStats();
+  /** Reading is paused because a receiver is slower. */
+  stalled = false;
+  stalledAt: Millis = 0;
+  /** The receivers that the paused link waits for. */
+  readonly waitsFor = new Set<Link>();
+  /** How long the link was paused in the last minute; null if it never was. */
+  waits: Waits | null = null;
+
+  // Backpressure from the link as a receiver.
+  /** So much output is pending that producers should not add to it. */
+  full = false;
+  backlog: Backlog | null = null;
+  /** How often a producer was paused for this link. */
   stalls = 0;
-  /** Replies that `allow_responses` lets this link publish to: reply -> count and time. */
-  replies: TrackedReplies | null = null;
-  logLines: LogLines | null = null;
-  /** The peer's address; a PROXY header may correct it. */
+  /** A write missed its deadline, and the link was kept. */
+  slow = false;
+  /** An in-process client takes all output within one event loop turn, so it is never slow. */
+  readsAtOnce = false;
+
+  // Identity.
+  /** The peer's address; a PROXY header may replace it. */
   host: string;
   port: number;
   readonly connectionType: ConnectionType;
-  cookies: Cookies | null;
-  /** permessage-deflate was agreed on the WebSocket: S2 on top would gain nothing. */
+  /** The WebSocket uses permessage-deflate, so S2 would gain nothing. */
   deflate: boolean;
-  readonly opened: Millis;
-  label: string;
-  nonce = "";
   tls: TlsState | null;
+  readonly opened: Millis;
+  /** The prefix of the link's log lines. */
+  label: string;
   user: AcceptedUser | null = null;
   peer: PeerNames | null = null;
-  /** What CONNECT proved its user with, to be asked again at a reload. */
-  credentials: Credentials | null = null;
-  protocol = 0;
-  /** CONNECT was processed (or `no_auth_user` stood in for it). */
-  connected = false;
-  sentConnectInfo = false;
-  firstPongSent = false;
-  /** It subscribed since its last PING. */
-  hasNewInterest = false;
-  lastActivity: Millis;
-  pingsOut = 0;
-  pingSent: Millis = 0;
-  /** Milliseconds; 0 = not measured yet. */
-  rtt = 0;
-  rttAt: Millis = 0;
-  closedReason: ClosedState | null = null;
-  /** The peer sends no more: the link closes once its transport has taken what waits. */
-  hasEnded = false;
-  /** The peer sent its last, which waits for a verdict or a turn: it ends after that. */
-  endsLater = false;
-  /** Why its transport is gone, while its last input waits for a turn. Nothing may be written to it. */
-  gone: ClosedState | null = null;
-  /** Some of that input is still with the driver. */
-  hasPacked = false;
-  /** What its subscriptions weigh. */
-  subscriptionBytes = 0;
-  /** So many of its sets of subscriptions are still being taken out of the tables. */
-  takingBack = 0;
-  weighedLogin: WeighedLogin | null = null;
-  /** Who it is to those that hold its open requests; made with the first of them. */
+  /** The identity that the link's pending requests are charged to; made for the first one. */
   asker: RequesterId | null = null;
-  /** Who else waits while it is paused. */
-  readonly share = new ProducerStats();
-  /** Reading is paused since a receiver is slower. */
-  stalled = false;
-  /** The receivers that a paused producer waits for. */
-  readonly waitsFor = new Set<Link>();
-  stalledAt: Millis = 0;
-  /** How long this producer had to wait, and for whom; null = never. */
-  waits: Waits | null = null;
-  /** More waits for this link than its producers should add to. */
-  full = false;
-  /** What waits for this link since its transport takes it too slowly. */
-  backlog: Backlog | null = null;
-  /** What arrived while `authenticating`; bounded. */
-  held: ByteAccumulator | null = null;
-  /** The length of its longest CONNECT or INFO. */
-  saidBytes = 0;
-  /** What it keeps of cookies, HTTP headers and certificates. */
-  handshakeBytes = 0;
-  /** Deadlines by kind, in engine time; 0 = none. The engine's timer queue checks them. */
-  pingAt: Millis = 0;
-  /** The earliest slot in the timer queue; 0 = none. */
-  timerAt: Millis = 0;
-  /** Its place in the queue of deadlines, or -1. */
-  timerSlot = -1;
-  /** When bytes of any kind last came, and when the transport last took bytes of ours. */
-  lastByte: Millis;
-  lastDrain: Millis;
-  authAt: Millis = 0;
-  resumeAt: Millis = 0;
-  expireAt: Millis = 0;
-  /** Holds as many subscriptions as its limit allows, since the limit fell: to be closed then. */
-  overfullAt: Millis = 0;
-  /** When the write that is under way began, when it must have moved, and how far it was. */
-  writeSince: Millis = 0;
-  writeAt: Millis = 0;
-  progress = 0;
-  /** A write took too long, and the link was kept. */
-  slow = false;
+  logLines: LogLines | null = null;
+
+  readonly login: Login;
+  readonly deadlines = new Deadlines();
+  readonly shutdown = new Shutdown();
 
   constructor(
     id: LinkId,
@@ -289,7 +262,7 @@ export class Link {
     this.host = where.host;
     this.port = where.port;
     this.connectionType = where.connectionType;
-    this.cookies = where.cookies;
+    this.login = new Login(where.cookies);
     this.deflate = where.deflate;
     this.label = where.label;
     this.tls = where.tls;
@@ -314,7 +287,7 @@ export class Link {
   get loginBytes(): number {
     const { leaf, user } = this;
     const made = heapBytes([this.label, user && { ...user, permissions: null }]);
-    const own = made + heapBytes([this.peer, this.credentials], true);
+    const own = made + heapBytes([this.peer, this.login.credentials], true);
     if (leaf === null) return own;
     const { remoteId, remoteAccount, remoteName, remoteCluster, remoteDomain } = leaf;
     // A server's names stand in keys too.
@@ -326,9 +299,22 @@ export class Link {
     return this.server?.remoteName || (this.peer?.name ?? "");
   }
 
-  /** The only way to another state. */
+  /** A CONNECT was received or sent, or `no_auth_user` stood in for it. Stays true after closing. */
+  get hasConnect(): boolean {
+    const phase = this.shutdown.lastPhase ?? this.phase;
+    return phase !== "awaitingConnect" && phase !== "anonymous" && phase !== "awaitingInfo";
+  }
+
+  /** The peer is a server, and the handshake with it is complete. Stays true after closing. */
+  get isRegistered(): boolean {
+    return (this.shutdown.lastPhase ?? this.phase) === "registered";
+  }
+
+  /** Moves to the next phase. Throws if `LINK_LIFE` does not allow the event in this phase. */
   enter(event: LinkEvent): void {
-    setState(this, after(LINK_LIFE, this.state, event, "link"));
+    const next = after(LINK_LIFE, this.phase, event, "link");
+    if (event === "close") this.shutdown.lastPhase = this.phase;
+    setPhase(this, next);
   }
 }
 
@@ -342,8 +328,9 @@ export interface LogLines {
   hidden: number;
 }
 
-function setState(link: { state: LinkState }, state: LinkState): void {
-  link.state = state;
+function setPhase(link: { phase: LinkPhase; state: LinkState }, phase: LinkPhase): void {
+  link.phase = phase;
+  link.state = LINK_PHASES[phase].state;
 }
 
 /** Neither closed nor about to be. */

@@ -7,9 +7,12 @@ export abstract class PeerState {
   remoteId = "";
   /** Its inter-server protocol level. */
   proto = 0;
-  compression: CompressionMode = "not supported";
-  /** Both ends agreed on the compression. */
-  negotiated = false;
-  /** The handshake is over: interest was told. */
-  registered = false;
+  /** The mode that both sides agreed on in INFO. Null until the peer's first INFO. */
+  agreedCompression: CompressionMode | null = null;
+  /** The mode to show for a peer that sent CONNECT without an INFO before it. */
+  assumedCompression: CompressionMode = "not supported";
+
+  get compression(): CompressionMode {
+    return this.agreedCompression ?? this.assumedCompression;
+  }
 }

@@ -5,7 +5,7 @@
 import type { Latin1 } from "../../bytes/ascii.ts";
 import type { Millis } from "../../contract/contract.ts";
 import type { Ageing, CacheShare } from "../../subject/cache-budget.ts";
-import { type Place, LinkedQueue } from "../linked-queue.ts";
+import { type Place, LinkedQueue } from "../../contract/linked-queue.ts";
 import { type RequesterId, type Claim, Requesters } from "./requesters.ts";
 
 const EXPIRE_AT_ONCE = 512;

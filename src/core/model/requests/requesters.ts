@@ -3,7 +3,7 @@
  * ones, a bounded number at a time: everybody waits for it.
  */
 import { type CacheShare, ceilingOf, STEP } from "../../subject/cache-budget.ts";
-import { type Place, LinkedQueue } from "../linked-queue.ts";
+import { type Place, LinkedQueue } from "../../contract/linked-queue.ts";
 
 /** How many requests give way in one step at most, unless it took longer to find them. */
 const STEP_MOST = 512;

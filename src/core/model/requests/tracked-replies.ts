@@ -9,7 +9,7 @@ import { each, type Task } from "../../contract/task.ts";
 import type { CacheShare } from "../../subject/cache-budget.ts";
 import { LongTextMap } from "../../subject/long-text-map.ts";
 import { type Expiring, type OpenRequests, openRequestsOf } from "./open-requests.ts";
-import type { Place } from "../linked-queue.ts";
+import type { Place } from "../../contract/linked-queue.ts";
 import type { RequesterId, Claim } from "./requesters.ts";
 
 /** A reply without its subject. */

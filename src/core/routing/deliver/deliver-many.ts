@@ -31,7 +31,7 @@ export function deliverPlainTraced(
   const { singles, fans } = result;
   const subs = (): Subscription[] => singles.concat(fans.flatMap((fan) => fan.subs));
   const count = fans.reduce((sum, fan) => sum + fan.subs.length, singles.length);
-  if (count > FRAMES_AT_ONCE && source === engine.output.current && source !== null)
+  if (count > FRAMES_AT_ONCE && source === engine.scheduler.current && source !== null)
     return deliverInTurns(engine, source, m, engine.router.waiting.of(result, subs));
   return deliverEach(engine, source, m, subs());
 }
@@ -68,18 +68,19 @@ function deliverInTurns(
   m: Message,
   receivers: Receivers,
 ): number {
-  const { limitReports: bounds, jobs: chores, subscriptionMemory } = engine.output;
+  const { limits } = engine;
+  const { jobs } = engine.scheduler;
   const { waiting } = engine.router;
   const { now, later } = receivers;
   let delivered = deliverEach(engine, source, m, now);
   // An import and its receiver are a step each.
   const steps = m.trace === null ? 0 : 2 * later.length;
   const size = WAITING_BYTES + 2 * (m.frameEnd - m.subjectStart) + steps * TRACE_STEP_BYTES;
-  const most = engine.options.maxWaitingMessages || subscriptionMemory.limit * WAITING_PART;
+  const most = engine.options.maxWaitingMessages || limits.subscriptions.limit * WAITING_PART;
   // One message always may wait, however many get it.
-  const isFirst = receivers.messages === 0 && !chores.isBusy(source.account);
+  const isFirst = receivers.messages === 0 && !jobs.isBusy(source.account);
   if (!isFirst && !waiting.hasRoom(receivers, size, most)) {
-    bounds.tell("max_waiting_messages", source.account.name);
+    limits.report("max_waiting_messages", source.account.name);
     const taking = later.filter((sub) => takes(sub, m));
     return delivered + deliverEach(engine, source, m, taking);
   }
@@ -90,7 +91,7 @@ function deliverInTurns(
   waiting.enter(receivers, size);
   // A route speaks for other accounts too, and waits behind nobody.
   const line = source.route === null ? receivers.line : [];
-  chores.lineUp(source, copies(engine, source, copy, receivers, size), line);
+  jobs.addInOrder(source, copies(engine, source, copy, receivers, size), line);
   return delivered;
 }
 
@@ -127,14 +128,14 @@ function* copies(
     if (m.trace !== null && waiting.ends(m.trace)) engine.observer.traced?.(m.trace);
   }
   // Turns are nobody's input: without this the source would not wait for slow receivers.
-  if (engine.output.current === null) flushInTurns(engine, source, [...links]);
+  if (engine.scheduler.current === null) flushInTurns(engine, source, [...links]);
 }
 
 /** What is parsed next overwrites the message at hand. */
 function copyOf(m: Message, engine: RoutingHost): Message {
   const copy = Object.assign(new Message(), m, {
     slab: null,
-    asker: askerOf(engine.output.current),
+    asker: askerOf(engine.scheduler.current),
   });
   copy.own(engine.output.pool);
   if (m.wire !== null) copy.wire = copyOf(m.wire, engine);

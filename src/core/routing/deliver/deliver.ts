@@ -76,7 +76,7 @@ export function deliver(
   let delivered = 0;
   if (m.trace === null) {
     const { singles, fans } = result;
-    if (singles.length > FRAMES_AT_ONCE && source === engine.output.current && source !== null) {
+    if (singles.length > FRAMES_AT_ONCE && source === engine.scheduler.current && source !== null) {
       delivered = deliverSinglesInTurns(engine, source, m, singles);
     } else {
       for (let i = 0; i < singles.length; i++)
@@ -97,7 +97,7 @@ export function deliver(
 
 /** The parser looks after so many operations, of which this one may have cost as much as thousands. */
 function lookAtTurn(
-  { world, now, output }: RoutingHost,
+  { world, now, scheduler }: RoutingHost,
   source: Link,
   { count }: MatchResult,
 ): void {
@@ -106,8 +106,8 @@ function lookAtTurn(
   // Its link waits where most copies are made later.
   const isLong = isOver
     ? count > FRAMES_AT_ONCE
-    : count > VERY_MANY && !output.deferredInput.has(source);
-  if (isLong) output.deferredInput.slowDown(source);
+    : count > VERY_MANY && !scheduler.deferredInput.has(source);
+  if (isLong) scheduler.deferredInput.slowDown(source);
 }
 
 /** One encoded frame for all subscribers of a fan, or one each where that cannot be. */

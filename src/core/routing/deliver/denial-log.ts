@@ -51,7 +51,7 @@ export class DenialLog {
     if (told.subjects.has(hash)) return;
     const { loggedRefusals } = this.#engine.options.bounds;
     if (told.subjects.size > loggedRefusals) {
-      this.#engine.output.limitReports.tell("logged_refusals", link.account.name);
+      this.#engine.limits.report("logged_refusals", link.account.name);
       return;
     }
     const reason = what === "in" ? receiveRule(link, subject) : sendRule(link, subject);

@@ -62,7 +62,7 @@ export function fitting(
   let needed = 0;
   for (const { name } of groups) needed += name.length + 1;
   if (needed <= room) return groups;
-  engine.output.limitReports.tell("server_line", account.name);
+  engine.limits.report("server_line", account.name);
   if (room < 0) return null;
   return groups
     .toSorted((a, b) => a.name.length - b.name.length)

@@ -107,7 +107,7 @@ function* explainIn(link: Link, subject: Latin1, entries: readonly InterestEntry
 }
 
 function stateReason(link: Link): Reason | null {
-  if (link.state === "active" && link.server?.registered === true) return null;
+  if (link.state === "active" && link.isRegistered) return null;
   const state = link.state === "active" ? "handshake" : link.state;
   return { ...OF_ROUTING, rule: "link-state", text: `the link is not up (${state})` };
 }

@@ -15,7 +15,7 @@ export function trackReply(engine: RoutingHost, link: Link, m: Message, reply: L
   if (isJetStreamRequest(permittedAs(reply))) return;
   link.replies ??= new TrackedReplies(link.account.caches, askerOf(link));
   const expires = link.permissions?.source.responses?.expires ?? -1;
-  link.replies.add(reply, m.asker ?? askerOf(engine.output.current), engine.now, expires);
+  link.replies.add(reply, m.asker ?? askerOf(engine.scheduler.current), engine.now, expires);
 }
 
 /**

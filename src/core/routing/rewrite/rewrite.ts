@@ -91,10 +91,10 @@ export class Rewriter {
   }
 
   #refuse(): null {
-    const { output, options } = this.#host;
-    output.limitReports.tell(
+    const { scheduler, limits, options } = this.#host;
+    limits.report(
       "import_depth",
-      output.current?.account.name ?? (options.systemAccount || "$G"),
+      scheduler.current?.account.name ?? (options.systemAccount || "$G"),
     );
     return null;
   }

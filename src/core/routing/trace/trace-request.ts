@@ -116,7 +116,7 @@ function decide(
   const entries = headerEntries(given.block, most) ?? [];
   // Other servers must not trace to a destination that was not checked here.
   if (entries.length > most) {
-    engine.output.limitReports.tell("traced_headers", link.account.name);
+    engine.limits.report("traced_headers", link.account.name);
     return ONLY_LINE.test(given.block) ? "drop" : "disable";
   }
   const asked = readAsked(entries);

@@ -42,7 +42,7 @@ export class LimitReports {
   }
 
   /** A bound took effect. */
-  tell(bound: LimitName, account: string, times = 1): void {
+  report(bound: LimitName, account: string, times = 1): void {
     const engine = this.#engine;
     const entry = this.#count(bound, account, times);
     if (engine.now - entry.toldAt < TOLD_EVERY) return;
@@ -51,12 +51,12 @@ export class LimitReports {
     engine.log("notice", null, text);
   }
 
-  closed(link: Link, reason: ClosedState): void {
+  reportClose(link: Link, reason: ClosedState): void {
     const bound = CLOSINGS[reason];
     // What waited for a verdict was its input, which has a bound of its own.
-    if (bound === "max_pending" && link.user === null && link.server?.registered !== true) return;
+    if (bound === "max_pending" && link.user === null && !link.isRegistered) return;
     // A leaf node that is one too many is not in its account yet.
-    if (bound !== undefined) this.tell(bound, link.user?.account ?? link.account.name);
+    if (bound !== undefined) this.report(bound, link.user?.account ?? link.account.name);
   }
 
   #count(bound: LimitName, account: string, times: number): Reached {

@@ -5,20 +5,22 @@
  * the subscriptions of its account: there whoever holds much is refused first. The rules of a user count once for all its links.
  */
 import type { Account } from "../../model/account/account.ts";
-import { type Link, USUAL_KEPT, USUAL_LOGIN, type WeighedLogin } from "../../model/link/link.ts";
+import { type Link, USUAL_KEPT, USUAL_LOGIN } from "../../model/link/link.ts";
 import type { LinkPermissions } from "../../model/link/permissions.ts";
 import { WIRE_ERRORS } from "../../protocol/errors.ts";
 import type { OutputHost } from "../host.ts";
 import { fail } from "../output/send.ts";
 import { LITTLE, type SubscriptionMemory, TIMES_FREE } from "./subscription-memory.ts";
+import { MemoryBudget } from "../../contract/memory-budget.ts";
+import type { LoginCharge } from "../../model/link/link-parts.ts";
 
 /** A link with its socket, and nothing that its peer said. Measured on V8 with 64-bit pointers. */
 const CONNECTION_BYTES = 6 * 1024;
 
-function weigh(link: Link): WeighedLogin {
+function chargeFor(link: Link): LoginCharge {
   const { permissions } = link;
   const isHeavy = permissions !== null && permissions.bytes > USUAL_LOGIN;
-  const kept = link.loginBytes + link.handshakeBytes + link.ownFilterBytes;
+  const kept = link.loginBytes + link.login.handshakeBytes + link.ownFilterBytes;
   return {
     usual:
       CONNECTION_BYTES + Math.min(kept, USUAL_KEPT) + (isHeavy ? 0 : (permissions?.bytes ?? 0)),
@@ -32,30 +34,27 @@ function addedBy(rules: LinkPermissions | null, account: Account): number {
   return rules === null || account.weighedRules.has(rules) ? 0 : rules.bytes;
 }
 
-export class LoginMemory {
-  /** What counts towards `max_connection_memory`. */
-  used = 0;
+export class LoginMemory extends MemoryBudget {
   readonly #engine: OutputHost;
   readonly #subscriptions: SubscriptionMemory;
 
   constructor(engine: OutputHost, subscriptions: SubscriptionMemory) {
+    super(
+      () => engine.options.maxConnectionMemory || subscriptions.defaultLimit(),
+      (account) => engine.limits.report("max_connection_memory", account),
+    );
     this.#engine = engine;
     this.#subscriptions = subscriptions;
   }
 
-  /** In bytes. */
-  get limit(): number {
-    return this.#engine.options.maxConnectionMemory || this.#subscriptions.heapPart;
-  }
-
   /** What to `count` for a link that comes into this account. Null: there is no room, and it was told so and closed. */
-  admit(link: Link, account: Account): WeighedLogin | null {
+  admit(link: Link, account: Account): LoginCharge | null {
     const engine = this.#engine;
-    const login = weigh(link);
+    const login = chargeFor(link);
     // As with subscriptions, no account takes all.
     const all = this.used + login.usual + account.connectionBytes / TIMES_FREE;
     if ((all >= LITTLE || engine.options.maxConnectionMemory > 0) && all > this.limit) {
-      engine.output.limitReports.tell("max_connection_memory", account.name);
+      this.report(account.name);
       fail(engine, link, WIRE_ERRORS.maxConnections.text, "Maximum Connections Exceeded");
       return null;
     }
@@ -74,10 +73,10 @@ export class LoginMemory {
   }
 
   /** It counts for as long as the link is in its account. */
-  count(link: Link, login: WeighedLogin): void {
+  count(link: Link, login: LoginCharge): void {
     const { account } = link;
-    const { usual, bytes, rules } = (link.weighedLogin = login);
-    this.used += usual;
+    const { usual, bytes, rules } = (link.login.charge = login);
+    this.charge(usual);
     account.connectionBytes += usual;
     this.#subscriptions.count(account, bytes);
     if (rules === null) return;
@@ -90,7 +89,7 @@ export class LoginMemory {
 
   /** A link that is in has another user or other rules. It gets more room than a new one; false: not enough, and it was closed. */
   changed(link: Link): boolean {
-    const login = weigh(link);
+    const login = chargeFor(link);
     const more = addedBy(login.rules, link.account);
     this.forget(link);
     const fits = more === 0 || this.#subscriptions.admitsChange(link.account, more);
@@ -100,11 +99,12 @@ export class LoginMemory {
   }
 
   forget(link: Link): void {
-    const { account, weighedLogin } = link;
-    if (weighedLogin === null) return;
-    link.weighedLogin = null;
-    const { usual, bytes, rules } = weighedLogin;
-    this.used -= usual;
+    const { account } = link;
+    const { charge } = link.login;
+    if (charge === null) return;
+    link.login.charge = null;
+    const { usual, bytes, rules } = charge;
+    this.release(usual);
     account.connectionBytes -= usual;
     this.#subscriptions.count(account, -bytes);
     if (rules === null) return;

@@ -1,104 +1,92 @@
-/** What links sent before their verdict: kept, bounded per link and for all together. */
+/**
+ * Enforces `max_unauthenticated_pending`: the memory that links take before they are accepted, for
+ * large logins and for input buffered while authentication is pending.
+ */
 import { ByteAccumulator } from "../../bytes/byte-accumulator.ts";
+import { MemoryBudget } from "../../contract/memory-budget.ts";
 import { heapBytes } from "../../model/heap-bytes.ts";
 import { isOpen, type Link, USUAL_KEPT, USUAL_LOGIN } from "../../model/link/link.ts";
 import type { OutputHost } from "../host.ts";
 
-/** One link may hold this part of what all of them may. */
+/** One link may buffer 1/64 of the limit. */
 const SHARES = 64;
-
-/** A link that holds more is not read any further. */
-const READ_ON_BELOW = 4096;
-
-/** Each byte of a long CONNECT takes so many while it waits, parsed. */
-const PARSED_TIMES = 8;
-
-/** A link that is in already is not weighed again for a handshake that leaves less. */
+/** Reading pauses for a link that has buffered more. */
+const PAUSE_ABOVE = 4096;
+/** Parsed, a long CONNECT takes this many times its length. */
+const PARSED_FACTOR = 8;
+/** An accepted link is not charged again for a handshake that leaves less than this. */
 const SMALL_HANDSHAKE = 1024;
 
-export class HeldInput {
-  /** Memory, not payload: small pieces cost no more than large ones. */
-  #total = 0;
-  readonly #logins = new Map<Link, number>();
+export class PreAuthMemory {
+  /** Counts allocated memory, not payload, so many small chunks cannot exceed it. */
+  readonly #budget: MemoryBudget<Link>;
   readonly #host: OutputHost;
 
   constructor(host: OutputHost) {
     this.#host = host;
+    this.#budget = new MemoryBudget(
+      () => host.options.maxUnauthenticatedPending,
+      (account) => host.limits.report("max_unauthenticated_pending", account),
+    );
   }
 
-  /** A link begins to wait. */
-  begin(link: Link): void {
-    link.enter("wait");
-    this.#weigh(link);
-  }
-
-  /** A link is let in: its login counts here no more. */
-  accept(link: Link): void {
-    link.enter("accept");
-    this.#forget(link);
-  }
-
-  /** A handshake is done: the link keeps the peer's certificates, its cookies, and other HTTP headers of this weight. */
-  shookHands(link: Link, headerBytes = 0): void {
-    link.handshakeBytes = headerBytes + heapBytes([link.tls, link.cookies], true);
+  /** Charges the certificates, cookies and HTTP headers of a finished handshake. May close a link. */
+  chargeHandshake(link: Link, headerBytes = 0): void {
+    const { login } = link;
+    login.handshakeBytes = headerBytes + heapBytes([link.tls, login.cookies], true);
     if (!isOpen(link)) return;
-    if (link.state !== "active") this.#weigh(link);
-    // Where nobody has to log in, it was in before its handshake.
-    else if (link.weighedLogin !== null && link.handshakeBytes > SMALL_HANDSHAKE)
-      this.#host.output.loginMemory.enter(link);
+    if (link.state !== "active") this.chargeLogin(link);
+    // Without authentication, a client is accepted before its TLS handshake.
+    else if (login.charge !== null && login.handshakeBytes > SMALL_HANDSHAKE)
+      this.#host.limits.logins.enter(link);
   }
 
-  /** Long logins may take half of the room; beyond, the longest goes. */
-  #weigh(link: Link): void {
-    this.#forget(link);
-    const said = PARSED_TIMES * Math.max(0, link.saidBytes - USUAL_LOGIN);
-    // What a long CONNECT leaves is in `said`; several short ones, and the user of the last, may leave more.
-    const kept = link.connected ? link.loginBytes - link.handshakeBytes - USUAL_KEPT : 0;
-    const bytes = Math.max(said, kept) + Math.max(0, link.handshakeBytes - USUAL_LOGIN);
-    if (bytes === 0) return;
-    this.#logins.set(link, bytes);
-    this.#total += bytes;
-    if (this.#total <= this.#host.options.maxUnauthenticatedPending / 2) return;
-    let [longest, most] = [link, bytes];
-    for (const [other, weight] of this.#logins)
-      if (weight > most) [longest, most] = [other, weight];
-    this.#refuse(longest);
+  /** Charges a larger login than usual. Above half of the limit, the largest login is closed. */
+  chargeLogin(link: Link): void {
+    const budget = this.#budget;
+    const { longestLine, handshakeBytes } = link.login;
+    const parsed = PARSED_FACTOR * Math.max(0, longestLine - USUAL_LOGIN);
+    // Several short CONNECTs, and the user of the last one, may take more than one long CONNECT.
+    const kept = link.hasConnect ? link.loginBytes - handshakeBytes - USUAL_KEPT : 0;
+    const bytes = Math.max(parsed, kept) + Math.max(0, handshakeBytes - USUAL_LOGIN);
+    budget.setCharge(link, bytes);
+    if (bytes > 0 && budget.used > budget.limit / 2) this.#refuse(budget.largestHolder(link));
   }
 
-  #forget(link: Link): void {
-    this.#total -= this.#logins.get(link) ?? 0;
-    this.#logins.delete(link);
+  /** The login of an accepted link is charged to `max_connection_memory` instead. */
+  releaseLogin(link: Link): void {
+    this.#budget.setCharge(link, 0);
   }
 
-  /** Keeps a copy of `rest`, or ends a link that sends too much. */
-  hold(link: Link, rest: Uint8Array): void {
-    if (!this.#keep(link, rest)) this.#refuse(link);
-    // As long as a link is read, we notice when its peer leaves.
-    else if ((link.held?.length ?? 0) > READ_ON_BELOW) this.#host.outlet.pause(link.id);
+  /** Keeps a copy of `input`, or closes a link that sends too much. */
+  buffer(link: Link, input: Uint8Array): void {
+    const buffered = (link.login.bufferedInput ??= new ByteAccumulator());
+    if (!this.#append(buffered, input)) this.#refuse(link);
+    // Reading goes on as long as possible, because only then is a disconnect noticed.
+    else if (buffered.length > PAUSE_ABOVE) this.#host.outlet.pause(link.id);
+  }
+
+  /** Releases all that a link is charged for, and returns its buffered input. */
+  release(link: Link): Uint8Array | null {
+    this.releaseLogin(link);
+    const buffered = link.login.bufferedInput;
+    if (buffered === null) return null;
+    link.login.bufferedInput = null;
+    this.#budget.release(buffered.memory);
+    return buffered.take();
+  }
+
+  #append(buffered: ByteAccumulator, input: Uint8Array): boolean {
+    const budget = this.#budget;
+    if (buffered.length + input.length > budget.limit / SHARES) return false;
+    const before = buffered.memory;
+    buffered.add(input);
+    budget.charge(buffered.memory - before);
+    return budget.fits();
   }
 
   #refuse(link: Link): void {
-    this.#host.output.limitReports.tell("max_unauthenticated_pending", link.account.name);
+    this.#budget.report(link.account.name);
     this.#host.close(link, "Slow Consumer (Pending Bytes)", false);
-  }
-
-  #keep(link: Link, rest: Uint8Array): boolean {
-    const most = this.#host.options.maxUnauthenticatedPending;
-    const held = (link.held ??= new ByteAccumulator());
-    if (held.length + rest.length > most / SHARES) return false;
-    const before = held.memory;
-    held.add(rest);
-    this.#total += held.memory - before;
-    return this.#total <= most;
-  }
-
-  /** Hands over what was kept and forgets it. */
-  release(link: Link): Uint8Array | null {
-    this.#forget(link);
-    const { held } = link;
-    if (held === null) return null;
-    link.held = null;
-    this.#total -= held.memory;
-    return held.take();
   }
 }

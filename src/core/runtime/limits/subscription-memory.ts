@@ -15,6 +15,7 @@ import {
 } from "../../model/link/link.ts";
 import { nodeBytes } from "../../subject/sublist.ts";
 import type { OutputHost } from "../host.ts";
+import { MemoryBudget } from "../../contract/memory-budget.ts";
 
 /** Measured on V8 with 64-bit pointers; `held-memory.test.ts` compares it with the heap. */
 const SUBSCRIPTION_BYTES = 640;
@@ -31,30 +32,30 @@ export function bytesOf({ subject, queue, sid, origin = "" }: SubscriptionNames)
   return SUBSCRIPTION_BYTES + 2 * names + nodeBytes(subject);
 }
 
-export class SubscriptionMemory {
-  used = 0;
-  /** Links whose subscriptions are being taken back. */
+/** Returns the default limit: a part of the heap, whose size is asked for only once. */
+function heapPartOf(engine: OutputHost): () => number {
+  let bytes: number | null = null;
+  return () => (bytes ??= Math.floor((engine.world.heapLimit?.() ?? Infinity) * HEAP_PART));
+}
+
+export class SubscriptionMemory extends MemoryBudget {
+  /** The number of links whose subscriptions are being removed. */
   leaving = 0;
+  /** The limit where no option sets one; infinite if the heap size is unknown. */
+  readonly defaultLimit: () => number;
   readonly #engine: OutputHost;
-  #heapPart: number | null = null;
 
   constructor(engine: OutputHost) {
+    super(
+      () => engine.options.maxSubscriptionMemory || this.defaultLimit(),
+      (account) => engine.limits.report("max_subscription_memory", account),
+    );
     this.#engine = engine;
+    this.defaultLimit = heapPartOf(engine);
   }
 
-  /** In bytes; infinite where neither the options nor the world name one. */
-  get limit(): number {
-    return this.#engine.options.maxSubscriptionMemory || this.heapPart;
-  }
-
-  get heapPart(): number {
-    return (this.#heapPart ??= Math.floor(
-      (this.#engine.world.heapLimit?.() ?? Infinity) * HEAP_PART,
-    ));
-  }
-
-  /** A subscription weighs `bytes` from now on, shadows included; 0 once it has gone. Said twice it counts once. */
-  weigh(sub: Subscription, bytes: number): void {
+  /** Replaces the charge of a subscription, shadows included; 0 once it is removed. */
+  setSize(sub: Subscription, bytes: number): void {
     const more = bytes - sub.bytes;
     sub.bytes = bytes;
     sub.link.subscriptionBytes += more;
@@ -64,7 +65,7 @@ export class SubscriptionMemory {
   /** An account holds so many bytes more. */
   count(account: Account, bytes: number): void {
     account.subscriptionBytes += bytes;
-    this.used += bytes;
+    this.charge(bytes);
   }
 
   /**
@@ -75,7 +76,7 @@ export class SubscriptionMemory {
     if (this.leaving === 0) return this.#refuse(account);
     // Who reconnects must not be refused for what its last link held: it gets this one, and waits.
     if (!this.admitsChange(account, more)) return false;
-    this.#engine.output.jobs.addFor(link, this.#wait(link, account));
+    this.#engine.scheduler.jobs.addFor(link, this.#wait(link, account));
     return true;
   }
 
@@ -101,7 +102,7 @@ export class SubscriptionMemory {
   }
 
   #refuse({ name }: Account): false {
-    this.#engine.output.limitReports.tell("max_subscription_memory", name);
+    this.report(name);
     return false;
   }
 }

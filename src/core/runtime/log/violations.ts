@@ -33,7 +33,7 @@ export function logViolation(engine: OutputHost, link: Link, text: string): void
 
 function hide(engine: OutputHost, link: Link, lines: LogLines): void {
   lines.hidden++;
-  engine.output.limitReports.tell("max_log_lines", link.account.name);
+  engine.limits.report("max_log_lines", link.account.name);
 }
 
 /** Those of the minute that runs. */

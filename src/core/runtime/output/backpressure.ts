@@ -12,7 +12,6 @@ import { Backlog } from "../../model/flow/backlog.ts";
 import { StallHistory } from "../../model/flow/stall-history.ts";
 import { KIND_CLIENT } from "../../model/link/kinds.ts";
 import { isOpen, type Link } from "../../model/link/link.ts";
-import { schedule } from "../schedule/deadlines.ts";
 import { send } from "./send.ts";
 import type { OutputHost } from "../host.ts";
 import {
@@ -79,7 +78,7 @@ export class Stalls {
     const behind = this.#behind;
     source?.share.sent(source.inMsgs, source.inBytes, source.stalled);
     if (behind.length === 0) return;
-    if (source?.gone === null && !this.#engine.options.noStall) {
+    if (source?.shutdown.isDisconnected === false && !this.#engine.options.noStall) {
       const isShared = receivers > behind.length - (behind.includes(source) ? 1 : 0);
       let time = 0;
       // A client may be a slow reader of its own messages.
@@ -145,15 +144,15 @@ export class Stalls {
 
   /** The time of a paused producer has come: does it wait on? */
   look(source: Link): void {
-    source.resumeAt = 0;
+    source.deadlines.resume = 0;
     for (const receiver of source.stalled ? source.waitsFor : []) {
       const isShared = receiver.backlog?.holds.get(source)?.isShared === true;
       if (!mayWaitFor(this.#engine, receiver)) continue;
       if (!this.#deserves(receiver, isShared)) continue;
       if (waitingFor(receiver) <= this.#ration(source, receiver)) continue;
       if (isShared && this.#hasWaited(source, receiver)) continue;
-      source.resumeAt = this.#engine.now + (isShared ? SHARED_LOOK_TIME : LOOK_TIME);
-      schedule(this.#engine, source);
+      source.deadlines.resume = this.#engine.now + (isShared ? SHARED_LOOK_TIME : LOOK_TIME);
+      source.deadlines.schedule();
       this.#signOfLife(source);
       return;
     }
@@ -188,9 +187,9 @@ export class Stalls {
 
   /** A link has closed: it waits for nobody. */
   forget(link: Link): void {
-    link.resumeAt = 0;
+    link.deadlines.resume = 0;
     link.stalled = false;
-    this.#engine.output.deferredInput.release(link, this);
+    this.#engine.scheduler.deferredInput.release(link, this);
     for (const receiver of link.waitsFor) receiver.backlog?.release(link, this.#engine.now);
     link.waitsFor.clear();
   }
@@ -329,15 +328,15 @@ export class Stalls {
     // As nats-server counts them: at the server and at the receiver.
     this.count++;
     for (const receiver of source.waitsFor) receiver.stalls++;
-    source.resumeAt = engine.now + time;
-    schedule(engine, source);
+    source.deadlines.resume = engine.now + time;
+    source.deadlines.schedule();
     if (source.stalled) return;
     source.stalled = true;
     source.stalledAt = engine.now;
     this.#signOfLife(source);
     // What was read of it already waits too.
-    const { deferredInput: turns } = engine.output;
-    if (turns.has(source)) turns.hold(source, this);
+    const { deferredInput } = engine.scheduler;
+    if (deferredInput.has(source)) deferredInput.hold(source, this);
     // Its window has no say as long as we do not read what it would say.
     if (source.paced !== null && !source.dirty) engine.output.markDirty(source);
     engine.outlet.pause(source.id);

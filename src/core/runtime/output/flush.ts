@@ -84,7 +84,7 @@ function flushLinks(
 
 /** A message to thousands of clients takes as many system calls. Nothing more is taken from who sent it until they are made. */
 export function flushInTurns(engine: OutputHost, source: Link, links: readonly Link[]): void {
-  const { jobs: chores, stalls } = engine.output;
+  const { stalls } = engine.output;
   // Its own answers are few.
   flushLinks(engine, source, [source], 0, 1);
   const step = isHeavy(links) ? 1 : LINKS_IN_STEP;
@@ -101,7 +101,7 @@ export function flushInTurns(engine: OutputHost, source: Link, links: readonly L
       if (isOpen(link) && (link.queued > 0 || link.paced?.isHeld === true)) stalls.behind(link);
     stalls.settle(source, receivers);
   }
-  chores.addFor(source, work());
+  engine.scheduler.jobs.addFor(source, work());
   for (let i = at; i < links.length; i++) {
     const link = links[i] as Link;
     link.out.detach();
@@ -112,10 +112,10 @@ export function flushInTurns(engine: OutputHost, source: Link, links: readonly L
 
 /** One link's output goes to its transport now; before a change of framing. */
 export function flushNow(engine: OutputHost, link: Link): void {
-  if (link.gone !== null) return;
+  if (link.shutdown.isDisconnected) return;
   if (link.paced !== null) handOverAll(engine, link, link.paced, false);
   else if (link.out.bytes > 0) link.queued = link.out.flush(engine.outlet, link.id);
-  if (link.queued > 0 && link.writeAt === 0) writeBegan(engine, link);
+  if (link.queued > 0 && link.deadlines.write === 0) writeBegan(engine, link);
 }
 
 /** The transport took bytes that it held; it holds `queued` now. */
@@ -126,11 +126,11 @@ export function drained(engine: OutputHost, link: Link, queued: number): void {
     link.out.returned();
     link.paced?.lane?.returned();
     if (link.paced !== null) link.paced.forcedControl = 0;
-    if (link.writeAt > 0 && link.paced === null) writeEnded(engine, link);
-  } else if (link.writeAt === 0) writeBegan(engine, link);
+    if (link.deadlines.write > 0 && link.paced === null) writeEnded(engine, link);
+  } else if (link.deadlines.write === 0) writeBegan(engine, link);
   if (queued === 0 && (link.out.bytes > 0 || link.paced !== null)) flushSafely(engine, link);
   engine.output.stalls.drained(link);
-  if (link.hasEnded) endIfSent(engine, link);
+  if (link.shutdown.transport === "flushing") endIfSent(engine, link);
 }
 
 /** Closes a link whose peer sends no more, unless something waits for it. */
@@ -149,7 +149,7 @@ export function discardOutput(engine: OutputHost, link: Link): void {
 
 function flushSafely(engine: OutputHost, link: Link): void {
   try {
-    if (link.gone === null) flushLink(engine, link);
+    if (!link.shutdown.isDisconnected) flushLink(engine, link);
     else discardOutput(engine, link);
   } catch (error) {
     failed(engine, link, "flush", error);
@@ -171,7 +171,7 @@ function flushLink(engine: OutputHost, link: Link): void {
     link.lastDrain = engine.now;
     return;
   }
-  if (link.writeAt === 0) writeBegan(engine, link);
+  if (link.deadlines.write === 0) writeBegan(engine, link);
   stalls.behind(link);
 }
 
@@ -190,7 +190,7 @@ function flushPaced(engine: OutputHost, link: Link, output: PacedOutput): void {
   if (link.queued > 0) link.out.settle();
   else if (waiting > 0) {
     // While the link is not read, answers to PINGs are not seen: the transport alone paces it.
-    const isPaced = link.server?.registered === true && !link.stalled;
+    const isPaced = link.isRegistered && !link.stalled;
     const room = isPaced ? window.room(engine.now, link.inBytes) : Number.POSITIVE_INFINITY;
     if (waiting <= room) handOverAll(engine, link, output, true);
     else handOverParts(engine, link, output, room);
@@ -267,7 +267,7 @@ function ping(engine: OutputHost, link: Link, output: PacedOutput, held: boolean
 /** Whether a PING is due. It counts as sent then. */
 function beginPing(engine: OutputHost, link: Link, output: PacedOutput, held: boolean): boolean {
   const { window } = output;
-  if (link.server?.registered !== true) return false;
+  if (!link.isRegistered) return false;
   if (!window.wantsProbe(engine.now, held) && !output.pingWanted) return false;
   output.pingWanted = false;
   window.pinged(engine.now, link.inBytes, PING.bytes.length);

@@ -4,10 +4,10 @@
  * before the interest did. So a PONG that follows new subscriptions goes out when every leaf link has worked through
  * the announcement, which its own PONG says, or after `MAX`.
  */
-import type { Alarmed } from "../../contract/alarms.ts";
 import type { Millis } from "../../contract/contract.ts";
 import type { OutputHost } from "../host.ts";
 import { isOpen, type Link } from "../../model/link/link.ts";
+import type { Timer } from "../../contract/timer-queue.ts";
 
 const MAX: Millis = 1000;
 /** Times are compared that were added to and taken from others. */
@@ -21,13 +21,14 @@ interface Held {
   readonly leaves: Set<Link>;
 }
 
-export class HeldPongs implements Alarmed {
-  alarmAt: Millis = 0;
+export class HeldPongs {
+  readonly #timer: Timer;
   readonly #engine: OutputHost;
   #held: Held[] = [];
 
   constructor(engine: OutputHost) {
     this.#engine = engine;
+    this.#timer = engine.scheduler.timers.create("held PONG", () => this.#release());
   }
 
   /** Whether the answer to a client's PING waits; `send` sends it later. */
@@ -37,7 +38,7 @@ export class HeldPongs implements Alarmed {
     if (client.hasNewInterest) {
       client.hasNewInterest = false;
       for (const link of engine.links.values())
-        if (link.paced !== null && link.server?.registered === true) leaves.add(link);
+        if (link.paced !== null && link.isRegistered) leaves.add(link);
     }
     // PONGs keep their order.
     if (leaves.size === 0 && !this.#held.some((one) => one.client === client)) return false;
@@ -47,7 +48,7 @@ export class HeldPongs implements Alarmed {
       if (!link.dirty) engine.output.markDirty(link);
     }
     this.#held.push({ client, since: engine.now, send, leaves });
-    engine.output.alarms.set(this, (this.#held[0] as Held).since + MAX);
+    this.#timer.set((this.#held[0] as Held).since + MAX);
     return true;
   }
 
@@ -55,10 +56,6 @@ export class HeldPongs implements Alarmed {
   answered(leaf: Link, sent: Millis): void {
     if (this.#held.length === 0) return;
     for (const { since, leaves } of this.#held) if (sent >= since - ROUNDING) leaves.delete(leaf);
-    this.#release();
-  }
-
-  alarm(): void {
     this.#release();
   }
 
@@ -76,6 +73,6 @@ export class HeldPongs implements Alarmed {
       return true;
     });
     const [first] = this.#held;
-    engine.output.alarms.set(this, first === undefined ? 0 : first.since + MAX);
+    this.#timer.set(first === undefined ? 0 : first.since + MAX);
   }
 }

@@ -4,7 +4,6 @@
  * out together, and nobody's handshake stands behind it.
  */
 import { latin1ToUtf8 } from "../../bytes/ascii.ts";
-import type { Alarmed } from "../../contract/alarms.ts";
 import type { Account } from "../../model/account/account.ts";
 import type { Millis } from "../../contract/contract.ts";
 import { effort } from "../../contract/effort.ts";
@@ -19,6 +18,7 @@ import {
   type InterestEntry,
 } from "../../model/interest/interest.ts";
 import { traceOperation } from "../log/protocol-trace.ts";
+import type { Timer } from "../../contract/timer-queue.ts";
 
 /** From so many leaf links in an account on, interest of leaves is announced in batches, this much later. */
 const MANY_LEAVES = 32;
@@ -29,10 +29,11 @@ const KEYS_AT_ONCE = 1024;
 const LINKS_AT_ONCE = 16;
 const NEXT_TURN: Millis = 1;
 
-export class Announcer implements Alarmed {
-  alarmAt: Millis = 0;
-  /** When interest that waits for more of its kind is announced; 0 = none waits. */
-  deadline: Millis = 0;
+export class Announcer {
+  /** Set while changed interest waits to be announced in one batch. */
+  readonly #batchTimer: Timer;
+  /** Set while new links wait to be told more of the existing interest. */
+  readonly #openingTimer: Timer;
   readonly #engine: OutputHost;
   readonly #dirty = new Set<Account>();
   /** Links that could not be told, until all others are. */
@@ -42,6 +43,14 @@ export class Announcer implements Alarmed {
 
   constructor(engine: OutputHost) {
     this.#engine = engine;
+    const { timers } = engine.scheduler;
+    this.#batchTimer = timers.create("interest batch", () => this.announceNow());
+    this.#openingTimer = timers.create("initial interest", (now) => this.#continueOpening(now));
+  }
+
+  /** When the batch of changed interest is announced; 0 if none waits. */
+  get deadline(): Millis {
+    return this.#batchTimer.at;
   }
 
   /**
@@ -51,7 +60,7 @@ export class Announcer implements Alarmed {
   open(link: Link): void {
     link.account.interest.open(link, link.account.sublist);
     this.#tellSome(link, KEYS_AT_ONCE);
-    if (this.#opening.has(link)) this.#engine.output.deferredInput.hold(link, this);
+    if (this.#opening.has(link)) this.#engine.scheduler.deferredInput.hold(link, this);
   }
 
   /** What a link may know has changed. */
@@ -65,8 +74,8 @@ export class Announcer implements Alarmed {
     this.#tellSome(link, Infinity);
   }
 
-  alarm(now: Millis): void {
-    const { output, world } = this.#engine;
+  #continueOpening(now: Millis): void {
+    const { world } = this.#engine;
     let left = Math.min(this.#opening.size, LINKS_AT_ONCE);
     for (const link of this.#opening) {
       // Behind the others, if there is more.
@@ -74,7 +83,7 @@ export class Announcer implements Alarmed {
       this.#tellSome(link, KEYS_AT_ONCE);
       if (--left === 0 || world.isTurnOver?.(now) === true) break;
     }
-    if (this.#opening.size > 0) output.alarms.set(this, now + NEXT_TURN);
+    if (this.#opening.size > 0) this.#openingTimer.set(now + NEXT_TURN);
   }
 
   #tellSome(link: Link, most: number): void {
@@ -88,10 +97,10 @@ export class Announcer implements Alarmed {
     }
     if ((link.leaf?.untold ?? null) === null) {
       this.#opening.delete(link);
-      engine.output.deferredInput.release(link, this);
+      engine.scheduler.deferredInput.release(link, this);
     } else {
       this.#opening.add(link);
-      engine.output.alarms.set(this, engine.now + NEXT_TURN);
+      this.#openingTimer.set(engine.now + NEXT_TURN);
     }
   }
 
@@ -106,7 +115,7 @@ export class Announcer implements Alarmed {
 
   announceNow(): void {
     if (this.#dirty.size === 0) return;
-    this.deadline = 0;
+    this.#batchTimer.cancel();
     for (const account of this.#dirty) {
       account.interest.announce(this.tell, this.#failed);
       if (account.interest.members?.isDirty === true) tellMembers(this.#engine, account);
@@ -126,7 +135,7 @@ export class Announcer implements Alarmed {
       this.announceNow();
       return;
     }
-    if (this.deadline === 0) this.deadline = this.#engine.now + DELAY;
+    if (this.deadline === 0) this.#batchTimer.set(this.#engine.now + DELAY);
   }
 
   readonly #failed = (link: Link, error: unknown): void => void this.#broken.set(link, error);

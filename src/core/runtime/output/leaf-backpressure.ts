@@ -81,13 +81,13 @@ export function admits(engine: OutputHost, link: Link, frame: number, payload: n
   const { limit, policy } = ruleFor(engine, link);
   const after = messageBytes(link, output) + frame;
   if (policy === "close" || after <= limit) return true;
-  const isHeld = engine.output.current !== null && mayWaitFor(engine, link);
+  const isHeld = engine.scheduler.current !== null && mayWaitFor(engine, link);
   if (isHeld && after <= limit + readAlready(engine, link)) return true;
   output.droppedMsgs++;
   output.droppedBytes += payload;
   engine.output.counters.dropped.msgs++;
   engine.output.counters.dropped.bytes += payload;
-  engine.output.limitReports.tell("max_pending of a leaf link", link.account.name);
+  engine.limits.report("max_pending of a leaf link", link.account.name);
   reportDrop(engine, link, output, limit);
   return false;
 }

@@ -20,7 +20,7 @@ const READ_AT_ONCE = 64 * 1024;
 export function tellMembers(engine: OutputHost, account: Account): void {
   const { members } = account.interest;
   if (members === null) return;
-  const links = engine.output.members.routesOf(account, engine.options.route);
+  const links = engine.cluster.members.routesOf(account, engine.options.route);
   members.announce((entry, weight) => {
     for (const link of links) tellChange(engine, link, account, members, entry, weight);
   });
@@ -54,7 +54,7 @@ export function introduce(
     });
     if (!isGone) done();
   }
-  engine.output.jobs.addFor(link, work());
+  engine.scheduler.jobs.addFor(link, work());
 }
 
 /** All that a route is to be told, and null for each account. */

@@ -7,7 +7,6 @@ import type { OutputHost } from "../host.ts";
 import { formatDuration } from "../../bytes/time.ts";
 import { KIND_CLIENT } from "../../model/link/kinds.ts";
 import type { Link } from "../../model/link/link.ts";
-import { scheduleIn } from "../../model/link/timer-queue.ts";
 
 /** A silent peer behind a slow line is given this many deadlines. */
 const PATIENCE = 2;
@@ -18,18 +17,18 @@ const REST = 10;
 export function writeBegan(engine: OutputHost, link: Link): void {
   const { writeDeadline } = link.kind.options(engine.options);
   if (writeDeadline <= 0 || link.readsAtOnce) return;
-  link.writeSince = engine.now;
-  link.writeAt = engine.now + writeDeadline;
-  link.progress = progressOf(engine, link);
-  scheduleIn(engine.output.timers, link);
+  link.deadlines.writeStarted = engine.now;
+  link.deadlines.write = engine.now + writeDeadline;
+  link.deadlines.writeProgress = progressOf(engine, link);
+  link.deadlines.schedule();
 }
 
 /** The transport has taken everything. */
 export function writeEnded(engine: OutputHost, link: Link): void {
-  link.writeAt = 0;
+  link.deadlines.write = 0;
   if (!link.slow) return;
   link.slow = false;
-  const seconds = ((engine.now - link.writeSince) / 1000).toFixed(3);
+  const seconds = ((engine.now - link.deadlines.writeStarted) / 1000).toFixed(3);
   engine.log(
     "notice",
     link,
@@ -40,8 +39,8 @@ export function writeEnded(engine: OutputHost, link: Link): void {
 /** The same for a leaf link, whose output may also wait here for its window: `held`. */
 export function watchWrite(engine: OutputHost, link: Link, held: boolean): void {
   if (link.queued > 0 || held) {
-    if (link.writeAt === 0) writeBegan(engine, link);
-  } else if (link.writeAt > 0) writeEnded(engine, link);
+    if (link.deadlines.write === 0) writeBegan(engine, link);
+  } else if (link.deadlines.write > 0) writeEnded(engine, link);
 }
 
 /** The deadline has come. Returns whether it closed the link. */
@@ -49,14 +48,14 @@ export function checkWrite(engine: OutputHost, link: Link): boolean {
   const { writeDeadline, writeTimeout } = link.kind.options(engine.options);
   // A reload has taken the deadline away.
   if (writeDeadline <= 0) {
-    link.writeAt = 0;
+    link.deadlines.write = 0;
     return false;
   }
-  const since = link.writeAt - writeDeadline;
+  const since = link.deadlines.write - writeDeadline;
   const progress = progressOf(engine, link);
-  const moved = progress !== link.progress || isExcused(engine, link, since);
-  link.progress = progress;
-  link.writeAt = engine.now + writeDeadline;
+  const moved = progress !== link.deadlines.writeProgress || isExcused(engine, link, since);
+  link.deadlines.writeProgress = progress;
+  link.deadlines.write = engine.now + writeDeadline;
   const isClient = link.kind === KIND_CLIENT;
   if (moved && !(isClient && writeTimeout !== "default")) return false;
   if (!isClient || link.state === "active") report(engine, link, writeDeadline);

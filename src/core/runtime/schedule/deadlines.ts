@@ -7,7 +7,6 @@ import { WIRE_ERRORS } from "../../protocol/errors.ts";
 import type { Millis } from "../../contract/contract.ts";
 import { failed } from "../failure.ts";
 import { isOpen, type Link } from "../../model/link/link.ts";
-import { scheduleIn } from "../../model/link/timer-queue.ts";
 import { checkWrite } from "../output/write-deadline.ts";
 import { send, fail, refuse } from "../output/send.ts";
 import { traceOperation } from "../log/protocol-trace.ts";
@@ -20,86 +19,77 @@ const MAX_OVERLOAD = 30_000;
 const RTT_TIME: Millis = 1000;
 const STEP: Millis = 1;
 
-/** Puts a link's next deadline into the timer queue; call after setting one of them. */
-export function schedule(engine: OutputHost, link: Link): void {
-  scheduleIn(engine.output.timers, link);
-}
-
-export function fireTimers(engine: OutputHost): void {
-  for (
-    let link = engine.output.timers.pop(engine.now);
-    link !== null;
-    link = engine.output.timers.pop(engine.now)
-  ) {
-    if (!isOpen(link)) continue;
+/** Gives a new link the timer that checks its deadlines. */
+export function watchDeadlines(engine: OutputHost, link: Link): void {
+  link.deadlines.timer = engine.scheduler.timers.create("link", () => {
+    if (!isOpen(link)) return;
     try {
       fire(engine, link);
     } catch (error) {
       failed(engine, link, "advance", error);
     }
-    // What is still due has its turn later: no deadline can keep this loop going.
-    if (isOpen(link)) scheduleIn(engine.output.timers, link, engine.now + STEP);
-  }
+    // A deadline that is still due waits a moment, so that it cannot keep the driver spinning.
+    link.deadlines.schedule(engine.now + STEP);
+  });
 }
 
 function fire(engine: OutputHost, link: Link): void {
   const now = engine.now;
-  if (link.resumeAt > 0 && link.resumeAt <= now) engine.output.stalls.look(link);
-  if (link.writeAt > 0 && link.writeAt <= now && checkWrite(engine, link)) return;
-  if (link.authAt > 0 && link.authAt <= now) {
+  if (link.deadlines.resume > 0 && link.deadlines.resume <= now) engine.output.stalls.look(link);
+  if (link.deadlines.write > 0 && link.deadlines.write <= now && checkWrite(engine, link)) return;
+  if (link.deadlines.auth > 0 && link.deadlines.auth <= now) {
     // A server that is late itself has not read what the peer sent in time: in a storm that is no peer's fault.
-    if (now - link.authAt > LATE && now - link.opened < MAX_OVERLOAD) {
-      link.authAt = now + OVERLOAD_GRACE;
+    if (now - link.deadlines.auth > LATE && now - link.opened < MAX_OVERLOAD) {
+      link.deadlines.auth = now + OVERLOAD_GRACE;
       return;
     }
-    link.authAt = 0;
-    engine.output.limitReports.tell("authorization.timeout", link.account.name);
+    link.deadlines.auth = 0;
+    engine.limits.report("authorization.timeout", link.account.name);
     refuse(engine, link, "authTimeout");
     return;
   }
-  const leaf = link.leaf;
-  if (leaf !== null && leaf.handshakeBy > 0 && leaf.handshakeBy <= now) {
-    leaf.handshakeBy = 0;
-    if (!leaf.gotInfo) {
+  if (link.deadlines.handshake > 0 && link.deadlines.handshake <= now) {
+    link.deadlines.handshake = 0;
+    if (link.phase === "awaitingInfo") {
       engine.log("error", link, "read error: timeout waiting for INFO");
       engine.close(link, "Read Error");
     } else refuse(engine, link, "staleLeaf");
     return;
   }
-  if (link.expireAt > 0 && link.expireAt <= now) {
+  if (link.deadlines.expire > 0 && link.deadlines.expire <= now) {
     expireWithUser(engine, link);
     // The clock was set back in the meantime: not yet.
-    if (link.expireAt > now) return;
-    link.expireAt = 0;
+    if (link.deadlines.expire > now) return;
+    link.deadlines.expire = 0;
     refuse(engine, link, "userExpired");
     return;
   }
-  if (link.overfullAt > 0 && link.overfullAt <= now) {
-    link.overfullAt = 0;
+  if (link.deadlines.overfull > 0 && link.deadlines.overfull <= now) {
+    link.deadlines.overfull = 0;
     engine.log("error", link, WIRE_ERRORS.maxSubscriptions.text);
-    engine.output.limitReports.tell("max_subscriptions", link.account.name);
+    engine.limits.report("max_subscriptions", link.account.name);
     fail(engine, link, WIRE_ERRORS.maxSubscriptions.text, "Maximum Subscriptions Exceeded");
     return;
   }
-  if (link.pingAt > 0 && link.pingAt <= now) pingTimer(engine, link);
+  if (link.deadlines.ping > 0 && link.deadlines.ping <= now) pingTimer(engine, link);
 }
 
 /** Sets the end of a link's credentials: a date, and so anew whenever the machine's clock was set. */
 export function expireWithUser(engine: OutputHost, link: Link): void {
   const expires = link.user?.expires ?? null;
   const left = expires === null ? 0 : expires - engine.world.date(engine.now);
-  link.expireAt = expires === null ? 0 : engine.now + Math.max(0, left);
-  if (link.expireAt > 0) schedule(engine, link);
+  link.deadlines.expire = expires === null ? 0 : engine.now + Math.max(0, left);
+  if (link.deadlines.expire > 0) link.deadlines.schedule();
 }
 
 /** As nats-server's processPingTimer, except that any byte received from a leaf proves it alive. */
 function pingTimer(engine: OutputHost, link: Link): void {
   const now = engine.now;
   const interval = pingInterval(engine, link);
-  link.pingAt = now + interval;
+  link.deadlines.ping = now + interval;
   // We do not read what a producer sends while it is paused, so it cannot answer either.
   if (link.stalled) return;
-  if (link.route?.registered === false) {
+  if (link.route !== null && !link.isRegistered) {
     staleLink(engine, link);
     return;
   }
@@ -115,13 +105,13 @@ function pingTimer(engine: OutputHost, link: Link): void {
     const output = link.paced;
     // The PONG of a nats-server hub is stuck behind its own output, and so are its PINGs: we answer them unseen.
     if (output?.window.trusted === false && link.pingsOut > 0) {
-      link.pingAt = now + interval / 2;
+      link.deadlines.ping = now + interval / 2;
       output.pongs++;
     }
     link.pingsOut = 0;
   }
   // Its PONG is behind input that waits for a turn.
-  if (engine.output.deferredInput.has(link)) link.pingsOut = 0;
+  if (engine.scheduler.deferredInput.has(link)) link.pingsOut = 0;
   // A client's PINGs wait behind its backlog: as long as it takes that, it lives.
   if (link.paced === null && link.queued > 0 && engine.output.stalls.silence(link) < interval)
     link.pingsOut = 0;
@@ -150,7 +140,7 @@ function sendPing(engine: OutputHost, link: Link): void {
     return;
   }
   // It could not answer.
-  if (link.hasEnded) return;
+  if (link.shutdown.transport === "flushing") return;
   send(engine, link, "PING\r\n");
   if (engine.options.trace) traceOperation(engine, link, "->>", "PING");
 }
@@ -170,8 +160,8 @@ function pingMax(engine: OutputHost, link: Link): number {
 /** The short first ping, which measures the RTT: at most `most` ms plus up to 20 %. */
 export function firstPing(engine: OutputHost, link: Link, most: number): void {
   const base = Math.min(pingInterval(engine, link), most);
-  link.pingAt = engine.now + base + engine.world.random() * 0.2 * base;
-  schedule(engine, link);
+  link.deadlines.ping = engine.now + base + engine.world.random() * 0.2 * base;
+  link.deadlines.schedule();
 }
 
 /** PONG came. */

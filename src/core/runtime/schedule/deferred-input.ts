@@ -1,60 +1,91 @@
 /**
- * Fair turns. Input whose work takes longer than a turn is put by, and its link is not read in the meantime; the others
- * have their turn first, and those that wait go on one after the other, account by account. What the work is does not matter.
+ * Input that waits for its turn. When a link's input takes longer than one time slice, the rest is
+ * kept here and the link is not read. Waiting links then continue in turns, account by account.
  *
- * Nothing is taken from a link that is `held`, until everybody who holds it has released it.
+ * A link can also be held: it gets no turn until every holder has released it.
  */
+import { FairQueue } from "../../contract/fair-queue.ts";
+import type { MemoryBudget } from "../../contract/memory-budget.ts";
 import type { Account } from "../../model/account/account.ts";
 import type { Link } from "../../model/link/link.ts";
 
 const NOTHING = new Uint8Array(0);
-/** What a link whose transport is gone counts for besides its input. No socket bounds their number. */
+/** The charge for a disconnected link besides its input. No socket limits the number of these. */
 const LINK_BYTES = 8 * 1024;
 
-/** Who takes turns with others. A route is one by itself: it speaks for many accounts. */
+/** The unit of fairness: an account, or a link that carries many accounts. */
 type Party = Account | Link;
 
 function partyOf(link: Link): Party {
-  return link.route === null ? link.account : link;
+  return link.kind.carriesManyAccounts ? link : link.account;
 }
 
 export class DeferredInput {
-  /** What they sent and is not taken yet, in memory of our own. */
-  readonly #rests = new Map<Link, Uint8Array>();
-  /** Who has waited longest comes first. Some may wait no more. */
-  readonly #order = new Map<Party, Set<Link>>();
-  readonly #slow = new Set<Party>();
-  readonly #held = new Map<Link, Uint8Array>();
+  /** The unparsed input of each link that is queued or held. */
+  readonly #input = new Map<Link, Uint8Array>();
+  readonly #queue = new FairQueue<Party, Link>();
   readonly #holders = new Map<Link, Set<object>>();
-  readonly #last = new Map<Link, { readonly packed: number; readonly bytes: number }>();
-  #lastBytes = 0;
+  readonly #slowParties = new Set<Party>();
+  /** Enforces `max_closing_pending` on the last input of disconnected links. */
+  readonly #closing: MemoryBudget<Link>;
+  /** The compressed bytes that the driver held when each of those links disconnected. */
+  readonly #packedBytes = new Map<Link, number>();
 
-  /** Nobody waits for a turn. */
-  get isEmpty(): boolean {
-    return this.#rests.size === 0;
+  constructor(closing: MemoryBudget<Link>) {
+    this.#closing = closing;
   }
 
+  /** No link is queued for a turn. Some may be held. */
+  get isEmpty(): boolean {
+    return this.#queue.size === 0;
+  }
+
+  /** Whether the link is queued or held. */
   has(link: Link): boolean {
-    if (this.#rests.size + this.#held.size === 0) return false;
-    return this.#rests.has(link) || this.#held.has(link);
+    return this.#input.size > 0 && this.#input.has(link);
+  }
+
+  hasInput(link: Link): boolean {
+    return (this.#input.get(link) ?? NOTHING).length > 0;
   }
 
   /**
-   * One operation of this link was long. Hundreds of its account may have such a one ready, so until the account's next turn
-   * their input waits unread.
+   * One operation of this link took long. Hundreds of links of its account may have such an
+   * operation ready, so their input is deferred until the account's next turn.
    */
   slowDown(link: Link): void {
-    if (link.route === null) this.#slow.add(link.account);
+    if (!link.kind.carriesManyAccounts) this.#slowParties.add(link.account);
   }
 
-  /** Whether what it has just sent waits for a turn. */
-  putsBy(link: Link): boolean {
-    return this.#slow.size > 0 && link.state === "active" && this.#slow.has(partyOf(link));
+  /** Whether `slowDown` applies to new input of this link. */
+  mustDefer(link: Link): boolean {
+    const slow = this.#slowParties;
+    return slow.size > 0 && link.state === "active" && slow.has(partyOf(link));
   }
 
-  /** Something that it sent is not taken yet. */
-  hasInput(link: Link): boolean {
-    return (this.#rests.get(link) ?? this.#held.get(link) ?? NOTHING).length > 0;
+  /** Appends input, and queues the link unless it is held. Copies the bytes unless `isOwned`. */
+  add(link: Link, input: Uint8Array, isOwned: boolean): void {
+    if (!this.#holders.has(link)) this.#queue.add(partyOf(link), link);
+    const before = this.#input.get(link) ?? NOTHING;
+    if (before.length === 0) {
+      this.#input.set(link, isOwned ? input : new Uint8Array(input));
+      return;
+    }
+    const both = new Uint8Array(before.length + input.length);
+    both.set(before);
+    both.set(input, before.length);
+    this.#input.set(link, both);
+  }
+
+  /** Removes the link whose turn it is, with its input. */
+  next(): [Link, Uint8Array] | null {
+    const party = this.#queue.firstKey;
+    const link = this.#queue.shift();
+    if (party === undefined || link === undefined) return null;
+    const input = this.#input.get(link) ?? NOTHING;
+    this.#input.delete(link);
+    this.#slowParties.delete(party);
+    return [link, input];
   }
 
   hold(link: Link, by: object): void {
@@ -63,88 +94,49 @@ export class DeferredInput {
       holders.add(by);
       return;
     }
-    this.#held.set(link, this.#rests.get(link) ?? NOTHING);
-    this.#rests.delete(link);
     this.#holders.set(link, new Set([by]));
-    // What is left of the chunk that is being parsed.
+    this.#queue.delete(link);
+    if (!this.#input.has(link)) this.#input.set(link, NOTHING);
+    // Stops the parser, in case it is in the middle of this link's chunk.
     link.parse.rests = true;
   }
 
   release(link: Link, by: object): void {
     const holders = this.#holders.get(link);
     if (holders?.delete(by) !== true || holders.size > 0) return;
-    const rest = this.#held.get(link) ?? NOTHING;
-    this.#forget(link);
+    this.#holders.delete(link);
     link.parse.rests = false;
-    // Also if nothing has come: it may not have been read since it was last its turn.
-    this.#rests.set(link, rest);
-    this.#lineUp(link);
+    // A link without input is queued too, because reading resumes in its turn.
+    this.#queue.add(partyOf(link), link);
   }
 
   /**
-   * Makes room for the last turns of a link without a transport, and again when it holds more. False: all would hold more than
-   * `most` bytes.
+   * Charges the remaining input of a disconnected link, and `packed` bytes that its driver holds,
+   * until it closes. Returns false, and reports the limit, if they do not fit.
    */
-  keepLast(link: Link, packed: number, most: number): boolean {
-    const before = this.#last.get(link) ?? { packed, bytes: 0 };
-    const rest = this.#rests.get(link) ?? this.#held.get(link) ?? NOTHING;
+  chargeLastInput(link: Link, packed: number): boolean {
+    const budget = this.#closing;
+    const packedBytes = this.#packedBytes.get(link) ?? packed;
+    const input = this.#input.get(link) ?? NOTHING;
     const unfinished = link.parse.carry?.bytes.length ?? 0;
-    const bytes = LINK_BYTES + before.packed + rest.buffer.byteLength + unfinished;
-    if (bytes > before.bytes && this.#lastBytes + bytes - before.bytes > most) return false;
-    this.#last.set(link, { packed: before.packed, bytes });
-    this.#lastBytes += bytes - before.bytes;
+    const bytes = LINK_BYTES + packedBytes + input.buffer.byteLength + unfinished;
+    const more = bytes - budget.chargeOf(link);
+    if (more > 0 && !budget.fits(more)) {
+      budget.report(link.account.name);
+      return false;
+    }
+    budget.setCharge(link, bytes);
+    this.#packedBytes.set(link, packedBytes);
     return true;
   }
 
   closed(link: Link): void {
-    this.#forget(link);
-    this.#lastBytes -= this.#last.get(link)?.bytes ?? 0;
-    this.#last.delete(link);
-    // Its peer may be back, and wait behind what it sent before.
-    if (link.leaf !== null) for (const next of this.#holders.keys()) this.release(next, link);
-  }
-
-  /** Puts by what is left of a chunk, behind what the link sent before. */
-  add(link: Link, rest: Uint8Array, isOwned: boolean): void {
-    const map = this.#held.has(link) ? this.#held : this.#rests;
-    if (!map.has(link)) this.#lineUp(link);
-    const before = map.get(link) ?? NOTHING;
-    if (before.length === 0) {
-      map.set(link, isOwned ? rest : new Uint8Array(rest));
-      return;
-    }
-    const both = new Uint8Array(before.length + rest.length);
-    both.set(before);
-    both.set(rest, before.length);
-    map.set(link, both);
-  }
-
-  /** Whose turn it is, with what waits. */
-  next(): [Link, Uint8Array] | null {
-    for (const [party, links] of this.#order) {
-      this.#order.delete(party);
-      for (const link of links) {
-        links.delete(link);
-        const rest = this.#rests.get(link);
-        if (rest === undefined) continue;
-        this.#rests.delete(link);
-        this.#slow.delete(party);
-        if (links.size > 0) this.#order.set(party, links);
-        return [link, rest];
-      }
-    }
-    return null;
-  }
-
-  #lineUp(link: Link): void {
-    const party = partyOf(link);
-    this.#order.set(party, (this.#order.get(party) ?? new Set<Link>()).add(link));
-  }
-
-  #forget(link: Link): void {
-    this.#order.get(partyOf(link))?.delete(link);
-    this.#rests.delete(link);
-    this.#held.delete(link);
+    this.#queue.delete(link);
+    this.#input.delete(link);
     this.#holders.delete(link);
+    this.#closing.setCharge(link, 0);
+    this.#packedBytes.delete(link);
+    // The peer may have reconnected: its new link is held until this one has closed.
+    if (link.leaf !== null) for (const next of this.#holders.keys()) this.release(next, link);
   }
 }

@@ -1,125 +1,99 @@
 /**
- * Long work on the engine's own tables, in turns: links have their messages in between. What is short is done at once. Steps
- * are counted, not timed, so that a run repeats itself. Accounts take turns, however much work each has.
+ * Runs long tasks on the engine's tables in slices, so that messages flow in between. Accounts take
+ * turns, however many jobs each has. Slices are counted in steps, so that a run repeats exactly.
  */
 import type { Millis } from "../../contract/contract.ts";
+import { type Job, JobRunner, StepBudget } from "../../contract/job-runner.ts";
 import type { Task } from "../../contract/task.ts";
-import { failed } from "../failure.ts";
-import type { OutputHost } from "../host.ts";
 import type { Account } from "../../model/account/account.ts";
 import type { Link } from "../../model/link/link.ts";
+import { failed } from "../failure.ts";
+import type { OutputHost } from "../host.ts";
 
-/** Steps of a turn: each looks at few things. */
-const STEPS = 8;
+const STEPS_PER_SLICE = 8;
 
 export class Jobs {
   readonly #engine: OutputHost;
-  /** Whose turn is next comes first: among accounts, and within each. */
-  readonly #waiting = new Map<Account, Task[]>();
-  /** Work that goes one after the other, by the one that has begun. */
-  readonly #lines = new Map<Task, Task[]>();
+  readonly #runner = new JobRunner<Account>("interleaved");
+  /** The link that caused each unfinished task, where there is one. */
   readonly #causes = new Map<Task, Link>();
-  /** Steps that are left of this turn, which began then. */
-  #left = STEPS;
-  #began: Millis = 0;
+  /** Shared by all jobs that run at the same engine time. */
+  #budget = new StepBudget(STEPS_PER_SLICE);
+  #budgetAt: Millis = 0;
 
   constructor(engine: OutputHost) {
     this.#engine = engine;
   }
 
-  /** Returns whether it is done already. The first step is never put off; it is all that an account gets whose work waits. */
-  add(account: Account, work: Task): boolean {
-    const { now } = this.#engine;
-    if (now !== this.#began) [this.#began, this.#left] = [now, STEPS];
-    return this.#goOn(account, work, this.isBusy(account));
+  get isEmpty(): boolean {
+    return this.#runner.isEmpty;
   }
 
-  /** What a link caused: nothing more is taken from it before the work is done. */
-  addFor(link: Link, work: Task): void {
-    this.#causes.set(work, link);
-    if (!this.add(link.account, work)) this.#hold(link, work);
+  /**
+   * Runs a task as far as the current slice allows and queues the rest. It always runs one step,
+   * and only one if the account has a backlog. Returns whether the task has finished.
+   */
+  add(account: Account, task: Task): boolean {
+    return this.#start(this.#job(account, task, null, []));
   }
 
-  /** The same, behind the other work of a `line`, which is empty at first. All of it has the turns of one. */
-  lineUp(link: Link, work: Task, line: Task[]): void {
-    if (line.push(work) === 1) {
-      this.#lines.set(work, line);
-      this.addFor(link, work);
-      return;
-    }
-    this.#causes.set(work, link);
-    this.#hold(link, work);
+  /** Adds a task that a link caused. The link's input is held until the task has finished. */
+  addFor(link: Link, task: Task): void {
+    this.addInOrder(link, task, []);
   }
 
-  /** Some of its work waits. */
-  isBusy(account: Account): boolean {
-    return this.#waiting.has(account);
-  }
-
-  #hold(link: Link, work: Task): void {
-    this.#engine.output.deferredInput.hold(link, work);
+  /** The same, after the earlier tasks of `sequence`, which starts out empty and runs as one job. */
+  addInOrder(link: Link, task: Task, sequence: Task[]): void {
+    this.#causes.set(task, link);
+    const isFirst = sequence.push(task) === 1;
+    if (isFirst && this.#start(this.#job(link.account, task, link, sequence))) return;
+    this.#engine.scheduler.deferredInput.hold(link, task);
     this.#engine.outlet.pause(link.id);
   }
 
-  /** Some of what this link caused is not done yet. */
+  isBusy(account: Account): boolean {
+    return this.#runner.isBusy(account);
+  }
+
+  /** Whether a task that this link caused is unfinished. */
   hasFor(link: Link): boolean {
     for (const cause of this.#causes.values()) if (cause === link) return true;
     return false;
   }
 
-  get isEmpty(): boolean {
-    return this.#waiting.size === 0;
+  runSlice(): void {
+    this.#renewBudget();
+    this.#runner.runSlice(this.#budget);
   }
 
-  /** Goes on with what waits. */
-  turn(): void {
-    [this.#began, this.#left] = [this.#engine.now, STEPS];
-    for (const [account, works] of this.#waiting) {
-      for (let count = works.length; count > 0 && this.#left > 0; count--)
-        this.#goOn(account, works.shift() as Task, false);
-      this.#waiting.delete(account);
-      if (works.length > 0) this.#waiting.set(account, works);
-      if (this.#left <= 0) return;
-    }
+  #start(job: Job<Account>): boolean {
+    if (this.#engine.now !== this.#budgetAt) this.#renewBudget();
+    if (!this.isBusy(job.owner)) return this.#runner.start(job, this.#budget);
+    const isDone = this.#runner.start(job, new StepBudget(1));
+    if (!isDone) this.#budget.countStep();
+    return isDone;
   }
 
-  #goOn(account: Account, work: Task, once: boolean): boolean {
-    while (!this.#step(work)) {
-      if (--this.#left > 0 && !once) continue;
-      this.#putBy(account, work);
-      return false;
-    }
-    this.#moveUp(account, work);
-    return true;
+  #renewBudget(): void {
+    this.#budget = new StepBudget(STEPS_PER_SLICE);
+    this.#budgetAt = this.#engine.now;
   }
 
-  #putBy(account: Account, work: Task): void {
-    const works = this.#waiting.get(account);
-    if (works === undefined) this.#waiting.set(account, [work]);
-    else works.push(work);
-  }
-
-  #moveUp(account: Account, done: Task): void {
-    const line = this.#lines.get(done);
-    if (line === undefined) return;
-    this.#lines.delete(done);
-    line.shift();
-    const [next] = line;
-    if (next === undefined) return;
-    this.#lines.set(next, line);
-    this.#putBy(this.#causes.get(next)?.account ?? account, next);
-  }
-
-  /** Returns whether that was the last one. */
-  #step(work: Task): boolean {
-    try {
-      if (work.next().done !== true) return false;
-    } catch (error) {
-      failed(this.#engine, this.#causes.get(work) ?? null, "long work", error);
-    }
-    const link = this.#causes.get(work) ?? null;
-    this.#causes.delete(work);
-    if (link !== null) this.#engine.output.deferredInput.release(link, work);
-    return true;
+  #job(owner: Account, task: Task, link: Link | null, sequence: Task[]): Job<Account> {
+    const engine = this.#engine;
+    return {
+      owner,
+      task,
+      failed: (error) => failed(engine, link, "long work", error),
+      ended: () => {
+        this.#causes.delete(task);
+        if (link !== null) engine.scheduler.deferredInput.release(link, task);
+        sequence.shift();
+        const [next] = sequence;
+        if (next === undefined) return;
+        const cause = this.#causes.get(next) ?? null;
+        this.#runner.enqueue(this.#job(cause?.account ?? owner, next, cause, sequence));
+      },
+    };
   }
 }

@@ -190,7 +190,7 @@ class History {
     for (const teller of engines) {
       for (const hearer of engines) {
         if (hearer === teller) continue;
-        ok(hearer.output.members.get(teller.options.serverId) !== undefined, "the mesh is whole");
+        ok(hearer.cluster.members.get(teller.options.serverId) !== undefined, "the mesh is whole");
         deepEqual(knownOf(teller, hearer), toldToMembers(teller));
       }
     }
@@ -241,7 +241,7 @@ class History {
 }
 
 const name = ({ member, link, cluster, user }: Peer): string =>
-  `${member.name} (${link.state} ${link.closedReason ?? ""}, ${cluster === "" ? `user "${user}"` : `leaf of ${cluster}`})`;
+  `${member.name} (${link.state} ${link.shutdown.reason ?? ""}, ${cluster === "" ? `user "${user}"` : `leaf of ${cluster}`})`;
 
 function matches(pattern: string, subject: string): boolean {
   return pattern === ">" || pattern === subject || (pattern === "bar.*" && subject === "bar.baz");

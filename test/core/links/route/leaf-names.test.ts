@@ -25,7 +25,7 @@ for (const cluster of ORDERS) {
     const link = one.engine.open("leaf", place, 1_000_000);
     const names = JSON.stringify({ name: "l", server_id: "NL", cluster, headers: true });
     one.send(link, `CONNECT ${names}\r\nLS+ foo\r\nLMSG foo 1\r\nx\r\n`);
-    equal(link.closedReason, "Protocol Violation");
+    equal(link.shutdown.reason, "Protocol Violation");
     equal(two.taken(victim), "");
     equal([...two.engine.links.values()].filter(({ route }) => route !== null).length, 1);
     doesNotMatch(two.log.join("\n"), /Parse Error/);
@@ -46,7 +46,7 @@ test("a hub's cluster name is looked at as well", () => {
       cluster,
     };
     member.send(link, `INFO ${JSON.stringify(info)}\r\n`);
-    equal(link.closedReason, "Protocol Violation", JSON.stringify(cluster));
+    equal(link.shutdown.reason, "Protocol Violation", JSON.stringify(cluster));
   }
 });
 

@@ -99,8 +99,8 @@ for (const [text, reason] of Object.entries(REFUSED)) {
     const member = new Mesh().member("S1");
     const route = accept(member);
     member.feed(route, text);
-    equal(route.closedReason, reason);
-    equal(member.engine.output.members.size, 0);
+    equal(route.shutdown.reason, reason);
+    equal(member.engine.cluster.members.size, 0);
   });
 }
 
@@ -108,7 +108,7 @@ test("a second connection without pools is a duplicate, and the first one stays"
   const member = new Mesh().member("S1");
   const [first, second] = [accept(member), accept(member)];
   for (const route of [first, second]) member.feed(route, HELLO);
-  deepEqual([first.state, second.closedReason], ["active", "Duplicate Route"]);
+  deepEqual([first.state, second.shutdown.reason], ["active", "Duplicate Route"]);
 });
 
 test("a name that was made up gives way to a configured one, and routes to others end", () => {
@@ -120,7 +120,7 @@ test("a name that was made up gives way to a configured one, and routes to other
   const route = accept(member);
   member.feed(route, HELLO);
   deepEqual(
-    [route.state, old.closedReason, member.engine.options.clusterName],
+    [route.state, old.shutdown.reason, member.engine.options.clusterName],
     ["active", "Cluster Name Conflict", "C"],
   );
 });
@@ -202,7 +202,7 @@ test("a member that speaks of a pool without end gets a bounded one", () => {
   const route = accept(member);
   member.feed(route, HELLO.replace('"port":1', '"port":1,"route_pool_size":1000000000000'));
   equal(route.state, "active");
-  ok((member.engine.output.members.get("NPEER")?.pool.length ?? 0) <= 256);
+  ok((member.engine.cluster.members.get("NPEER")?.pool.length ?? 0) <= 256);
 });
 
 test("a member whose turn ends in the middle of its introduction is read again", () => {

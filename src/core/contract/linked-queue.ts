@@ -1,4 +1,4 @@
-/** Things in the order in which they came. Any of them can leave, and the oldest is found, whatever the others are. */
+/** A first-in, first-out queue from which any item can be removed in constant time. */
 export class LinkedQueue<T> {
   #first: Place<T> | null = null;
   #last: Place<T> | null = null;
@@ -7,12 +7,15 @@ export class LinkedQueue<T> {
     return this.#first === null;
   }
 
-  /** The oldest one, which stays. */
   get oldest(): T | undefined {
     return this.#first?.item;
   }
 
-  /** Returns what `remove` takes, once. */
+  get newest(): T | undefined {
+    return this.#last?.item;
+  }
+
+  /** Returns the item's place, which may be passed to `remove` once. */
   add(item: T): Place<T> {
     const place: Place<T> = { item, older: this.#last, newer: null };
     if (this.#last === null) this.#first = place;
@@ -27,9 +30,13 @@ export class LinkedQueue<T> {
     if (newer === null) this.#last = older;
     else newer.older = older;
   }
+
+  *[Symbol.iterator](): Generator<T> {
+    for (let place = this.#first; place !== null; place = place.newer) yield place.item;
+  }
 }
 
-/** Where something is in a queue. */
+/** The position of an item in a queue. */
 export interface Place<T> {
   readonly item: T;
   older: Place<T> | null;
