@@ -1,47 +1,61 @@
 /**
- * Runs the compiled tests: `node scripts/test.mjs [name-part…]`. Those whose path holds a part; without one all but
- * those that play with other programs (nats-server, nsc, Go's libraries), which take minutes.
+ * Runs the compiled tests.
+ *
+ *     node scripts/test.mjs           the quick tests, with a short summary
+ *     node scripts/test.mjs --slow    the files that have slow tests
+ *     node scripts/test.mjs --all     both
+ *     node scripts/test.mjs WORD…     every test in the files whose path contains a word, listed
+ *
+ * Tests that need other programs (nats-server, nsc, Go) run only when a word names them. Other
+ * flags are passed on to `node --test`.
  */
 import { spawnSync } from "node:child_process";
-import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { fileURLToPath } from "node:url";
 
 const WITH_OTHERS = ["interop", "reference", "walk-through"];
-/** They start no programs and keep nothing for themselves, so that many files share a process, which knows its way by then. */
-const SHARING = /^(auth|config|core|monitoring|server|sim|wire)\//;
-/** They measure real time, such as a line so slow that a pause of a second breaks it. */
+/** These start no programs and keep no global state, so many files share one warmed-up process. */
+const SHARING = /^(auth|config|core|jetstream|monitoring|server|sim|storage|wire)\//;
+/** These depend on real time, so they run after all others. */
 const ALONE = /^interop\/slow-line/;
 
 const root = fileURLToPath(new URL("../dist/test/", import.meta.url));
 const together = `${root}together`;
 rmSync(together, { recursive: true, force: true });
 const parts = process.argv.slice(2).filter((a) => !a.startsWith("--"));
-const flags = process.argv.slice(2).filter((a) => a.startsWith("--"));
+const onlySlow = process.argv.includes("--slow");
+const onlyQuick = parts.length === 0 && !onlySlow && !process.argv.includes("--all");
+const flags = process.argv.slice(2).filter((a) => /^--(?!slow$|all$)/.test(a));
+const isSlowFile = (/** @type {string} */ file) => file.endsWith(".slow.test.js");
+const hasSlowTests = (/** @type {string} */ file) =>
+  isSlowFile(file) || readFileSync(root + file, "utf8").includes("support/slow.js");
 const holds = (/** @type {string[]} */ some) => (/** @type {string} */ file) =>
   some.some((part) => file.includes(part));
 const files = readdirSync(root, { recursive: true, encoding: "utf8" })
   .filter((file) => file.endsWith(".test.js"))
-  // The compiler leaves what it made of a file that has been renamed.
+  // The compiler does not delete the output of a renamed file.
   .filter((file) => existsSync(new URL(`../test/${file.replace(/js$/, "ts")}`, import.meta.url)))
   .filter(parts.length === 0 ? (file) => !holds(WITH_OTHERS)(file) : holds(parts))
+  .filter((file) => (onlySlow ? hasSlowTests(file) : !(onlyQuick && isSlowFile(file))))
   .sort();
 if (files.length === 0) {
   console.error(`no test file under dist/test matches ${parts.join(", ")}`);
   process.exit(1);
 }
-if (parts.length === 0) {
-  const command = `node scripts/test.mjs ${WITH_OTHERS.join(" ")}`;
-  console.log(`without tests that take nats-server, nsc or Go: \`${command}\``);
+if (onlyQuick) {
+  console.log("Running the quick tests. `bash .ci/run` also runs the slow and the interop tests.");
 }
-// The same reporter on every Node, failures at its end.
-if (!flags.some((flag) => flag.startsWith("--test-reporter"))) flags.push("--test-reporter=spec");
+const summary = new URL("test-summary.mjs", import.meta.url).href;
+if (!flags.some((flag) => flag.startsWith("--test-reporter")))
+  flags.push(`--test-reporter=${parts.length === 0 ? summary : "spec"}`);
 const cores = availableParallelism();
-// One more than there are cores, as tests also wait.
-flags.push(`--test-concurrency=${cores + 1}`);
+// More processes than cores, because many tests wait for sockets and timers.
+flags.push(`--test-concurrency=${2 * cores + 1}`);
 
 /**
- * Two files a core that import the others, neighbours apart, as they take alike.
+ * Writes two files per core that import the given ones. Neighbours take similar time, so they are
+ * dealt out in turn.
  * @param {string[]} all
  */
 function joined(all) {
@@ -64,7 +78,10 @@ let code = 0;
 for (const batch of batches) {
   if (batch.length === 0) continue;
   const paths = batch.map((file) => root + file);
-  const run = spawnSync(process.execPath, ["--test", ...flags, ...paths], { stdio: "inherit" });
+  const run = spawnSync(process.execPath, ["--test", ...flags, ...paths], {
+    stdio: "inherit",
+    env: { ...process.env, FROND_QUICK_TESTS: onlyQuick ? "1" : "0" },
+  });
   code ||= run.status ?? 1;
 }
 process.exit(code);

@@ -4,6 +4,7 @@ import { mkdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { Desk } from "./frond-helpers.ts";
+import { slowTest } from "../support/slow.ts";
 
 const KEYS = [
   "description",
@@ -63,24 +64,27 @@ test("a context is saved with every key, for its owner only, and shown without i
   assert.equal(json.name, "one");
 });
 
-test("selecting remembers the context before, and unselecting forgets the choice", async (t) => {
-  const desk = new Desk(t);
-  const chosen = (): string =>
-    readFileSync(join(desk.home, "config", "nats", "context.txt"), "utf8");
-  await desk.run(["context", "add", "a", "--select"]);
-  assert.equal(chosen(), "a");
-  await desk.run(["context", "copy", "a", "b", "--select"]);
-  assert.equal(chosen(), "b");
-  await desk.run(["context", "previous"]);
-  assert.equal(chosen(), "a");
-  assert.equal((await desk.run(["context", "ls", "--names"])).out, "a\nb\n");
-  assert.match((await desk.run(["context", "ls"])).out, /a\*/);
-  assert.equal((await desk.run(["context", "unselect"])).out, 'Unselected the "a" context\n');
-  assert.equal((await desk.run(["context", "rm", "a", "-f"])).code, 0);
-  assert.equal((await desk.run(["context", "ls", "--names"])).out, "b\n");
-});
+slowTest(
+  "selecting remembers the context before, and unselecting forgets the choice",
+  async (t) => {
+    const desk = new Desk(t);
+    const chosen = (): string =>
+      readFileSync(join(desk.home, "config", "nats", "context.txt"), "utf8");
+    await desk.run(["context", "add", "a", "--select"]);
+    assert.equal(chosen(), "a");
+    await desk.run(["context", "copy", "a", "b", "--select"]);
+    assert.equal(chosen(), "b");
+    await desk.run(["context", "previous"]);
+    assert.equal(chosen(), "a");
+    assert.equal((await desk.run(["context", "ls", "--names"])).out, "a\nb\n");
+    assert.match((await desk.run(["context", "ls"])).out, /a\*/);
+    assert.equal((await desk.run(["context", "unselect"])).out, 'Unselected the "a" context\n');
+    assert.equal((await desk.run(["context", "rm", "a", "-f"])).code, 0);
+    assert.equal((await desk.run(["context", "ls", "--names"])).out, "b\n");
+  },
+);
 
-test("what cannot be done with a context is said and fails", async (t) => {
+slowTest("what cannot be done with a context is said and fails", async (t) => {
   const desk = new Desk(t);
   await desk.run(["context", "add", "a"]);
   const rows: [args: string[], error: RegExp][] = [
@@ -116,31 +120,34 @@ test("a key of tomorrow survives a change of today", async (t) => {
   assert.deepEqual([saved.new_key, saved.description], [[1, 2], "changed"]);
 });
 
-test("a context is edited in the user's editor, and kept only if it still is one", async (t) => {
-  const desk = new Desk(t);
-  const script = (name: string, text: string): string => {
-    const path = join(desk.home, name);
-    writeFileSync(path, `#!/bin/sh\n${text}\n`, { mode: 0o755 });
-    return path;
-  };
-  const stored = (): { url: string } => {
-    const path = join(desk.home, "config", "nats", "context", "one.json");
-    return JSON.parse(readFileSync(path, "utf8")) as { url: string };
-  };
-  await desk.run(["context", "add", "one", "-s", "nats://before:1"]);
-  const edit = (EDITOR: string) => desk.run(["context", "edit", "one"], { EDITOR });
-  const changed = await edit(script("good.sh", 'sed -i s/before/after/ "$1"'));
-  assert.equal(changed.code, 0);
-  assert.match(changed.out, /nats:\/\/after:1/);
-  assert.equal(stored().url, "nats://after:1");
-  for (const [editor, says] of [
-    [script("bad.sh", 'echo garbage > "$1"'), /is not JSON/],
-    [script("fails.sh", "exit 3"), /could not edit file .*: exit status 3/],
-    ["", /set EDITOR environment variable/],
-  ] as const) {
-    const refused = await edit(editor);
-    assert.equal(refused.code, 1);
-    assert.match(refused.err, says);
+slowTest(
+  "a context is edited in the user's editor, and kept only if it still is one",
+  async (t) => {
+    const desk = new Desk(t);
+    const script = (name: string, text: string): string => {
+      const path = join(desk.home, name);
+      writeFileSync(path, `#!/bin/sh\n${text}\n`, { mode: 0o755 });
+      return path;
+    };
+    const stored = (): { url: string } => {
+      const path = join(desk.home, "config", "nats", "context", "one.json");
+      return JSON.parse(readFileSync(path, "utf8")) as { url: string };
+    };
+    await desk.run(["context", "add", "one", "-s", "nats://before:1"]);
+    const edit = (EDITOR: string) => desk.run(["context", "edit", "one"], { EDITOR });
+    const changed = await edit(script("good.sh", 'sed -i s/before/after/ "$1"'));
+    assert.equal(changed.code, 0);
+    assert.match(changed.out, /nats:\/\/after:1/);
     assert.equal(stored().url, "nats://after:1");
-  }
-});
+    for (const [editor, says] of [
+      [script("bad.sh", 'echo garbage > "$1"'), /is not JSON/],
+      [script("fails.sh", "exit 3"), /could not edit file .*: exit status 3/],
+      ["", /set EDITOR environment variable/],
+    ] as const) {
+      const refused = await edit(editor);
+      assert.equal(refused.code, 1);
+      assert.match(refused.err, says);
+      assert.equal(stored().url, "nats://after:1");
+    }
+  },
+);

@@ -7,6 +7,7 @@ import { examine } from "../../src/cli/frond/commands/doctor/examine.ts";
 import { startServer } from "../../src/server/index.ts";
 import { Desk } from "./frond-helpers.ts";
 import { directory } from "../../src/testing/servers/directory.ts";
+import { slowTest } from "../support/slow.ts";
 
 /** What is found in a text: severity, line, problem. */
 function found(text: string): (readonly [string, number, string])[] {
@@ -188,7 +189,7 @@ test("members of a cluster are held against each other, all together", () => {
   );
 });
 
-test("the command prints where, why and what to do, and fails for errors alone", async (t) => {
+slowTest("the command prints where, why and what to do, and fails for errors alone", async (t) => {
   const desk = new Desk(t);
   writeFileSync(
     join(desk.home, "bad.conf"),
@@ -212,7 +213,7 @@ test("the command prints where, why and what to do, and fails for errors alone",
   assert.equal(missing.err, "frond: error: open none.conf: no such file or directory\n");
 });
 
-test("explain asks a server over HTTP and names the rule with its line", async (t) => {
+slowTest("explain asks a server over HTTP and names the rule with its line", async (t) => {
   const hub = await startServer({ serverName: "hub", leafnodes: { host: "127.0.0.1", port: -1 } });
   t.after(() => hub.stop());
   const desk = new Desk(t);

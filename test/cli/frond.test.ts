@@ -4,8 +4,9 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { Desk, referenceServer } from "./frond-helpers.ts";
+import { slowTest } from "../support/slow.ts";
 
-test("without a server every verb that connects fails with one line", async (t) => {
+slowTest("without a server every verb that connects fails with one line", async (t) => {
   const desk = new Desk(t);
   const verbs = [
     ["pub", "a", "x"],
@@ -24,7 +25,7 @@ test("without a server every verb that connects fails with one line", async (t) 
   }
 });
 
-test("help is an answer, a wrong flag is a failure", async (t) => {
+slowTest("help is an answer, a wrong flag is a failure", async (t) => {
   const desk = new Desk(t);
   const [bare, help, flag, verb] = await Promise.all([
     desk.run([]),
@@ -39,7 +40,7 @@ test("help is an answer, a wrong flag is a failure", async (t) => {
   assert.match(verb.err, /expected command but got "nosuch"/);
 });
 
-test("a word too many is refused, not left out", async (t) => {
+slowTest("a word too many is refused, not left out", async (t) => {
   const desk = new Desk(t);
   const calls = [
     ["pub", "subject", "two", "words"],

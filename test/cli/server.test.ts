@@ -16,6 +16,7 @@ import { basename, join } from "node:path";
 import { test } from "node:test";
 import { ServerProcess, run, until } from "./server-process.ts";
 import { directory } from "../../src/testing/servers/directory.ts";
+import { slowTest } from "../support/slow.ts";
 
 const LOCAL = ["-a", "127.0.0.1", "-p", "-1"];
 
@@ -427,7 +428,7 @@ test("the pid file holds the process id, and stays", async (t) => {
   assert.ok(existsSync(server.path("server.pid")));
 });
 
-test("--signal finds a server by its pid file", async (t) => {
+slowTest("--signal finds a server by its pid file", async (t) => {
   const server = ServerProcess.start(t, [...LOCAL, "-P", "server.pid"]);
   await server.ready();
   assert.deepEqual(run(["--signal", "reopen=server.pid"], server.dir), {

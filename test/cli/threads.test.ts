@@ -8,6 +8,7 @@ import { encodeAccount, encodeOperator, encodeUser } from "@nats-io/jwt";
 import { createAccount, createOperator, createUser } from "@nats-io/nkeys";
 import { directory } from "../../src/testing/servers/directory.ts";
 import { ServerProcess, until } from "./server-process.ts";
+import { slowTest } from "../support/slow.ts";
 
 const LINUX = { skip: process.platform !== "linux" && "only Linux lists a process' threads" };
 const LISTEN = 'listen: "127.0.0.1:-1"';
@@ -67,7 +68,7 @@ for (const limit of [container, service, user, neighbour])
     },
   );
 
-test("without a thread no host name is looked up, until there is room", LINUX, async (t) => {
+slowTest("without a thread no host name is looked up, until there is room", LINUX, async (t) => {
   const server = start(t, container(0), LEAF);
   await server.logged(/lookup localhost.*no thread is left/);
   assert.match(server.text, /\[WRN\] No more threads can be started/);

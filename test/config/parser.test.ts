@@ -4,6 +4,7 @@ import * as fc from "fast-check";
 import { canonicalJson } from "../../src/config/language/digest.ts";
 import { SyntaxFault, parseFile, parseText } from "../../src/config/language/parser.ts";
 import { load, memoryHost } from "./host.ts";
+import { slowTest } from "../support/slow.ts";
 
 function json(text: string, env: Readonly<Record<string, string>> = {}): string {
   const entries = parseText(memoryHost({}, env), text, "t.conf");
@@ -251,7 +252,7 @@ test("a value survives text, parsing, JSON and parsing again", () => {
 /** Undoes the space the replacement put into strings. */
 const quoteless = (text: string): string => text.replaceAll(" ]", "]");
 
-test("any text parses or ends in a SyntaxFault", () => {
+slowTest("any text parses or ends in a SyntaxFault", () => {
   const words = ["a", "{", "}", "[", "]", "(", ")", "\n", " ", ":", "=", ",", "#", "//", "'", '"'];
   const piece = fc.oneof(
     fc.constantFrom(...words, "\\x4", "$a", "1", "-", ".5", "1kb", "include ", "\0", "é"),

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { describeOptions } from "../../src/config/tables/describe.ts";
 import { problemsOf } from "./host.ts";
+import { slowTest } from "../support/slow.ts";
 
 const SECRET = "hunter2";
 const SEED = "SUAMHKCRQGTPXLPPLQWLP2FB5GGRS5UVLRRVNBQSAXZ4OVJ3MNPYZJ2B7Q";
@@ -25,7 +26,7 @@ function placed(block: string, option: string): string[] {
   return path.length === 0 ? [option] : [inMap, inList];
 }
 
-test("no error of a configuration shows a password, whatever option it was given to", () => {
+slowTest("no error of a configuration shows a password, whatever option it was given to", () => {
   let problems = 0;
   for (const { name: block, options } of describeOptions()) {
     for (const { name } of [...options, { name: "unknown" }]) {

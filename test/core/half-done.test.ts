@@ -1,9 +1,9 @@
 /** An error in the middle of a step leaves no ghost: each call of a collection throws once, one after the other. */
 import assert from "node:assert/strict";
-import { test } from "node:test";
 import { defineAccounts, emptySpec, type Link } from "../../src/core/index.ts";
 import { routeOptions } from "../../src/testing/fixtures.ts";
 import { PLACE, Rig } from "./rig.ts";
+import { slowTest } from "../support/slow.ts";
 
 const CALLS = [
   [Map.prototype, ["get", "set", "delete"]],
@@ -95,22 +95,25 @@ const SCRIPTS = {
 };
 
 for (const kind of ["client", "leaf"] as const) {
-  test(`wherever a ${kind}'s interest throws, the tables of all accounts are those without it`, () => {
-    const clean = tables(world());
-    let call = 0;
-    for (; ; call++) {
-      const rig = world();
-      const link = open(rig, kind, "a");
-      const live = (): void => {
-        rig.send(link, SCRIPTS[kind].join(""));
-        // With half of the script it leaves its subscriptions behind.
-        rig.send(link, SCRIPTS[kind].slice(0, SUBJECTS.length).join(""));
-        rig.engine.closed(link.id, "Client Closed", rig.now);
-        rig.takeTurns();
-      };
-      if (!throwsAt(call, live)) break;
-      assert.deepEqual(tables(rig), clean, rig.log.join("\n"));
-    }
-    assert.ok(call > 50, `only ${call} calls`);
-  });
+  slowTest(
+    `wherever a ${kind}'s interest throws, the tables of all accounts are those without it`,
+    () => {
+      const clean = tables(world());
+      let call = 0;
+      for (; ; call++) {
+        const rig = world();
+        const link = open(rig, kind, "a");
+        const live = (): void => {
+          rig.send(link, SCRIPTS[kind].join(""));
+          // With half of the script it leaves its subscriptions behind.
+          rig.send(link, SCRIPTS[kind].slice(0, SUBJECTS.length).join(""));
+          rig.engine.closed(link.id, "Client Closed", rig.now);
+          rig.takeTurns();
+        };
+        if (!throwsAt(call, live)) break;
+        assert.deepEqual(tables(rig), clean, rig.log.join("\n"));
+      }
+      assert.ok(call > 50, `only ${call} calls`);
+    },
+  );
 }

@@ -16,6 +16,7 @@ import { StartError } from "../../src/server/start-error.ts";
 import { Fixture } from "./fixtures.ts";
 import { issue, saved } from "../transports/x509.ts";
 import { freePorts } from "../../src/server/node/free-ports.ts";
+import { slowTest } from "../support/slow.ts";
 
 interface Started extends Monitor {
   readonly lines: string[];
@@ -195,7 +196,7 @@ test("a path that is not clean is redirected to the one that is", async (t) => {
   }
 });
 
-test("over TLS it answers without a client certificate, and logs what is no TLS", async (t) => {
+slowTest("over TLS it answers without a client certificate, and logs what is no TLS", async (t) => {
   const files = saved(issue({ subject: "/CN=localhost" }));
   const tls = buildServerTls({
     ...files,

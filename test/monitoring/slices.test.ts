@@ -9,6 +9,7 @@ import { SystemBus, type SystemBusHost } from "../../src/server/system/bus.ts";
 import { SystemServices } from "../../src/server/system/services.ts";
 import { CROWDED_SUBJECT, crowded } from "./crowded.ts";
 import { looksOf, stepsOf } from "../../src/testing/index.ts";
+import { slowTest } from "../support/slow.ts";
 
 /** Of one step: 64 things, or 256 as text, each with what belongs to it. */
 const MAX = 2000;
@@ -27,7 +28,7 @@ const QUERIES = [
   ...SORTS.map((sort) => `${sort}&limit=1`),
 ];
 
-test("no endpoint looks at much between two turns, whatever it is asked", () => {
+slowTest("no endpoint looks at much between two turns, whatever it is asked", () => {
   const f = crowded();
   for (const path of ENDPOINT_PATHS) {
     for (const query of QUERIES) {
@@ -39,7 +40,7 @@ test("no endpoint looks at much between two turns, whatever it is asked", () => 
   }
 });
 
-test("no service looks at much between two turns, whatever it is asked", () => {
+slowTest("no service looks at much between two turns, whatever it is asked", () => {
   const f = crowded();
   const detail = { subscriptions: true, subscriptions_detail: true, limit: 100_000, state: 2 };
   const one = { account: "A", acc: "A", subject: "many.7", test: "many.7" };
@@ -53,7 +54,7 @@ test("no service looks at much between two turns, whatever it is asked", () => {
   }
 });
 
-test("no request on the system account looks at much at once, whoever asks", () => {
+slowTest("no request on the system account looks at much at once, whoever asks", () => {
   const f = crowded();
   const { engine } = f;
   const questions: Question<unknown>[] = [];

@@ -7,6 +7,7 @@ import { machineUptime } from "../../src/server/node/world.ts";
 import { Key } from "../auth/fixtures.ts";
 import { userToken } from "../auth/tokens.ts";
 import { Operator, present, request, seconds, user } from "./operators.ts";
+import { slowTest } from "../support/slow.ts";
 
 const WEEK = 7 * 86_400_000;
 
@@ -16,33 +17,36 @@ function isMachineTime(read: () => number): boolean {
   return shown > before - 1000 && shown < after + 1000;
 }
 
-test("dates follow the machine's clock when it is set, and durations do not notice", async () => {
-  const real = Date.now;
-  const crypto = new NodeCrypto();
-  const [before, started] = [now(), crypto.elapsed()];
-  let stop = (): void => {};
-  try {
-    const changed = new Promise<void>((resolve) => {
-      stop = watchClock(resolve, machineUptime);
-    });
-    Date.now = () => real() + WEEK;
-    assert.ok(isMachineTime(() => date()) && isMachineTime(() => crypto.now()));
-    assert.ok(
-      date(before) - real() > WEEK / 2,
-      "what began before the clock was set is dated anew",
-    );
-    assert.ok(now() - before < WEEK / 2);
-    assert.ok(crypto.elapsed() - started < WEEK / 2);
-    // The watch must not keep a process alive, so the test does.
-    const awake = setInterval(() => {}, 1000);
-    await changed;
-    clearInterval(awake);
-  } finally {
-    Date.now = real;
-    stop();
-  }
-  assert.ok(isMachineTime(() => date()));
-});
+slowTest(
+  "dates follow the machine's clock when it is set, and durations do not notice",
+  async () => {
+    const real = Date.now;
+    const crypto = new NodeCrypto();
+    const [before, started] = [now(), crypto.elapsed()];
+    let stop = (): void => {};
+    try {
+      const changed = new Promise<void>((resolve) => {
+        stop = watchClock(resolve, machineUptime);
+      });
+      Date.now = () => real() + WEEK;
+      assert.ok(isMachineTime(() => date()) && isMachineTime(() => crypto.now()));
+      assert.ok(
+        date(before) - real() > WEEK / 2,
+        "what began before the clock was set is dated anew",
+      );
+      assert.ok(now() - before < WEEK / 2);
+      assert.ok(crypto.elapsed() - started < WEEK / 2);
+      // The watch must not keep a process alive, so the test does.
+      const awake = setInterval(() => {}, 1000);
+      await changed;
+      clearInterval(awake);
+    } finally {
+      Date.now = real;
+      stop();
+    }
+    assert.ok(isMachineTime(() => date()));
+  },
+);
 
 test("what a user is told of the rest of its time follows the machine's clock", async (t) => {
   const operator = new Operator();

@@ -5,6 +5,7 @@ import { engineOptions } from "../../src/server/engine-options.ts";
 import { optionsFromObject } from "../../src/config/index.ts";
 import { type Server, startServer } from "../../src/server/index.ts";
 import { until } from "./peers.ts";
+import { slowTest } from "../support/slow.ts";
 
 async function server(t: TestContext, pingInterval: number): Promise<Server> {
   const started = await startServer({ pingInterval });
@@ -12,7 +13,7 @@ async function server(t: TestContext, pingInterval: number): Promise<Server> {
   return started;
 }
 
-test("a ping interval of months does not keep the server busy", async (t) => {
+slowTest("a ping interval of months does not keep the server busy", async (t) => {
   const warnings: string[] = [];
   const note = (warning: Error): void => void warnings.push(warning.name);
   process.on("warning", note);

@@ -9,6 +9,7 @@ import { optionsFromObject } from "../../src/config/index.ts";
 import { SinkLogger } from "../../src/server/logger.ts";
 import { FrondServer } from "../../src/server/server.ts";
 import { dialPlain, start } from "./peers.ts";
+import { slowTest } from "../support/slow.ts";
 
 test("a reload waits until the start is complete", async (t) => {
   const log: string[] = [];
@@ -50,26 +51,31 @@ console.log(process.getActiveResourcesInfo().filter((name) => !ofThisScript.test
 process.stdin.destroy();
 `;
 
-test("when stop() resolves, the process holds nothing of the server, whatever its clients do", async (t) => {
-  const child = spawn(process.execPath, ["--input-type=module", "-e", HOLDING], {
-    stdio: ["pipe", "pipe", "inherit"],
-  });
-  t.after(() => child.kill("SIGKILL"));
-  const ended = once(child, "exit");
-  const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
-  const port = Number((await lines.next()).value);
-  for (const user of ["known", "unanswered", null]) {
-    // The last one neither logs in nor closes its end.
-    const socket = connectTcp({ port, host: "127.0.0.1", allowHalfOpen: user === null });
-    t.after(() => socket.destroy());
-    socket.on("error", () => {});
-    await once(socket, "data");
-    if (user === null) continue;
-    socket.write(`CONNECT {"user":"${user}","pass":"p"}\r\n${user === "known" ? "PING\r\n" : ""}`);
-    if (user === "known") await once(socket, "data");
-    socket.resume();
-  }
-  child.stdin.write("stop\n");
-  assert.equal((await lines.next()).value, "[]");
-  assert.deepEqual(await ended, [0, null]);
-});
+slowTest(
+  "when stop() resolves, the process holds nothing of the server, whatever its clients do",
+  async (t) => {
+    const child = spawn(process.execPath, ["--input-type=module", "-e", HOLDING], {
+      stdio: ["pipe", "pipe", "inherit"],
+    });
+    t.after(() => child.kill("SIGKILL"));
+    const ended = once(child, "exit");
+    const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
+    const port = Number((await lines.next()).value);
+    for (const user of ["known", "unanswered", null]) {
+      // The last one neither logs in nor closes its end.
+      const socket = connectTcp({ port, host: "127.0.0.1", allowHalfOpen: user === null });
+      t.after(() => socket.destroy());
+      socket.on("error", () => {});
+      await once(socket, "data");
+      if (user === null) continue;
+      socket.write(
+        `CONNECT {"user":"${user}","pass":"p"}\r\n${user === "known" ? "PING\r\n" : ""}`,
+      );
+      if (user === "known") await once(socket, "data");
+      socket.resume();
+    }
+    child.stdin.write("stop\n");
+    assert.equal((await lines.next()).value, "[]");
+    assert.deepEqual(await ended, [0, null]);
+  },
+);

@@ -14,6 +14,7 @@ import {
 } from "../../src/core/protocol/connect.ts";
 import type { Server, StartOptions } from "../../src/server/index.ts";
 import { dialPlain, start, until } from "./peers.ts";
+import { slowTest } from "../support/slow.ts";
 
 const SECRET = "hunter2";
 /** As JSON, where a text may hold anything, and as bytes of a line, where it may not hold LF. */
@@ -155,7 +156,7 @@ async function sendTo(
   return log;
 }
 
-test("clients: every member of CONNECT and every verb", async (t) => {
+slowTest("clients: every member of CONNECT and every verb", async (t) => {
   const login = 'CONNECT {"user":"u","pass":"p"}';
   const texts = [
     ...connects(CLIENT_CONNECT),
@@ -169,7 +170,7 @@ test("clients: every member of CONNECT and every verb", async (t) => {
   assert.ok(log.some((line) => line.includes('"pass":"[REDACTED]"')));
 });
 
-test("leaf nodes: every member of CONNECT and every verb", async (t) => {
+slowTest("leaf nodes: every member of CONNECT and every verb", async (t) => {
   const login = 'CONNECT {"user":"u","pass":"p","version":"2.15.3","server_id":"NX","name":"x"}';
   const texts = [
     ...connects(LEAF_CONNECT),
@@ -184,33 +185,36 @@ test("leaf nodes: every member of CONNECT and every verb", async (t) => {
   await sendTo(t, (server) => server.inner.leafPort, [...connects(LEAF_CONNECT), ...known], open);
 });
 
-test("members of a cluster: every member of CONNECT and INFO, from those that dial and are dialled", async (t) => {
-  const names = { server_id: "NX", server_name: "x", name: "NX", cluster: "c", headers: true };
-  const good = { ...names, host: "127.0.0.1", port: 1 };
-  const infos = secretsIn("INFO", INFO, good);
-  const login = `CONNECT ${JSON.stringify(names)}`;
-  const texts = [
-    ...secretsIn("CONNECT", ROUTE_CONNECT, names).map((one) => `${one}\r\n${infos[0] ?? ""}`),
-    ...infos.map((info) => `${login}\r\n${info}`),
-    ...LOOSE.flatMap((text) => [text, `${login}\r\n${infos[0] ?? ""}\r\n${text}`]),
-  ];
-  // It dials again each second: one INFO has it all.
-  const all = Object.entries(INFO.members).map(
-    ([name, type]) => holding(name, type, URLS[0] ?? "")[0],
-  );
-  const told = `INFO ${JSON.stringify(Object.assign({}, ...all, good, { ip: URLS[1] }))}`;
-  const routes = await saying(t, [`${told}\r\n${LOOSE[0] ?? ""}`, ...LOOSE.slice(1, 3)]);
-  const cluster = {
-    name: "c",
-    listen: "127.0.0.1:-1",
-    routes: [`nats://u:${SECRET}@${routes.at}`],
-  };
-  const { server, log } = await start(t, { ...OPTIONS, authorization: undefined, cluster });
-  await sendAll(t, Number(new URL(server.inner.ports().cluster[0] ?? "").port), texts);
-  await until("every line was said", () => routes.isDone());
-  assert.ok(log.some((line) => line.includes("INFO {")));
-  checkLog(log);
-});
+slowTest(
+  "members of a cluster: every member of CONNECT and INFO, from those that dial and are dialled",
+  async (t) => {
+    const names = { server_id: "NX", server_name: "x", name: "NX", cluster: "c", headers: true };
+    const good = { ...names, host: "127.0.0.1", port: 1 };
+    const infos = secretsIn("INFO", INFO, good);
+    const login = `CONNECT ${JSON.stringify(names)}`;
+    const texts = [
+      ...secretsIn("CONNECT", ROUTE_CONNECT, names).map((one) => `${one}\r\n${infos[0] ?? ""}`),
+      ...infos.map((info) => `${login}\r\n${info}`),
+      ...LOOSE.flatMap((text) => [text, `${login}\r\n${infos[0] ?? ""}\r\n${text}`]),
+    ];
+    // It dials again each second: one INFO has it all.
+    const all = Object.entries(INFO.members).map(
+      ([name, type]) => holding(name, type, URLS[0] ?? "")[0],
+    );
+    const told = `INFO ${JSON.stringify(Object.assign({}, ...all, good, { ip: URLS[1] }))}`;
+    const routes = await saying(t, [`${told}\r\n${LOOSE[0] ?? ""}`, ...LOOSE.slice(1, 3)]);
+    const cluster = {
+      name: "c",
+      listen: "127.0.0.1:-1",
+      routes: [`nats://u:${SECRET}@${routes.at}`],
+    };
+    const { server, log } = await start(t, { ...OPTIONS, authorization: undefined, cluster });
+    await sendAll(t, Number(new URL(server.inner.ports().cluster[0] ?? "").port), texts);
+    await until("every line was said", () => routes.isDone());
+    assert.ok(log.some((line) => line.includes("INFO {")));
+    checkLog(log);
+  },
+);
 
 test("WebSocket upgrades, monitoring and PROXY lines", async (t) => {
   const upgrade = "Connection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13";
@@ -277,7 +281,7 @@ test("requests to the system account", async (t) => {
   checkLog(log);
 });
 
-test("hubs: every member of INFO", async (t) => {
+slowTest("hubs: every member of INFO", async (t) => {
   const infos = Object.entries(INFO.members).flatMap(([name, type]) => {
     const value = valueWith(type, FORGED);
     const info = { server_id: "NX", server_name: "x", version: "2.15.3", headers: true, proto: 1 };

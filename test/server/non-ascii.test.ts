@@ -10,6 +10,7 @@ import { connz, explainz, subsz } from "../../src/monitoring/index.ts";
 import type { Server, StartOptions } from "../../src/server/index.ts";
 import { Operator, user as tokenUser } from "./operators.ts";
 import { dialPlain, type Peer, start, until } from "./peers.ts";
+import { slowTest } from "../support/slow.ts";
 
 /** `à` ends with a byte that JavaScript takes for white space, and U+3000 is white space in text. */
 const WORDS = ["tuer", "tür", "日本", "là", "a\u3000b"];
@@ -264,7 +265,7 @@ for (const [name, { options, play, expected }] of Object.entries(CASES)) {
   });
 }
 
-test("the claims of accounts and users hold for subjects in any script", async (t) => {
+slowTest("the claims of accounts and users hold for subjects in any script", async (t) => {
   for (const word of WORDS) {
     const operator = new Operator();
     const service = { name: "s", subject: `${word}.>`, type: "service" };

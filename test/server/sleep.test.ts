@@ -1,7 +1,7 @@
 /** The clocks of a machine that slept. */
 import assert from "node:assert/strict";
-import { test } from "node:test";
 import type * as Clock from "../../src/server/clock.ts";
+import { slowTest } from "../support/slow.ts";
 
 // A copy of its own, as the module remembers each sleep.
 const copy = new URL("../../src/server/clock.js?asleep", import.meta.url).href;
@@ -9,7 +9,7 @@ const { date, now, watchClock } = (await import(copy)) as typeof Clock;
 
 const NIGHT = 8 * 3_600_000;
 
-test("what happened before the machine slept keeps its date", async (t) => {
+slowTest("what happened before the machine slept keeps its date", async (t) => {
   const real = Date.now;
   const before = now();
   const then = date(before);
@@ -38,7 +38,7 @@ test("what happened before the machine slept keeps its date", async (t) => {
   assert.ok(Math.abs(date(start) - Date.now()) < NIGHT / 10, "a server that starts after a sleep");
 });
 
-test("so it does after two sleeps, one right behind the other", async (t) => {
+slowTest("so it does after two sleeps, one right behind the other", async (t) => {
   const real = Date.now;
   const awake = setInterval(() => {}, 1000);
   t.after(() => clearInterval(awake));

@@ -2,14 +2,14 @@
 import { equal, match, ok } from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { test } from "node:test";
 import { credsAuthenticator } from "@nats-io/nats-core";
 import { connect } from "@nats-io/transport-node";
 import { frondServer, ServerUnderTest, skipWithout } from "../interop/servers.ts";
 import { frondCli } from "../interop/servers.ts";
 import { nsc, Person } from "./rig.ts";
+import { slowTest } from "../support/slow.ts";
 
-test(
+slowTest(
   "what frond makes, nsc checks, edits and gives to a server",
   { skip: skipWithout(nsc) },
   async (t) => {
@@ -54,7 +54,7 @@ test(
   },
 );
 
-test(
+slowTest(
   "what a signing key says about its users, and that there must be one, holds for both tools",
   { skip: skipWithout(nsc) },
   async () => {
@@ -82,7 +82,7 @@ test(
   },
 );
 
-test(
+slowTest(
   "an operator that was just made is the one that both tools go on with",
   { skip: skipWithout(nsc) },
   async () => {

@@ -11,6 +11,7 @@ import type { NewKey } from "../../src/service/setup/init.ts";
 import { BackgroundPacer } from "../../src/service/background-pacer.ts";
 import { accountJwt } from "./book.ts";
 import { Rig } from "./service-rig.ts";
+import { slowTest } from "../support/slow.ts";
 
 const VALUES = [
   null,
@@ -36,51 +37,54 @@ function* bodies(good: Readonly<Record<string, unknown>>): Generator<string> {
   }
 }
 
-test("HTTP: no body makes the service fail, and none that is wrong changes anything", async (t) => {
-  const rig = await Rig.start(t);
-  const account = await rig.account();
-  const system = { key: systemAccount(rig), seed: seedOf(rig, "system") };
-  const jwt = (await rig.ask("GET", `/jwt/v1/accounts/${account.key}`)).text;
-  const shown = await rig.ask(
-    "GET",
-    `/api/v1/admin/accounts/${account.key}`,
-    undefined,
-    await rig.proof(system, "admin"),
-  );
-  const { limits: _limits, usage: _usage, ...row } = shown.body;
-  const restore = `/api/v1/admin/accounts/${account.key}/restore`;
-  const doors: readonly [string, string, NewKey | null, string, Record<string, unknown>][] = [
-    ["POST", "/api/v1/challenges", null, "", { account: account.key, action: "show" }],
-    ["POST", "/api/v1/verify", null, "", { token: `${account.key}secret` }],
-    [
-      "PUT",
-      `/api/v1/accounts/${account.key}/plan`,
-      account,
-      "edit",
-      { plan: "Gold", email: "a@b" },
-    ],
-    ["POST", restore, system, "admin", { row: { ...row, plan: 7 }, jwt }],
-    ["POST", restore, system, "admin", { row, jwt: 7 }],
-    ["POST", `/jwt/v1/accounts/${account.key}`, null, "", {}],
-  ];
-  for (const [method, path, key, action, good] of doors) {
-    for (const body of bodies(good)) {
-      if (body === JSON.stringify(good)) continue;
-      const proof = key === null ? undefined : await rig.proof(key, action);
-      const { status, text } = await rig.ask(method, path, body, proof);
-      ok(
-        status >= 400 && status < 500,
-        `${method} ${path} ${body.slice(0, 200)}: ${status} ${text}`,
-      );
+slowTest(
+  "HTTP: no body makes the service fail, and none that is wrong changes anything",
+  async (t) => {
+    const rig = await Rig.start(t);
+    const account = await rig.account();
+    const system = { key: systemAccount(rig), seed: seedOf(rig, "system") };
+    const jwt = (await rig.ask("GET", `/jwt/v1/accounts/${account.key}`)).text;
+    const shown = await rig.ask(
+      "GET",
+      `/api/v1/admin/accounts/${account.key}`,
+      undefined,
+      await rig.proof(system, "admin"),
+    );
+    const { limits: _limits, usage: _usage, ...row } = shown.body;
+    const restore = `/api/v1/admin/accounts/${account.key}/restore`;
+    const doors: readonly [string, string, NewKey | null, string, Record<string, unknown>][] = [
+      ["POST", "/api/v1/challenges", null, "", { account: account.key, action: "show" }],
+      ["POST", "/api/v1/verify", null, "", { token: `${account.key}secret` }],
+      [
+        "PUT",
+        `/api/v1/accounts/${account.key}/plan`,
+        account,
+        "edit",
+        { plan: "Gold", email: "a@b" },
+      ],
+      ["POST", restore, system, "admin", { row: { ...row, plan: 7 }, jwt }],
+      ["POST", restore, system, "admin", { row, jwt: 7 }],
+      ["POST", `/jwt/v1/accounts/${account.key}`, null, "", {}],
+    ];
+    for (const [method, path, key, action, good] of doors) {
+      for (const body of bodies(good)) {
+        if (body === JSON.stringify(good)) continue;
+        const proof = key === null ? undefined : await rig.proof(key, action);
+        const { status, text } = await rig.ask(method, path, body, proof);
+        ok(
+          status >= 400 && status < 500,
+          `${method} ${path} ${body.slice(0, 200)}: ${status} ${text}`,
+        );
+      }
     }
-  }
-  equal(await rig.planOf(account), "Free");
-  equal((await rig.ask("GET", `/jwt/v1/accounts/${account.key}`)).text, jwt);
-  deepEqual(
-    rig.lines.filter((line) => line.includes("failed")),
-    [],
-  );
-});
+    equal(await rig.planOf(account), "Free");
+    equal((await rig.ask("GET", `/jwt/v1/accounts/${account.key}`)).text, jwt);
+    deepEqual(
+      rig.lines.filter((line) => line.includes("failed")),
+      [],
+    );
+  },
+);
 
 test("HTTP: names of accounts cannot command a terminal, forge a line or fill a mail", async (t) => {
   const rig = await Rig.start(t);
@@ -134,54 +138,57 @@ test("hub: an answer that makes no sense spoils no other", async () => {
   await link.stop();
 });
 
-test("disk: a damaged file is named in one line, or costs nothing that was answered", async (t) => {
-  const rig = await Rig.start(t);
-  const account = await rig.account();
-  const path = `/jwt/v1/accounts/${account.key}`;
-  const push = async (): Promise<number> =>
-    (await rig.ask("POST", path, accountJwt(account, { iat: rig.crypto.seconds }))).status;
-  await rig.stop();
-  const day = new Date(rig.crypto.time).toISOString().slice(0, 10);
-  mkdirSync(join(rig.dir, "store/usage"), { recursive: true });
-  writeFileSync(
-    join(rig.dir, `store/usage/${day}.json`),
-    JSON.stringify({ day, today: {}, month: {}, servers: {}, told: {} }),
-  );
-  const saved = `${rig.dir}.saved`;
-  cpSync(rig.dir, saved, { recursive: true });
-  const files = readdirSync(rig.dir, { recursive: true, withFileTypes: true })
-    .filter((each) => each.isFile())
-    .map((each) => join(each.parentPath, each.name).slice(rig.dir.length + 1));
-  ok(files.length >= 9, files.join());
-  for (const file of files) {
-    const place = join(rig.dir, file);
-    const text = readFileSync(place, "latin1");
-    const half = text.slice(0, text.length / 2);
-    for (const damage of [null, "", "\0".repeat(text.length), "null", "{}", "[]\n", half]) {
-      rmSync(place);
-      if (damage !== null) writeFileSync(place, damage, "latin1");
-      const what = `${file} is ${JSON.stringify(damage)?.slice(0, 40)}`;
-      const fault = await rig.startService().then(
-        () => null,
-        (error: unknown) => error,
-      );
-      if (fault === null) {
-        // The token itself is the account's to bring again.
-        if (file.includes("accounts")) equal(await push(), 200, what);
-        const { status, text } = await rig.ask("GET", path);
-        deepEqual([status, text.split(".").length], [200, 3], what);
-      } else {
-        ok(fault instanceof Error, what);
-        const where = [...file.split("/"), "service.conf:", "Parse error on line"];
-        const named = where.some((name) => fault.message.includes(name));
-        ok(named && !fault.message.includes("\n"), `${what}: ${fault.message}`);
+slowTest(
+  "disk: a damaged file is named in one line, or costs nothing that was answered",
+  async (t) => {
+    const rig = await Rig.start(t);
+    const account = await rig.account();
+    const path = `/jwt/v1/accounts/${account.key}`;
+    const push = async (): Promise<number> =>
+      (await rig.ask("POST", path, accountJwt(account, { iat: rig.crypto.seconds }))).status;
+    await rig.stop();
+    const day = new Date(rig.crypto.time).toISOString().slice(0, 10);
+    mkdirSync(join(rig.dir, "store/usage"), { recursive: true });
+    writeFileSync(
+      join(rig.dir, `store/usage/${day}.json`),
+      JSON.stringify({ day, today: {}, month: {}, servers: {}, told: {} }),
+    );
+    const saved = `${rig.dir}.saved`;
+    cpSync(rig.dir, saved, { recursive: true });
+    const files = readdirSync(rig.dir, { recursive: true, withFileTypes: true })
+      .filter((each) => each.isFile())
+      .map((each) => join(each.parentPath, each.name).slice(rig.dir.length + 1));
+    ok(files.length >= 9, files.join());
+    for (const file of files) {
+      const place = join(rig.dir, file);
+      const text = readFileSync(place, "latin1");
+      const half = text.slice(0, text.length / 2);
+      for (const damage of [null, "", "\0".repeat(text.length), "null", "{}", "[]\n", half]) {
+        rmSync(place);
+        if (damage !== null) writeFileSync(place, damage, "latin1");
+        const what = `${file} is ${JSON.stringify(damage)?.slice(0, 40)}`;
+        const fault = await rig.startService().then(
+          () => null,
+          (error: unknown) => error,
+        );
+        if (fault === null) {
+          // The token itself is the account's to bring again.
+          if (file.includes("accounts")) equal(await push(), 200, what);
+          const { status, text } = await rig.ask("GET", path);
+          deepEqual([status, text.split(".").length], [200, 3], what);
+        } else {
+          ok(fault instanceof Error, what);
+          const where = [...file.split("/"), "service.conf:", "Parse error on line"];
+          const named = where.some((name) => fault.message.includes(name));
+          ok(named && !fault.message.includes("\n"), `${what}: ${fault.message}`);
+        }
+        await rig.stop();
+        rmSync(rig.dir, { recursive: true });
+        cpSync(saved, rig.dir, { recursive: true });
       }
-      await rig.stop();
-      rmSync(rig.dir, { recursive: true });
-      cpSync(saved, rig.dir, { recursive: true });
     }
-  }
-});
+  },
+);
 
 test("mail: a server that refuses, babbles or goes away changes no plan", async (t) => {
   const rig = await Rig.start(t);

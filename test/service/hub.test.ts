@@ -4,7 +4,6 @@ import { once } from "node:events";
 import { copyFileSync, readFileSync } from "node:fs";
 import { connect as connectPlain } from "node:net";
 import { join } from "node:path";
-import { test } from "node:test";
 import { connect as connectTls } from "node:tls";
 import { connect } from "@nats-io/transport-node";
 import { HttpServer } from "../../src/service/http/http-server.ts";
@@ -14,8 +13,9 @@ import { natsServer, ServerUnderTest, skipWithout, until } from "../interop/serv
 import { makeCertificates } from "../transports/certificates.ts";
 import { accountJwt, crypto, userOf } from "./book.ts";
 import { Person, TestService } from "./rig.ts";
+import { slowTest } from "../support/slow.ts";
 
-test(
+slowTest(
   "a push that no server hears is kept and told, and reaches a hub that comes later",
   { skip: skipWithout(natsServer) },
   async (t) => {
@@ -48,7 +48,7 @@ test(
   },
 );
 
-test("a renewed certificate is shown after a reload", async (t) => {
+slowTest("a renewed certificate is shown after a reload", async (t) => {
   const made = makeCertificates();
   const person = new Person();
   const renew = (cert: string, key: string): void => {
@@ -79,7 +79,7 @@ test("a renewed certificate is shown after a reload", async (t) => {
   );
 });
 
-test(
+slowTest(
   "whoever says nothing has no connection for long, with TLS as without",
   // Node's own patience is twice as long.
   { timeout: 60_000 },
@@ -105,31 +105,34 @@ test(
   },
 );
 
-test("bodies that never end share a bound, and a small request is answered beside them", async (t) => {
-  const http = await HttpServer.listen({
-    host: "127.0.0.1",
-    port: -1,
-    certificate: null,
-    log: () => undefined,
-    bounds: () => HTTP_BOUNDS,
-    trustedProxies: () => [],
-    answer: () => Promise.resolve({ status: 200, type: "text/plain", body: "" }),
-  });
-  t.after(() => http.close());
-  const post = async (bytes: number): Promise<number> =>
-    (await fetch(`http://127.0.0.1:${http.port}`, { method: "POST", body: "x".repeat(bytes) }))
-      .status;
-  const unfinished = Buffer.from(
-    `POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 1000001\r\n\r\n${"x".repeat(1e6)}`,
-  );
-  const sockets = Array.from({ length: 40 }, () => connectPlain(http.port, "127.0.0.1"));
-  for (const socket of sockets) socket.on("error", () => {}).write(unfinished);
-  match(String(await Promise.race(sockets.map((one) => once(one, "data")))), /^HTTP\/1.1 503/);
-  equal(await post(2000), 200);
-  for (const socket of sockets) socket.destroy();
-  // More than fit at once: what has ended, well or not, gives its memory back.
-  for (let [taken, tried] = [0, 0]; taken < 40; tried++) {
-    equal(tried < 400, true);
-    if ((await post(1e6)) === 200) taken++;
-  }
-});
+slowTest(
+  "bodies that never end share a bound, and a small request is answered beside them",
+  async (t) => {
+    const http = await HttpServer.listen({
+      host: "127.0.0.1",
+      port: -1,
+      certificate: null,
+      log: () => undefined,
+      bounds: () => HTTP_BOUNDS,
+      trustedProxies: () => [],
+      answer: () => Promise.resolve({ status: 200, type: "text/plain", body: "" }),
+    });
+    t.after(() => http.close());
+    const post = async (bytes: number): Promise<number> =>
+      (await fetch(`http://127.0.0.1:${http.port}`, { method: "POST", body: "x".repeat(bytes) }))
+        .status;
+    const unfinished = Buffer.from(
+      `POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 1000001\r\n\r\n${"x".repeat(1e6)}`,
+    );
+    const sockets = Array.from({ length: 40 }, () => connectPlain(http.port, "127.0.0.1"));
+    for (const socket of sockets) socket.on("error", () => {}).write(unfinished);
+    match(String(await Promise.race(sockets.map((one) => once(one, "data")))), /^HTTP\/1.1 503/);
+    equal(await post(2000), 200);
+    for (const socket of sockets) socket.destroy();
+    // More than fit at once: what has ended, well or not, gives its memory back.
+    for (let [taken, tried] = [0, 0]; taken < 40; tried++) {
+      equal(tried < 400, true);
+      if ((await post(1e6)) === 200) taken++;
+    }
+  },
+);

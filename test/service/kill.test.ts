@@ -5,13 +5,14 @@
 import { equal, ok } from "node:assert/strict";
 import { availableParallelism } from "node:os";
 import { join } from "node:path";
-import { test, type TestContext } from "node:test";
+import { type TestContext } from "node:test";
 import { decodeWhole } from "../../src/auth/index.ts";
 import { NodeCrypto } from "../../src/server/node/crypto.ts";
 import { newKey, type NewKey } from "../../src/service/setup/init.ts";
 import { accountJwt } from "./book.ts";
 import { Person, TestService } from "./rig.ts";
 import { freePorts } from "../../src/server/node/free-ports.ts";
+import { slowTest } from "../support/slow.ts";
 
 const KILLS = Number(process.env["FROND_KILLS"] ?? 2);
 /** Services side by side, each with a folder and accounts of its own: one waits while others work. */
@@ -107,7 +108,7 @@ class Victim {
   }
 }
 
-test(`a push that was answered survives kill -9 (${KILLS} times)`, async (t) => {
+slowTest(`a push that was answered survives kill -9 (${KILLS} times)`, async (t) => {
   const ports = await freePorts(3 * SERVICES);
   const victims = await Promise.all(
     Array.from({ length: SERVICES }, () => Victim.make(t, ports.splice(0, 3))),

@@ -1,13 +1,13 @@
 /** The page for people, in a browser: plans, an account that proves itself, and the address that is confirmed. */
 import { deepEqual, doesNotMatch, equal } from "node:assert/strict";
-import { test } from "node:test";
 import { loadConfigText } from "../../src/config/index.ts";
 import { nodeHost } from "../../src/server/node/host.ts";
 import { noBrowser, Page } from "./browser.ts";
 import { mailOf } from "./rig.ts";
 import { Rig } from "./service-rig.ts";
+import { slowTest } from "../support/slow.ts";
 
-test(
+slowTest(
   "the page shows how to join, the plans, and an account that signed for it",
   { skip: noBrowser },
   async (t) => {
@@ -42,7 +42,7 @@ test(
   },
 );
 
-test(
+slowTest(
   "the link of a mail asks before it changes anything, and hides its secret",
   { skip: noBrowser },
   async (t) => {

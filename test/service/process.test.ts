@@ -10,6 +10,7 @@ import { newKey, type NewKey } from "../../src/service/setup/init.ts";
 import { frondCli } from "../interop/servers.ts";
 import { accountJwt, userOf } from "./book.ts";
 import { Person, TestService } from "./rig.ts";
+import { slowTest } from "../support/slow.ts";
 
 const crypto = new NodeCrypto();
 const now = (): number => Math.floor(Date.now() / 1000);
@@ -32,61 +33,64 @@ async function served(url: string, { key }: NewKey): Promise<WholeToken | null> 
   return decoded.ok ? decoded.claims : null;
 }
 
-test("a reload that is asked for during the start waits for it", async (t) => {
+slowTest("a reload that is asked for during the start waits for it", async (t) => {
   const { dir } = await init();
   const service = new TestService(t, [...frondCli.command, "service", "start", dir], dir, {});
   service.child.stderr?.once("data", () => service.child.kill("SIGHUP"));
   await service.said(/Service is ready[^]*Reloaded the service/);
 });
 
-test("a reload signs the accounts of changed plans anew, and a broken file changes nothing", async (t) => {
-  const { person, dir } = await init();
-  const service = await TestService.start(t, dir);
-  const url = await service.url();
-  const account = newKey(crypto, "account");
-  equal(await push(url, account, ""), 200);
-  const conf = join(dir, "service.conf");
-  const text = readFileSync(conf, "utf8");
-  const limit = async (): Promise<unknown> => {
-    const limits = (await served(url, account))?.nats["limits"] as { conn?: number } | undefined;
-    return limits?.conn;
-  };
-  writeFileSync(conf, text.replace("conns: 10", "conns: ten"));
-  service.child.kill("SIGHUP");
-  await service.said(/Failed to reload the service: \S+service\.conf:\d+:\d+: /);
-  equal(await limit(), 10);
-  writeFileSync(conf, `${text}\nfoo { bar: ]\n`);
-  service.child.kill("SIGHUP");
-  await service.said(
-    /Failed to reload the service: \S+service\.conf:\d+:\d+: Expected a map value/,
-  );
-  writeFileSync(conf, text.replace("conns: 10", "conns: 1"));
-  service.child.kill("SIGHUP");
-  await service.said(/Signed 1 account anew/);
-  equal(await limit(), 1);
+slowTest(
+  "a reload signs the accounts of changed plans anew, and a broken file changes nothing",
+  async (t) => {
+    const { person, dir } = await init();
+    const service = await TestService.start(t, dir);
+    const url = await service.url();
+    const account = newKey(crypto, "account");
+    equal(await push(url, account, ""), 200);
+    const conf = join(dir, "service.conf");
+    const text = readFileSync(conf, "utf8");
+    const limit = async (): Promise<unknown> => {
+      const limits = (await served(url, account))?.nats["limits"] as { conn?: number } | undefined;
+      return limits?.conn;
+    };
+    writeFileSync(conf, text.replace("conns: 10", "conns: ten"));
+    service.child.kill("SIGHUP");
+    await service.said(/Failed to reload the service: \S+service\.conf:\d+:\d+: /);
+    equal(await limit(), 10);
+    writeFileSync(conf, `${text}\nfoo { bar: ]\n`);
+    service.child.kill("SIGHUP");
+    await service.said(
+      /Failed to reload the service: \S+service\.conf:\d+:\d+: Expected a map value/,
+    );
+    writeFileSync(conf, text.replace("conns: 10", "conns: 1"));
+    service.child.kill("SIGHUP");
+    await service.said(/Signed 1 account anew/);
+    equal(await limit(), 1);
 
-  // The hub holds to it as well.
-  const authenticator = userOf(account);
-  const options = { servers: await service.hub(), authenticator, reconnect: false };
-  const first = await connect(options);
-  await rejects(connect(options));
+    // The hub holds to it as well.
+    const authenticator = userOf(account);
+    const options = { servers: await service.hub(), authenticator, reconnect: false };
+    const first = await connect(options);
+    await rejects(connect(options));
 
-  // Closed by the operator: live connections end.
-  await push(url, account, "");
-  // An account cannot hide behind another one that has its key for a name.
-  const other = newKey(crypto, "account");
-  const jwt = accountJwt(other, { name: account.key, iat: now() });
-  await fetch(`${url}/jwt/v1/accounts/${other.key}`, { method: "POST", body: jwt });
-  await person.frond(`service accounts suspend ${dir} ${account.key}`);
-  await first.closed();
-  match(await person.frond(`service accounts ls ${dir}`), /suspended/);
-  await person.frond(`service accounts resume ${dir} A`);
-  match(await person.frond(`service accounts show ${dir} A`), /"state": "active"/);
-  await person.frond(`service accounts delete ${dir} A`);
-  equal(await served(url, account), null);
-});
+    // Closed by the operator: live connections end.
+    await push(url, account, "");
+    // An account cannot hide behind another one that has its key for a name.
+    const other = newKey(crypto, "account");
+    const jwt = accountJwt(other, { name: account.key, iat: now() });
+    await fetch(`${url}/jwt/v1/accounts/${other.key}`, { method: "POST", body: jwt });
+    await person.frond(`service accounts suspend ${dir} ${account.key}`);
+    await first.closed();
+    match(await person.frond(`service accounts ls ${dir}`), /suspended/);
+    await person.frond(`service accounts resume ${dir} A`);
+    match(await person.frond(`service accounts show ${dir} A`), /"state": "active"/);
+    await person.frond(`service accounts delete ${dir} A`);
+    equal(await served(url, account), null);
+  },
+);
 
-test("a backup that was made while the service runs brings everything back", async (t) => {
+slowTest("a backup that was made while the service runs brings everything back", async (t) => {
   const { person, dir } = await init();
   const service = await TestService.start(t, dir);
   const url = await service.url();
@@ -105,7 +109,7 @@ test("a backup that was made while the service runs brings everything back", asy
   }
 });
 
-test("the operator's own key may be elsewhere, and makes new signing keys", async (t) => {
+slowTest("the operator's own key may be elsewhere, and makes new signing keys", async (t) => {
   const { person, dir } = await init();
   const away = join(person.home, "operator.nk");
   renameSync(join(dir, "keys/operator.nk"), away);
@@ -130,7 +134,7 @@ test("the operator's own key may be elsewhere, and makes new signing keys", asyn
   equal(second, third);
 });
 
-test("an init that cannot work says so in one line and leaves nothing behind", async () => {
+slowTest("an init that cannot work says so in one line and leaves nothing behind", async () => {
   const person = new Person();
   writeFileSync(join(person.home, "file"), "debug: false");
   const cases = [

@@ -2,7 +2,6 @@
 import { deepEqual, equal, rejects } from "node:assert/strict";
 import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { test } from "node:test";
 import { startServer } from "../../src/server/index.ts";
 import { initService, startService } from "../../src/service/index.ts";
 import { ServiceThread } from "../../src/service/service-thread.ts";
@@ -11,8 +10,9 @@ import { newKey } from "../../src/service/setup/init.ts";
 import { until } from "../interop/servers.ts";
 import { accountJwt, crypto, userOf } from "./book.ts";
 import { directory } from "../../src/testing/servers/directory.ts";
+import { slowTest } from "../support/slow.ts";
 
-test("a service that cannot start says why, and leaves its address free", async () => {
+slowTest("a service that cannot start says why, and leaves its address free", async () => {
   const dir = join(directory(), "ngs");
   await initService(dir);
   const first = await startService(dir);
@@ -25,31 +25,34 @@ test("a service that cannot start says why, and leaves its address free", async 
   await rejects(fetch(again.operatorUrl));
 });
 
-test("a hub lets in whom its service has signed, also after a start, and stores no token a second time", async (t) => {
-  const dir = join(directory(), "ngs");
-  await initService(dir);
-  const account = newKey(crypto, "account");
-  const body = accountJwt(account, { iat: Math.floor(Date.now() / 1000) });
-  for (const round of [1, 2]) {
-    const service = await startService(dir);
-    t.after(() => service.stop());
-    if (round === 1) {
-      const accounts = service.operatorUrl.replace("operator", "accounts");
-      equal((await fetch(`${accounts}/${account.key}`, { method: "POST", body })).status, 200);
+slowTest(
+  "a hub lets in whom its service has signed, also after a start, and stores no token a second time",
+  async (t) => {
+    const dir = join(directory(), "ngs");
+    await initService(dir);
+    const account = newKey(crypto, "account");
+    const body = accountJwt(account, { iat: Math.floor(Date.now() / 1000) });
+    for (const round of [1, 2]) {
+      const service = await startService(dir);
+      t.after(() => service.stop());
+      if (round === 1) {
+        const accounts = service.operatorUrl.replace("operator", "accounts");
+        equal((await fetch(`${accounts}/${account.key}`, { method: "POST", body })).status, 200);
+      }
+      const servers = service.hub.clientUrl ?? "";
+      const client = await connect({ servers, authenticator: userOf(account), reconnect: false });
+      await client.close();
+      await service.stop();
+      const names = readdirSync(join(dir, "store/hub"));
+      deepEqual(
+        names.filter((name) => name.startsWith(account.key)),
+        [],
+      );
     }
-    const servers = service.hub.clientUrl ?? "";
-    const client = await connect({ servers, authenticator: userOf(account), reconnect: false });
-    await client.close();
-    await service.stop();
-    const names = readdirSync(join(dir, "store/hub"));
-    deepEqual(
-      names.filter((name) => name.startsWith(account.key)),
-      [],
-    );
-  }
-});
+  },
+);
 
-test("the other servers of the hub's cluster hear of a push as well", async (t) => {
+slowTest("the other servers of the hub's cluster hear of a push as well", async (t) => {
   const dir = join(directory(), "ngs");
   await initService(dir);
   const conf = join(dir, "service.conf");

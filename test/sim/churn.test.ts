@@ -1,64 +1,67 @@
 /** What the match cache and the interest table know, against recounts, while subscriptions come and go. */
 import assert from "node:assert/strict";
-import test from "node:test";
 import * as fc from "fast-check";
 import { isOpen, type Link } from "../../src/core/index.ts";
 import { covers, recount } from "../../src/testing/checks/invariants.ts";
 import { Random } from "../../src/testing/simulator/random.ts";
 import { BareServer } from "./bare-server.ts";
+import { slowTest } from "../support/slow.ts";
 
 const SUBJECTS = ["a", "b", "a.a", "a.b", "b.a", "a.a.a", "a.b.c", "c"];
 const PATTERNS = [...SUBJECTS, "*", ">", "a.*", "*.a", "a.>", "*.*", "a.*.c", "*.b.>", "b.>"];
 
-test("after any churn of literals and wildcards a message reaches exactly who matches it", () => {
-  fc.assert(
-    fc.property(fc.nat(), fc.integer({ min: 20, max: 200 }), (seed, steps) => {
-      const random = new Random(seed);
-      const server = new BareServer();
-      const links = [server.client(), server.client(), server.client()];
-      const live = new Map<string, { link: Link; sid: string; pattern: string; left: number }>();
-      for (let step = 0; step < steps; step++) {
-        const link = random.pick(links);
-        const sid = String(random.below(30));
-        const key = `${link.id} ${sid}`;
-        const known = live.get(key);
-        if (random.chance(0.3)) {
-          const subject = random.pick(SUBJECTS);
-          for (const one of links) server.take(one);
-          server.send(link, `PUB ${subject} 1\r\nx\r\n`);
-          for (const receiver of links) {
-            const got = [...server.take(receiver).matchAll(/^MSG (\S+) (\S+) 1\r\nx\r\n/gm)].map(
-              (m) => m[2] ?? "",
+slowTest(
+  "after any churn of literals and wildcards a message reaches exactly who matches it",
+  () => {
+    fc.assert(
+      fc.property(fc.nat(), fc.integer({ min: 20, max: 200 }), (seed, steps) => {
+        const random = new Random(seed);
+        const server = new BareServer();
+        const links = [server.client(), server.client(), server.client()];
+        const live = new Map<string, { link: Link; sid: string; pattern: string; left: number }>();
+        for (let step = 0; step < steps; step++) {
+          const link = random.pick(links);
+          const sid = String(random.below(30));
+          const key = `${link.id} ${sid}`;
+          const known = live.get(key);
+          if (random.chance(0.3)) {
+            const subject = random.pick(SUBJECTS);
+            for (const one of links) server.take(one);
+            server.send(link, `PUB ${subject} 1\r\nx\r\n`);
+            for (const receiver of links) {
+              const got = [...server.take(receiver).matchAll(/^MSG (\S+) (\S+) 1\r\nx\r\n/gm)].map(
+                (m) => m[2] ?? "",
+              );
+              const want = [...live.values()].filter(
+                (sub) => sub.link === receiver && covers(sub.pattern, subject),
+              );
+              assert.deepEqual(
+                got.sort(),
+                want.map((sub) => sub.sid).sort(),
+                `step ${step}, ${subject}`,
+              );
+            }
+            for (const [id, sub] of live)
+              if (covers(sub.pattern, subject) && --sub.left === 0) live.delete(id);
+          } else if (known !== undefined) {
+            server.send(link, `UNSUB ${sid}\r\n`);
+            live.delete(key);
+          } else {
+            const pattern = random.pick(PATTERNS);
+            const left = random.chance(0.2) ? random.between(1, 3) : 0;
+            server.send(
+              link,
+              `SUB ${pattern} ${sid}\r\n${left > 0 ? `UNSUB ${sid} ${left}\r\n` : ""}`,
             );
-            const want = [...live.values()].filter(
-              (sub) => sub.link === receiver && covers(sub.pattern, subject),
-            );
-            assert.deepEqual(
-              got.sort(),
-              want.map((sub) => sub.sid).sort(),
-              `step ${step}, ${subject}`,
-            );
+            live.set(key, { link, sid, pattern, left });
           }
-          for (const [id, sub] of live)
-            if (covers(sub.pattern, subject) && --sub.left === 0) live.delete(id);
-        } else if (known !== undefined) {
-          server.send(link, `UNSUB ${sid}\r\n`);
-          live.delete(key);
-        } else {
-          const pattern = random.pick(PATTERNS);
-          const left = random.chance(0.2) ? random.between(1, 3) : 0;
-          server.send(
-            link,
-            `SUB ${pattern} ${sid}\r\n${left > 0 ? `UNSUB ${sid} ${left}\r\n` : ""}`,
-          );
-          live.set(key, { link, sid, pattern, left });
         }
-      }
-      assert.deepEqual(server.internalErrors, []);
-    }),
-    { numRuns: 150 },
-  );
-});
+        assert.deepEqual(server.internalErrors, []);
+      }),
+      { numRuns: 150 },
+    );
+  },
+);
 
 /** What the LS+ and LS- of an output leave standing. */
 function heard(held: Map<string, number>, text: string): void {
@@ -76,7 +79,7 @@ function heard(held: Map<string, number>, text: string): void {
   }
 }
 
-test("every leaf link has been told exactly what a recount of the subscriptions gives", () => {
+slowTest("every leaf link has been told exactly what a recount of the subscriptions gives", () => {
   fc.assert(
     fc.property(fc.nat(), fc.integer({ min: 10, max: 120 }), (seed, steps) => {
       const random = new Random(seed);

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Simulation } from "../../src/testing/index.ts";
+import { slowTest } from "../support/slow.ts";
 
 const HOUR = 3_600_000;
 
@@ -37,7 +38,7 @@ test("a machine that slept past the end of credentials closes their links as it 
   sim.check();
 });
 
-test("a clock that is set back gives credentials the time that they have left", () => {
+slowTest("a clock that is set back gives credentials the time that they have left", () => {
   const { sim, client, remote } = limited();
   sim.setClock(-24 * HOUR);
   sim.run(20 * HOUR);

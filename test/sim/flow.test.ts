@@ -6,12 +6,13 @@ import test from "node:test";
 import { runFlow } from "../../src/testing/checks/flow.ts";
 import { linkPair } from "../../src/testing/simulator/link-pair.ts";
 import { SimulationError } from "../../src/testing/simulator/simulation.ts";
+import { slowTest } from "../support/slow.ts";
 
 const SEED = process.env["FROND_FLOW_SEED"];
 const COUNT = Number(process.env["FROND_FLOW_COUNT"] ?? 20);
 const FIRST = Number(process.env["FROND_FLOW_FIRST"] ?? 1);
 
-test("while lines and readers make progress, bursts cost nobody a message", () => {
+slowTest("while lines and readers make progress, bursts cost nobody a message", () => {
   const seeds =
     SEED === undefined ? Array.from({ length: COUNT }, (_, i) => FIRST + i) : [Number(SEED)];
   const failed: string[] = [];
@@ -35,7 +36,7 @@ test("a publisher waits for all that it sent, also if a piece comes after it was
   runFlow({ seed: 6780 });
 });
 
-test("the time in which a link is not read does not prove its line slow", () => {
+slowTest("the time in which a link is not read does not prove its line slow", () => {
   runFlow({ seed: 381, large: true });
 });
 
@@ -72,7 +73,7 @@ for (const [bytesPerSecond, size] of [
     assert.equal(sub.received.length, 3 * (count + 1));
   });
 
-test("servers that lose messages under pressure are found out", () => {
+slowTest("servers that lose messages under pressure are found out", () => {
   const found = [1, 2, 3, 4, 5, 6, 7, 8].filter((seed) => {
     try {
       runFlow({ seed, noStall: true });

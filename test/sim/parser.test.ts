@@ -7,6 +7,7 @@ import { conversation } from "../fuzz/conversation.ts";
 import { garbage, mutate, type Role } from "../fuzz/grammar.ts";
 import { wrongOutput } from "../fuzz/output.ts";
 import { BareServer } from "./bare-server.ts";
+import { slowTest } from "../support/slow.ts";
 
 const LIMITS = { maxPayload: 1024, maxControlLine: 512 };
 
@@ -43,7 +44,7 @@ const anyText = fc
     return [kind === 1 ? mutate(random, text) : text, role];
   });
 
-test("where chunks end changes no answer", () => {
+slowTest("where chunks end changes no answer", () => {
   fc.assert(
     fc.property(anyText, fc.array(fc.nat(2000), { maxLength: 6 }), ([text, role], cuts) => {
       const inside = cuts.filter((cut) => cut < text.length);
@@ -96,7 +97,7 @@ function spell({ subject, reply, header, body }: Spoken, free: Random | null): s
   return `${line}${free?.pick(["\r\n", "\n", " \r\n"]) ?? "\r\n"}${header}${body}\r\n`;
 }
 
-test("a message arrives the same however it was spelled", () => {
+slowTest("a message arrives the same however it was spelled", () => {
   fc.assert(
     fc.property(fc.array(spoken, { minLength: 1, maxLength: 8 }), fc.nat(), (messages, seed) => {
       const hear = (free: Random | null): readonly string[] => {

@@ -3,7 +3,6 @@
  * a link again and again: its PONGs wait behind the data, so the spoke takes the link for dead (issue #7615).
  */
 import assert from "node:assert/strict";
-import { test } from "node:test";
 import {
   type LineOptions,
   linkPair,
@@ -12,6 +11,7 @@ import {
   type SimRemote,
   type SimSubscription,
 } from "../../src/testing/index.js";
+import { slowTest } from "../support/slow.ts";
 
 const MINUTE = 60_000;
 /** 50 kbit/s, in front of which both kernels together hold what they usually do. */
@@ -106,35 +106,38 @@ for (const [direction, minutes] of [
   ["hub to leaf", 60],
   ["leaf to hub", 10],
 ] as const) {
-  test(`${minutes} minutes of 1 Mbit/s over 50 kbit/s, ${direction}: the link stays, and what is lost is counted`, () => {
-    const { pair, sub, sent, mostBelow, mostPending } = feed(direction, {
-      policy: "drop",
-      duration: minutes * MINUTE,
-    });
-    const { sim, remote, hub, leaf } = pair;
-    const epoch = remote.epoch;
-    const atEnd = sub.received.length;
-    // What still waits crosses after the feed.
-    sim.run(2 * MINUTE);
-    sim.check();
-    assert.equal(remote.isUp, true);
-    assert.equal(remote.epoch, epoch);
-    for (const server of [hub, leaf])
-      assert.equal(server.engine.counters.staleConnections.leafs, 0);
-    assertInOrder(sub);
-    assert.equal(sub.received.length + dropped(remote, direction), sent());
-    const { limits } = (direction === "hub to leaf" ? hub : leaf).engine;
-    assert.deepEqual(
-      [...limits.reached].map(({ bound, times }) => [bound, times]),
-      [["max_pending of a leaf link", dropped(remote, direction)]],
-    );
-    assert.ok(mostPending() <= MAX_PENDING, `${mostPending()} bytes waited`);
-    assert.ok(mostBelow() <= 2 * RATE, `${mostBelow()} bytes were below the sender`);
-    const used = (atEnd * SIZE) / (RATE * minutes * 60);
-    assert.ok(used > 0.96, `${(used * 100).toFixed(1)} % of the line was used`);
-    sim.checkConverged();
-    sim.checkTeardown();
-  });
+  slowTest(
+    `${minutes} minutes of 1 Mbit/s over 50 kbit/s, ${direction}: the link stays, and what is lost is counted`,
+    () => {
+      const { pair, sub, sent, mostBelow, mostPending } = feed(direction, {
+        policy: "drop",
+        duration: minutes * MINUTE,
+      });
+      const { sim, remote, hub, leaf } = pair;
+      const epoch = remote.epoch;
+      const atEnd = sub.received.length;
+      // What still waits crosses after the feed.
+      sim.run(2 * MINUTE);
+      sim.check();
+      assert.equal(remote.isUp, true);
+      assert.equal(remote.epoch, epoch);
+      for (const server of [hub, leaf])
+        assert.equal(server.engine.counters.staleConnections.leafs, 0);
+      assertInOrder(sub);
+      assert.equal(sub.received.length + dropped(remote, direction), sent());
+      const { limits } = (direction === "hub to leaf" ? hub : leaf).engine;
+      assert.deepEqual(
+        [...limits.reached].map(({ bound, times }) => [bound, times]),
+        [["max_pending of a leaf link", dropped(remote, direction)]],
+      );
+      assert.ok(mostPending() <= MAX_PENDING, `${mostPending()} bytes waited`);
+      assert.ok(mostBelow() <= 2 * RATE, `${mostBelow()} bytes were below the sender`);
+      const used = (atEnd * SIZE) / (RATE * minutes * 60);
+      assert.ok(used > 0.96, `${(used * 100).toFixed(1)} % of the line was used`);
+      sim.checkConverged();
+      sim.checkTeardown();
+    },
+  );
 }
 
 for (const [name, bytesPerSecond, latency] of [
@@ -142,39 +145,42 @@ for (const [name, bytesPerSecond, latency] of [
   ["1 Mbit/s", 20 * RATE, 50],
   ["10 Mbit/s by satellite", 200 * RATE, 300],
 ] as const) {
-  test(`${name}: a feed that is too much uses 85 % of the line, with 2 s of output under way at most`, () => {
-    const leaf = { maxPending: 4 * 1024 * 1024, pendingPolicy: "drop" as const };
-    const line = { ...SLOW_LINE, bytesPerSecond, latency };
-    const {
-      sim,
-      hub,
-      leaf: spoke,
-      remote,
-    } = linkPair({ hub: { leaf }, leaf: {}, remote: { line } });
-    const sub = sim.client(spoke).subscribe("feed");
-    const publisher = sim.client(hub);
-    sim.run(2000);
-    const batch = Math.max(1, Math.ceil(bytesPerSecond / 25_000));
-    const every = (batch * SIZE * 1000) / (1.5 * bytesPerSecond);
-    const bytes = new Uint8Array(
-      Buffer.concat(Array.from({ length: batch }, () => frame(0, SIZE))),
-    );
-    let before = 0;
-    let mostBelow = 0;
-    const began = sim.clock.now;
-    for (let time = 0; time < 45_000; time = sim.clock.now - began) {
-      publisher.connection?.a.write(bytes);
-      sim.run(every);
-      if (time < 15_000) before = sub.received.length;
-      else mostBelow = Math.max(mostBelow, remote.connection?.b.unreadBytes ?? 0);
-    }
-    const used = ((sub.received.length - before) * SIZE) / (bytesPerSecond * 30);
-    assert.ok(used > 0.85, `${(used * 100).toFixed(1)} % of the line was used`);
-    assert.ok(mostBelow <= 2 * bytesPerSecond, `${mostBelow} bytes were below the sender`);
-  });
+  slowTest(
+    `${name}: a feed that is too much uses 85 % of the line, with 2 s of output under way at most`,
+    () => {
+      const leaf = { maxPending: 4 * 1024 * 1024, pendingPolicy: "drop" as const };
+      const line = { ...SLOW_LINE, bytesPerSecond, latency };
+      const {
+        sim,
+        hub,
+        leaf: spoke,
+        remote,
+      } = linkPair({ hub: { leaf }, leaf: {}, remote: { line } });
+      const sub = sim.client(spoke).subscribe("feed");
+      const publisher = sim.client(hub);
+      sim.run(2000);
+      const batch = Math.max(1, Math.ceil(bytesPerSecond / 25_000));
+      const every = (batch * SIZE * 1000) / (1.5 * bytesPerSecond);
+      const bytes = new Uint8Array(
+        Buffer.concat(Array.from({ length: batch }, () => frame(0, SIZE))),
+      );
+      let before = 0;
+      let mostBelow = 0;
+      const began = sim.clock.now;
+      for (let time = 0; time < 45_000; time = sim.clock.now - began) {
+        publisher.connection?.a.write(bytes);
+        sim.run(every);
+        if (time < 15_000) before = sub.received.length;
+        else mostBelow = Math.max(mostBelow, remote.connection?.b.unreadBytes ?? 0);
+      }
+      const used = ((sub.received.length - before) * SIZE) / (bytesPerSecond * 30);
+      assert.ok(used > 0.85, `${(used * 100).toFixed(1)} % of the line was used`);
+      assert.ok(mostBelow <= 2 * bytesPerSecond, `${mostBelow} bytes were below the sender`);
+    },
+  );
 }
 
-test("a policy of pausing loses nothing: producers send at the speed of the line", () => {
+slowTest("a policy of pausing loses nothing: producers send at the speed of the line", () => {
   const { pair, publisher, sub, sent, mostPending } = feed("hub to leaf", {
     policy: "pause",
     duration: 2 * MINUTE,
@@ -192,13 +198,16 @@ test("a policy of pausing loses nothing: producers send at the speed of the line
   sim.checkTeardown();
 });
 
-test("a policy of closing ends the link at max_pending, as the reference does for clients", () => {
-  const { pair } = feed("hub to leaf", { policy: "close", duration: MINUTE });
-  assert.ok(pair.hub.engine.counters.slowConsumers.leafs > 0);
-  assert.ok(pair.hub.logged("Slow Consumer Detected: MaxPending of 262144 Exceeded"));
-});
+slowTest(
+  "a policy of closing ends the link at max_pending, as the reference does for clients",
+  () => {
+    const { pair } = feed("hub to leaf", { policy: "close", duration: MINUTE });
+    assert.ok(pair.hub.engine.counters.slowConsumers.leafs > 0);
+    assert.ok(pair.hub.logged("Slow Consumer Detected: MaxPending of 262144 Exceeded"));
+  },
+);
 
-test("interest crosses a full link at once, in front of the data that waits", () => {
+slowTest("interest crosses a full link at once, in front of the data that waits", () => {
   const { pair } = feed("hub to leaf", { policy: "drop", duration: MINUTE });
   const { sim, hub, leaf, remote } = pair;
   assert.ok((remote.hubLink?.out.bytes ?? 0) > 100_000);
@@ -216,7 +225,7 @@ test("interest crosses a full link at once, in front of the data that waits", ()
   assert.equal(remote.link?.subs?.has("answers"), false);
 });
 
-test("interest that is told while the first of it still waits keeps its order", () => {
+slowTest("interest that is told while the first of it still waits keeps its order", () => {
   const { sim, hub, remote } = linkPair({ remote: { line: SLOW_LINE }, hub: PINGS, leaf: PINGS });
   const client = sim.client(hub);
   const subs = Array.from({ length: 3000 }, (_, i) => client.subscribe(`interest.number.${i}`));
@@ -230,7 +239,7 @@ test("interest that is told while the first of it still waits keeps its order", 
 });
 
 for (const upRate of [RATE, 10 * RATE]) {
-  test(`both directions full, ${upRate / RATE} to 1: neither starves the other`, () => {
+  slowTest(`both directions full, ${upRate / RATE} to 1: neither starves the other`, () => {
     const rule = { leaf: { maxPending: MAX_PENDING, pendingPolicy: "drop" as const }, ...PINGS };
     const { sim, hub, leaf, remote } = linkPair({
       hub: rule,
@@ -260,7 +269,7 @@ for (const upRate of [RATE, 10 * RATE]) {
   });
 }
 
-test("a fast line that becomes slow is noticed before much is below the sender", () => {
+slowTest("a fast line that becomes slow is noticed before much is below the sender", () => {
   const rule = { leaf: { maxPending: MAX_PENDING, pendingPolicy: "drop" as const }, ...PINGS };
   const fast = { ...SLOW_LINE, latency: 10, bytesPerSecond: 1_250_000 };
   const { sim, hub, leaf, remote } = linkPair({ hub: rule, leaf: rule, remote: { line: fast } });
@@ -287,7 +296,7 @@ test("a fast line that becomes slow is noticed before much is below the sender",
   assert.ok(sub.received.length - received > 2000);
 });
 
-test("a link that is full and then dead is still found out", () => {
+slowTest("a link that is full and then dead is still found out", () => {
   const { pair } = feed("hub to leaf", { policy: "drop", duration: 30_000 });
   const { sim, hub, remote } = pair;
   remote.connection?.stall(Number.POSITIVE_INFINITY);

@@ -1,9 +1,9 @@
 /** Random systems under faults: a few of them. `npm run sim -- --count 1000` runs more. */
 import assert from "node:assert/strict";
-import test from "node:test";
 import { SimulationError } from "../../src/testing/simulator/simulation.ts";
 import { playSwarm, runSwarm, type SwarmInput } from "../../src/testing/swarm/swarm.ts";
 import type { Shape } from "../../src/testing/swarm/system.ts";
+import { slowTest } from "../support/slow.ts";
 
 function run(input: SwarmInput): void {
   const report = runSwarm(input);
@@ -22,25 +22,29 @@ const SHAPES: Readonly<Record<Shape, string>> = {
 
 for (const [shape, title] of Object.entries(SHAPES)) {
   for (const seed of [1, 2, 3]) {
-    test(`${title} keeps every rule under faults (seed ${seed})`, () =>
-      run({ seed, shape: shape as Shape }));
+    slowTest(`${title} keeps every rule under faults (seed ${seed})`, () =>
+      run({ seed, shape: shape as Shape }),
+    );
   }
 }
 
-test("a tree of fifty servers keeps every rule under faults", () =>
-  run({ seed: 1, shape: "tree", servers: 50, unrest: 10_000 }));
+slowTest("a tree of fifty servers keeps every rule under faults", () =>
+  run({ seed: 1, shape: "tree", servers: 50, unrest: 10_000 }),
+);
 
 for (const seed of [100, 101, 102, 103]) {
-  test(`an engine that throws at random places ends links and keeps every rule (seed ${seed})`, () =>
-    run({ seed, shape: "tree", servers: 5, defects: true }));
+  slowTest(
+    `an engine that throws at random places ends links and keeps every rule (seed ${seed})`,
+    () => run({ seed, shape: "tree", servers: 5, defects: true }),
+  );
 }
 
-test("the same seed gives the same run", () => {
+slowTest("the same seed gives the same run", () => {
   const play = (): unknown => playSwarm({ seed: 77, shape: "star" });
   assert.deepEqual(play(), play());
 });
 
-test("a run that fails is made short, says what happened in it, and can be seen again", () => {
+slowTest("a run that fails is made short, says what happened in it, and can be seen again", () => {
   const input: SwarmInput = {
     seed: 1,
     shape: "star",

@@ -1,8 +1,8 @@
 /** A kernel that is full takes nothing for long while its peer reads on; one that does not read looks the same to it. */
 import assert from "node:assert/strict";
-import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { socketPair } from "./wires.ts";
+import { slowTest } from "../support/slow.ts";
 
 const skip = process.platform === "linux" ? false : "only Linux tells";
 /** More than kernels take for a peer. */
@@ -10,7 +10,7 @@ const MUCH = 64 * 1024 * 1024;
 const TIMES = 1;
 const LOOKS = 120;
 
-test(
+slowTest(
   "who reads slowly is told from who does not read, while the kernel takes nothing",
   { skip },
   async (t) => {

@@ -17,6 +17,7 @@ import {
   serverSocket,
 } from "../../src/transports/node/index.ts";
 import { makeCertificates, tlsSettings } from "./certificates.ts";
+import { slowTest } from "../support/slow.ts";
 
 interface Sockets {
   readonly raw: Socket;
@@ -113,7 +114,7 @@ test("a bad record ends the connection", async (t) => {
   assert.match(String(await ended), /bad record mac/);
 });
 
-test("nothing is read behind the peer's last record", async (t) => {
+slowTest("nothing is read behind the peer's last record", async (t) => {
   const { port, accepted } = await listen(t);
   const { upstream, socket } = await greet(t, port);
   // As for a peer that waits for a verdict, or for its receivers.

@@ -16,6 +16,7 @@ import {
   struct,
   uint8,
 } from "../../../src/core/bytes/json-struct.ts";
+import { slowTest } from "../../support/slow.ts";
 
 const INNER = { risk: string, max: int64, list: listOf(string), map: mapOf(int64) };
 const TYPE = struct("T", {
@@ -87,14 +88,17 @@ function merged(members: readonly Member[]): object {
   };
 }
 
-test("a name counts in any letter case, and what comes again is read over what was there", () => {
-  fc.assert(
-    fc.property(fc.array(fc.oneof(plain, inner)), (members) => {
-      assert.deepEqual(read(textOf(members)), JSON.parse(JSON.stringify(merged(members))));
-    }),
-    { numRuns: 2000 },
-  );
-});
+slowTest(
+  "a name counts in any letter case, and what comes again is read over what was there",
+  () => {
+    fc.assert(
+      fc.property(fc.array(fc.oneof(plain, inner)), (members) => {
+        assert.deepEqual(read(textOf(members)), JSON.parse(JSON.stringify(merged(members))));
+      }),
+      { numRuns: 2000 },
+    );
+  },
+);
 
 const READ: readonly (readonly [text: string, value: unknown])[] = [
   ["null", {}],

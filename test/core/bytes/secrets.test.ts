@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { test } from "node:test";
 import { loggable, printable, redactedUrl } from "../../../src/core/index.ts";
+import { slowTest } from "../../support/slow.ts";
 
 const URLS: readonly [url: string, shown: string][] = [
   ["nats://hub:4222", "nats://hub:4222"],
@@ -95,7 +96,7 @@ test("a stranger's text is shown in a time that grows with its length alone", ()
   assert.equal(child.status, 0, String(child.stderr));
 });
 
-test("no line is too long to have its secrets hidden", () => {
+slowTest("no line is too long to have its secrets hidden", () => {
   for (const start of ['{"jwt":"', String.raw`{\"jwt\":\"`, "SU", "eyJa.eyJ", "nats://u:"])
     for (const piece of ["A", String.raw`\\A`]) {
       const shown = loggable(`${start}${piece.repeat(9_000_000)}@h`);

@@ -1,6 +1,5 @@
 /** What is cached, or awaited, keeps nothing alive that it is not counted for: the bound is one on the heap. */
 import assert from "node:assert/strict";
-import { test } from "node:test";
 import {
   type AcceptedUser,
   type AuthRequest,
@@ -15,6 +14,7 @@ import { acceptedUser, TableAuthenticator, type TestUser } from "../../../src/te
 import { held } from "../heap.ts";
 import { PLACE, Rig } from "../rig.ts";
 import { goQuote, type Latin1, latin1ToUtf8, utf8ToLatin1 } from "../../../src/core/bytes/ascii.ts";
+import { slowTest } from "../../support/slow.ts";
 
 const MB = 1024 * 1024;
 const LONG = "n".repeat(3800);
@@ -165,7 +165,7 @@ const FLOODS: Readonly<Record<string, (rig: Rig) => void>> = {
 };
 
 for (const [what, flood] of Object.entries(FLOODS)) {
-  test(`the bound of the caches holds for ${what}`, () => {
+  slowTest(`the bound of the caches holds for ${what}`, () => {
     const rig = new Rig({ maxCacheSize: LIMIT }, {}, { a: { account: "A" }, s: { account: "S" } });
     client(rig, "a", "", "PUB a 0\r\n\r\n");
     const before = held();
@@ -176,7 +176,7 @@ for (const [what, flood] of Object.entries(FLOODS)) {
   });
 }
 
-test("whoever keeps a closed link does not keep its rules", () => {
+slowTest("whoever keeps a closed link does not keep its rules", () => {
   const rig = new Rig();
   const rules = JSON.stringify(Array.from({ length: 5000 }, (_, i) => `${i}.*`));
   const before = held();
@@ -191,7 +191,7 @@ test("whoever keeps a closed link does not keep its rules", () => {
   assert.ok(each < 200_000, `${each} bytes for each of ${kept.length}`);
 });
 
-test("filters keep no long subject that they were asked about", () => {
+slowTest("filters keep no long subject that they were asked about", () => {
   const filters = Array.from(
     { length: 200 },
     () => new SubjectFilter({ allow: null, deny: ["no.>"] }),
@@ -217,7 +217,7 @@ const HEAVY_LOGINS: Record<
 };
 
 for (const [what, [kind, said, place]] of Object.entries(HEAVY_LOGINS))
-  test(`${what} count as subscriptions do`, () => {
+  slowTest(`${what} count as subscriptions do`, () => {
     const rig = new Rig({ maxSubscriptionMemory: LIMIT, maxSubscriptions: 1000 });
     const login = (connect: object, more = {}): string => {
       const link = rig.engine.open(kind, { ...PLACE, ...more }, rig.now);
@@ -281,7 +281,7 @@ const LOGINS: Record<string, (rig: Rig) => Link> = {
 };
 
 for (const [what, login] of Object.entries(LOGINS))
-  test(`the bounds of logins hold for ${what}`, () => {
+  slowTest(`the bounds of logins hold for ${what}`, () => {
     const options = { maxSubscriptionMemory: LIMIT / 2, maxConnectionMemory: LIMIT };
     const rig = new Rig(options, {}, { a: { account: "A" } });
     const before = held();
@@ -296,33 +296,41 @@ for (const [what, login] of Object.entries(LOGINS))
   });
 
 for (const isChanged of [false, true])
-  test(`messages that wait for thousands of receivers ${isChanged ? "who change " : ""}hold little, and all arrive`, () => {
-    const rig = new Rig({ maxSubscriptionMemory: 16 * LIMIT, maxCacheSize: MB });
-    const receiver = rig.client(Array.from({ length: 5000 }, (_, i) => `SUB t ${i}\r\n`).join(""));
-    const before = held();
-    for (let i = 0; i < 300; i++) {
-      const link = rig.engine.open("client", PLACE, rig.now);
-      if (isChanged) rig.send(receiver, "SUB t new\r\nUNSUB new\r\n");
-      rig.send(link, "CONNECT {}\r\nPUB t 0\r\n\r\n");
-      rig.engine.closed(link.id, "Read Error", rig.now);
-      rig.written.clear();
-    }
-    const grown = held() - before;
-    assert.ok(grown < 2 * LIMIT, `${(grown / MB).toFixed(1)} MB are held`);
-    assert.ok(isChanged || receiver.outMsgs < 5000, "those with the same receivers all wait");
-    rig.takeTurns();
-    assert.deepEqual([receiver.outMsgs, rig.engine.router.waiting.bytes], [300 * 5000, 0]);
-  });
+  slowTest(
+    `messages that wait for thousands of receivers ${isChanged ? "who change " : ""}hold little, and all arrive`,
+    () => {
+      const rig = new Rig({ maxSubscriptionMemory: 16 * LIMIT, maxCacheSize: MB });
+      const receiver = rig.client(
+        Array.from({ length: 5000 }, (_, i) => `SUB t ${i}\r\n`).join(""),
+      );
+      const before = held();
+      for (let i = 0; i < 300; i++) {
+        const link = rig.engine.open("client", PLACE, rig.now);
+        if (isChanged) rig.send(receiver, "SUB t new\r\nUNSUB new\r\n");
+        rig.send(link, "CONNECT {}\r\nPUB t 0\r\n\r\n");
+        rig.engine.closed(link.id, "Read Error", rig.now);
+        rig.written.clear();
+      }
+      const grown = held() - before;
+      assert.ok(grown < 2 * LIMIT, `${(grown / MB).toFixed(1)} MB are held`);
+      assert.ok(isChanged || receiver.outMsgs < 5000, "those with the same receivers all wait");
+      rig.takeTurns();
+      assert.deepEqual([receiver.outMsgs, rig.engine.router.waiting.bytes], [300 * 5000, 0]);
+    },
+  );
 
-test("max_waiting_messages: what finds no room to wait is delivered at once, and counted", () => {
-  const rig = new Rig({ maxWaitingMessages: 10_000 });
-  const receiver = rig.client(Array.from({ length: 5000 }, (_, i) => `SUB t ${i}\r\n`).join(""));
-  for (let i = 0; i < 5; i++)
-    rig.send(rig.engine.open("client", PLACE, rig.now), "CONNECT {}\r\nPUB t 0\r\n\r\n");
-  const reached = [...rig.engine.limits.reached].map(({ bound, times }) => [bound, times]);
-  assert.deepEqual(reached, [["max_waiting_messages", 3]]);
-  assert.ok(receiver.outMsgs >= 3 * 5000);
-});
+slowTest(
+  "max_waiting_messages: what finds no room to wait is delivered at once, and counted",
+  () => {
+    const rig = new Rig({ maxWaitingMessages: 10_000 });
+    const receiver = rig.client(Array.from({ length: 5000 }, (_, i) => `SUB t ${i}\r\n`).join(""));
+    for (let i = 0; i < 5; i++)
+      rig.send(rig.engine.open("client", PLACE, rig.now), "CONNECT {}\r\nPUB t 0\r\n\r\n");
+    const reached = [...rig.engine.limits.reached].map(({ bound, times }) => [bound, times]);
+    assert.deepEqual(reached, [["max_waiting_messages", 3]]);
+    assert.ok(receiver.outMsgs >= 3 * 5000);
+  },
+);
 
 function accounts(count: number): [Rig, string[]] {
   const names = Array.from({ length: count }, (_, i) => `a${i}`);
@@ -330,7 +338,7 @@ function accounts(count: number): [Rig, string[]] {
   return [new Rig({ maxCacheSize: LIMIT }, {}, users), names];
 }
 
-test("accounts that had many subjects keep nothing for them that is not counted", () => {
+slowTest("accounts that had many subjects keep nothing for them that is not counted", () => {
   const [rig, names] = accounts(40);
   const text = Array.from({ length: 8700 }, (_, i) => `PUB ${i} 0\r\n\r\n`).join("");
   const before = held();
@@ -339,7 +347,7 @@ test("accounts that had many subjects keep nothing for them that is not counted"
   assert.ok(grown < 3 * LIMIT && rig.engine.links.size > 0, `${grown} bytes are held`);
 });
 
-test("nor for long wildcards that came and went, which still make its answers stale", () => {
+slowTest("nor for long wildcards that came and went, which still make its answers stale", () => {
   const [rig, names] = accounts(100);
   const publish = `PUB a.${LONG}.b 0\r\n\r\n`;
   const text = `${publish}SUB a.${LONG}.* 1\r\n${publish}UNSUB 1\r\n`.repeat(32);
@@ -349,7 +357,7 @@ test("nor for long wildcards that came and went, which still make its answers st
   assert.ok(grown < 2 * LIMIT && rig.engine.links.size > 0, `${grown} bytes are held`);
 });
 
-test("traces that wait for thousands of receivers count with their steps", () => {
+slowTest("traces that wait for thousands of receivers count with their steps", () => {
   const rig = new Rig({ maxSubscriptionMemory: 8 * LIMIT, maxCacheSize: MB });
   let traced = 0;
   rig.engine.observer = { traced: (): void => void traced++ };
@@ -368,7 +376,7 @@ test("traces that wait for thousands of receivers count with their steps", () =>
   assert.deepEqual([traced, rig.engine.router.waiting.bytes], [100, 0]);
 });
 
-test("messages that wait behind those of another account have the same bound", () => {
+slowTest("messages that wait behind those of another account have the same bound", () => {
   const users = { a: { account: "A" }, s: { account: "S" } };
   const rig = new Rig({ maxSubscriptionMemory: 4 * LIMIT }, {}, users);
   const imports = [{ kind: "service", account: "S", subject: "t", to: "t", share: false }] as const;
@@ -380,7 +388,7 @@ test("messages that wait behind those of another account have the same bound", (
   assert.ok(bytes > LIMIT && bytes < LIMIT + 4200 * 660, `${bytes} bytes`);
 });
 
-test("an account that fills max_connection_memory leaves room for others", () => {
+slowTest("an account that fills max_connection_memory leaves room for others", () => {
   const rig = new Rig(
     { maxConnectionMemory: MB },
     {},
@@ -391,7 +399,7 @@ test("an account that fills max_connection_memory leaves room for others", () =>
   assert.equal(client(rig, "s", "", "").state, "active");
 });
 
-test("a client whose new rules find no room is closed before they are compiled", (t) => {
+slowTest("a client whose new rules find no room is closed before they are compiled", (t) => {
   const { mock } = t.mock.method(Sublist.prototype, "insert");
   const rig = new Rig({ maxSubscriptionMemory: LIMIT }, {}, { a: { account: "A" } });
   const states = [3, 3000].map((count) => {
@@ -406,23 +414,30 @@ test("a client whose new rules find no room is closed before they are compiled",
 });
 
 for (const said of [{}, { deny_pub: ["own.>"] }])
-  test(`a fleet of leaf nodes that say ${JSON.stringify(said)} is charged once for its user's rules`, () => {
-    const rules = { allow: null, deny: [...tags(300).map((tag) => `${tag}.*.>`), "jobs q"] };
-    const permissions = { publish: rules, subscribe: rules, responses: null };
-    const rig = new Rig({ maxSubscriptionMemory: LIMIT }, {}, { a: { account: "A", permissions } });
-    const leaves = Array.from({ length: 200 }, () => {
-      const link = rig.engine.open("leaf", PLACE, rig.now);
-      rig.send(link, `CONNECT ${JSON.stringify({ user: "a", ...said })}\r\n`);
-      return link;
-    });
-    const filter = leaves.at(-1)?.leaf?.sendFilter;
-    const passing = ["t7.a.b", "own.a", "other"].map((one) => filter?.allows(one as Latin1));
-    assert.deepEqual(passing, [false, !("deny_pub" in said), true]);
-    assert.ok(filter?.denies("jobs" as Latin1, "q" as Latin1));
-    assert.ok(leaves.every(({ state }) => state === "active"));
-  });
+  slowTest(
+    `a fleet of leaf nodes that say ${JSON.stringify(said)} is charged once for its user's rules`,
+    () => {
+      const rules = { allow: null, deny: [...tags(300).map((tag) => `${tag}.*.>`), "jobs q"] };
+      const permissions = { publish: rules, subscribe: rules, responses: null };
+      const rig = new Rig(
+        { maxSubscriptionMemory: LIMIT },
+        {},
+        { a: { account: "A", permissions } },
+      );
+      const leaves = Array.from({ length: 200 }, () => {
+        const link = rig.engine.open("leaf", PLACE, rig.now);
+        rig.send(link, `CONNECT ${JSON.stringify({ user: "a", ...said })}\r\n`);
+        return link;
+      });
+      const filter = leaves.at(-1)?.leaf?.sendFilter;
+      const passing = ["t7.a.b", "own.a", "other"].map((one) => filter?.allows(one as Latin1));
+      assert.deepEqual(passing, [false, !("deny_pub" in said), true]);
+      assert.ok(filter?.denies("jobs" as Latin1, "q" as Latin1));
+      assert.ok(leaves.every(({ state }) => state === "active"));
+    },
+  );
 
-test("the rules of users count as subscriptions do, once for all links of a user", () => {
+slowTest("the rules of users count as subscriptions do, once for all links of a user", () => {
   const userOf = (i: number): [string, TestUser] => {
     const rules = { allow: null, deny: [`${"*.".repeat(400)}${i}`] };
     return [
@@ -440,7 +455,7 @@ test("the rules of users count as subscriptions do, once for all links of a user
   assert.ok(rig.engine.limits.subscriptions.used < 10_000);
 });
 
-test("equal rules of connected users are kept once, however many users there are", () => {
+slowTest("equal rules of connected users are kept once, however many users there are", () => {
   const rig = new Rig();
   rig.engine.authenticator = Object.assign(new TableAuthenticator({ a: { account: "A" } }), {
     // As with tokens: new ones at each login, and most of an entry is no rule.
@@ -459,7 +474,7 @@ test("equal rules of connected users are kept once, however many users there are
   assert.equal(rig.engine.limits.subscriptions.used, used);
 });
 
-test("a leaf node that waits for a second verdict does not keep the rules of its first", () => {
+slowTest("a leaf node that waits for a second verdict does not keep the rules of its first", () => {
   const rig = new Rig();
   const link = rig.engine.open("leaf", PLACE, rig.now);
   rig.send(link, `CONNECT {"deny_pub":["${"*.".repeat(400)}a"]}\r\n`);
@@ -469,7 +484,7 @@ test("a leaf node that waits for a second verdict does not keep the rules of its
   assert.deepEqual([link.state, link.ownFilterBytes < 100], ["authenticating", true]);
 });
 
-test("leaf nodes that come and go leave no more work behind than two of them", () => {
+slowTest("leaf nodes that come and go leave no more work behind than two of them", () => {
   const turnsAfter = (count: number): number => {
     const rig = new Rig();
     rig.client(Array.from({ length: 20_000 }, (_, i) => `SUB s.${i} ${i}\r\n`).join(""));
@@ -486,7 +501,7 @@ test("leaf nodes that come and go leave no more work behind than two of them", (
   assert.ok(turnsAfter(70) <= turnsAfter(2));
 });
 
-test("clients that come and go with an inbox of their own reach no bound", () => {
+slowTest("clients that come and go with an inbox of their own reach no bound", () => {
   const rig = new Rig({ maxCacheSize: 64 * MB }, {}, { a: { account: "A" } });
   for (let i = 0; i < 10_000; i++) {
     const inbox = `_INBOX.${i}`;
@@ -499,7 +514,7 @@ test("clients that come and go with an inbox of their own reach no bound", () =>
   );
 });
 
-test("subscriptions that get no message take 400 bytes each, not 650", () => {
+slowTest("subscriptions that get no message take 400 bytes each, not 650", () => {
   const rig = new Rig({}, {}, { a: { account: "A" } });
   const link = client(rig, "a", "", "PUB a 0\r\n\r\n");
   const before = held();
@@ -527,7 +542,7 @@ const SUBSCRIPTIONS: Readonly<Record<string, readonly [line: string, count: numb
 };
 
 for (const [what, [line, count]] of Object.entries(SUBSCRIPTIONS)) {
-  test(`the bound of subscriptions holds for ${what}`, () => {
+  slowTest(`the bound of subscriptions holds for ${what}`, () => {
     const rig = new Rig({ maxSubscriptionMemory: LIMIT, maxCacheSize: MB });
     const imports = Array.from({ length: 100 }, (_, i) => {
       const subject = `in.${i}.>`;
@@ -552,25 +567,28 @@ for (const [what, [line, count]] of Object.entries(SUBSCRIPTIONS)) {
 }
 
 for (const stays of [false, true]) {
-  test(`the bounds hold for large deny lists of leaf nodes that ${stays ? "stay" : "come and go"}`, () => {
-    const rig = new Rig({ maxSubscriptionMemory: LIMIT, maxCacheSize: LIMIT });
-    const publisher = rig.client();
-    const before = held();
-    for (let i = 0; i < 40; i++) {
-      const link = rig.engine.open("leaf", PLACE, rig.now);
-      const denied = [1, 2, 3].map((k) => `d${k}${".*".repeat(2000)}`);
-      rig.send(link, `CONNECT ${JSON.stringify({ deny_pub: denied })}\r\nLS+ a.${i}.*\r\n`);
-      rig.send(publisher, `PUB a.${i}.x 0\r\n\r\n`);
-      assert.ok(stays || rig.textOf(link.id).includes("LMSG"));
-      if (!stays) rig.engine.closed(link.id, "Client Closed", rig.now);
-    }
-    const grown = held() - before;
-    assert.ok(grown < 2 * LIMIT, `${(grown / MB).toFixed(1)} MB are held`);
-    assert.equal(rig.engine.global.subscriptionBytes > 0, stays);
-  });
+  slowTest(
+    `the bounds hold for large deny lists of leaf nodes that ${stays ? "stay" : "come and go"}`,
+    () => {
+      const rig = new Rig({ maxSubscriptionMemory: LIMIT, maxCacheSize: LIMIT });
+      const publisher = rig.client();
+      const before = held();
+      for (let i = 0; i < 40; i++) {
+        const link = rig.engine.open("leaf", PLACE, rig.now);
+        const denied = [1, 2, 3].map((k) => `d${k}${".*".repeat(2000)}`);
+        rig.send(link, `CONNECT ${JSON.stringify({ deny_pub: denied })}\r\nLS+ a.${i}.*\r\n`);
+        rig.send(publisher, `PUB a.${i}.x 0\r\n\r\n`);
+        assert.ok(stays || rig.textOf(link.id).includes("LMSG"));
+        if (!stays) rig.engine.closed(link.id, "Client Closed", rig.now);
+      }
+      const grown = held() - before;
+      assert.ok(grown < 2 * LIMIT, `${(grown / MB).toFixed(1)} MB are held`);
+      assert.equal(rig.engine.global.subscriptionBytes > 0, stays);
+    },
+  );
 }
 
-test("text that was converted takes about as much memory as it has characters", () => {
+slowTest("text that was converted takes about as much memory as it has characters", () => {
   const before = held();
   const texts = Array.from({ length: 300 }, (_, i) => {
     const bytes = (): Latin1 => utf8ToLatin1(`ü${LONG}${i}`);

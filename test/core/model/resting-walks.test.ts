@@ -1,10 +1,10 @@
 /** An iterator that rests keeps every table that its Map outgrows, and all that stood in them: no walk may be left half-way. */
 import { ok } from "node:assert/strict";
-import { test } from "node:test";
 import { defineAccounts, emptySpec, type Link } from "../../../src/core/index.ts";
 import { held } from "../heap.ts";
 import { type Member, Mesh } from "../links/route/mesh.ts";
 import { PLACE, Rig } from "../rig.ts";
+import { slowTest } from "../../support/slow.ts";
 
 const MAX = 4 * 1024 * 1024;
 const LONG = "n".repeat(1000);
@@ -17,7 +17,7 @@ function leavesNothing(round: (i: number) => void): void {
   ok(grown < MAX, `${grown} bytes`);
 }
 
-test("the look for requests whose wildcard has gone", () => {
+slowTest("the look for requests whose wildcard has gone", () => {
   const rig = new Rig({}, {}, { s: { account: "S" }, a: { account: "A" } });
   const offer = { subject: "svc", responseType: "singleton", threshold: 120_000 } as const;
   defineAccounts(rig.engine, [
@@ -46,7 +46,7 @@ test("the look for requests whose wildcard has gone", () => {
   ok(asking.state === "active");
 });
 
-test("the count of a cluster's interest for a leaf node that has left", () => {
+slowTest("the count of a cluster's interest for a leaf node that has left", () => {
   const [here] = Mesh.of(1) as [Member];
   const client = here.client(Array.from({ length: 20_000 }, (_, i) => `SUB s ${i}\r\n`).join(""));
   const leaf = here.engine.open("leaf", PLACE, 0);

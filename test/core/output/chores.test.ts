@@ -12,6 +12,7 @@ import {
 import { looksOf } from "../../../src/testing/index.ts";
 import { type Member, Mesh } from "../links/route/mesh.ts";
 import { Rig } from "../rig.ts";
+import { slowTest } from "../../support/slow.ts";
 
 const MANY = 40_000;
 /** A thousand things of a turn, each of which a few loops look at. */
@@ -70,7 +71,7 @@ const imports = (name: string, ...accounts: string[]): AccountSpec => ({
   })),
 });
 
-test("whoever joins, leaves or is defined anew, no call looks at all subscriptions", () => {
+slowTest("whoever joins, leaves or is defined anew, no call looks at all subscriptions", () => {
   const crowd = new Crowd();
   const { here, there, mesh, client, other } = crowd;
   const { engine } = here;

@@ -1,6 +1,5 @@
 /** What one client does costs the same however many requests of others are open, and takes nothing away from them. */
 import assert from "node:assert/strict";
-import { test } from "node:test";
 import {
   defineAccounts,
   emptySpec,
@@ -17,6 +16,7 @@ import { awaitedOf } from "../../../src/core/sharing/responses.ts";
 import { PLACE, Rig } from "../rig.ts";
 import { Random } from "../../../src/testing/simulator/random.ts";
 import { looksOf } from "../../../src/testing/index.ts";
+import { slowTest } from "../../support/slow.ts";
 
 /** Links of one user. */
 const ASKERS = Array.from({ length: 501 }, () => ({ user: "u" }));
@@ -30,7 +30,7 @@ const IMPORT: ImportSpec = {
   share: false,
 };
 
-test("the end of a wildcard subscription looks at a bounded number of awaited replies", () => {
+slowTest("the end of a wildcard subscription looks at a bounded number of awaited replies", () => {
   const rig = new Rig();
   const { engine } = rig;
   defineAccounts(engine, [emptySpec("S"), { ...emptySpec("$G"), imports: [IMPORT] }]);
@@ -50,61 +50,75 @@ test("the end of a wildcard subscription looks at a bounded number of awaited re
   assert.equal(engine.account("S").responses?.size, 0);
 });
 
-test("whoever asks most loses its own oldest request, and an honest requester keeps its one", () => {
-  const budget = new CacheBudget(
-    () => 4 * 1024 * 1024,
-    () => {},
-  );
-  const replies = new TrackedReplies(budget.share("A"));
-  replies.add(utf8ToLatin1("honest"), asker(1), 0);
-  for (let i = 0; i < 100_000; i++) replies.add(utf8ToLatin1(`flood.${i}`), asker(2 + (i % 3)), 0);
-  assert.ok(replies.size > 1000 && budget.used <= 2 * 1024 * 1024);
-  assert.equal(replies.weight, budget.used);
-  assert.equal(replies.get(utf8ToLatin1("honest"))?.claim.by.asker, asker(1));
-  assert.ok(replies.get(utf8ToLatin1("flood.99999")) !== undefined);
-  for (let i = 0; i < 100_000; i++) replies.delete(utf8ToLatin1(`flood.${i}`));
-  assert.equal(replies.size, 1);
-  finish(replies.clear());
-  assert.equal(budget.used, 0);
-});
+slowTest(
+  "whoever asks most loses its own oldest request, and an honest requester keeps its one",
+  () => {
+    const budget = new CacheBudget(
+      () => 4 * 1024 * 1024,
+      () => {},
+    );
+    const replies = new TrackedReplies(budget.share("A"));
+    replies.add(utf8ToLatin1("honest"), asker(1), 0);
+    for (let i = 0; i < 100_000; i++)
+      replies.add(utf8ToLatin1(`flood.${i}`), asker(2 + (i % 3)), 0);
+    assert.ok(replies.size > 1000 && budget.used <= 2 * 1024 * 1024);
+    assert.equal(replies.weight, budget.used);
+    assert.equal(replies.get(utf8ToLatin1("honest"))?.claim.by.asker, asker(1));
+    assert.ok(replies.get(utf8ToLatin1("flood.99999")) !== undefined);
+    for (let i = 0; i < 100_000; i++) replies.delete(utf8ToLatin1(`flood.${i}`));
+    assert.equal(replies.size, 1);
+    finish(replies.clear());
+    assert.equal(budget.used, 0);
+  },
+);
 
-test("making room takes as many steps as there are requesters, not one round for each request that goes", (t) => {
-  const budget = new CacheBudget(
-    () => 4 * 1024 * 1024,
-    () => {},
-  );
-  const replies = new TrackedReplies(budget.share("A"));
-  for (let i = 0; i < 500; i++) replies.add(utf8ToLatin1(`one.${i}`), asker(i), 0);
-  const values = t.mock.method(Map.prototype, "values");
-  for (let i = 0; i < 50_000; i++) replies.add(utf8ToLatin1(`flood.${i}`), asker(500), 0);
-  const rounds = values.mock.callCount();
-  assert.ok(rounds > 0 && rounds < 1000, `${rounds} rounds`);
-  assert.ok(replies.size < 10_000);
-  assert.equal(replies.get(utf8ToLatin1("one.0"))?.claim.by.asker, asker(0));
-});
+slowTest(
+  "making room takes as many steps as there are requesters, not one round for each request that goes",
+  (t) => {
+    const budget = new CacheBudget(
+      () => 4 * 1024 * 1024,
+      () => {},
+    );
+    const replies = new TrackedReplies(budget.share("A"));
+    for (let i = 0; i < 500; i++) replies.add(utf8ToLatin1(`one.${i}`), asker(i), 0);
+    const values = t.mock.method(Map.prototype, "values");
+    for (let i = 0; i < 50_000; i++) replies.add(utf8ToLatin1(`flood.${i}`), asker(500), 0);
+    const rounds = values.mock.callCount();
+    assert.ok(rounds > 0 && rounds < 1000, `${rounds} rounds`);
+    assert.ok(replies.size < 10_000);
+    assert.equal(replies.get(utf8ToLatin1("one.0"))?.claim.by.asker, asker(0));
+  },
+);
 
-test("answers that are awaited have a bound, and a flood of requests takes none from an honest requester", () => {
-  const rig = new Rig({ maxCacheSize: 4 * 1024 * 1024 });
-  const { engine } = rig;
-  defineAccounts(engine, [emptySpec("S"), { ...emptySpec("$G"), imports: [IMPORT] }]);
-  const replies: string[] = [];
-  engine.subscribeInternal(engine.account("S"), utf8ToLatin1("svc"), "", ({ reply }) => {
-    replies.push(reply);
-  });
-  const honest = rig.client("SUB mine 1\r\nPUB ask mine 0\r\n\r\n");
-  const flood = rig.client("SUB box.> 1\r\n");
-  for (let i = 0; i < 20_000; i++) rig.send(flood, `PUB ask box.${"x".repeat(500)}.${i} 0\r\n\r\n`);
-  assert.ok(engine.accounts.caches.used <= 4 * 1024 * 1024, `${engine.accounts.caches.used} bytes`);
-  assert.ok(awaitedOf(engine.global).size > 100);
-  const answer = { reply: utf8ToLatin1(""), header: null, source: null, queues: null };
-  const subject = utf8ToLatin1(replies[0] ?? "");
-  const payload = Buffer.from("ok");
-  engine.publish({ ...answer, account: engine.account("S"), subject, payload }, rig.now);
-  assert.match(rig.textOf(honest.id), /MSG mine 1 2\r\nok/);
-  const [bound] = [...engine.limits.reached];
-  assert.deepEqual([bound?.bound, bound?.account], ["max_cache_size", "$G"]);
-  assert.equal(rig.log.filter((line) => line.includes("reached max_cache_size")).length, 1);
-});
+slowTest(
+  "answers that are awaited have a bound, and a flood of requests takes none from an honest requester",
+  () => {
+    const rig = new Rig({ maxCacheSize: 4 * 1024 * 1024 });
+    const { engine } = rig;
+    defineAccounts(engine, [emptySpec("S"), { ...emptySpec("$G"), imports: [IMPORT] }]);
+    const replies: string[] = [];
+    engine.subscribeInternal(engine.account("S"), utf8ToLatin1("svc"), "", ({ reply }) => {
+      replies.push(reply);
+    });
+    const honest = rig.client("SUB mine 1\r\nPUB ask mine 0\r\n\r\n");
+    const flood = rig.client("SUB box.> 1\r\n");
+    for (let i = 0; i < 20_000; i++)
+      rig.send(flood, `PUB ask box.${"x".repeat(500)}.${i} 0\r\n\r\n`);
+    assert.ok(
+      engine.accounts.caches.used <= 4 * 1024 * 1024,
+      `${engine.accounts.caches.used} bytes`,
+    );
+    assert.ok(awaitedOf(engine.global).size > 100);
+    const answer = { reply: utf8ToLatin1(""), header: null, source: null, queues: null };
+    const subject = utf8ToLatin1(replies[0] ?? "");
+    const payload = Buffer.from("ok");
+    engine.publish({ ...answer, account: engine.account("S"), subject, payload }, rig.now);
+    assert.match(rig.textOf(honest.id), /MSG mine 1 2\r\nok/);
+    const [bound] = [...engine.limits.reached];
+    assert.deepEqual([bound?.bound, bound?.account], ["max_cache_size", "$G"]);
+    assert.equal(rig.log.filter((line) => line.includes("reached max_cache_size")).length, 1);
+  },
+);
 
 /** Requests of one client that nobody answers, and the most that a later call gives up at once. */
 function unanswered(
@@ -133,7 +147,7 @@ function unanswered(
 
 const BOUNDED = 600;
 
-test("however many requests are open, no call gives up more than a few hundred of them", () => {
+slowTest("however many requests are open, no call gives up more than a few hundred of them", () => {
   const other = (i: number): string => `PUB ask box.${i} 0\r\n\r\n`;
   const same = (): string => "PUB ask box 0\r\n\r\n";
   {
@@ -161,7 +175,7 @@ test("however many requests are open, no call gives up more than a few hundred o
   }
 });
 
-test("requests that are answered little by little expire after their last answer", () => {
+slowTest("requests that are answered little by little expire after their last answer", () => {
   const rig = new Rig();
   const { engine } = rig;
   const offer = { subject: "svc", threshold: 1000, latency: null, allowTrace: false } as const;
@@ -186,41 +200,47 @@ test("requests that are answered little by little expire after their last answer
   assert.equal(account.responses?.size, 0);
 });
 
-test("a denied publisher is logged once a subject and minute, and how much was left out", () => {
-  const rig = new Rig();
-  const { engine } = rig;
-  const link = rig.client();
-  const told = (): string[] => rig.log.filter((line) => line.startsWith("error"));
-  const flood = (): void => {
-    for (let i = 0; i < 500; i++) rig.send(link, "PUB $GR.a 0\r\n\r\nPUB $GR.b 0\r\n\r\n");
-  };
-  flood();
-  assert.deepEqual(told(), [
-    'error Publish Violation - Subject "$GR.a"',
-    'error Publish Violation - Subject "$GR.b"',
-  ]);
-  engine.advance((rig.now += 61_000));
-  flood();
-  assert.match(told()[2] ?? "", /998 lines/);
-  assert.equal(told().length, 5);
-});
+slowTest(
+  "a denied publisher is logged once a subject and minute, and how much was left out",
+  () => {
+    const rig = new Rig();
+    const { engine } = rig;
+    const link = rig.client();
+    const told = (): string[] => rig.log.filter((line) => line.startsWith("error"));
+    const flood = (): void => {
+      for (let i = 0; i < 500; i++) rig.send(link, "PUB $GR.a 0\r\n\r\nPUB $GR.b 0\r\n\r\n");
+    };
+    flood();
+    assert.deepEqual(told(), [
+      'error Publish Violation - Subject "$GR.a"',
+      'error Publish Violation - Subject "$GR.b"',
+    ]);
+    engine.advance((rig.now += 61_000));
+    flood();
+    assert.match(told()[2] ?? "", /998 lines/);
+    assert.equal(told().length, 5);
+  },
+);
 
 for (const small of [{ user: "another" }, { user: "u", isGone: true }]) {
-  test(`many small requesters that ${"isGone" in small ? "have gone" : "are one user"} take nothing from a larger one`, () => {
-    const replies = new TrackedReplies(
-      new CacheBudget(
-        () => 1024 * 1024,
-        () => {},
-      ).share("A"),
-    );
-    for (let i = 0; i < 100; i++) replies.add(utf8ToLatin1(`honest.${i}`), asker(0), 0);
-    for (let i = 0; i < 10_000; i++) replies.add(utf8ToLatin1(`flood.${i}`), { ...small }, 0);
-    assert.ok(replies.size < 3000);
-    assert.ok(replies.get(utf8ToLatin1("honest.0")) !== undefined);
-  });
+  slowTest(
+    `many small requesters that ${"isGone" in small ? "have gone" : "are one user"} take nothing from a larger one`,
+    () => {
+      const replies = new TrackedReplies(
+        new CacheBudget(
+          () => 1024 * 1024,
+          () => {},
+        ).share("A"),
+      );
+      for (let i = 0; i < 100; i++) replies.add(utf8ToLatin1(`honest.${i}`), asker(0), 0);
+      for (let i = 0; i < 10_000; i++) replies.add(utf8ToLatin1(`flood.${i}`), { ...small }, 0);
+      assert.ok(replies.size < 3000);
+      assert.ok(replies.get(utf8ToLatin1("honest.0")) !== undefined);
+    },
+  );
 }
 
-test("wildcards that come and go do not have all open requests looked at each time", () => {
+slowTest("wildcards that come and go do not have all open requests looked at each time", () => {
   const { rig } = unanswered((i) => `PUB ask box.${i} 0\r\n\r\n`);
   const { sublist } = rig.engine.global;
   const [other, before] = [rig.client(), sublist.matches];
@@ -231,56 +251,65 @@ test("wildcards that come and go do not have all open requests looked at each ti
   assert.ok(sublist.matches - before < 4 * 5000, `${sublist.matches - before} look-ups`);
 });
 
-test("a reply that many requests share is given up once, however often its listener goes", () => {
-  const { rig, link } = unanswered(() => "PUB ask box 0\r\n\r\n");
-  const looks = looksOf(() => {
-    rig.send(link, "SUB box 1\r\nUNSUB 1\r\n".repeat(100));
-    rig.takeTurns();
-  });
-  assert.ok(looks < 10 * 5000, `${looks} looks`);
-  assert.equal(rig.engine.global.caches.owed, 0);
-});
+slowTest(
+  "a reply that many requests share is given up once, however often its listener goes",
+  () => {
+    const { rig, link } = unanswered(() => "PUB ask box 0\r\n\r\n");
+    const looks = looksOf(() => {
+      rig.send(link, "SUB box 1\r\nUNSUB 1\r\n".repeat(100));
+      rig.takeTurns();
+    });
+    assert.ok(looks < 10 * 5000, `${looks} looks`);
+    assert.equal(rig.engine.global.caches.owed, 0);
+  },
+);
 
 for (const crowd of ["accounts", "responders", "users", "links of one user"] as const) {
-  test(`hundreds of ${crowd} that hold next to nothing do not make an honest one look heavy`, () => {
-    const budget = new CacheBudget(
-      () => 8_000_000,
-      () => {},
-    );
-    const shared = new TrackedReplies(budget.share("A"));
-    const holder = (name: string): [TrackedReplies, RequesterId] => {
-      const from = { user: crowd === "links of one user" ? "u" : name };
-      if (crowd === "responders") return [new TrackedReplies(budget.share("A")), from];
-      return [crowd === "accounts" ? new TrackedReplies(budget.share(name)) : shared, from];
-    };
-    const ask = (name: string, count: number): TrackedReplies => {
-      const [replies, from] = holder(name);
-      for (let i = 0; i < count; i++) replies.add(utf8ToLatin1(`${name}.${i}`), from, 0);
-      return replies;
-    };
-    for (let i = 0; i < 300; i++) ask(`idle${i}`, 1);
-    const honest = ask("honest", 500);
-    for (let i = 0; i < 5; i++) ask(`flood${i}`, 20_000);
-    assert.ok(honest.get(utf8ToLatin1("honest.0")) !== undefined);
-  });
+  slowTest(
+    `hundreds of ${crowd} that hold next to nothing do not make an honest one look heavy`,
+    () => {
+      const budget = new CacheBudget(
+        () => 8_000_000,
+        () => {},
+      );
+      const shared = new TrackedReplies(budget.share("A"));
+      const holder = (name: string): [TrackedReplies, RequesterId] => {
+        const from = { user: crowd === "links of one user" ? "u" : name };
+        if (crowd === "responders") return [new TrackedReplies(budget.share("A")), from];
+        return [crowd === "accounts" ? new TrackedReplies(budget.share(name)) : shared, from];
+      };
+      const ask = (name: string, count: number): TrackedReplies => {
+        const [replies, from] = holder(name);
+        for (let i = 0; i < count; i++) replies.add(utf8ToLatin1(`${name}.${i}`), from, 0);
+        return replies;
+      };
+      for (let i = 0; i < 300; i++) ask(`idle${i}`, 1);
+      const honest = ask("honest", 500);
+      for (let i = 0; i < 5; i++) ask(`flood${i}`, 20_000);
+      assert.ok(honest.get(utf8ToLatin1("honest.0")) !== undefined);
+    },
+  );
 }
 
-test("a flood that is spread over hundreds of responders takes nothing from an honest service", () => {
-  const share = new CacheBudget(
-    () => 8_000_000,
-    () => {},
-  ).share("A");
-  const service = new TrackedReplies(share);
-  for (let i = 0; i < 500; i++) service.add(utf8ToLatin1(`honest.${i}`), asker(0), 0);
-  const fleet = Array.from({ length: 200 }, () => new TrackedReplies(share));
-  const flooder = { user: "other" };
-  for (let i = 0; i < 50; i++)
-    for (const one of fleet) one.add(utf8ToLatin1(`${i}`.padEnd(3000, "x")), flooder, 0);
-  assert.ok(share.evictions > 0);
-  assert.equal(service.size, 500);
-});
+slowTest(
+  "a flood that is spread over hundreds of responders takes nothing from an honest service",
+  () => {
+    const share = new CacheBudget(
+      () => 8_000_000,
+      () => {},
+    ).share("A");
+    const service = new TrackedReplies(share);
+    for (let i = 0; i < 500; i++) service.add(utf8ToLatin1(`honest.${i}`), asker(0), 0);
+    const fleet = Array.from({ length: 200 }, () => new TrackedReplies(share));
+    const flooder = { user: "other" };
+    for (let i = 0; i < 50; i++)
+      for (const one of fleet) one.add(utf8ToLatin1(`${i}`.padEnd(3000, "x")), flooder, 0);
+    assert.ok(share.evictions > 0);
+    assert.equal(service.size, 500);
+  },
+);
 
-test("thousands of requesters are not all looked at for every few requests", () => {
+slowTest("thousands of requesters are not all looked at for every few requests", () => {
   const share = new CacheBudget(
     () => 8_000_000,
     () => {},
@@ -292,7 +321,7 @@ test("thousands of requesters are not all looked at for every few requests", () 
   assert.ok(share.evictions > 0 && share.evictions < 60, `${share.evictions} times`);
 });
 
-test("thousands of small links of a heavy user give way before a lighter user does", () => {
+slowTest("thousands of small links of a heavy user give way before a lighter user does", () => {
   const share = new CacheBudget(
     () => 8_000_000,
     () => {},
@@ -309,7 +338,7 @@ test("thousands of small links of a heavy user give way before a lighter user do
   assert.ok(share.evictions > 0 && replies.get(utf8ToLatin1("honest.0")) !== undefined);
 });
 
-test("users whose long names differ only at the end have a share each", () => {
+slowTest("users whose long names differ only at the end have a share each", () => {
   const names = ["a", "b"].map((end) => end.padStart(500, "u"));
   const rig = new Rig({}, {}, Object.fromEntries(names.map((name) => [name, { account: "A" }])));
   const users = [...names, ...names].map((user) => {
@@ -328,7 +357,7 @@ const DISGUISES: Record<string, (i: number) => RequesterId> = {
 };
 
 for (const [what, flooder] of Object.entries(DISGUISES))
-  test(`a flood that is spread over ${what} is one flood, and costs no more for that`, () => {
+  slowTest(`a flood that is spread over ${what} is one flood, and costs no more for that`, () => {
     const share = new CacheBudget(
       () => 64_000_000,
       () => {},
@@ -342,7 +371,7 @@ for (const [what, flooder] of Object.entries(DISGUISES))
     assert.ok(share.evictions > 0 && share.evictions < 10, `${share.evictions} times`);
   });
 
-test("requests that are answered under allow_responses push out none that is open", () => {
+slowTest("requests that are answered under allow_responses push out none that is open", () => {
   const rules = { allow: null, deny: [] };
   const permissions = { publish: rules, subscribe: rules, responses: { max: 1, expires: 120_000 } };
   const users = { service: { account: "A", permissions }, asking: { account: "A" } };
@@ -361,18 +390,21 @@ test("requests that are answered under allow_responses push out none that is ope
   assert.match(rig.textOf(asking.id), /slow/);
 });
 
-test("a requester that comes and goes beside thousands leaves no trail of deleted entries", (t) => {
-  const requesters = new Requesters<number>();
-  for (let i = 0; i < 5000; i++) requesters.add({ user: "", isGone: true }, i, 1);
-  const { mock } = t.mock.method(Map.prototype, "delete");
-  for (let i = 0; i < 5000; i++) requesters.remove(requesters.add(asker(0), i, 1));
-  assert.equal(mock.callCount(), 0);
-  // Those that do not come back go in the end.
-  for (let i = 0; i < 6000; i++) requesters.remove(requesters.add({ user: "once" }, i, 1));
-  assert.ok(mock.callCount() >= 5000);
-});
+slowTest(
+  "a requester that comes and goes beside thousands leaves no trail of deleted entries",
+  (t) => {
+    const requesters = new Requesters<number>();
+    for (let i = 0; i < 5000; i++) requesters.add({ user: "", isGone: true }, i, 1);
+    const { mock } = t.mock.method(Map.prototype, "delete");
+    for (let i = 0; i < 5000; i++) requesters.remove(requesters.add(asker(0), i, 1));
+    assert.equal(mock.callCount(), 0);
+    // Those that do not come back go in the end.
+    for (let i = 0; i < 6000; i++) requesters.remove(requesters.add({ user: "once" }, i, 1));
+    assert.ok(mock.callCount() >= 5000);
+  },
+);
 
-test("requests that have expired under allow_responses make room for new ones", () => {
+slowTest("requests that have expired under allow_responses make room for new ones", () => {
   const rules = { allow: null, deny: [] };
   const permissions = { publish: rules, subscribe: rules, responses: { max: 1, expires: 50 } };
   const users = { service: { account: "A", permissions }, asking: { account: "A" } };
@@ -387,26 +419,29 @@ test("requests that have expired under allow_responses make room for new ones", 
   assert.equal(service.replies?.size, 51);
 });
 
-test("what has expired at any responder goes before an open request, whichever cache needs the room", () => {
-  let now = 0;
-  const share = new CacheBudget(
-    () => 1_000_000,
-    () => {},
-    () => now,
-  ).share("A");
-  const slow = new TrackedReplies(share);
-  slow.add(utf8ToLatin1("slow"), asker(0), now, 120_000);
-  for (let turn = 0; turn < 50; turn++, now += 200) {
-    const quiet = new TrackedReplies(share);
-    for (let i = 0; i < 200; i++) quiet.add(utf8ToLatin1(`${i}`), asker(0), now, 50 + turn);
-  }
-  assert.ok(share.evictions > 0 && share.used <= 500_000);
-  // No request has come since the last ones expired.
-  while (share.used > slow.weight) share.giveWay(true);
-  assert.equal(slow.size, 1);
-});
+slowTest(
+  "what has expired at any responder goes before an open request, whichever cache needs the room",
+  () => {
+    let now = 0;
+    const share = new CacheBudget(
+      () => 1_000_000,
+      () => {},
+      () => now,
+    ).share("A");
+    const slow = new TrackedReplies(share);
+    slow.add(utf8ToLatin1("slow"), asker(0), now, 120_000);
+    for (let turn = 0; turn < 50; turn++, now += 200) {
+      const quiet = new TrackedReplies(share);
+      for (let i = 0; i < 200; i++) quiet.add(utf8ToLatin1(`${i}`), asker(0), now, 50 + turn);
+    }
+    assert.ok(share.evictions > 0 && share.used <= 500_000);
+    // No request has come since the last ones expired.
+    while (share.used > slow.weight) share.giveWay(true);
+    assert.equal(slow.size, 1);
+  },
+);
 
-test("a few open requests are not all looked at for each wildcard that goes either", () => {
+slowTest("a few open requests are not all looked at for each wildcard that goes either", () => {
   const rig = new Rig();
   const { engine } = rig;
   defineAccounts(engine, [emptySpec("S"), { ...emptySpec("$G"), imports: [IMPORT] }]);
@@ -423,20 +458,23 @@ test("a few open requests are not all looked at for each wildcard that goes eith
 });
 
 for (const order of ["fh", "hf", "fhf", "hfh"])
-  test(`a flooder that names an honest requester's reply does not take it along (${order})`, () => {
-    const budget = new CacheBudget(
-      () => 1_000_000,
-      () => {},
-    );
-    const replies = new TrackedReplies(budget.share("A"));
-    const [honest, flooder] = [utf8ToLatin1("honest"), { user: "other" }];
-    for (const who of order.split("")) replies.add(honest, who === "f" ? flooder : asker(0), 0);
-    for (let i = 0; i < 5000; i++) replies.add(utf8ToLatin1(`flood.${i}`), flooder, 0);
-    assert.ok(replies.size < 5000);
-    assert.equal(replies.get(honest)?.claim.by.asker, asker(0));
-  });
+  slowTest(
+    `a flooder that names an honest requester's reply does not take it along (${order})`,
+    () => {
+      const budget = new CacheBudget(
+        () => 1_000_000,
+        () => {},
+      );
+      const replies = new TrackedReplies(budget.share("A"));
+      const [honest, flooder] = [utf8ToLatin1("honest"), { user: "other" }];
+      for (const who of order.split("")) replies.add(honest, who === "f" ? flooder : asker(0), 0);
+      for (let i = 0; i < 5000; i++) replies.add(utf8ToLatin1(`flood.${i}`), flooder, 0);
+      assert.ok(replies.size < 5000);
+      assert.equal(replies.get(honest)?.claim.by.asker, asker(0));
+    },
+  );
 
-test("whoever names which replies when, all that they weighed is given back", () => {
+slowTest("whoever names which replies when, all that they weighed is given back", () => {
   const random = new Random(3);
   let now = 0;
   const budget = new CacheBudget(
@@ -460,7 +498,7 @@ test("whoever names which replies when, all that they weighed is given back", ()
   assert.equal(budget.used, 0);
 });
 
-test("copies at listeners that never answer go before a requester's one slow request", () => {
+slowTest("copies at listeners that never answer go before a requester's one slow request", () => {
   const share = new CacheBudget(
     () => 4_000_000,
     () => {},
@@ -476,7 +514,7 @@ test("copies at listeners that never answer go before a requester's one slow req
   assert.equal(slow.size, 601);
 });
 
-test("a request that is delivered in later turns is still its sender's", () => {
+slowTest("a request that is delivered in later turns is still its sender's", () => {
   const rules = { allow: null, deny: [] };
   const permissions = { publish: rules, subscribe: rules, responses: { max: 1, expires: 120_000 } };
   const users = { service: { account: "A", permissions }, asking: { account: "A" } };
@@ -494,7 +532,7 @@ test("a request that is delivered in later turns is still its sender's", () => {
   assert.notEqual(asking.asker, null);
 });
 
-test("nobody gives way while another holds more, whoever came first", () => {
+slowTest("nobody gives way while another holds more, whoever came first", () => {
   const replies = new TrackedReplies(
     new CacheBudget(
       () => 8_000_000,
@@ -510,49 +548,59 @@ test("nobody gives way while another holds more, whoever came first", () => {
 });
 
 for (const wildcards of [1, 100])
-  test(`${wildcards} wildcards of others that go cancel no request whose sender does not listen yet`, () => {
-    const rig = new Rig();
-    const { engine } = rig;
-    defineAccounts(engine, [emptySpec("S"), { ...emptySpec("$G"), imports: [IMPORT] }]);
-    engine.subscribeInternal(engine.account("S"), utf8ToLatin1("svc"), "", () => {});
-    rig.client("PUB ask mine 0\r\n\r\n");
-    const others = Array.from({ length: wildcards }, (_, i) =>
-      rig.client(`SUB box${i}.* 1\r\nPUB ask box${i}.x 0\r\n\r\n`),
-    );
-    // So many that a round takes turns.
-    for (let i = 0; i < 1000; i++) rig.send(others[0] as Link, `PUB ask box0.${i} 0\r\n\r\n`);
-    for (const [i, link] of others.entries()) {
-      if (i % 2 === 0) rig.send(link, "UNSUB 1\r\n");
-      else engine.closed(link.id, "Client Closed", rig.now);
-    }
-    for (let i = 0; i < 20; i++) engine.advance((rig.now += 250));
-    assert.equal(awaitedOf(engine.global).size, 1, "those of the others are given up");
-    assert.equal(awaitedOf(engine.global).on(utf8ToLatin1("mine")).length, 1);
-  });
+  slowTest(
+    `${wildcards} wildcards of others that go cancel no request whose sender does not listen yet`,
+    () => {
+      const rig = new Rig();
+      const { engine } = rig;
+      defineAccounts(engine, [emptySpec("S"), { ...emptySpec("$G"), imports: [IMPORT] }]);
+      engine.subscribeInternal(engine.account("S"), utf8ToLatin1("svc"), "", () => {});
+      rig.client("PUB ask mine 0\r\n\r\n");
+      const others = Array.from({ length: wildcards }, (_, i) =>
+        rig.client(`SUB box${i}.* 1\r\nPUB ask box${i}.x 0\r\n\r\n`),
+      );
+      // So many that a round takes turns.
+      for (let i = 0; i < 1000; i++) rig.send(others[0] as Link, `PUB ask box0.${i} 0\r\n\r\n`);
+      for (const [i, link] of others.entries()) {
+        if (i % 2 === 0) rig.send(link, "UNSUB 1\r\n");
+        else engine.closed(link.id, "Client Closed", rig.now);
+      }
+      for (let i = 0; i < 20; i++) engine.advance((rig.now += 250));
+      assert.equal(awaitedOf(engine.global).size, 1, "those of the others are given up");
+      assert.equal(awaitedOf(engine.global).on(utf8ToLatin1("mine")).length, 1);
+    },
+  );
 
-test("a user's hundreds of listeners give way before a service that holds more than each of them", () => {
-  const rules = { allow: null, deny: [] };
-  const permissions = { publish: rules, subscribe: rules, responses: { max: 1, expires: 120_000 } };
-  const answering = { account: "A", permissions };
-  const users = { service: answering, listening: answering, asking: { account: "A" } };
-  const rig = new Rig({ maxCacheSize: 2_000_000 }, {}, users);
-  const join = (user: string, text: string): Link => {
-    const link = rig.engine.open("client", PLACE, rig.now);
-    rig.send(link, `CONNECT {"user":"${user}","verbose":false}\r\n${text}`);
-    return link;
-  };
-  const service = join("service", "SUB service 1\r\n");
-  for (let i = 0; i < 200; i++) join("listening", "SUB service 1\r\nUNSUB 1 49\r\n");
-  const asking = join("asking", "");
-  for (let i = 0; i < 100; i++) rig.send(asking, `PUB service box.${i} 0\r\n\r\n`);
-  for (let i = 0; i < 200; i++) join("listening", "SUB service 1\r\nUNSUB 1 49\r\n");
-  for (let i = 100; i < 200; i++) rig.send(asking, `PUB service box.${i} 0\r\n\r\n`);
-  assert.ok(service.account.caches.evictions > 0);
-  assert.equal(service.replies?.size, 200);
-});
+slowTest(
+  "a user's hundreds of listeners give way before a service that holds more than each of them",
+  () => {
+    const rules = { allow: null, deny: [] };
+    const permissions = {
+      publish: rules,
+      subscribe: rules,
+      responses: { max: 1, expires: 120_000 },
+    };
+    const answering = { account: "A", permissions };
+    const users = { service: answering, listening: answering, asking: { account: "A" } };
+    const rig = new Rig({ maxCacheSize: 2_000_000 }, {}, users);
+    const join = (user: string, text: string): Link => {
+      const link = rig.engine.open("client", PLACE, rig.now);
+      rig.send(link, `CONNECT {"user":"${user}","verbose":false}\r\n${text}`);
+      return link;
+    };
+    const service = join("service", "SUB service 1\r\n");
+    for (let i = 0; i < 200; i++) join("listening", "SUB service 1\r\nUNSUB 1 49\r\n");
+    const asking = join("asking", "");
+    for (let i = 0; i < 100; i++) rig.send(asking, `PUB service box.${i} 0\r\n\r\n`);
+    for (let i = 0; i < 200; i++) join("listening", "SUB service 1\r\nUNSUB 1 49\r\n");
+    for (let i = 100; i < 200; i++) rig.send(asking, `PUB service box.${i} 0\r\n\r\n`);
+    assert.ok(service.account.caches.evictions > 0);
+    assert.equal(service.replies?.size, 200);
+  },
+);
 
 for (const spread of ["its account", "other accounts"])
-  test(`what can be worked out again goes before open requests, spread over ${spread}`, () => {
+  slowTest(`what can be worked out again goes before open requests, spread over ${spread}`, () => {
     const budget = new CacheBudget(
       () => 8_000_000,
       () => {},

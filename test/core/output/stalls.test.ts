@@ -4,6 +4,7 @@ import { test } from "node:test";
 import type { Link } from "../../../src/core/index.ts";
 import type { EngineOptionsInput } from "../../../src/testing/fixtures.ts";
 import { Rig } from "../rig.ts";
+import { slowTest } from "../../support/slow.ts";
 
 const MB = 1024 * 1024;
 const MEGABYTE = `PUB foo ${MB}\r\n${"x".repeat(MB)}\r\n`;
@@ -196,7 +197,7 @@ for (const [beside, subjects] of [
   }
 }
 
-test("a slow reader that comes back does not hold others back anew", () => {
+slowTest("a slow reader that comes back does not hold others back anew", () => {
   const rig = new Readers({ maxProducerStall: 5000 });
   rig.reader(false);
   const source = rig.client();

@@ -4,6 +4,7 @@ import test from "node:test";
 import { defineAccounts, emptySpec, type Link } from "../../../src/core/index.ts";
 import { linkPair } from "../../../src/testing/simulator/link-pair.ts";
 import { PLACE, Rig } from "../rig.ts";
+import { slowTest } from "../../support/slow.ts";
 
 const MANY = 20_000;
 
@@ -92,7 +93,7 @@ test("a client that sends no more gets what has not had its turn, and closes", (
   assert.equal(last.state, "closed");
 });
 
-test("who publishes to thousands of clients waits for a slow one of them", () => {
+slowTest("who publishes to thousands of clients waits for a slow one of them", () => {
   const slow = new Set<number>();
   const paused: number[] = [];
   const queued = (link: number, bytes: number): number => (slow.has(link) ? bytes : 0);

@@ -7,6 +7,7 @@ import { test } from "node:test";
 import * as fc from "fast-check";
 import { routeOptions } from "../../../src/testing/fixtures.ts";
 import { PLACE, Rig } from "../rig.ts";
+import { slowTest } from "../../support/slow.ts";
 
 /** Messages in runs: subject, payload size, how many. */
 const script = fc.array(
@@ -59,7 +60,7 @@ function play(
   };
 }
 
-test("a run delivers and counts what its messages would alone", () => {
+slowTest("a run delivers and counts what its messages would alone", () => {
   fc.assert(
     fc.property(script, receivers, fc.integer({ min: 40, max: 5000 }), (lines, subs, cut) => {
       let n = 0;

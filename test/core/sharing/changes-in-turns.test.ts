@@ -5,6 +5,7 @@ import { defineAccounts, emptySpec, type Link } from "../../../src/core/index.ts
 import { acceptedUser } from "../../../src/testing/fixtures.ts";
 import { type Member, Mesh } from "../links/route/mesh.ts";
 import { PLACE, Rig } from "../rig.ts";
+import { slowTest } from "../../support/slow.ts";
 
 const MANY = Array.from({ length: 20_000 }, (_, i) => `SUB s.${i} ${i}\r\n`).join("");
 
@@ -44,7 +45,7 @@ function meanwhile(rig: Rig, publisher: Link): number {
   return sent;
 }
 
-test("nothing passes an import that is gone, and it works again when it is back", () => {
+slowTest("nothing passes an import that is gone, and it works again when it is back", () => {
   const rig = world();
   importing(rig, "s.>");
   const receiver = join(rig, "client", "b", `${MANY}SUB s.last x\r\n`);

@@ -23,6 +23,7 @@ import {
 import { Operator, outcome, present, push, request, seconds, user } from "../operators.ts";
 import { logged, until } from "../peers.ts";
 import { directory } from "../../../src/testing/servers/directory.ts";
+import { slowTest } from "../../support/slow.ts";
 
 const LIMITS = {
   subs: -1,
@@ -215,27 +216,30 @@ test("fewer connections allowed: the youngest go", async (t) => {
   await first.until(/PONG/);
 });
 
-test("an account that expires takes its connections with it, and comes back when renewed", async (t) => {
-  const operator = new Operator();
-  const account = new Key("account");
-  const { server } = await operator.startFull(t);
-  const system = await user(t, server, operator.system);
-  await push(system, operator.token(account));
-  const client = await user(t, server, account);
-  const expiring = (validity: number): Promise<string> =>
-    push(system, operator.token(account, {}, { exp: seconds() + validity }));
-  // A machine that takes longer than that gets more time.
-  for (let validity = 1; !/updated/.test(await expiring(validity)); validity *= 2);
-  await client.end();
-  assert.match(client.received, /-ERR 'Account Authentication Expired'/);
-  const key = new Key("user");
-  const late = await present(t, server.inner.clientPort, userToken(account, key.public), key);
-  await late.end();
-  await push(system, operator.token(account));
-  await user(t, server, account);
-});
+slowTest(
+  "an account that expires takes its connections with it, and comes back when renewed",
+  async (t) => {
+    const operator = new Operator();
+    const account = new Key("account");
+    const { server } = await operator.startFull(t);
+    const system = await user(t, server, operator.system);
+    await push(system, operator.token(account));
+    const client = await user(t, server, account);
+    const expiring = (validity: number): Promise<string> =>
+      push(system, operator.token(account, {}, { exp: seconds() + validity }));
+    // A machine that takes longer than that gets more time.
+    for (let validity = 1; !/updated/.test(await expiring(validity)); validity *= 2);
+    await client.end();
+    assert.match(client.received, /-ERR 'Account Authentication Expired'/);
+    const key = new Key("user");
+    const late = await present(t, server.inner.clientPort, userToken(account, key.public), key);
+    await late.end();
+    await push(system, operator.token(account));
+    await user(t, server, account);
+  },
+);
 
-test("an import by activation token holds while the token does", async (t) => {
+slowTest("an import by activation token holds while the token does", async (t) => {
   const operator = new Operator();
   const [a, b] = [new Key("account"), new Key("account")];
   const { server } = await operator.startFull(t);
@@ -274,19 +278,22 @@ test("an import by activation token holds while the token does", async (t) => {
   while (await hears()) assert.ok(seconds() < expires + 100, "the import holds without its token");
 });
 
-test("without its system account, a server lets that account's users in to bring it", async (t) => {
-  const operator = new Operator();
-  const { server, log } = await operator.start(t, {
-    resolver: { type: "full", dir: directory() },
-    resolverPreload: {},
-  });
-  await logged(log, /Using bootstrapping system account/);
-  const system = await user(t, server, operator.system);
-  assert.equal(await push(system, operator.token(operator.system)), "jwt updated");
-  await logged(log, /System account fetched and updated/);
-});
+slowTest(
+  "without its system account, a server lets that account's users in to bring it",
+  async (t) => {
+    const operator = new Operator();
+    const { server, log } = await operator.start(t, {
+      resolver: { type: "full", dir: directory() },
+      resolverPreload: {},
+    });
+    await logged(log, /Using bootstrapping system account/);
+    const system = await user(t, server, operator.system);
+    assert.equal(await push(system, operator.token(operator.system)), "jwt updated");
+    await logged(log, /System account fetched and updated/);
+  },
+);
 
-test("a reload reads the directory of a resolver anew", async (t) => {
+slowTest("a reload reads the directory of a resolver anew", async (t) => {
   const operator = new Operator();
   const [account, dir] = [new Key("account"), directory()];
   const { server } = await operator.startFull(t, dir);
@@ -306,26 +313,29 @@ test("a reload reads the directory of a resolver anew", async (t) => {
   }
 });
 
-test("the log and the counters say when a resolver's limit takes effect, and a reload changes it", async (t) => {
-  const operator = new Operator();
-  const resolver = { type: "full", dir: directory(), limit: 1 } as const;
-  const { server, log } = await operator.start(t, { resolver });
-  const system = await user(t, server, operator.system);
-  const refused = new Key("account");
-  assert.match(await push(system, operator.token(refused)), /store is full/);
-  await logged(log, /reached limit of the resolver: /);
-  const [reached] = server.inner.engine.limits.reached;
-  assert.deepEqual([reached?.account, reached?.times], [refused.public, 1]);
-  for (let i = 0; i < 260; i++) await push(system, operator.token(new Key("account")));
-  const last = [...server.inner.engine.limits.reached].at(-1);
-  assert.deepEqual([last?.account, last?.times], [operator.system.public, 5]);
-  await server.reload({ ...operator.options(), resolver: { ...resolver, limit: 2 } });
-  assert.equal(await push(system, operator.token(new Key("account"))), "jwt updated");
-  assert.ok(!log.some((line) => line.includes("need a restart")));
-  await server.reload({ ...operator.options(), resolver: { ...resolver, type: "cache" } });
-  await logged(log, /The resolver stays as it is: /);
-  assert.equal(log.filter((line) => line.includes("resolver limit")).length, 1);
-});
+slowTest(
+  "the log and the counters say when a resolver's limit takes effect, and a reload changes it",
+  async (t) => {
+    const operator = new Operator();
+    const resolver = { type: "full", dir: directory(), limit: 1 } as const;
+    const { server, log } = await operator.start(t, { resolver });
+    const system = await user(t, server, operator.system);
+    const refused = new Key("account");
+    assert.match(await push(system, operator.token(refused)), /store is full/);
+    await logged(log, /reached limit of the resolver: /);
+    const [reached] = server.inner.engine.limits.reached;
+    assert.deepEqual([reached?.account, reached?.times], [refused.public, 1]);
+    for (let i = 0; i < 260; i++) await push(system, operator.token(new Key("account")));
+    const last = [...server.inner.engine.limits.reached].at(-1);
+    assert.deepEqual([last?.account, last?.times], [operator.system.public, 5]);
+    await server.reload({ ...operator.options(), resolver: { ...resolver, limit: 2 } });
+    assert.equal(await push(system, operator.token(new Key("account"))), "jwt updated");
+    assert.ok(!log.some((line) => line.includes("need a restart")));
+    await server.reload({ ...operator.options(), resolver: { ...resolver, type: "cache" } });
+    await logged(log, /The resolver stays as it is: /);
+    assert.equal(log.filter((line) => line.includes("resolver limit")).length, 1);
+  },
+);
 
 test("an older token replaces no newer one that a cache has dropped", async (t) => {
   const operator = new Operator();

@@ -6,6 +6,7 @@ import { withAccountHashes } from "../../../src/core/index.ts";
 import { Key } from "../../auth/fixtures.ts";
 import { Operator, push, user } from "../operators.ts";
 import { logged } from "../peers.ts";
+import { slowTest } from "../../support/slow.ts";
 
 type Json = Record<string, unknown>;
 
@@ -35,24 +36,27 @@ async function world(t: TestContext) {
   return { a, b, define, copies, log };
 }
 
-test("the service import that would close a circle is refused, and the others stay", async (t) => {
-  const { a, b, define, copies, log } = await world(t);
-  const service = { subject: "u", type: "service" };
-  const from = ({ public: account }: Key): Json => ({
-    exports: [service],
-    imports: [{ ...service, account }],
-  });
-  await define(b, { exports: [service] });
-  await define(a, from(b));
-  assert.equal(await copies(a, b, "u"), 1);
-  await define(b, from(a));
-  await logged(log, /Error adding service import "u" from account .*: import forms a cycle/);
-  await define(a, from(b));
-  assert.deepEqual(
-    [await copies(a, b, "u"), await copies(b, a, "u"), await copies(a, a, "u")],
-    [1, 0, 1],
-  );
-});
+slowTest(
+  "the service import that would close a circle is refused, and the others stay",
+  async (t) => {
+    const { a, b, define, copies, log } = await world(t);
+    const service = { subject: "u", type: "service" };
+    const from = ({ public: account }: Key): Json => ({
+      exports: [service],
+      imports: [{ ...service, account }],
+    });
+    await define(b, { exports: [service] });
+    await define(a, from(b));
+    assert.equal(await copies(a, b, "u"), 1);
+    await define(b, from(a));
+    await logged(log, /Error adding service import "u" from account .*: import forms a cycle/);
+    await define(a, from(b));
+    assert.deepEqual(
+      [await copies(a, b, "u"), await copies(b, a, "u"), await copies(a, a, "u")],
+      [1, 0, 1],
+    );
+  },
+);
 
 for (const type of ["stream", "service"]) {
   const way = (a: Key, b: Key): [Key, Key] => (type === "stream" ? [a, b] : [b, a]);
@@ -112,7 +116,7 @@ test("a file that imports a service under two spellings is refused", () => {
   assert.throws(() => optionsFromObject({ accounts }), /duplicate service import subject/);
 });
 
-test("an import that held is checked anew when it leads elsewhere", async (t) => {
+slowTest("an import that held is checked anew when it leads elsewhere", async (t) => {
   const { a, b, define, copies } = await world(t);
   const exports = ["u", "v"].map((subject) => ({ subject, type: "service" }));
   const importing = ({ public: account }: Key, subject: string): Json => ({
@@ -127,19 +131,22 @@ test("an import that held is checked anew when it leads elsewhere", async (t) =>
   assert.equal(await copies(b, b, "u"), 1);
 });
 
-test("an import holds again when its export is back, whatever the exporter has imported since", async (t) => {
-  const { a, b, define, copies } = await world(t);
-  const service = { subject: "u", type: "service" };
-  const imports = [{ ...service, account: a.public, local_subject: "alias" }];
-  await define(a, { exports: [service] });
-  await define(b, { imports: [{ ...service, account: a.public }] });
-  assert.equal(await copies(b, a, "u"), 1);
-  for (const nats of [{ exports: [service], imports }, {}, { exports: [service], imports }])
-    await define(a, nats);
-  assert.equal(await copies(b, a, "u"), 1);
-});
+slowTest(
+  "an import holds again when its export is back, whatever the exporter has imported since",
+  async (t) => {
+    const { a, b, define, copies } = await world(t);
+    const service = { subject: "u", type: "service" };
+    const imports = [{ ...service, account: a.public, local_subject: "alias" }];
+    await define(a, { exports: [service] });
+    await define(b, { imports: [{ ...service, account: a.public }] });
+    assert.equal(await copies(b, a, "u"), 1);
+    for (const nats of [{ exports: [service], imports }, {}, { exports: [service], imports }])
+      await define(a, nats);
+    assert.equal(await copies(b, a, "u"), 1);
+  },
+);
 
-test("no circle closes with an import whose export is gone for a while", async (t) => {
+slowTest("no circle closes with an import whose export is gone for a while", async (t) => {
   const { a, b, define, copies } = await world(t);
   const exports = [{ subject: "u", type: "service" }];
   const from = ({ public: account }: Key): Json[] => [{ ...exports[0], account }];

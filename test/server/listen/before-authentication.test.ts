@@ -14,6 +14,7 @@ import {
   start,
   until,
 } from "../peers.ts";
+import { slowTest } from "../../support/slow.ts";
 
 const CONNECT = 'CONNECT {"verbose":false,"protocol":1}\r\nPING\r\n';
 const authorization = { user: "a", password: "b" };
@@ -99,15 +100,18 @@ test("long cookies count towards max_unauthenticated_pending until their user is
   await logged(log, /reached max_unauthenticated_pending/);
 });
 
-test("a request to the monitor whose headers take too long is ended, and counted", async (t) => {
-  const { server, log } = await start(t, { http: "127.0.0.1:-1" });
-  const peer = dialPlain(t, Number(new URL(server.monitoringUrl ?? "").port));
-  peer.send("GET / HT");
-  await peer.until(/408/);
-  await logged(log, /reached http_header_timeout/);
-});
+slowTest(
+  "a request to the monitor whose headers take too long is ended, and counted",
+  async (t) => {
+    const { server, log } = await start(t, { http: "127.0.0.1:-1" });
+    const peer = dialPlain(t, Number(new URL(server.monitoringUrl ?? "").port));
+    peer.send("GET / HT");
+    await peer.until(/408/);
+    await logged(log, /reached http_header_timeout/);
+  },
+);
 
-test("beyond max_unauthenticated the oldest goes, and who authenticated stays", async (t) => {
+slowTest("beyond max_unauthenticated the oldest goes, and who authenticated stays", async (t) => {
   const { server, log } = await start(t, {
     authorization: { ...authorization, timeout: 600_000 },
     maxUnauthenticated: 2,
@@ -165,7 +169,7 @@ function dialTls(port: number, certFile: string): TLSSocket {
   return socket;
 }
 
-test("connection_rate_limit refuses handshakes in the clear", async (t) => {
+slowTest("connection_rate_limit refuses handshakes in the clear", async (t) => {
   const tls = { ...makeCertificate(), connectionRateLimit: 2 };
   const { server, log } = await start(t, { tls });
   const peers: Peer[] = [];

@@ -7,6 +7,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { connect as connectTls } from "node:tls";
 import type { Server, StartOptions } from "../../../src/server/index.ts";
 import { logged, makeCertificate, start } from "../peers.ts";
+import { slowTest } from "../../support/slow.ts";
 
 const SUBSCRIBE = 'CONNECT {"verbose":false}\r\nSUB flood 1\r\nPING\r\n';
 const PAYLOAD = new Uint8Array(1_000_000);
@@ -82,10 +83,11 @@ async function stays(
   }
 }
 
-test("a client that reads slowly stays", (t) =>
-  stays(t, {}, (port) => connectTcp(port, "127.0.0.1")));
+slowTest("a client that reads slowly stays", (t) =>
+  stays(t, {}, (port) => connectTcp(port, "127.0.0.1")),
+);
 
-test("a client that reads slowly over TLS stays", (t) => {
+slowTest("a client that reads slowly over TLS stays", (t) => {
   const tls = makeCertificate();
   const ca = readFileSync(tls.certFile);
   const dial = (port: number): Socket =>

@@ -5,6 +5,7 @@ import type { Server, StartOptions } from "../../../src/server/index.ts";
 import { Key, TestCrypto } from "../../auth/fixtures.ts";
 import { token, userToken } from "../../auth/tokens.ts";
 import { dialPlain, start, type Peer } from "../peers.ts";
+import { slowTest } from "../../support/slow.ts";
 
 interface Question {
   readonly user: string;
@@ -125,7 +126,7 @@ for (const xkey of [false, true]) {
   });
 }
 
-test("without an answer in time nobody gets in", async (t) => {
+slowTest("without an answer in time nobody gets in", async (t) => {
   const service = new Service();
   const { server, log } = await start(t, service.options(false, 2000));
   const alone = await login(t, server, "alice");

@@ -6,6 +6,7 @@ import { startServer, type Server, type StartOptions } from "../../../src/server
 import { logged, start, until } from "../peers.ts";
 import { directory } from "../../../src/testing/servers/directory.ts";
 import { freePorts } from "../../../src/server/node/free-ports.ts";
+import { slowTest } from "../../support/slow.ts";
 
 /** A server that ends with the test. */
 async function server(t: TestContext, options: StartOptions = {}): Promise<Server> {
@@ -115,13 +116,15 @@ test("rotated credentials are used at once, and kept by a reload that names the 
   assert.equal(leaf.remotes.get(1)?.state, "up");
 });
 
-test("linkz, healthz and explain tell of a remote that is down, and when it is up", async (t) => {
-  const [port = 0] = await freePorts(1);
-  const folder = directory();
-  const file = join(folder, "leaf.conf");
-  writeFileSync(
-    file,
-    `server_name: leaf
+slowTest(
+  "linkz, healthz and explain tell of a remote that is down, and when it is up",
+  async (t) => {
+    const [port = 0] = await freePorts(1);
+    const folder = directory();
+    const file = join(folder, "leaf.conf");
+    writeFileSync(
+      file,
+      `server_name: leaf
 listen: "127.0.0.1:-1"
 http: "127.0.0.1:-1"
 leafnodes {
@@ -135,50 +138,54 @@ leafnodes {
   ]
 }
 `,
-  );
-  const leaf = await server(t, { configFile: file });
-  const [monitor = ""] = leaf.inner.ports().monitoring;
-  await until("an attempt", () => (leaf.remotes.get(1)?.attempts ?? 0) > 0);
-  await until("waiting", () => leaf.remotes.get(1)?.nextRetry !== null);
-  const [down] = (await fetchJson(`${monitor}/linkz`)).body["remotes"] as Record<string, unknown>[];
-  assert.match(String(down?.["last_error"]), /connection refused/);
-  assert.ok(Number(down?.["attempts"]) > 0);
-  const sick = await fetchJson(`${monitor}/healthz?links=1`);
-  assert.equal(sick.status, 503);
-  await assert.rejects(leaf.ready({ links: true, timeout: 50 }), { code: "LINKS_DOWN" });
-  const explained = leaf.explain("secret.x").links[0]?.out;
-  assert.deepEqual(
-    explained?.reasons.map(({ rule, where }) => [rule, where]),
-    [
-      ["link-state", `${file}:8:7`],
-      ["deny_exports", `${file}:10:35`],
-    ],
-  );
+    );
+    const leaf = await server(t, { configFile: file });
+    const [monitor = ""] = leaf.inner.ports().monitoring;
+    await until("an attempt", () => (leaf.remotes.get(1)?.attempts ?? 0) > 0);
+    await until("waiting", () => leaf.remotes.get(1)?.nextRetry !== null);
+    const [down] = (await fetchJson(`${monitor}/linkz`)).body["remotes"] as Record<
+      string,
+      unknown
+    >[];
+    assert.match(String(down?.["last_error"]), /connection refused/);
+    assert.ok(Number(down?.["attempts"]) > 0);
+    const sick = await fetchJson(`${monitor}/healthz?links=1`);
+    assert.equal(sick.status, 503);
+    await assert.rejects(leaf.ready({ links: true, timeout: 50 }), { code: "LINKS_DOWN" });
+    const explained = leaf.explain("secret.x").links[0]?.out;
+    assert.deepEqual(
+      explained?.reasons.map(({ rule, where }) => [rule, where]),
+      [
+        ["link-state", `${file}:8:7`],
+        ["deny_exports", `${file}:10:35`],
+      ],
+    );
 
-  const again = await server(t, {
-    ...hubOptions,
-    leafnodes: { host: "127.0.0.1", port },
-  });
-  const client = await again.connect();
-  client.subscribe(">");
-  await client.flush();
-  await leaf.ready({ links: true, timeout: 120_000 });
-  assert.equal((await fetchJson(`${monitor}/healthz?links=1`)).status, 200);
-  await until("round trip", () => leaf.remotes.get(1)?.rtt.p99 !== null);
-  await until("interest", () => leaf.explain("public.y").links[0]?.out.crosses === true);
-  const { body } = await fetchJson(`${monitor}/explainz?subject=secret.x&acc=$G`);
-  const [link] = body["links"] as {
-    out: { crosses: boolean; reasons: { rule: string; where: string }[] };
-  }[];
-  assert.equal(link?.out.crosses, false);
-  assert.equal(link?.out.reasons[0]?.where, `${file}:10:35`);
-  assert.equal((await fetch(`${monitor}/explainz?subject=a.*`)).status, 400);
-  assert.throws(() => leaf.explain("a b"), { code: "BAD_OPTIONS" });
-  const [up] = (await fetchJson(`${monitor}/linkz`)).body["remotes"] as Record<string, unknown>[];
-  assert.equal(up?.["state"], "up");
-  assert.match(JSON.stringify(up?.["rtt"]), /"p99":"[\d.]+(µs|ms|s)"/);
-  await client.close();
-});
+    const again = await server(t, {
+      ...hubOptions,
+      leafnodes: { host: "127.0.0.1", port },
+    });
+    const client = await again.connect();
+    client.subscribe(">");
+    await client.flush();
+    await leaf.ready({ links: true, timeout: 120_000 });
+    assert.equal((await fetchJson(`${monitor}/healthz?links=1`)).status, 200);
+    await until("round trip", () => leaf.remotes.get(1)?.rtt.p99 !== null);
+    await until("interest", () => leaf.explain("public.y").links[0]?.out.crosses === true);
+    const { body } = await fetchJson(`${monitor}/explainz?subject=secret.x&acc=$G`);
+    const [link] = body["links"] as {
+      out: { crosses: boolean; reasons: { rule: string; where: string }[] };
+    }[];
+    assert.equal(link?.out.crosses, false);
+    assert.equal(link?.out.reasons[0]?.where, `${file}:10:35`);
+    assert.equal((await fetch(`${monitor}/explainz?subject=a.*`)).status, 400);
+    assert.throws(() => leaf.explain("a b"), { code: "BAD_OPTIONS" });
+    const [up] = (await fetchJson(`${monitor}/linkz`)).body["remotes"] as Record<string, unknown>[];
+    assert.equal(up?.["state"], "up");
+    assert.match(JSON.stringify(up?.["rtt"]), /"p99":"[\d.]+(µs|ms|s)"/);
+    await client.close();
+  },
+);
 
 test("a link that breaks counts as a flap, with why, and waits before it dials again", async (t) => {
   const hub = await server(t, hubOptions);

@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { dialPlain, logged, until } from "../peers.ts";
 import { isMesh, member, neighbours } from "./members.ts";
 import { freePorts } from "../../../src/server/node/free-ports.ts";
+import { slowTest } from "../../support/slow.ts";
 
 for (const poolSize of [-1, 1, 3]) {
   test(`three servers that know one seed form a mesh (pool_size ${poolSize})`, async (t) => {
@@ -24,7 +25,7 @@ test("a chain of seeds becomes a mesh, and stays one when its middle is lost", a
   await isMesh(a, c);
 });
 
-test("a member that comes back at its old address is dialled again", async (t) => {
+slowTest("a member that comes back at its old address is dialled again", async (t) => {
   const [port = 0] = await freePorts(1);
   const a = await member(t, "a", [], { cluster: { port } });
   const b = await member(t, "b", [a]);
@@ -55,7 +56,7 @@ test("clients hear of members that come and go", async (t) => {
   await client.until(new RegExp(`"connect_urls":\\["${own}"\\]`));
 });
 
-test("a dynamic name gives way to a configured one", async (t) => {
+slowTest("a dynamic name gives way to a configured one", async (t) => {
   const a = await member(t, "a", [], { cluster: { name: null } });
   const b = await member(t, "b", [a], { cluster: { name: "real" } });
   await isMesh(a, b);

@@ -5,6 +5,7 @@ import { syncBuiltinESMExports } from "node:module";
 import { test, type TestContext } from "node:test";
 import { start, until } from "../peers.ts";
 import { isMesh, member } from "./members.ts";
+import { slowTest } from "../../support/slow.ts";
 
 const NAME = "moving.test";
 
@@ -26,7 +27,7 @@ function moveName(t: TestContext): string[] {
   return answers;
 }
 
-test("a member is found again after its name has moved", async (t) => {
+slowTest("a member is found again after its name has moved", async (t) => {
   const a = await member(t, "a", []);
   const answers = moveName(t);
   const b = await member(t, "b", [{ ...a, route: a.route.replace("127.0.0.1", NAME) }]);

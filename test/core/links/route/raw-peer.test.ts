@@ -3,6 +3,7 @@ import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
 import type { Link } from "../../../../src/core/index.ts";
 import { type Member, Mesh } from "./mesh.ts";
+import { slowTest } from "../../../support/slow.ts";
 
 const HEADER = "NATS/1.0\r\nA: b\r\n\r\n";
 
@@ -26,7 +27,7 @@ const TALK = [
   `LMSG LC $G in 0 1\r\nl\r\nRMSG NOPE in 1\r\nx\r\nRMSG $G in 3\r\nend\r\n`,
 ].join("");
 
-test("what a member says means the same however its bytes are cut", () => {
+slowTest("what a member says means the same however its bytes are cut", () => {
   for (let cut = 1; cut < TALK.length; cut++) {
     const member = new Mesh().member("S1");
     const client = member.client("SUB in 1\r\nSUB in q 2\r\n");

@@ -1,0 +1,29 @@
+/** A reporter for node:test that prints only the failures, the reasons for skipped tests and the totals. */
+import { inspect } from "node:util";
+
+/** @param {AsyncIterable<import("node:test/reporters").TestEvent>} events */
+export default async function* summary(events) {
+  /** @type {Map<string, string>} */
+  const stderr = new Map();
+  /** @type {Map<string, number>} */
+  const skips = new Map();
+  for await (const { type, data } of events) {
+    if (type === "test:stderr") stderr.set(data.file, (stderr.get(data.file) ?? "") + data.message);
+    if (type === "test:pass" && typeof data.skip === "string")
+      skips.set(data.skip, (skips.get(data.skip) ?? 0) + 1);
+    if (type === "test:fail") {
+      const { error } = data.details;
+      if (Reflect.get(error, "failureType") === "subtestsFailed") continue;
+      // A file that crashed is reported as a test of that name, and the cause is in its stderr.
+      const cause = stderr.get(data.name) ?? inspect(error.cause ?? error);
+      yield `✖ ${data.name}\n  ${data.file}:${data.line}\n${cause.replace(/^/gm, "  ")}\n\n`;
+    }
+    const isTotal =
+      type === "test:diagnostic" &&
+      /^(pass|fail|cancelled|skipped|tests|duration_ms) [\d.]+$/.test(data.message);
+    if (!isTotal) continue;
+    for (const [reason, count] of skips) yield `${count} skipped: ${reason}\n`;
+    skips.clear();
+    yield `ℹ ${data.message}\n`;
+  }
+}

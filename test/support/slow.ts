@@ -1,0 +1,10 @@
+/** Declares tests that `npm test` leaves out because they take long. `scripts/test.mjs --slow` runs them. */
+import { test, type TestContext, type TestOptions } from "node:test";
+
+type Body = (t: TestContext) => unknown;
+
+export function slowTest(name: string, ...rest: [Body] | [TestOptions, Body]): void {
+  if (process.env["FROND_QUICK_TESTS"] === "1") return;
+  const [options, body] = rest.length === 1 ? [{}, rest[0]] : rest;
+  test(name, options, async (t) => void (await body(t)));
+}
