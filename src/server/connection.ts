@@ -12,7 +12,13 @@ import {
   type LinkId,
   type Outlet,
 } from "../core/index.ts";
-import type { LastInput, Party, Wire, WireHandler } from "../transports/wire.ts";
+import {
+  isTlsRecordsError,
+  type LastInput,
+  type Party,
+  type Wire,
+  type WireHandler,
+} from "../transports/wire.ts";
 import { now } from "./clock.ts";
 
 /** How long a closing connection may take to send what is queued. */
@@ -90,9 +96,6 @@ export class Connection implements WireHandler {
   }
 }
 
-export const isOfTlsRecords = (error: Error | null): boolean =>
-  error !== null && "bound" in error && error.bound === "tls_records";
-
 function reasonOf(error: Error | null): ClosedState {
   return error === null ? "Client Closed" : "Read Error";
 }
@@ -157,7 +160,7 @@ export class ConnectionHub implements Outlet {
 
   gone(id: LinkId, error: Error | null): void {
     this.#connections.delete(id);
-    const link = isOfTlsRecords(error) ? this.engine.links.get(id) : undefined;
+    const link = isTlsRecordsError(error) ? this.engine.links.get(id) : undefined;
     if (link !== undefined) this.engine.limits.report("tls_records", link.account.name);
     this.engine.closed(id, reasonOf(error), now());
     this.afterCall();

@@ -5,14 +5,14 @@
 import { KIND_CLIENT, KIND_LEAF, type Link } from "../core/index.ts";
 import { tellClients } from "./announce-info.ts";
 import type { FrondServer } from "./server.ts";
-import { clearTimeout, setTimeout, type Timer } from "../transports/timers.ts";
+import { Timer } from "./timer.ts";
 
 const MAX_BETWEEN = 1000;
 
 export class LameDuck {
   readonly #server: FrondServer;
   #running: Promise<void> | null = null;
-  #timer: Timer | null = null;
+  readonly #timer = new Timer(() => this.#wake?.());
   #wake: (() => void) | null = null;
   #cancelled = false;
 
@@ -27,7 +27,7 @@ export class LameDuck {
 
   cancel(): void {
     this.#cancelled = true;
-    if (this.#timer !== null) clearTimeout(this.#timer);
+    this.#timer.cancel();
     this.#wake?.();
   }
 
@@ -69,7 +69,7 @@ export class LameDuck {
     if (this.#cancelled) return Promise.resolve();
     return new Promise((resolve) => {
       this.#wake = resolve;
-      this.#timer = setTimeout(resolve, ms);
+      this.#timer.after(ms);
     });
   }
 }

@@ -36,7 +36,7 @@ async function start(t: TestContext, changes: Partial<MonitorOptions> = {}): Pro
       (error) => lines.push(`error ${String(error)}`),
     ),
     requests: state.requests,
-    connectionsMost: () => 0,
+    maxConnections: () => 0,
     bounds: () => state.engine.options.bounds,
     state: () => state,
     log: (level: LogLevel, text: string) => {

@@ -9,11 +9,11 @@ import { filesBelow, ROOT } from "./tree.ts";
 
 /** The places that need Node. `server.ts` and `index.ts` put a server on Node together. */
 const FOR_NODE =
-  /^src\/(transports\/node|server\/(node|listen|remotes|routes|server\.ts|index\.ts))/;
+  /^src\/(transports\/node|server\/(node|listen|routes|monitor\/monitor|server\.ts|index\.ts))/;
 
 /** What a page finds there, besides the language's own. */
 const BROWSERS_HAVE =
-  "crypto performance queueMicrotask setTimeout clearTimeout setInterval clearInterval TextEncoder TextDecoder URL";
+  "crypto performance queueMicrotask setTimeout clearTimeout setInterval clearInterval TextEncoder TextDecoder URL AbortController";
 
 const PORTABLE = filesBelow(
   ["src/core", "src/config", "src/auth", "src/monitoring", "src/transports", "src/server"],
@@ -51,7 +51,7 @@ test("core, config, auth, monitoring and most of the server need nothing of Node
   deepEqual(imports.filter(isBuiltin), []);
 });
 
-test("a server and its program run in a page", async () => {
+test("a leaf node joins a hub and sends it a message, in a page without Node", async () => {
   const { code } = await bundled(["test/project/browser-program.ts"]);
   const page = createContext(
     Object.fromEntries(

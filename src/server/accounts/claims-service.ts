@@ -26,16 +26,8 @@ import {
 } from "../../core/index.ts";
 import { onEngine } from "../background.ts";
 import { now } from "../clock.ts";
-import {
-  clearInterval,
-  clearTimeout,
-  queueMicrotask,
-  setImmediate,
-  setInterval,
-  setTimeout,
-  type Timer,
-  unref,
-} from "../../transports/timers.ts";
+import { queueMicrotask, setImmediate } from "../../transports/timers.ts";
+import { Timer } from "../timer.ts";
 
 export interface ClaimsHost {
   readonly engine: Engine;
@@ -90,7 +82,7 @@ export class ClaimsResponder {
   }
 
   stop(): void {
-    for (const timer of this.#timers) clearInterval(timer);
+    for (const timer of this.#timers) timer.cancel();
     for (const sub of this.#subscriptions) this.#host.engine.removeSubscription(sub);
     this.#subscriptions.length = 0;
     for (const answer of this.#lookups.values()) answer(null);
@@ -113,12 +105,12 @@ export class ClaimsResponder {
     const reply = utf8ToLatin1(`${this.#inbox}.lookup.${++this.#lastLookup}`);
     const answers = new LookupAnswers(others);
     const finish = (fetched: Fetched): void => {
-      clearTimeout(timer);
+      timer.cancel();
       this.#lookups.delete(reply);
       later(fetched);
     };
     const tooLate = (): void => finish({ ok: false, error: "fetching jwt timed out" });
-    const timer = setTimeout(onEngine(this.#host, tooLate), timeout);
+    const timer = new Timer(onEngine(this.#host, tooLate)).after(timeout);
     this.#lookups.set(reply, (payload) => {
       if (payload === null) finish({ ok: false, error: "fetching jwt failed due to shutdown" });
       else {
@@ -146,7 +138,7 @@ export class ClaimsResponder {
   }
 
   #every(interval: Millis, action: () => void): void {
-    this.#timers.push(unref(setInterval(onEngine(this.#host, action), interval)));
+    this.#timers.push(new Timer(onEngine(this.#host, action), { unref: true }).every(interval));
   }
 
   #handle({ subject, reply, payload }: InternalMessage): void {

@@ -34,14 +34,7 @@ import { accountFacts } from "./operator-facts.ts";
 import type { OperatorSettings } from "./operator-settings.ts";
 import type { Slices } from "../slices.ts";
 import { StartError } from "../start-error.ts";
-import {
-  clearInterval,
-  clearTimeout,
-  setInterval,
-  setTimeout,
-  type Timer,
-  unref,
-} from "../../transports/timers.ts";
+import { Timer } from "../timer.ts";
 
 /** Where a FULL or CACHE resolver keeps its tokens. */
 interface JwtFolder extends JwtFiles {
@@ -68,8 +61,6 @@ export interface OperatorHost {
   afterCall(): void;
 }
 
-/** Node's timers take no longer ones. */
-const TIMER_MAX = 2 ** 31 - 1;
 /** So many accounts whose tokens found no room have a counter of their own; further ones count under the system account. */
 const MAX_NAMED = 256;
 const BOOTSTRAP_EVERY: Millis = 1000;
@@ -186,9 +177,9 @@ export class OperatorMode {
 
   stop(): void {
     this.#claims.stop();
-    for (const timer of this.#timers.values()) clearTimeout(timer);
+    for (const timer of this.#timers.values()) timer.cancel();
     this.#timers.clear();
-    if (this.#bootstrap !== null) clearInterval(this.#bootstrap);
+    this.#bootstrap?.cancel();
   }
 
   /** An account, fetched where it is not known yet. */
@@ -340,18 +331,17 @@ export class OperatorMode {
   /** Users of the placeholder may push the real system account; until then it is asked for. */
   #awaitSystemAccount(key: string): void {
     this.#log("notice", "Using bootstrapping system account");
-    this.#bootstrap = unref(
-      setInterval(() => {
-        const fetched = this.#fetch(key).then((found) => this.#systemAccountFound(key, found));
-        inBackground((level, _, text) => this.#host.log(level, null, text), "bootstrap", fetched);
-      }, BOOTSTRAP_EVERY),
-    );
+    const retry = (): void => {
+      const fetched = this.#fetch(key).then((found) => this.#systemAccountFound(key, found));
+      inBackground((level, _, text) => this.#host.log(level, null, text), "bootstrap", fetched);
+    };
+    this.#bootstrap = new Timer(retry, { unref: true }).every(BOOTSTRAP_EVERY);
   }
 
   #systemAccountFound(key: string, fetched: Fetched): void {
     if (!fetched.ok || this.#bootstrap === null) return;
     if (this.accounts.update(key, fetched.jwt) !== null) return;
-    clearInterval(this.#bootstrap);
+    this.#bootstrap.cancel();
     this.#bootstrap = null;
     this.#log("notice", "System account fetched and updated");
   }
@@ -372,7 +362,7 @@ export class OperatorMode {
     if (this.accounts.loaded(key) === null) return;
     this.#log("debug", `Disable account ${key} due to remove`);
     this.accounts.remove(key);
-    clearTimeout(this.#timers.get(key));
+    this.#timers.get(key)?.cancel();
     const account = this.#host.engine.account(key);
     account.limits = { maxConnections: 0, maxLeafNodes: 0, maxSubscriptions: 0, maxPayload: 0 };
     this.#host.slices.add(expireLinks(this.#host.engine, account));
@@ -430,20 +420,15 @@ export class OperatorMode {
   }
 
   #schedule(view: AccountClaimsView, activationsEnd: Millis | null): void {
-    clearTimeout(this.#timers.get(view.name));
+    this.#timers.get(view.name)?.cancel();
     this.#timers.delete(view.name);
     const at = Math.min(view.expires ?? Infinity, activationsEnd ?? Infinity);
     if (at === Infinity) return;
-    const delay = Math.min(Math.max(at - this.#host.crypto.now(), 0), TIMER_MAX);
-    this.#timers.set(
-      view.name,
-      unref(
-        setTimeout(
-          onEngine(this.#host, () => this.#due(view.name)),
-          delay,
-        ),
-      ),
+    const timer = new Timer(
+      onEngine(this.#host, () => this.#due(view.name)),
+      { unref: true },
     );
+    this.#timers.set(view.name, timer.after(at - this.#host.crypto.now()));
   }
 
   /** The machine's clock was set: claims and activations end sooner or later than thought. */
@@ -453,7 +438,7 @@ export class OperatorMode {
 
   *#recheck(): Generator<void> {
     for (const { view } of this.accounts.all()) {
-      clearTimeout(this.#timers.get(view.name));
+      this.#timers.get(view.name)?.cancel();
       this.#due(view.name);
       yield;
     }

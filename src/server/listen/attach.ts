@@ -13,13 +13,15 @@ import {
   SocketWire,
   type WebSocketSettings,
 } from "../../transports/node/index.ts";
+import { NO_HANDLER } from "../../transports/wire.ts";
 import { addressOf } from "./accept.ts";
 import { inBackground } from "../background.ts";
 import { Connection } from "../connection.ts";
 import type { FrondServer } from "../server.ts";
 import { openWebSocket } from "./websocket-listener.ts";
 import { type HttpHeaders, type Identity, type ProgramUsers } from "../program/authenticate.ts";
-import { clearTimeout, nextTick, setTimeout, unref } from "../../transports/timers.ts";
+import { nextTick } from "../../transports/timers.ts";
+import { Timer } from "../timer.ts";
 
 /** A server of `node:http` or `node:https`, or what has its upgrade events. */
 export interface UpgradeSource {
@@ -157,7 +159,7 @@ async function upgrade(
   }
   if (socket.destroyed) return undefined;
   if (server.isStopping) return refuse(socket, "503 Service Unavailable");
-  const wire = new SocketWire(socket, { data() {}, drained() {}, closed() {} }, true);
+  const wire = new SocketWire(socket, NO_HANDLER, true);
   socket.off("error", onError);
   const connection = new Connection(wire, server.hub);
   wire.handler = connection;
@@ -200,7 +202,7 @@ async function decide(
 function refuse(socket: Socket, status: string): undefined {
   socket.on("error", () => {});
   const close = (): void => void socket.destroy();
-  const timer = unref(setTimeout(close, REFUSAL_MS));
-  socket.once("close", () => clearTimeout(timer));
+  const timer = new Timer(close, { unref: true }).after(REFUSAL_MS);
+  socket.once("close", () => timer.cancel());
   socket.end(`HTTP/1.1 ${status}\r\nConnection: close\r\nContent-Length: 0\r\n\r\n`, close);
 }

@@ -1,21 +1,24 @@
 /** `connection_rate_limit`: how many TLS handshakes may begin in a second. */
 import type { Millis } from "../../core/index.ts";
-import { clearTimeout, setTimeout, type Timer } from "../../transports/timers.ts";
+import { Timer } from "../timer.ts";
 
 const WINDOW_MS = 1000;
 
 export class RateLimit {
   readonly limit: number;
-  readonly #report: (rejected: number) => void;
   #count = 0;
   #until: Millis = 0;
   #rejected = 0;
-  #timer: Timer | null = null;
+  readonly #timer: Timer;
 
   /** `report` is called at most once a second, with the number of refusals since. */
   constructor(limit: number, report: (rejected: number) => void) {
     this.limit = limit;
-    this.#report = report;
+    const fire = (): void => {
+      report(this.#rejected);
+      this.#rejected = 0;
+    };
+    this.#timer = new Timer(fire, { unref: true });
   }
 
   allow(now: Millis): boolean {
@@ -25,16 +28,11 @@ export class RateLimit {
     }
     if (this.#count++ < this.limit) return true;
     this.#rejected++;
-    this.#timer ??= setTimeout(() => {
-      this.#timer = null;
-      this.#report(this.#rejected);
-      this.#rejected = 0;
-    }, WINDOW_MS).unref();
+    if (!this.#timer.isSet) this.#timer.after(WINDOW_MS);
     return false;
   }
 
   close(): void {
-    if (this.#timer !== null) clearTimeout(this.#timer);
-    this.#timer = null;
+    this.#timer.cancel();
   }
 }

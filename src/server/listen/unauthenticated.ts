@@ -5,7 +5,7 @@
  */
 import { IdMap } from "../../core/index.ts";
 import type { Connection } from "../connection.ts";
-import { clearTimeout, setTimeout, type Timer } from "../../transports/timers.ts";
+import { Timer } from "../timer.ts";
 
 const REPORT_MS = 1000;
 
@@ -23,7 +23,7 @@ export class Unauthenticated {
   #arrivals = 0;
   readonly #host: UnauthenticatedHost;
   #evicted = 0;
-  #report: Timer | null = null;
+  readonly #reportTimer = new Timer(() => this.#report(), { unref: true });
 
   constructor(host: UnauthenticatedHost) {
     this.#host = host;
@@ -52,8 +52,7 @@ export class Unauthenticated {
       this.settle(connection);
       if (connection.link === null) connection.wire.destroy();
     }
-    if (this.#report !== null) clearTimeout(this.#report);
-    this.#report = null;
+    this.#reportTimer.cancel();
   }
 
   #evictOldest(): void {
@@ -62,11 +61,12 @@ export class Unauthenticated {
     this.#connections.delete(oldest.arrival);
     this.#host.evict(oldest);
     this.#evicted++;
-    this.#report ??= setTimeout(() => {
-      this.#report = null;
-      this.#host.evicted(this.#evicted);
-      this.#evicted = 0;
-    }, REPORT_MS).unref();
+    if (!this.#reportTimer.isSet) this.#reportTimer.after(REPORT_MS);
+  }
+
+  #report(): void {
+    this.#host.evicted(this.#evicted);
+    this.#evicted = 0;
   }
 
   /** A peer that waits for our verdict has done its part: others go first. */

@@ -17,7 +17,8 @@ import { latin1Bytes, utf8ToLatin1, type Millis } from "../../core/index.ts";
 import type { AuthenticationHost } from "./authentication.ts";
 import { onEngine } from "../background.ts";
 import { now } from "../clock.ts";
-import { clearTimeout, queueMicrotask, setTimeout } from "../../transports/timers.ts";
+import { queueMicrotask } from "../../transports/timers.ts";
+import { Timer } from "../timer.ts";
 
 /** The keys by which this server signs and seals. */
 export interface ServerKeys {
@@ -90,8 +91,8 @@ export class Callout implements CalloutWorld {
   }
 
   startTimer(delay: Millis, fire: () => void): () => void {
-    const timer = setTimeout(onEngine(this.#host, fire), delay);
-    return () => clearTimeout(timer);
+    const timer = new Timer(onEngine(this.#host, fire)).after(delay);
+    return () => timer.cancel();
   }
 
   #publish({ account: name, payload, reply, xkey }: CalloutRequest): void {

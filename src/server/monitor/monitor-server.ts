@@ -5,33 +5,23 @@
  * A client certificate is never asked for, whatever the client listener demands.
  */
 import { joinHostPort } from "../../transports/address.ts";
-import {
-  createServer,
-  type IncomingMessage,
-  type OutgoingHttpHeaders,
-  type Server,
-  type ServerResponse,
-} from "node:http";
-import { createServer as createTcpServer, type Server as TcpServer, type Socket } from "node:net";
+import { type IncomingMessage, type OutgoingHttpHeaders, type ServerResponse } from "node:http";
+import { type Server as TcpServer, type Socket } from "node:net";
 import { type LogLevel, type Millis, stackOf, type Task } from "../../core/index.ts";
 import { answer, countRequest, normalBasePath, type MonitorState } from "../../monitoring/index.ts";
 import {
   bind,
   type BoundAddress,
-  plainAddress,
   serverSocket,
   type ServerTls,
 } from "../../transports/node/index.ts";
 import { listenErrorText } from "../node/os-error.ts";
 import { encoded, Latest, type Slices } from "../slices.ts";
 import { StartError } from "../start-error.ts";
-import { clearTimeout, performanceNow, setImmediate, setTimeout } from "../../transports/timers.ts";
-import { boundRequests, followBounds } from "../../transports/node/http/http-input.ts";
-import { Answer, refuseUnread } from "../../transports/node/http/http-errors.ts";
-import { NumberedRequest } from "../../transports/node/http/numbered-request.ts";
+import { performanceNow, setImmediate } from "../../transports/timers.ts";
 import type { LimitName, AdvancedLimits } from "../../core/contract/limits.ts";
 import { AnswerDeadline } from "../../transports/node/http/response-deadline.ts";
-import { isOfTlsRecords } from "../connection.ts";
+import { HardenedHttpServer } from "../../transports/node/http/hardened-server.ts";
 
 /** What a request holds while it waits, besides its URL. */
 const REQUEST_BYTES = 1024;
@@ -47,8 +37,8 @@ export interface MonitorOptions {
   readonly slices: Slices;
   /** Path -> requests so far. */
   readonly requests: Map<string, number>;
-  /** Nobody logs in here. Beyond so many connections the oldest is closed; 0: no bound. */
-  connectionsMost(): number;
+  /** Beyond this many connections the oldest is closed; 0 means no limit. */
+  maxConnections(): number;
   bounds(): AdvancedLimits;
   state(): MonitorState;
   log(level: LogLevel, text: string): void;
@@ -61,74 +51,49 @@ export interface Monitor extends BoundAddress {
 
 /** Listens, or rejects with a `StartError` whose text is the reference's. */
 export async function startMonitor(options: MonitorOptions): Promise<Monitor> {
-  const server = createServer(
-    {
-      IncomingMessage: NumberedRequest,
-      ServerResponse: Answer as typeof ServerResponse,
-      connectionsCheckingInterval: 1000,
+  const { tls } = options;
+  const server = new HardenedHttpServer({
+    limits: () => options.bounds(),
+    reached: (limit) => report(options, limit),
+    connections: {
+      max: () => options.maxConnections(),
+      whenFull: "close oldest",
+      reached: () => report(options, "max_unauthenticated"),
     },
-    inTurn((request, response, came, others) => {
+    tls: tls && {
+      accept: (socket) => serverSocket(socket, tls(), false),
+      failed: (from, error) =>
+        options.log(
+          "error",
+          `monitoring: http: TLS handshake error from ${from}: ${tlsReason(error)}`,
+        ),
+    },
+    allowHalfOpen: true,
+    handle: oneAtATime((request, response, came, others) => {
       response.once("prefinish", () => watchReader(options, request.socket));
       handle(options, request, response, came, others);
     }),
-  );
-  // Who has said all that it wants (`nc -N`) still gets its answer. The member is not in node's types.
-  Object.assign(server, { httpAllowHalfOpen: true });
-  server.prependListener("connection", () => {
-    followBounds(server, options.bounds());
-    server.timeout = options.bounds().monitorWriteDeadline;
   });
-  server.on("timeout", (socket: Socket) => {
-    // An idle connection has a deadline of its own.
-    watchReader(options, socket);
+  const { http, listener } = server;
+  http.prependListener("connection", () => {
+    http.timeout = options.bounds().monitorWriteDeadline;
   });
-  boundRequests(
-    server,
-    "connection",
-    () => options.bounds(),
-    (bound) => tell(options, bound),
-  );
-  // Node answers some requests by itself, and input puts off the time limit above.
-  server.on("connection", (socket) => socket.on("data", () => watchReader(options, socket)));
-  refuseUnread(server, (bound) => tell(options, bound));
-  const { tls } = options;
-  const listener = tls === null ? server : tlsFront(server, tls, options);
-  const sockets = new Set<Socket>();
-  listener.on("connection", (socket: Socket) => {
-    sockets.add(socket);
-    socket.once("close", () => sockets.delete(socket));
-    const most = options.connectionsMost();
-    if (most <= 0 || sockets.size <= most) return;
-    const [oldest = socket] = sockets;
-    sockets.delete(oldest);
-    oldest.destroy();
-    tell(options, "max_unauthenticated");
-  });
+  // This listener also keeps Node from closing an idle connection, which has its own timeout.
+  http.on("timeout", (socket: Socket) => watchReader(options, socket));
+  // Node answers some requests by itself, and any input restarts the timeout above.
+  http.on("connection", (socket) => socket.on("data", () => watchReader(options, socket)));
   const bound = await listen(listener, options);
-  listener.on("error", (error: Error) => {
-    options.log("error", `monitoring: ${error.message}`);
-  });
+  listener.on("error", (error: Error) => options.log("error", `monitoring: ${error.message}`));
   const scheme = tls === null ? "http" : "https";
   options.log("notice", `Starting ${scheme} monitor on ${joinHostPort(options.host, bound.port)}`);
-  return {
-    ...bound,
-    close: () =>
-      new Promise((resolve) => {
-        listener.close(() => {
-          resolve();
-        });
-        // Ends its watch over header timeouts, also where another server listens in front of it.
-        if (listener !== server) server.close();
-        for (const socket of sockets) socket.destroy();
-      }),
-  };
+  return { ...bound, close: () => server.close() };
 }
 
 const deadlines = new WeakMap<Socket, AnswerDeadline>();
 
 function watchReader(options: MonitorOptions, socket: Socket): void {
   const missed = (): void => {
-    tell(options, "monitor_write_deadline");
+    report(options, "monitor_write_deadline");
     socket.destroy();
   };
   const deadline =
@@ -138,16 +103,16 @@ function watchReader(options: MonitorOptions, socket: Socket): void {
   deadline.watch();
 }
 
-/** The monitor has no account of its own. */
-function tell(options: MonitorOptions, bound: LimitName): void {
+/** The monitor has no account, so its limits are reported for the system account. */
+function report(options: MonitorOptions, bound: LimitName): void {
   const { engine } = options.state();
   engine.limits.report(bound, engine.options.systemAccount || "$G");
 }
 
-/** What a connection has sent ahead. */
-class SentAhead {
+/** The pipelined requests of one connection. */
+class Pipeline {
   readonly waiting: (() => void)[] = [];
-  /** Kept for those that wait. */
+  /** The last response, which identical queued requests can reuse. */
   readonly latest = new Latest();
 }
 
@@ -156,21 +121,23 @@ type Handler = (
   request: IncomingMessage,
   response: ServerResponse,
   came: Millis,
-  others: SentAhead,
+  others: Pipeline,
 ) => void;
 
 /**
- * Requests may be sent ahead of their answers. Each is looked at once the peer has taken the answer before it, in a
- * turn of its own: one answer is all that a connection holds in memory, and others are served in between.
+ * Handles a pipelined request only after the peer has read the previous response. A connection thus
+ * holds one response in memory, and other connections are served in between.
  */
-function inTurn(handler: Handler): (request: IncomingMessage, response: ServerResponse) => void {
-  const sent = new WeakMap<Socket, SentAhead>();
+function oneAtATime(
+  handler: Handler,
+): (request: IncomingMessage, response: ServerResponse) => void {
+  const sent = new WeakMap<Socket, Pipeline>();
   return (request, response) => {
     const { socket } = request;
     if (socket.destroyed) return;
     const came = performanceNow();
     const before = sent.get(socket);
-    const others = before ?? new SentAhead();
+    const others = before ?? new Pipeline();
     const run = (): void => {
       response.once("close", () => {
         const next = others.waiting.shift();
@@ -201,41 +168,6 @@ async function listen(listener: TcpServer, options: MonitorOptions): Promise<Bou
   }
 }
 
-/** TLS in front of an HTTP server, with the certificates of the moment. */
-function tlsFront(server: Server, tls: () => ServerTls, options: MonitorOptions): TcpServer {
-  // An HTTP server enforces its header timeout only from this event on, and this one never listens itself.
-  server.emit("listening");
-  return createTcpServer((socket) => {
-    const secure = serverSocket(socket, tls(), false);
-    const timer = setTimeout(() => {
-      tell(options, "http_header_timeout");
-      secure.destroy(new Error("i/o timeout"));
-    }, options.bounds().httpHeaderTimeout);
-    const from = joinHostPort(plainAddress(socket.remoteAddress), socket.remotePort ?? 0);
-    const failed = (error: Error): void => {
-      clearTimeout(timer);
-      options.log(
-        "error",
-        `monitoring: http: TLS handshake error from ${from}: ${tlsReason(error)}`,
-      );
-      secure.destroy();
-    };
-    secure.once("error", failed);
-    secure.once("close", () => {
-      clearTimeout(timer);
-    });
-    secure.once("secure", () => {
-      clearTimeout(timer);
-      secure.removeListener("error", failed);
-      secure.allowHalfOpen = true;
-      secure.once("error", (error) => {
-        if (isOfTlsRecords(error)) tell(options, "tls_records");
-      });
-      server.emit("connection", secure);
-    });
-  });
-}
-
 /** OpenSSL's reason alone, without its file and line. */
 function tlsReason(error: Error): string {
   return "reason" in error && typeof error.reason === "string" ? error.reason : error.message;
@@ -254,7 +186,7 @@ function handle(
   request: IncomingMessage,
   response: ServerResponse,
   came: Millis,
-  { latest, waiting }: SentAhead,
+  { latest, waiting }: Pipeline,
 ): void {
   // A client that takes this for a proxy names the host as well.
   const url = (request.url ?? "/").replace(/^https?:\/\/[^/?]*/i, "");
@@ -286,7 +218,7 @@ function handle(
     },
   });
   if (isTaken) return;
-  tell(options, "max_waiting_requests");
+  report(options, "max_waiting_requests");
   response.writeHead(503).end("too many requests wait\n");
 }
 

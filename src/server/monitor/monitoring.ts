@@ -1,6 +1,6 @@
 /** The monitoring of one server: its listener, and the state that every answer is made from. */
-import type { Link } from "../../core/index.ts";
-import { remoteIdentity } from "../../config/index.ts";
+import type { Link, Reason } from "../../core/index.ts";
+import { remoteIdentity, placeText, type OptionsOrigin, type Place } from "../../config/index.ts";
 import type { MonitorState } from "../../monitoring/index.ts";
 import type { ServerTls } from "../../transports/node/index.ts";
 import { configuredFacts } from "../accounts/facts.ts";
@@ -10,8 +10,8 @@ import { urlsOf } from "../listen/urls.ts";
 import { ProcessMeter } from "../node/process-meter.ts";
 import type { FrondServer } from "../server.ts";
 import { ClosedRing } from "./closed-ring.ts";
-import { rulePlace } from "./rule-places.ts";
 import { configFacts } from "./state.ts";
+import type { Remote } from "../remotes/remote.ts";
 
 export class Monitoring {
   readonly closed: ClosedRing;
@@ -51,7 +51,7 @@ export class Monitoring {
       basePath: options.httpBasePath,
       slices: this.#server.slices,
       requests: this.#requests,
-      connectionsMost: () => this.#server.options.maxUnauthenticated,
+      maxConnections: () => this.#server.options.maxUnauthenticated,
       bounds: () => this.#server.options.bounds,
       state: () => this.state(),
       log: (level, text) => this.#server.log(level, "", text),
@@ -114,4 +114,43 @@ export class Monitoring {
         }),
     };
   }
+}
+
+/** The member of a remote's options behind a rule. */
+const MEMBERS: Partial<Record<Reason["rule"], string>> = {
+  deny_exports: "denyExports",
+  deny_imports: "denyImports",
+  allow_exports: "allowExports",
+  allow_imports: "allowImports",
+};
+
+interface RulePlaces {
+  readonly origin: OptionsOrigin | null;
+  /** Identities of the configured remotes, in their order. */
+  readonly identities: readonly string[];
+  readonly remotes: readonly Remote[];
+}
+
+/** `file:line:column`, the path of an option, or "" for a rule that is not configured here. */
+function rulePlace(reason: Reason, { origin, identities, remotes }: RulePlaces): string {
+  const { source } = reason;
+  if (source === null || source.kind === "peer") return "";
+  const places = origin?.places;
+  if (source.kind === "remote") {
+    const remote = remotes.find((one) => String(one.id) === source.id);
+    const index = identities.indexOf(remote?.identity ?? "");
+    const member = MEMBERS[reason.rule];
+    if (index < 0) return member === undefined ? "" : `remotes.add: ${member}`;
+    if (places === undefined) return "";
+    // A block in a list has the place of its end: its URLs are easier to find.
+    const path = ["leafnodes", "remotes", index, member ?? "urls"];
+    const list = places.node(...path);
+    return placeText(reason.entry === "" ? places.of(...path) : places.entry(list, reason.entry));
+  }
+  const user = places?.user(source.label.replace(/^[a-z]+:/, "")) ?? null;
+  if (places === undefined || user === null) return "";
+  const direction = reason.rule === "subscribe" ? "subscribe" : "publish";
+  const list = places.permission(user, direction, reason.list);
+  const place: Place | null = reason.entry === "" ? list : places.entry(list, reason.entry);
+  return placeText(place ?? user);
 }

@@ -11,7 +11,8 @@ import {
   lookUpForSocket,
 } from "../../transports/node/index.ts";
 import { osErrorText } from "./os-error.ts";
-import { clearTimeout, setImmediate, setTimeout } from "../../transports/timers.ts";
+import { setImmediate } from "../../transports/timers.ts";
+import { Timer } from "../timer.ts";
 
 const TIMEOUT_MS = 1900;
 const IDLE_MS = 5000;
@@ -25,15 +26,15 @@ export function accountGet(tls: ClientTls | null, recordsMost?: number): HttpGet
     const finish = (answer: { readonly body: string } | { readonly reason: string }): void => {
       if (over) return;
       over = true;
-      clearTimeout(timer);
+      timer.cancel();
       done(answer);
     };
     const failed = (text: string): void => finish({ reason: `Get "${redactedUrl(url)}": ${text}` });
     const abort = new AbortController();
-    const timer = setTimeout(() => {
+    const timer = new Timer(() => {
       failed("context deadline exceeded (Client.Timeout exceeded while awaiting headers)");
       abort.abort();
-    }, TIMEOUT_MS);
+    }).after(TIMEOUT_MS);
     const parsed = URL.canParse(url) ? new URL(url) : null;
     const secure = parsed?.protocol === "https:";
     if (parsed === null || (!secure && parsed.protocol !== "http:")) {

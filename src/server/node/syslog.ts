@@ -14,7 +14,7 @@ import { type LogLevel, redactedUrl } from "../../core/index.ts";
 import { poolThreads } from "../../transports/node/index.ts";
 import { SinkLogger, type LogLevels, type Logger, entryText } from "../logger.ts";
 import { osErrorText } from "./os-error.ts";
-import { clearTimeout, setTimeout } from "../../transports/timers.ts";
+import { Timer } from "../timer.ts";
 
 /** An open way to a system log. */
 export interface Syslog {
@@ -238,8 +238,8 @@ function ended(stream: Writable): Promise<void> {
 }
 
 async function atMostASecond(what: Promise<void>): Promise<void> {
-  let timer: NodeJS.Timeout | undefined;
-  const limit = new Promise<void>((resolve) => (timer = setTimeout(resolve, 1000)));
+  let timer: Timer | undefined;
+  const limit = new Promise<void>((resolve) => (timer = new Timer(resolve).after(1000)));
   await Promise.race([what, limit]);
-  clearTimeout(timer);
+  timer?.cancel();
 }

@@ -6,12 +6,11 @@ import type { MessagePort } from "node:worker_threads";
 import { memoryPair, type MemoryWire } from "../../transports/memory/index.ts";
 import { queueMicrotask } from "../../transports/timers.ts";
 import type { InProcessConnector } from "../program/in-process.ts";
-
-const DEAF = { data: (): void => {}, drained: (): void => {}, closed: (): void => {} };
+import { NO_HANDLER } from "../../transports/wire.ts";
 
 /** Lets the client at the other end of the port in. */
 export function openPort(server: InProcessConnector, port: MessagePort): void {
-  const pair = memoryPair({ schedule: queueMicrotask, host: "in-process" }, DEAF, DEAF);
+  const pair = memoryPair({ schedule: queueMicrotask, host: "in-process" }, NO_HANDLER, NO_HANDLER);
   joinPort(pair.a, port);
   server.openInProcess(pair.b);
 }

@@ -18,7 +18,7 @@ import {
   type WallTime,
   messageOf,
 } from "../../core/index.ts";
-import { clearTimeout, setTimeout, unref, type Timer } from "../../transports/timers.ts";
+import { Timer } from "../timer.ts";
 
 /** Who wants to connect. Members that were not sent are "". */
 export interface ConnectRequest {
@@ -130,12 +130,13 @@ export class ProgramUsers {
     let timer: Timer | undefined;
     const timeout = this.#host.timeout();
     const late = new Promise<never>((_, reject) => {
-      timer = unref(setTimeout(() => reject(new Error(`no answer within ${timeout} ms`)), timeout));
+      const expire = (): void => reject(new Error(`no answer within ${timeout} ms`));
+      timer = new Timer(expire, { unref: true }).after(timeout);
     });
     try {
       return await Promise.race([ask(), late]);
     } finally {
-      clearTimeout(timer);
+      timer?.cancel();
       const [next] = this.#waiting;
       if (next === undefined) this.#asked--;
       else {

@@ -17,7 +17,7 @@ import {
   type TlsState,
 } from "../../core/index.ts";
 import { queueMicrotask, setImmediate, nextTick } from "../../transports/timers.ts";
-import type { Wire, WireHandler } from "../../transports/wire.ts";
+import { NO_HANDLER, type Wire, type WireHandler } from "../../transports/wire.ts";
 import { Encoder, sizeOf } from "./encoder.ts";
 import { MessageError } from "./errors.ts";
 import { type Data, headerBlock, Message } from "./message.ts";
@@ -33,7 +33,6 @@ const TURNS = 256;
 /** What a control line holds besides its two names: blanks and numbers. */
 const BESIDE_NAMES = 24;
 const EMPTY = new Uint8Array(0);
-const DEAF: WireHandler = { data: () => {}, drained: () => {}, closed: () => {} };
 
 export interface PublishOptions {
   readonly reply?: string | undefined;
@@ -72,7 +71,7 @@ export class ProgramClient implements Wire {
   readonly remoteHost = "127.0.0.1";
   readonly remotePort = 0;
   readonly tls: TlsState | null = null;
-  handler: WireHandler = DEAF;
+  handler: WireHandler = NO_HANDLER;
   readonly requests = new Requests(this);
   readonly #host: ClientHost;
   readonly #link: Link;

@@ -23,6 +23,7 @@ import {
 import { FROND_VERSION } from "../version.ts";
 import { queueMicrotask } from "../../transports/timers.ts";
 import { MessageError } from "./errors.ts";
+import { NO_HANDLER } from "../../transports/wire.ts";
 
 /** What a client needs of a server: the server itself, or what leads to it from another thread. */
 export interface InProcessConnector {
@@ -87,8 +88,6 @@ export async function connectInProcess(
 /** What the client has not taken yet: beyond this the server keeps it, where `max_pending` bounds it and producers wait. */
 const MAX_UNREAD = 1024 * 1024;
 
-const DEAF: MemoryWireHandler = { data: () => {}, drained: () => {}, closed: () => {} };
-
 class InProcessTransport implements Transport, MemoryWireHandler {
   readonly lang = "nats.js:frond";
   readonly version = FROND_VERSION;
@@ -121,7 +120,7 @@ class InProcessTransport implements Transport, MemoryWireHandler {
     const { a: local, b: remote } = memoryPair(
       { schedule: queueMicrotask, host: "in-process" },
       this,
-      DEAF,
+      NO_HANDLER,
     );
     this.#wire = local;
     local.resume();

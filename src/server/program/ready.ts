@@ -4,9 +4,9 @@ import { membersFault } from "../../monitoring/index.ts";
 import { now } from "../clock.ts";
 import type { FrondServer } from "../server.ts";
 import { StartError, type StartErrorCode } from "../start-error.ts";
-import { setTimeout } from "../../transports/timers.ts";
+import { Timer } from "../timer.ts";
 
-const LOOK_EVERY_MS = 10;
+const POLL_INTERVAL = 10;
 
 /** Resolves when every remote that is not disabled is up; rejects after `timeout` ms, naming the others. */
 export function linksReady(server: FrondServer, timeout: number): Promise<void> {
@@ -54,6 +54,6 @@ async function until(
   for (let text = fault(); text !== null; text = fault()) {
     server.checkRunning();
     if (now() >= end) throw new StartError(code, text);
-    await new Promise((resolve) => setTimeout(resolve, LOOK_EVERY_MS));
+    await new Promise<void>((resolve) => void new Timer(resolve).after(POLL_INTERVAL));
   }
 }

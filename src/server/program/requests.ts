@@ -1,5 +1,5 @@
 /** Requests of a program that wait for their answers: one subscription for all of them. */
-import { clearTimeout, setTimeout, type Timer } from "../../transports/timers.ts";
+import { Timer } from "../timer.ts";
 import type { ProgramClient, PublishOptions } from "./client.ts";
 import { MessageError } from "./errors.ts";
 import type { Data, Message } from "./message.ts";
@@ -38,17 +38,17 @@ export class Requests {
     const reply = `${this.#inbox}.${++this.#last}`;
     return new Promise((resolve, reject) => {
       this.#client.publish(subject, data, { reply, headers });
-      const timer = setTimeout(() => {
+      const timer = new Timer(() => {
         this.#waiting.delete(reply);
         reject(new MessageError("TIMEOUT", `no answer on "${subject}" within ${timeout} ms`));
-      }, timeout);
+      }).after(timeout);
       this.#waiting.set(reply, { resolve, reject, subject, timer });
     });
   }
 
   close(why: MessageError): void {
     for (const { reject, timer } of this.#waiting.values()) {
-      clearTimeout(timer);
+      timer.cancel();
       reject(why);
     }
     this.#waiting.clear();
@@ -58,7 +58,7 @@ export class Requests {
     const waiting = this.#waiting.get(message.subject);
     if (waiting === undefined) return;
     this.#waiting.delete(message.subject);
-    clearTimeout(waiting.timer);
+    waiting.timer.cancel();
     if (message.status !== 503) waiting.resolve(message);
     else {
       const text = `nobody answers requests on "${waiting.subject}"`;

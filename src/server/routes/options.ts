@@ -3,7 +3,7 @@ import type { ClusterOptions, Options } from "../../config/index.ts";
 import type { RouteOptions } from "../../core/index.ts";
 import { joinHostPort } from "../../transports/address.ts";
 import { parseAdvertise } from "../listen/advertise.ts";
-import type { Urls } from "./urls.ts";
+import type { Urls } from "./addresses.ts";
 import { TLS_TIMEOUT } from "../engine-options.ts";
 
 const AUTH_TIMEOUT = 2000;

@@ -24,14 +24,7 @@ import {
 import { now } from "../clock.ts";
 import type { SystemBus } from "./bus.ts";
 import type { SystemPeers } from "./peers.ts";
-import {
-  clearInterval,
-  clearTimeout,
-  setInterval,
-  setTimeout,
-  type Timer,
-  unref,
-} from "../../transports/timers.ts";
+import { Timer } from "../timer.ts";
 
 const CONNECT = "io.nats.server.advisory.v1.client_connect";
 const DISCONNECT = "io.nats.server.advisory.v1.client_disconnect";
@@ -48,7 +41,7 @@ export class SystemEvents {
   /** Links that were announced, under the account they were announced for. */
   readonly #announced = new IdMap<Account>();
   readonly #refused = new WeakSet<Link>();
-  #statszTimer: Timer | null = null;
+  readonly #statszTimer = new Timer(() => this.#statszDue(), { unref: true });
   #connectionsTimer: Timer | null = null;
   #interval = STATSZ_FIRST;
   #isRunning = false;
@@ -62,23 +55,22 @@ export class SystemEvents {
   start(): void {
     if (this.#bus.account === null) return;
     this.#isRunning = true;
-    this.#scheduleStatsz();
+    this.#statszTimer.after(this.#interval);
     const tell = (): void => {
       for (const account of this.#engine.accounts.values()) {
         if (account.clients.size + account.leaves.size > 0) this.#connections(account);
       }
     };
     const at = (): void => this.#engine.at(now(), tell);
-    this.#connectionsTimer = unref(setInterval(at, CONNECTIONS_EVERY));
+    this.#connectionsTimer = new Timer(at, { unref: true }).every(CONNECTIONS_EVERY);
   }
 
   /** Says that the server ends; nothing is published afterwards. */
   stop(): void {
     if (!this.#isRunning) return;
     this.#isRunning = false;
-    if (this.#statszTimer !== null) clearTimeout(this.#statszTimer);
-    if (this.#connectionsTimer !== null) clearInterval(this.#connectionsTimer);
-    this.#statszTimer = this.#connectionsTimer = null;
+    this.#statszTimer.cancel();
+    this.#connectionsTimer?.cancel();
     this.#bus.publish(`$SYS.SERVER.${this.#id}.SHUTDOWN`, () => this.#bus.info());
   }
 
@@ -168,15 +160,11 @@ export class SystemEvents {
     };
   }
 
-  /** The interval doubles up to its most. */
-  #scheduleStatsz(): void {
-    this.#statszTimer = unref(
-      setTimeout(() => {
-        this.#interval = Math.min(this.#interval * 2, MAX_STATSZ);
-        this.#engine.at(now(), () => this.publishStatsz());
-        this.#scheduleStatsz();
-      }, this.#interval),
-    );
+  /** The interval doubles each time, up to its maximum. */
+  #statszDue(): void {
+    this.#interval = Math.min(this.#interval * 2, MAX_STATSZ);
+    this.#engine.at(now(), () => this.publishStatsz());
+    this.#statszTimer.after(this.#interval);
   }
 }
 

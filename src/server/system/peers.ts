@@ -11,13 +11,7 @@ import {
   type InternalMessage,
   type Millis,
 } from "../../core/index.ts";
-import {
-  clearInterval,
-  setInterval,
-  setTimeout,
-  type Timer,
-  unref,
-} from "../../transports/timers.ts";
+import { Timer } from "../timer.ts";
 import { closeYoungest } from "../accounts/update.ts";
 import { now } from "../clock.ts";
 import type { SystemBus } from "./bus.ts";
@@ -40,7 +34,7 @@ export class SystemPeers {
   readonly #peers = new Map<string, Peer>();
   /** Counts that are under way: what to do with each server's answer. */
   readonly #counts = new Map<string, (answer: number) => void>();
-  #timer: Timer | null = null;
+  readonly #timer = new Timer(() => this.#forgetSilent(), { unref: true });
   #lastCount = 0;
 
   constructor(bus: SystemBus, greet: () => void) {
@@ -62,12 +56,11 @@ export class SystemPeers {
       const answer = Number.parseInt(textOf(message), 10);
       this.#counts.get(message.subject.split(".")[3] ?? "")?.(answer > 0 ? answer : 0);
     });
-    this.#timer = unref(setInterval(() => this.#forgetSilent(), LOOK_EVERY));
+    this.#timer.every(LOOK_EVERY);
   }
 
   stop(): void {
-    if (this.#timer !== null) clearInterval(this.#timer);
-    this.#timer = null;
+    this.#timer.cancel();
   }
 
   /** A server has ended, or its last route: its connections count no more. */
@@ -105,7 +98,7 @@ export class SystemPeers {
       count += answer;
       if (--awaited === 0) end();
     });
-    unref(setTimeout(end, COUNT_WITHIN));
+    new Timer(end, { unref: true }).after(COUNT_WITHIN);
     this.#bus.ask("$SYS.REQ.ACCOUNT.NSUBS", `${this.#inbox}.${id}`, () => request);
   }
 

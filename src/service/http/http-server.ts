@@ -2,19 +2,17 @@
  * HTTP around the service: reads requests whole, within bounds of size and time, and finds out who asks. What is
  * answered is the business of the handler.
  */
-import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
-import { createServer as createSecureServer, type Server as SecureServer } from "node:https";
+import { once } from "node:events";
+import { type IncomingMessage, type ServerResponse } from "node:http";
 import type { Socket } from "node:net";
-import type { TLSSocket } from "node:tls";
+import { createSecureContext, type SecureContext, TLSSocket } from "node:tls";
 import type { ServiceLog } from "../store/account-store.ts";
 import type { HttpBounds } from "../options.ts";
 import { originOf, plainAddress } from "./client-address.ts";
 import { Refusal } from "../refusal.ts";
-import { Answer, refuseUnread } from "../../transports/node/http/http-errors.ts";
-import { boundRequests, followBounds } from "../../transports/node/http/http-input.ts";
 import { guardTls } from "../../transports/node/tls/tls-guard.ts";
-import { NumberedRequest } from "../../transports/node/http/numbered-request.ts";
 import { ByteAccumulator, stackOf } from "../../core/index.ts";
+import { HardenedHttpServer } from "../../transports/node/http/hardened-server.ts";
 
 export interface HttpRequest {
   readonly method: string;
@@ -79,77 +77,76 @@ class Reached extends Map<string, number> {
 }
 
 export class HttpServer {
-  readonly port: number;
-  /** Bound -> how often it took effect. */
-  readonly reached: ReadonlyMap<string, number>;
-  readonly #server: Server | SecureServer;
+  /** How often each limit was reached. */
+  readonly reached = new Reached();
+  readonly #server: HardenedHttpServer;
+  #context: SecureContext | null;
+  #port = 0;
 
-  private constructor(server: Server | SecureServer, port: number, reached: Reached) {
-    this.reached = reached;
-    this.#server = server;
-    this.port = port;
+  private constructor(options: HttpOptions) {
+    const tell = (limit: string): void => this.reached.tell(limit, options.log);
+    const bodies = { memory: 0, tell };
+    this.#context = options.certificate && secureContext(options.certificate);
+    this.#server = new HardenedHttpServer({
+      limits: () => options.bounds(),
+      reached: tell,
+      connections: {
+        max: () => options.bounds().connections,
+        whenFull: "refuse newest",
+        reached: () => tell("connections"),
+      },
+      tls: this.#context && { accept: (socket) => this.#acceptTls(socket, options) },
+      allowHalfOpen: false,
+      handle(request, response) {
+        limitAnswer(request.socket, response, options.bounds().answerTimeout, tell);
+        void serve(options, bodies, request, response);
+      },
+    });
+    const { http } = this.#server;
+    http.on("connection", () => (http.requestTimeout = REQUEST_TIMES * http.headersTimeout));
   }
 
   static async listen(options: HttpOptions): Promise<HttpServer> {
-    const limits = {
-      IncomingMessage: NumberedRequest,
-      ServerResponse: Answer as typeof ServerResponse,
-      connectionsCheckingInterval: 1000,
-    };
-    const reached = new Reached();
-    const tell = (bound: string): void => reached.tell(bound, options.log);
-    const bodies = { memory: 0, tell };
-    const handle = (request: IncomingMessage, response: ServerResponse): void => {
-      limitAnswer(request.socket, response, options.bounds().answerTimeout, tell);
-      void serve(options, bodies, request, response);
-    };
-    const { certificate, host } = options;
-    const server =
-      certificate === null
-        ? createServer(limits, handle)
-        : createSecureServer({ ...limits, handshakeTimeout: 0x7fffffff, ...certificate }, handle);
-    server.prependListener("connection", () => {
-      followBounds(server, options.bounds());
-      server.requestTimeout = REQUEST_TIMES * server.headersTimeout;
-    });
-    refuseUnread(server, tell);
-    if (certificate !== null) timeHandshakes(server, tell);
-    const event = certificate === null ? "connection" : "secureConnection";
-    boundRequests(server, event, () => options.bounds(), tell);
-    server.on("secureConnection", (socket: TLSSocket) => {
-      socket.once("error", (error) => "bound" in error && tell("tls_records"));
-      guardTls(socket, options.bounds().tlsRecords);
-    });
-    // Node asks at each connection.
-    Object.defineProperty(server, "maxConnections", { get: () => options.bounds().connections });
-    server.on("drop", () => tell("connections"));
-    const port = await new Promise<number>((resolve, reject) => {
-      server.once("error", reject);
-      server.listen(Math.max(options.port, 0), host, () => {
-        const address = server.address();
-        resolve(typeof address === "object" && address !== null ? address.port : options.port);
-      });
-    });
-    server.on("error", (error) => options.log("error", `Account service: ${error.message}`));
-    return new HttpServer(server, port, reached);
+    const server = new HttpServer(options);
+    const { listener } = server.#server;
+    try {
+      await once(listener.listen(Math.max(options.port, 0), options.host), "listening");
+    } catch (error) {
+      await server.close();
+      throw error;
+    }
+    const address = listener.address();
+    server.#port = typeof address === "object" && address !== null ? address.port : options.port;
+    listener.on("error", (error) => options.log("error", `Account service: ${error.message}`));
+    return server;
   }
 
-  /** New connections are shown this one from now on. */
+  get port(): number {
+    return this.#port;
+  }
+
+  /** New connections get this certificate. A server that started without TLS stays without. */
   renew(certificate: Certificate | null): void {
-    if (certificate !== null && "setSecureContext" in this.#server) {
-      this.#server.setSecureContext(certificate);
-    }
+    if (certificate !== null && this.#context !== null) this.#context = secureContext(certificate);
   }
 
   /** Lets requests finish that have begun. */
-  async close(): Promise<void> {
-    await new Promise<void>((resolve) => {
-      this.#server.close(() => resolve());
-      this.#server.closeIdleConnections();
-      setTimeout(() => this.#server.closeAllConnections(), CLOSE_WITHIN).unref();
+  close(): Promise<void> {
+    return this.#server.close(CLOSE_WITHIN);
+  }
+
+  #acceptTls(socket: Socket, options: HttpOptions): TLSSocket {
+    const secure = new TLSSocket(socket, {
+      isServer: true,
+      secureContext: this.#context ?? undefined,
+      ALPNProtocols: ["http/1.1"],
     });
+    return secure.once("secure", () => guardTls(secure, options.bounds().tlsRecords));
   }
 }
+
+const secureContext = (certificate: Certificate): SecureContext =>
+  createSecureContext({ ...certificate, honorCipherOrder: true });
 
 const answerTimers = new WeakMap<Socket, Set<NodeJS.Timeout>>();
 
@@ -175,26 +172,6 @@ function limitAnswer(
     clearTimeout(timer);
     timers.delete(timer);
   });
-}
-
-/** Node's own limit is fixed at the start. Only its address tells which socket a secure one stands on. */
-function timeHandshakes(server: Server | SecureServer, tell: (bound: string) => void): void {
-  const timers = new Map<string, NodeJS.Timeout>();
-  const placeOf = (socket: Socket): string =>
-    `${socket.localAddress} ${socket.remoteAddress} ${socket.remotePort}`;
-  server.on("connection", (socket: Socket) => {
-    const place = placeOf(socket);
-    const timer = setTimeout(() => {
-      tell("http_header_timeout");
-      socket.destroy();
-    }, server.headersTimeout).unref();
-    timers.set(place, timer);
-    socket.once("close", () => {
-      clearTimeout(timer);
-      if (timers.get(place) === timer) timers.delete(place);
-    });
-  });
-  server.on("secureConnection", (socket: Socket) => clearTimeout(timers.get(placeOf(socket))));
 }
 
 interface Bodies {

@@ -111,7 +111,7 @@ export function parseOneRequest(socket: Socket, scale: Scale): () => void {
 }
 
 /** Node reads these members of a server anew for each connection. */
-export function followBounds(
+export function applyHttpLimits(
   server: object,
   bounds: Pick<AdvancedLimits, "httpHeaders" | "httpHeaderTimeout" | "httpIdleTimeout">,
 ): void {
@@ -127,11 +127,10 @@ type HttpBound = "http_requests_ahead" | "http_open_requests" | "http_idle_timeo
 
 /**
  * Closes connections that send too many requests ahead of their answers, whose open requests find no room, or that stay
- * without a request. `event`: that with which the server takes them.
+ * without a request.
  */
-export function boundRequests(
+export function limitRequests(
   server: Server<typeof NumberedRequest>,
-  event: "connection" | "secureConnection",
   bounds: () => OpenBounds & Pick<AdvancedLimits, "httpIdleTimeout" | "httpRequestsAhead">,
   closed: (bound: HttpBound) => void,
 ): void {
@@ -163,7 +162,7 @@ export function boundRequests(
       if (request.isLastAndComplete) scales.get(socket)?.answered();
     });
   });
-  server.on(event, (socket: Socket) => {
+  server.on("connection", (socket: Socket) => {
     open.set(socket, 0);
     count(socket, 0);
     socket.once("close", () => {

@@ -22,7 +22,7 @@ import type { SocketWire } from "../tcp/socket-wire.ts";
 import { WebSocketWire } from "./websocket.ts";
 import { clearTimeout, setTimeout } from "../../timers.ts";
 import {
-  followBounds,
+  applyHttpLimits,
   headerBytes,
   parseOneRequest,
   PendingHttpRequests,
@@ -171,7 +171,7 @@ export class WebSocketAcceptor {
         },
       });
       socket.on("close", onClose);
-      followBounds(this.#http, this.#bounds());
+      applyHttpLimits(this.#http, this.#bounds());
       this.#http.emit("connection", socket);
       const crowdedOut = (): void =>
         refuse(new WebSocketHandshakeError(HEADERS_TOO_LARGE, CROWDED_OUT, false));
