@@ -1,5 +1,5 @@
 /// <reference lib="esnext.disposable" />
-import { ConnectionOptions, NatsConnection } from '@nats-io/nats-core';
+import { ConnectionOptions, NatsConnection } from '@nats-io/transport-node';
 
 /**
  * Milliseconds, fractions allowed: durations, and moments of the clock that drives the engine, which nobody sets and
@@ -253,8 +253,8 @@ interface AccountInput {
     readonly mappings?: Readonly<Record<string, string | MappingInput | readonly MappingInput[]>> | undefined;
     /** How much the account may use. */
     readonly limits?: LimitsInput | undefined;
-    /** JetStream is not supported yet; only `disabled` is accepted. Default: `false`. */
-    readonly jetstream?: false | "disabled" | undefined;
+    /** Gives the account JetStream, with limits if it is a block. */
+    readonly jetstream?: boolean | "enabled" | "disabled" | AccountJetstreamInput | null | undefined;
     /** Where traces of messages go that have a sampled `traceparent` header. */
     readonly msgTrace?: string | MsgTraceInput | null | undefined;
 }
@@ -420,6 +420,54 @@ interface ClusterInput {
     /** What happens when a write misses the deadline. Default: `default`. */
     readonly writeTimeout?: "default" | "close" | "retry" | undefined;
 }
+interface JetstreamInput {
+    /** `false` turns JetStream off and keeps the domain. Default: `true`. */
+    readonly enabled?: boolean | undefined;
+    /** Streams are stored in the folder `jetstream` below this one. Without it, a command uses the temporary folder and a program's server writes no files. */
+    readonly storeDir?: string | null | undefined;
+    /** Total size of memory streams; 75 % of the machine's memory by default. A reload may raise it. */
+    readonly maxMemoryStore?: number | string | null | undefined;
+    /** Total size of file streams; 75 % of the available disk space by default. A reload may raise it. */
+    readonly maxFileStore?: number | string | null | undefined;
+    /** The name by which other servers reach this JetStream. */
+    readonly domain?: string | undefined;
+    /** How often files are synced to disk; `always` syncs before each acknowledgement. Default: `2m0s`. */
+    readonly syncInterval?: number | string | undefined;
+    /** Refuse API requests with unknown JSON members. Default: `true`. */
+    readonly strict?: boolean | undefined;
+    /** Encrypts stored data with this secret. */
+    readonly key?: string | undefined;
+    /** The previous `key`, while it is being replaced. */
+    readonly prevKey?: string | undefined;
+    /** The cipher used with `key`. Default: `chacha`. */
+    readonly cipher?: "chacha" | "aes" | undefined;
+    /** Limits for all streams and consumers. */
+    readonly limits?: JetstreamLimitsInput | undefined;
+    /** Messages that may wait for one stream. Default: `100000`. */
+    readonly maxBufferedMsgs?: number | undefined;
+    /** Bytes that may wait for one stream. Default: `134217728`. */
+    readonly maxBufferedSize?: number | string | undefined;
+    /** API requests that may wait. Default: `10000`. */
+    readonly requestQueueLimit?: number | undefined;
+    /** The same for INFO, NAMES and LIST requests; `request_queue_limit` by default. */
+    readonly infoQueueLimit?: number | null | undefined;
+    /** `will_extend` is refused; see the JetStream guide. */
+    readonly extensionHint?: string | undefined;
+    /** Has no effect: only JetStream clusters use it. */
+    readonly uniqueTag?: string | undefined;
+    /** Has no effect: only JetStream clusters use it. */
+    readonly maxOutstandingCatchup?: number | string | null | undefined;
+    /** Has no effect: Node's thread pool limits concurrent disk operations. Default: `4096`. */
+    readonly maxConcurrentIo?: number | undefined;
+    /** Has no effect: only JetStream clusters use it. Default: `0`. */
+    readonly metaCompact?: number | undefined;
+    /** Has no effect: only JetStream clusters use it. Default: `0`. */
+    readonly metaCompactSize?: number | string | undefined;
+    /** Has no effect: only JetStream clusters use it. Default: `false`. */
+    readonly metaCompactSync?: boolean | undefined;
+    /** Not supported; use `key`. */
+    readonly tpm?: false | Readonly<Record<string, never>> | null | undefined;
+}
 interface BoundsInput {
     /** Maximum header size of a monitoring request or a WebSocket upgrade. Default: `65536`. */
     readonly httpHeaders?: number | undefined;
@@ -494,6 +542,26 @@ interface LimitsInput {
     /** Leaf links of the account; -1 is unlimited. Default: `-1`. */
     readonly maxLeafnodes?: number | undefined;
 }
+interface AccountJetstreamInput {
+    /** Total size of memory streams; -1 is unlimited. Default: `-1`. */
+    readonly maxMemory?: number | undefined;
+    /** Total size of file streams; -1 is unlimited. Default: `-1`. */
+    readonly maxStore?: number | undefined;
+    /** Streams; -1 is unlimited. Default: `-1`. */
+    readonly maxStreams?: number | undefined;
+    /** Consumers per stream; -1 is unlimited. Default: `-1`. */
+    readonly maxConsumers?: number | undefined;
+    /** Largest `max_ack_pending` of a consumer; -1 is unlimited. Default: `-1`. */
+    readonly maxAckPending?: number | undefined;
+    /** Largest `max_bytes` of a memory stream; -1 is unlimited. Default: `-1`. */
+    readonly memoryMaxStreamBytes?: number | undefined;
+    /** Largest `max_bytes` of a file stream; -1 is unlimited. Default: `-1`. */
+    readonly storeMaxStreamBytes?: number | undefined;
+    /** Every stream must set `max_bytes`. Default: `false`. */
+    readonly maxBytesRequired?: boolean | undefined;
+    /** Has no effect: only JetStream clusters use it. */
+    readonly clusterTraffic?: string | undefined;
+}
 interface LeafnodesAuthorizationInput {
     /** The one user. */
     readonly user?: string | undefined;
@@ -547,7 +615,7 @@ interface RemoteOptionsInput {
     readonly wsCompression?: boolean | undefined;
     /** Ask for WebSocket frames without masks. Default: `false`. */
     readonly wsNoMasking?: boolean | undefined;
-    /** Accepted for files shared with nats-server; JetStream is not supported yet. */
+    /** Has no effect: only JetStream clusters use it. */
     readonly jetstreamClusterMigrate?: boolean | MigrateInput | null | undefined;
     /** Do not tell this remote of other leaves' interest. Default: `false`. */
     readonly isolateLeafnodeInterest?: boolean | undefined;
@@ -622,6 +690,20 @@ interface ClusterTlsInput {
     /** Begin with the handshake, before INFO; with `auto` or a duration INFO comes first after that time. */
     readonly handshakeFirst?: boolean | string | undefined;
 }
+interface JetstreamLimitsInput {
+    /** Largest `max_ack_pending` of a consumer; 0 is unlimited. Default: `0`. */
+    readonly maxAckPending?: number | undefined;
+    /** Has no effect: only JetStream clusters use it. Default: `0`. */
+    readonly maxHaAssets?: number | undefined;
+    /** Largest batch of a pull request; 0 is unlimited. Default: `0`. */
+    readonly maxRequestBatch?: number | undefined;
+    /** Longest `duplicate_window`; 0 is unlimited. Default: `0s`. */
+    readonly duplicateWindow?: number | string | undefined;
+    /** Consumers per stream when neither stream nor account sets a limit; -1 is unlimited. Default: `1000`. */
+    readonly defaultMaxConsumers?: number | undefined;
+    /** Limits of atomic batches. */
+    readonly batch?: JetstreamLimitsBatchInput | undefined;
+}
 interface LeafnodesUserInput {
     /** The name. */
     readonly user?: string | undefined;
@@ -643,6 +725,16 @@ interface ProxyInput {
     readonly timeout?: number | string | undefined;
     /** TLS towards an `https` proxy. */
     readonly tls?: TlsInput | null | undefined;
+}
+interface JetstreamLimitsBatchInput {
+    /** Open atomic batches per stream; 0 means 50. Default: `0`. */
+    readonly maxInflightPerStream?: number | undefined;
+    /** Open atomic batches per server; 0 means 1000. Default: `0`. */
+    readonly maxInflightTotal?: number | undefined;
+    /** Messages per atomic batch; 0 means 1000. Default: `0`. */
+    readonly maxMsgs?: number | undefined;
+    /** Idle time after which a batch is abandoned; 0 means 10s. Default: `0s`. */
+    readonly timeout?: number | string | undefined;
 }
 
 interface OptionsInput {
@@ -742,15 +834,15 @@ interface OptionsInput {
     readonly cluster?: ClusterInput | null | undefined;
     /** Not supported yet; may be empty. */
     readonly gateway?: Readonly<Record<string, never>> | null | undefined;
-    /** Not supported yet; may be `false`. Default: `false`. */
-    readonly jetstream?: false | undefined;
+    /** Streams, consumers, key-value and object stores. */
+    readonly jetstream?: boolean | "enabled" | "disabled" | JetstreamInput | undefined;
     /** Not supported yet; may have no port. */
     readonly mqtt?: Readonly<Record<string, never>> | null | undefined;
     /** Not supported yet; may be `false`. Default: `false`. */
     readonly ocsp?: false | Readonly<Record<string, never>> | undefined;
     /** Not supported yet; may be `false`. Default: `false`. */
     readonly ocspCache?: false | Readonly<Record<string, never>> | undefined;
-    /** The directory of JetStream; unused as yet. */
+    /** The same as `store_dir` in `jetstream`. */
     readonly storeDir?: string | null | undefined;
     /** JetStream domains by account: where requests to the JetStream API go. */
     readonly defaultJsDomain?: Readonly<Record<string, string>> | undefined;
@@ -828,6 +920,87 @@ interface OptionsInput {
     readonly connectErrorReports?: number | undefined;
     /** Log each n-th failed attempt to reconnect. Default: `1`. */
     readonly reconnectErrorReports?: number | undefined;
+}
+
+/** Who we are at the hub: a credentials file, an nkey seed (`SU…`), a user, or a token. */
+type RemoteCredentials = {
+    readonly credentials: string;
+} | {
+    readonly nkey: string;
+} | {
+    readonly user: string;
+    readonly password: string;
+} | {
+    readonly token: string;
+};
+/** A remote at one moment. Numbers of a link are null while there is none. */
+interface RemoteSnapshot {
+    readonly id: number;
+    readonly account: string;
+    readonly state: DialState;
+    /** When `state` was entered, in milliseconds since the epoch. */
+    readonly since: Millis;
+    readonly required: boolean;
+    /** The URL that is in use, or was last tried, without credentials. */
+    readonly url: string;
+    readonly urls: readonly string[];
+    readonly credentials: CredentialsKind;
+    /** Why the last attempt failed or the last link ended, "" for never. */
+    readonly lastError: string;
+    readonly lastErrorAt: Millis | null;
+    /** Failed attempts since the link was last up. */
+    readonly attempts: number;
+    readonly nextRetry: Millis | null;
+    /** How often the link went down after it had been up. */
+    readonly flaps: number;
+    readonly rtt: {
+        readonly last: Millis | null;
+        readonly p50: Millis | null;
+        readonly p99: Millis | null;
+    };
+    readonly link: RemoteLink | null;
+}
+interface RemoteLink {
+    readonly id: number;
+    readonly remoteServer: string;
+    readonly remoteAccount: string;
+    readonly isSpoke: boolean;
+    readonly compression: string;
+    readonly tls: {
+        readonly version: string;
+        readonly cipher: string;
+    } | null;
+    readonly interest: {
+        readonly received: number;
+        readonly announced: number;
+    };
+    readonly in: {
+        readonly msgs: number;
+        readonly bytes: number;
+        readonly refused: number;
+    };
+    readonly out: {
+        readonly msgs: number;
+        readonly bytes: number;
+        readonly refused: number;
+        readonly dropped: number;
+    };
+}
+declare class Remotes implements Iterable<RemoteSnapshot> {
+    #private;
+    private constructor();
+    [Symbol.iterator](): Iterator<RemoteSnapshot>;
+    list(): RemoteSnapshot[];
+    get(id: number): RemoteSnapshot | null;
+    /** Joins another server. Throws a `ConfigError`, or a `StartError` for what cannot be here. */
+    add(input: RemoteOptionsInput): RemoteSnapshot;
+    /** Ends a link for good. One of the configuration is back after the next reload that still names it. */
+    remove(id: number): void;
+    /** Uses other credentials from now on: the link is closed and dialled anew at once, no other is touched. */
+    rotate(id: number, credentials: RemoteCredentials): void;
+    /** Ends the link and its attempts until `enable`. */
+    disable(id: number): void;
+    enable(id: number): void;
 }
 
 /** Who wants to connect. Members that were not sent are "". */
@@ -915,87 +1088,6 @@ type ServerEvent = At & ({
     readonly type: "missed";
     readonly count: number;
 });
-
-/** Who we are at the hub: a credentials file, an nkey seed (`SU…`), a user, or a token. */
-type RemoteCredentials = {
-    readonly credentials: string;
-} | {
-    readonly nkey: string;
-} | {
-    readonly user: string;
-    readonly password: string;
-} | {
-    readonly token: string;
-};
-/** A remote at one moment. Numbers of a link are null while there is none. */
-interface RemoteSnapshot {
-    readonly id: number;
-    readonly account: string;
-    readonly state: DialState;
-    /** When `state` was entered, in milliseconds since the epoch. */
-    readonly since: Millis;
-    readonly required: boolean;
-    /** The URL that is in use, or was last tried, without credentials. */
-    readonly url: string;
-    readonly urls: readonly string[];
-    readonly credentials: CredentialsKind;
-    /** Why the last attempt failed or the last link ended, "" for never. */
-    readonly lastError: string;
-    readonly lastErrorAt: Millis | null;
-    /** Failed attempts since the link was last up. */
-    readonly attempts: number;
-    readonly nextRetry: Millis | null;
-    /** How often the link went down after it had been up. */
-    readonly flaps: number;
-    readonly rtt: {
-        readonly last: Millis | null;
-        readonly p50: Millis | null;
-        readonly p99: Millis | null;
-    };
-    readonly link: RemoteLink | null;
-}
-interface RemoteLink {
-    readonly id: number;
-    readonly remoteServer: string;
-    readonly remoteAccount: string;
-    readonly isSpoke: boolean;
-    readonly compression: string;
-    readonly tls: {
-        readonly version: string;
-        readonly cipher: string;
-    } | null;
-    readonly interest: {
-        readonly received: number;
-        readonly announced: number;
-    };
-    readonly in: {
-        readonly msgs: number;
-        readonly bytes: number;
-        readonly refused: number;
-    };
-    readonly out: {
-        readonly msgs: number;
-        readonly bytes: number;
-        readonly refused: number;
-        readonly dropped: number;
-    };
-}
-declare class Remotes implements Iterable<RemoteSnapshot> {
-    #private;
-    private constructor();
-    [Symbol.iterator](): Iterator<RemoteSnapshot>;
-    list(): RemoteSnapshot[];
-    get(id: number): RemoteSnapshot | null;
-    /** Joins another server. Throws a `ConfigError`, or a `StartError` for what cannot be here. */
-    add(input: RemoteOptionsInput): RemoteSnapshot;
-    /** Ends a link for good. One of the configuration is back after the next reload that still names it. */
-    remove(id: number): void;
-    /** Uses other credentials from now on: the link is closed and dialled anew at once, no other is touched. */
-    rotate(id: number, credentials: RemoteCredentials): void;
-    /** Ends the link and its attempts until `enable`. */
-    disable(id: number): void;
-    enable(id: number): void;
-}
 
 /** A server of `node:http` or `node:https`, or what has its upgrade events. */
 interface UpgradeSource {
@@ -1195,6 +1287,7 @@ declare function startServer(options?: StartOptions): Promise<Server>;
 export { ConfigError, FROND_VERSION, MessageError, NATS_VERSION, Server, StartError, startServer };
 export type {
   AccountInput,
+  AccountJetstreamInput,
   AttachOptions,
   AuthCalloutInput,
   Authenticate,
@@ -1220,6 +1313,9 @@ export type {
   ImportInput,
   ImportSourceInput,
   InAccount,
+  JetstreamInput,
+  JetstreamLimitsBatchInput,
+  JetstreamLimitsInput,
   LatencyInput,
   LeafNodesInput,
   LeafnodesAuthorizationInput,

@@ -1,4 +1,1099 @@
+import * as server from './frond.js';
 import { StartOptions, Server } from './frond.js';
+export { Server, StartOptions } from './frond.js';
+
+/**
+ * Why a link ended, in the words that `/connz?state=closed`, logs and advisories print. The texts and their
+ * order (numbered from 1) are nats-server's and part of the contract.
+ */
+declare const CLOSED_STATES: readonly ["Client Closed", "Authentication Timeout", "Authentication Failure", "TLS Handshake Failure", "Slow Consumer (Pending Bytes)", "Slow Consumer (Write Deadline)", "Write Error", "Read Error", "Parse Error", "Stale Connection", "Protocol Violation", "Bad Client Protocol Version", "Incorrect Port", "Maximum Account Connections Exceeded", "Maximum Connections Exceeded", "Maximum Message Payload Exceeded", "Maximum Control Line Exceeded", "Maximum Subscriptions Exceeded", "Duplicate Route", "Route Removed", "Server Shutdown", "Authentication Expired", "Wrong Gateway", "Missing Account", "Credentials Revoked", "Internal Client", "Message Header Violation", "No Responders Requires Headers", "Cluster Name Conflict", "Duplicate Remote LeafNode Connection", "Duplicate Client ID", "Duplicate Server Name", "Minimum Version Required", "Cluster Names Identical", "Kicked", "Proxy Not Trusted", "Proxy Required"];
+type ClosedState = (typeof CLOSED_STATES)[number];
+
+/**
+ * Milliseconds, fractions allowed: durations, and moments of the clock that drives the engine, which nobody sets and
+ * whose zero means nothing. The engine never reads a clock itself.
+ */
+type Millis = number;
+type LogLevel = "fatal" | "error" | "warn" | "notice" | "debug" | "trace";
+/** Identifies one open link inside one engine: the `cid`/`lid` of logs and monitoring. */
+type LinkId = number;
+/** Where bytes and orders for a link's transport go. It never calls back into the engine. */
+interface Outlet {
+    /**
+     * Sends a frame. Returns how many bytes the transport still holds for this link: 0 means all was taken and
+     * the caller may reuse the buffer; otherwise the buffer belongs to the transport.
+     */
+    write(link: LinkId, frame: Uint8Array): number;
+    /** Sends frames in order; answers as `write` does. */
+    writev(link: LinkId, frames: readonly Uint8Array[]): number;
+    /**
+     * A number that changes whenever bytes of the link leave this machine's memory, be it a part of one frame.
+     * Asked only when a write takes long; without it, what `write` and `drained` told stands.
+     */
+    progress?(link: LinkId): number;
+    /** Closes the transport; with `flush` what was written before goes out first. */
+    close(link: LinkId, flush: boolean, reason: ClosedState): void;
+    /** Stops and restarts reading from the peer. */
+    pause(link: LinkId): void;
+    resume(link: LinkId): void;
+    /** Starts the TLS client handshake of a solicited leaf link; the driver answers with `tlsEstablished`. */
+    startTls(link: LinkId): void;
+    /** From the next written (or received) byte on, this direction is S2-framed. */
+    compress(link: LinkId, direction: "write" | "read", mode: CompressionMode): void;
+}
+/** Effective S2 modes of a link; `off` and `not supported` are labels without framing. */
+type CompressionMode = "not supported" | "off" | "s2_uncompressed" | "s2_fast" | "s2_better" | "s2_best";
+/** What is known of a link's TLS; null on plain links. */
+interface TlsState {
+    readonly version: string;
+    readonly cipher: string;
+    /** The peer's certificate chain, leaf first; empty if it sent none. */
+    readonly peerCertificates: readonly PeerCertificate[];
+    /** Only where a listener verified the peer: PEM texts from its certificate up to the one in `ca_file` that vouches for it. */
+    readonly verifiedChain?: () => readonly string[];
+}
+interface PeerCertificate {
+    /** RFC 2253 text of the subject, most specific first (`CN=www,OU=Eng,O=Acme`). */
+    readonly subject: string;
+    readonly emails: readonly string[];
+    readonly dnsNames: readonly string[];
+    readonly uris: readonly string[];
+    /** Lower-case hex SHA-256 of the DER SubjectPublicKeyInfo, and of the certificate. */
+    readonly spkiSha256: string;
+    readonly certSha256: string;
+    /** The whole certificate as PEM. */
+    readonly pem?: string;
+}
+/** The members of CONNECT that decide who the peer is; absent ones are "". */
+interface Credentials {
+    readonly user: string;
+    readonly pass: string;
+    readonly authToken: string;
+    readonly nkey: string;
+    readonly jwt: string;
+    readonly sig: string;
+    readonly proxySig: string;
+}
+/**
+ * Publish or subscribe rules. `allow: null` allows everything; deny overrides. Entries may be `subject queue`.
+ * They are Unicode text, as files, tokens and programs give them; `SubjectFilter` turns them into the core's form.
+ */
+interface SubjectRules {
+    readonly allow: readonly string[] | null;
+    readonly deny: readonly string[];
+}
+interface Permissions {
+    readonly publish: SubjectRules;
+    readonly subscribe: SubjectRules;
+    /** `allow_responses`: negative `max` or `expires` mean without limit. */
+    readonly responses: {
+        readonly max: number;
+        readonly expires: Millis;
+    } | null;
+}
+
+/** Text with one character for each byte. */
+declare const ONE_CHARACTER_PER_BYTE: unique symbol;
+/**
+ * The core's form of a subject, queue name or sid. Unicode text becomes one through `utf8ToLatin1` alone, and is
+ * shown through `latin1ToUtf8`; the compiler refuses it anywhere else.
+ */
+type Latin1 = "" | (string & {
+    readonly [ONE_CHARACTER_PER_BYTE]: true;
+});
+
+/** Limits that are options at the top level of a configuration. */
+declare const LIMITS: {
+    readonly max_connections: {
+        readonly unit: "count";
+        readonly default: 65536;
+        readonly zero: "refuses all clients";
+        readonly aliases: readonly ["max_conn"];
+        readonly standard: true;
+        readonly description: "Maximum number of client connections.";
+        readonly effect: "New connections are refused.";
+        readonly notice: "further ones are refused";
+    };
+    readonly max_subscriptions: {
+        readonly unit: "count";
+        readonly default: 0;
+        readonly zero: "means no limit";
+        readonly aliases: readonly ["max_subs"];
+        readonly standard: true;
+        readonly needsRestart: true;
+        readonly description: "Maximum number of subscriptions of one client.";
+        readonly effect: "New subscriptions are refused.";
+        readonly notice: "further ones are refused";
+    };
+    readonly max_sub_tokens: {
+        readonly unit: "count";
+        readonly default: 0;
+        readonly min: 1;
+        readonly max: 255;
+        readonly aliases: readonly ["max_subscription_tokens"];
+        readonly standard: true;
+        readonly needsRestart: true;
+        readonly description: "Maximum number of tokens in a subscription's subject; not checked by default.";
+        readonly effect: "The subscription is refused.";
+        readonly notice: "subscriptions with more tokens are refused";
+    };
+    readonly max_control_line: {
+        readonly unit: "size";
+        readonly default: number;
+        readonly max: number;
+        readonly standard: true;
+        readonly description: "Maximum length of a protocol line.";
+        readonly effect: "The connection is closed.";
+        readonly notice: "connections that send a longer line are closed";
+    };
+    readonly max_payload: {
+        readonly unit: "size";
+        readonly default: number;
+        readonly max: number;
+        readonly standard: true;
+        readonly description: "Maximum size of a message, including its headers.";
+        readonly effect: "The connection is closed.";
+        readonly notice: "connections that send a larger message are closed";
+    };
+    readonly max_pending: {
+        readonly unit: "size";
+        readonly default: number;
+        readonly standard: true;
+        readonly needsRestart: true;
+        readonly description: "Maximum output buffered for one client.";
+        readonly effect: "The client is closed as a slow consumer.";
+        readonly notice: "connections for which more waits are closed";
+    };
+    readonly max_cache_size: {
+        readonly unit: "size";
+        readonly default: number;
+        readonly min: 0;
+        readonly zero: "leaves no room for caches";
+        readonly description: "Memory for all caches, such as subject matches and closed connections. One account may use half.";
+        readonly effect: "Entries that were not used recently are evicted.";
+        readonly notice: "what was not asked for lately is forgotten";
+    };
+    readonly max_connection_memory: {
+        readonly unit: "size";
+        readonly default: 0;
+        readonly min: 0;
+        readonly zero: "means a third of the JavaScript heap";
+        readonly description: "Memory for all authenticated clients and leaf nodes. One account may use eight ninths.";
+        readonly effect: "The accounts that use the most get no new connections.";
+        readonly notice: "accounts that hold much get no more connections";
+    };
+    readonly max_subscription_memory: {
+        readonly unit: "size";
+        readonly default: 0;
+        readonly min: 0;
+        readonly zero: "means a third of the JavaScript heap";
+        readonly description: "Memory for all subscriptions.";
+        readonly effect: "The largest users get no new subscriptions.";
+        readonly notice: "those who hold much get no more subscriptions";
+    };
+    readonly max_closed_clients: {
+        readonly unit: "count";
+        readonly default: 10000;
+        readonly standard: true;
+        readonly description: "Number of closed connections that monitoring keeps.";
+        readonly effect: "The oldest entry is evicted.";
+    };
+    readonly max_unauthenticated: {
+        readonly unit: "count";
+        readonly default: 8192;
+        readonly min: 0;
+        readonly zero: "means no limit";
+        readonly description: "Maximum number of connections that have not authenticated yet.";
+        readonly effect: "The oldest such connection is closed.";
+        readonly notice: "the oldest connections that have not logged in are closed";
+    };
+    readonly max_unauthenticated_pending: {
+        readonly unit: "size";
+        readonly default: number;
+        readonly min: 0;
+        readonly zero: "allows no buffering";
+        readonly description: "Input buffered for all clients while authentication is pending. One client may use 1/64.";
+        readonly effect: "The connection is closed.";
+        readonly notice: "clients that sent too much before they knew whether they may are closed";
+    };
+    readonly max_waiting_logins: {
+        readonly unit: "count";
+        readonly default: 4096;
+        readonly min: 0;
+        readonly zero: "allows no queue";
+        readonly description: "Logins queued for a bcrypt check. One address may use a quarter.";
+        readonly effect: "A login from the longest queue is refused.";
+        readonly notice: "logins with a password are refused";
+    };
+    readonly max_waiting_requests: {
+        readonly unit: "size";
+        readonly default: number;
+        readonly min: 0;
+        readonly description: "Memory for one account's queued monitoring and system requests. Each counts 1 KiB extra.";
+        readonly effect: "The request is refused.";
+        readonly notice: "requests to this server are refused";
+    };
+    readonly max_request_options: {
+        readonly unit: "size";
+        readonly default: number;
+        readonly min: 0;
+        readonly description: "Maximum body size of a system request. The system account may send eight times as much.";
+        readonly effect: "The request is refused.";
+        readonly notice: "requests to this server with more of them are refused";
+    };
+    readonly max_closing_pending: {
+        readonly unit: "size";
+        readonly default: number;
+        readonly min: 0;
+        readonly description: "Unprocessed input kept for all connections that were reset.";
+        readonly effect: "The input of further reset connections is dropped.";
+        readonly notice: "what waited of connections that were reset is dropped";
+    };
+    readonly max_waiting_messages: {
+        readonly unit: "size";
+        readonly default: 0;
+        readonly min: 0;
+        readonly zero: "means a quarter of `max_subscription_memory`";
+        readonly description: "Memory for messages queued for thousands of receivers. Their receiver lists may use as much again.";
+        readonly effect: "Further messages are delivered in one step, which delays other clients.";
+        readonly notice: "messages to thousands of receivers are delivered at once, and others wait";
+    };
+    readonly max_template_size: {
+        readonly unit: "size";
+        readonly default: number;
+        readonly min: 0;
+        readonly description: "Size of the permissions that a scoped signing key's template gives one user.";
+        readonly effect: "The user is refused.";
+        readonly notice: "users for whom a scoped signing key makes more rules are refused";
+    };
+    readonly max_import_crossings: {
+        readonly unit: "count";
+        readonly default: 1024;
+        readonly min: 0;
+        readonly description: "Service imports that one message may pass, summed over all its paths.";
+        readonly effect: "The message passes no further imports.";
+        readonly notice: "a request that service imports have multiplied goes through no more of them";
+    };
+    readonly max_log_lines: {
+        readonly unit: "count";
+        readonly default: 128;
+        readonly min: 0;
+        readonly description: "Log lines per minute about one connection.";
+        readonly effect: "Further lines are counted, and the count is logged.";
+        readonly notice: "what a connection repeats is counted, not logged";
+    };
+    readonly max_answer: {
+        readonly unit: "size";
+        readonly default: number;
+        readonly min: 0;
+        readonly description: "Maximum size of a message trace or a system response, before compression.";
+        readonly effect: "An error is sent instead.";
+        readonly notice: "an error is sent in place of a larger answer or trace";
+    };
+    readonly write_deadline: {
+        readonly unit: "duration";
+        readonly default: 10000;
+        readonly standard: true;
+        readonly description: "How long a write to a connection may take.";
+        readonly effect: "`write_timeout` decides; by default a client is closed as a slow consumer.";
+        readonly notice: "connections that take nothing for so long are closed";
+    };
+    readonly max_producer_stall: {
+        readonly unit: "duration";
+        readonly default: 30000;
+        readonly zero: "allows no such stall";
+        readonly description: "Total time for which one slow subscriber may pause producers that have other subscribers.";
+        readonly effect: "Those producers no longer wait for that subscriber.";
+    };
+};
+/** Limits that few operators change: the options of the `bounds` block. The minimum of each is 1. */
+declare const ADVANCED_LIMITS: {
+    readonly http_headers: {
+        readonly unit: "size";
+        readonly default: number;
+        readonly max: number;
+        readonly description: "Maximum header size of a monitoring request or a WebSocket upgrade.";
+        readonly effect: "The request is refused.";
+        readonly notice: "HTTP requests with longer ones are refused";
+    };
+    readonly http_open_requests: {
+        readonly unit: "size";
+        readonly default: number;
+        readonly max: number;
+        readonly description: "Memory for large unfinished HTTP requests on one port.";
+        readonly effect: "The oldest such connection is closed.";
+        readonly notice: "the oldest connections with long unfinished HTTP requests are closed";
+    };
+    readonly http_requests_ahead: {
+        readonly unit: "count";
+        readonly default: 64;
+        readonly max: 4096;
+        readonly description: "Pipelined requests on one monitoring connection.";
+        readonly effect: "The connection is closed.";
+        readonly notice: "connections that send more ahead to the monitor are closed";
+    };
+    readonly http_header_timeout: {
+        readonly unit: "duration";
+        readonly default: 5000;
+        readonly max: 300000;
+        readonly description: "Time for the TLS handshake, and for each request's headers, on the monitoring port.";
+        readonly effect: "The connection is closed.";
+        readonly notice: "connections to the monitor that have not finished TLS or their headers by then are closed";
+    };
+    readonly http_idle_timeout: {
+        readonly unit: "duration";
+        readonly default: 20000;
+        readonly max: 300000;
+        readonly description: "How long a monitoring connection may stay open without a request.";
+        readonly effect: "The connection is closed.";
+        readonly notice: "connections that send for so long, but no request, are closed";
+    };
+    readonly monitor_write_deadline: {
+        readonly unit: "duration";
+        readonly default: 10000;
+        readonly max: 300000;
+        readonly description: "How long a monitoring client may read nothing of a response.";
+        readonly effect: "The connection is closed.";
+        readonly notice: "connections that take nothing of an answer for so long are closed";
+    };
+    readonly proxy_header_timeout: {
+        readonly unit: "duration";
+        readonly default: 5000;
+        readonly max: 300000;
+        readonly description: "Time for a PROXY protocol header. The authentication timeout runs meanwhile.";
+        readonly effect: "The connection is closed.";
+        readonly notice: "connections that have not finished a PROXY header by then are closed";
+    };
+    readonly tls_records: {
+        readonly unit: "count";
+        readonly default: 64;
+        readonly max: 4096;
+        readonly description: "Key updates and session tickets that a TLS peer may send per second.";
+        readonly effect: "The connection is closed.";
+        readonly notice: "connections that ask for a second TLS handshake, or flood with keys or tickets, are closed";
+    };
+    readonly import_depth: {
+        readonly unit: "count";
+        readonly default: 32;
+        readonly max: 128;
+        readonly description: "Imports and mappings that a message may pass in a row.";
+        readonly effect: "The message goes no further.";
+        readonly notice: "a message goes through no more imports and mappings in a row";
+    };
+    readonly renamed_subject: {
+        readonly unit: "size";
+        readonly default: number;
+        readonly max: number;
+        readonly description: "Maximum subject length after a mapping or import. A longer subject may still grow by a quarter of this. A reload does not affect cached results.";
+        readonly effect: "The message or the subscription interest is dropped.";
+        readonly notice: "messages and interest that a mapping or import would give a longer subject are dropped";
+    };
+    readonly ended_requests: {
+        readonly unit: "count";
+        readonly default: 16384;
+        readonly max: 65536;
+        readonly description: "Finished requests through service imports that are remembered, in all accounts.";
+        readonly effect: "Late responses to older requests are dropped.";
+        readonly notice: "answers to unknown requests are dropped, which may be older ones or forged";
+    };
+    readonly late_answers: {
+        readonly unit: "count";
+        readonly default: 16;
+        readonly max: 255;
+        readonly description: "Responses to a finished request that still reach the exporting account.";
+        readonly effect: "Further responses are dropped.";
+        readonly notice: "further answers to a request that is over are dropped";
+    };
+    readonly logged_refusals: {
+        readonly unit: "count";
+        readonly default: 64;
+        readonly max: 256;
+        readonly description: "Subjects logged per hour as blocked by the rules of one leaf link.";
+        readonly effect: "One more line says that others follow; they are only counted.";
+        readonly notice: "further refusals by a leaf link's rules are counted, not logged";
+    };
+    readonly json_levels: {
+        readonly unit: "count";
+        readonly default: 1000;
+        readonly max: 1000;
+        readonly description: "Maximum JSON nesting in CONNECT, INFO and system requests.";
+        readonly effect: "The JSON is refused.";
+        readonly notice: "what is nested more deeply is refused";
+    };
+    readonly queue_name_length: {
+        readonly unit: "count";
+        readonly default: 16383;
+        readonly max: 16383;
+        readonly description: "Maximum length of a queue group name or a subscription id, in bytes.";
+        readonly effect: "The subscription is refused.";
+        readonly notice: "subscriptions with a longer one, or such a sid, are refused";
+    };
+    readonly traced_headers: {
+        readonly unit: "count";
+        readonly default: 1024;
+        readonly max: 16384;
+        readonly description: "Maximum number of headers in a traced message.";
+        readonly effect: "The message is not traced.";
+        readonly notice: "messages with more headers are not traced";
+    };
+    readonly ending_subscriptions: {
+        readonly unit: "size";
+        readonly default: number;
+        readonly max: number;
+        readonly description: "Memory for the subscriptions that monitoring keeps of closing connections.";
+        readonly effect: "Further closed connections are listed without their subscriptions.";
+        readonly notice: "further closed connections are remembered without their subscriptions";
+    };
+};
+type CamelCase<Name> = Name extends `${infer Head}_${infer Tail}` ? `${Head}${Capitalize<CamelCase<Tail>>}` : Name;
+/** A number for each row of a table, under the row's name in camelCase. */
+type ValuesOf<Table> = {
+    -readonly [Name in keyof Table as CamelCase<Name>]: number;
+};
+/** The values of the `bounds` block. */
+type AdvancedLimits = Readonly<ValuesOf<typeof ADVANCED_LIMITS>>;
+/** The values of all limits. */
+interface Limits extends ValuesOf<typeof LIMITS> {
+    bounds: AdvancedLimits;
+}
+
+/** A negative `maxConnections` refuses all clients, and a `writeDeadline` of 0 never expires. */
+interface EngineOptions extends Limits {
+    readonly serverId: string;
+    serverName: string;
+    readonly version: string;
+    readonly goVersion: string;
+    readonly gitCommit: string;
+    /** As INFO shows them to clients (advertise applied). */
+    host: string;
+    port: number;
+    headers: boolean;
+    /** What happens to a client that misses the write deadline. */
+    writeTimeout: WriteTimeout;
+    pingInterval: Millis;
+    pingMax: number;
+    authTimeout: Millis;
+    /** This server hosts JetStream, as INFO and CONNECT say. */
+    jetstream: boolean;
+    /** The JetStream domain shown in INFO and CONNECT; "" = none. */
+    domain: string;
+    clusterName: string;
+    tlsRequired: boolean;
+    tlsVerify: boolean;
+    tlsAvailable: boolean;
+    connectUrls: readonly string[];
+    /** Trace operations to the log, payloads cut to `traceLength` bytes (0 = whole). */
+    trace: boolean;
+    traceLength: number;
+    traceHeaders: boolean;
+    xkey: string;
+    systemAccount: string;
+    websocket: WebsocketInfo | null;
+    leaf: LeafOptions;
+    /** null = no cluster. */
+    route: RouteOptions | null;
+    /** Account name -> domain, as `default_js_domain`. */
+    defaultJsDomain: ReadonlyMap<string, string>;
+    noStall: boolean;
+}
+/** What INFO says to WebSocket clients instead. */
+interface WebsocketInfo {
+    host: string;
+    port: number;
+    tls: boolean;
+    authTimeout: Millis;
+    pingInterval: Millis;
+    connectUrls: readonly string[];
+}
+interface LeafOptions {
+    host: string;
+    port: number;
+    /** `host:port` for INFO's `ip`. */
+    ip: string;
+    urls: readonly string[];
+    tlsRequired: boolean;
+    tlsVerify: boolean;
+    authTimeout: Millis;
+    /** "" = none; else three dotted numbers. */
+    minVersion: string;
+    /** The accepting side's configured compression mode. */
+    compression: string;
+    rttThresholds: readonly number[];
+    isolated: boolean;
+    /** 0: the server's. */
+    pingInterval: Millis;
+    pingMax: number;
+    /** Bytes that may wait for a leaf link, and what happens beyond. */
+    maxPending: number;
+    pendingPolicy: "drop" | "pause" | "close";
+    /** A line that needs longer for what waits is too slow for its traffic: the policy applies. */
+    maxLag: Millis;
+    writeDeadline: Millis;
+    writeTimeout: WriteTimeout;
+}
+/** Who asks to be let in as a member of the cluster. */
+interface RouteCredentials {
+    readonly user: string;
+    readonly pass: string;
+    readonly tls: TlsState | null;
+    readonly host: string;
+    /** It has not gone in the meantime. */
+    readonly isWaiting: () => boolean;
+    /** It is a member already, as in `AuthRequest`. */
+    readonly isAgain?: boolean;
+}
+interface RouteOptions {
+    /** As other members are told them (advertise applied); `ip` is `nats-route://host:port/`, or "" for the socket's. */
+    host: string;
+    port: number;
+    ip: string;
+    tlsRequired: boolean;
+    tlsVerify: boolean;
+    authTimeout: Millis;
+    /** Decides now, or returns null and calls `later` once, never from inside; null: everybody is let in. */
+    authorize: ((asked: RouteCredentials, later: (isAllowed: boolean) => void) => boolean | null) | null;
+    /** The password is being changed: who is in by now stays, whatever it had. */
+    isRotating: boolean;
+    /** The cluster's name was made up, and gives way to a configured one. */
+    isNameDynamic: boolean;
+    /** What this server takes from, and tells to, other members. */
+    permissions: {
+        readonly import: SubjectRules;
+        readonly export: SubjectRules;
+    } | null;
+    /** Connections to each other member; negative: one, without pools. */
+    poolSize: number;
+    /** Accounts with a connection of their own. */
+    accounts: readonly string[];
+    /** Accounts are made when somebody here needs them: what members want in those that are not there yet counts. */
+    accountsComeLater: boolean;
+    compression: string;
+    rttThresholds: readonly number[];
+    pingInterval: Millis;
+    pingMax: number;
+    writeDeadline: Millis;
+    writeTimeout: WriteTimeout;
+    /** Our own addresses for clients and leaf nodes, which other members pass on. */
+    connectUrls: readonly string[];
+    websocketUrls: readonly string[];
+    leafnodeUrls: readonly string[];
+    gatewayUrl: string;
+}
+/**
+ * What is done when a write is not over by the deadline. `default`: a client that took none of it is closed, a
+ * leaf link is retried. `retry`: the link stays as long as some of it goes. `close`: it is closed, a leaf link
+ * only if none of it went, as its output never ends on a busy link.
+ */
+type WriteTimeout = "default" | "close" | "retry";
+
+/** A message at the border to the remote's server; texts are in the form of the core. */
+interface CrossingMessage {
+    readonly direction: "out" | "in";
+    readonly subject: Latin1;
+    readonly reply: Latin1;
+    /** With its empty line; empty without headers. */
+    readonly header: Uint8Array;
+    readonly payload: Uint8Array;
+}
+/** Another subject, another header block; null = as it was. */
+interface Rewritten {
+    readonly subject: Latin1 | null;
+    readonly header: Uint8Array | null;
+}
+type CrossingFilter = (message: CrossingMessage) => "keep" | "drop" | Rewritten;
+interface RemoteSpec {
+    /** Names it in logs and views: the server's number or text for this remote. */
+    readonly id: string;
+    /** `host:port` of the URL that was dialled, for the log. */
+    readonly address: string;
+    /** The local account that the link is bound to. */
+    readonly account: string;
+    readonly hub: boolean;
+    readonly denyImports: readonly string[];
+    readonly denyExports: readonly string[];
+    /** Allow-lists, which nats-server lacks; null = everything. */
+    readonly allowImports: readonly string[] | null;
+    readonly allowExports: readonly string[] | null;
+    readonly isolated: boolean;
+    readonly requestIsolation: boolean;
+    /** The configured mode: `off`, `accept`, `s2_auto`, …. */
+    readonly compression: string;
+    /** Milliseconds of RTT that separate the levels of `s2_auto`. */
+    readonly rttThresholds: readonly number[];
+    readonly firstInfoTimeout: number;
+    /** Bytes that may wait for this link and what happens beyond; null = as `EngineOptions.leaf` says. */
+    readonly maxPending: number | null;
+    readonly pendingPolicy: "drop" | "pause" | "close" | null;
+    readonly maxLag: Millis | null;
+    /** Looks at every message that crosses the link; null = nobody does. */
+    readonly filter: CrossingFilter | null;
+    /** TLS is wanted whatever INFO says (a `tls {}` block, `wss`). */
+    readonly tls: boolean;
+    /** Whether the transport is a WebSocket, already past its upgrade. */
+    readonly websocket: boolean;
+    /**
+     * The members of CONNECT that prove who we are, made for this nonce. Throws with a message for the log if
+     * the credentials cannot be read; `null` says the file was malformed: no CONNECT is sent at all.
+     */
+    credentials(nonce: string): Partial<Credentials> | null;
+}
+
+type ResponseType = "singleton" | "stream" | "chunked";
+interface LatencySpec {
+    /** Where the metrics are published, in the exporting account. */
+    readonly subject: string;
+    /** Percent, or as the request's tracing headers say. */
+    readonly sampling: number | "headers";
+}
+interface ServiceExportSpec {
+    readonly subject: string;
+    readonly responseType: ResponseType;
+    /** How long a response may take, and how long a stream of them may pause. */
+    readonly threshold: Millis;
+    readonly latency: LatencySpec | null;
+    /** A traced request of an importer is traced in this account too. */
+    readonly allowTrace: boolean;
+}
+
+type ImportSpec = ServiceImportSpec | StreamImportSpec;
+/** An account's definition; subjects are text, which mappings, exports and imports turn into the core's form. */
+interface AccountSpec {
+    readonly name: string;
+    /** As logs show it. */
+    readonly label: string;
+    readonly limits: AccountLimits;
+    readonly mappings: readonly MappingSpec[];
+    /** Of services only: a stream's export permits, and does nothing at run time. */
+    readonly exports: readonly ServiceExportSpec[];
+    readonly imports: readonly ImportSpec[];
+    readonly msgTrace: TraceDestination | null;
+}
+interface MappingSpec {
+    readonly source: string;
+    readonly destinations: readonly MappingDestination[];
+}
+interface MappingDestination {
+    readonly subject: string;
+    /** Percent. */
+    readonly weight: number;
+    /** Used by servers of this cluster only; "" for the others. */
+    readonly cluster: string;
+}
+interface ServiceImportSpec {
+    readonly kind: "service";
+    /** The exporting account, and the subject there. */
+    readonly account: string;
+    readonly subject: string;
+    /** The local subject; may refer to the wildcards of `subject`. */
+    readonly to: string;
+    readonly share: boolean;
+}
+interface StreamImportSpec {
+    readonly kind: "stream";
+    /** The exporting account, and the subject there. */
+    readonly account: string;
+    readonly subject: string;
+    /** The local subject; may refer to the wildcards of `subject`. */
+    readonly to: string;
+    /** Traced messages are traced in this account too. */
+    readonly allowTrace: boolean;
+}
+
+interface AccountLimits {
+    /** -1 = unlimited. */
+    readonly maxConnections: number;
+    readonly maxLeafNodes: number;
+    readonly maxSubscriptions: number;
+    readonly maxPayload: number;
+}
+/** Where traces go that a message's `traceparent` alone asks for, and for which part of such messages. */
+interface TraceDestination {
+    readonly destination: string;
+    /** Percent. */
+    readonly sampling: number;
+}
+
+/** A source of time and callbacks. Each scheduling method returns a function that cancels the call. */
+interface Clock {
+    now(): Millis;
+    /** Calls `fire` at `deadline`, never synchronously. With `mayExit` the process need not wait. */
+    at(deadline: Millis, fire: () => void, mayExit: boolean): () => void;
+    /** Calls `fire` right after the input that is already waiting. */
+    soon(fire: () => void): () => void;
+}
+
+interface Alarm {
+    readonly at: number;
+    readonly order: number;
+    fire: (() => void) | null;
+}
+declare class VirtualClock {
+    #private;
+    now: number;
+    /** How far the machines' clocks are ahead of `now`: what `Simulation.setClock` changes. */
+    ahead: number;
+    constructor(start?: number);
+    /** Alarms that are set and not cancelled. */
+    get pending(): number;
+    at(time: number, fire: () => void): Alarm;
+    after(delay: number, fire: () => void): Alarm;
+    cancel(alarm: Alarm | null): void;
+    /** This clock in the form that the server layer's timers take. */
+    asClock(): Clock;
+    /** Nothing happens any more: a run that went wrong need not be seen to its end. */
+    stop(): void;
+    /** Lets `duration` milliseconds pass. */
+    run(duration: number): void;
+    runUntil(time: number): void;
+}
+
+/**
+ * A seeded generator of random values (mulberry32). The same seed gives the same run on every machine, which
+ * is what makes a failing simulation or fuzz run replayable.
+ */
+declare class Random {
+    #private;
+    readonly seed: number;
+    constructor(seed: number);
+    /** Uniform in [0, 1). */
+    next(): number;
+    /** An integer in [0, n). */
+    below(n: number): number;
+    /** An integer in [low, high]. */
+    between(low: number, high: number): number;
+    chance(probability: number): boolean;
+    pick<T>(list: readonly T[]): T;
+    bytes(length: number): Uint8Array;
+    shuffle<T>(list: readonly T[]): T[];
+    /** The generator of the n-th part of a run: the same whatever became of the other parts. */
+    part(n: number): Random;
+    /** A generator of its own, so that one part of a run can change without shifting the others. */
+    fork(): Random;
+}
+
+/** Time and chance: all that timers and dial loops depend on. */
+interface Runtime {
+    readonly clock: Clock;
+    /** A uniform number in [0, 1), not for secrets. */
+    random(): number;
+}
+
+interface EngineOptionsInput extends Partial<Omit<EngineOptions, "leaf">> {
+    readonly leaf?: Partial<LeafOptions>;
+}
+interface LogLine {
+    readonly level: LogLevel;
+    readonly label: string;
+    readonly text: string;
+}
+interface TestUser {
+    readonly account: string;
+    readonly pass?: string;
+    readonly permissions?: Permissions | null;
+    readonly maxPayload?: number;
+    readonly maxSubscriptions?: number;
+    /** Milliseconds since 1970. */
+    readonly expires?: number;
+}
+
+interface LineOptions {
+    /** One way, in milliseconds. */
+    readonly latency: number;
+    readonly bytesPerSecond: number;
+    /** What both kernels together hold of one direction. */
+    readonly bufferBytes: number;
+    /** How likely a piece arrives in two. */
+    readonly splitChance: number;
+}
+declare const FAST_LINE: LineOptions;
+interface SocketHandler {
+    /** `owned`: the bytes stay as they are after the call. */
+    data(chunk: Uint8Array, owned: boolean): void;
+    closed(): void;
+    drained(queued: number): void;
+}
+/** One direction of a connection. */
+declare class Pipe {
+    #private;
+    readonly clock: VirtualClock;
+    readonly random: Random;
+    line: LineOptions;
+    writer: SimSocket | null;
+    reader: SimSocket | null;
+    constructor(clock: VirtualClock, random: Random, line: LineOptions);
+    get heldBytes(): number;
+    get backlogBytes(): number;
+    get isPaused(): boolean;
+    write(frame: Uint8Array): number;
+    end(flush: boolean): void;
+    /** Nothing arrives any more, in this direction; whoever writes does not notice. */
+    stallUntil(time: number): void;
+    pause(paused: boolean): void;
+    /** Forgets everything under way; no more callbacks. */
+    destroy(): void;
+}
+/** One end of a simulated connection. */
+declare class SimSocket {
+    #private;
+    handler: SocketHandler | null;
+    /** Told once when this end is closed, by whomever. */
+    onBreak: (() => void) | null;
+    isOpen: boolean;
+    constructor(outgoing: Pipe, incoming: Pipe);
+    /** Bytes of ours that have not arrived. */
+    get unreadBytes(): number;
+    /** Bytes of ours that our kernel did not take yet. */
+    get backlogBytes(): number;
+    get isPaused(): boolean;
+    /** Bytes under way in both directions. */
+    get heldBytes(): number;
+    write(frame: Uint8Array): number;
+    /** Closes this end; the other one sees the end of the stream after what was sent. */
+    end(flush: boolean): void;
+    /** This end is gone without a word: the machine lost its power. */
+    vanish(): void;
+    /** Marks this end closed; what is under way is the caller's care. */
+    shut(): void;
+    pause(): void;
+    resume(): void;
+    gotData(chunk: Uint8Array, owned: boolean): void;
+    gotEnd(): void;
+    gotDrain(queued: number): void;
+}
+/** A connection seen from outside, where its faults are made. */
+declare class SimConnection {
+    #private;
+    readonly a: SimSocket;
+    readonly b: SimSocket;
+    constructor(clock: VirtualClock, random: Random, line: LineOptions);
+    get isOpen(): boolean;
+    get heldBytes(): number;
+    /** Resets the connection: what is under way is lost, both ends hear of it. */
+    cut(): void;
+    /** Nothing arrives for a while (or ever: half-open); nothing is lost. */
+    stall(duration: number, direction?: "both" | "ab" | "ba"): void;
+    setLine(line: LineOptions, direction?: "both" | "ab" | "ba"): void;
+}
+
+interface RemoteInput extends Partial<Omit<RemoteSpec, "credentials">> {
+    /** The name of the hub's user; "" by default. */
+    readonly user?: string;
+    readonly line?: LineOptions;
+    readonly reconnect?: number;
+    readonly reconnectMax?: number;
+    /** Further servers to dial, if the hub cannot be reached. */
+    readonly others?: readonly SimServer[];
+}
+declare class SimRemote {
+    #private;
+    readonly server: SimServer;
+    readonly spec: RemoteSpec;
+    /** What its latest link was opened with. */
+    opened: RemoteSpec | null;
+    user: string;
+    pass: string;
+    line: LineOptions;
+    /** Nobody can be reached over this remote, while true. */
+    isPartitioned: boolean;
+    connection: SimConnection | null;
+    /** The handshake is over on our end, and nothing is known to be lost. */
+    isUp: boolean;
+    /** Grows whenever the path over this remote breaks; what is sent across such a change may be lost. */
+    epoch: number;
+    constructor(server: SimServer, hub: SimServer, input?: RemoteInput);
+    /** What the engine is told for the next link. */
+    newSpec(): RemoteSpec;
+    needsTls(): void;
+    /** The server that is dialled now, or was last. */
+    get hub(): SimServer;
+    start(): void;
+    /** No more attempts; a link that is up stays. */
+    stop(): void;
+    /** Something under way may be lost from here on. */
+    broke(): void;
+    /** Ends the link, or the pause between attempts, and dials at once. */
+    redial(): void;
+    ready(): void;
+}
+
+declare class SimRoute {
+    #private;
+    readonly from: SimServer;
+    readonly to: SimServer;
+    line: LineOptions;
+    /** Nobody is reached over this route, while true. */
+    isPartitioned: boolean;
+    constructor(from: SimServer, to: SimServer);
+    /** Both sides have every connection that they are to have. */
+    get isUp(): boolean;
+    /** Ends all connections; they are made again. */
+    cut(): void;
+    /** Dials until one more connection is open. */
+    dial(delay?: number): void;
+}
+
+declare class SimServer implements Outlet {
+    #private;
+    readonly sim: Simulation$1;
+    readonly name: string;
+    readonly accounts: readonly AccountSpec[];
+    isRunning: boolean;
+    /** Counts starts, so that what belonged to an earlier life can be told apart. */
+    life: number;
+    readonly remotes: SimRemote[];
+    /** To the members of its cluster that it dials. */
+    readonly routes: SimRoute[];
+    /** The last lines of the log. */
+    readonly lines: LogLine[];
+    /** Virtual time and seeded chance, for the timers and dial loops that real servers use too. */
+    readonly runtime: Runtime;
+    /** Whether some line of the log holds `part`. */
+    logged(part: string): boolean;
+    addRemote(remote: SimRemote): void;
+    /** Looks at the engine's next deadline after it was called. */
+    rearm(): void;
+    /** Ends the process. `silent`: the machine is gone, and no peer hears of it. */
+    crash(silent?: boolean): void;
+    restart(): void;
+    /** An orderly end: every link is closed by the engine. */
+    shutdown(): void;
+    /** Loads its configuration anew, which has not changed. */
+    reload(): void;
+    /** Bytes that the network holds for or from this server. */
+    get heldBytes(): number;
+    get socketCount(): number;
+    write(id: LinkId, frame: Uint8Array): number;
+    writev(id: LinkId, frames: readonly Uint8Array[]): number;
+    close(id: LinkId, flush: boolean): void;
+    pause(id: LinkId): void;
+    resume(id: LinkId): void;
+    startTls(id: LinkId): void;
+    compress(id: LinkId, direction: "write" | "read", mode: CompressionMode): void;
+}
+
+/** What the rule says when it finds its canary. */
+declare const CANARIES: {
+    readonly loss: RegExp;
+    readonly duplicate: RegExp;
+    readonly reorder: RegExp;
+    readonly "wrong account": RegExp;
+    readonly "stuck pause": RegExp;
+    readonly "leaked subscription": RegExp;
+    readonly "stale interest": RegExp;
+    readonly memory: RegExp;
+};
+type CanaryName = keyof typeof CANARIES;
+
+interface ClientInput {
+    readonly user?: string;
+    readonly echo?: boolean;
+    readonly line?: LineOptions;
+    /** Milliseconds until it dials again after a break; null = never. */
+    readonly reconnect?: number | null;
+    readonly headers?: boolean;
+    readonly noResponders?: boolean;
+}
+interface Received {
+    readonly subject: string;
+    readonly reply: string;
+    readonly body: string;
+    readonly status: string;
+}
+declare class SimSubscription {
+    readonly client: SimClient;
+    readonly sid: string;
+    readonly subject: string;
+    readonly queue: string;
+    readonly received: Received[];
+    /** UNSUB was sent. */
+    ended: boolean;
+    constructor(client: SimClient, sid: string, subject: string, queue: string);
+}
+declare class SimClient {
+    #private;
+    readonly server: SimServer;
+    readonly name: string;
+    readonly input: ClientInput;
+    /** Live and ended subscriptions, by sid. */
+    readonly subs: Map<string, SimSubscription>;
+    readonly errors: string[];
+    connection: SimConnection | null;
+    isConnected: boolean;
+    /** Grows whenever the connection breaks. */
+    epoch: number;
+    pongs: number;
+    constructor(server: SimServer, name: string, input: ClientInput);
+    subscribe(subject: string, queue?: string): SimSubscription;
+    unsubscribe(sub: SimSubscription): void;
+    publish(subject: string, body: string, reply?: string): void;
+    ping(): void;
+    /** Raw latin1 text. */
+    send(text: string): void;
+    close(): void;
+    /** Everything received by all subscriptions. */
+    get received(): readonly Received[];
+}
+
+interface SimulationInput {
+    readonly seed?: number;
+    /** Every line of every server's log, for a failing run. */
+    readonly log?: (line: string) => void;
+    /** A fault on purpose, which a rule must find. */
+    readonly canary?: CanaryName | undefined;
+}
+interface ServerInput extends EngineOptionsInput {
+    /** Clients and leaf nodes by user name; by default everyone without a name is in `$G`. */
+    readonly users?: Readonly<Record<string, TestUser>>;
+    /** What accounts share, defined anew at each start. */
+    readonly accounts?: readonly AccountSpec[];
+}
+declare class Simulation$1 {
+    #private;
+    readonly seed: number;
+    readonly random: Random;
+    readonly clock: VirtualClock;
+    readonly servers: Map<string, SimServer>;
+    readonly remotes: SimRemote[];
+    readonly routes: SimRoute[];
+    readonly clients: SimClient[];
+    readonly log: ((line: string) => void) | null;
+    /** Told of every message that reaches a client. */
+    onDelivery: ((sub: SimSubscription, message: Received) => void) | null;
+    constructor(input?: SimulationInput);
+    server(name: string, input?: ServerInput): SimServer;
+    /** Members of one cluster, every two with a route; `settle` waits until all are there. */
+    cluster(names: readonly string[], input?: ServerInput): SimServer[];
+    /** A leaf link that `leaf` dials to `hub`. */
+    remote(leaf: SimServer, hub: SimServer, input?: RemoteInput): SimRemote;
+    client(server: SimServer, input?: ClientInput): SimClient;
+    connect(line?: LineOptions): SimConnection;
+    nextPort(): number;
+    /** Sets the clocks of all machines forward (or, negative, back), as the network does after a start. */
+    setClock(by: number): void;
+    /** Lets `duration` milliseconds of virtual time pass. */
+    run(duration: number): void;
+    /** Runs until every remote and every route is up, at most `limit` milliseconds, and then a little longer. */
+    settle(limit?: number): void;
+    /** A fault of the system under test; `check` throws them. */
+    fault(text: string): void;
+    delivered(sub: SimSubscription, message: Received): void;
+    /** Throws if a fault was seen, with the seed that shows it again. */
+    check(): void;
+    /** No receiver's backlog is larger than it may be. Call at any time. */
+    checkMemory(payload?: number): void;
+    /** Interest is the same on both ends of every link, and what a fresh link would be told. Call when quiet. */
+    checkConverged(): void;
+    /** The same, if nothing happens to be under way. */
+    checkIfQuiet(): void;
+    /** Closes all clients and then all links, and checks after each that what they held is given back. */
+    checkTeardown(): void;
+}
+/** A run that broke a rule; its message names the seed. */
+declare class SimulationError extends Error {
+    readonly seed: number;
+    readonly faults: readonly string[];
+    constructor(seed: number, faults: readonly string[], history?: readonly string[]);
+}
 
 /** Calls a function when the tests are over. */
 type After = (done: () => Promise<void>) => unknown;
@@ -63,6 +1158,79 @@ declare class FaultProxy {
     close(): Promise<void>;
 }
 
+interface LinkPairInput extends SimulationInput {
+    readonly hub?: ServerInput;
+    readonly leaf?: ServerInput;
+    readonly remote?: RemoteInput;
+}
+interface LinkPair {
+    readonly sim: Simulation$1;
+    readonly hub: SimServer;
+    readonly leaf: SimServer;
+    readonly remote: SimRemote;
+}
+declare function linkPair$1(input?: LinkPairInput): LinkPair;
+
+declare const FAULTS: {
+    cut: (sim: Simulation$1, random: Random) => string;
+    stall: (sim: Simulation$1, random: Random) => string;
+    "half-open": (sim: Simulation$1, random: Random) => string;
+    partition: (sim: Simulation$1, random: Random) => string;
+    "client-cut": (sim: Simulation$1, random: Random) => string;
+    crash: (sim: Simulation$1, random: Random) => string;
+    "power-loss": (sim: Simulation$1, random: Random) => string;
+    reload: (sim: Simulation$1, random: Random) => string;
+    rotation: (sim: Simulation$1, random: Random) => string;
+    clock: (sim: Simulation$1, random: Random) => string;
+    defect: (sim: Simulation$1, random: Random) => string;
+};
+type FaultKind = keyof typeof FAULTS;
+
+/** What a run may use, and how likely it does: without some features the others get further. */
+declare const FEATURES: {
+    readonly queues: 0.7;
+    readonly permissions: 0.4;
+    readonly accounts: 0.4;
+    /** Accounts that share with each other, with links of their own. */
+    readonly sharing: 0.5;
+    /** Requests, and services that may only answer (`allow_responses`). */
+    readonly requests: 0.5;
+    readonly mappings: 0.4;
+    /** What is done with links that are full. */
+    readonly policies: 0.4;
+    readonly tls: 0.3;
+    readonly compression: 0.4;
+    readonly "slow logins": 0.4;
+};
+type Feature = keyof typeof FEATURES;
+type Shape = "star" | "chain" | "twoHubs" | "tree";
+
+/** What can be left out of a run. */
+type SwarmPart = Feature | FaultKind;
+interface SwarmInput$1 {
+    readonly seed: number;
+    readonly shape?: Shape;
+    /** How many servers, instead of the number that is drawn. */
+    readonly servers?: number;
+    /** Virtual milliseconds of unrest. */
+    readonly unrest?: number;
+    /** Whether the core throws at random places, too; drawn by default. */
+    readonly defects?: boolean;
+    readonly canary?: CanaryName;
+    readonly without?: readonly SwarmPart[];
+    /** The steps that are taken; all by default. */
+    readonly steps?: readonly number[];
+    readonly log?: (line: string) => void;
+}
+interface SwarmReport {
+    readonly seed: number;
+    readonly servers: number;
+    readonly published: number;
+    readonly delivered: number;
+    readonly certain: number;
+    readonly faults: Readonly<Record<string, number>>;
+}
+
 interface VirtualClusterOptions {
     /** Members of the cluster: 3. */
     readonly size?: number;
@@ -101,10 +1269,39 @@ interface VirtualMessage {
 /** `const { members, leaves, run } = virtualCluster({ leaves: 2 })`: all of it is connected. */
 declare function virtualCluster(options?: VirtualClusterOptions): VirtualCluster;
 
-export { FaultProxy, testCluster, testLeaf, testServer, virtualCluster };
+/** @deprecated Import it from `frond`, or use `testServer`. */
+declare const startServer: (options?: server.StartOptions) => Promise<server.Server>;
+/** @deprecated Use `virtualCluster`. */
+declare const Simulation: typeof Simulation$1;
+type Simulation = Simulation$1;
+/** @deprecated Use `testLeaf`, or `virtualCluster({ leaves: 1 })`. */
+declare const linkPair: typeof linkPair$1;
+interface SwarmInput extends Pick<SwarmInput$1, "seed" | "shape" | "servers" | "unrest" | "log"> {
+    /** Loses a delivery now and then, so that the run must fail. */
+    readonly canary?: boolean;
+}
+/** Runs a random system with random faults on virtual time. Throws if an invariant breaks. */
+declare function runSwarm({ canary, ...input }: SwarmInput): SwarmReport;
+
+export { FAST_LINE, FaultProxy, Random, SimConnection, Simulation, SimulationError, VirtualClock, linkPair, runSwarm, startServer, testCluster, testLeaf, testServer, virtualCluster };
 export type {
   After,
+  Alarm,
+  ClientInput,
   FaultProxyOptions,
+  LineOptions,
+  LinkPair,
+  LinkPairInput,
+  Received,
+  RemoteInput,
+  ServerInput,
+  SimClient,
+  SimRemote,
+  SimServer,
+  SimSubscription,
+  SimulationInput,
+  SwarmInput,
+  SwarmReport,
   TestLeafOptions,
   TestLink,
   VirtualClient,

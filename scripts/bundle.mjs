@@ -21,7 +21,13 @@ import { rolldown } from "rolldown";
 import { parseAst } from "rolldown/parseAst";
 
 const COMMANDS = ["frond", "frond-server"];
-const LIBRARY = { frond: "server/index", service: "service/index", testing: "testing/public" };
+const LIBRARY = {
+  frond: "server/index",
+  config: "compat/config",
+  core: "compat/core",
+  service: "service/index",
+  testing: "compat/testing",
+};
 /** Started by their names, beside the code that starts them. */
 const BCRYPT_WORKER = "server/node/bcrypt-worker";
 const SERVICE_WORKER = "service/service-worker";

@@ -1,4 +1,4 @@
-/** What `import … from "frond/testing"` gives. Kept by semver; `api/testing.d.ts` is its snapshot. */
+/** The helpers for users' tests. `compat/testing.ts` publishes them as `frond/testing`. */
 export {
   testCluster,
   testLeaf,

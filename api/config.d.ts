@@ -1,0 +1,1141 @@
+/**
+ * Milliseconds, fractions allowed: durations, and moments of the clock that drives the engine, which nobody sets and
+ * whose zero means nothing. The engine never reads a clock itself.
+ */
+type Millis = number;
+/** As `allowed_connection_types` names them. */
+declare const CONNECTION_TYPES: readonly ["STANDARD", "WEBSOCKET", "LEAFNODE", "LEAFNODE_WS", "MQTT", "MQTT_WS", "IN_PROCESS"];
+type ConnectionType = (typeof CONNECTION_TYPES)[number];
+/**
+ * Publish or subscribe rules. `allow: null` allows everything; deny overrides. Entries may be `subject queue`.
+ * They are Unicode text, as files, tokens and programs give them; `SubjectFilter` turns them into the core's form.
+ */
+interface SubjectRules {
+    readonly allow: readonly string[] | null;
+    readonly deny: readonly string[];
+}
+interface Permissions {
+    readonly publish: SubjectRules;
+    readonly subscribe: SubjectRules;
+    /** `allow_responses`: negative `max` or `expires` mean without limit. */
+    readonly responses: {
+        readonly max: number;
+        readonly expires: Millis;
+    } | null;
+}
+
+/** Limits that are options at the top level of a configuration. */
+declare const LIMITS: {
+    readonly max_connections: {
+        readonly unit: "count";
+        readonly default: 65536;
+        readonly zero: "refuses all clients";
+        readonly aliases: readonly ["max_conn"];
+        readonly standard: true;
+        readonly description: "Maximum number of client connections.";
+        readonly effect: "New connections are refused.";
+        readonly notice: "further ones are refused";
+    };
+    readonly max_subscriptions: {
+        readonly unit: "count";
+        readonly default: 0;
+        readonly zero: "means no limit";
+        readonly aliases: readonly ["max_subs"];
+        readonly standard: true;
+        readonly needsRestart: true;
+        readonly description: "Maximum number of subscriptions of one client.";
+        readonly effect: "New subscriptions are refused.";
+        readonly notice: "further ones are refused";
+    };
+    readonly max_sub_tokens: {
+        readonly unit: "count";
+        readonly default: 0;
+        readonly min: 1;
+        readonly max: 255;
+        readonly aliases: readonly ["max_subscription_tokens"];
+        readonly standard: true;
+        readonly needsRestart: true;
+        readonly description: "Maximum number of tokens in a subscription's subject; not checked by default.";
+        readonly effect: "The subscription is refused.";
+        readonly notice: "subscriptions with more tokens are refused";
+    };
+    readonly max_control_line: {
+        readonly unit: "size";
+        readonly default: number;
+        readonly max: number;
+        readonly standard: true;
+        readonly description: "Maximum length of a protocol line.";
+        readonly effect: "The connection is closed.";
+        readonly notice: "connections that send a longer line are closed";
+    };
+    readonly max_payload: {
+        readonly unit: "size";
+        readonly default: number;
+        readonly max: number;
+        readonly standard: true;
+        readonly description: "Maximum size of a message, including its headers.";
+        readonly effect: "The connection is closed.";
+        readonly notice: "connections that send a larger message are closed";
+    };
+    readonly max_pending: {
+        readonly unit: "size";
+        readonly default: number;
+        readonly standard: true;
+        readonly needsRestart: true;
+        readonly description: "Maximum output buffered for one client.";
+        readonly effect: "The client is closed as a slow consumer.";
+        readonly notice: "connections for which more waits are closed";
+    };
+    readonly max_cache_size: {
+        readonly unit: "size";
+        readonly default: number;
+        readonly min: 0;
+        readonly zero: "leaves no room for caches";
+        readonly description: "Memory for all caches, such as subject matches and closed connections. One account may use half.";
+        readonly effect: "Entries that were not used recently are evicted.";
+        readonly notice: "what was not asked for lately is forgotten";
+    };
+    readonly max_connection_memory: {
+        readonly unit: "size";
+        readonly default: 0;
+        readonly min: 0;
+        readonly zero: "means a third of the JavaScript heap";
+        readonly description: "Memory for all authenticated clients and leaf nodes. One account may use eight ninths.";
+        readonly effect: "The accounts that use the most get no new connections.";
+        readonly notice: "accounts that hold much get no more connections";
+    };
+    readonly max_subscription_memory: {
+        readonly unit: "size";
+        readonly default: 0;
+        readonly min: 0;
+        readonly zero: "means a third of the JavaScript heap";
+        readonly description: "Memory for all subscriptions.";
+        readonly effect: "The largest users get no new subscriptions.";
+        readonly notice: "those who hold much get no more subscriptions";
+    };
+    readonly max_closed_clients: {
+        readonly unit: "count";
+        readonly default: 10000;
+        readonly standard: true;
+        readonly description: "Number of closed connections that monitoring keeps.";
+        readonly effect: "The oldest entry is evicted.";
+    };
+    readonly max_unauthenticated: {
+        readonly unit: "count";
+        readonly default: 8192;
+        readonly min: 0;
+        readonly zero: "means no limit";
+        readonly description: "Maximum number of connections that have not authenticated yet.";
+        readonly effect: "The oldest such connection is closed.";
+        readonly notice: "the oldest connections that have not logged in are closed";
+    };
+    readonly max_unauthenticated_pending: {
+        readonly unit: "size";
+        readonly default: number;
+        readonly min: 0;
+        readonly zero: "allows no buffering";
+        readonly description: "Input buffered for all clients while authentication is pending. One client may use 1/64.";
+        readonly effect: "The connection is closed.";
+        readonly notice: "clients that sent too much before they knew whether they may are closed";
+    };
+    readonly max_waiting_logins: {
+        readonly unit: "count";
+        readonly default: 4096;
+        readonly min: 0;
+        readonly zero: "allows no queue";
+        readonly description: "Logins queued for a bcrypt check. One address may use a quarter.";
+        readonly effect: "A login from the longest queue is refused.";
+        readonly notice: "logins with a password are refused";
+    };
+    readonly max_waiting_requests: {
+        readonly unit: "size";
+        readonly default: number;
+        readonly min: 0;
+        readonly description: "Memory for one account's queued monitoring and system requests. Each counts 1 KiB extra.";
+        readonly effect: "The request is refused.";
+        readonly notice: "requests to this server are refused";
+    };
+    readonly max_request_options: {
+        readonly unit: "size";
+        readonly default: number;
+        readonly min: 0;
+        readonly description: "Maximum body size of a system request. The system account may send eight times as much.";
+        readonly effect: "The request is refused.";
+        readonly notice: "requests to this server with more of them are refused";
+    };
+    readonly max_closing_pending: {
+        readonly unit: "size";
+        readonly default: number;
+        readonly min: 0;
+        readonly description: "Unprocessed input kept for all connections that were reset.";
+        readonly effect: "The input of further reset connections is dropped.";
+        readonly notice: "what waited of connections that were reset is dropped";
+    };
+    readonly max_waiting_messages: {
+        readonly unit: "size";
+        readonly default: 0;
+        readonly min: 0;
+        readonly zero: "means a quarter of `max_subscription_memory`";
+        readonly description: "Memory for messages queued for thousands of receivers. Their receiver lists may use as much again.";
+        readonly effect: "Further messages are delivered in one step, which delays other clients.";
+        readonly notice: "messages to thousands of receivers are delivered at once, and others wait";
+    };
+    readonly max_template_size: {
+        readonly unit: "size";
+        readonly default: number;
+        readonly min: 0;
+        readonly description: "Size of the permissions that a scoped signing key's template gives one user.";
+        readonly effect: "The user is refused.";
+        readonly notice: "users for whom a scoped signing key makes more rules are refused";
+    };
+    readonly max_import_crossings: {
+        readonly unit: "count";
+        readonly default: 1024;
+        readonly min: 0;
+        readonly description: "Service imports that one message may pass, summed over all its paths.";
+        readonly effect: "The message passes no further imports.";
+        readonly notice: "a request that service imports have multiplied goes through no more of them";
+    };
+    readonly max_log_lines: {
+        readonly unit: "count";
+        readonly default: 128;
+        readonly min: 0;
+        readonly description: "Log lines per minute about one connection.";
+        readonly effect: "Further lines are counted, and the count is logged.";
+        readonly notice: "what a connection repeats is counted, not logged";
+    };
+    readonly max_answer: {
+        readonly unit: "size";
+        readonly default: number;
+        readonly min: 0;
+        readonly description: "Maximum size of a message trace or a system response, before compression.";
+        readonly effect: "An error is sent instead.";
+        readonly notice: "an error is sent in place of a larger answer or trace";
+    };
+    readonly write_deadline: {
+        readonly unit: "duration";
+        readonly default: 10000;
+        readonly standard: true;
+        readonly description: "How long a write to a connection may take.";
+        readonly effect: "`write_timeout` decides; by default a client is closed as a slow consumer.";
+        readonly notice: "connections that take nothing for so long are closed";
+    };
+    readonly max_producer_stall: {
+        readonly unit: "duration";
+        readonly default: 30000;
+        readonly zero: "allows no such stall";
+        readonly description: "Total time for which one slow subscriber may pause producers that have other subscribers.";
+        readonly effect: "Those producers no longer wait for that subscriber.";
+    };
+};
+/** Limits that few operators change: the options of the `bounds` block. The minimum of each is 1. */
+declare const ADVANCED_LIMITS: {
+    readonly http_headers: {
+        readonly unit: "size";
+        readonly default: number;
+        readonly max: number;
+        readonly description: "Maximum header size of a monitoring request or a WebSocket upgrade.";
+        readonly effect: "The request is refused.";
+        readonly notice: "HTTP requests with longer ones are refused";
+    };
+    readonly http_open_requests: {
+        readonly unit: "size";
+        readonly default: number;
+        readonly max: number;
+        readonly description: "Memory for large unfinished HTTP requests on one port.";
+        readonly effect: "The oldest such connection is closed.";
+        readonly notice: "the oldest connections with long unfinished HTTP requests are closed";
+    };
+    readonly http_requests_ahead: {
+        readonly unit: "count";
+        readonly default: 64;
+        readonly max: 4096;
+        readonly description: "Pipelined requests on one monitoring connection.";
+        readonly effect: "The connection is closed.";
+        readonly notice: "connections that send more ahead to the monitor are closed";
+    };
+    readonly http_header_timeout: {
+        readonly unit: "duration";
+        readonly default: 5000;
+        readonly max: 300000;
+        readonly description: "Time for the TLS handshake, and for each request's headers, on the monitoring port.";
+        readonly effect: "The connection is closed.";
+        readonly notice: "connections to the monitor that have not finished TLS or their headers by then are closed";
+    };
+    readonly http_idle_timeout: {
+        readonly unit: "duration";
+        readonly default: 20000;
+        readonly max: 300000;
+        readonly description: "How long a monitoring connection may stay open without a request.";
+        readonly effect: "The connection is closed.";
+        readonly notice: "connections that send for so long, but no request, are closed";
+    };
+    readonly monitor_write_deadline: {
+        readonly unit: "duration";
+        readonly default: 10000;
+        readonly max: 300000;
+        readonly description: "How long a monitoring client may read nothing of a response.";
+        readonly effect: "The connection is closed.";
+        readonly notice: "connections that take nothing of an answer for so long are closed";
+    };
+    readonly proxy_header_timeout: {
+        readonly unit: "duration";
+        readonly default: 5000;
+        readonly max: 300000;
+        readonly description: "Time for a PROXY protocol header. The authentication timeout runs meanwhile.";
+        readonly effect: "The connection is closed.";
+        readonly notice: "connections that have not finished a PROXY header by then are closed";
+    };
+    readonly tls_records: {
+        readonly unit: "count";
+        readonly default: 64;
+        readonly max: 4096;
+        readonly description: "Key updates and session tickets that a TLS peer may send per second.";
+        readonly effect: "The connection is closed.";
+        readonly notice: "connections that ask for a second TLS handshake, or flood with keys or tickets, are closed";
+    };
+    readonly import_depth: {
+        readonly unit: "count";
+        readonly default: 32;
+        readonly max: 128;
+        readonly description: "Imports and mappings that a message may pass in a row.";
+        readonly effect: "The message goes no further.";
+        readonly notice: "a message goes through no more imports and mappings in a row";
+    };
+    readonly renamed_subject: {
+        readonly unit: "size";
+        readonly default: number;
+        readonly max: number;
+        readonly description: "Maximum subject length after a mapping or import. A longer subject may still grow by a quarter of this. A reload does not affect cached results.";
+        readonly effect: "The message or the subscription interest is dropped.";
+        readonly notice: "messages and interest that a mapping or import would give a longer subject are dropped";
+    };
+    readonly ended_requests: {
+        readonly unit: "count";
+        readonly default: 16384;
+        readonly max: 65536;
+        readonly description: "Finished requests through service imports that are remembered, in all accounts.";
+        readonly effect: "Late responses to older requests are dropped.";
+        readonly notice: "answers to unknown requests are dropped, which may be older ones or forged";
+    };
+    readonly late_answers: {
+        readonly unit: "count";
+        readonly default: 16;
+        readonly max: 255;
+        readonly description: "Responses to a finished request that still reach the exporting account.";
+        readonly effect: "Further responses are dropped.";
+        readonly notice: "further answers to a request that is over are dropped";
+    };
+    readonly logged_refusals: {
+        readonly unit: "count";
+        readonly default: 64;
+        readonly max: 256;
+        readonly description: "Subjects logged per hour as blocked by the rules of one leaf link.";
+        readonly effect: "One more line says that others follow; they are only counted.";
+        readonly notice: "further refusals by a leaf link's rules are counted, not logged";
+    };
+    readonly json_levels: {
+        readonly unit: "count";
+        readonly default: 1000;
+        readonly max: 1000;
+        readonly description: "Maximum JSON nesting in CONNECT, INFO and system requests.";
+        readonly effect: "The JSON is refused.";
+        readonly notice: "what is nested more deeply is refused";
+    };
+    readonly queue_name_length: {
+        readonly unit: "count";
+        readonly default: 16383;
+        readonly max: 16383;
+        readonly description: "Maximum length of a queue group name or a subscription id, in bytes.";
+        readonly effect: "The subscription is refused.";
+        readonly notice: "subscriptions with a longer one, or such a sid, are refused";
+    };
+    readonly traced_headers: {
+        readonly unit: "count";
+        readonly default: 1024;
+        readonly max: 16384;
+        readonly description: "Maximum number of headers in a traced message.";
+        readonly effect: "The message is not traced.";
+        readonly notice: "messages with more headers are not traced";
+    };
+    readonly ending_subscriptions: {
+        readonly unit: "size";
+        readonly default: number;
+        readonly max: number;
+        readonly description: "Memory for the subscriptions that monitoring keeps of closing connections.";
+        readonly effect: "Further closed connections are listed without their subscriptions.";
+        readonly notice: "further closed connections are remembered without their subscriptions";
+    };
+};
+type CamelCase<Name> = Name extends `${infer Head}_${infer Tail}` ? `${Head}${Capitalize<CamelCase<Tail>>}` : Name;
+/** A number for each row of a table, under the row's name in camelCase. */
+type ValuesOf<Table> = {
+    -readonly [Name in keyof Table as CamelCase<Name>]: number;
+};
+/** The values of the `bounds` block. */
+type AdvancedLimits = Readonly<ValuesOf<typeof ADVANCED_LIMITS>>;
+/** The values of all limits. */
+interface Limits extends ValuesOf<typeof LIMITS> {
+    bounds: AdvancedLimits;
+}
+
+type ResponseType = "singleton" | "stream" | "chunked";
+interface LatencySpec {
+    /** Where the metrics are published, in the exporting account. */
+    readonly subject: string;
+    /** Percent, or as the request's tracing headers say. */
+    readonly sampling: number | "headers";
+}
+interface ServiceExportSpec {
+    readonly subject: string;
+    readonly responseType: ResponseType;
+    /** How long a response may take, and how long a stream of them may pause. */
+    readonly threshold: Millis;
+    readonly latency: LatencySpec | null;
+    /** A traced request of an importer is traced in this account too. */
+    readonly allowTrace: boolean;
+}
+
+interface MappingDestination {
+    readonly subject: string;
+    /** Percent. */
+    readonly weight: number;
+    /** Used by servers of this cluster only; "" for the others. */
+    readonly cluster: string;
+}
+interface ServiceImportSpec {
+    readonly kind: "service";
+    /** The exporting account, and the subject there. */
+    readonly account: string;
+    readonly subject: string;
+    /** The local subject; may refer to the wildcards of `subject`. */
+    readonly to: string;
+    readonly share: boolean;
+}
+interface StreamImportSpec {
+    readonly kind: "stream";
+    /** The exporting account, and the subject there. */
+    readonly account: string;
+    readonly subject: string;
+    /** The local subject; may refer to the wildcards of `subject`. */
+    readonly to: string;
+    /** Traced messages are traced in this account too. */
+    readonly allowTrace: boolean;
+}
+/** Who may import an export. */
+interface ExportAccess {
+    /** The accounts that may import without an activation token; null if the export is public. */
+    readonly accounts: readonly string[] | null;
+    /** Position of the importer's name in the subject, from 1; 0 if not used. */
+    readonly accountTokenPosition: number;
+}
+interface StreamExportDefinition extends ExportAccess {
+    readonly kind: "stream";
+    readonly subject: string;
+}
+/** A `threshold` of 0 selects the default. */
+interface ServiceExportDefinition extends ExportAccess, ServiceExportSpec {
+    readonly kind: "service";
+}
+type ExportDefinition = StreamExportDefinition | ServiceExportDefinition;
+/** The local subject is `subject` behind `prefix`, or `to`, or `subject` if both are empty. */
+interface StreamImportDefinition extends StreamImportSpec {
+    readonly prefix: string;
+}
+type ImportDefinition = StreamImportDefinition | ServiceImportSpec;
+/** One source of a mapping block; the order of definitions matters. */
+interface MappingDefinition {
+    readonly subject: string;
+    readonly destinations: readonly MappingDestination[];
+}
+
+/** A duration to the nanosecond, as Go prints it: `1h30m0s`, `250ms`, `918.16µs`, `0s`. */
+declare function formatDuration(duration: Millis): string;
+
+interface JetStreamOptions {
+    /** False keeps the rest: a server without JetStream may still name its domain. */
+    readonly enabled: boolean;
+    /** As the block gives it. `Options.storeDir` is the one in force. */
+    readonly storeDir: string | null;
+    /** Null: derived from the machine. */
+    readonly maxMemoryStore: number | null;
+    readonly maxFileStore: number | null;
+    /** "" for none. */
+    readonly domain: string;
+    readonly syncInterval: Millis | "always";
+    readonly strict: boolean;
+    readonly key: string;
+    readonly prevKey: string;
+    readonly cipher: "chacha" | "aes";
+    readonly limits: JetStreamServerLimits;
+    readonly maxBufferedMsgs: number;
+    readonly maxBufferedSize: number;
+    readonly requestQueueLimit: number;
+    /** Null: as `requestQueueLimit`. */
+    readonly infoQueueLimit: number | null;
+    readonly extensionHint: string;
+    readonly uniqueTag: string;
+    readonly maxOutstandingCatchup: number | null;
+    readonly maxConcurrentIo: number;
+    readonly metaCompact: number;
+    readonly metaCompactSize: number;
+    readonly metaCompactSync: boolean;
+    readonly tpm: null;
+}
+/** 0 means that a limit is not set. */
+interface JetStreamServerLimits {
+    readonly maxAckPending: number;
+    readonly maxHaAssets: number;
+    readonly maxRequestBatch: number;
+    readonly duplicateWindow: Millis;
+    /** Negative: unlimited. */
+    readonly defaultMaxConsumers: number;
+    readonly batch: JetStreamBatchLimits;
+}
+interface JetStreamBatchLimits {
+    readonly maxInflightPerStream: number;
+    readonly maxInflightTotal: number;
+    readonly maxMsgs: number;
+    readonly timeout: Millis;
+}
+/** -1 means unlimited. */
+interface AccountJetStreamOptions {
+    readonly maxMemory: number;
+    readonly maxStore: number;
+    readonly maxStreams: number;
+    readonly maxConsumers: number;
+    readonly maxAckPending: number;
+    readonly memoryMaxStreamBytes: number;
+    readonly storeMaxStreamBytes: number;
+    readonly maxBytesRequired: boolean;
+    readonly clusterTraffic: string;
+}
+
+/** Names are case-sensitive, as on the wire; a list stands for a header that is given several times. */
+type HeadersInput = Readonly<Record<string, string | readonly string[]>>;
+type Headers = ReadonlyMap<string, readonly string[]>;
+/** A message that is about to cross a leaf link. */
+interface LinkMessage {
+    /** `out`: to the remote's server; `in`: from it. */
+    readonly direction: "out" | "in";
+    readonly subject: string;
+    /** "" without one. */
+    readonly reply: string;
+    readonly headers: Headers;
+    readonly data: Uint8Array;
+}
+/** Another subject, other headers; what is absent stays. */
+interface LinkChange {
+    readonly subject?: string | undefined;
+    readonly headers?: HeadersInput | undefined;
+}
+/** Called for each message in both directions, while it is on its way: be quick. An error drops the message. */
+type LinkFilter = (message: LinkMessage) => "keep" | "drop" | LinkChange;
+
+/** Everything a server can be told, defaults applied. */
+interface Options extends Readonly<Limits> {
+    readonly host: string;
+    /** -1 asks for any free port. */
+    readonly port: number;
+    readonly clientAdvertise: string | null;
+    /** null: the server id is the name. */
+    readonly serverName: string | null;
+    readonly serverTags: readonly string[];
+    readonly serverMetadata: Readonly<Record<string, string>>;
+    readonly featureFlags: Readonly<Record<string, boolean>>;
+    readonly debug: boolean;
+    readonly trace: boolean;
+    readonly traceVerbose: boolean;
+    readonly traceHeaders: boolean;
+    readonly logtime: boolean;
+    readonly logtimeUtc: boolean;
+    readonly logFile: string | null;
+    /** 0: files are not rotated. */
+    readonly logSizeLimit: number;
+    readonly logMaxNum: number;
+    readonly syslog: boolean;
+    readonly remoteSyslog: string | null;
+    readonly maxTracedMsgLen: number;
+    readonly pidFile: string | null;
+    readonly portsFileDir: string | null;
+    readonly httpHost: string | null;
+    /** 0: no monitoring listener. */
+    readonly httpPort: number;
+    readonly httpsPort: number;
+    readonly httpBasePath: string;
+    readonly authorization: AuthorizationOptions | null;
+    readonly accounts: readonly AccountOptions[] | null;
+    /** Subject mappings of the global account. */
+    readonly mappings: readonly MappingDefinition[];
+    readonly noAuthUser: string | null;
+    readonly systemAccount: string | null;
+    readonly noSystemAccount: boolean;
+    /** Operator JWTs, or names of files that hold one. */
+    readonly operator: readonly string[];
+    readonly trustedKeys: readonly string[];
+    readonly resolver: ResolverOptions | null;
+    readonly resolverTls: TlsOptions | null;
+    readonly resolverPreload: Readonly<Record<string, string>> | null;
+    readonly resolverPinnedAccounts: readonly string[];
+    readonly defaultSentinel: string | null;
+    readonly proxies: ProxiesOptions | null;
+    readonly tls: TlsOptions | null;
+    readonly allowNonTls: boolean;
+    readonly proxyProtocol: boolean;
+    readonly leafnodes: LeafNodesOptions;
+    readonly websocket: WebSocketOptions | null;
+    readonly cluster: ClusterOptions | null;
+    readonly gateway: GatewayOptions | null;
+    readonly jetstream: JetStreamOptions;
+    readonly mqtt: null;
+    readonly ocsp: boolean;
+    readonly ocspCache: boolean;
+    readonly storeDir: string | null;
+    readonly defaultJsDomain: Readonly<Record<string, string>>;
+    readonly profPort: number;
+    readonly profBlockRate: number;
+    readonly reloadBounds: boolean;
+    readonly pingInterval: Millis;
+    readonly pingMax: number;
+    readonly writeTimeout: WriteTimeoutPolicy;
+    readonly noFastProducerStall: boolean;
+    readonly lameDuckDuration: Millis;
+    readonly lameDuckGracePeriod: Millis;
+    readonly disableSublistCache: boolean;
+    readonly noHeaderSupport: boolean;
+    readonly connectErrorReports: number;
+    readonly reconnectErrorReports: number;
+}
+type WriteTimeoutPolicy = "default" | "close" | "retry";
+/** What happens to a link whose outbox is full: lose messages, hold the producers back, or close it. */
+type PendingPolicy = "drop" | "pause" | "close";
+/** A certificate and its key, as file names. */
+interface CertificateFiles {
+    readonly certFile: string;
+    readonly keyFile: string;
+}
+interface TlsOptions {
+    readonly certFile: string | null;
+    readonly keyFile: string | null;
+    readonly caFile: string | null;
+    readonly certs: readonly CertificateFiles[];
+    /** `optional`: a certificate is checked where the client has one. */
+    readonly verify: boolean | "optional";
+    readonly verifyAndMap: boolean;
+    readonly verifyCertAndCheckKnownUrls: boolean;
+    readonly insecure: boolean;
+    /** null: 2 s. */
+    readonly timeout: Millis | null;
+    /** IANA names; empty: the platform's choice. */
+    readonly cipherSuites: readonly string[];
+    readonly allowInsecureCipherSuites: boolean;
+    readonly curvePreferences: readonly string[];
+    readonly minVersion: "1.2" | "1.3" | null;
+    /** Handshakes per second; 0 is unlimited. */
+    readonly connectionRateLimit: number;
+    /** Lower-case hex SHA-256 of SubjectPublicKeyInfo. */
+    readonly pinnedCerts: readonly string[];
+    readonly handshakeFirst: HandshakeFirst;
+}
+/** `fallback`: after this time without a ClientHello the server sends INFO first after all; null = never. */
+interface HandshakeFirst {
+    readonly enabled: boolean;
+    readonly fallback: Millis | null;
+}
+interface UserOptions {
+    readonly user: string;
+    readonly password: string;
+    readonly account: string;
+    readonly permissions: Permissions | null;
+    /** Empty: all types. */
+    readonly allowedConnectionTypes: readonly ConnectionType[];
+    readonly proxyRequired: boolean;
+}
+interface NkeyUserOptions {
+    /** The public user key, `U…`. */
+    readonly nkey: string;
+    readonly account: string;
+    readonly permissions: Permissions | null;
+    readonly allowedConnectionTypes: readonly ConnectionType[];
+    readonly proxyRequired: boolean;
+}
+interface AuthorizationOptions {
+    /** The single user, "" if none. */
+    readonly user: string;
+    readonly password: string;
+    readonly token: string;
+    readonly timeout: Millis | null;
+    /** All belong to `$G`; default permissions are already applied. */
+    readonly users: readonly UserOptions[];
+    readonly nkeys: readonly NkeyUserOptions[];
+    readonly defaultPermissions: Permissions | null;
+    readonly authCallout: AuthCalloutOptions | null;
+    readonly proxyRequired: boolean;
+}
+interface AuthCalloutOptions {
+    readonly issuer: string;
+    readonly account: string;
+    readonly authUsers: readonly string[];
+    readonly xkey: string | null;
+    readonly allowedAccounts: readonly string[];
+}
+/** -1 stands for "no limit". */
+interface AccountLimits {
+    readonly maxConnections: number;
+    readonly maxSubscriptions: number;
+    readonly maxPayload: number;
+    readonly maxLeafnodes: number;
+}
+interface AccountOptions {
+    readonly name: string;
+    /** The public account key, if given. */
+    readonly nkey: string | null;
+    readonly users: readonly UserOptions[];
+    readonly nkeys: readonly NkeyUserOptions[];
+    readonly defaultPermissions: Permissions | null;
+    readonly exports: readonly ExportDefinition[];
+    readonly imports: readonly ImportDefinition[];
+    readonly mappings: readonly MappingDefinition[];
+    readonly limits: AccountLimits;
+    readonly jetstream: AccountJetStreamOptions | null;
+    readonly msgTrace: {
+        readonly dest: string;
+        readonly sampling: number;
+    } | null;
+}
+type ResolverOptions = {
+    readonly type: "memory";
+} | {
+    readonly type: "url";
+    readonly url: string;
+} | {
+    readonly type: "full" | "cache";
+    readonly dir: string;
+    readonly allowDelete: boolean;
+    readonly hardDelete: boolean;
+    /** Full only: how often servers compare their stores. */
+    readonly interval: Millis;
+    /** -1: unlimited. */
+    readonly limit: number;
+    /** Cache only. */
+    readonly ttl: Millis;
+    readonly timeout: Millis;
+};
+interface ProxiesOptions {
+    /** Public keys of the trusted proxies. */
+    readonly trusted: readonly string[];
+}
+/** Effective modes of the `compression` option; `s2_auto` picks by round-trip time. */
+type CompressionChoice = "not supported" | "off" | "accept" | "s2_auto" | "s2_uncompressed" | "s2_fast" | "s2_better" | "s2_best";
+interface CompressionOptions {
+    readonly mode: CompressionChoice;
+    /** Ascending; 0 skips a level. Only for `s2_auto`. */
+    readonly rttThresholds: readonly Millis[];
+}
+interface LeafNodesOptions {
+    readonly host: string;
+    /** 0: no listener. */
+    readonly port: number;
+    readonly authorization: LeafAuthorizationOptions | null;
+    readonly remotes: readonly LeafRemoteOptions[];
+    readonly reconnect: Millis;
+    readonly dialTimeout: Millis;
+    readonly tls: TlsOptions | null;
+    readonly advertise: string | null;
+    readonly noAdvertise: boolean;
+    readonly minVersion: string | null;
+    readonly compression: CompressionOptions;
+    readonly isolateLeafnodeInterest: boolean;
+    /** null: the server's. */
+    readonly pingInterval: Millis | null;
+    readonly pingMax: number | null;
+    /** null: the server's. */
+    readonly writeDeadline: Millis | null;
+    readonly writeTimeout: WriteTimeoutPolicy;
+    /** null: the server's. */
+    readonly maxPending: number | null;
+    readonly pendingPolicy: PendingPolicy;
+    readonly maxLag: Millis;
+}
+interface LeafAuthorizationOptions {
+    readonly user: string;
+    readonly password: string;
+    readonly nkey: string | null;
+    /** Where the single user, the nkey or unauthenticated links go. */
+    readonly account: string;
+    readonly timeout: Millis | null;
+    readonly users: readonly LeafUserOptions[];
+    readonly proxyRequired: boolean;
+}
+interface LeafUserOptions {
+    readonly user: string;
+    readonly password: string;
+    readonly account: string;
+    readonly proxyRequired: boolean;
+}
+interface LeafRemoteOptions {
+    readonly urls: readonly ServerUrl[];
+    readonly account: string;
+    readonly credentials: string | null;
+    /** A user seed, `SU…`. */
+    readonly nkey: string | null;
+    readonly tls: TlsOptions | null;
+    readonly hub: boolean;
+    readonly denyImports: readonly string[];
+    readonly denyExports: readonly string[];
+    /** null: no restriction. */
+    readonly allowImports: readonly string[] | null;
+    readonly allowExports: readonly string[] | null;
+    readonly noRandomize: boolean;
+    readonly wsCompression: boolean;
+    readonly wsNoMasking: boolean;
+    readonly jetstreamClusterMigrate: {
+        readonly leaderMigrateDelay: Millis;
+    } | null;
+    readonly isolateLeafnodeInterest: boolean;
+    readonly requestIsolation: boolean;
+    readonly compression: CompressionOptions;
+    readonly firstInfoTimeout: Millis;
+    /** null: that of `leafnodes`. */
+    readonly dialTimeout: Millis | null;
+    readonly disabled: boolean;
+    readonly proxy: HttpProxyOptions | null;
+    readonly ignoreDiscoveredServers: boolean;
+    /** Whether `/healthz?links=1` fails while this link is down. */
+    readonly required: boolean;
+    /** Upper bound of the exponential back-off between attempts. */
+    readonly reconnectMax: Millis;
+    /** null: that of `leafnodes`. */
+    readonly maxPending: number | null;
+    /** null: that of `leafnodes`. */
+    readonly pendingPolicy: PendingPolicy | null;
+    /** null: that of `leafnodes`. */
+    readonly maxLag: Millis | null;
+    readonly filter: LinkFilter | null;
+}
+interface HttpProxyOptions {
+    readonly url: string;
+    readonly username: string;
+    readonly password: string;
+    readonly timeout: Millis;
+    readonly tls: TlsOptions | null;
+}
+/** A URL of a server, taken apart; `port` has its default filled in. */
+interface ServerUrl {
+    readonly scheme: string;
+    readonly host: string;
+    readonly port: number;
+    readonly user: string | null;
+    readonly password: string | null;
+    readonly path: string;
+    /** As configured, with the default port added. */
+    readonly text: string;
+}
+interface WebSocketOptions {
+    readonly host: string;
+    /** 0: no listener. */
+    readonly port: number;
+    readonly advertise: string | null;
+    readonly noTls: boolean;
+    readonly tls: TlsOptions | null;
+    readonly sameOrigin: boolean;
+    readonly allowedOrigins: readonly string[];
+    readonly handshakeTimeout: Millis;
+    readonly compression: boolean;
+    readonly authorization: SimpleAuthorizationOptions | null;
+    readonly jwtCookie: string | null;
+    readonly userCookie: string | null;
+    readonly passCookie: string | null;
+    readonly tokenCookie: string | null;
+    readonly noAuthUser: string | null;
+    readonly headers: Readonly<Record<string, string>>;
+    /** null: the server's. */
+    readonly pingInterval: Millis | null;
+}
+interface SimpleAuthorizationOptions {
+    readonly user: string;
+    readonly password: string;
+    readonly token: string;
+    readonly timeout: Millis | null;
+}
+interface ClusterOptions {
+    /** null: another server of the cluster says it, or one is made. */
+    readonly name: string | null;
+    readonly host: string;
+    /** 0: no cluster. */
+    readonly port: number;
+    readonly authorization: AuthorizationOptions | null;
+    /** Still let in while the password is changed on one member after the other; "" else. */
+    readonly previousPassword: string;
+    /** `publish` is what others are told of (`import`), `subscribe` what is taken from them (`export`). */
+    readonly permissions: Permissions | null;
+    readonly tls: TlsOptions | null;
+    readonly routes: readonly ServerUrl[];
+    readonly advertise: string | null;
+    readonly noAdvertise: boolean;
+    readonly connectRetries: number;
+    readonly connectBackoff: boolean;
+    /** Negative: one connection for all accounts, as before 2.10. */
+    readonly poolSize: number;
+    readonly accounts: readonly string[];
+    readonly compression: CompressionOptions;
+    /** null: the server's. */
+    readonly pingInterval: Millis | null;
+    readonly pingMax: number | null;
+    readonly writeDeadline: Millis | null;
+    readonly writeTimeout: WriteTimeoutPolicy;
+}
+interface GatewayOptions {
+    readonly name: string | null;
+}
+
+interface ConfigHost$1 {
+    /** The text of a file; throws an error whose message is fit to print (`open x: no such file or directory`). */
+    readFile(path: string): string;
+    env(name: string): string | undefined;
+    /** Joins path elements and cleans the result; `b` stays below `a` even when it is absolute. */
+    join(a: string, b: string): string;
+    dirname(path: string): string;
+    /** Lower-case hex SHA-256 of the UTF-8 text. */
+    sha256(text: string): string;
+    /** Everything that is wrong with the files of a TLS block. Of one that is not `isSound`, only those that cannot be read. */
+    checkTls?(tls: TlsOptions, isSound: boolean): readonly string[];
+    /** What is wrong with an operator JWT, or null. */
+    checkOperatorJwt?(jwt: string): string | null;
+    /** Whether an account JWT decodes. */
+    checkAccountJwt?(jwt: string): boolean;
+    /** Makes a directory and its parents where they are missing; answers what went wrong, or null. */
+    makeDirectory?(path: string): string | null;
+}
+
+interface Place {
+    readonly file: string;
+    /** 0: not known. */
+    readonly line: number;
+    readonly column: number;
+    /** The option path, for options given by a program. */
+    readonly path: string | null;
+}
+interface ConfigProblem extends Place {
+    readonly message: string;
+}
+/** A configuration that cannot be used. `message` lists everything, warnings first, one a line. */
+declare class ConfigError extends Error {
+    readonly code = "CONFIG";
+    readonly errors: readonly ConfigProblem[];
+    readonly warnings: readonly ConfigProblem[];
+    constructor(errors: readonly ConfigProblem[], warnings?: readonly ConfigProblem[]);
+}
+/** The line a user reads. */
+declare function formatProblem(problem: ConfigProblem): string;
+/** `file:line:column`, or the option's path; "" where nothing is known. */
+declare function placeText(place: Place | null): string;
+
+type ConfigValue = {
+    readonly kind: "string";
+    readonly text: string;
+} | {
+    readonly kind: "integer";
+    readonly value: bigint;
+} | {
+    readonly kind: "float";
+    readonly value: number;
+} | {
+    readonly kind: "boolean";
+    readonly value: boolean;
+} | {
+    readonly kind: "timestamp";
+    readonly text: string;
+} | {
+    readonly kind: "array";
+    readonly items: readonly ConfigNode[];
+} | {
+    readonly kind: "map";
+    readonly entries: ReadonlyMap<string, ConfigNode>;
+}
+/** What only a program can give: `null`, `NaN`, a function. `what` names it in errors. */
+ | {
+    readonly kind: "foreign";
+    readonly what: string;
+    readonly value: unknown;
+};
+interface ConfigNode {
+    readonly value: ConfigValue;
+    readonly file: string;
+    readonly line: number;
+    readonly column: number;
+    /** The option path of a value given by a program (`leafnodes.remotes[0].urls`); null in files. */
+    readonly path: string | null;
+    /** Set when a variable refers to this value: its key may then be one that no option has. */
+    usedVariable: boolean;
+}
+
+/** Whether a changed option takes effect in a running server. */
+type ReloadClass = "hot" | "restart";
+
+/** A member's name (`denyExports`), an index of a list, or a name chosen by the user (of an account). */
+type PlaceStep = string | number;
+declare class ConfigPlaces {
+    #private;
+    constructor(root: ConfigNode | null);
+    /** The value at a path; null where it was not given. */
+    node(...steps: readonly PlaceStep[]): ConfigNode | null;
+    /** The place of the deepest given part of a path. */
+    of(...steps: readonly PlaceStep[]): Place | null;
+    /** The place of a subject in a list of subjects; of the list if it does not hold it. */
+    entry(list: ConfigNode | null, subject: string): Place | null;
+    /** The block of the user with this name, token or public key, wherever users may stand. */
+    user(name: string): ConfigNode | null;
+    /** A list of a user's permissions, or the nearest part of them that was given. */
+    permission(user: ConfigNode, direction: "publish" | "subscribe", list: "allow" | "deny" | null): ConfigNode | null;
+}
+
+/** Where options came from, besides their values. */
+interface OptionsOrigin {
+    /** Dotted option names that were given (`leafnodes.port`), as opposed to defaulted. */
+    readonly explicit: ReadonlySet<string>;
+    /** Whether some configured password is not a bcrypt hash. */
+    readonly plaintextPasswords: boolean;
+    /** `sha256:<hex>` of the parsed file, or "". */
+    readonly digest: string;
+    /** The file the options were read from, or null. */
+    readonly file: string | null;
+    /** Where each option stands there. */
+    readonly places: ConfigPlaces;
+}
+/** Options with what is known of where they came from. */
+interface LoadedOptions {
+    readonly options: Options;
+    readonly origin: OptionsOrigin;
+    /** A server starts in spite of these; checking a configuration fails on them. */
+    readonly warnings: readonly ConfigProblem[];
+}
+/** What JSON can hold; absent where undefined. */
+type InputValue = string | number | boolean | null | undefined | readonly InputValue[] | {
+    readonly [name: string]: InputValue;
+};
+/** All defaults. */
+declare function defaultOptions(): LoadedOptions;
+/** Whether a configured password is a bcrypt hash. */
+declare const isBcryptHash: (password: string) => boolean;
+
+/** All users of the configuration, wherever they stand. */
+declare function allUsers(options: Options): readonly UserOptions[];
+/** All users given by nkey, wherever they stand. */
+declare function allNkeys(options: Options): readonly NkeyUserOptions[];
+/** Everything that keeps a server from starting with these options; the first is what a user should read. */
+declare function validateOptions(options: Options): readonly string[];
+
+interface OptionChange {
+    /** The member of `Options`, or a dotted name below one. */
+    readonly name: string;
+    /** Notices to log once it took effect. */
+    readonly log: readonly string[];
+}
+interface OptionsDiff {
+    readonly changes: readonly OptionChange[];
+    /** Why this cannot be reloaded; the first is what a user should read. Empty: it can. */
+    readonly refusals: readonly string[];
+}
+/** Whether a remote's link must be made anew for its new options. */
+declare function needsNewLink$1(old: LeafRemoteOptions, next: LeafRemoteOptions): boolean;
+
+/** Compares all options of two configurations. */
+declare function diffOptions$1(old: Options, next: Options): OptionsDiff;
+
+/** What tells remotes apart: URLs with their credentials, account, and who we are there. */
+declare function remoteIdentity(remote: LeafRemoteOptions): string;
+
+/** null for what is no URL. `defaultPort` fills in a missing port; those of ws and wss are 80 and 443. */
+declare function parseServerUrl(input: string, defaultPort: number): ServerUrl | null;
+
+interface OptionDescription {
+    readonly name: string;
+    readonly aliases: readonly string[];
+    readonly kind: string;
+    /** The default as configuration text; "" where there is none. */
+    readonly fallback: string;
+    readonly reload: ReloadClass;
+    readonly doc: string;
+    readonly unsupported: boolean;
+    /** The name of the block's table, where the option is one, or a list or map of such. */
+    readonly block: string | null;
+    /** Whether a program may say `null` for "not configured". */
+    readonly nullable: boolean;
+}
+interface BlockDescription {
+    /** `leafnodes.remotes`; `options` for the top level. */
+    readonly name: string;
+    readonly options: readonly OptionDescription[];
+}
+/** Every block and every option there is. */
+declare function describeOptions(): readonly BlockDescription[];
+
+/** What reading a configuration needs from its surroundings. */
+interface ConfigHost extends Omit<ConfigHost$1, "checkTls"> {
+    /** What is wrong with the files of a TLS block, or null. */
+    checkTls?(tls: TlsOptions): string | null;
+}
+/** @deprecated `OptionsInput` of `frond` checks every level. */
+type OptionsInput = {
+    readonly [Name in keyof Options | "listen" | "http" | "https"]?: InputValue;
+};
+/** Reads a configuration file. Throws a `ConfigError` that lists every problem. */
+declare function loadConfig(host: ConfigHost, file: string): LoadedOptions;
+/** As `loadConfig`, for a text. `file` is its name in errors, and the base of its includes. */
+declare function loadConfigText(host: ConfigHost, text: string, file?: string): LoadedOptions;
+/** @deprecated `startServer(options)` takes and checks the object itself. */
+declare function optionsFromObject(input: OptionsInput | Readonly<Record<string, InputValue>>, host?: ConfigHost | null): LoadedOptions;
+/** @deprecated Use `startServer({ configFile, ...overrides })`. */
+declare function applyOverrides(loaded: LoadedOptions, overrides: OptionsInput, host?: ConfigHost | null): LoadedOptions;
+/** @deprecated `server.reload` and `frond-server -t --test_reload` report what cannot change. */
+declare const diffOptions: typeof diffOptions$1;
+/** @deprecated `server.remotes` reconnects a link when a change needs it. */
+declare const needsNewLink: typeof needsNewLink$1;
+/** The name of a remote in messages. */
+declare function remoteName(remote: LeafRemoteOptions): string;
+/** Milliseconds for a text such as `1h30m`, or what is wrong with it. */
+declare function parseDuration(text: string): number | {
+    readonly fault: string;
+};
+/** The URL without its password or token, for logs and messages. */
+declare function redactedUrl(url: ServerUrl): string;
+
+export { ConfigError, ConfigPlaces, allNkeys, allUsers, applyOverrides, defaultOptions, describeOptions, diffOptions, formatDuration, formatProblem, isBcryptHash, loadConfig, loadConfigText, needsNewLink, optionsFromObject, parseDuration, parseServerUrl, placeText, redactedUrl, remoteIdentity, remoteName, validateOptions };
+export type {
+  AccountLimits,
+  AccountOptions,
+  AuthCalloutOptions,
+  AuthorizationOptions,
+  CertificateFiles,
+  ClusterOptions,
+  CompressionChoice,
+  CompressionOptions,
+  ConfigHost,
+  ConfigProblem,
+  GatewayOptions,
+  HandshakeFirst,
+  HttpProxyOptions,
+  InputValue,
+  LeafAuthorizationOptions,
+  LeafNodesOptions,
+  LeafRemoteOptions,
+  LeafUserOptions,
+  LoadedOptions,
+  NkeyUserOptions,
+  OptionChange,
+  Options,
+  OptionsDiff,
+  OptionsInput,
+  PendingPolicy,
+  Place,
+  PlaceStep,
+  ProxiesOptions,
+  ResolverOptions,
+  ServerUrl,
+  SimpleAuthorizationOptions,
+  TlsOptions,
+  UserOptions,
+  WebSocketOptions,
+  WriteTimeoutPolicy,
+};

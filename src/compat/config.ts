@@ -1,0 +1,105 @@
+/**
+ * `frond/config`: reads and compares configurations without a server. These functions keep their
+ * first signatures, whatever becomes of the configuration layer behind them.
+ */
+import * as config from "../config/index.ts";
+import { redactedUrl as redactedText } from "../core/index.ts";
+import type { InputValue, LoadedOptions, Options, ServerUrl, TlsOptions } from "../config/index.ts";
+
+export type * from "../config/options.ts";
+export {
+  allNkeys,
+  allUsers,
+  ConfigError,
+  ConfigPlaces,
+  type ConfigProblem,
+  defaultOptions,
+  describeOptions,
+  formatProblem,
+  type InputValue,
+  isBcryptHash,
+  type LoadedOptions,
+  type OptionChange,
+  type OptionsDiff,
+  parseServerUrl,
+  type Place,
+  type PlaceStep,
+  placeText,
+  remoteIdentity,
+  validateOptions,
+} from "../config/index.ts";
+export { formatDuration } from "../core/index.ts";
+
+/** What reading a configuration needs from its surroundings. */
+export interface ConfigHost extends Omit<config.ConfigHost, "checkTls"> {
+  /** What is wrong with the files of a TLS block, or null. */
+  checkTls?(tls: TlsOptions): string | null;
+}
+
+/** @deprecated `OptionsInput` of `frond` checks every level. */
+export type OptionsInput = {
+  readonly [Name in keyof Options | "listen" | "http" | "https"]?: InputValue;
+};
+
+/** Reads a configuration file. Throws a `ConfigError` that lists every problem. */
+export function loadConfig(host: ConfigHost, file: string): LoadedOptions {
+  return config.loadConfig(adapted(host), file);
+}
+
+/** As `loadConfig`, for a text. `file` is its name in errors, and the base of its includes. */
+export function loadConfigText(host: ConfigHost, text: string, file = ""): LoadedOptions {
+  return config.loadConfigText(adapted(host), text, file);
+}
+
+/** @deprecated `startServer(options)` takes and checks the object itself. */
+export function optionsFromObject(
+  input: OptionsInput | Readonly<Record<string, InputValue>>,
+  host: ConfigHost | null = null,
+): LoadedOptions {
+  return config.optionsFromObject(input, host && adapted(host));
+}
+
+/** @deprecated Use `startServer({ configFile, ...overrides })`. */
+export function applyOverrides(
+  loaded: LoadedOptions,
+  overrides: OptionsInput,
+  host: ConfigHost | null = null,
+): LoadedOptions {
+  return config.applyOverrides(loaded, overrides, host && adapted(host));
+}
+
+/** @deprecated `server.reload` and `frond-server -t --test_reload` report what cannot change. */
+export const diffOptions: typeof config.diffOptions = config.diffOptions;
+
+/** @deprecated `server.remotes` reconnects a link when a change needs it. */
+export const needsNewLink: typeof config.needsNewLink = config.needsNewLink;
+
+/** The name of a remote in messages. */
+export function remoteName(remote: config.LeafRemoteOptions): string {
+  return config.remoteName(remote);
+}
+
+/** Milliseconds for a text such as `1h30m`, or what is wrong with it. */
+export function parseDuration(text: string): number | { readonly fault: string } {
+  return config.parseDuration(text);
+}
+
+/** The URL without its password or token, for logs and messages. */
+export function redactedUrl(url: ServerUrl): string {
+  return redactedText(url.text);
+}
+
+/** Methods are called on the user's object, which may be an instance with private members. */
+function adapted(host: ConfigHost): config.ConfigHost {
+  return {
+    ...(host.checkOperatorJwt && { checkOperatorJwt: host.checkOperatorJwt.bind(host) }),
+    ...(host.checkAccountJwt && { checkAccountJwt: host.checkAccountJwt.bind(host) }),
+    ...(host.makeDirectory && { makeDirectory: host.makeDirectory.bind(host) }),
+    readFile: (path) => host.readFile(path),
+    env: (name) => host.env(name),
+    join: (a, b) => host.join(a, b),
+    dirname: (path) => host.dirname(path),
+    sha256: (text) => host.sha256(text),
+    checkTls: (tls, isSound) => [(isSound ? host.checkTls?.(tls) : null) ?? []].flat(),
+  };
+}
