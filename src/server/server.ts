@@ -183,7 +183,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
       this.log(
         "warn",
         "",
-        "No more threads can be started: all work is done in one, and host names are not looked up until there is room",
+        "No more threads can be started: all work is done in one until there is room",
       );
     try {
       await this.prepare();
@@ -322,7 +322,9 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
     const certificates = (error as { certificates?: string }).certificates ?? "";
     const what = `${KINDS[kind].tlsName} handshake error`;
     const label = link?.label ?? where;
-    this.log(isQuiet(error) ? "debug" : "error", label, `${what}: ${text}${certificates}`);
+    // Load balancers probe client and leaf ports. Nothing should probe a route port.
+    const isProbe = kind !== "route" && isQuiet(error);
+    this.log(isProbe ? "debug" : "error", label, `${what}: ${text}${certificates}`);
     if (link !== null) this.transportFailed(link, "TLS Handshake Failure");
   }
 

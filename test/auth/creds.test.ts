@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { decoratedJwt, sections, signatureFault, signNonce } from "../../src/auth/index.ts";
+import { decoratedJwt, parseCredentials, sections, signatureFault, signNonce } from "../../src/auth/index.ts";
 import { Key, NONCE, TestCrypto } from "./fixtures.ts";
 
 const crypto = new TestCrypto();
@@ -25,6 +25,37 @@ test("a creds file holds a JWT and a seed, whatever its line ends", () => {
     assert.deepEqual(sections(text), ["eyJ0.eyJq-_.c2ln=", user.seed]);
     assert.equal(decoratedJwt(text), "eyJ0.eyJq-_.c2ln=");
   }
+});
+
+const SAVED_FORMS = {
+  CR: CREDS.replaceAll("\n", "\r"),
+  BOM: `\uFEFF${CREDS}`,
+  "BOM read as Latin-1": Buffer.from(`\uFEFF${CREDS}`).toString("latin1"),
+  "UTF-16": Buffer.from(`\uFEFF${CREDS}`, "utf16le").toString("latin1"),
+  indented: CREDS.replaceAll(/^/gm, "  "),
+  "trailing blanks": CREDS.replaceAll("\n", " \n"),
+  "double spaced": CREDS.replaceAll("\n", "\n\n"),
+  "one line": CREDS.replaceAll("\n", " "),
+  "text before the first line": `creds: ${CREDS}`,
+  "a hyphenated label": CREDS.replaceAll("USER JWT", "USER-JWT"),
+  "only dashes": CREDS.replaceAll(/^-.*-$/gm, "--------"),
+  "a YAML document": `---\nname\n${CREDS}`,
+  "a bare seed": CREDS.replaceAll(/^.*NKEY SEED.*\n/gm, ""),
+  twice: CREDS + CREDS,
+};
+
+for (const [form, text] of Object.entries(SAVED_FORMS)) {
+  test(`a creds file is read in this form: ${form}`, () => {
+    assert.deepEqual(parseCredentials(text), { jwt: "eyJ0.eyJq-_.c2ln=", seed: user.seed });
+  });
+}
+
+test("an unusable creds file is refused with the reason", () => {
+  assert.equal(parseCredentials(""), "has no JWT");
+  assert.equal(parseCredentials("-".repeat(100_000)), "has no JWT");
+  assert.equal(parseCredentials(CREDS.slice(120)), "has no JWT");
+  assert.equal(parseCredentials(CREDS.slice(0, 120)), "has no seed");
+  assert.equal(parseCredentials(CREDS.replace(user.seed, "SUX")), "has malformed seed");
 });
 
 test("plain files are their own content", () => {

@@ -177,9 +177,9 @@ test("a system log is reached by tcp", async (t) => {
     .split("\n")
     .map((line) => REMOTE.exec(line)?.slice(1));
   assert.deepEqual(seen, [
-    ["29", "a - b"],
-    ["27", "c"],
-    ["31", "d"],
+    ["5", "a - b"],
+    ["3", "c"],
+    ["7", "d"],
   ]);
 });
 
@@ -192,7 +192,7 @@ test("a system log is reached by a path", async (t) => {
   await until("the line", () => received.text.includes("end"));
   assert.match(
     received.text,
-    /^<26>[A-Z][a-z]{2} [ \d]\d \d\d:\d\d:\d\d frond-server\[7\]: end\n$/,
+    /^<2>[A-Z][a-z]{2} [ \d]\d \d\d:\d\d:\d\d frond-server\[7\]: end\n$/,
   );
 });
 
@@ -206,7 +206,8 @@ test("a system log is reached by udp", async (t) => {
   log.logger.log("warn", "", "careful");
   await log.close();
   await until("the datagram", () => text !== "");
-  assert.deepEqual(REMOTE.exec(text)?.slice(1), ["28", "careful"]);
+  assert.deepEqual(REMOTE.exec(text.trimEnd())?.slice(1), ["4", "careful"]);
+  assert.ok(text.endsWith("careful\n"));
 });
 
 const UNREACHABLE: readonly (readonly [string, RegExp])[] = [

@@ -1,13 +1,13 @@
 /** Node ends the process if its pool of threads finds no room, so whatever uses the pool looks first. */
 import assert from "node:assert/strict";
-import { readdirSync, renameSync, writeFileSync } from "node:fs";
+import { readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
 import { connect } from "@nats-io/transport-node";
 import { encodeAccount, encodeOperator, encodeUser } from "@nats-io/jwt";
 import { createAccount, createOperator, createUser } from "@nats-io/nkeys";
 import { directory } from "../../src/testing/servers/directory.ts";
-import { ServerProcess, until } from "./server-process.ts";
+import { ServerProcess } from "./server-process.ts";
 import { slowTest } from "../support/slow.ts";
 
 const LINUX = { skip: process.platform !== "linux" && "only Linux lists a process' threads" };
@@ -68,30 +68,20 @@ for (const limit of [container, service, user, neighbour])
     },
   );
 
-slowTest("without a thread no host name is looked up, until there is room", LINUX, async (t) => {
+test("without a thread a leaf still resolves its hub's name", LINUX, async (t) => {
   const server = start(t, container(0), LEAF);
-  await server.logged(/lookup localhost.*no thread is left/);
+  await server.logged(/dial tcp .*: connect: /);
   assert.match(server.text, /\[WRN\] No more threads can be started/);
-  const before = threadsOf(server);
-  writeFileSync(server.path("next.json"), JSON.stringify(container(4)));
-  renameSync(server.path("next.json"), server.path("system.json"));
-  await until("a thread for the lookup", () => threadsOf(server) > before);
 });
 
-test("without a thread a syslog's host name is an error that says so", async (t) => {
-  const server = start(t, container(0), `${LISTEN}, remote_syslog: "udp://localhost:514"`);
-  assert.equal(await server.exited(), 1);
-  await server.logged(/lookup localhost: no thread is left/);
-});
-
-test("without a thread a resolver's host name is an error that says so", async (t) => {
+test("without a thread a resolver's host name is still resolved", LINUX, async (t) => {
   const operator = await encodeOperator("O", createOperator());
   const server = start(
     t,
     container(0),
     `${LISTEN}, operator: ${operator}, resolver: URL("http://localhost:1/")`,
   );
-  await server.logged(/no thread is left/);
+  await server.logged(/connection refused|ECONNREFUSED/);
 });
 
 test("without a thread the main one checks the signature of a JWT's user", LINUX, async (t) => {

@@ -7,26 +7,46 @@ import { encodeBase64Url } from "./base64.ts";
 import type { Crypto } from "../crypto.ts";
 import { decodeSeed } from "./nkeys.ts";
 
-const ARMOUR = /^\s*-{3,}.*-{3,}$/;
-const CLOSING = /^-{3,}.*-{3,}$/;
-const BODY = /^[\w\-.=]+$/;
+/** The dashes that end a BEGIN line, a one-word body, and the dashes that start the END line. */
+const SECTION = /(?<!-)-{3,}\s+([\w.=][\w\-.=]*)\s+(?=-{3})/g;
+/** A JWT or a seed. Another word between two lines of dashes is a note. */
+const CONTENT = /^(?:eyJ|S[A-Z2-7]+$)/;
+/** A byte order mark, decoded as UTF-8 or as Latin-1, and the zero bytes of UTF-16. */
+// oxlint-disable-next-line no-control-regex
+const ENCODING_MARKS = /^(?:\uFEFF|\u00EF\u00BB\u00BF|\u00FF\u00FE|\uFFFD\uFFFD)|\u0000/g;
+const SEED = /\bS[OAU][A-Z2-7]{56}\b/;
 
-/** The bodies of the armoured sections of a text, in order. Lines may end in LF or CRLF. */
+/**
+ * The bodies of the armoured sections of a text, in order. A byte order mark, any line ending,
+ * indentation, blank lines and text around the sections are ignored.
+ */
 export function sections(text: string): string[] {
-  const lines = text.split(/\r?\n/);
-  const bodies: string[] = [];
-  for (let i = 0; i + 2 < lines.length; i++) {
-    const [opening = "", body = "", closing = ""] = lines.slice(i, i + 3);
-    if (!ARMOUR.test(opening) || !BODY.test(body) || !CLOSING.test(closing)) continue;
-    bodies.push(body);
-    i += 2;
-  }
-  return bodies;
+  const plain = text.replaceAll(ENCODING_MARKS, "");
+  return Array.from(plain.matchAll(SECTION), ([, body = ""]) => body).filter((body) =>
+    CONTENT.test(body),
+  );
+}
+
+/** The content of a `.creds` file. */
+export interface UserCredentials {
+  readonly jwt: string;
+  readonly seed: string;
+}
+
+/** Parses a `.creds` file. If it is unusable, returns the reason, such as "has no seed". */
+export function parseCredentials(text: string): UserCredentials | string {
+  const [jwt, second] = sections(text);
+  if (jwt === undefined || SEED.test(jwt)) return "has no JWT";
+  // Like Go's clients, accept a seed without the lines around it.
+  const seed = second ?? SEED.exec(text.replaceAll(ENCODING_MARKS, ""))?.[0];
+  if (seed === undefined) return "has no seed";
+  const kind = decodeSeed(seed)?.kind ?? "curve";
+  return kind === "curve" ? "has malformed seed" : { jwt, seed };
 }
 
 /** The JWT of a decorated text: the first section, or the whole text if it has none. */
 export function decoratedJwt(text: string): string {
-  return sections(text)[0] ?? text.trim();
+  return sections(text)[0] ?? text.replaceAll(ENCODING_MARKS, "").trim();
 }
 
 /** The signature of a nonce's text, base64url; null if the seed is malformed. */

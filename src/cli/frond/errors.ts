@@ -5,6 +5,7 @@
  * library is translated here and nowhere else.
  */
 import { errors } from "@nats-io/transport-node";
+import { KEY_USAGE_ADVICE } from "../../transports/node/tls/key-usage.ts";
 
 /** Ends the command with one line on standard error. */
 export class CliError extends Error {
@@ -24,6 +25,7 @@ const UNREACHABLE = new Set([
   "ENETUNREACH",
   "ENOTFOUND",
   "EAI_AGAIN",
+  "ETIMEOUT",
   "ETIMEDOUT",
   "EPIPE",
 ]);
@@ -54,6 +56,9 @@ export function errorText(error: unknown): string {
   }
   if (error instanceof errors.PermissionViolationError) {
     return `nats: permissions violation: ${error.message.replace(/^'|'$/g, "")}`;
+  }
+  if (errorCode(error, (name) => name === "INVALID_PURPOSE") !== undefined) {
+    return `nats: tls error: tls: failed to verify certificate: x509: ${KEY_USAGE_ADVICE}`;
   }
   const code = errorCode(error, (name) => CERTIFICATE.test(name));
   if (code !== undefined || UNTRUSTED.test(error.message)) {

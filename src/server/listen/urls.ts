@@ -1,9 +1,17 @@
 /** The URLs by which a listener can be reached from this machine, and those of a wildcard by all its addresses. */
 import { readFileSync } from "node:fs";
 import { SocketAddress } from "node:net";
-import { networkInterfaces, type NetworkInterfaceInfo } from "node:os";
+import os, { type NetworkInterfaceInfo } from "node:os";
 import { isWildcard, joinHostPort } from "../../transports/address.ts";
 import { type BoundAddress } from "../../transports/node/index.ts";
+import { querySystem } from "../node/system-query.ts";
+
+type Interface = Pick<NetworkInterfaceInfo, "address" | "family" | "internal">;
+
+/** Used where the interfaces cannot be listed: on Android, or when systemd blocks netlink. */
+const LOOPBACK: Readonly<Record<string, Interface[] | undefined>> = {
+  lo: [{ address: "127.0.0.1", family: "IPv4", internal: true }],
+};
 
 /** 127.0.0.1 comes first: it answers wherever a wildcard listens. */
 export function urlsOf(scheme: string, listener: BoundAddress | null): string[] {
@@ -30,8 +38,8 @@ export function addressesToSelf(port: number): ReadonlySet<string> {
 }
 
 /** An address of the link alone needs a zone, which a URL does not carry. */
-function interfaces(withIpv6: boolean): NetworkInterfaceInfo[] {
-  return Object.values(networkInterfaces())
+function interfaces(withIpv6: boolean): Interface[] {
+  return Object.values(querySystem(() => os.networkInterfaces(), LOOPBACK))
     .flatMap((list) => list ?? [])
     .filter((one) => one.family === "IPv4" || (withIpv6 && !/^fe[89ab].:/.test(one.address)));
 }
@@ -53,11 +61,7 @@ export function unreadyAddresses(table = addressTable()): string[] {
 }
 
 function addressTable(): string {
-  try {
-    return readFileSync("/proc/net/if_inet6", "latin1");
-  } catch {
-    return "";
-  }
+  return querySystem(() => readFileSync("/proc/net/if_inet6", "latin1"), "");
 }
 
 function ownAddresses(withIpv6: boolean): string[] {

@@ -39,10 +39,7 @@ export function authenticationHost(server: Served): OperatorHost {
     },
     accountGet: () => {
       const { resolverTls, bounds } = server.options;
-      return accountGet(
-        resolverTls === null ? null : buildClientTls(resolverTls, bounds),
-        bounds.tlsRecords,
-      );
+      return accountGet(buildClientTls(resolverTls, bounds));
     },
     openDirectory: (path) => new JwtDirectory(path, server.sharedTokens),
     serverInfo: () => server.system.bus.info(),

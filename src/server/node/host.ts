@@ -4,7 +4,7 @@
  */
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
-import { dirname, posix } from "node:path";
+import nodePath, { type PlatformPath } from "node:path";
 import { messageOf } from "../../core/index.ts";
 import {
   type Decoded,
@@ -21,6 +21,11 @@ import { makeDirectory } from "./resolver-files.ts";
 
 const CRYPTO = new NodeCrypto();
 
+/** Joins `include` paths with the platform's separators, as Go's `filepath` does. */
+export function includePaths(platform: PlatformPath): Pick<ConfigHost, "join" | "dirname"> {
+  return { join: (a, b) => platform.join(a, b), dirname: (file) => platform.dirname(file) };
+}
+
 const HOST: ConfigHost = {
   readFile(path) {
     try {
@@ -34,8 +39,7 @@ const HOST: ConfigHost = {
     }
   },
   env: (name) => process.env[name],
-  join: (a, b) => posix.join(a, b),
-  dirname,
+  ...includePaths(nodePath),
   sha256: (text) => createHash("sha256").update(text).digest("hex"),
   checkTls: tlsFaults,
   makeDirectory,

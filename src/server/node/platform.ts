@@ -114,6 +114,7 @@ async function dial(
       targetPort: port,
       timeoutMs: proxy.timeout > 0 ? proxy.timeout : timeoutMs,
       tls: buildClientTls(proxy.tls, settings.limits()),
+      tlsTimeoutMs: proxy.tls?.timeout,
       signal,
     },
     NO_HANDLER,

@@ -2,12 +2,13 @@
 import { availableParallelism } from "node:os";
 import type { ProcessFacts } from "../../monitoring/index.ts";
 import { performanceNow } from "../../transports/timers.ts";
+import { querySystem } from "./system-query.ts";
 
 const FRESH_MS = 100;
 
 /** Memory and processor time of this process; `cpuPercent` is since the last call. */
 export class ProcessMeter {
-  #cpu = process.cpuUsage();
+  #cpu = querySystem(() => process.cpuUsage(), { user: 0, system: 0 });
   #at = performanceNow();
   #percent = 0;
   #last: { readonly at: number; readonly facts: ProcessFacts } | null = null;
@@ -28,13 +29,14 @@ export class ProcessMeter {
 
   #measure(at: number): ProcessFacts {
     if (at - this.#at >= 1000) {
-      const { user, system } = process.cpuUsage(this.#cpu);
-      this.#percent = Math.round(((user + system) / 10 / (at - this.#at)) * 10) / 10;
-      this.#cpu = process.cpuUsage();
+      const cpu = querySystem(() => process.cpuUsage(), this.#cpu);
+      const micros = cpu.user + cpu.system - this.#cpu.user - this.#cpu.system;
+      this.#percent = Math.round(micros / (at - this.#at)) / 10;
+      this.#cpu = cpu;
       this.#at = at;
     }
-    const { rss, heapUsed, heapTotal } = process.memoryUsage();
-    const cores = availableParallelism();
+    const { rss, heapUsed, heapTotal } = querySystem(() => process.memoryUsage(), null) ?? this.#estimate();
+    const cores = querySystem(availableParallelism, 1);
     return {
       memory: rss,
       heapUsed,
@@ -43,5 +45,13 @@ export class ProcessMeter {
       cores,
       commandLine: this.#commandLine,
     };
+  }
+
+  /** The resident size comes from a file. Without it, the last or else the peak size is shown. */
+  #estimate(): { rss: number; heapUsed: number; heapTotal: number } {
+    const heap = process.getBuiltinModule("node:v8").getHeapStatistics();
+    const peak = querySystem(() => process.resourceUsage().maxRSS * 1024, 0);
+    const rss = this.#last?.facts.memory ?? peak;
+    return { rss, heapUsed: heap.used_heap_size, heapTotal: heap.total_heap_size };
   }
 }

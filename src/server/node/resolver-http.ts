@@ -1,26 +1,25 @@
 /** `GET` of account tokens from an HTTP server, for the URL resolver. Reasons are in nats-server's words. */
 import { get as httpGet, type IncomingMessage } from "node:http";
 import { Agent, get as httpsGet } from "node:https";
-import type { ConnectionOptions, TLSSocket } from "node:tls";
+import type { ConnectionOptions } from "node:tls";
 import type { HttpGet } from "../../auth/index.ts";
 import { redactedUrl } from "../../core/index.ts";
-import {
-  clientSocket,
-  type ClientTls,
-  guardTls,
-  lookUpForSocket,
-} from "../../transports/node/index.ts";
+import { clientSocket, type ClientTls, socketLookup } from "../../transports/node/index.ts";
 import { osErrorText } from "./os-error.ts";
 import { setImmediate } from "../../transports/timers.ts";
 import { Timer } from "../timer.ts";
 
+/** For the whole request, redirects included. */
 const TIMEOUT_MS = 1900;
 const IDLE_MS = 5000;
 const BODY_MAX = 1024 * 1024;
+/** Go's client gives up at the same count. */
+const MAX_REQUESTS = 10;
+const REDIRECTS = new Set([301, 302, 303, 307, 308]);
 
-/** `tls` holds the `resolver_tls` block; null: the system's roots. */
-export function accountGet(tls: ClientTls | null, recordsMost?: number): HttpGet {
-  const agent = tls === null ? undefined : agentOf(tls);
+/** `tls` is built from the `resolver_tls` block, or from the defaults if there is none. */
+export function accountGet(tls: ClientTls): HttpGet {
+  const agent = agentOf(tls);
   return (url, done) => {
     let over = false;
     const finish = (answer: { readonly body: string } | { readonly reason: string }): void => {
@@ -35,30 +34,39 @@ export function accountGet(tls: ClientTls | null, recordsMost?: number): HttpGet
       failed("context deadline exceeded (Client.Timeout exceeded while awaiting headers)");
       abort.abort();
     }).after(TIMEOUT_MS);
-    const parsed = URL.canParse(url) ? new URL(url) : null;
-    const secure = parsed?.protocol === "https:";
-    if (parsed === null || (!secure && parsed.protocol !== "http:")) {
-      const scheme = /^([a-z][a-z0-9+.-]*):/i.exec(url)?.[1]?.toLowerCase() ?? "";
-      // Answers come later, whatever they are.
-      setImmediate(() => failed(`unsupported protocol scheme "${scheme}"`));
-      return;
-    }
-    const receive = (response: IncomingMessage): void => collect(response, finish, failed);
-    const options = { signal: abort.signal, lookup: lookUpForSocket };
-    const request = secure
-      ? httpsGet(parsed, { ...options, agent }, receive)
-      : httpGet(parsed, options, receive);
-    // Those of our own agent are guarded from the start.
-    if (agent === undefined)
-      request.once("socket", (socket) => {
-        if (secure && !request.reusedSocket)
-          socket.once("secureConnect", () => guardTls(socket as TLSSocket, recordsMost));
-      });
-    request.on("error", (error) => failed(dialText(error)));
+    const get = (location: string, base: URL | undefined, count: number): void => {
+      // A relative location keeps the user and password of its base; an absolute one does not.
+      const target = URL.canParse(location, base?.href) ? new URL(location, base) : null;
+      if (target === null || !/^https?:$/.test(target.protocol)) {
+        const scheme = /^([a-z][a-z0-9+.-]*):/i.exec(location)?.[1]?.toLowerCase() ?? "";
+        // The callback is never called synchronously.
+        setImmediate(() => failed(`unsupported protocol scheme "${scheme}"`));
+        return;
+      }
+      const receive = (response: IncomingMessage): void => {
+        const next = REDIRECTS.has(response.statusCode ?? 0) && response.headers.location;
+        if (!next) return collect(response, finish, failed);
+        response.destroy();
+        if (count === MAX_REQUESTS) return failed(`stopped after ${MAX_REQUESTS} redirects`);
+        return get(next, target, count + 1);
+      };
+      const options = { signal: abort.signal, lookup: socketLookup(abort.signal) };
+      try {
+        const request =
+          target.protocol === "https:"
+            ? httpsGet(target, { ...options, agent }, receive)
+            : httpGet(target, options, receive);
+        request.on("error", (error) => failed(dialText(error)));
+      } catch (error) {
+        // Node throws for a URL whose user or password cannot be decoded.
+        setImmediate(() => failed(osErrorText(error)));
+      }
+    };
+    get(url, undefined, 1);
   };
 }
 
-/** The process's own agent would lend us connections that others made, with other roots and certificates. */
+/** The global agent would reuse connections that were verified with other roots and certificates. */
 function agentOf(tls: ClientTls): Agent {
   return Object.assign(new Agent({ keepAlive: true, timeout: IDLE_MS }), {
     createConnection: (to: ConnectionOptions) => clientSocket(tls, to),

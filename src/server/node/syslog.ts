@@ -1,19 +1,18 @@
 /**
  * The log of the system: the local one, or one reached by `udp://host:port`, `tcp://host:port` or
  * `unix:///path`. Lines carry a severity instead of the time and the tag that files have.
- *
- * Node has no datagram sockets of the Unix kind, which is what `/dev/log` mostly is; there the `logger`
- * command passes lines on. A receiver that does not take lines as fast as they come loses some.
+ * A receiver that is slower than the log loses lines.
  */
-import { spawn } from "node:child_process";
 import { statSync } from "node:fs";
-import { connect, isIP, isIPv6 } from "node:net";
+import { connect } from "node:net";
 import { hostname } from "node:os";
 import type { Writable } from "node:stream";
 import { type LogLevel, redactedUrl } from "../../core/index.ts";
-import { poolThreads } from "../../transports/node/index.ts";
+import { lookUp, socketLookup } from "../../transports/node/index.ts";
 import { SinkLogger, type LogLevels, type Logger, entryText } from "../logger.ts";
+import { MAX_PENDING_BYTES, openLoggerCommand } from "./logger-command.ts";
 import { osErrorText } from "./os-error.ts";
+import { querySystem } from "./system-query.ts";
 import { Timer } from "../timer.ts";
 
 /** An open way to a system log. */
@@ -34,16 +33,18 @@ export interface SyslogSettings extends LogLevels {
 /** Opens it; rejects with an error whose message is fit to print. */
 export async function openSyslog(settings: SyslogSettings): Promise<Syslog> {
   const { remote, tag, pid } = settings;
-  const { channel, header } = remote === null ? await openLocal(tag) : await openRemote(remote);
-  const logger = new SinkLogger(({ level, label, text }) => {
-    const priority = FACILITY_DAEMON + SEVERITIES[level];
-    const line = entryText(label, text);
-    channel.send(header === null ? `<${priority}>${line}\n` : header(priority, tag, pid) + line);
-  }, settings);
+  const channel = remote === null ? await openLocal(tag, pid) : await openRemote(remote, tag, pid);
+  const facility = remote === null ? FACILITY_DAEMON : FACILITY_REMOTE;
+  const logger = new SinkLogger(
+    ({ level, label, text }) => channel.send(facility + SEVERITIES[level], entryText(label, text)),
+    settings,
+  );
   return { logger, close: () => channel.close() };
 }
 
 const FACILITY_DAEMON = 3 * 8;
+/** nats-server names no facility for `remote_syslog`, so its messages have facility 0 (kern). */
+const FACILITY_REMOTE = 0;
 const SEVERITIES: Readonly<Record<LogLevel, number>> = {
   fatal: 2,
   error: 3,
@@ -60,10 +61,18 @@ interface Channel {
   close(): Promise<void>;
 }
 
-interface Route {
-  readonly channel: Channel;
-  /** null: the channel adds what belongs before a message. */
-  readonly header: Header | null;
+/** A channel that formats its messages. */
+interface Destination {
+  send(priority: number, line: string): void;
+  close(): Promise<void>;
+}
+
+/** Every message ends with a line feed, also in a datagram. */
+function formatted(channel: Channel, header: Header, tag: string, pid: number): Destination {
+  return {
+    send: (priority, line) => channel.send(`${header(priority, tag, pid)}${line}\n`),
+    close: () => channel.close(),
+  };
 }
 
 const localHeader: Header = (priority, tag, pid) => {
@@ -75,19 +84,16 @@ const localHeader: Header = (priority, tag, pid) => {
 
 const remoteHeader: Header = (priority, tag, pid) => {
   const time = new Date().toISOString().replace(/\.\d+Z$/, "Z");
-  return `<${priority}>${time} ${hostname()} ${tag}[${pid}]: `;
+  return `<${priority}>${time} ${querySystem(hostname, "localhost")} ${tag}[${pid}]: `;
 };
 
-async function openRemote(url: string): Promise<Route> {
+async function openRemote(url: string, tag: string, pid: number): Promise<Destination> {
   // As in nats-server, a user says nothing. It goes first, so that no error can show its password.
   const [, written = "", rest = ""] =
     /^([a-z][a-z0-9+.-]*):\/\/(?:[^/].*@)?(.*)$/is.exec(url) ?? [];
   const scheme = written.toLowerCase();
   if (scheme === "unix") {
-    return {
-      channel: await openStream({ path: rest }, `unix ${rest}`),
-      header: localHeader,
-    };
+    return formatted(await openStream({ path: rest }, `unix ${rest}`), localHeader, tag, pid);
   }
   if (scheme !== "udp" && scheme !== "tcp") {
     throw new Error(`error invalid network type: "${scheme}"`);
@@ -100,7 +106,7 @@ async function openRemote(url: string): Promise<Route> {
   const target = { host: host === "" ? "localhost" : host, port: Number(port) };
   const channel =
     scheme === "udp" ? await openUdp(target) : await openStream(target, `tcp ${address}`);
-  return { channel, header: remoteHeader };
+  return formatted(channel, remoteHeader, tag, pid);
 }
 
 function connectError(reason: string): Error {
@@ -110,32 +116,35 @@ function connectError(reason: string): Error {
 const LOCAL_SOCKETS = ["/dev/log", "/var/run/syslog", "/var/run/log"];
 
 function isSocket(path: string): boolean {
-  return statSync(path, { throwIfNoEntry: false })?.isSocket() === true;
+  return querySystem(() => statSync(path).isSocket(), false);
 }
 
-async function openLocal(tag: string): Promise<Route> {
+async function openLocal(tag: string, pid: number): Promise<Destination> {
   const path = LOCAL_SOCKETS.find(isSocket);
   if (path !== undefined) {
     try {
-      return { channel: await openStream({ path }, `unix ${path}`), header: localHeader };
+      return formatted(await openStream({ path }, `unix ${path}`), localHeader, tag, pid);
     } catch {
       // A datagram socket, most likely.
     }
-    const channel = await openLoggerCommand(tag);
-    if (channel !== null) return { channel, header: null };
+    const command = openLoggerCommand(tag, pid);
+    if (command !== null) {
+      return {
+        send: (priority, line) => command.send(priority, line),
+        close: async () => void (await Promise.all(command.inputs().map(ended))),
+      };
+    }
   }
   throw connectError("Unix syslog delivery error");
 }
 
-function checkLookUp(host: string): void {
-  if (isIP(host) === 0 && poolThreads() === 0)
-    throw connectError(`lookup ${host}: no thread is left for it`);
-}
-
 async function openUdp(target: { readonly host: string; readonly port: number }): Promise<Channel> {
-  checkLookUp(target.host);
+  const addresses = await lookUp(target.host).catch((error: unknown) => {
+    throw connectError(`dial udp ${target.host}:${target.port}: ${osErrorText(error)}`);
+  });
+  const { address = "", family } = addresses.find((one) => one.family === 4) ?? addresses[0] ?? {};
   const { createSocket } = await import("node:dgram");
-  const socket = createSocket(isIPv6(target.host) ? "udp6" : "udp4");
+  const socket = createSocket(family === 6 ? "udp6" : "udp4");
   // A log that nobody receives is no reason to stop serving.
   socket.on("error", () => {});
   let pending = 0;
@@ -146,7 +155,7 @@ async function openUdp(target: { readonly host: string; readonly port: number })
       reject(connectError(`dial udp ${target.host}:${target.port}: ${osErrorText(error)}`));
     };
     socket.once("error", failed);
-    socket.connect(target.port, target.host, (error?: Error) => {
+    socket.connect(target.port, address, (error?: Error) => {
       if (error) return failed(error);
       socket.off("error", failed);
       socket.unref();
@@ -168,16 +177,13 @@ async function openUdp(target: { readonly host: string; readonly port: number })
   };
 }
 
-/** Bytes that may wait for a slow receiver. */
-const MAX_WAITING = 1 << 20;
-
 async function openStream(
   target: { readonly path: string } | { readonly host: string; readonly port: number },
   shown: string,
 ): Promise<Channel> {
   const open = (): Promise<Writable> =>
     new Promise((resolve, reject) => {
-      const socket = connect(target);
+      const socket = connect({ ...target, lookup: socketLookup() });
       socket.once("error", (error) => reject(connectError(dialError(shown, error))));
       socket.once("connect", () => {
         socket.resume();
@@ -185,21 +191,20 @@ async function openStream(
         resolve(socket);
       });
     });
-  if ("host" in target) checkLookUp(target.host);
   let stream = await open();
   /** What is logged while the stream is opened again. */
   let held: string | null = null;
   return {
     send(message) {
       if (held !== null) {
-        if (held.length < MAX_WAITING) held += `${message}\n`;
+        if (held.length < MAX_PENDING_BYTES) held += message;
       } else if (!stream.writable) {
-        held = `${message}\n`;
+        held = message;
         void open()
           .then((fresh) => (stream = fresh).write(held))
           .catch(() => {})
           .finally(() => (held = null));
-      } else if (stream.writableLength < MAX_WAITING) stream.write(`${message}\n`);
+      } else if (stream.writableLength < MAX_PENDING_BYTES) stream.write(message);
     },
     close: () => ended(stream),
   };
@@ -208,28 +213,6 @@ async function openStream(
 function dialError(shown: string, error: Error): string {
   const [network, address] = shown.split(" ");
   return `dial ${network} ${address}: connect: ${osErrorText(error)}`;
-}
-
-/** The command that passes lines to the local log; null where there is none. */
-async function openLoggerCommand(tag: string): Promise<Channel | null> {
-  const child = spawn("logger", ["--prio-prefix", "--tag", tag, `--id=${process.pid}`], {
-    stdio: ["pipe", "ignore", "ignore"],
-  });
-  const started = await new Promise<boolean>((resolve) => {
-    child.once("spawn", () => resolve(true));
-    child.once("error", () => resolve(false));
-  });
-  if (!started) return null;
-  child.unref();
-  child.stdin.on("error", () => {});
-  return {
-    send(message) {
-      if (child.stdin.writable && child.stdin.writableLength < MAX_WAITING) {
-        child.stdin.write(message);
-      }
-    },
-    close: () => ended(child.stdin),
-  };
 }
 
 function ended(stream: Writable): Promise<void> {

@@ -4,6 +4,7 @@ import { uptime } from "node:os";
 import type { LogLevel, Millis, World } from "../../core/index.ts";
 import { setImmediate } from "../../transports/timers.ts";
 import { date, now } from "../clock.ts";
+import { querySystem } from "./system-query.ts";
 
 /** How long one connection's input may keep the others waiting. */
 const TURN_MS = 5;
@@ -18,11 +19,7 @@ let randomUsed = RANDOM_POOL_BYTES;
 
 /** With the time that the machine slept; 0 where a sandbox does not tell. */
 export function machineUptime(): Millis {
-  try {
-    return uptime() * 1000;
-  } catch {
-    return 0;
-  }
+  return querySystem(uptime, 0) * 1000;
 }
 
 export function nodeWorld(

@@ -2,21 +2,20 @@
  * The credentials that a leaf remote sends to its hub: a credentials file (read at each attempt), an
  * nkey seed, and the user, password or token in its URL.
  */
-import { publicKeyOfSeed, sections, signNonce, type Crypto } from "../../auth/index.ts";
+import { parseCredentials, publicKeyOfSeed, signNonce, type Crypto } from "../../auth/index.ts";
 import type { LeafRemoteOptions, ServerUrl } from "../../config/index.ts";
 import { type Credentials, messageOf } from "../../core/index.ts";
 import type { Platform } from "../platform.ts";
 
-/** Returns null for a malformed file; no CONNECT is sent then. Throws with the text for the log. */
+/** Throws with the text for the log. */
 export function remoteCredentials(
   remote: LeafRemoteOptions,
   url: ServerUrl,
   nonce: string,
   { crypto, files }: Platform,
-): Partial<Credentials> | null {
+): Partial<Credentials> {
   const path = remote.credentials;
-  const signing = path === null ? {} : fromFile(files.readCredentials(path), nonce, crypto);
-  if (signing === null) return null;
+  const signing = path === null ? {} : fromFile(path, files.readCredentials(path), nonce, crypto);
   const proof =
     remote.nkey === null ? signing : { ...signing, ...fromSeed(remote.nkey, nonce, crypto) };
   return { ...fromUrl(remote, url), ...proof };
@@ -36,12 +35,11 @@ function fromSeed(seed: string, nonce: string, crypto: Crypto): Partial<Credenti
   return { nkey, sig };
 }
 
-function fromFile(content: string, nonce: string, crypto: Crypto): Partial<Credentials> | null {
-  const [jwt, seed] = sections(content);
-  if (jwt === undefined || seed === undefined) return null;
-  const sig = signNonce(crypto, seed, nonce);
-  if (sig === null) throw new Error("Credentials file has malformed seed");
-  return { jwt, sig };
+function fromFile(path: string, content: string, nonce: string, crypto: Crypto): Partial<Credentials> {
+  const parsed = parseCredentials(content);
+  if (parsed === "has malformed seed") throw new Error(`Credentials file ${parsed}: "${path}"`);
+  if (typeof parsed === "string") throw new Error(`Credentials file malformed: "${path}" ${parsed}`);
+  return { jwt: parsed.jwt, sig: signNonce(crypto, parsed.seed, nonce) ?? "" };
 }
 
 /** A log line if every user of the machine can read the credentials file; otherwise null. */
@@ -53,15 +51,17 @@ export function credentialsWarning(
   return `Credentials file "${credentials}" can be read by every user of this machine: chmod 600 it`;
 }
 
-/** A log line if the credentials file cannot be read now; each attempt reads it again. */
+/** A log line if the credentials file is unusable now; each attempt reads it again. */
 export function credentialsFault(
   { credentials }: LeafRemoteOptions,
   { files }: Platform,
 ): string | null {
   if (credentials === null) return null;
   try {
-    files.readCredentials(credentials);
-    return null;
+    const parsed = parseCredentials(files.readCredentials(credentials));
+    if (typeof parsed !== "string") return null;
+    const fault = parsed === "has malformed seed" ? parsed : `malformed: it ${parsed}`;
+    return `LeafNode Remote Credentials file "${credentials}" ${fault}`;
   } catch (error) {
     const reason = messageOf(error);
     return `Error reading LeafNode Remote Credentials file "${credentials}": ${reason}`;

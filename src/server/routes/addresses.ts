@@ -9,6 +9,7 @@ import type { RoutesHost } from "./host.ts";
 export class Addresses {
   readonly #host: RoutesHost;
   readonly #members = new MemberUrls();
+  #isLameDuck = false;
 
   constructor(host: RoutesHost) {
     this.#host = host;
@@ -30,9 +31,22 @@ export class Addresses {
     };
   }
 
+  /** In lame duck mode, clients must be sent only to the other members. */
+  get #offered(): Urls {
+    return this.#isLameDuck ? { ...this.own, clients: [], websockets: [] } : this.own;
+  }
+
+  /** Removes this server's client addresses. The lame duck INFO that follows carries the change. */
+  lameDuck(): void {
+    this.#isLameDuck = true;
+    const { options } = this.#host.engine;
+    const { connectUrls, websocket } = this.amend(options);
+    Object.assign(options, { connectUrls, websocket });
+  }
+
   /** What clients and leaf nodes are told. */
   amend(options: EngineOptions): EngineOptions {
-    const { clients, websockets, leaves } = this.#members.with(this.own);
+    const { clients, websockets, leaves } = this.#members.with(this.#offered);
     const isSilent = this.#host.options.cluster?.noAdvertise === true;
     const { websocket, leaf } = options;
     return {

@@ -207,6 +207,7 @@ export class Routes {
   lameDuck(): void {
     this.#isStopped = true;
     for (const dial of this.#dials) dial.end();
+    if (this.options !== null) this.#addresses.lameDuck();
     this.#tellMembers();
   }
 

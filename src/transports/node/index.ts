@@ -4,7 +4,10 @@ export { bind } from "./tcp/listen.ts";
 export type { BoundAddress } from "./tcp/listen.ts";
 export { plainAddress, SocketWire, wireFromSocket } from "./tcp/socket-wire.ts";
 export type { Wire, WireHandler } from "../wire.ts";
-export { lookUpForSocket, poolThreads, prepareThreads } from "./threads.ts";
+export { lookUp, socketLookup } from "./dns/lookup.ts";
+export { fetchWithSystemRoots } from "./http/fetch.ts";
+export { systemRoots } from "./tls/system-roots.ts";
+export { poolThreads, prepareThreads } from "./threads.ts";
 export { guardTls } from "./tls/tls-guard.ts";
 export { peek } from "./tcp/peek.ts";
 export {

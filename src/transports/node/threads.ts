@@ -1,8 +1,5 @@
 /** Node starts its pool of threads at the first use, and ends the process if a limit such as `pids_limit` leaves no room. */
 import { spawnSync } from "node:child_process";
-import type { LookupAddress } from "node:dns";
-import { lookup } from "node:dns/promises";
-import type { LookupFunction } from "node:net";
 import { access, readdirSync, readFileSync } from "node:fs";
 import { performanceNow } from "../timers.ts";
 
@@ -40,22 +37,6 @@ export function poolThreads(): number {
   access(".", () => {});
   return size;
 }
-
-/** A host name's addresses: the system's resolver runs in the pool. */
-export function lookUp(host: string): Promise<LookupAddress[]> {
-  return poolThreads() > 0
-    ? lookup(host, { all: true })
-    : Promise.reject(new Error("no thread is left for it"));
-}
-
-/** For the option `lookup` of a socket. */
-export const lookUpForSocket: LookupFunction = (host, { all }, done) => {
-  lookUp(host).then(
-    (found) =>
-      all === true ? done(null, found) : done(null, found[0]?.address ?? "", found[0]?.family),
-    (error: NodeJS.ErrnoException) => done(error, ""),
-  );
-};
 
 /** By the limits of the control groups that the process is in, and by the user's. Linux only. */
 function threadsLeft(): number {

@@ -4,6 +4,7 @@ import { once } from "node:events";
 import { createServer, type RequestListener, type Server } from "node:http";
 import { type AddressInfo, connect, type Socket } from "node:net";
 import { test, type TestContext } from "node:test";
+import { buildClientTls } from "../../../src/transports/node/index.ts";
 import { accountGet } from "../../../src/server/node/resolver-http.ts";
 import { start, until } from "../peers.ts";
 
@@ -40,7 +41,7 @@ for (const [path, status] of [
 
 test("an error of an account server whose body does not end", async (t) => {
   const { port, sockets } = await listen(t, (_, response) => response.writeHead(404).write("more"));
-  await new Promise((done) => accountGet(null)(`http://127.0.0.1:${port}/A`, done));
+  await new Promise((done) => accountGet(buildClientTls(null))(`http://127.0.0.1:${port}/A`, done));
   await until("the close", () => sockets.every(({ destroyed }) => destroyed));
 });
 

@@ -12,19 +12,19 @@ import type {
   TlsOptions,
   WsSocketFactory,
 } from "@nats-io/transport-node";
-import { connect as connectTcp, wsconnect } from "@nats-io/transport-node";
+import { wsconnect } from "@nats-io/transport-node";
 import type { Command } from "commander";
-import { readFileSync } from "node:fs";
 import { WebSocket } from "ws";
 import type { ContextSettings } from "./context-store.ts";
 import { ContextStore, applyGlobals, emptySettings, readContextFile } from "./context-store.ts";
-import { authenticators, tlsPath } from "./credentials.ts";
+import { authenticators, tlsPath, withNscProfile } from "./credentials.ts";
 import { redactedUrl } from "../../../core/index.ts";
 import { CliError, errorText } from "../errors.ts";
 import type { Globals } from "../globals.ts";
 import { readGlobals } from "../globals.ts";
 import { log } from "../text/output.ts";
 import { tlsRefusal } from "./tls-probe.ts";
+import { connectOverTcp, nodeTlsOptions } from "./transport.ts";
 import { FROND_VERSION } from "../../../server/version.ts";
 
 const RECONNECT_DELAY_MS = 500;
@@ -40,7 +40,7 @@ export interface Target {
 /** Resolves what a command was told about the server and its user. */
 export function target(command: Command): Target {
   const globals = readGlobals(command);
-  return { globals, settings: applyGlobals(contextSettings(globals), globals) };
+  return { globals, settings: applyGlobals(withNscProfile(contextSettings(globals)), globals) };
 }
 
 function contextSettings(globals: Globals): ContextSettings {
@@ -140,13 +140,11 @@ export async function connect(
 ): Promise<Link> {
   const list = serverList(servers);
   const options = connectionOptions(to, list);
-  // The client hands every option of Node's TLS on; its types name only the files.
-  if (tlsName !== undefined) options.tls = Object.assign({ servername: tlsName }, options.tls);
   try {
     const first = list[0]?.protocol ?? "";
     const nc = await (/^wss?:$/.test(first)
-      ? wsconnect({ ...options, wsFactory: webSockets(to.settings) })
-      : explained(connectTcp(options), list, options));
+      ? wsconnect({ ...options, wsFactory: webSockets(to.settings, tlsName) })
+      : explained(connectOverTcp(options, tlsName), list, options));
     if (to.globals.trace) log(`>>> Connected to ${nc.getServer()}`);
     return new Link(nc, { ...to, settings: { ...to.settings, url: servers } });
   } catch (error) {
@@ -213,7 +211,7 @@ function connectionOptions(to: Target, list: readonly URL[]): ConnectionOptions 
   // A WebSocket gets its certificates from webSockets() below.
   const tls = /^wss?:$/.test(list[0]?.protocol ?? "") ? undefined : tlsOptions(settings, list);
   return {
-    servers: list.map((url) => `${url.protocol}//${url.host}`),
+    servers: list.map((url) => `${url.protocol}//${url.host}${webSocketPath(url)}`),
     name: globals.connectionName ?? `Frond CLI Version ${FROND_VERSION}`,
     maxReconnectAttempts: -1,
     ignoreAuthErrorAbort: true,
@@ -224,6 +222,12 @@ function connectionOptions(to: Target, list: readonly URL[]): ConnectionOptions 
     ...(settings.inbox_prefix === "" ? {} : { inboxPrefix: settings.inbox_prefix }),
     ...(tls === undefined ? {} : { tls }),
   };
+}
+
+/** The path and query of a WebSocket URL; "" for other schemes. */
+export function webSocketPath({ protocol, pathname, search }: URL): string {
+  const rest = pathname + search;
+  return /^wss?:$/.test(protocol) && rest !== "/" ? rest : "";
 }
 
 /** The user of a server's URL goes before the settings' own, as in the official clients. */
@@ -247,15 +251,12 @@ function tlsOptions(settings: ContextSettings, list: readonly URL[]): TlsOptions
 }
 
 /** WebSockets with the context's certificates, which the platform's own cannot be given. */
-function webSockets(settings: ContextSettings): WsSocketFactory {
+function webSockets(settings: ContextSettings, tlsName: string | undefined): WsSocketFactory {
   return (url) => {
-    const read = (path: string, key: string): { [key: string]: Buffer } =>
-      path === "" ? {} : { [key]: readFileSync(tlsPath(path, key)) };
-    const socket = new WebSocket(url, {
-      ...read(settings.ca, "ca"),
-      ...read(settings.cert, "cert"),
-      ...read(settings.key, "key"),
-    });
+    const { protocol, hostname } = new URL(url);
+    const name = tlsName ?? hostname.replace(/^\[|\]$/g, "");
+    const tls = protocol === "wss:" ? nodeTlsOptions(name, tlsOptions(settings, [])) : {};
+    const socket = new WebSocket(url, tls);
     // `ws` keeps to the W3C interface the client asks for; the two type declarations differ in details.
     const standard = socket as unknown as Awaited<ReturnType<WsSocketFactory>>["socket"];
     return Promise.resolve({ socket: standard, encrypted: url.startsWith("wss:") });

@@ -8,7 +8,6 @@ import { spawnSync } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
 import type { Authenticator } from "@nats-io/transport-node";
 import {
-  credsAuthenticator,
   jwtAuthenticator,
   nkeyAuthenticator,
   tokenAuthenticator,
@@ -16,6 +15,7 @@ import {
 } from "@nats-io/transport-node";
 import type { ContextSettings } from "./context-store.ts";
 import { expandPath } from "./context-store.ts";
+import { decoratedJwt, parseCredentials } from "../../../auth/index.ts";
 import { CliError } from "../errors.ts";
 
 /** Every way the settings name to prove who one is; none for an anonymous connection. */
@@ -24,16 +24,34 @@ export function authenticators(settings: ContextSettings): Authenticator[] {
   if (settings.user !== "") {
     result.push(usernamePasswordAuthenticator(settings.user, literal(settings.password)));
   } else if (settings.creds !== "") {
-    result.push(credsAuthenticator(Buffer.from(secret(settings.creds))));
+    result.push(fromCredentials(settings.creds));
   } else if (settings.nkey !== "") {
-    result.push(nkeyAuthenticator(seed(secret(settings.nkey))));
+    result.push(nkeyAuthenticator(seed(secret(settings.nkey), nameOf(settings.nkey))));
   } else if (settings.user_jwt !== "") {
-    const jwt = literal(settings.user_jwt);
-    const key = settings.user_seed === "" ? undefined : seed(literal(settings.user_seed));
+    const jwt = decoratedJwt(literal(settings.user_jwt));
+    const key = settings.user_seed === "" ? undefined : seed(literal(settings.user_seed), "the user seed");
     result.push(key === undefined ? jwtAuthenticator(jwt) : jwtAuthenticator(jwt, key));
   }
   if (settings.token !== "") result.push(tokenAuthenticator(literal(settings.token)));
   return result;
+}
+
+function fromCredentials(reference: string): Authenticator {
+  const parsed = parseCredentials(secret(reference));
+  if (typeof parsed !== "string") return jwtAuthenticator(parsed.jwt, Buffer.from(parsed.seed));
+  throw new CliError(`nats: credentials file ${nameOf(reference)} ${parsed}`);
+}
+
+/** A reference as errors show it. A `data:` URL contains the secret itself. */
+function nameOf(reference: string): string {
+  return scheme(reference) === "data" ? "embedded in the context" : `"${reference}"`;
+}
+
+/** Resolves a context's `nsc` key: nsc supplies the credentials and URLs that the context lacks. */
+export function withNscProfile(settings: ContextSettings): ContextSettings {
+  if (settings.nsc === "") return settings;
+  const { creds, url } = nscProfile(`nsc://${settings.nsc.replace(/^nsc:\/\//i, "")}`);
+  return { ...settings, nsc: "", creds: settings.creds || creds, url: settings.url || url };
 }
 
 /** Replaces paths to creds, nkey, JWT and seed by what the files hold. */
@@ -74,7 +92,7 @@ function secret(reference: string): string {
     case "op":
       return run("op", ["read", reference]);
     case "nsc":
-      return readSecret(nscCreds(reference));
+      return readSecret(nscProfile(reference).creds);
     default:
       throw new CliError(`no way to read a secret from "${kind}:"`);
   }
@@ -87,9 +105,9 @@ function literal(value: string): string {
 }
 
 /** The seed in a text that may have decoration around it. */
-function seed(text: string): Uint8Array {
+function seed(text: string, source: string): Uint8Array {
   const found = /\bS[A-Z][A-Z2-7]{56}\b/.exec(text);
-  if (found === null) throw new CliError("nats: no nkey seed found");
+  if (found === null) throw new CliError(`nats: no nkey seed found in ${source}`);
   return Buffer.from(found[0]);
 }
 
@@ -104,12 +122,15 @@ function readSecret(path: string): string {
   }
 }
 
-function nscCreds(reference: string): string {
-  const profile: unknown = JSON.parse(run("nsc", ["generate", "profile", reference]));
-  if (typeof profile === "object" && profile !== null && "user_creds" in profile) {
-    return String(profile.user_creds);
-  }
-  throw new CliError(`nsc knows no credentials for ${reference}`);
+interface NscProfile {
+  readonly user_creds?: string;
+  readonly operator?: { readonly service?: readonly string[] | null };
+}
+
+function nscProfile(reference: string): { creds: string; url: string } {
+  const profile = JSON.parse(run("nsc", ["generate", "profile", reference])) as NscProfile | null;
+  if (!profile?.user_creds) throw new CliError(`nsc knows no credentials for ${reference}`);
+  return { creds: profile.user_creds, url: profile.operator?.service?.join(",") ?? "" };
 }
 
 function run(command: string, args: string[]): string {

@@ -1,9 +1,8 @@
 /** Requests to an account service, with the proofs that it asks for. */
-import { readFileSync } from "node:fs";
 import { request as requestHttp } from "node:http";
 import { request as requestHttps, type RequestOptions } from "node:https";
-import { rootCertificates } from "node:tls";
 import { signNonce } from "../../../auth/index.ts";
+import { systemRoots } from "../../../transports/node/tls/system-roots.ts";
 import { CliError, errorText } from "../errors.ts";
 import { crypto } from "./nsc-store.ts";
 import type { NewKey } from "../../../service/setup/init.ts";
@@ -29,10 +28,7 @@ export class ServiceClient {
       throw new CliError(`the service must be an http or https URL, got "${url}"`);
     }
     this.#base = url.replace(/\/+$/, "").replace(/\/jwt\/v1$/, "");
-    const files = [process.env["SSL_CERT_FILE"], process.env["NODE_EXTRA_CA_CERTS"]].flatMap(
-      (file) => (file ? [readFileSync(file, "utf8")] : []),
-    );
-    const ca = [...rootCertificates, ...files, authority ?? ""].join("\n");
+    const ca = url.startsWith("https:") && !isOwn ? [...systemRoots(), authority ?? ""] : [];
     const own = { allowPartialTrustChain: true, checkServerIdentity: () => undefined };
     this.#tls = isOwn ? { ca: authority, ...own } : { ca };
   }

@@ -4,11 +4,11 @@
  * With TLS 1.3 a server refuses a client's certificate after the handshake, and the client library
  * hears only silence. This opens a connection of its own, does the handshake and reads the alert.
  */
-import { readFileSync } from "node:fs";
 import type { Socket } from "node:net";
-import { connect as connectTcp, isIP } from "node:net";
+import { connect as connectTcp } from "node:net";
 import { connect as connectTls } from "node:tls";
 import type { TlsOptions } from "@nats-io/transport-node";
+import { nodeTlsOptions } from "./transport.ts";
 
 /** The reason this server refuses a TLS client with these files; undefined if it does not. */
 export async function tlsRefusal(
@@ -61,15 +61,7 @@ function alertOf(
   host: string,
   tls: TlsOptions | undefined,
 ): Promise<string | undefined> {
-  const read = (key: string, path: string | undefined): object =>
-    path === undefined ? {} : { [key]: readFileSync(path) };
-  const secure = connectTls({
-    socket,
-    ...(isIP(host) ? { host } : { host, servername: host }),
-    ...read("ca", tls?.caFile),
-    ...read("cert", tls?.certFile),
-    ...read("key", tls?.keyFile),
-  });
+  const secure = connectTls({ ...nodeTlsOptions(host, tls), socket });
   return new Promise((resolve) => {
     secure.on("error", (error) => {
       const alert = /alert ([a-z ]+)/.exec(error.message)?.[1]?.trim();

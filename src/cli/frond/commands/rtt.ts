@@ -3,11 +3,11 @@
  *
  * A server that cannot be reached is shown as failed and makes the command fail; `nats` shows it only.
  */
-import { lookup } from "node:dns/promises";
+import { lookUp } from "../../../transports/node/dns/lookup.ts";
 import { isIP } from "node:net";
 import type { Command } from "commander";
 import type { Target } from "../client/connect.ts";
-import { connect, hostPort, serverList, target } from "../client/connect.ts";
+import { connect, hostPort, serverList, webSocketPath, target } from "../client/connect.ts";
 import { redactedUrl } from "../../../core/index.ts";
 import { humanDuration } from "../text/durations.ts";
 import { CliError, errorText, isWrongCertificateName } from "../errors.ts";
@@ -22,6 +22,8 @@ interface RttResult {
   url: string;
   failed: boolean;
 }
+
+const DEFAULT_PORTS: Readonly<Record<string, string>> = { "ws:": "80", "wss:": "443" };
 
 interface RttTarget {
   url: string;
@@ -54,8 +56,8 @@ async function rttTargets(servers: string): Promise<RttTarget[]> {
   const targets: RttTarget[] = [];
   for (const url of serverList(servers)) {
     const host = url.hostname.replace(/^\[|\]$/g, "");
-    const port = url.port || "4222";
-    const found = isIP(host) ? [] : await lookup(host, { all: true }).catch(() => []);
+    const port = url.port || (DEFAULT_PORTS[url.protocol] ?? "4222");
+    const found = isIP(host) ? [] : await lookUp(host).catch(() => []);
     const addresses = found.length === 0 ? [host] : found.map(({ address }) => address);
     const user = url.username === "" ? "" : `${url.username}${url.password && `:${url.password}`}@`;
     targets.push({
@@ -63,7 +65,7 @@ async function rttTargets(servers: string): Promise<RttTarget[]> {
       host,
       results: addresses.map((address) => ({
         time: "",
-        address: `${url.protocol}//${user}${hostPort(address, port)}`,
+        address: `${url.protocol}//${user}${hostPort(address, port)}${webSocketPath(url)}`,
         rtt: 0,
         url: "",
         failed: false,

@@ -4,7 +4,7 @@
  */
 import net, { isIP, type Server } from "node:net";
 import { isWildcard } from "../../address.ts";
-import { lookUp } from "../threads.ts";
+import { lookUp } from "../dns/lookup.ts";
 
 export interface BindOptions {
   readonly host: string;
@@ -26,7 +26,8 @@ export async function bind(server: Server, options: BindOptions): Promise<BoundA
   const place = isWildcard(host) ? { port } : placeOf(await addressOf(host), port);
   return new Promise((resolve, reject) => {
     server.once("error", reject);
-    server.listen({ ...place, backlog }, () => {
+    // Without `exclusive`, workers of node:cluster (PM2) would share one port.
+    server.listen({ ...place, backlog, exclusive: true }, () => {
       server.removeListener("error", reject);
       const address = server.address();
       // Null or a path only for other kinds of servers.

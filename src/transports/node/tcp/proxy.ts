@@ -11,7 +11,7 @@ import { upgradeClientTls } from "../tls/tls.ts";
 import { readResponse } from "../websocket/websocket-dial.ts";
 import type { WireHandler } from "../../wire.ts";
 
-/** The reference's limit for the handshake with an https proxy. */
+/** The default timeout for the TLS handshake with an https proxy. */
 const PROXY_TLS_TIMEOUT_MS = 2000;
 
 export interface ProxyDialOptions {
@@ -26,6 +26,8 @@ export interface ProxyDialOptions {
   readonly timeoutMs: number;
   /** For an https proxy. */
   readonly tls: ClientTls | null;
+  /** `tls.timeout` of the proxy block; absent, null or 0 for the default. */
+  readonly tlsTimeoutMs?: number | null | undefined;
   readonly localAddress?: string;
   readonly signal?: AbortSignal;
 }
@@ -75,7 +77,8 @@ async function secureProxy(
 ): Promise<void> {
   if (options.tls === null) throw new Error("proxy TLS handshake failed: no TLS settings");
   try {
-    await upgradeClientTls(wire, options.tls, { serverName, timeoutMs: PROXY_TLS_TIMEOUT_MS });
+    const timeoutMs = options.tlsTimeoutMs || PROXY_TLS_TIMEOUT_MS;
+    await upgradeClientTls(wire, options.tls, { serverName, timeoutMs });
     // What the owner sees as the wire's TLS is that to the target, not that to the proxy.
     wire.tunnelled();
   } catch (error) {

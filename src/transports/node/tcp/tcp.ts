@@ -9,8 +9,9 @@ import { bind, type BindOptions } from "./listen.ts";
 import { acceptShared, SocketWire } from "./socket-wire.ts";
 import type { WireHandler } from "../../wire.ts";
 import { joinHostPort } from "../../address.ts";
-import { clearTimeout, performanceNow, setImmediate, setTimeout } from "../../timers.ts";
-import { lookUp } from "../threads.ts";
+import { clearTimeout, setImmediate, setTimeout } from "../../timers.ts";
+import { abortError, lookUp } from "../dns/lookup.ts";
+import { checkDescriptorsSoon, watchDescriptors } from "./descriptors.ts";
 
 export interface Listener {
   readonly host: string;
@@ -31,14 +32,27 @@ export async function listenTcp(
   options: ListenOptions,
   onConnection: (socket: Socket) => void,
 ): Promise<Listener> {
+  const accepted = (socket: Socket): void => {
+    checkDescriptorsSoon();
+    onConnection(socket);
+  };
   const server = createServer(
     { pauseOnConnect: true, allowHalfOpen: false, noDelay: true, keepAlive: false },
-    onConnection,
+    accepted,
   );
   const { host, port } = await bind(server, options);
-  server.on("error", (error) => options.onError?.(error));
-  if (options.isPlain !== undefined) acceptShared(server, options.isPlain, onConnection);
-  return { host, port, close: () => closeServer(server) };
+  const failed = (cause: Error): void =>
+    options.onError?.(
+      new Error(`accept tcp ${joinHostPort(host, port)}: ${cause.message}`, { cause }),
+    );
+  server.on("error", failed);
+  const unwatch = watchDescriptors(failed);
+  if (options.isPlain !== undefined) acceptShared(server, options.isPlain, accepted);
+  const close = (): Promise<void> => {
+    unwatch();
+    return closeServer(server);
+  };
+  return { host, port, close };
 }
 
 /** The port is free when this returns; node would call back only after the last connection closed. */
@@ -52,6 +66,7 @@ function closeServer(server: Server): Promise<void> {
 export interface DialOptions {
   readonly host: string;
   readonly port: number;
+  /** For the TCP handshake. The name lookup before it has its own timeout. */
   readonly timeoutMs: number;
   readonly localAddress?: string;
   readonly signal?: AbortSignal;
@@ -66,23 +81,15 @@ export interface DialOptions {
  * is silent until `resume()`.
  */
 export async function dialTcp(options: DialOptions, handler: WireHandler): Promise<SocketWire> {
-  const started = performanceNow();
   const address = await resolveHost(options);
-  const left = Math.max(1, options.timeoutMs - (performanceNow() - started));
-  const socket = await connectSocket({ ...options, host: address, timeoutMs: left });
+  const socket = await connectSocket({ ...options, host: address });
   return new SocketWire(socket, handler);
 }
 
 /** One of the host's addresses, at random; a failure has the text of the log line. */
 export async function resolveHost(options: DialOptions): Promise<string> {
   if (isIP(options.host) !== 0) return options.host;
-  const all = await withDeadline(
-    lookUp(options.host).catch((error: unknown) => {
-      throw lookupError(options.host, error);
-    }),
-    options,
-    () => new Error(`lookup ${options.host}: i/o timeout`),
-  );
+  const all = await lookUp(options.host, options.signal);
   const allowed = all.filter(
     (entry) => options.avoid?.has(joinHostPort(entry.address, options.port)) !== true,
   );
@@ -155,16 +162,6 @@ function dialError(where: string, error: Error): Error {
   const known = SYSTEM_TEXTS[code];
   const out = new Error(`dial tcp ${where}: ${known ?? error.message}`, { cause: error });
   return Object.assign(out, { code });
-}
-
-function lookupError(host: string, error: unknown): Error {
-  const code = errorCode(error);
-  const text = code === "ENOTFOUND" ? "no such host" : errorOf(error).message;
-  return Object.assign(new Error(`lookup ${host}: ${text}`, { cause: error }), { code });
-}
-
-function abortError(): Error {
-  return Object.assign(new Error("operation was canceled"), { code: "ABORT_ERR" });
 }
 
 function errorCode(error: unknown): string {

@@ -7,12 +7,12 @@ import { readFileSync } from "node:fs";
 import { constants, createPrivateKey, X509Certificate } from "node:crypto";
 import {
   createSecureContext,
-  rootCertificates,
   type SecureContext,
   type SecureContextOptions,
 } from "node:tls";
 import { DEFAULT_ADVANCED_LIMITS } from "../../../core/contract/limits.ts";
 import { messageOf } from "../../../core/bytes/error-text.ts";
+import { systemRoots } from "./system-roots.ts";
 
 /** The part of a `tls {}` block that matters here; the configuration's `TlsOptions` has this shape. */
 export interface TlsSettings {
@@ -71,7 +71,8 @@ export interface ClientTls {
 
 /** Loads a listener's certificates; throws an Error with the reference's text. */
 export function buildServerTls(settings: TlsSettings, bounds = DEFAULT_ADVANCED_LIMITS): ServerTls {
-  const common = commonOptions(settings);
+  const verify = settings.verifyAndMap || settings.verify;
+  const common = { ...commonOptions(settings), ...fallbackRoots(settings, verify !== false) };
   const identities = loadPairs(settings).map((pair, i) => {
     try {
       return identity(pair, common);
@@ -80,7 +81,6 @@ export function buildServerTls(settings: TlsSettings, bounds = DEFAULT_ADVANCED_
     }
   });
   let roots: readonly X509Certificate[] | undefined;
-  const verify = settings.verifyAndMap || settings.verify;
   // Where certificates are verified no session is resumed. OpenSSL would end such a handshake with an alert; and if it did
   // not, node would call a resumed session verified that never had a certificate, such as one of the monitoring port.
   const secureOptions = verify === false ? 0 : constants.SSL_OP_NO_TICKET;
@@ -88,7 +88,7 @@ export function buildServerTls(settings: TlsSettings, bounds = DEFAULT_ADVANCED_
     // Without `ca` node would put its own roots there.
     plain: makeContext({ ...common, secureOptions, ca: [] }),
     identities,
-    roots: () => (roots ??= certificatesIn(common.ca ?? rootCertificates)),
+    roots: () => (roots ??= certificatesIn(common.ca ?? systemRoots())),
     verify,
     recordsMost: bounds.tlsRecords,
     pinnedCerts: new Set(settings.pinnedCerts),
@@ -96,26 +96,48 @@ export function buildServerTls(settings: TlsSettings, bounds = DEFAULT_ADVANCED_
 }
 
 /** Loads a dialler's certificates; null settings stand for the defaults (system roots, TLS 1.2 and up). */
-export function buildClientTls(
-  settings: TlsSettings | null,
-  bounds = DEFAULT_ADVANCED_LIMITS,
-): ClientTls {
-  const recordsMost = bounds.tlsRecords;
-  if (settings === null) {
-    const context = makeContext({ minVersion: "TLSv1.2" });
-    return { context, ownContext: null, insecure: false, pinnedCerts: new Set(), recordsMost };
-  }
+export function buildClientTls(settings: TlsSettings | null, bounds = DEFAULT_ADVANCED_LIMITS): ClientTls {
   // Node lets the side that dials choose no certificate by what its peer accepts.
-  const [first] = loadPairs(settings);
-  const options = { ...commonOptions(settings), ...first };
-  const make = (): SecureContext => makeContext(options);
+  const [first] = settings === null ? [] : loadPairs(settings);
+  const own: SecureContextOptions =
+    settings === null ? { minVersion: "TLSv1.2" } : { ...commonOptions(settings), ...first };
+  const insecure = settings?.insecure ?? false;
+  // This reports bad files now. The system's roots are slow to load, so the first dial does it.
+  const checked = makeContext({ ca: [], ...own });
+  const usesSystemRoots = own.ca === undefined && !insecure;
+  const options = (): SecureContextOptions => ({ ...own, ...fallbackRoots(settings, !insecure) });
+  const make = (): SecureContext => makeContext(options());
+  let context = usesSystemRoots ? undefined : checked;
+  let isChainCompleted: boolean | undefined;
   return {
-    context: make(),
-    ownContext: first !== undefined && isCompleted(first.cert, options.ca) ? make : null,
-    insecure: settings.insecure,
-    recordsMost,
-    pinnedCerts: new Set(settings.pinnedCerts),
+    get context() {
+      return (context ??= first === undefined ? sharedContext(own, make) : make());
+    },
+    get ownContext() {
+      isChainCompleted ??= first !== undefined && isCompleted(first.cert, options().ca);
+      return isChainCompleted ? make : null;
+    },
+    insecure,
+    recordsMost: bounds.tlsRecords,
+    pinnedCerts: new Set(settings?.pinnedCerts),
   };
+}
+
+/** Without `ca_file`, peers are verified with the system's roots. */
+function fallbackRoots(settings: TlsSettings | null, verifies: boolean): SecureContextOptions {
+  const hasFile = settings !== null && settings.caFile !== null;
+  return verifies && !hasFile ? { ca: systemRoots(), allowPartialTrustChain: true } : {};
+}
+
+/** Contexts with the system's roots and no certificate of their own, by roots and options. */
+const sharedContexts = new WeakMap<readonly string[], Map<string, SecureContext>>();
+
+function sharedContext(options: SecureContextOptions, make: () => SecureContext): SecureContext {
+  const [roots, key] = [systemRoots(), JSON.stringify(options)];
+  const byOptions = sharedContexts.get(roots) ?? new Map<string, SecureContext>();
+  const context = byOptions.get(key) ?? make();
+  sharedContexts.set(roots, byOptions.set(key, context));
+  return context;
 }
 
 /** Whether OpenSSL would send more than `chain`: it is a lone certificate, and its issuer is among the roots. */

@@ -10,6 +10,7 @@ import { errorOf } from "../../../core/bytes/error-text.ts";
 import type { PeerCertificate, TlsState } from "../../../core/index.ts";
 import { chainToRoot, describeCertificate, peerCertificate, tlsStateOf } from "./certificates.ts";
 import { memberOf } from "../tcp/tcp-handle.ts";
+import { KEY_USAGE_ADVICE } from "./key-usage.ts";
 import { guardTls } from "./tls-guard.ts";
 import { peek } from "../tcp/peek.ts";
 import type { SocketWire } from "../tcp/socket-wire.ts";
@@ -248,6 +249,10 @@ const GO_TEXTS: Readonly<Record<string, { text: string; probe: boolean }>> = {
   SELF_SIGNED_CERT_IN_CHAIN: unknownAuthority(),
   DEPTH_ZERO_SELF_SIGNED_CERT: unknownAuthority(),
   CERT_SIGNATURE_FAILURE: unknownAuthority(),
+  INVALID_PURPOSE: {
+    text: `tls: failed to verify certificate: x509: ${KEY_USAGE_ADVICE}`,
+    probe: false,
+  },
   CERT_HAS_EXPIRED: {
     text: "tls: failed to verify certificate: x509: certificate has expired or is not yet valid",
     probe: false,

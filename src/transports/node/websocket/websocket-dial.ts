@@ -11,7 +11,7 @@ import { WebSocketWire } from "./websocket.ts";
 export interface WebSocketDialOptions {
   /** `host:port` for the Host header. */
   readonly host: string;
-  /** The URL's path; `/leafnode` is appended. */
+  /** What follows the port in the URL: path, query and fragment. */
   readonly path: string;
   readonly compression: boolean;
   readonly noMasking: boolean;
@@ -40,10 +40,18 @@ export async function dialWebSocket(
   }
 }
 
+/**
+ * The request target: `/leafnode` is appended to the path, and the query follows it. nats-server
+ * drops the query; it is kept here because reverse proxies route and authorise by it.
+ */
+export function leafTarget(pathAndQuery: string): string {
+  const { pathname, search } = new URL(`http://host/${pathAndQuery.replace(/^\/+/, "")}`);
+  return `${pathname}/leafnode`.replaceAll(/\/+/g, "/") + search;
+}
+
 function requestText(options: WebSocketDialOptions, key: string): string {
-  const trimmed = options.path.replace(/^\/+|\/+$/g, "");
   const lines = [
-    `GET ${trimmed === "" ? "" : `/${trimmed}`}/leafnode HTTP/1.1`,
+    `GET ${leafTarget(options.path)} HTTP/1.1`,
     `Host: ${options.host}`,
     "User-Agent: Go-http-client/1.1",
     "Upgrade: websocket",

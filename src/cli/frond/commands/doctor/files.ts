@@ -1,7 +1,7 @@
 /** The doctor on files that a configuration names: credentials and certificates. */
 import { X509Certificate } from "node:crypto";
 import { readFileSync, statSync } from "node:fs";
-import { sections } from "../../../../auth/index.ts";
+import { parseCredentials } from "../../../../auth/index.ts";
 import type { LeafRemoteOptions, PlaceStep, TlsOptions } from "../../../../config/index.ts";
 import type { Examination } from "./finding.ts";
 import { errorText } from "../../errors.ts";
@@ -33,15 +33,16 @@ export function checkCredentials(exam: Examination, i: number, remote: LeafRemot
       `chmod 600 ${file}`,
     ]);
   }
-  const [jwt, seed] = sections(text);
-  if (jwt === undefined || seed === undefined) {
+  const parsed = parseCredentials(text);
+  if (typeof parsed === "string") {
     exam.add("error", at, [
-      `${file} is not a credentials file: it has ${jwt === undefined ? "no JWT" : "no seed"}`,
-      "no CONNECT is sent then, and the hub ends the attempt with an authentication timeout",
+      `${file} is not a credentials file: it ${parsed}`,
+      "the link fails at every attempt",
       "generate it anew: nsc generate creds",
     ]);
     return;
   }
+  const { jwt, seed } = parsed;
   if (!/^SU[A-Z2-7]{56}$/.test(seed)) {
     exam.add("error", at, [
       `${file} holds no seed of a user (SU…)`,

@@ -1,0 +1,176 @@
+/**
+ * The TCP transport of the command line client. The official Node transport accepts TLS options
+ * only if TLS is mandatory, so it cannot use the system's roots for a `nats://` URL, and on Node 20
+ * to 24 it checks the certificate of an IP address against "localhost".
+ */
+import { once } from "node:events";
+import { readFileSync } from "node:fs";
+import { connect as connectTcp, isIP, Socket } from "node:net";
+import { connect as connectTls, type ConnectionOptions as NodeTlsOptions } from "node:tls";
+import {
+  checkOptions,
+  type ConnectionOptions,
+  deferred,
+  errors,
+  type NatsConnection,
+  NatsConnectionImpl,
+  type ServerInfo,
+  setTransportFactory,
+  type TlsOptions,
+  type Transport,
+} from "@nats-io/transport-node";
+import { parseJson } from "../../../core/index.ts";
+import { FROND_VERSION } from "../../../server/version.ts";
+import { lookUp } from "../../../transports/node/dns/lookup.ts";
+import { systemRoots } from "../../../transports/node/tls/system-roots.ts";
+
+/** The first line of a server is refused beyond this size. */
+const MAX_INFO_BYTES = 1024 * 1024;
+
+interface Endpoint {
+  readonly hostname: string;
+  readonly port: number;
+  /** The name that `hostname` was resolved from, or "". */
+  readonly tlsName: string;
+}
+
+/** `certificateName` is the name that the certificate must have, if it is not the URL's host. */
+export function connectOverTcp(
+  options: ConnectionOptions,
+  certificateName?: string,
+): Promise<NatsConnection> {
+  setTransportFactory({
+    factory: () => new TcpTransport(certificateName),
+    dnsResolveFn: async (host) => (await lookUp(host)).map(({ address }) => address),
+  });
+  return NatsConnectionImpl.connect(options);
+}
+
+/** Node's options for a TLS connection to `name`. Without a CA file, the system's roots apply. */
+export function nodeTlsOptions(name: string, tls: TlsOptions | null | undefined): Omit<NodeTlsOptions, "checkServerIdentity"> {
+  const { caFile, certFile, keyFile } = tls ?? {};
+  return {
+    host: name,
+    ...(isIP(name) === 0 && { servername: name }),
+    ca: caFile === undefined ? systemRoots() : readFileSync(caFile),
+    allowPartialTrustChain: true,
+    ...(certFile !== undefined && { cert: readFileSync(certFile) }),
+    ...(keyFile !== undefined && { key: readFileSync(keyFile) }),
+  };
+}
+
+class TcpTransport implements Transport {
+  readonly lang = "nats.js";
+  readonly version = FROND_VERSION;
+  isClosed = false;
+  closeError?: Error;
+  readonly #certificateName: string | undefined;
+  readonly #closed = deferred<void | Error>();
+  #socket = new Socket();
+  #isConnected = false;
+  #chunks: Buffer[] = [];
+  #wake = (): void => {};
+
+  constructor(certificateName: string | undefined) {
+    this.#certificateName = certificateName;
+  }
+
+  async connect(to: Endpoint, options: ConnectionOptions): Promise<void> {
+    const host = to.hostname.replace(/^\[|\]$/g, "");
+    const name = this.#certificateName ?? (to.tlsName || host);
+    const isTlsFirst = options.tls?.handshakeFirst === true;
+    try {
+      this.#socket = connectTcp({ host, port: to.port, noDelay: true }).on("error", ignore);
+      await once(this.#socket, "connect");
+      if (isTlsFirst) await this.#startTls(name, options);
+      const info = await this.#readInfo();
+      checkOptions(info, options);
+      const offersTls = info.tls_required === true || info.tls_available === true;
+      if (!isTlsFirst && offersTls) await this.#startTls(name, options);
+    } catch (error) {
+      this.#socket.destroy();
+      throw error;
+    }
+    this.#isConnected = true;
+    let failure: Error | undefined;
+    this.#socket.on("error", (error) => (failure = error));
+    this.#socket.on("close", () => this.#finish(failure));
+    this.#socket.on("data", (chunk: Buffer) => {
+      this.#chunks.push(chunk);
+      this.#wake();
+    });
+  }
+
+  async #startTls(name: string, { tls }: ConnectionOptions): Promise<void> {
+    const socket = connectTls({ ...nodeTlsOptions(name, tls), socket: this.#socket });
+    this.#socket = socket.on("error", ignore);
+    await once(socket, "secureConnect");
+  }
+
+  /** The bytes stay queued: the client parses INFO itself too. */
+  #readInfo(): Promise<ServerInfo> {
+    const socket = this.#socket;
+    return new Promise((resolve, reject) => {
+      const onData = (chunk: Buffer): void => {
+        this.#chunks.push(chunk);
+        const text = Buffer.concat(this.#chunks).toString();
+        if (!text.includes("\n") && text.length < MAX_INFO_BYTES) return;
+        socket.off("data", onData);
+        const parsed = parseJson(/^INFO\s+(\{.*)\r?\n/i.exec(text)?.[1] ?? "");
+        if (parsed.ok) resolve(parsed.value as ServerInfo);
+        else reject(new errors.ConnectionError("unexpected response from server"));
+      };
+      socket.on("data", onData).once("error", reject);
+      socket.once("close", () => reject(new errors.ConnectionError("EOF")));
+    });
+  }
+
+  async *[Symbol.asyncIterator](): AsyncIterableIterator<Uint8Array> {
+    while (this.#chunks.length > 0 || !this.isClosed) {
+      if (this.#chunks.length === 0) await new Promise<void>((wake) => void (this.#wake = wake));
+      const chunks = this.#chunks;
+      this.#chunks = [];
+      yield* chunks;
+    }
+  }
+
+  isEncrypted(): boolean {
+    return "encrypted" in this.#socket;
+  }
+
+  send(frame: Uint8Array): void {
+    if (this.#socket.writable) this.#socket.write(frame);
+  }
+
+  /** Without an error, pending output is written first. */
+  async close(error?: Error): Promise<void> {
+    if (error === undefined && this.#isConnected && this.#socket.writable) {
+      await new Promise((written) => void this.#socket.write(new Uint8Array(0), written));
+    }
+    this.#finish(error);
+  }
+
+  disconnect(): void {
+    void this.close();
+  }
+
+  discard(): void {
+    this.#socket.destroy();
+  }
+
+  closed(): Promise<void | Error> {
+    return this.#closed;
+  }
+
+  /** The client hears of the end only if the connection was established; else it would redial. */
+  #finish(error: Error | undefined): void {
+    this.#socket.destroy();
+    if (this.isClosed || !this.#isConnected) return;
+    this.isClosed = true;
+    if (error !== undefined) this.closeError = error;
+    this.#wake();
+    this.#closed.resolve(error);
+  }
+}
+
+function ignore(): void {}
