@@ -6,7 +6,7 @@
 import type { IncomingMessage, Server as HttpServer } from "node:http";
 import type { Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
-import { type AcceptedUser, messageOf } from "../../core/index.ts";
+import { type AcceptedUser, type Link, messageOf } from "../../core/index.ts";
 import {
   acceptUpgrade,
   guardTls,
@@ -15,6 +15,7 @@ import {
 } from "../../transports/node/index.ts";
 import { NO_HANDLER } from "../../transports/wire.ts";
 import { addressOf } from "./accept.ts";
+import { closeWithHost } from "./close-with-host.ts";
 import { inBackground } from "../background.ts";
 import { Connection } from "../connection.ts";
 import type { FrondServer } from "../server.ts";
@@ -71,7 +72,10 @@ const SETTINGS: WebSocketSettings = {
   headers: {},
 };
 
-/** Returns what takes it off again; connections live on. */
+/**
+ * Returns a function that stops new upgrades. Open connections stay until they end, the NATS server
+ * stops or the HTTP server is closed.
+ */
 export function attach(
   server: FrondServer,
   from: UpgradeSource,
@@ -92,9 +96,10 @@ export function attach(
   const take: Taker = (asked) => {
     const isOurs = paths.includes((asked.request.url ?? "/").replace(/[?#].*$/s, ""));
     const close = (): void => void asked.socket.destroy();
-    if (isOurs)
-      inBackground(server.log.bind(server), "accept", upgrade(server, asked, authenticate), close);
-    return isOurs;
+    if (!isOurs) return false;
+    const accepted = upgrade(server, asked, authenticate);
+    inBackground(server.log.bind(server), "accept", accepted, close);
+    return true;
   };
   const all = takersOf(from as Emitter);
   all.add(take);
@@ -120,7 +125,7 @@ function takersOf(source: Emitter): Set<Taker> {
   const emit = source.emit.bind(source);
   source.emit = (event, ...details) => {
     const [request, socket, head] = details as [IncomingMessage, Socket, Buffer];
-    if (event === "upgrade" && [...all].some((take) => take({ request, socket, head })))
+    if (event === "upgrade" && [...all].some((take) => take({ request, socket, head, host: source })))
       return true;
     return emit(event, ...details);
   };
@@ -131,14 +136,20 @@ interface Upgrade {
   readonly request: IncomingMessage;
   readonly socket: Socket;
   readonly head: Uint8Array;
+  readonly host: UpgradeSource;
 }
 
 async function upgrade(
   server: FrondServer,
-  { request, socket, head }: Upgrade,
+  { request, socket, head, host }: Upgrade,
   authenticate: AttachOptions["authenticate"],
 ): Promise<void> {
   const { program } = server.authentication;
+  let opened: Link | null = null;
+  closeWithHost(host, socket, () => {
+    if (opened === null) socket.destroy();
+    else server.closeLink(opened, "Server Shutdown");
+  });
   // For a request with a body newer versions of Node give a stream that is no socket.
   const { "content-length": length, "transfer-encoding": coding } = request.headers;
   if (Number(length) > 0 || coding !== undefined) return refuse(socket, "400 Bad Request");
@@ -171,6 +182,7 @@ async function upgrade(
     const rules = { cookies: websocket ?? NO_COOKIES, acceptsLeaves: true, tlsOptional: true };
     const link = openWebSocket(server, connection, accepted, rules);
     if (link === null || link.state === "closed") return undefined;
+    opened = link;
     if (user !== null) program.identities.set(link.id, user);
   } catch (error) {
     server.log("error", addressOf(wire), `websocket handshake error: ${messageOf(error)}`);

@@ -5,6 +5,7 @@
  */
 import { connect, createServer, type AddressInfo, type Server, type Socket } from "node:net";
 import { clearInterval, setInterval, setTimeout } from "../../transports/timers.ts";
+import { GossipFilter } from "./gossip-filter.ts";
 
 export interface FaultProxyOptions {
   /** Where connections go. */
@@ -15,11 +16,24 @@ export interface FaultProxyOptions {
   readonly down?: number;
   /** Milliseconds that everything takes longer, each way. */
   readonly delay?: number;
+  /**
+   * By default, the addresses that the server announces to clients and leaf nodes are replaced with
+   * the proxy's, so that nobody reconnects around it. `true` forwards them unchanged. Addresses
+   * inside TLS or WebSocket cannot be replaced: set `ignoreDiscoveredServers` on such a remote, or
+   * `ignoreClusterUpdates` on such a client.
+   */
+  readonly passGossip?: boolean;
 }
 
 const TICK_MS = 20;
 /** What a direction holds of its own. */
 const AHEAD_BYTES = 16 * 1024;
+
+interface LaneOptions {
+  readonly bytesPerSecond: number;
+  readonly delay: number;
+  readonly gossip?: GossipFilter | null;
+}
 
 /** One direction of one connection. */
 class Lane {
@@ -35,14 +49,16 @@ class Lane {
   constructor(
     from: Socket,
     to: Socket,
-    { bytesPerSecond, delay }: { bytesPerSecond: number; delay: number },
+    { bytesPerSecond, delay, gossip }: LaneOptions,
     count: (bytes: number) => void,
   ) {
     this.#from = from;
     this.#to = to;
     this.bytesPerSecond = bytesPerSecond;
     this.#count = count;
-    from.on("data", (chunk: Buffer) => {
+    from.on("data", (received: Buffer) => {
+      const chunk = gossip?.filter(received) ?? received;
+      if (chunk.length === 0) return;
       // Timers of one delay keep their order.
       if (delay > 0) setTimeout(() => this.#read(chunk), delay);
       else this.#read(chunk);
@@ -109,7 +125,7 @@ export class FaultProxy {
     const proxy = new FaultProxy(options);
     await new Promise<void>((resolve, reject) => {
       proxy.#server.once("error", reject);
-      proxy.#server.listen(0, "127.0.0.1", resolve);
+      proxy.#server.listen({ port: 0, host: "127.0.0.1", exclusive: true }, resolve);
     });
     return proxy;
   }
@@ -184,7 +200,8 @@ export class FaultProxy {
       return;
     }
     this.connections++;
-    const { host = "127.0.0.1", port, delay = 0 } = this.#options;
+    const { host = "127.0.0.1", port, delay = 0, passGossip = false } = this.#options;
+    const gossip = passGossip ? null : new GossipFilter(`127.0.0.1:${this.port}`);
     const far = connect({ host, port, noDelay: true });
     near.setNoDelay(true);
     const pair: Pair = {
@@ -199,7 +216,7 @@ export class FaultProxy {
       down: new Lane(
         far,
         near,
-        { bytesPerSecond: this.#down, delay },
+        { bytesPerSecond: this.#down, delay, gossip },
         (bytes) => (this.bytesDown += bytes),
       ),
     };

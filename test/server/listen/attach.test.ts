@@ -31,6 +31,18 @@ const statusOf = async (url: string): Promise<string> => {
   return error.message;
 };
 
+test("closing the HTTP server ends the NATS connections that came through it", async (t) => {
+  const { http, url } = await listen(t);
+  const server = await startServer({ port: null });
+  t.after(() => server.stop());
+  server.attach(http);
+  const client = await dial(`${url}/nats`);
+  await new Promise((closed) => http.close(closed));
+  await client.closed();
+  server.subscribe("q", (message) => void message.respond("still running"));
+  equal((await server.request("q", "", { timeout: 60_000 })).string(), "still running");
+});
+
 test("clients and leaf nodes come over the program's port, and everybody else's upgrades work", async (t) => {
   const { http, url } = await listen(t);
   const server = await startServer({ port: null });
