@@ -41,6 +41,7 @@ const SAVED_FORMS = {
   "only dashes": CREDS.replaceAll(/^-.*-$/gm, "--------"),
   "a YAML document": `---\nname\n${CREDS}`,
   "a bare seed": CREDS.replaceAll(/^.*NKEY SEED.*\n/gm, ""),
+  "short labels": CREDS.replaceAll(/^-.*-$/gm, "--- KEY ---"),
   twice: CREDS + CREDS,
 };
 
@@ -71,5 +72,5 @@ test("a seed proves who holds it by signing a nonce", () => {
 test("half a section is none", () => {
   assert.deepEqual(sections(""), []);
   assert.deepEqual(sections(CREDS.slice(0, 120)), ["eyJ0.eyJq-_.c2ln="]);
-  assert.deepEqual(sections(CREDS.replace("-----BEGIN USER", "BEGIN")), ["eyJ0.eyJq-_.c2ln="]);
+  assert.deepEqual(sections(CREDS.replace("-----BEGIN USER NKEY SEED-----", "BEGIN")), ["eyJ0.eyJq-_.c2ln="]);
 });

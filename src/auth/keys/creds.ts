@@ -8,9 +8,7 @@ import type { Crypto } from "../crypto.ts";
 import { decodeSeed } from "./nkeys.ts";
 
 /** The dashes that end a BEGIN line, a one-word body, and the dashes that start the END line. */
-const SECTION = /(?<!-)-{3,}\s+([\w.=][\w\-.=]*)\s+(?=-{3})/g;
-/** A JWT or a seed. Another word between two lines of dashes is a note. */
-const CONTENT = /^(?:eyJ|S[A-Z2-7]+$)/;
+const SECTION = /(?<!-)-{3,}[ \t]*[\r\n]\s*([\w.=][\w\-.=]*)[ \t]*[\r\n]\s*-{3,}(?!-|BEGIN).*/g;
 /** A byte order mark, decoded as UTF-8 or as Latin-1, and the zero bytes of UTF-16. */
 // oxlint-disable-next-line no-control-regex
 const ENCODING_MARKS = /^(?:\uFEFF|\u00EF\u00BB\u00BF|\u00FF\u00FE|\uFFFD\uFFFD)|\u0000/g;
@@ -22,9 +20,9 @@ const SEED = /\bS[OAU][A-Z2-7]{56}\b/;
  */
 export function sections(text: string): string[] {
   const plain = text.replaceAll(ENCODING_MARKS, "");
-  return Array.from(plain.matchAll(SECTION), ([, body = ""]) => body).filter((body) =>
-    CONTENT.test(body),
-  );
+  // Secret stores and chats may turn every line break into a space.
+  const lines = /[\r\n]/.test(plain.trim()) ? plain : plain.replaceAll(/(?<=---) | (?=---)/g, "\n");
+  return Array.from(lines.matchAll(SECTION), ([, body = ""]) => body);
 }
 
 /** The content of a `.creds` file. */

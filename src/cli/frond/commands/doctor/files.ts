@@ -1,7 +1,7 @@
 /** The doctor on files that a configuration names: credentials and certificates. */
 import { X509Certificate } from "node:crypto";
 import { readFileSync, statSync } from "node:fs";
-import { parseCredentials } from "../../../../auth/index.ts";
+import { decoratedJwt, parseCredentials } from "../../../../auth/index.ts";
 import type { LeafRemoteOptions, PlaceStep, TlsOptions } from "../../../../config/index.ts";
 import type { Examination } from "./finding.ts";
 import { errorText } from "../../errors.ts";
@@ -34,7 +34,7 @@ export function checkCredentials(exam: Examination, i: number, remote: LeafRemot
     ]);
   }
   const parsed = parseCredentials(text);
-  if (typeof parsed === "string") {
+  if (parsed === "has no JWT" || parsed === "has no seed") {
     exam.add("error", at, [
       `${file} is not a credentials file: it ${parsed}`,
       "the link fails at every attempt",
@@ -42,7 +42,7 @@ export function checkCredentials(exam: Examination, i: number, remote: LeafRemot
     ]);
     return;
   }
-  const { jwt, seed } = parsed;
+  const { jwt, seed } = typeof parsed === "string" ? { jwt: decoratedJwt(text), seed: "" } : parsed;
   if (!/^SU[A-Z2-7]{56}$/.test(seed)) {
     exam.add("error", at, [
       `${file} holds no seed of a user (SU…)`,
