@@ -10,6 +10,7 @@ export {
   placeText,
 } from "./config-error.ts";
 export {
+  applyChanges,
   applyOverrides,
   defaultOptions,
   isBcryptHash,

@@ -13,9 +13,10 @@ import { resolveAccounts } from "./checks/account-hashes.ts";
 import { digestOf } from "./language/digest.ts";
 import type { Options } from "./options.ts";
 import { parseFile, parseText, SyntaxFault } from "./language/parser.ts";
-import { type Draft, Reading, defaultsOf, readInto, snakeCase } from "./tables/rows.ts";
+import { type AnySchema, type Draft, Reading, defaultsOf, readInto, snakeCase } from "./tables/rows.ts";
 import type { OptionsInput, PermissionsInput } from "./options-input.ts";
 import { permissions } from "./tables/permissions.ts";
+import { mergeTrees } from "./merge.ts";
 import { ConfigPlaces } from "./places.ts";
 import { OPTIONS } from "./tables/schema.ts";
 import { type Shape, shapeFault, SHAPES } from "./tables/shapes.ts";
@@ -167,7 +168,9 @@ export function applyOverrides(
   }
   readInto(OPTIONS, draft, node, reading);
   for (const name of MERGED_BLOCKS) mergeBlock(draft, loaded.options, name, reading);
-  const { digest, file, places, explicit } = loaded.origin;
+  const { digest, file, explicit } = loaded.origin;
+  const depthOf = (member: string): number => (MERGED_BLOCKS.some((one) => one === member) ? 1 : 0);
+  const places = new ConfigPlaces(mergedTree(loaded, plainNode(overrides), depthOf));
   for (const name of explicit) reading.given(name);
   // In nats-server, a file's own `authorization` may hide the command line from this check.
   for (const account of loaded.options.authorization === null ? (draft.accounts ?? []) : []) {
@@ -176,6 +179,32 @@ export function applyOverrides(
   }
   const result = finish(draft, null, reading, { digest, file, places });
   return { ...result, warnings: [...loaded.warnings, ...result.warnings] };
+}
+
+/**
+ * Changes single options at any depth and keeps all others. `null` restores a default. The
+ * configuration file is not read again. Throws a `ConfigError`.
+ */
+export function applyChanges(
+  loaded: LoadedOptions,
+  changes: PlainOptions,
+  host: ConfigHost | null = null,
+): LoadedOptions {
+  const node = mergedTree(loaded, plainNode(changes));
+  const reading = new Reading(host);
+  const draft = defaultsOf(OPTIONS);
+  readInto(OPTIONS, draft, node, reading);
+  const { digest, file } = loaded.origin;
+  return finish(draft, node, reading, { digest, file, places: new ConfigPlaces(node) });
+}
+
+function mergedTree(
+  { origin }: LoadedOptions,
+  change: ConfigNode,
+  depthOf?: (member: string) => number,
+): ConfigNode {
+  const schema: unknown = OPTIONS;
+  return mergeTrees(schema as AnySchema, origin.places.node() ?? undefined, change, depthOf);
 }
 
 function mergeBlock(

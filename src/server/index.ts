@@ -17,7 +17,8 @@ import type { Data, Message } from "./program/message.ts";
 import type { RequestOptions } from "./program/requests.ts";
 import { interestReady, linksReady, membersReady } from "./program/ready.ts";
 import { StartError } from "./start-error.ts";
-import { checkStart, type StartOptions } from "./program/start-options.ts";
+import { Reconfiguration } from "./program/reconfigure.ts";
+import { checkStart, type OptionChanges, type StartOptions } from "./program/start-options.ts";
 
 export { StartError, type StartErrorCode } from "./start-error.ts";
 export { FROND_VERSION, NATS_VERSION } from "./version.ts";
@@ -35,7 +36,7 @@ export type * from "../config/server-address.ts";
 export type { Data, Message } from "./program/message.ts";
 export type { MessageHandler, ProgramSubscription, PublishOptions } from "./program/client.ts";
 export type { RequestOptions } from "./program/requests.ts";
-export type { LogSink, StartOptions } from "./program/start-options.ts";
+export type { Changes, LogSink, OptionChanges, StartOptions } from "./program/start-options.ts";
 export type * from "../config/options-input.ts";
 export { ConfigError, type ConfigProblem } from "../config/index.ts";
 export type {
@@ -72,14 +73,14 @@ export class Server {
   /** The servers this one joins as a leaf: each link's truth, and changes to one of them. */
   readonly remotes: Remotes;
 
-  readonly #log: ProgramLog | null;
+  readonly #reconfiguration: Reconfiguration;
   readonly #clients: ProgramClients;
   readonly #detach: (() => void)[] = [];
 
   /** @internal */
   constructor(inner: FrondServer, log: ProgramLog | null = null) {
     this.inner = inner;
-    this.#log = log;
+    this.#reconfiguration = new Reconfiguration(inner, log);
     this.#clients = new ProgramClients(inner);
     this.remotes = new Remotes(inner);
   }
@@ -128,6 +129,9 @@ export class Server {
    * Puts NATS on the port of your HTTP server (of `node:http` or `node:https`, so of Express, Fastify, Hono, Next):
    * WebSocket clients at `path`, leaf nodes at `leafnode` below it. Other upgrade handlers keep working. Returns a
    * function that takes it off again.
+   *
+   * Closing the HTTP server (or Fastify) also closes the NATS connections that came through it. The
+   * NATS server keeps running until `stop()`.
    */
   attach(httpServer: UpgradeSource, options: AttachOptions = {}): () => void {
     this.inner.checkRunning();
@@ -151,14 +155,30 @@ export class Server {
   }
 
   /**
-   * Applies other options to the running server; takes what `startServer` took. Rejects, and changes nothing, if an
-   * option cannot change at run time.
+   * Replaces all options of the running server; takes what `startServer` takes. An option that is
+   * left out returns to its default, except `log` and `authenticate`. To change single options, use
+   * {@link update}.
+   *
+   * Rejects, and changes nothing, if an option cannot change at run time, or if leaving options out
+   * would turn authentication or TLS off. To turn them off on purpose, pass `authorization: null`,
+   * `accounts: null` or `tls: null`, or remove them from the `configFile`.
    */
   async reload(options: StartOptions): Promise<void> {
     this.inner.checkRunning();
-    const { loaded, log, authenticate } = checkStart(options, nodeHost());
-    await this.inner.reload(loaded.options, loaded.origin, authenticate);
-    this.#log?.use(loaded.options, log);
+    await this.#reconfiguration.reload(options);
+  }
+
+  /**
+   * Changes the given options and keeps all others: `await server.update({ debug: true })`.
+   *
+   * Blocks such as `leafnodes`, `tls` and each account are merged member by member. Lists (`users`,
+   * `remotes`) and permissions are replaced whole. `null` restores a default or removes an entry,
+   * as in `accounts: { OLD: null }`. The listeners' certificate files are read again; a
+   * `configFile` is not. Rejects, and changes nothing, if an option cannot change at run time.
+   */
+  async update(changes: OptionChanges): Promise<void> {
+    this.inner.checkRunning();
+    await this.#reconfiguration.update(changes);
   }
 
   /**

@@ -47,7 +47,8 @@ export async function applyReload(
   if (isRenewed && !lines.includes(renewed)) lines.unshift(renewed);
   for (const line of lines) server.log("notice", "", line);
   recheckPinnedCerts(server.engine, before, options, (text) => server.log("notice", "", text));
-  reloadRemotes(server, options);
+  // `update` passes the same list, so that remotes which a program disabled or removed stay so.
+  if (options.leafnodes.remotes !== before.leafnodes.remotes) reloadRemotes(server, options);
   server.routes.reloaded(before.cluster);
   if (server.authentication.operator !== null) await waitForTokens(server);
   reauthorize(server, calloutInputsChanged(before, options));

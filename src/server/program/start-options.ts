@@ -1,5 +1,6 @@
 /** What a program gives `startServer` and `reload`, and how it becomes the options of a server. */
 import {
+  applyChanges,
   applyOverrides,
   ConfigError,
   loadConfig,
@@ -9,6 +10,7 @@ import {
   type LoadedOptions,
   type Options,
   type OptionsInput,
+  type PlainOptions,
 } from "../../config/index.ts";
 import type { LogLevel } from "../../core/index.ts";
 import type { Authenticate } from "./authenticate.ts";
@@ -29,6 +31,16 @@ export interface StartOptions extends Omit<OptionsInput, "port"> {
   /** Gets the log's lines. Without it there is no log. */
   readonly log?: LogSink | undefined;
 }
+
+/** Every member of a block may be left out, or be `null`. Lists and functions are given whole. */
+export type Changes<T> = T extends readonly unknown[] | ((...args: never[]) => unknown)
+  ? T
+  : T extends object
+    ? { readonly [K in keyof T]?: Changes<T[K]> | null | undefined }
+    : T;
+
+/** What `server.update` takes. */
+export type OptionChanges = Changes<OptionsInput> & Pick<StartOptions, "authenticate" | "log">;
 
 export interface CheckedStart {
   readonly loaded: LoadedOptions;
@@ -60,6 +72,37 @@ export function checkStart(input: StartOptions, host: ConfigHost): CheckedStart 
     log: log ?? null,
     authenticate: authenticate ?? null,
     takesClients: port !== null,
+  };
+}
+
+/** The same checks for changes to the options of a running server. */
+export function checkUpdate(
+  current: LoadedOptions,
+  changes: OptionChanges,
+  host: ConfigHost,
+): CheckedStart {
+  if (typeof changes !== "object" || changes === null || Array.isArray(changes)) {
+    optionsFromObject(changes as OptionsInput);
+  }
+  const { log, authenticate, ...rest } = changes;
+  if (Reflect.get(rest, "configFile") !== undefined) {
+    throw new StartError("BAD_OPTIONS", "update reads no configFile: use reload({ configFile })");
+  }
+  expectType("log", log, "function");
+  expectType("authenticate", authenticate, "function");
+  const changed = applyChanges(current, rest as PlainOptions, host);
+  const { options, ...about } = current.origin.file === null ? locally(changed) : changed;
+  const faults = validateOptions(options);
+  if (faults.length > 0) throw new StartError("BAD_OPTIONS", faults.join("\n"));
+  // A reload leaves the remotes alone if it gets the very list that is in use.
+  const tree = changed.origin.places.node("leafnodes", "remotes");
+  const isKept = tree === current.origin.places.node("leafnodes", "remotes");
+  const { remotes } = (isKept ? current.options : options).leafnodes;
+  return {
+    loaded: { ...about, options: { ...options, leafnodes: { ...options.leafnodes, remotes } } },
+    log: log ?? null,
+    authenticate: authenticate ?? null,
+    takesClients: true,
   };
 }
 

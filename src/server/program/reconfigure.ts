@@ -1,0 +1,59 @@
+/** `reload` and `update` of a server inside a program. Calls take effect in the order they are made. */
+import { diffOptions, keepPorts, type LoadedOptions } from "../../config/index.ts";
+import { nodeHost } from "../node/host.ts";
+import type { FrondServer } from "../server.ts";
+import { StartError } from "../start-error.ts";
+import type { ProgramLog } from "./log.ts";
+import { omittedProtections } from "./protections.ts";
+import {
+  type CheckedStart,
+  checkStart,
+  checkUpdate,
+  type OptionChanges,
+  type StartOptions,
+} from "./start-options.ts";
+
+export class Reconfiguration {
+  readonly #server: FrondServer;
+  readonly #log: ProgramLog | null;
+  #last: Promise<unknown> = Promise.resolve();
+
+  constructor(server: FrondServer, log: ProgramLog | null) {
+    this.#server = server;
+    this.#log = log;
+  }
+
+  reload(input: StartOptions): Promise<void> {
+    const checked = checkStart(input, nodeHost());
+    return this.#enqueue((current) => {
+      const { options } = checked.loaded;
+      const hasCheck = (checked.authenticate ?? this.#server.authentication.program.check) !== null;
+      const text = omittedProtections(current, options, input, hasCheck);
+      if (text === null) return checked;
+      const [refusal] = diffOptions(current.options, keepPorts(options, current.options)).refusals;
+      throw refusal === undefined
+        ? new StartError("BAD_OPTIONS", text)
+        : new StartError("NEEDS_RESTART", `${refusal}\n${text}`);
+    });
+  }
+
+  update(changes: OptionChanges): Promise<void> {
+    return this.#enqueue((current) => checkUpdate(current, changes, nodeHost()));
+  }
+
+  #enqueue(check: (current: LoadedOptions) => CheckedStart): Promise<void> {
+    const done = this.#last.then(() => this.#apply(check));
+    this.#last = done.catch(() => {});
+    return done;
+  }
+
+  async #apply(check: (current: LoadedOptions) => CheckedStart): Promise<void> {
+    const server = this.#server;
+    server.checkRunning();
+    const { options, origin } = server;
+    if (origin === null) throw new StartError("BAD_OPTIONS", "the server's options have no source");
+    const { loaded, log, authenticate } = check({ options, origin, warnings: [] });
+    await server.reload(loaded.options, loaded.origin, authenticate);
+    this.#log?.use(loaded.options, log);
+  }
+}
