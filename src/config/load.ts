@@ -13,7 +13,14 @@ import { resolveAccounts } from "./checks/account-hashes.ts";
 import { digestOf } from "./language/digest.ts";
 import type { Options } from "./options.ts";
 import { parseFile, parseText, SyntaxFault } from "./language/parser.ts";
-import { type AnySchema, type Draft, Reading, defaultsOf, readInto, snakeCase } from "./tables/rows.ts";
+import {
+  type AnySchema,
+  type Draft,
+  Reading,
+  defaultsOf,
+  readInto,
+  snakeCase,
+} from "./tables/rows.ts";
 import type { OptionsInput, PermissionsInput } from "./options-input.ts";
 import { permissions } from "./tables/permissions.ts";
 import { mergeTrees } from "./merge.ts";

@@ -84,7 +84,10 @@ function namesAsMap(node: ConfigNode): ConfigNode {
 /** One name for all spellings and aliases of an option. */
 function memberOf(schema: AnySchema, key: string): string {
   const spellings = [key.toLowerCase(), snakeCase(key)];
-  for (const [name, { aliases }] of [...schema.members, ...Object.entries(schema.directives ?? {})]) {
+  for (const [name, { aliases }] of [
+    ...schema.members,
+    ...Object.entries(schema.directives ?? {}),
+  ]) {
     if ([snakeCase(name), ...aliases].some((one) => spellings.includes(one))) return name;
   }
   return key;

@@ -1,6 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { decoratedJwt, parseCredentials, sections, signatureFault, signNonce } from "../../src/auth/index.ts";
+import {
+  decoratedJwt,
+  parseCredentials,
+  sections,
+  signatureFault,
+  signNonce,
+} from "../../src/auth/index.ts";
 import { Key, NONCE, TestCrypto } from "./fixtures.ts";
 
 const crypto = new TestCrypto();
@@ -72,5 +78,7 @@ test("a seed proves who holds it by signing a nonce", () => {
 test("half a section is none", () => {
   assert.deepEqual(sections(""), []);
   assert.deepEqual(sections(CREDS.slice(0, 120)), ["eyJ0.eyJq-_.c2ln="]);
-  assert.deepEqual(sections(CREDS.replace("-----BEGIN USER NKEY SEED-----", "BEGIN")), ["eyJ0.eyJq-_.c2ln="]);
+  assert.deepEqual(sections(CREDS.replace("-----BEGIN USER NKEY SEED-----", "BEGIN")), [
+    "eyJ0.eyJq-_.c2ln=",
+  ]);
 });

@@ -6,6 +6,7 @@ import { test } from "node:test";
 import { examine } from "../../src/cli/frond/commands/doctor/examine.ts";
 import { startServer } from "../../src/server/index.ts";
 import { Desk } from "./frond-helpers.ts";
+import { createUser } from "@nats-io/nkeys";
 import { directory } from "../../src/testing/servers/directory.ts";
 import { slowTest } from "../support/slow.ts";
 
@@ -127,9 +128,10 @@ test("credentials files: missing, open to all, malformed, expired", () => {
   chmodSync(file, 0o600);
   assert.equal(one(text, /read by other users/), undefined);
   const part = (value: object): string => Buffer.from(JSON.stringify(value)).toString("base64url");
+  const seed = Buffer.from(createUser().getSeed()).toString();
   const creds = (exp: number, type: string): string =>
     `-----BEGIN NATS USER JWT-----\n${part({})}.${part({ exp, nats: { type } })}.sig\n------END NATS USER JWT------\n\n` +
-    `-----BEGIN USER NKEY SEED-----\nSU${"A".repeat(56)}\n------END USER NKEY SEED------\n`;
+    `-----BEGIN USER NKEY SEED-----\n${seed}\n------END USER NKEY SEED------\n`;
   writeFileSync(file, creds(1, "user"));
   assert.equal(one(text, /expired at 1970/)?.[0], "error");
   writeFileSync(file, creds(Date.now() / 1000 + 86_400, "user"));

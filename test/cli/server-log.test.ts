@@ -190,10 +190,7 @@ test("a system log is reached by a path", async (t) => {
   log.logger.log("fatal", "", "end");
   await log.close();
   await until("the line", () => received.text.includes("end"));
-  assert.match(
-    received.text,
-    /^<2>[A-Z][a-z]{2} [ \d]\d \d\d:\d\d:\d\d frond-server\[7\]: end\n$/,
-  );
+  assert.match(received.text, /^<2>[A-Z][a-z]{2} [ \d]\d \d\d:\d\d:\d\d frond-server\[7\]: end\n$/);
 });
 
 test("a system log is reached by udp", async (t) => {

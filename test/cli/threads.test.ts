@@ -68,7 +68,7 @@ for (const limit of [container, service, user, neighbour])
     },
   );
 
-test("without a thread a leaf still resolves its hub's name", LINUX, async (t) => {
+slowTest("without a thread a leaf still resolves its hub's name", LINUX, async (t) => {
   const server = start(t, container(0), LEAF);
   await server.logged(/dial tcp .*: connect: /);
   assert.match(server.text, /\[WRN\] No more threads can be started/);

@@ -125,7 +125,10 @@ function takersOf(source: Emitter): Set<Taker> {
   const emit = source.emit.bind(source);
   source.emit = (event, ...details) => {
     const [request, socket, head] = details as [IncomingMessage, Socket, Buffer];
-    if (event === "upgrade" && [...all].some((take) => take({ request, socket, head, host: source })))
+    if (
+      event === "upgrade" &&
+      [...all].some((take) => take({ request, socket, head, host: source }))
+    )
       return true;
     return emit(event, ...details);
   };

@@ -22,6 +22,7 @@ import type { ConnectOptions, Connector, ConnectorSettings, Files, Platform } fr
 import { NodeCrypto } from "./crypto.ts";
 import { nodeHost } from "./host.ts";
 import { fileErrorText } from "./os-error.ts";
+import { querySystem } from "./system-query.ts";
 import { nodeWorld } from "./world.ts";
 
 /** What a full server needs beyond a leaf node: ports, and a pool that checks passwords. */
@@ -58,7 +59,7 @@ const FILES: Files = {
   },
   isWorldReadable(path) {
     if (process.platform === "win32") return false;
-    return ((statSync(path, { throwIfNoEntry: false })?.mode ?? 0) & WORLD_READABLE) !== 0;
+    return (querySystem(() => statSync(path).mode, 0) & WORLD_READABLE) !== 0;
   },
 };
 

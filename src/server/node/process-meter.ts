@@ -35,7 +35,8 @@ export class ProcessMeter {
       this.#cpu = cpu;
       this.#at = at;
     }
-    const { rss, heapUsed, heapTotal } = querySystem(() => process.memoryUsage(), null) ?? this.#estimate();
+    const { rss, heapUsed, heapTotal } =
+      querySystem(() => process.memoryUsage(), null) ?? this.#estimate();
     const cores = querySystem(availableParallelism, 1);
     return {
       memory: rss,

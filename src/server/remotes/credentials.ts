@@ -35,10 +35,16 @@ function fromSeed(seed: string, nonce: string, crypto: Crypto): Partial<Credenti
   return { nkey, sig };
 }
 
-function fromFile(path: string, content: string, nonce: string, crypto: Crypto): Partial<Credentials> {
+function fromFile(
+  path: string,
+  content: string,
+  nonce: string,
+  crypto: Crypto,
+): Partial<Credentials> {
   const parsed = parseCredentials(content);
   if (parsed === "has malformed seed") throw new Error(`Credentials file ${parsed}: "${path}"`);
-  if (typeof parsed === "string") throw new Error(`Credentials file malformed: "${path}" ${parsed}`);
+  if (typeof parsed === "string")
+    throw new Error(`Credentials file malformed: "${path}" ${parsed}`);
   return { jwt: parsed.jwt, sig: signNonce(crypto, parsed.seed, nonce) ?? "" };
 }
 

@@ -3,7 +3,7 @@
  * closes later, `routes.ts` decides whether to dial again, because another may have replaced it.
  */
 import type { ServerUrl } from "../../config/index.ts";
-import type { DialPolicy, GossipMode, Link } from "../../core/index.ts";
+import { type DialPolicy, type GossipMode, isAddress, type Link } from "../../core/index.ts";
 import { joinHostPort } from "../../transports/address.ts";
 import { inBackground } from "../background.ts";
 import { DialLoop } from "../dial-loop.ts";
@@ -15,6 +15,9 @@ const DIAL_TIMEOUT = 1000;
 const DELAY = 1000;
 const MAX_DELAY = 30_000;
 const MAX_DOUBLINGS = 5;
+/** A name that resolves only to this server is looked up again after at most this long. */
+const MAX_SELF_DELAY = 4000;
+const RESOLVES_TO_SELF = "the name resolves only to this server";
 
 export interface RouteTarget {
   readonly url: ServerUrl;
@@ -31,6 +34,10 @@ export class RouteDial {
   readonly target: RouteTarget;
   link: Link | null = null;
   readonly #routes: Routes;
+  /** Addresses of no interface that led back to this server, for example through NAT. */
+  readonly #ownAddresses = new Set<string>();
+  /** The `host:port` of the current attempt. */
+  #dialled = "";
   readonly #loop: DialLoop<ServerUrl>;
 
   constructor(routes: Routes, runtime: Runtime, target: RouteTarget, delay: number) {
@@ -66,6 +73,23 @@ export class RouteDial {
     return this.#loop.dialler.lastError;
   }
 
+  /** No other member is known behind the name, so this is no missing route. */
+  get isSelf(): boolean {
+    return this.lastError === RESOLVES_TO_SELF;
+  }
+
+  /** The link led back to this server. A name may later resolve to other members too. */
+  reachedSelf(): void {
+    if (this.#mayMove) {
+      this.#ownAddresses.add(this.#dialled);
+      this.refused(RESOLVES_TO_SELF);
+    } else this.end();
+  }
+
+  get #mayMove(): boolean {
+    return this.target.isExplicit && !isAddress(this.target.url.host);
+  }
+
   /** Stops dialling for good; an open link stays. */
   end(): void {
     this.#loop.end();
@@ -80,7 +104,8 @@ export class RouteDial {
   #policy(): DialPolicy {
     const { connectRetries = 0, connectBackoff = false } = this.#routes.options ?? {};
     const doublings = Math.min(this.attempts - 1, MAX_DOUBLINGS);
-    const delay = connectBackoff ? Math.min(DELAY * 2 ** doublings, MAX_DELAY) : DELAY;
+    const maxDelay = this.isSelf ? MAX_SELF_DELAY : connectBackoff ? MAX_DELAY : DELAY;
+    const delay = Math.min(DELAY * 2 ** Math.max(0, doublings), maxDelay);
     const retries = this.target.isExplicit ? Infinity : Math.max(0, connectRetries);
     return { delay, jitterMax: 0, lossDelay: 0, lossJitter: 0, retries };
   }
@@ -91,11 +116,17 @@ export class RouteDial {
     const opening = routes.connector.connect(url, {
       timeoutMs: DIAL_TIMEOUT,
       signal,
-      avoid: routes.addressesToSelf(),
-      resolved: (where) =>
-        routes.log("debug", "", `Trying to connect to route on ${this.address} (${where})`),
+      avoid: new Set([...routes.addressesToSelf(), ...this.#ownAddresses]),
+      resolved: (where) => {
+        this.#dialled = where;
+        routes.log("debug", "", `Trying to connect to route on ${this.address} (${where})`);
+      },
     });
-    const outgoing = await this.#loop.connect(opening, (error) => this.#logFailure(error));
+    const retried = opening.then((opened) => {
+      if (opened === null && this.#mayMove) throw new Error(RESOLVES_TO_SELF);
+      return opened;
+    });
+    const outgoing = await this.#loop.connect(retried, (error) => this.#logFailure(error));
     if (outgoing === null) return;
     const { wire, upgrade } = outgoing;
     if (tls !== null) {
@@ -115,6 +146,7 @@ export class RouteDial {
   }
 
   #logFailure(error: string): void {
+    if (this.isSelf) return;
     const every = this.#routes.errorReportInterval(this.target.isReconnect);
     const line = `Error trying to connect to route (attempt ${this.#loop.dialler.refusals}): ${error}`;
     this.#routes.log(this.#loop.shouldReport(every) ? "error" : "debug", "", line);

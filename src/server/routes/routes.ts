@@ -63,7 +63,7 @@ export class Routes {
 
   /** For views. */
   get dials(): RouteDial[] {
-    return [...this.#dials];
+    return [...this.#dials].filter((dial) => !dial.isSelf);
   }
 
   get #engine(): Engine {
@@ -314,7 +314,7 @@ export class Routes {
     if (route.remoteId === this.#engine.options.serverId) {
       if (route.spec === null) return;
       this.log("debug", "", `Detected route to self, ignoring "${route.spec.address}"`);
-      dial?.end();
+      dial?.reachedSelf();
       return;
     }
     if (dial === undefined) {

@@ -112,7 +112,10 @@ export class GossipFilter {
       const chunk = rest.subarray(0, size);
       rest = rest.subarray(size);
       const decoded: Buffer[] = [];
-      decoder.read(chunk, { data: (part) => decoded.push(Buffer.from(part)), room: () => Infinity });
+      decoder.read(chunk, {
+        data: (part) => decoded.push(Buffer.from(part)),
+        room: () => Infinity,
+      });
       const plain = Buffer.concat(decoded);
       const filtered: Buffer[] = [];
       const unread = lines.read(plain, filtered);

@@ -38,7 +38,7 @@ const CASES: Record<string, Case> = {
   },
   "a user of whom nothing is asked any more": {
     before: { port: -1, authorization: { users: [ALICE] } },
-    after: { port: -1 },
+    after: { port: -1, authorization: null },
     login: named,
     stays: true,
   },
@@ -113,7 +113,7 @@ const LEAVES: Record<string, readonly [before: StartOptions, after: StartOptions
     "whose user is as it was": [inAccounts([ALICE], []), inAccounts([ALICE, BOB], []), true],
     "of whom nothing is asked any more": [
       { port: -1, authorization: { users: [ALICE] } },
-      { port: -1 },
+      { port: -1, authorization: null },
       true,
     ],
     "whose user is gone": [inAccounts([ALICE, BOB], []), inAccounts([BOB], []), false],

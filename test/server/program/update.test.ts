@@ -5,12 +5,12 @@ import { join } from "node:path";
 import { test } from "node:test";
 import type { Server, StartOptions } from "../../../src/server/index.ts";
 import { directory } from "../../../src/testing/servers/directory.ts";
-import { makeCertificate, skipTls, start } from "../peers.ts";
+import { makeCertificate, start } from "../peers.ts";
 
 const authorization = { user: "u", password: "p" };
 const users = [authorization];
 
-async function admits(server: Server, user?: string, pass?: string): Promise<boolean> {
+async function admits(server: Server, user = "", pass = ""): Promise<boolean> {
   try {
     await (await server.connect({ ...(user && { user, pass }), reconnect: false })).close();
     return true;
@@ -75,7 +75,11 @@ const cluster = { name: "C", port: -1 };
 /** What a server starts with, a reload that omits it, and one that turns it off. */
 const CASES: Record<string, [StartOptions, StartOptions, StartOptions]> = {
   "a user": [{ authorization }, { debug: true }, { authorization: null }],
-  "a token": [{ authorization: { token: "t" } }, { authorization: undefined }, { authorization: {} }],
+  "a token": [
+    { authorization: { token: "t" } },
+    { authorization: undefined },
+    { authorization: {} },
+  ],
   users: [{ authorization: { users } }, { authorization: { timeout: 5 } }, { authorization: null }],
   accounts: [{ accounts: { A: { users } } }, { accounts: { A: {} } }, { accounts: null }],
   "the route user": [
@@ -95,7 +99,7 @@ for (const [what, [options, omitted, deliberate]] of Object.entries(CASES)) {
   });
 }
 
-test("reload removes TLS and client verification only on purpose", { skip: skipTls }, async (t) => {
+test("reload removes TLS and client verification only on purpose", async (t) => {
   const tls = makeCertificate();
   const { server } = await start(t, { tls: { ...tls, verify: true, caFile: tls.certFile } });
   await assert.rejects(server.reload({ tls }), { message: /tls: \{ verify: false \}/ });

@@ -29,7 +29,8 @@ export function authenticators(settings: ContextSettings): Authenticator[] {
     result.push(nkeyAuthenticator(seed(secret(settings.nkey), nameOf(settings.nkey))));
   } else if (settings.user_jwt !== "") {
     const jwt = decoratedJwt(literal(settings.user_jwt));
-    const key = settings.user_seed === "" ? undefined : seed(literal(settings.user_seed), "the user seed");
+    const key =
+      settings.user_seed === "" ? undefined : seed(literal(settings.user_seed), "the user seed");
     result.push(key === undefined ? jwtAuthenticator(jwt) : jwtAuthenticator(jwt, key));
   }
   if (settings.token !== "") result.push(tokenAuthenticator(literal(settings.token)));

@@ -47,7 +47,10 @@ export function connectOverTcp(
 }
 
 /** Node's options for a TLS connection to `name`. Without a CA file, the system's roots apply. */
-export function nodeTlsOptions(name: string, tls: TlsOptions | null | undefined): Omit<NodeTlsOptions, "checkServerIdentity"> {
+export function nodeTlsOptions(
+  name: string,
+  tls: TlsOptions | null | undefined,
+): Omit<NodeTlsOptions, "checkServerIdentity"> {
   const { caFile, certFile, keyFile } = tls ?? {};
   return {
     host: name,

@@ -120,5 +120,10 @@ function directive(text: string, ...keywords: string[]): string[] {
 }
 
 function wordsByLine(text: string): string[][] {
-  return text.split("\n").map((line) => line.replace(/[#;].*/, "").trim().split(/\s+/));
+  return text.split("\n").map((line) =>
+    line
+      .replace(/[#;].*/, "")
+      .trim()
+      .split(/\s+/),
+  );
 }

@@ -29,7 +29,10 @@ export function fetchWithSystemRoots(url: URL, options: FetchOptions = {}): Prom
         request.destroy(new Error(`unexpected status ${status}`));
         return;
       }
-      const headers = Object.entries(response.headers).map(([name, value]) => [name, String(value)]);
+      const headers = Object.entries(response.headers).map(([name, value]) => [
+        name,
+        String(value),
+      ]);
       if (WITHOUT_BODY.has(status)) response.resume();
       const stream = WITHOUT_BODY.has(status) ? null : Readable.toWeb(response);
       resolve(new Response(stream, { status, headers: Object.fromEntries(headers) }));

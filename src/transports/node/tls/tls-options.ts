@@ -5,11 +5,7 @@
  */
 import { readFileSync } from "node:fs";
 import { constants, createPrivateKey, X509Certificate } from "node:crypto";
-import {
-  createSecureContext,
-  type SecureContext,
-  type SecureContextOptions,
-} from "node:tls";
+import { createSecureContext, type SecureContext, type SecureContextOptions } from "node:tls";
 import { DEFAULT_ADVANCED_LIMITS } from "../../../core/contract/limits.ts";
 import { messageOf } from "../../../core/bytes/error-text.ts";
 import { systemRoots } from "./system-roots.ts";
@@ -96,7 +92,10 @@ export function buildServerTls(settings: TlsSettings, bounds = DEFAULT_ADVANCED_
 }
 
 /** Loads a dialler's certificates; null settings stand for the defaults (system roots, TLS 1.2 and up). */
-export function buildClientTls(settings: TlsSettings | null, bounds = DEFAULT_ADVANCED_LIMITS): ClientTls {
+export function buildClientTls(
+  settings: TlsSettings | null,
+  bounds = DEFAULT_ADVANCED_LIMITS,
+): ClientTls {
   // Node lets the side that dials choose no certificate by what its peer accepts.
   const [first] = settings === null ? [] : loadPairs(settings);
   const own: SecureContextOptions =
