@@ -1,13 +1,16 @@
 /** A socket that nobody wants any more is closed, whatever its peer does. */
 import { deepEqual, equal, match, rejects } from "node:assert/strict";
+import { readFileSync } from "node:fs";
 import { once } from "node:events";
 import { type AddressInfo, connect as connectTcp, createServer, type Socket } from "node:net";
 import { test, type TestContext } from "node:test";
+import { connect as connectTls } from "node:tls";
 import { connect } from "@nats-io/transport-node";
-import { HttpServer } from "../../src/service/http/http-server.ts";
+import { type Certificate, HttpServer } from "../../src/service/http/http-server.ts";
 import { leavingNoSocket } from "../../src/service/hub/hub-connection.ts";
 import { HTTP_BOUNDS, type HttpBounds } from "../../src/service/options.ts";
 import { until } from "../server/peers.ts";
+import { makeCertificates } from "../transports/certificates.ts";
 
 /** Asks once, reads nothing, and sends empty lines until the server closes the connection. */
 async function drip(t: TestContext, port: number): Promise<void> {
@@ -18,12 +21,17 @@ async function drip(t: TestContext, port: number): Promise<void> {
   await new Promise((closed) => peer.once("close", closed));
 }
 
-async function listen(t: TestContext, body: string, bounds: () => Partial<HttpBounds>) {
+async function listen(
+  t: TestContext,
+  body: string,
+  bounds: () => Partial<HttpBounds>,
+  certificate: Certificate | null = null,
+) {
   const lines: string[] = [];
   const server = await HttpServer.listen({
     host: "127.0.0.1",
     port: -1,
-    certificate: null,
+    certificate,
     log: (_, text) => lines.push(text),
     bounds: () => ({ ...HTTP_BOUNDS, ...bounds() }),
     trustedProxies: () => [],
@@ -98,6 +106,46 @@ test(
     await until("no timer is left", () =>
       timers.every(({ result }) => Reflect.get(result ?? {}, "_destroyed") === true),
     );
+  },
+);
+
+test(
+  "with TLS, the handshake is timed and counts as a connection",
+  { timeout: 180_000 },
+  async (t) => {
+    const { serverCert, serverKey } = makeCertificates();
+    const certificate = {
+      cert: readFileSync(serverCert, "utf8"),
+      key: readFileSync(serverKey, "utf8"),
+    };
+    let bounds: Partial<HttpBounds> = { httpHeaderTimeout: 300_000, httpIdleTimeout: 300_000 };
+    const { server } = await listen(t, "hello", () => bounds, certificate);
+    const silentPeerIsClosed = (): Promise<unknown> =>
+      new Promise((closed) =>
+        connectTcp(server.port, "127.0.0.1")
+          .on("error", () => {})
+          .once("close", closed)
+          .resume(),
+      );
+
+    const options = {
+      host: "127.0.0.1",
+      rejectUnauthorized: false,
+      ALPNProtocols: ["h2", "http/1.1"],
+    };
+    const client = connectTls(server.port, options).on("error", () => {});
+    client.write("GET / HTTP/1.1\r\nHost: x\r\n\r\n");
+    match(String(await once(client, "data")), /^HTTP\/1.1 200/);
+    equal(client.alpnProtocol, "http/1.1");
+
+    bounds = { ...bounds, connections: 1 };
+    await silentPeerIsClosed();
+    deepEqual([...server.reached], [["connections", 1]]);
+    client.destroy();
+
+    bounds = { httpHeaderTimeout: 50 };
+    await silentPeerIsClosed();
+    equal(server.reached.get("http_header_timeout"), 1);
   },
 );
 

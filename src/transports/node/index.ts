@@ -2,7 +2,7 @@ export { dialTcp, listenTcp, resolveHost } from "./tcp/tcp.ts";
 export type { Listener, ListenOptions } from "./tcp/tcp.ts";
 export { bind } from "./tcp/listen.ts";
 export type { BoundAddress } from "./tcp/listen.ts";
-export { plainAddress, SocketWire, wireFromSocket } from "./tcp/socket-wire.ts";
+export { SocketWire, wireFromSocket } from "./tcp/socket-wire.ts";
 export type { Wire, WireHandler } from "../wire.ts";
 export { lookUp, socketLookup } from "./dns/lookup.ts";
 export { fetchWithSystemRoots } from "./http/fetch.ts";

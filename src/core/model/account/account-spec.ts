@@ -61,7 +61,7 @@ interface ExportAccess {
   readonly accountTokenPosition: number;
 }
 
-export interface StreamExportDefinition extends ExportAccess {
+interface StreamExportDefinition extends ExportAccess {
   readonly kind: "stream";
   readonly subject: string;
 }
