@@ -5,6 +5,8 @@ export const NO_BYTES: Uint8Array = new Uint8Array(0);
 
 /** Up to this length, a loop is faster than creating a subarray. */
 const MAX_LOOP_COPY = 40;
+const MIN_WORD_COPY = 16;
+const MAX_WORD_COPY = 256;
 
 export const viewOf = (bytes: Uint8Array): DataView =>
   new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
@@ -22,6 +24,42 @@ export function copyBytes(
   if (end - start > MAX_LOOP_COPY) to.set(from.subarray(start, end), at);
   else for (let i = start, j = at; i < end; i++, j++) to[j] = from[i] as number;
   return at + end - start;
+}
+
+/**
+ * HOT PATH. Copies short ranges word by word, without creating a subarray. This pays off when
+ * consecutive calls have the same source, such as the messages of one network read.
+ */
+export class Copier {
+  #source = NO_BYTES;
+  #previous = NO_BYTES;
+  #view = viewOf(NO_BYTES);
+
+  /** Copies `from[start, end)` to `to.bytes[at]` and returns the position after it. */
+  copy(from: Uint8Array, start: number, end: number, to: ByteWriter, at: number): number {
+    const length = end - start;
+    if (length < MIN_WORD_COPY || length > MAX_WORD_COPY || !this.#select(from)) {
+      return copyBytes(from, start, end, to.bytes, at);
+    }
+    const source = this.#view;
+    const target = to.view;
+    for (let i = 0; i < length - 4; i += 4) {
+      target.setInt32(at + i, source.getInt32(start + i, true), true);
+    }
+    target.setInt32(at + length - 4, source.getInt32(end - 4, true), true);
+    return at + length;
+  }
+
+  /** Creates a view only for a source that comes twice in a row. */
+  #select(from: Uint8Array): boolean {
+    if (from === this.#source) return true;
+    const isRepeated = from === this.#previous;
+    this.#previous = from;
+    if (!isRepeated) return false;
+    this.#source = from;
+    this.#view = viewOf(from);
+    return true;
+  }
 }
 
 /** A byte array that grows as it is written. */
@@ -61,6 +99,17 @@ export class ByteWriter {
   /** The bytes written so far, as a view. */
   written(): Uint8Array {
     return this.bytes.subarray(0, this.length);
+  }
+
+  /** Exchanges memory and content with another writer. */
+  swap(other: ByteWriter): void {
+    const { bytes, view, length } = other;
+    other.bytes = this.bytes;
+    other.view = this.view;
+    other.length = this.length;
+    this.bytes = bytes;
+    this.view = view;
+    this.length = length;
   }
 
   /** Empties the writer and gives up its memory, so that views of it stay valid. */

@@ -1,5 +1,5 @@
 /** A log store over a small disk interface. It knows no platform and no protocol. */
-export { ByteReader, ByteWriter, copyBytes, MalformedError, textOf, viewOf } from "./bytes.ts";
+export { ByteReader, ByteWriter, Copier, copyBytes, MalformedError, textOf, viewOf } from "./bytes.ts";
 export { openDataKey } from "./data-key.ts";
 export { StorageError, type Completion, type Disk, type StorageHost } from "./disk.ts";
 export { Log } from "./log.ts";
@@ -12,3 +12,4 @@ export { RecordView } from "./reader.ts";
 export type { ScannedFrame } from "./scan.ts";
 export { OWNER_COLUMN } from "./segment.ts";
 export { pause, readFile, replaceFile, runSteps, type Steps } from "./steps.ts";
+export { SimulatedDisk } from "./simulated-disk.ts";

@@ -5,7 +5,7 @@
  * task of the host, never inside a call that changes the log.
  */
 import type { Millis, S2Workspace } from "../core/index.ts";
-import { ByteWriter, copyBytes, NO_BYTES, viewOf } from "./bytes.ts";
+import { ByteWriter, copyBytes, NO_BYTES } from "./bytes.ts";
 import { CHECKPOINT_FILE, readCheckpoint, writeCheckpoint } from "./checkpoint.ts";
 import { Compactor, REWRITE_FILE } from "./compactor.ts";
 import { StorageError, type Completion } from "./disk.ts";
@@ -207,12 +207,13 @@ export class Log {
     const { segment, table, at, length } = this.index;
     const position = table[at + OFFSET] as number;
     if (this.#isStandalone(segment, position, seq, length) && !segment.isRewriting) {
-      const bytes = new Uint8Array(frame.HEADER_BYTES + length);
-      frame.writeHeader(viewOf(bytes), 0, frame.ERASED, seq, length);
-      frame.sealFrame(viewOf(bytes), 0, segment.salt);
+      const zeros = new ByteWriter();
+      zeros.extend(frame.HEADER_BYTES + length);
+      frame.writeHeader(zeros.view, 0, frame.ERASED, seq, length);
+      frame.sealFrame(zeros.view, 0, segment.salt);
       this.remove(seq);
       this.#endBatch();
-      this.#queue.push({ segment, position, bytes, seq: this.#completeSeq() });
+      this.#queue.push(segment, position, zeros, this.#completeSeq());
       return true;
     }
     segment.isStale = true;
@@ -318,11 +319,8 @@ export class Log {
       const part = length === into.length ? into : into.subarray(0, length);
       return this.#state.disk.read(segment.path, position, part);
     }
-    const chunk = this.#queue.chunks.find(
-      (c) =>
-        c.segment === segment && c.position <= position && position < c.position + c.bytes.length,
-    );
-    const bytes = chunk?.bytes ?? this.#encoder.out.written();
+    const chunk = this.#queue.find(segment, position);
+    const bytes = (chunk?.data ?? this.#encoder.out).written();
     const start = position - (chunk?.position ?? segment.size - bytes.length);
     return copyBytes(bytes, start, Math.min(bytes.length, start + into.length), into, 0);
   };
@@ -369,17 +367,10 @@ export class Log {
     return this.#groupStart > 0 ? this.#groupStart - 1 : this.lastSeq;
   }
 
-  /** Queues the finished frames. No pack may be open. */
+  /** Queues the finished frames. */
   #drain(): void {
     const { out, segment } = this.#encoder;
-    if (out.length === 0) return;
-    const position = segment.size - out.length;
-    const seq = this.#completeSeq();
-    // A small batch that has to wait is copied, so that it does not hold on to a large buffer.
-    const isCopied = this.#queue.chunks.length > 0 && out.length < out.bytes.length / 2;
-    const bytes = isCopied ? out.bytes.slice(0, out.length) : out.written();
-    if (this.#queue.push({ segment, position, bytes, seq }) || isCopied) out.length = 0;
-    else out.release();
+    if (out.length > 0) this.#queue.push(segment, segment.size - out.length, out, this.#completeSeq());
   }
 
   #addSegment(id: number): Segment {
@@ -441,6 +432,7 @@ export class Log {
     if (isIdle) {
       this.#reader.clear();
       this.#encoder.trim();
+      this.#queue.trim();
     } else this.#touch();
     this.#wasUsed = false;
   };

@@ -1,16 +1,20 @@
 /** Writes a log's chunks in order, retries after failures, and shares each fsync among its waiters. */
 import type { Millis } from "../core/index.ts";
+import { ByteWriter } from "./bytes.ts";
 import { StorageError, type Completion, type Disk, type StorageHost } from "./disk.ts";
 import type { Segment } from "./segment.ts";
 
 const RETRY_DELAY: Millis = 500;
+/** Batches that wait behind a slow write are joined up to this size. */
+const MAX_CHUNK_BYTES = 1024 * 1024;
+const MAX_SPARE_BUFFERS = 2;
 
-export interface Chunk {
+interface Chunk {
   readonly segment: Segment;
   readonly position: number;
-  readonly bytes: Uint8Array;
+  readonly data: ByteWriter;
   /** Records up to this sequence are complete once the chunk is written. */
-  readonly seq: number;
+  seq: number;
 }
 
 interface Waiter {
@@ -37,8 +41,9 @@ export class WriteQueue {
   writtenSeq = 0;
   syncedSeq = 0;
   pendingBytes = 0;
-  readonly chunks: Chunk[] = [];
 
+  readonly #chunks: Chunk[] = [];
+  readonly #spare: ByteWriter[] = [];
   readonly #options: WriteQueueOptions;
   readonly #dirty = new Set<string>();
   readonly #forgotten = new WeakSet<Segment>();
@@ -66,13 +71,37 @@ export class WriteQueue {
     if (segments.length > 0) this.#scheduleSync();
   }
 
-  /** Returns true if the chunk is already written, so that its buffer may be reused. */
-  push(chunk: Chunk): boolean {
-    this.chunks.push(chunk);
+  /** Queues the content of `from` and leaves it empty. */
+  push(segment: Segment, position: number, from: ByteWriter, seq: number): void {
+    this.pendingBytes += from.length;
+    const last = this.#chunks.length > (this.#isWriting ? 1 : 0) ? this.#chunks.at(-1) : undefined;
+    const isAdjacent = last?.segment === segment && last.position + last.data.length === position;
+    if (isAdjacent && last.data.length + from.length <= MAX_CHUNK_BYTES) {
+      last.data.put(from.bytes, 0, from.length);
+      last.seq = seq;
+      from.length = 0;
+      return;
+    }
+    const data = this.#spare.pop() ?? new ByteWriter();
+    data.swap(from);
+    this.#chunks.push({ segment, position, data, seq });
     this.queued++;
-    this.pendingBytes += chunk.bytes.length;
     if (this.failure === null) this.#pump();
-    return this.chunks.length === 0;
+  }
+
+  /** The queued chunk that holds a position of a file. */
+  find(segment: Segment, position: number): Chunk | undefined {
+    return this.#chunks.find(
+      (chunk) =>
+        chunk.segment === segment &&
+        chunk.position <= position &&
+        position < chunk.position + chunk.data.length,
+    );
+  }
+
+  /** Frees the spare buffers. */
+  trim(): void {
+    this.#spare.length = 0;
   }
 
   /** Discards queued writes to a file that is being deleted. */
@@ -144,11 +173,11 @@ export class WriteQueue {
     if (this.#isPumping) return;
     this.#isPumping = true;
     while (!this.#isWriting && !this.#isBroken && this.#cancelRetry === null) {
-      const chunk = this.chunks[0];
+      const chunk = this.#chunks[0];
       if (chunk === undefined) break;
       this.#isWriting = true;
       if (this.#forgotten.has(chunk.segment)) this.#wrote(null);
-      else this.#options.disk.write(chunk.segment.path, chunk.position, chunk.bytes, this.#wrote);
+      else this.#options.disk.write(chunk.segment.path, chunk.position, chunk.data.written(), this.#wrote);
     }
     this.#isPumping = false;
   }
@@ -157,14 +186,16 @@ export class WriteQueue {
     this.#isWriting = false;
     if (this.#isBroken) return this.#checkStopped();
     if (error !== null) return this.#fail(error);
-    const { segment, position, bytes, seq } = this.chunks.shift() as Chunk;
-    segment.written = Math.max(segment.written, position + bytes.length);
+    const { segment, position, data, seq } = this.#chunks.shift() as Chunk;
+    segment.written = Math.max(segment.written, position + data.length);
     this.written++;
     this.writtenSeq = seq;
-    this.pendingBytes -= bytes.length;
+    this.pendingBytes -= data.length;
+    data.length = 0;
+    if (this.#spare.length < MAX_SPARE_BUFFERS) this.#spare.push(data);
     this.#dirty.add(segment.path);
     if (position === 0) this.#isFolderDirty = true;
-    if (this.failure !== null && this.chunks.length === 0) {
+    if (this.failure !== null && this.#chunks.length === 0) {
       this.failure = null;
       this.#options.host.log("notice", `Writing to ${this.#place()} works again`);
     }

@@ -143,7 +143,7 @@ export class LogMessageStore extends StoredAsset implements api.MessageStore {
     const headerLength = m.headerEnd - m.headerStart;
     const length = record.recordLength(subjectLength, headerLength, m.payloadEnd - m.payloadStart);
     const at = log.begin(length);
-    record.writeRecord(m, log.buffer, at);
+    record.writeRecord(m, log.buffer, at, this.context.copier);
     const id = this.#subjects.intern(m.subjectBytes, m.subjectStart, m.subjectEnd);
     this.#rows.table[this.#rows.at + SUBJECT] = 2 * id + (headerLength > 0 ? 1 : 0);
     this.#index.link(log.lastSeq);

@@ -1,6 +1,6 @@
 /** HOT PATH. A message as the body of a log record. `docs/storage.md` has the layout. */
 import type { WallTime } from "../../core/index.ts";
-import { copyBytes, type ByteWriter, type RecordView } from "../../storage/index.ts";
+import type { ByteWriter, Copier, RecordView } from "../../storage/index.ts";
 import type { StorageKind } from "./message-store.ts";
 import type { MessageView } from "./message-view.ts";
 
@@ -19,17 +19,18 @@ export function countedSize(kind: StorageKind, length: number, hasHeaders: boole
   return length - FIXED_BYTES - (hasHeaders ? HEADER_LENGTH_BYTES : 0) + 16;
 }
 
-export function writeRecord(m: MessageView, { bytes, view }: ByteWriter, start: number): void {
+export function writeRecord(m: MessageView, out: ByteWriter, start: number, copier: Copier): void {
+  const { view } = out;
   const headerLength = m.headerEnd - m.headerStart;
   view.setFloat64(start, m.time, true);
   view.setInt32(start + 8, headerLength > 0 ? m.nanos | HAS_HEADERS : m.nanos, true);
   view.setUint16(start + 12, m.subjectEnd - m.subjectStart, true);
-  let at = copyBytes(m.subjectBytes, m.subjectStart, m.subjectEnd, bytes, start + FIXED_BYTES);
+  let at = copier.copy(m.subjectBytes, m.subjectStart, m.subjectEnd, out, start + FIXED_BYTES);
   if (headerLength > 0) {
     view.setInt32(at, headerLength, true);
-    at = copyBytes(m.headerBytes, m.headerStart, m.headerEnd, bytes, at + HEADER_LENGTH_BYTES);
+    at = copier.copy(m.headerBytes, m.headerStart, m.headerEnd, out, at + HEADER_LENGTH_BYTES);
   }
-  copyBytes(m.payloadBytes, m.payloadStart, m.payloadEnd, bytes, at);
+  copier.copy(m.payloadBytes, m.payloadStart, m.payloadEnd, out, at);
 }
 
 /** Points the view at the record. False if the record is malformed. */

@@ -1,7 +1,7 @@
 /** What the stores of streams and consumers share: a log in a folder of its own, with metadata. */
 import type { HashKey, Millis, S2Workspace } from "../../core/index.ts";
 import { folderName, isFolderName, nameOfFolder, StorageError } from "../../storage/index.ts";
-import type { Cipher, Completion, Disk, Log, StorageHost } from "../../storage/index.ts";
+import type { Cipher, Completion, Copier, Disk, Log, StorageHost } from "../../storage/index.ts";
 import type { Durable, Recovered } from "./message-store.ts";
 
 /** Damage to one frame must not lose a stream's configuration, so two notes hold it. */
@@ -14,6 +14,7 @@ export interface StoreContext {
   readonly host: StorageHost;
   readonly syncInterval: Millis | "always";
   readonly hashKey: HashKey;
+  readonly copier: Copier;
   workspace(): S2Workspace;
   /** Delays the closing of the storage until the returned function is called. */
   busy(): () => void;

@@ -1,6 +1,6 @@
 /** The streams of one server: their folders, their creation and their recovery. */
 import { HASH_KEY_BYTES, hashKey, S2Workspace, type Millis } from "../../core/index.ts";
-import { folderName, isFolderName, MemoryDisk, nameOfFolder } from "../../storage/index.ts";
+import { Copier, folderName, isFolderName, MemoryDisk, nameOfFolder } from "../../storage/index.ts";
 import type { Cipher, Disk, StorageHost } from "../../storage/index.ts";
 import { LogMessageStore } from "./log-message-store.ts";
 import type { Recovered, StorageKind, StreamStorage } from "./message-store.ts";
@@ -38,6 +38,7 @@ export class StreamCatalog implements StreamStorage {
       host,
       syncInterval: options.syncInterval ?? 120_000,
       hashKey: hashKey(Uint8Array.from({ length: HASH_KEY_BYTES }, () => host.random() * 256)),
+      copier: new Copier(),
       workspace: () => (this.#workspace ??= new S2Workspace()),
       busy: () => {
         this.#busy++;

@@ -1,0 +1,177 @@
+/**
+ * A disk for tests, with the faults of real ones: slow operations, a full disk, flipped bits, and
+ * power failures that tear writes and lose unsynced sectors and names.
+ */
+import { StorageError, type Completion, type StorageHost } from "./disk.ts";
+import { MemoryDisk, MemoryFile } from "./memory-disk.ts";
+
+const SECTOR_BYTES = 512;
+
+/** A change of names that no folder sync has made durable yet. */
+interface NameChange {
+  readonly folder: string;
+  readonly paths: readonly (readonly [string, MemoryFile | null])[];
+}
+
+const parentOf = (path: string): string => path.slice(0, Math.max(0, path.lastIndexOf("/")));
+
+function contentOf(file: MemoryFile): Uint8Array {
+  const bytes = new Uint8Array(file.size);
+  file.read(0, bytes);
+  return bytes;
+}
+
+export class SimulatedDisk extends MemoryDisk {
+  override readonly isVolatile = false;
+  /** Writes fail once the files together would exceed this size. */
+  capacity = Infinity;
+  /** The longest delays. A write with no delay completes before `write` returns. */
+  writeDelay = 0;
+  syncDelay = 1;
+  /** Fails each fsync of a file, as a dying device does. */
+  failsSyncs = false;
+  readonly counts = { writes: 0, syncs: 0 };
+
+  #host: StorageHost;
+  #durableNames = new Map<string, MemoryFile>();
+  #nameChanges: NameChange[] = [];
+  #durableContent = new WeakMap<MemoryFile, Uint8Array>();
+  #inFlight = new Set<{ file: MemoryFile; position: number; bytes: Uint8Array }>();
+  /** Operations of a process that has crashed never complete. */
+  #generation = 0;
+
+  constructor(host: StorageHost) {
+    super();
+    this.#host = host;
+  }
+
+  get usedBytes(): number {
+    return [...this.files.values()].reduce((sum, file) => sum + file.size, 0);
+  }
+
+  /** All files, in no particular order. */
+  paths(): string[] {
+    return [...this.files.keys()];
+  }
+
+  override write(path: string, position: number, bytes: Uint8Array, done: Completion): void {
+    this.counts.writes++;
+    const isNew = !this.files.has(path);
+    const write = { file: this.created(path), position, bytes };
+    if (isNew) this.#nameChanges.push({ folder: parentOf(path), paths: [[path, write.file]] });
+    const complete = (): void => {
+      this.#inFlight.delete(write);
+      const free = this.capacity === Infinity ? Infinity : this.capacity - this.usedBytes;
+      const room = Math.max(0, write.file.size + Math.max(0, free) - position);
+      write.file.write(position, bytes.subarray(0, room));
+      done(room < bytes.length ? new StorageError("full", "no space left on device") : null);
+    };
+    if (this.writeDelay === 0) return complete();
+    this.#inFlight.add(write);
+    this.#later(this.writeDelay, complete);
+  }
+
+  override sync(path: string, done: Completion): void {
+    this.counts.syncs++;
+    const file = this.files.get(path);
+    const content = file === undefined ? null : contentOf(file);
+    this.#later(this.syncDelay, () => {
+      if (this.failsSyncs) return done(new StorageError("io", "input/output error"));
+      if (file !== undefined && content !== null) this.#durableContent.set(file, content);
+      done(null);
+    });
+  }
+
+  override syncFolder(folder: string, done: Completion): void {
+    const covers = (change: NameChange): boolean => `${folder}/`.startsWith(`${change.folder}/`);
+    const last = this.#nameChanges.findLast((change) => covers(change) || change.folder === "");
+    this.#later(this.syncDelay, () => {
+      // Like a file system with a journal, this disk commits changes of names in order.
+      this.#commitNames(last === undefined ? 0 : this.#nameChanges.indexOf(last) + 1);
+      done(null);
+    });
+  }
+
+  override rename(from: string, to: string): void {
+    const paths = this.within(from).flatMap((path) => [
+      [path, null] as const,
+      [to + path.slice(from.length), this.existing(path)] as const,
+    ]);
+    super.rename(from, to);
+    this.#nameChanges.push({ folder: parentOf(to), paths });
+  }
+
+  override remove(path: string, done: Completion): void {
+    const paths = this.within(path).map((inner) => [inner, null] as const);
+    this.#nameChanges.push({ folder: parentOf(path), paths });
+    super.remove(path, done);
+  }
+
+  /** Flips one bit of a file, on the device and in the cache. */
+  flipBit(path: string, position: number, bit = 0): void {
+    const file = this.existing(path);
+    const byte = new Uint8Array(1);
+    file.read(position, byte);
+    byte[0] = (byte[0] ?? 0) ^ (1 << bit);
+    file.write(position, byte);
+    const durable = this.#durableContent.get(file);
+    if (durable !== undefined && position < durable.length) durable.set(byte, position);
+  }
+
+  /** The process dies. Completed writes stay in the cache, and those in flight are torn. */
+  kill(nextHost = this.#host): void {
+    for (const { file, position, bytes } of this.#inFlight) {
+      file.write(position, bytes.subarray(0, this.#below(bytes.length + 1)));
+    }
+    this.#inFlight.clear();
+    this.#generation++;
+    this.#host = nextHost;
+  }
+
+  /** The machine loses power. Each unsynced sector and change of names may or may not survive. */
+  powerOff(nextHost = this.#host): void {
+    this.kill(nextHost);
+    this.#commitNames(this.#below(this.#nameChanges.length + 1));
+    this.#nameChanges = [];
+    this.files = new Map();
+    for (const [path, file] of this.#durableNames) this.files.set(path, this.#survivor(file));
+    this.#durableNames = new Map(this.files);
+  }
+
+  #survivor(file: MemoryFile): MemoryFile {
+    const before = this.#durableContent.get(file) ?? new Uint8Array(0);
+    const after = contentOf(file);
+    const sizes = [before.length, after.length, before.length + this.#below(after.length - before.length)];
+    const bytes = new Uint8Array(sizes[this.#below(sizes.length)] ?? 0);
+    const keptShare = [0, 0.5, 0.9, 1][this.#below(4)] ?? 0;
+    bytes.set(before.subarray(0, bytes.length));
+    for (let at = 0; at < bytes.length; at += SECTOR_BYTES) {
+      const end = Math.min(at + SECTOR_BYTES, bytes.length);
+      if (this.#host.random() < keptShare) bytes.set(after.subarray(at, end), at);
+    }
+    const survivor = new MemoryFile();
+    survivor.write(0, bytes);
+    this.#durableContent.set(survivor, bytes);
+    return survivor;
+  }
+
+  #commitNames(count: number): void {
+    for (const { paths } of this.#nameChanges.splice(0, count)) {
+      for (const [path, file] of paths) {
+        if (file === null) this.#durableNames.delete(path);
+        else this.#durableNames.set(path, file);
+      }
+    }
+  }
+
+  #below(limit: number): number {
+    return Math.floor(this.#host.random() * limit);
+  }
+
+  #later(maxDelay: number, task: () => void): void {
+    const generation = this.#generation;
+    this.#host.after(this.#host.random() * maxDelay, () => {
+      if (generation === this.#generation) task();
+    });
+  }
+}
