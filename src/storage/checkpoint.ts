@@ -2,7 +2,7 @@
  * The `index` file: a copy of a large log's index, written when the log closes so that the next
  * start need not scan. It is used only if it matches the segment files exactly.
  */
-import { utf8Bytes } from "../core/index.ts";
+import { parseJson, utf8Bytes } from "../core/index.ts";
 import { ByteReader, ByteWriter, textOf, viewOf } from "./bytes.ts";
 import { xxh32 } from "./checksum.ts";
 import type { LogState } from "./log-state.ts";
@@ -10,8 +10,7 @@ import type { Segment } from "./segment.ts";
 import type { Steps } from "./steps.ts";
 
 export const CHECKPOINT_FILE = "index";
-/** Seeds the checksums, so that a file of another version or byte order is ignored. */
-const SEED = new Int32Array(Uint8Array.of(1, 0, 0, 0).buffer)[0] ?? 0;
+const VERSION = 1;
 /** A log with fewer segments is scanned at each start, which also verifies it. */
 const MIN_SEGMENTS = 3;
 const BLOCK_HEADER_BYTES = 8;
@@ -45,7 +44,11 @@ interface Summary {
 const bytesOf = (array: Int32Array | Float64Array, count: number): Uint8Array =>
   new Uint8Array(array.buffer, array.byteOffset, count * array.BYTES_PER_ELEMENT);
 
-const checksum = (bytes: Uint8Array): number => xxh32(viewOf(bytes), 0, bytes.length, SEED);
+/** The seed makes a file of another version, byte order or encryption setting look damaged. */
+function checksum(state: LogState, bytes: Uint8Array): number {
+  const seed = Uint8Array.of(VERSION, state.codec.cipher === null ? 0 : 1, 0, 0);
+  return xxh32(viewOf(bytes), 0, bytes.length, new Int32Array(seed.buffer)[0] ?? 0);
+}
 
 /** The log must be synced and must not change any more. */
 export function* writeCheckpoint(state: LogState): Steps {
@@ -76,7 +79,7 @@ export function* writeCheckpoint(state: LogState): Steps {
   for (const block of blocks) {
     const header = new Uint8Array(BLOCK_HEADER_BYTES);
     viewOf(header).setUint32(0, block.length, true);
-    viewOf(header).setInt32(4, checksum(block), true);
+    viewOf(header).setInt32(4, checksum(state, block), true);
     for (const bytes of [header, block]) {
       yield (done) => state.disk.write(path, position, bytes, done);
       position += bytes.length;
@@ -96,13 +99,9 @@ export function readCheckpoint(state: LogState, names: readonly string[]): boole
   const head = cipher === null ? sealed : cipher.open(CHECKPOINT_FILE, sealed);
   if (head === null) return false;
   const reader = new ByteReader(head);
-  let summary: Summary;
-  try {
-    summary = JSON.parse(textOf(reader.take(reader.varint()))) as Summary;
-  } catch {
-    // It is encrypted and there is no key. The scan reports that.
-    return false;
-  }
+  const parsed = parseJson(textOf(reader.take(reader.varint())));
+  if (!parsed.ok) return false;
+  const summary = parsed.value as Summary;
   if (summary.segments.map(({ name }) => name).join() !== names.join()) return false;
   const segments = summary.segments.map((saved) => readSegment(state, saved, next));
   if (!segments.every((segment) => segment !== null)) return false;
@@ -151,6 +150,6 @@ function blockReader(state: LogState): () => Uint8Array | null {
     if (position + length > size) return null;
     const block = new Uint8Array(length);
     position += state.disk.read(path, position, block);
-    return checksum(block) === viewOf(header).getInt32(4, true) ? block : null;
+    return checksum(state, block) === viewOf(header).getInt32(4, true) ? block : null;
   };
 }
