@@ -1,5 +1,13 @@
 /** A log store over a small disk interface. It knows no platform and no protocol. */
-export { ByteReader, ByteWriter, Copier, copyBytes, MalformedError, textOf, viewOf } from "./bytes.ts";
+export {
+  ByteReader,
+  ByteWriter,
+  Copier,
+  copyBytes,
+  MalformedError,
+  textOf,
+  viewOf,
+} from "./bytes.ts";
 export { openDataKey } from "./data-key.ts";
 export { StorageError, type Completion, type Disk, type StorageHost } from "./disk.ts";
 export { Log } from "./log.ts";

@@ -370,7 +370,8 @@ export class Log {
   /** Queues the finished frames. */
   #drain(): void {
     const { out, segment } = this.#encoder;
-    if (out.length > 0) this.#queue.push(segment, segment.size - out.length, out, this.#completeSeq());
+    if (out.length > 0)
+      this.#queue.push(segment, segment.size - out.length, out, this.#completeSeq());
   }
 
   #addSegment(id: number): Segment {

@@ -141,7 +141,11 @@ export class SimulatedDisk extends MemoryDisk {
   #survivor(file: MemoryFile): MemoryFile {
     const before = this.#durableContent.get(file) ?? new Uint8Array(0);
     const after = contentOf(file);
-    const sizes = [before.length, after.length, before.length + this.#below(after.length - before.length)];
+    const sizes = [
+      before.length,
+      after.length,
+      before.length + this.#below(after.length - before.length),
+    ];
     const bytes = new Uint8Array(sizes[this.#below(sizes.length)] ?? 0);
     const keptShare = [0, 0.5, 0.9, 1][this.#below(4)] ?? 0;
     bytes.set(before.subarray(0, bytes.length));

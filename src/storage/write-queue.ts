@@ -177,7 +177,13 @@ export class WriteQueue {
       if (chunk === undefined) break;
       this.#isWriting = true;
       if (this.#forgotten.has(chunk.segment)) this.#wrote(null);
-      else this.#options.disk.write(chunk.segment.path, chunk.position, chunk.data.written(), this.#wrote);
+      else
+        this.#options.disk.write(
+          chunk.segment.path,
+          chunk.position,
+          chunk.data.written(),
+          this.#wrote,
+        );
     }
     this.#isPumping = false;
   }

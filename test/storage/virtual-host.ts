@@ -41,7 +41,7 @@ export class VirtualHost implements StorageHost {
   run(duration = 0, limit = Infinity): void {
     const end = this.#now + duration;
     for (let left = limit; left > 0; left--) {
-      for (let task; (task = this.#deferred.shift()); ) task();
+      for (let task; (task = this.#deferred.shift());) task();
       const timer = this.#timers[0];
       if (timer === undefined || timer.at > end) return void (this.#now = end);
       this.#timers.shift();
@@ -51,8 +51,8 @@ export class VirtualHost implements StorageHost {
   }
 
   /** Runs until the operation calls back, and returns what it passes. */
-  wait<T = void>(operation: (done: (result: T) => void) => void): T {
-    const results: T[] = [];
+  wait<T = unknown>(operation: (done: (result?: T) => void) => void): T {
+    const results: (T | undefined)[] = [];
     operation((result) => results.push(result));
     for (let waited = 0; results.length === 0; waited++) {
       if (waited > 100_000) throw new Error("the operation never called back");

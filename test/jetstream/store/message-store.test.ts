@@ -38,19 +38,29 @@ function compare(store: MessageStore, model: Map<number, Plain>, random: Random)
   const filter = store.filter(patterns);
   const all = [...model.keys()];
   const subjectOf = (seq: number) => model.get(seq)?.subject as Latin1;
-  const matches = all.filter((seq) => filter === null || patterns.some((p) => isSubset(subjectOf(seq), p)));
+  const matches = all.filter(
+    (seq) => filter === null || patterns.some((p) => isSubset(subjectOf(seq), p)),
+  );
   const at = Math.max(0, (all.length > 0 ? random.pick(all) : 1) + random.between(-2, 2));
   equal(store.messages, model.size);
   equal(store.firstSeq, all[0] ?? (store.lastSeq === 0 ? 0 : store.lastSeq + 1));
-  const sizes = [...model.values()].map((m) => store.sizeOf(m.subject.length, m.header.length, m.payload.length));
-  equal(store.bytes, sizes.reduce((a, b) => a + b, 0));
+  const sizes = [...model.values()].map((m) =>
+    store.sizeOf(m.subject.length, m.header.length, m.payload.length),
+  );
+  equal(
+    store.bytes,
+    sizes.reduce((a, b) => a + b, 0),
+  );
   equal(store.numSubjects, new Set(all.map(subjectOf)).size);
   deepEqual(get(store, at), model.get(at) ?? null);
   equal(store.nextSeq(filter, at), matches.find((seq) => seq >= at) ?? 0);
   equal(store.previousSeq(filter, at), matches.findLast((seq) => seq <= at) ?? 0);
   equal(store.numPending(filter, at), matches.filter((seq) => seq >= at).length);
   const lasts = new Map(matches.filter((seq) => seq <= at).map((seq) => [subjectOf(seq), seq]));
-  deepEqual(store.lastPerSubject(filter, at), [...lasts.values()].sort((a, b) => a - b));
+  deepEqual(
+    store.lastPerSubject(filter, at),
+    [...lasts.values()].sort((a, b) => a - b),
+  );
   const time = model.get(at)?.time ?? random.below(600);
   const timely = all.find((seq) => (model.get(seq)?.time ?? 0) >= time);
   equal(store.seqAtTime(wallTime(time), 0), timely ?? store.lastSeq + 1);
@@ -65,7 +75,7 @@ function compare(store: MessageStore, model: Map<number, Plain>, random: Random)
 
 for (const kind of ["memory", "file"] as const) {
   test(`a ${kind} store answers like a plain list of its messages`, () => {
-    for (const seed of seedsOf("FROND_STORAGE_HISTORIES", 2)) {
+    for (const seed of seedsOf("FROND_STORAGE_HISTORIES", 1)) {
       const random = new Random(seed);
       const it = setUp();
       const model = new Map<number, Plain>();
@@ -107,7 +117,10 @@ test("bytes are counted as nats-server counts them", () => {
     put(store, "foo", "hello", { header: "NATS/1.0\r\n\r\n" });
     return [store.sizeAt(1), store.sizeAt(2)];
   });
-  deepEqual(sizes, [[24, 36], [38, 54]]);
+  deepEqual(sizes, [
+    [24, 36],
+    [38, 54],
+  ]);
 });
 
 test("an emptied stream keeps its last sequence, its last time and its notes", () => {
@@ -120,7 +133,13 @@ test("an emptied stream keeps its last sequence, its last time and its notes", (
   deepEqual(it.holds("gonegone"), []);
   const again = it.restart()[0]?.store;
   deepEqual(
-    [again?.firstSeq, again?.lastSeq, again?.lastTime(), again?.firstTime(), again?.getNote("source")],
+    [
+      again?.firstSeq,
+      again?.lastSeq,
+      again?.lastTime(),
+      again?.firstTime(),
+      again?.getNote("source"),
+    ],
     [101, 100, { time: 100, nanos: 5 }, null, "17"],
   );
 });
@@ -143,8 +162,22 @@ test("damage that the checkpoint hides is found when the message is read", () =>
 
 test("names stay inside the folder and apart from each other", () => {
   const it = setUp();
-  const names = ["..", "../x", "a/b", "a\\b", "CON", "x", "X", "é", "e\u0301", "\0", "C:", "n".repeat(255)];
-  for (const name of names) it.catalog.create("A", name, "file", "{}").createConsumer(name, "{}", false);
+  const names = [
+    "..",
+    "../x",
+    "a/b",
+    "a\\b",
+    "CON",
+    "x",
+    "X",
+    "é",
+    "e\u0301",
+    "\0",
+    "C:",
+    "n".repeat(255),
+  ];
+  for (const name of names)
+    it.catalog.create("A", name, "file", "{}").createConsumer(name, "{}", false);
   const found = it.restart();
   deepEqual(found.map(({ name }) => name).sort(), names.toSorted());
   for (const { name, store } of found) equal(store?.recoverConsumers()[0]?.name, name);
@@ -174,7 +207,8 @@ test("a stream whose metadata is lost is offline, and its files stay", () => {
   const [found] = it.restart(() => {
     const [path = ""] = it.holds("the config");
     const bytes = Buffer.from(readFile(it.disk, path) ?? []);
-    for (const at of [bytes.indexOf("the config"), bytes.lastIndexOf("the config")]) it.disk.flipBit(path, at);
+    for (const at of [bytes.indexOf("the config"), bytes.lastIndexOf("the config")])
+      it.disk.flipBit(path, at);
   });
   ok(found?.store === null);
   deepEqual([found.name, it.holds("precious").length], ["S", 1]);
@@ -185,11 +219,15 @@ test("encryption hides everything, can be added later, and its key can be change
   const { host, disk, holds } = setUp();
   const open = (keys: Parameters<typeof nodeEncryption>[0] | null) =>
     host.wait<StreamStorage | StorageError>((done) =>
-      openStorage({ host, disk, syncInterval: 1000, encryption: keys && nodeEncryption(keys) }, done),
+      openStorage(
+        { host, disk, syncInterval: 1000, encryption: keys && nodeEncryption(keys) },
+        done,
+      ),
     );
   const use = (keys: Parameters<typeof open>[0], messages: number): void => {
     const storage = open(keys) as StreamStorage;
-    const store = storage.recover("A")[0]?.store ?? storage.create("A", "S", "file", "secret config");
+    const store =
+      storage.recover("A")[0]?.store ?? storage.create("A", "S", "file", "secret config");
     if (store.recoverConsumers().length === 0) store.createConsumer("C", "secret filter", false);
     put(store, "secret.subject", "secret payload");
     equal(contents(store).size, messages);

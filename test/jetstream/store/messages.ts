@@ -10,7 +10,12 @@ export interface Plain {
   readonly nanos: number;
 }
 
-export function put(store: MessageStore, subject: string, payload: string, more: Partial<Plain> = {}): number {
+export function put(
+  store: MessageStore,
+  subject: string,
+  payload: string,
+  more: Partial<Plain> = {},
+): number {
   const view = new MessageView();
   view.set(latin1Bytes(subject), latin1Bytes(more.header ?? ""), latin1Bytes(payload));
   view.time = wallTime(more.time ?? 1000);
