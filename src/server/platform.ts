@@ -26,8 +26,8 @@ export interface Platform extends Runtime {
 }
 
 export interface Files {
-  /** Checks the files that options name; null where there is no file system. */
-  readonly config: ConfigHost | null;
+  /** Reads and checks the files that options name. */
+  readonly config: ConfigHost;
   /** The content of a credentials file. Throws an error whose message is fit for the log. */
   readCredentials(path: string): string;
   isWorldReadable(path: string): boolean;

@@ -1,6 +1,5 @@
 /** `reload` and `update` of a server inside a program. Calls take effect in the order they are made. */
 import { diffOptions, keepPorts, type LoadedOptions } from "../../config/index.ts";
-import { nodeHost } from "../node/host.ts";
 import type { FrondServer } from "../server.ts";
 import { StartError } from "../start-error.ts";
 import type { ProgramLog } from "./log.ts";
@@ -24,7 +23,7 @@ export class Reconfiguration {
   }
 
   reload(input: StartOptions): Promise<void> {
-    const checked = checkStart(input, nodeHost());
+    const checked = checkStart(input, this.#server.platform.files.config);
     return this.#enqueue((current) => {
       const { options } = checked.loaded;
       const hasCheck = (checked.authenticate ?? this.#server.authentication.program.check) !== null;
@@ -38,7 +37,7 @@ export class Reconfiguration {
   }
 
   update(changes: OptionChanges): Promise<void> {
-    return this.#enqueue((current) => checkUpdate(current, changes, nodeHost()));
+    return this.#enqueue((current) => checkUpdate(current, changes, this.#server.platform.files.config));
   }
 
   #enqueue(check: (current: LoadedOptions) => CheckedStart): Promise<void> {

@@ -148,7 +148,7 @@ export class Remotes implements Iterable<RemoteSnapshot> {
 function checkedRotation(
   options: LeafRemoteOptions,
   given: RemoteCredentials,
-  configHost: ConfigHost | null,
+  configHost: ConfigHost,
 ): (options: LeafRemoteOptions) => LeafRemoteOptions {
   const change = (before: LeafRemoteOptions): LeafRemoteOptions => ({
     ...before,
