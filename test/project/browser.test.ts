@@ -7,9 +7,9 @@ import { createContext, runInContext } from "node:vm";
 import { rolldown, type OutputChunk } from "rolldown";
 import { filesBelow, ROOT } from "./tree.ts";
 
-/** The places that need Node. `server.ts` and `index.ts` put a server on Node together. */
+/** The places that need Node: sockets, the official Node client, and the composition root. */
 const FOR_NODE =
-  /^src\/(transports\/node|server\/(node|listen|routes|monitor\/monitor|server\.ts|index\.ts))/;
+  /^src\/(transports\/node|server\/(node|listen|routes|monitor\/monitor|program\/in-process|server\.ts|index\.ts))/;
 
 /** What a page finds there, besides the language's own. */
 const BROWSERS_HAVE =

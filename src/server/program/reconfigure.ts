@@ -37,7 +37,9 @@ export class Reconfiguration {
   }
 
   update(changes: OptionChanges): Promise<void> {
-    return this.#enqueue((current) => checkUpdate(current, changes, this.#server.platform.files.config));
+    return this.#enqueue((current) =>
+      checkUpdate(current, changes, this.#server.platform.files.config),
+    );
   }
 
   #enqueue(check: (current: LoadedOptions) => CheckedStart): Promise<void> {
