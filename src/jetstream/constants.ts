@@ -2,3 +2,19 @@
 
 /** The API level of nats-server 2.15. */
 export const API_LEVEL = 5;
+/** The version of nats-server whose JetStream this is. */
+export const SERVER_VERSION = "2.15.3";
+
+export const MAX_NAME_LENGTH = 255;
+export const MAX_DESCRIPTION_LENGTH = 4096;
+export const MAX_METADATA_SIZE = 128 * 1024;
+
+export const NAMES_PAGE_SIZE = 1024;
+export const LIST_PAGE_SIZE = 256;
+
+export const API_PREFIX = "$JS.API.";
+export const ADVISORY_PREFIX = "$JS.EVENT.ADVISORY.";
+
+/** Durations in configs are nanoseconds; timers take milliseconds. */
+export const NANOS_PER_MILLI = 1e6;
+export const NANOS_PER_SECOND = 1e9;

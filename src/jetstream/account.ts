@@ -1,0 +1,178 @@
+/** JetStream of one account: its streams, limits and usage. */
+import { formatDuration, messageOf, rfc3339 } from "../core/index.ts";
+import { advise } from "./advisories.ts";
+import { type JsonObject, omitEmpty } from "./api/json-write.ts";
+import { apiError } from "./errors.ts";
+import type { Bus, Host } from "./host.ts";
+import type { JetStream } from "./jetstream.ts";
+import type { AccountLimits, TieredLimits } from "./options.ts";
+import type { MessageStore, StorageKind } from "./store/index.ts";
+import { settingsOf, type StreamConfig } from "./stream/config.ts";
+import { decodeStreamMeta, encodeStreamMeta } from "./stream/meta.ts";
+import { Stream } from "./stream/stream.ts";
+import { SubjectSet } from "./stream/subject-set.ts";
+import { type ApiStats, UsageByKind } from "./usage.ts";
+
+/** A stored stream that this server cannot serve. Its data stays until it is deleted. */
+export interface OfflineStream {
+  readonly reason: string;
+  destroy(): void;
+}
+
+export class JetStreamAccount {
+  readonly js: JetStream;
+  readonly host: Host;
+  readonly bus: Bus;
+  readonly name: string;
+  readonly streams = new Map<string, Stream>();
+  readonly offline = new Map<string, OfflineStream>();
+  readonly usage = new UsageByKind();
+  readonly apiStats: ApiStats = { total: 0, errors: 0 };
+  #tiers: TieredLimits = new Map();
+  #limits: AccountLimits | null = null;
+
+  constructor(js: JetStream, bus: Bus, limits: TieredLimits) {
+    this.js = js;
+    this.host = js.host;
+    this.bus = bus;
+    this.name = bus.accountName;
+    this.setLimits(limits);
+  }
+
+  get tiers(): TieredLimits {
+    return this.#tiers;
+  }
+
+  /** The limits for streams with one replica; null if the account has only other tiers. */
+  get limits(): AccountLimits | null {
+    return this.#limits;
+  }
+
+  setLimits(tiers: TieredLimits): void {
+    this.#tiers = tiers;
+    this.#limits = tiers.get("") ?? tiers.get("R1") ?? null;
+  }
+
+  requireLimits(): AccountLimits {
+    if (this.#limits === null) throw apiError("noLimits");
+    return this.#limits;
+  }
+
+  requireStream(name: string): Stream {
+    const stream = this.streams.get(name);
+    if (stream !== undefined) return stream;
+    this.checkNotOffline(name);
+    throw apiError("streamNotFound");
+  }
+
+  checkNotOffline(name: string): void {
+    const offline = this.offline.get(name);
+    if (offline !== undefined) throw apiError("streamOfflineReason", offline.reason);
+  }
+
+  /** Publishes an advisory in this account, with the domain as its last member. */
+  advise(subject: string, type: string, members: () => JsonObject): void {
+    advise(this.host, this.bus, subject, type, () => ({
+      ...members(),
+      domain: omitEmpty(this.js.options.domain),
+    }));
+  }
+
+  /** Throws if the limits leave no room for this stream. A stream of that name is not counted. */
+  checkRoomFor(config: StreamConfig): void {
+    const { maxStreams, maxConsumers } = this.requireLimits();
+    const existing = this.streams.get(config.name)?.config;
+    const others = this.streams.size - (existing === undefined ? 0 : 1);
+    if (maxStreams > 0 && others >= maxStreams) throw apiError("maximumStreamsLimit");
+    if (maxConsumers > 0 && config.max_consumers > maxConsumers) {
+      throw apiError("maximumConsumersLimit");
+    }
+    const own = existing?.storage === config.storage ? Math.max(existing.max_bytes, 0) : 0;
+    this.checkReservation(config.storage, (config.max_bytes < 0 ? 1 : config.max_bytes) - own);
+  }
+
+  /** Throws unless the account and the server can reserve this many more bytes. */
+  checkReservation(kind: StorageKind, bytes: number): void {
+    const limit = kind === "memory" ? "maxMemory" : "maxStorage";
+    const accountLimit = this.requireLimits()[limit];
+    const fitsAccount = accountLimit < 0 || this.usage[kind].reserved + bytes <= accountLimit;
+    if (fitsAccount && this.js.usage[kind].reserved + bytes <= this.js.options[limit]) return;
+    throw apiError(kind === "memory" ? "memoryResourcesExceeded" : "storageResourcesExceeded");
+  }
+
+  /** Throws if a subject of the config collides with one of another stream. */
+  checkSubjectsFree({ name, subjects }: StreamConfig): void {
+    const wanted = new SubjectSet(subjects);
+    for (const other of this.streams.values()) {
+      if (other.name === name) continue;
+      if (other.config.subjects.some((used) => wanted.findCollision(used) !== undefined)) {
+        throw apiError("streamSubjectOverlap");
+      }
+    }
+  }
+
+  /** Makes the empty store of a new stream. The config has passed `checkStreamConfig`. */
+  createStore(config: StreamConfig, created = rfc3339(this.host.date())): MessageStore {
+    try {
+      const meta = encodeStreamMeta({ config, created });
+      const store = this.js.storage.create(this.name, config.name, config.storage, meta);
+      store.configure(settingsOf(config));
+      return store;
+    } catch (cause) {
+      const label = `${this.name} > ${config.name}`;
+      this.host.log("warn", `Stream create failed for '${label}': ${messageOf(cause)}`);
+      throw apiError("streamCreate", "error creating store for stream");
+    }
+  }
+
+  /** Starts the stream of a store from `createStore`, which a restore may have filled. */
+  startStream(store: MessageStore): Stream {
+    const stream = this.#open(store);
+    this.js.attachFeatures(stream);
+    stream.start();
+    stream.advise("create");
+    return stream;
+  }
+
+  /** Opens the stored streams, and then their consumers, mirrors and sources. */
+  recover(): void {
+    for (const found of this.js.storage.recover(this.name)) {
+      if (found.store === null) this.#markOffline(found.name, found);
+      else this.#recoverStream(found.name, found.store);
+    }
+    for (const stream of this.streams.values()) {
+      this.js.attachFeatures(stream);
+      stream.start();
+    }
+  }
+
+  stop(): void {
+    for (const stream of this.streams.values()) stream.stop();
+    this.offline.clear();
+  }
+
+  #recoverStream(name: string, store: MessageStore): void {
+    const { host } = this;
+    const began = host.now();
+    host.log("notice", `  Starting restore for stream '${this.name} > ${name}'`);
+    try {
+      const { label } = this.#open(store);
+      const count = String(store.messages).replaceAll(/\B(?=(?:\d{3})+$)/g, ",");
+      const took = formatDuration(Math.round(host.now() - began));
+      host.log("notice", `  Restored ${count} messages for stream '${label}' in ${took}`);
+    } catch (cause) {
+      this.#markOffline(name, { reason: messageOf(cause), destroy: () => store.destroy() });
+    }
+  }
+
+  #open(store: MessageStore): Stream {
+    const stream = new Stream(this, store, decodeStreamMeta(store.meta));
+    this.streams.set(stream.name, stream);
+    return stream;
+  }
+
+  #markOffline(name: string, stream: OfflineStream): void {
+    this.host.log("error", `  Stream '${this.name} > ${name}' is offline: ${stream.reason}`);
+    this.offline.set(name, stream);
+  }
+}

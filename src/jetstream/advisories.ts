@@ -1,0 +1,32 @@
+/** Publishes advisories on `$JS.EVENT.ADVISORY.>`. */
+import { nuidOf, rfc3339, utf8ToLatin1 } from "../core/index.ts";
+import { type JsonObject, writeJson } from "./api/json-write.ts";
+import { ADVISORY_PREFIX } from "./constants.ts";
+import type { Bus, Host } from "./host.ts";
+import { send } from "./messaging.ts";
+
+export function newNuid(host: Host, length = 22): string {
+  return nuidOf(host.randomBytes(length));
+}
+
+/**
+ * Publishes `{type, id, timestamp, ...members()}` if anyone listens. `subject` is the part after
+ * the advisory prefix and `type` the part after `io.nats.jetstream.advisory.v1.`.
+ */
+export function advise(
+  host: Host,
+  bus: Bus | null,
+  subject: string,
+  type: string,
+  members: () => JsonObject,
+): void {
+  const full = utf8ToLatin1(ADVISORY_PREFIX + subject);
+  if (bus === null || !bus.hasInterest(full)) return;
+  const advisory = {
+    type: `io.nats.jetstream.advisory.v1.${type}`,
+    id: newNuid(host),
+    timestamp: rfc3339(host.date()),
+    ...members(),
+  };
+  send(bus, full, writeJson(advisory));
+}

@@ -1,0 +1,155 @@
+/** One API request as its handler sees it, and the rows of the API's table. */
+import { latin1, type Latin1, latin1ToUtf8 } from "../../core/index.ts";
+import type { JetStreamAccount } from "../account.ts";
+import { advise } from "../advisories.ts";
+import { type ApiError, apiError } from "../errors.ts";
+import { needsHigherLevel } from "../headers.ts";
+import type { Bus } from "../host.ts";
+import type { JetStream } from "../jetstream.ts";
+import type { Stream } from "../stream/stream.ts";
+import { type Codec, decodeSequence, refuseUnknown } from "./codec.ts";
+import { type JsonObject, omitEmpty, RawJson, writeJson } from "./json-write.ts";
+
+/** A request on `$JS.API.>` as the server hands it over. Its bytes are not borrowed. */
+export interface ApiRequest {
+  /** The requester's account, with or without JetStream. */
+  readonly bus: Bus;
+  readonly subject: Latin1;
+  /** The header block; empty without one. */
+  readonly header: Latin1;
+  readonly body: Uint8Array;
+  /** The requester as JSON (the `client` of advisories). */
+  client(): string;
+  /** Sends the response. `header` is a complete block, or empty. */
+  respond(body: string, header: string): void;
+}
+
+export interface ApiRoute {
+  /** The subject after `$JS.API.`, with `*` and `>`. */
+  readonly subject: string;
+  /** The response type after `io.nats.jetstream.api.v1.`. */
+  readonly type: string;
+  /** Returns the members of the response or throws an `ApiError`. Null means no response now. */
+  handle(call: ApiCall): JsonObject | null;
+  /** Members that error responses have too. */
+  readonly errorMembers?: JsonObject;
+  /** Read-only requests wait in a queue of their own, behind the others. */
+  readonly isInfo?: boolean;
+  /** The handler calls `checkLevel()` and `account()` itself, in an order of its own. */
+  readonly ownChecks?: boolean;
+  /** Served only to the system account. */
+  readonly isSystem?: boolean;
+  /** Successful calls are neither counted nor audited. */
+  readonly isUnaudited?: boolean;
+}
+
+export class ApiCall {
+  readonly js: JetStream;
+  readonly request: ApiRequest;
+  /** What the route's wildcards matched, as text. A `>` gives one entry with all its tokens. */
+  readonly args: readonly string[];
+  /** The body as text. */
+  readonly text: string;
+  /** A header block for the response. */
+  responseHeader = "";
+  readonly #route: ApiRoute;
+
+  constructor(js: JetStream, route: ApiRoute, request: ApiRequest, args: readonly string[]) {
+    this.js = js;
+    this.#route = route;
+    this.request = request;
+    this.args = args;
+    this.text = latin1ToUtf8(latin1(request.body, 0, request.body.length));
+  }
+
+  /** The text of the wildcard at this position; empty if there is none. */
+  arg(index: number): string {
+    return this.args[index] ?? "";
+  }
+
+  checkLevel(): void {
+    if (needsHigherLevel(this.request.header)) throw apiError("requiredApiLevel");
+  }
+
+  /** The requester's account; throws if it has no JetStream. */
+  account(): JetStreamAccount {
+    const account = this.js.accounts.get(this.request.bus.accountName);
+    if (account === undefined) throw apiError("notEnabledForAccount");
+    return account;
+  }
+
+  /** The stream that the first wildcard names; throws if it is missing or offline. */
+  stream(): Stream {
+    return this.account().requireStream(this.arg(0));
+  }
+
+  /** Whether the body is missing or an object without members. */
+  get isEmpty(): boolean {
+    return this.text === "" || /^\s*(?:\{\s*\}|null)\s*$/.test(this.text);
+  }
+
+  /** Decodes the body, strictly unless the server says otherwise. */
+  decode<T>(codec: Codec<T>): T {
+    if (this.js.options.strict) return decodeSequence(this.text, codec, refuseUnknown);
+    let unknown = "";
+    const value = decodeSequence(this.text, codec, (name) => (unknown ||= name));
+    if (unknown !== "") {
+      const where = `${this.request.bus.accountName} > ${latin1ToUtf8(this.request.subject)}`;
+      const field = JSON.stringify(unknown.slice(0, 256));
+      this.js.host.log("warn", `Invalid JetStream request '${where}': json: unknown field ${field}`);
+    }
+    return value;
+  }
+
+  /** As `decode`, but a body that starts with neither `{` nor `[` counts as empty. */
+  decodeOptional<T>(codec: Codec<T>): T {
+    return /^\s*[{[]/.test(this.text) ? this.decode(codec) : codec.zero();
+  }
+
+  /** The requester, for advisories. */
+  client(): RawJson {
+    return new RawJson(this.request.client());
+  }
+
+  /** Sends the response. Only a handler that returned null calls this itself. */
+  succeed(members: JsonObject): void {
+    this.#respond(members, false);
+  }
+
+  fail(error: ApiError): void {
+    this.#respond({ error: error.toWire(), ...this.#route.errorMembers }, true);
+  }
+
+  #respond(members: JsonObject, isError: boolean): void {
+    const { js, request } = this;
+    const response = writeJson({ type: `io.nats.jetstream.api.v1.${this.#route.type}`, ...members });
+    request.respond(response, this.responseHeader);
+    if (!isError && this.#route.isUnaudited === true) return;
+    for (const stats of [js.apiStats, js.accounts.get(request.bus.accountName)?.apiStats]) {
+      if (stats === undefined) continue;
+      stats.total++;
+      if (isError) stats.errors++;
+    }
+    advise(js.host, request.bus, "API", "api_audit", () => ({
+      server: js.options.serverName,
+      client: this.client(),
+      subject: latin1ToUtf8(request.subject),
+      request: omitEmpty(this.text),
+      response,
+      domain: omitEmpty(js.options.domain),
+    }));
+  }
+}
+
+/** One page of a sorted list, and the members that describe it. */
+export function page<T>(
+  items: readonly T[],
+  requestedOffset: number,
+  limit: number,
+): { total: number; offset: number; limit: number; items: T[] } {
+  const offset = Math.min(Math.max(requestedOffset, 0), items.length);
+  return { total: items.length, offset, limit, items: items.slice(offset, offset + limit) };
+}
+
+/** The `errorMembers` of a paged response. */
+export const EMPTY_PAGE = { total: 0, offset: 0, limit: 0 };

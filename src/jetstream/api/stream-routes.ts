@@ -1,0 +1,228 @@
+/** The `STREAM.*` requests, except snapshot and restore. */
+import { encodeBase64, type Latin1, latin1ToUtf8, textsCollide, utf8ToLatin1 } from "../../core/index.ts";
+import type { Completion } from "../../storage/index.ts";
+import { LIST_PAGE_SIZE, NAMES_PAGE_SIZE } from "../constants.ts";
+import { apiError, type ApiErrorName } from "../errors.ts";
+import { compareNames, hasPathSeparator } from "../names.ts";
+import { MessageView } from "../store/index.ts";
+import { checkStreamConfig } from "../stream/config-check.ts";
+import { originFilterFault } from "../stream/config-origins.ts";
+import { checkStreamUpdate } from "../stream/config-update.ts";
+import { isSameConfig, refuseIf, STREAM_CONFIG } from "../stream/config.ts";
+import { GET_REQUEST, hasPosition, isContradictory, loadRequested } from "../stream/get-request.ts";
+import type { Stream } from "../stream/stream.ts";
+import { formatTimestamp } from "../time.ts";
+import { type ApiCall, type ApiRoute, EMPTY_PAGE, page } from "./call.ts";
+import { bool, int64, record, text, uint64 } from "./codec.ts";
+import { type JsonObject, omitEmpty } from "./json-write.ts";
+
+const SUBJECTS_PAGE_SIZE = 100_000;
+/** `deleted_details` lists no more sequences than this. */
+const MAX_DELETED_DETAILS = 1_000_000;
+
+const CONFIG_REQUEST = record("StreamConfigRequest", { ...STREAM_CONFIG.members, pedantic: bool });
+const INFO_REQUEST = record("JSApiStreamInfoRequest", {
+  offset: int64,
+  deleted_details: bool,
+  subjects_filter: text,
+});
+const LIST_REQUEST = record("JSApiStreamListRequest", { offset: int64, subject: text });
+const PURGE_REQUEST = record("JSApiStreamPurgeRequest", { seq: uint64, filter: text, keep: uint64 });
+const DELETE_REQUEST = record("JSApiMsgDeleteRequest", { seq: uint64, no_erase: bool });
+
+export const STREAM_ROUTES: readonly ApiRoute[] = [
+  { subject: "STREAM.CREATE.*", type: "stream_create_response", handle: create },
+  { subject: "STREAM.UPDATE.*", type: "stream_update_response", handle: update },
+  { subject: "STREAM.DELETE.*", type: "stream_delete_response", handle: deleteStream },
+  {
+    subject: "STREAM.INFO.*",
+    type: "stream_info_response",
+    isInfo: true,
+    errorMembers: EMPTY_PAGE,
+    handle: info,
+  },
+  {
+    subject: "STREAM.NAMES",
+    type: "stream_names_response",
+    isInfo: true,
+    errorMembers: { ...EMPTY_PAGE, streams: null },
+    handle: names,
+  },
+  {
+    subject: "STREAM.LIST",
+    type: "stream_list_response",
+    isInfo: true,
+    errorMembers: { ...EMPTY_PAGE, streams: [] },
+    handle: list,
+  },
+  { subject: "STREAM.PURGE.*", type: "stream_purge_response", errorMembers: { purged: 0 }, handle: purge },
+  { subject: "STREAM.MSG.GET.*", type: "stream_msg_get_response", isUnaudited: true, handle: getMessage },
+  { subject: "STREAM.MSG.DELETE.*", type: "stream_msg_delete_response", handle: deleteMessage },
+];
+
+/** Responds once the store has committed a change. */
+function respondAfter(call: ApiCall, failure: ApiErrorName, members: () => JsonObject): Completion {
+  return (error) => {
+    if (error === null) call.succeed(members());
+    else call.fail(apiError(failure, error.message));
+  };
+}
+
+function create(call: ApiCall): JsonObject | null {
+  const account = call.account();
+  const { pedantic, ...given } = call.decode(CONFIG_REQUEST);
+  if (given.name !== call.arg(0)) throw apiError("streamMismatch");
+  if (hasPathSeparator(given.name)) throw apiError("streamNameContainsPathSeparators");
+  refuseIf(given.sealed, "stream configuration for create can not be sealed");
+  refuseIf(
+    given.mirror_direct && given.mirror === undefined,
+    "stream has no mirror but does have mirror direct",
+  );
+  account.checkRoomFor(given);
+  const config = checkStreamConfig(account, given, pedantic);
+  if (config.num_replicas > 1) throw apiError("streamReplicasNotSupported");
+  account.checkNotOffline(config.name);
+  const existing = account.streams.get(config.name);
+  if (existing === undefined) {
+    account.checkRoomFor(config);
+    const fault = originFilterFault(config);
+    if (fault !== null) throw apiError("streamCreate", fault);
+    account.checkSubjectsFree(config);
+  } else if (!isSameConfig(existing.config, config)) {
+    throw apiError("streamNameExist");
+  }
+  const stream = existing ?? account.startStream(account.createStore(config));
+  const response = { ...stream.info(), domain: undefined, did_create: true };
+  stream.store.whenCommitted((error) => {
+    if (error === null) return call.succeed(response);
+    call.js.host.log("warn", `Stream create failed for '${stream.label}': ${error.message}`);
+    if (existing === undefined && !stream.isStopped) stream.delete();
+    return call.fail(apiError("streamCreate", "error creating store for stream"));
+  });
+  return null;
+}
+
+function update(call: ApiCall): null {
+  const { pedantic, ...given } = call.decode(CONFIG_REQUEST);
+  const config = checkStreamConfig(call.account(), given, pedantic);
+  if (config.name !== call.arg(0)) throw apiError("streamMismatch");
+  const stream = call.stream();
+  stream.update(checkStreamUpdate(stream, config), respondAfter(call, "streamUpdate", () => stream.info()));
+  return null;
+}
+
+function deleteStream(call: ApiCall): JsonObject {
+  if (!call.isEmpty) throw apiError("notEmptyRequest");
+  const { offline } = call.account();
+  offline.get(call.arg(0))?.destroy();
+  if (!offline.delete(call.arg(0))) call.stream().delete();
+  return { success: true };
+}
+
+function info(call: ApiCall): JsonObject {
+  const request = call.decodeOptional(INFO_REQUEST);
+  const stream = call.stream();
+  const { clusterName, serverName } = call.js.options;
+  const counts = request.subjects_filter === "" ? [] : subjectCounts(stream, request.subjects_filter);
+  const { items, ...paging } = page(counts, request.offset, SUBJECTS_PAGE_SIZE);
+  return {
+    ...(counts.length === 0 ? EMPTY_PAGE : paging),
+    ...stream.info({
+      subjects: new Map(items.map(([subject, count]) => [latin1ToUtf8(subject), count])),
+      deleted: request.deleted_details ? stream.store.deleted(MAX_DELETED_DETAILS) : undefined,
+      cluster: { name: omitEmpty(clusterName), leader: serverName },
+    }),
+  };
+}
+
+function subjectCounts({ store }: Stream, filter: string): (readonly [Latin1, number])[] {
+  const counts: (readonly [Latin1, number])[] = [];
+  store.eachSubject(store.filter([utf8ToLatin1(filter)]), (subject, count) => {
+    counts.push([subject, count]);
+  });
+  return counts.sort(([a], [b]) => (a < b ? -1 : 1));
+}
+
+function matchingStreams(call: ApiCall, subject: string): Stream[] {
+  return [...call.account().streams.values()]
+    .filter(({ config }) => subject === "" || config.subjects.some((own) => textsCollide(own, subject)))
+    .sort((a, b) => compareNames(a.name, b.name));
+}
+
+function names(call: ApiCall): JsonObject {
+  const { offset, subject } = call.decodeOptional(LIST_REQUEST);
+  const all = matchingStreams(call, subject).map((stream) => stream.name);
+  if (subject === "") all.push(...call.account().offline.keys());
+  const { items, ...paging } = page(all.sort(compareNames), offset, NAMES_PAGE_SIZE);
+  return { ...paging, streams: items.length === 0 ? null : items };
+}
+
+function list(call: ApiCall): JsonObject {
+  const { offset, subject } = call.decodeOptional(LIST_REQUEST);
+  const { items, ...paging } = page(matchingStreams(call, subject), offset, LIST_PAGE_SIZE);
+  const offline = new Map([...call.account().offline].map(([name, { reason }]) => [name, reason]));
+  return {
+    ...paging,
+    streams: items.map((stream) => stream.info({ isListed: true })),
+    ...(offline.size > 0 && { missing: [...offline.keys()], offline }),
+  };
+}
+
+function purge(call: ApiCall): null {
+  const { seq, keep, filter } = call.decodeOptional(PURGE_REQUEST);
+  if (seq > 0 && keep > 0) throw apiError("badRequest");
+  const stream = call.stream();
+  if (stream.config.sealed) throw apiError("streamSealed");
+  if (stream.config.deny_purge) throw apiError("streamPurgeFailed", "stream purge not permitted");
+  stream.writer.dedupe.load();
+  const purged = stream.purge({ filter: utf8ToLatin1(filter), below: seq, keep });
+  return respondWhenRemoved(call, stream, "streamGeneral", { success: true, purged });
+}
+
+/** Removing messages is how a user makes room on a full disk, so the response cannot wait then. */
+function respondWhenRemoved(
+  call: ApiCall,
+  { store }: Stream,
+  failure: ApiErrorName,
+  members: JsonObject,
+): null {
+  if (store.failure === null) store.whenCommitted(respondAfter(call, failure, () => members));
+  else call.succeed(members);
+  return null;
+}
+
+function getMessage(call: ApiCall): JsonObject {
+  if (call.isEmpty) throw apiError("badRequest");
+  const request = call.decode(GET_REQUEST);
+  if (request.batch > 0 || request.max_bytes > 0) throw apiError("badRequest");
+  if (!hasPosition(request) || isContradictory(request)) throw apiError("badRequest");
+  const view = new MessageView();
+  if (!loadRequested(call.stream(), request, view)) throw apiError("noMessageFound");
+  const header = request.no_hdr ? null : view.header();
+  return {
+    message: {
+      subject: latin1ToUtf8(view.subject()),
+      seq: view.seq,
+      hdrs: header === null ? undefined : encodeBase64(header),
+      data: omitEmpty(encodeBase64(view.payload())),
+      time: formatTimestamp(view),
+    },
+  };
+}
+
+function deleteMessage(call: ApiCall): null {
+  if (call.isEmpty) throw apiError("badRequest");
+  const { seq, no_erase } = call.decode(DELETE_REQUEST);
+  const stream = call.stream();
+  const { config, store } = stream;
+  if (config.sealed) throw apiError("streamSealed");
+  if (config.deny_delete) throw apiError("streamMsgDeleteFailed", "message delete not permitted");
+  if (stream.remove(seq, "delete", !no_erase)) {
+    return respondWhenRemoved(call, stream, "streamMsgDeleteFailed", { success: true });
+  }
+  // The file store of nats-server has other errors for sequences outside the stream.
+  if (config.storage === "file" && (seq === 0 || seq < store.firstSeq || seq > store.lastSeq)) {
+    throw apiError("streamMsgDeleteFailed", seq > store.lastSeq ? "stream store EOF" : "no message found");
+  }
+  throw apiError("sequenceNotFound", seq);
+}

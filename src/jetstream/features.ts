@@ -1,0 +1,20 @@
+/** The parts that JetStream is assembled from, beyond the streams themselves. */
+import { ACCOUNT_ROUTES, CLUSTER_ROUTES } from "./api/account-routes.ts";
+import type { ApiRoute } from "./api/call.ts";
+import { STREAM_ROUTES } from "./api/stream-routes.ts";
+import type { Stream } from "./stream/stream.ts";
+
+export interface Feature {
+  readonly routes?: readonly ApiRoute[];
+  /**
+   * Called once for each created, restored or recovered stream, in the order of the features.
+   * At recovery, all streams of the account exist by then.
+   */
+  readonly attach?: (stream: Stream) => void;
+}
+
+export const FEATURES: readonly Feature[] = [
+  { routes: ACCOUNT_ROUTES },
+  { routes: STREAM_ROUTES },
+  { routes: CLUSTER_ROUTES },
+];

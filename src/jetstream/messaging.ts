@@ -1,0 +1,39 @@
+/** Sending and reading messages as text, for code off the hot path. */
+import { latin1, latin1Bytes, type Latin1, latin1ToUtf8, utf8Bytes } from "../core/index.ts";
+import { type Bus, type Inbound, Outbound } from "./host.ts";
+
+export interface SendOptions {
+  /** A complete header block, one byte per character. */
+  readonly header?: string | undefined;
+  readonly reply?: Latin1 | undefined;
+}
+
+/** A body given as a string is sent as UTF-8. */
+export function send(
+  bus: Bus,
+  subject: Latin1,
+  body: string | Uint8Array,
+  { header = "", reply = "" }: SendOptions = {},
+): void {
+  bus.publish(
+    new Outbound()
+      .setSubject(latin1Bytes(subject))
+      .setReply(latin1Bytes(reply))
+      .setHeader(latin1Bytes(header))
+      .setBody(typeof body === "string" ? utf8Bytes(body) : body),
+  );
+}
+
+export function subjectOf(message: Inbound): Latin1 {
+  return latin1(message.bytes, message.subjectStart, message.subjectEnd);
+}
+
+/** Empty without a reply subject. */
+export function replyOf(message: Inbound): Latin1 {
+  return latin1(message.bytes, message.replyStart, message.replyEnd);
+}
+
+/** The body decoded as UTF-8. */
+export function bodyTextOf({ bytes, payloadStart, headerLength, size }: Inbound): string {
+  return latin1ToUtf8(latin1(bytes, payloadStart + headerLength, payloadStart + size));
+}

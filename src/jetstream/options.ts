@@ -1,0 +1,91 @@
+/** Settings of JetStream for the server and for one account. */
+import type { Millis } from "../core/index.ts";
+
+export interface JetStreamOptions {
+  readonly serverName: string;
+  readonly serverId: string;
+  /** Empty if the server has none. The same holds for `domain`. */
+  readonly clusterName: string;
+  readonly domain: string;
+  /** Whether unknown members of API requests are errors. */
+  readonly strict: boolean;
+  /** Bytes for the memory streams of all accounts. */
+  readonly maxMemory: number;
+  /** Bytes for the file streams of all accounts. */
+  readonly maxStorage: number;
+  /** Publishes of one stream that may wait for the disk before their senders are paused. */
+  readonly maxBufferedMsgs: number;
+  readonly maxBufferedSize: number;
+  readonly requestQueueLimit: number;
+  readonly infoQueueLimit: number;
+  /** The server's `max_pending`: the default `max_bytes` of a direct get. */
+  readonly maxPending: number;
+  /** Feature flag `js_ack_fc_v2`. */
+  readonly ackV2: boolean;
+  readonly limits: ServerLimits;
+}
+
+/** The block `jetstream.limits`. Zero means no limit. */
+export interface ServerLimits {
+  readonly maxAckPending: number;
+  readonly maxRequestBatch: number;
+  readonly duplicateWindow: Millis;
+  readonly defaultMaxConsumers: number;
+  /** Zero here and in `maxBatchesTotal` selects the defaults of atomic and of fast batches. */
+  readonly maxBatchesPerStream: number;
+  readonly maxBatchesTotal: number;
+  readonly maxBatchSize: number;
+  readonly batchTimeout: Millis;
+}
+
+export const DEFAULT_OPTIONS: JetStreamOptions = {
+  serverName: "",
+  serverId: "",
+  clusterName: "",
+  domain: "",
+  strict: true,
+  maxMemory: 256 * 2 ** 20,
+  maxStorage: 2 ** 40,
+  maxBufferedMsgs: 100_000,
+  maxBufferedSize: 128 * 2 ** 20,
+  requestQueueLimit: 10_000,
+  infoQueueLimit: 10_000,
+  maxPending: 64 * 2 ** 20,
+  ackV2: false,
+  limits: {
+    maxAckPending: 0,
+    maxRequestBatch: 0,
+    duplicateWindow: 0,
+    defaultMaxConsumers: 1000,
+    maxBatchesPerStream: 0,
+    maxBatchesTotal: 0,
+    maxBatchSize: 1000,
+    batchTimeout: 10_000,
+  },
+};
+
+/** The limits of an account or of one of its tiers. -1 means no limit. */
+export interface AccountLimits {
+  readonly maxMemory: number;
+  readonly maxStorage: number;
+  readonly maxStreams: number;
+  readonly maxConsumers: number;
+  readonly maxAckPending: number;
+  readonly memoryMaxStreamBytes: number;
+  readonly storageMaxStreamBytes: number;
+  readonly maxBytesRequired: boolean;
+}
+
+export const NO_ACCOUNT_LIMITS: AccountLimits = {
+  maxMemory: -1,
+  maxStorage: -1,
+  maxStreams: -1,
+  maxConsumers: -1,
+  maxAckPending: -1,
+  memoryMaxStreamBytes: -1,
+  storageMaxStreamBytes: -1,
+  maxBytesRequired: false,
+};
+
+/** Limits by tier name: `""` for flat limits, or `R1`, `R3` and so on from a JWT. */
+export type TieredLimits = ReadonlyMap<string, AccountLimits>;

@@ -1,0 +1,42 @@
+/** What a stream knows of its consumers and of its mirror or sources. */
+import type { Latin1 } from "../../core/index.ts";
+import type { JsonObject } from "../api/json-write.ts";
+import type { StreamConfig } from "./config.ts";
+
+/**
+ * Why one message left the stream: an acknowledgement under interest or work-queue retention, the
+ * API, a limit or expiry, or a rollup of its subject.
+ */
+export type RemovalReason = "ack" | "delete" | "limits" | "rollup";
+
+/**
+ * The stream calls these methods in the middle of a change, so they only update the consumer's
+ * own state. Deliveries wait for a deferred task.
+ */
+export interface StreamConsumer {
+  readonly name: string;
+  /** A `direct` consumer of a mirror or source. It is neither listed nor counted. */
+  readonly isHidden: boolean;
+  /** What an update of the stream's `consumer_limits` is checked against. */
+  readonly config: { readonly max_ack_pending: number; readonly inactive_threshold: number };
+  /** Whether the consumer's filter matches. */
+  matches(subject: Latin1): boolean;
+  /** Whether the message matches and the consumer has yet to deliver it or get its ack. */
+  needs(seq: number, subject: Latin1): boolean;
+  /** HOT PATH. Called for every stored message, before limits may remove it again. */
+  stored(seq: number, subject: Latin1): void;
+  removed(seq: number, subject: Latin1, reason: RemovalReason): void;
+  /** Many messages were removed at once. `filter` is empty unless the purge had one. */
+  purged(filter: Latin1): void;
+  /** The stream stops, or is deleted together with the consumer's data. */
+  stop(isDeleted: boolean): void;
+}
+
+/** The mirror or the sources of one stream. */
+export interface StreamSourcing {
+  /** The members `mirror` and `sources` of the stream's info. */
+  info(): JsonObject;
+  /** `stream.config` has changed. */
+  update(previous: StreamConfig): void;
+  stop(isDeleted: boolean): void;
+}

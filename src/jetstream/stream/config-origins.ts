@@ -1,0 +1,162 @@
+/** Checks the `mirror` and `sources` of a stream's configuration. */
+import { isTextSubset, isValidLiteral, isValidSubject, quoteText, textsCollide } from "../../core/index.ts";
+import type { JetStreamAccount } from "../account.ts";
+import { apiError, type ApiErrorName } from "../errors.ts";
+import { isValidName } from "../names.ts";
+import { refuseIf, type StreamConfig, type StreamSource } from "./config.ts";
+import { SubjectSet } from "./subject-set.ts";
+import { transformFault } from "./transform.ts";
+
+const MAX_TRANSFORMS = 1024;
+
+const NOT_ON_MIRRORS: readonly (readonly [(config: StreamConfig) => boolean, ApiErrorName])[] = [
+  [(config) => config.first_seq > 0, "mirrorWithFirstSeq"],
+  [(config) => config.subjects.length > 0, "mirrorWithSubjects"],
+  [(config) => config.sources.length > 0, "mirrorWithSources"],
+  [(config) => config.allow_msg_counter, "mirrorWithCounters"],
+  [(config) => config.allow_atomic, "mirrorWithAtomicPublish"],
+  [(config) => config.allow_batched, "mirrorWithBatchPublish"],
+  [(config) => config.allow_msg_schedules, "mirrorWithMsgSchedules"],
+];
+
+/** A local mirror also takes `mirror_direct` from its origin. */
+export function checkOrigins(account: JetStreamAccount, config: StreamConfig, pedantic: boolean): void {
+  if (config.mirror !== undefined) checkMirror(account, config, config.mirror, pedantic);
+  checkSources(account, config);
+  checkPrefixes(account, config);
+  checkCycles(account, config);
+}
+
+/** The filters that only fail when the stream starts, with the text of nats-server. */
+export function originFilterFault({ mirror, sources }: StreamConfig): string | null {
+  const isInvalid = ({ filter_subject }: StreamSource): boolean =>
+    filter_subject !== "" && !isValidSubject(filter_subject);
+  if (mirror !== undefined && isInvalid(mirror)) {
+    return `subject filter '${mirror.filter_subject}' for the mirror invalid subject`;
+  }
+  const source = sources.find(isInvalid);
+  return source ? `subject filter '${source.filter_subject}' for the source: invalid subject` : null;
+}
+
+function localOrigin(account: JetStreamAccount, source: StreamSource): StreamConfig | undefined {
+  return source.external === undefined ? account.streams.get(source.name)?.config : undefined;
+}
+
+function checkMirror(
+  account: JetStreamAccount,
+  config: StreamConfig,
+  mirror: StreamSource,
+  pedantic: boolean,
+): void {
+  for (const [isSet, error] of NOT_ON_MIRRORS) if (isSet(config)) throw apiError(error);
+  if (hasInvalidConsumer(mirror)) throw apiError("mirrorDurableConsumerCfgInvalid");
+  if (hasTwoFilters(mirror)) throw apiError("mirrorMultipleFiltersNotAllowed");
+  refuseIf(config.subject_delete_marker_ttl > 0, "subject delete markers forbidden on mirrors");
+  checkTransforms(mirror, "mirrorInvalidSubjectFilter", "mirrorInvalidTransformDestination");
+  if (hasOverlap(mirror, textsCollide)) throw apiError("mirrorOverlappingSubjectFilters");
+  if (!isValidName(mirror.name)) throw apiError("mirrorInvalidStreamName");
+  const origin = localOrigin(account, mirror);
+  if (origin === undefined) return;
+  if (takesSmallerMessages(config, origin)) throw apiError("mirrorMaxMessageSizeTooBig");
+  if (pedantic && config.mirror_direct !== origin.allow_direct) {
+    throw apiError("pedantic", "origin stream has direct get set, mirror has it disabled");
+  }
+  config.mirror_direct = origin.allow_direct;
+}
+
+function checkSources(account: JetStreamAccount, config: StreamConfig): void {
+  if (config.sources.length > 0 && config.allow_msg_schedules) throw apiError("sourceWithMsgSchedules");
+  const identities = new Set<string>();
+  const consumers = new Set<string>();
+  for (const source of config.sources) {
+    if (!isValidName(source.name)) throw apiError("sourceInvalidStreamName");
+    const origin = JSON.stringify([source.name, source.external?.api, source.consumer?.name]);
+    const filters = JSON.stringify([source.filter_subject || ">", source.subject_transforms]);
+    if (identities.has(origin + filters)) throw apiError("sourceDuplicateDetected");
+    identities.add(origin + filters);
+    if (hasTwoFilters(source)) throw apiError("sourceMultipleFiltersNotAllowed");
+    checkTransforms(source, "sourceInvalidSubjectFilter", "sourceInvalidTransformDestination");
+    if (hasOverlap(source, isTextSubset)) throw apiError("sourceOverlappingSubjectFilters");
+    if (hasInvalidConsumer(source)) throw apiError("sourceDurableConsumerCfgInvalid");
+    if (consumers.has(origin)) throw apiError("sourceDurableConsumerDuplicateDetected");
+    if (source.consumer !== undefined) consumers.add(origin);
+    const local = localOrigin(account, source);
+    if (local && takesSmallerMessages(config, local)) throw apiError("sourceMaxMessageSizeTooBig");
+  }
+}
+
+function hasTwoFilters(source: StreamSource): boolean {
+  return source.filter_subject !== "" && source.subject_transforms.length > 0;
+}
+
+/** A named consumer has its own start position and filter. */
+function hasInvalidConsumer(source: StreamSource): boolean {
+  const { consumer, opt_start_seq, opt_start_time, filter_subject } = source;
+  if (consumer === undefined) return false;
+  if (!isValidName(consumer.name) || !isValidLiteral(consumer.deliver_subject)) return true;
+  return opt_start_seq !== 0 || opt_start_time !== undefined || filter_subject !== "";
+}
+
+function checkTransforms(source: StreamSource, badSource: ApiErrorName, badDest: ApiErrorName): void {
+  refuseIf(
+    source.subject_transforms.length > MAX_TRANSFORMS,
+    `too many subject transforms, maximum allowed is ${MAX_TRANSFORMS}`,
+  );
+  for (const transform of source.subject_transforms) {
+    if (transform.src !== "" && !isValidSubject(transform.src)) {
+      throw apiError(badSource, `invalid subject ${transform.src}`);
+    }
+    const fault = transformFault(transform);
+    if (fault !== null) throw apiError(badDest, fault);
+  }
+}
+
+function hasOverlap(source: StreamSource, overlaps: (a: string, b: string) => boolean): boolean {
+  const all = source.subject_transforms;
+  return all.some((a, i) => all.some((b, k) => i !== k && overlaps(a.src, b.src)));
+}
+
+function takesSmallerMessages({ max_msg_size }: StreamConfig, origin: StreamConfig): boolean {
+  return max_msg_size > 0 && max_msg_size < origin.max_msg_size;
+}
+
+function checkPrefixes(account: JetStreamAccount, { mirror, sources }: StreamConfig): void {
+  const origins = mirror === undefined ? sources : [mirror];
+  const externals = origins.flatMap((origin) => origin.external ?? []);
+  const subjects = new Set(origins.flatMap((origin) => localOrigin(account, origin)?.subjects ?? []));
+  for (const { deliver } of externals) {
+    if (deliver === "") continue;
+    if (!isValidLiteral(deliver)) throw apiError("streamInvalidExternalDeliverySubj", deliver);
+    for (const subject of subjects) {
+      if (!textsCollide(subject, `${deliver}.${subject}`)) continue;
+      throw apiError("streamExternalDelPrefixOverlaps", deliver, subject);
+    }
+  }
+  for (const { api } of externals) {
+    refuseIf(
+      api !== "" && !isValidLiteral(api),
+      `stream external api prefix ${quoteText(api)} must be a valid subject without wildcards`,
+    );
+    if (api === "$JS.API") throw apiError("streamExternalApiOverlap", api, api);
+  }
+}
+
+/** Follows local mirrors and sources breadth-first, and refuses a path back to a visited stream. */
+function checkCycles(account: JetStreamAccount, start: StreamConfig): void {
+  const visited = new Set<string>();
+  const queue = new Set([start]);
+  for (const config of queue) {
+    visited.add(config.name);
+    const subjects = new SubjectSet(config.subjects);
+    for (const source of config.mirror === undefined ? config.sources : [config.mirror]) {
+      if (source.external !== undefined) continue;
+      if (visited.has(source.name)) {
+        const filter = config.mirror === undefined ? source.filter_subject : "";
+        refuseIf(filter === "" || subjects.findCollision(filter) !== undefined, "detected cycle");
+        continue;
+      }
+      const origin = localOrigin(account, source);
+      if (origin !== undefined) queue.add(origin);
+    }
+  }
+}

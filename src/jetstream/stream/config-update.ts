@@ -1,0 +1,68 @@
+/** The rules for changing the configuration of an existing stream. */
+import { writeJson } from "../api/json-write.ts";
+import { apiError } from "../errors.ts";
+import { compareNames } from "../names.ts";
+import { originFilterFault } from "./config-origins.ts";
+import { refuseIf, STREAM_SOURCE, type StreamConfig, type StreamSource } from "./config.ts";
+import type { Stream } from "./stream.ts";
+
+const SEALED: Partial<StreamConfig> = {
+  max_age: 0,
+  discard: "new",
+  deny_delete: true,
+  deny_purge: true,
+  allow_rollup_hdrs: false,
+};
+
+/** Returns the config to apply, or throws. `config` has passed `checkStreamConfig`. */
+export function checkStreamUpdate(stream: Stream, config: StreamConfig): StreamConfig {
+  const { account, config: old } = stream;
+  if (config.num_replicas > 1) throw apiError("streamReplicasNotSupported");
+  checkFixedMembers(old, config);
+  const growth = Math.max(config.max_bytes, 0) - Math.max(old.max_bytes, 0);
+  if (growth > 0) account.checkReservation(config.storage, growth);
+  checkConsumerLimits(stream, config);
+  account.checkSubjectsFree(config);
+  const fault = originFilterFault(config);
+  if (fault !== null) throw apiError("streamUpdate", fault);
+  return config.sealed ? { ...config, ...SEALED } : config;
+}
+
+function checkFixedMembers(old: StreamConfig, config: StreamConfig): void {
+  const cannot = (condition: boolean, change: string): void =>
+    refuseIf(condition, `stream configuration update can not ${change}`);
+  cannot(config.storage !== old.storage, "change storage type");
+  cannot(
+    (config.retention === "workqueue") !== (old.retention === "workqueue"),
+    "change retention policy to/from workqueue",
+  );
+  cannot(old.sealed && !config.sealed, "unseal a sealed stream");
+  cannot(old.deny_delete && !config.deny_delete, "cancel deny message deletes");
+  cannot(old.deny_purge && !config.deny_purge, "cancel deny purge");
+  if (config.mirror !== undefined && sourceText(config.mirror) !== sourceText(old.mirror)) {
+    throw apiError("streamMirrorNotUpdatable");
+  }
+  refuseIf(old.allow_msg_ttl && !config.allow_msg_ttl, "message TTL status can not be disabled");
+  cannot(config.allow_msg_counter !== old.allow_msg_counter, "change message counter setting");
+  refuseIf(
+    old.allow_msg_schedules && !config.allow_msg_schedules,
+    "message schedules can not be disabled",
+  );
+  cannot(config.persist_mode !== old.persist_mode, "change persist mode");
+}
+
+function sourceText(source: StreamSource | undefined): string {
+  return source === undefined ? "" : writeJson(STREAM_SOURCE.write(source));
+}
+
+function checkConsumerLimits(stream: Stream, { consumer_limits: limits }: StreamConfig): void {
+  const members = (["inactive_threshold", "max_ack_pending"] as const).filter(
+    (member) => limits[member] > 0 && limits[member] !== stream.config.consumer_limits[member],
+  );
+  const names = [...stream.consumers.values()]
+    .filter(({ config, isHidden }) => !isHidden && members.some((key) => config[key] > limits[key]))
+    .map((consumer) => consumer.name)
+    .sort(compareNames);
+  if (names.length === 0) return;
+  throw apiError("streamUpdate", `change to limits violates consumers: ${names.join(", ")}`);
+}

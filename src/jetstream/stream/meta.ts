@@ -1,0 +1,32 @@
+/** The stored metadata of a stream: `{"version":1,"created":"<RFC 3339>","config":{...}}`. */
+import { decode, int32, record, time } from "../api/codec.ts";
+import { writeJson } from "../api/json-write.ts";
+import { API_LEVEL } from "../constants.ts";
+import { requiredLevelOf } from "../names.ts";
+import { STREAM_CONFIG, type StreamConfig } from "./config.ts";
+
+const VERSION = 1;
+const META = record("StreamMeta", { version: int32, created: time, config: STREAM_CONFIG });
+
+export interface StreamMeta {
+  readonly config: StreamConfig;
+  /** RFC 3339. Together with the name it identifies the stream to its mirrors and sources. */
+  readonly created: string;
+}
+
+export function encodeStreamMeta({ config, created }: StreamMeta): string {
+  return writeJson(META.write({ version: VERSION, created, config }));
+}
+
+/** Throws with the reason if this server cannot serve the stream. */
+export function decodeStreamMeta(text: string): StreamMeta {
+  const meta = decode(text, META);
+  if (meta.version !== VERSION) {
+    throw new Error(`unsupported - metadata version: ${meta.version}, current version: ${VERSION}`);
+  }
+  const level = requiredLevelOf(meta.config.metadata);
+  if (level > API_LEVEL) {
+    throw new Error(`unsupported - required API level: ${level}, current API level: ${API_LEVEL}`);
+  }
+  return meta;
+}

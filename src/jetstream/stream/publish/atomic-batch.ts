@@ -1,0 +1,142 @@
+/** Atomic batches (ADR-50): members wait in memory, and the commit stores all of them or none. */
+import { type Latin1, latin1ToUtf8 } from "../../../core/index.ts";
+import { advise } from "../../advisories.ts";
+import { type JsonObject, omitEmpty } from "../../api/json-write.ts";
+import { type ApiError, apiError } from "../../errors.ts";
+import { appendHeader, getHeader } from "../../headers.ts";
+import type { Inbound } from "../../host.ts";
+import type { Stream } from "../stream.ts";
+import { checkAccountLimit, checkBatchArrival, checkBatchMember, Staged } from "./checks.ts";
+import {
+  batchAckMembers,
+  MAX_BATCH_ID_LENGTH,
+  meetsRequiredLevel,
+  OpenBatches,
+} from "./open-batches.ts";
+import { headerText, type Publication } from "./publication.ts";
+import type { Responses } from "./responses.ts";
+
+const COMMIT_HEADER = "Nats-Batch-Commit";
+/** The memory that the open batches of a server may take together. */
+const MAX_STAGED_BYTES = 512 * 2 ** 20;
+
+type AbandonReason = "timeout" | "large" | "incomplete" | "unsupported";
+
+interface Batch {
+  readonly members: Publication[];
+  bytes: number;
+}
+
+export class AtomicBatches {
+  readonly #stream: Stream;
+  readonly #responses: Responses;
+  readonly #open: OpenBatches<Batch>;
+
+  constructor(stream: Stream, responses: Responses) {
+    this.#stream = stream;
+    this.#responses = responses;
+    this.#open = new OpenBatches(stream, "atomic", (id) => this.#abandon(id, "timeout"));
+  }
+
+  clear(): void {
+    for (const id of this.#open.ids()) this.#close(id);
+  }
+
+  receive(request: Inbound, pub: Publication): void {
+    const error = checkBatchArrival(this.#stream, pub) ?? this.#take(request, pub);
+    if (error !== null) this.#responses.error(request, error);
+  }
+
+  #take(request: Inbound, pub: Publication): ApiError | null {
+    const { config, js, store } = this.#stream;
+    const id = pub.headers.batchId;
+    if (!config.allow_atomic) return apiError("atomicPublishDisabled");
+    if (id.length > MAX_BATCH_ID_LENGTH) return apiError("atomicPublishInvalidBatchID");
+    const header = headerText(pub.view);
+    const seqText = getHeader(header, "Nats-Batch-Sequence") ?? "";
+    if (!/^\d{1,20}$/.test(seqText)) return apiError("atomicPublishMissingSeq");
+    const seq = Number(seqText);
+    const commit: string | undefined = getHeader(header, COMMIT_HEADER);
+    const { maxBatchSize } = js.options.limits;
+    const isTooLong = (commit === "eob" ? seq - 1 : seq) > maxBatchSize;
+    const tooLong = isTooLong ? apiError("atomicPublishTooLargeBatch", maxBatchSize) : null;
+
+    let batch = this.#open.use(id);
+    if (batch === undefined) {
+      if (seq !== 1) return tooLong ?? apiError("atomicPublishIncompleteBatch");
+      batch = { members: [], bytes: 0 };
+      if (!this.#open.open(id, batch)) return apiError("atomicPublishTooManyInflight");
+    }
+    if (commit !== undefined && commit !== "1" && commit !== "eob") {
+      this.#close(id);
+      return apiError("atomicPublishInvalidBatchCommit");
+    }
+    if (!meetsRequiredLevel(pub)) {
+      return this.#refuse(id, "unsupported", apiError("requiredApiLevel"));
+    }
+    if (seq !== batch.members.length + 1 || (seq === 1 && commit === "eob")) {
+      return this.#refuse(id, "incomplete", apiError("atomicPublishIncompleteBatch"));
+    }
+    if (tooLong !== null) return this.#refuse(id, "large", tooLong);
+    if (commit !== "eob") {
+      const size = pub.sizeIn(store);
+      if (js.openBatches.bytes + size > MAX_STAGED_BYTES) {
+        return this.#refuse(id, "large", apiError("atomicPublishTooManyInflight"));
+      }
+      batch.members.push(pub.clone());
+      batch.bytes += size;
+      js.openBatches.bytes += size;
+    }
+    if (commit !== undefined) return this.#commit(request, id, batch, commit === "eob");
+    this.#responses.json(request, null);
+    return null;
+  }
+
+  #commit(request: Inbound, id: Latin1, { members }: Batch, isEndMarker: boolean): ApiError | null {
+    const stream = this.#stream;
+    const { store, writer } = stream;
+    this.#close(id);
+    const staged = new Staged();
+    for (const member of members) {
+      if (member.headers.expectedLastMsgId !== "") {
+        return apiError("atomicPublishUnsupportedHeaderBatch", "Nats-Expected-Last-Msg-Id");
+      }
+      const error = checkBatchMember(stream, member, staged);
+      if (error !== null) return error;
+      staged.add(member, member.sizeIn(store));
+    }
+    let error = checkAccountLimit(stream, staged.bytes);
+    if (error !== null) return error;
+    if (isEndMarker) members.at(-1)?.editHeader((block) => appendHeader(block, COMMIT_HEADER, "1"));
+    store.atomically(() => {
+      for (const member of members) error ??= writer.writeChecked(member);
+    });
+    if (error !== null) return error;
+    this.#responses.ack(request, store.lastSeq, batchAckMembers(id, members.length));
+    return null;
+  }
+
+  #close(id: Latin1): void {
+    this.#stream.js.openBatches.bytes -= this.#open.close(id)?.bytes ?? 0;
+  }
+
+  #refuse(id: Latin1, reason: AbandonReason, error: ApiError): ApiError {
+    this.#abandon(id, reason);
+    return error;
+  }
+
+  /** Drops the batch and tells the account and the system account. */
+  #abandon(id: Latin1, reason: AbandonReason): void {
+    const { host, bus, name, account, js } = this.#stream;
+    this.#close(id);
+    const members = (): JsonObject => ({
+      stream: name,
+      domain: omitEmpty(js.options.domain),
+      batch: latin1ToUtf8(id),
+      reason,
+    });
+    const [subject, type] = [`STREAM.BATCH_ABANDONED.${name}`, "stream_batch_abandoned"];
+    advise(host, bus, subject, type, members);
+    advise(host, host.systemBus, subject, type, () => ({ account: account.name, ...members() }));
+  }
+}

@@ -1,0 +1,297 @@
+/**
+ * The checks that a message passes before it is stored. Single messages and batch members run
+ * the same checks, each in the order of nats-server.
+ */
+import { goQuote, isValidLiteral, type Latin1, latin1ToUtf8 } from "../../../core/index.ts";
+import { type ApiError, apiError } from "../../errors.ts";
+import { MessageView } from "../../store/index.ts";
+import { checkScheduleHeaders } from "../schedule/check.ts";
+import type { Stream } from "../stream.ts";
+import { applyIncrement, isInteger } from "./counter.ts";
+import { NO_HEADERS, parseTtl, type Publication, readHeaders, TTL_INVALID } from "./publication.ts";
+
+const MAX_HEADER_SIZE = 65_535;
+const MAX_FILE_RECORD_SIZE = 32 * 2 ** 20;
+
+/** The members of a batch that have passed their checks and are not yet stored. */
+export class Staged {
+  count = 0;
+  bytes = 0;
+  readonly ids = new Set<Latin1>();
+  readonly subjects = new Map<Latin1, { count: number; last: Publication }>();
+
+  add(pub: Publication, size: number): void {
+    const subject = pub.view.subject();
+    this.count++;
+    this.bytes += size;
+    if (pub.headers.msgId !== "") this.ids.add(pub.headers.msgId);
+    this.subjects.set(subject, { count: (this.subjects.get(subject)?.count ?? 0) + 1, last: pub });
+  }
+}
+
+const NOTHING_STAGED = new Staged();
+
+type Check = (stream: Stream, pub: Publication, staged: Staged) => ApiError | null;
+
+/** The result for a message whose id is known. `duplicateOf` has the earlier sequence. */
+export const DUPLICATE = apiError("atomicPublishContainsDuplicateMessage");
+
+const SINGLE_CHECKS: readonly Check[] = [
+  checkIncrement,
+  checkExpectedStream,
+  checkTtlAllowed,
+  checkExpectedSubjectSeq,
+  checkExpectedLastSeq,
+  checkSchedule,
+  checkSourceHeader,
+  checkDuplicate,
+  checkExpectedMsgId,
+  checkRollup,
+  checkCounter,
+  checkSize,
+];
+
+const BATCH_CHECKS: readonly Check[] = [
+  checkRecordSize,
+  checkSize,
+  checkIncrement,
+  checkExpectedStream,
+  checkBatchTtl,
+  checkDuplicate,
+  checkSourceHeader,
+  checkCounter,
+  checkSize,
+  checkExpectedLastSeq,
+  checkExpectedSubjectSeq,
+  checkSchedule,
+  checkRollup,
+  checkBatchFits,
+];
+
+/** HOT PATH. The checks of a message outside a batch, up to those of the storage limits. */
+export function checkSingle(stream: Stream, pub: Publication): ApiError | null {
+  const error = checkRecordSize(stream, pub) ?? checkSealed(stream) ?? checkSize(stream, pub);
+  if (error !== null || pub.origin === "mirror") return error;
+  if (pub.headers === NO_HEADERS && !stream.config.allow_msg_counter) return null;
+  return firstError(SINGLE_CHECKS, stream, pub, NOTHING_STAGED);
+}
+
+/** The checks of a batch member as it arrives. */
+export function checkBatchArrival(stream: Stream, pub: Publication): ApiError | null {
+  return (
+    checkSealed(stream) ??
+    checkServerLimit(stream) ??
+    checkAccountLimit(stream, pub.sizeIn(stream.store)) ??
+    checkMaxMsgSize(stream, pub)
+  );
+}
+
+/** The checks of a batch member before it is stored behind the staged ones. */
+export function checkBatchMember(
+  stream: Stream,
+  pub: Publication,
+  staged = NOTHING_STAGED,
+): ApiError | null {
+  return firstError(BATCH_CHECKS, stream, pub, staged);
+}
+
+export function checkServerLimit({ js, config, serverUsage }: Stream): ApiError | null {
+  const { maxMemory, maxStorage } = js.options;
+  if (serverUsage.used <= (config.storage === "memory" ? maxMemory : maxStorage)) return null;
+  js.warnRarely(`JetStream ${config.storage} resource limits exceeded for server`);
+  return apiError("insufficientResources");
+}
+
+export function checkAccountLimit(stream: Stream, size: number): ApiError | null {
+  const { limits, name } = stream.account;
+  if (limits === null) return apiError("noLimits");
+  const { storage } = stream.config;
+  const limit = storage === "memory" ? limits.maxMemory : limits.maxStorage;
+  if (limit < 0 || stream.accountUsage.used + size <= limit) return null;
+  stream.js.warnRarely(`JetStream ${storage} resource limits exceeded for account: "${name}"`);
+  return apiError("accountResourcesExceeded");
+}
+
+/** The errors of `discard: new`. A full stream may refuse many messages, so they are made once. */
+export const STREAM_FULL = {
+  messages: apiError("streamStoreFailed", "maximum messages exceeded"),
+  bytes: apiError("streamStoreFailed", "maximum bytes exceeded"),
+  subject: apiError("streamStoreFailed", "maximum messages per subject exceeded"),
+};
+
+function firstError(
+  checks: readonly Check[],
+  stream: Stream,
+  pub: Publication,
+  staged: Staged,
+): ApiError | null {
+  for (const check of checks) {
+    const error = check(stream, pub, staged);
+    if (error !== null) return error;
+  }
+  return null;
+}
+
+function checkSealed({ config }: Stream): ApiError | null {
+  return config.sealed ? apiError("streamSealed") : null;
+}
+
+function checkRecordSize({ store, config }: Stream, pub: Publication): ApiError | null {
+  if (config.storage !== "file" || pub.sizeIn(store) <= MAX_FILE_RECORD_SIZE) return null;
+  return apiError("streamStoreFailed", "message too large");
+}
+
+function checkMaxMsgSize({ config }: Stream, pub: Publication): ApiError | null {
+  const fits = config.max_msg_size < 0 || pub.headerSize + pub.payloadSize <= config.max_msg_size;
+  return fits ? null : apiError("streamMessageExceedsMaximum");
+}
+
+function checkSize(stream: Stream, pub: Publication): ApiError | null {
+  const error = checkMaxMsgSize(stream, pub);
+  return error ?? (pub.headerSize > MAX_HEADER_SIZE ? apiError("streamHeaderExceedsMaximum") : null);
+}
+
+function checkIncrement({ config }: Stream, pub: Publication): ApiError | null {
+  const { headers } = pub;
+  if (headers.increment === "") return null;
+  if (!isInteger(headers.increment)) return apiError("messageIncrInvalid");
+  if (pub.origin !== "client") return null;
+  if (!config.allow_msg_counter) return apiError("messageIncrDisabled");
+  if (pub.payloadSize > 0) return apiError("messageIncrPayload");
+  const conflicting =
+    headers.rollup ||
+    headers.expectedStream ||
+    headers.expectedLastMsgId ||
+    headers.expectedLastSeq ||
+    headers.expectedLastSubjectSeq ||
+    headers.expectedSubject;
+  return conflicting === "" ? null : apiError("messageIncrInvalid");
+}
+
+function checkExpectedStream({ name }: Stream, { headers }: Publication): ApiError | null {
+  const matches = headers.expectedStream === "" || latin1ToUtf8(headers.expectedStream) === name;
+  return matches ? null : apiError("streamNotMatch");
+}
+
+function checkTtlAllowed({ config }: Stream, { headers, origin }: Publication): ApiError | null {
+  if (config.allow_msg_ttl || origin !== "client") return null;
+  const ttl = parseTtl(headers.ttl);
+  return ttl === 0 || ttl === TTL_INVALID ? null : apiError("messageTTLDisabled");
+}
+
+function checkBatchTtl({ config }: Stream, { headers }: Publication): ApiError | null {
+  const ttl = parseTtl(headers.ttl);
+  if (ttl === 0) return null;
+  if (!config.allow_msg_ttl) return apiError("messageTTLDisabled");
+  return ttl === TTL_INVALID ? apiError("messageTTLInvalid") : null;
+}
+
+/** A value that is no number equals no sequence. */
+function isSeq(value: string, seq: number): boolean {
+  for (let i = 0; i < value.length; i++) {
+    if (value.charCodeAt(i) < 48 || value.charCodeAt(i) > 57) return false;
+  }
+  return Number(value) === seq;
+}
+
+function checkExpectedSubjectSeq(stream: Stream, pub: Publication, staged: Staged): ApiError | null {
+  const { expectedLastSubjectSeq, expectedSubject } = pub.headers;
+  if (expectedLastSubjectSeq === "") {
+    return expectedSubject === "" ? null : apiError("streamExpectedLastSeqPerSubjectInvalid");
+  }
+  const { view } = pub;
+  if (staged.count > 0 && staged.subjects.has(expectedSubject || view.subject())) {
+    return apiError("streamWrongLastSequenceConstant");
+  }
+  const last = expectedSubject === "" ? lastSeqOn(stream, view) : stream.lastSeqOf(expectedSubject);
+  return isSeq(expectedLastSubjectSeq, last) ? null : apiError("streamWrongLastSequence", last);
+}
+
+/** The last sequence on the subject of the view, or 0. */
+export function lastSeqOn({ store }: Stream, view: MessageView): number {
+  const handle = store.findSubject(view.subjectBytes, view.subjectStart, view.subjectEnd);
+  return handle === 0 ? 0 : store.subjectLastSeq(handle);
+}
+
+function checkExpectedLastSeq(stream: Stream, pub: Publication, staged: Staged): ApiError | null {
+  const { expectedLastSeq } = pub.headers;
+  if (expectedLastSeq === "") return null;
+  const last = stream.store.lastSeq + staged.count;
+  if (!isSeq(expectedLastSeq, last)) return apiError("streamWrongLastSequence", last);
+  return staged.count > 0 ? apiError("streamWrongLastSequenceConstant") : null;
+}
+
+function checkExpectedMsgId({ writer }: Stream, { headers }: Publication): ApiError | null {
+  if (headers.expectedLastMsgId === "") return null;
+  const { lastId } = writer.dedupe;
+  if (headers.expectedLastMsgId === lastId) return null;
+  return apiError("streamWrongLastMsgID", latin1ToUtf8(lastId));
+}
+
+/** The last message of a subject, staged or stored. */
+function lastMessageOn(stream: Stream, subject: Latin1, staged: Staged): MessageView | null {
+  const view = new MessageView();
+  const member = staged.subjects.get(subject)?.last.view;
+  return member ?? (stream.store.load(stream.lastSeqOf(subject), view) ? view : null);
+}
+
+function checkSchedule(stream: Stream, pub: Publication, staged: Staged): ApiError | null {
+  if (pub.origin !== "client") return null;
+  const error = pub.headers.schedule === "" ? null : checkScheduleHeaders(stream, pub);
+  const { scheduleNext, scheduler } = pub.headers;
+  if (error !== null || (scheduleNext === "" && scheduler === "")) return error;
+  // A client may only cancel a schedule, from another subject.
+  if (scheduleNext !== "purge" || !isValidLiteral(scheduler) || scheduler === pub.view.subject()) {
+    return apiError("messageSchedulesSchedulerInvalid");
+  }
+  if (!stream.config.allow_msg_schedules) return apiError("messageSchedulesDisabled");
+  const last = lastMessageOn(stream, scheduler, staged);
+  const isSchedule = last === null || readHeaders(last).schedule !== "";
+  return isSchedule ? null : apiError("messageSchedulesSchedulerInvalid");
+}
+
+function checkSourceHeader(_stream: Stream, { headers, origin }: Publication): ApiError | null {
+  const isForged = origin === "client" && headers.streamSource !== "";
+  return isForged ? apiError("messageSourceHdrNotAllowed") : null;
+}
+
+function checkDuplicate({ writer }: Stream, pub: Publication, staged: Staged): ApiError | null {
+  const { msgId } = pub.headers;
+  if (msgId === "") return null;
+  pub.duplicateOf = writer.dedupe.find(msgId);
+  return pub.duplicateOf > 0 || (staged.count > 0 && staged.ids.has(msgId)) ? DUPLICATE : null;
+}
+
+function checkRollup({ config }: Stream, pub: Publication, staged: Staged): ApiError | null {
+  if (pub.headers.rollup === "") return null;
+  const refuse = (reason: string): ApiError => apiError("streamRollupFailed", reason);
+  if (pub.origin === "client" && (!config.allow_rollup_hdrs || config.deny_purge)) {
+    return refuse("rollup not permitted");
+  }
+  const rollup = pub.headers.rollup.toLowerCase() as Latin1;
+  if (rollup === "all") return staged.count > 0 ? refuse("batch rollup all invalid") : null;
+  if (rollup !== "sub") return refuse(`rollup value invalid: ${goQuote(rollup)}`);
+  return staged.subjects.has(pub.view.subject()) ? refuse("batch rollup sub invalid") : null;
+}
+
+function checkCounter(stream: Stream, pub: Publication, staged: Staged): ApiError | null {
+  if (!stream.config.allow_msg_counter) return null;
+  if (pub.headers.increment === "") return apiError("messageIncrMissing");
+  return applyIncrement(pub, lastMessageOn(stream, pub.view.subject(), staged));
+}
+
+/** `discard: new` counts a batch as a whole, and no member replaces an older message. */
+function checkBatchFits({ store, config }: Stream, pub: Publication, staged: Staged): ApiError | null {
+  if (config.discard !== "new") return null;
+  const { max_msgs, max_bytes, max_msgs_per_subject } = config;
+  if (max_msgs > 0 && store.messages + staged.count >= max_msgs) return STREAM_FULL.messages;
+  if (max_bytes > 0 && store.bytes + staged.bytes + pub.sizeIn(store) > max_bytes) {
+    return STREAM_FULL.bytes;
+  }
+  if (!config.discard_new_per_subject || pub.headers.rollup !== "") return null;
+  const { view } = pub;
+  const handle = store.findSubject(view.subjectBytes, view.subjectStart, view.subjectEnd);
+  const stored = handle === 0 ? 0 : store.subjectCount(handle);
+  const count = stored + (staged.subjects.get(view.subject())?.count ?? 0);
+  return count >= max_msgs_per_subject ? STREAM_FULL.subject : null;
+}

@@ -1,0 +1,193 @@
+/**
+ * Fast batches (ADR-50): members are stored as they arrive, and acknowledged in groups. The batch
+ * is described by the reply subject, `<prefix>.<id>.<flow>.<gap mode>.<seq>.<operation>.$FI`.
+ */
+import { type Latin1, latin1ToUtf8, parseJson, utf8ToLatin1 } from "../../../core/index.ts";
+import { type ApiError, apiError } from "../../errors.ts";
+import type { Inbound } from "../../host.ts";
+import { replyOf } from "../../messaging.ts";
+import type { Stream } from "../stream.ts";
+import { checkBatchArrival, checkBatchMember, DUPLICATE } from "./checks.ts";
+import {
+  batchAckMembers,
+  MAX_BATCH_ID_LENGTH,
+  meetsRequiredLevel,
+  OpenBatches,
+} from "./open-batches.ts";
+import type { Publication } from "./publication.ts";
+import type { Responses } from "./responses.ts";
+
+const SUFFIX = ".$FI";
+const OPERATIONS = ["start", "append", "commit", "end", "ping"] as const;
+const DEFAULT_FLOW = 10;
+/** Unacknowledged messages that the open batches of a stream share. */
+const MAX_UNACKNOWLEDGED = 500;
+
+interface Member {
+  readonly id: Latin1;
+  /** The most messages between two acknowledgements that the client accepts. */
+  readonly flow: number;
+  readonly allowsGaps: boolean;
+  readonly seq: number;
+  readonly operation: (typeof OPERATIONS)[number];
+}
+
+interface Batch {
+  readonly id: Latin1;
+  readonly allowsGaps: boolean;
+  readonly maxInterval: number;
+  /** Messages between two acknowledgements. */
+  interval: number;
+  /** The last batch sequence that was received, and the last that was acknowledged. */
+  received: number;
+  acknowledged: number;
+  /** The stream sequence of the last stored member. */
+  streamSeq: number;
+}
+
+/** HOT PATH. The reply subject if the message belongs to a fast batch; otherwise empty. */
+export function fastBatchReply(message: Inbound, requestInfo: Latin1): Latin1 {
+  if (requestInfo !== "" && replyOf(message).startsWith("_R_.")) return originalReply(requestInfo);
+  const { bytes, replyStart, replyEnd } = message;
+  if (replyEnd - replyStart <= SUFFIX.length) return "";
+  for (let i = 1; i <= SUFFIX.length; i++) {
+    if (bytes[replyEnd - i] !== SUFFIX.charCodeAt(SUFFIX.length - i)) return "";
+  }
+  return replyOf(message);
+}
+
+/** A service import replaces the reply subject and keeps the original in the client info. */
+function originalReply(requestInfo: Latin1): Latin1 {
+  const info = requestInfo.includes(SUFFIX) ? parseJson(latin1ToUtf8(requestInfo)) : null;
+  const reply = info?.ok === true ? (info.value as { reply?: unknown } | null)?.reply : null;
+  return typeof reply === "string" && reply.endsWith(SUFFIX) ? utf8ToLatin1(reply) : "";
+}
+
+function parseMember(reply: Latin1): Member | null {
+  const tokens = reply.split(".");
+  if (tokens.length < 7) return null;
+  const [id = "", flow = "", gaps, seqText = "", code = ""] = tokens.slice(-6);
+  const operation = OPERATIONS[numberOf(code)];
+  const seq = numberOf(seqText);
+  if (operation === undefined || seq < 1 || (gaps !== "ok" && gaps !== "fail")) return null;
+  if (seq === 1 ? operation === "append" || operation === "end" : operation === "start") return null;
+  const wanted = numberOf(flow);
+  return {
+    id: id as Latin1,
+    flow: wanted > 0 ? wanted : DEFAULT_FLOW,
+    allowsGaps: gaps === "ok",
+    seq,
+    operation,
+  };
+}
+
+function numberOf(token: string): number {
+  return /^\d{1,19}$/.test(token) ? Number(token) : -1;
+}
+
+export class FastBatches {
+  readonly #stream: Stream;
+  readonly #responses: Responses;
+  readonly #open: OpenBatches<Batch>;
+
+  constructor(stream: Stream, responses: Responses) {
+    this.#stream = stream;
+    this.#responses = responses;
+    this.#open = new OpenBatches(stream, "fast", (id) => this.#open.close(id));
+  }
+
+  clear(): void {
+    for (const id of this.#open.ids()) this.#open.close(id);
+  }
+
+  receive(request: Inbound, reply: Latin1, pub: Publication): void {
+    const error = checkBatchArrival(this.#stream, pub) ?? this.#take(request, reply, pub);
+    if (error !== null) this.#responses.error(request, error);
+  }
+
+  #take(request: Inbound, reply: Latin1, pub: Publication): ApiError | null {
+    if (!this.#stream.config.allow_batched) return apiError("batchPublishDisabled");
+    const member = parseMember(reply);
+    if (member === null) return apiError("batchPublishInvalidPattern");
+    const { id, seq, operation, allowsGaps, flow } = member;
+    if (id.length > MAX_BATCH_ID_LENGTH) return apiError("batchPublishInvalidBatchID");
+    let batch = this.#open.use(id);
+    if (batch === undefined) {
+      if (seq !== 1 || operation === "ping") return apiError("batchPublishUnknownBatchID");
+      const interval = this.#open.size > 0 ? 1 : Math.min(flow, MAX_UNACKNOWLEDGED);
+      batch = { id, allowsGaps, maxInterval: flow, interval, received: 0, acknowledged: 0, streamSeq: 0 };
+      if (!this.#open.open(id, batch)) return apiError("batchPublishTooManyInflight");
+    }
+    if (!meetsRequiredLevel(pub)) {
+      this.#open.close(id);
+      return apiError("requiredApiLevel");
+    }
+    if (operation === "ping") this.#ping(request, batch, seq);
+    else if (seq !== batch.received + 1 && !this.#reportGap(request, batch, seq)) return null;
+    else if (operation === "end") this.#finish(request, batch, seq - 1);
+    else return this.#store(request, batch, member, pub);
+    return null;
+  }
+
+  #ping(request: Inbound, batch: Batch, lastSent: number): void {
+    if (lastSent > batch.received) {
+      if (!this.#reportGap(request, batch, lastSent + 1)) return;
+      batch.received = lastSent;
+      if (this.#acknowledgeIfDue(request, batch)) return;
+    }
+    this.#acknowledge(request, batch);
+  }
+
+  /** False if the gap has ended the batch. */
+  #reportGap(request: Inbound, batch: Batch, seq: number): boolean {
+    this.#responses.json(request, { type: "gap", last_seq: batch.received + 1, seq });
+    if (batch.allowsGaps && seq > batch.received) return true;
+    this.#finish(request, batch, batch.received);
+    return false;
+  }
+
+  #store(request: Inbound, batch: Batch, member: Member, pub: Publication): ApiError | null {
+    const { seq } = member;
+    const commits = member.operation === "commit";
+    batch.received = seq;
+    if (seq === 1 && !commits) this.#acknowledge(request, batch);
+    const error = checkBatchMember(this.#stream, pub) ?? this.#stream.writer.writeChecked(pub);
+    if (error === null) batch.streamSeq = pub.view.seq;
+    if (!commits && (error === null || error === DUPLICATE)) {
+      this.#acknowledgeIfDue(request, batch);
+    } else if (error !== null && seq === 1 && !batch.allowsGaps) {
+      this.#open.close(batch.id);
+      if (error !== DUPLICATE) return error;
+      const members = `,"duplicate": true${batchAckMembers(batch.id, 1)}`;
+      this.#responses.ack(request, pub.duplicateOf, members);
+    } else if (error === null || error === DUPLICATE) {
+      this.#finish(request, batch, seq);
+    } else {
+      this.#responses.json(request, { type: "err", seq, error: error.toWire() });
+      if (commits || !batch.allowsGaps) this.#finish(request, batch, seq - 1);
+    }
+    return null;
+  }
+
+  /** Acknowledges whole intervals, and moves the interval towards the batch's fair share. */
+  #acknowledgeIfDue(request: Inbound, batch: Batch): boolean {
+    const { interval } = batch;
+    const intervals = Math.floor((batch.received - batch.acknowledged) / interval);
+    if (intervals < 1) return false;
+    batch.acknowledged += intervals * interval;
+    const share = Math.max(1, Math.floor(MAX_UNACKNOWLEDGED / this.#open.size));
+    const goal = Math.min(share, batch.maxInterval);
+    batch.interval = interval < goal ? Math.min(2 * interval, goal) : Math.max(interval >> 1, goal);
+    this.#acknowledge(request, batch);
+    return true;
+  }
+
+  #acknowledge(request: Inbound, batch: Batch): void {
+    this.#responses.json(request, { type: "ack", seq: batch.acknowledged, msgs: batch.interval });
+  }
+
+  #finish(request: Inbound, batch: Batch, count: number): void {
+    this.#open.close(batch.id);
+    this.#responses.ack(request, batch.streamSeq, batchAckMembers(batch.id, count));
+  }
+}

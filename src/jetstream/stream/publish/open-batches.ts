@@ -1,0 +1,88 @@
+/** The open batches of one stream and one kind, with their limits and their idle timeout. */
+import { type Latin1, latin1ToUtf8, utf8ToLatin1 } from "../../../core/index.ts";
+import { quoteJson } from "../../api/json-write.ts";
+import { needsHigherLevel, removeHeader, REQUIRED_API_LEVEL } from "../../headers.ts";
+import type { Timer } from "../../host.ts";
+import type { Stream } from "../stream.ts";
+import { headerText, type Publication } from "./publication.ts";
+
+export const MAX_BATCH_ID_LENGTH = 64;
+
+/** Open batches per stream and per server, unless `limits.batch` sets them for both kinds. */
+const DEFAULT_LIMITS = { atomic: [50, 1000], fast: [1000, 50_000] } as const;
+
+interface Entry<Batch> {
+  readonly batch: Batch;
+  readonly timer: Timer;
+  lastUsed: number;
+}
+
+export class OpenBatches<Batch> {
+  readonly #stream: Stream;
+  readonly #kind: keyof typeof DEFAULT_LIMITS;
+  readonly #timedOut: (id: Latin1) => void;
+  readonly #entries = new Map<Latin1, Entry<Batch>>();
+
+  /** `timedOut` closes the batch. */
+  constructor(stream: Stream, kind: keyof typeof DEFAULT_LIMITS, timedOut: (id: Latin1) => void) {
+    this.#stream = stream;
+    this.#kind = kind;
+    this.#timedOut = timedOut;
+  }
+
+  get size(): number {
+    return this.#entries.size;
+  }
+
+  ids(): Latin1[] {
+    return [...this.#entries.keys()];
+  }
+
+  /** Finds a batch and restarts its timeout. */
+  use(id: Latin1): Batch | undefined {
+    const entry = this.#entries.get(id);
+    if (entry !== undefined) entry.lastUsed = this.#stream.host.now();
+    return entry?.batch;
+  }
+
+  /** False if the stream or the server has too many open batches. */
+  open(id: Latin1, batch: Batch): boolean {
+    const { js, host } = this.#stream;
+    const { maxBatchesPerStream, maxBatchesTotal, batchTimeout } = js.options.limits;
+    const [perStream, total] = DEFAULT_LIMITS[this.#kind];
+    if (this.size >= (maxBatchesPerStream || perStream)) return false;
+    if (js.openBatches[this.#kind] >= (maxBatchesTotal || total)) return false;
+    const timer = host.timer(() => {
+      const left = entry.lastUsed + batchTimeout - host.now();
+      if (left > 0) timer.set(left);
+      else this.#timedOut(id);
+    });
+    const entry: Entry<Batch> = { batch, timer, lastUsed: host.now() };
+    timer.set(batchTimeout);
+    this.#entries.set(id, entry);
+    js.openBatches[this.#kind]++;
+    return true;
+  }
+
+  close(id: Latin1): Batch | undefined {
+    const entry = this.#entries.get(id);
+    if (entry === undefined) return undefined;
+    entry.timer.clear();
+    this.#entries.delete(id);
+    this.#stream.js.openBatches[this.#kind]--;
+    return entry.batch;
+  }
+}
+
+/** Removes the header that asks for an API level. False if this server does not have the level. */
+export function meetsRequiredLevel(pub: Publication): boolean {
+  if (pub.headers.requiredLevel === "") return true;
+  if (needsHigherLevel(headerText(pub.view))) return false;
+  pub.editHeader((block) => removeHeader(block, REQUIRED_API_LEVEL));
+  return true;
+}
+
+/** The members that the acknowledgement of a batch adds. */
+export function batchAckMembers(id: Latin1, count: number): string {
+  return `,"batch":${utf8ToLatin1(quoteJson(latin1ToUtf8(id)))},"count":${count}`;
+}

@@ -1,0 +1,41 @@
+/** Publishes a copy of each stored message under the stream's `republish` rule. */
+import { isValidLiteral, latin1Bytes } from "../../../core/index.ts";
+import { Outbound } from "../../host.ts";
+import { isReservedDestination } from "../../names.ts";
+import type { MessageView } from "../../store/index.ts";
+import type { StreamConfig } from "../config.ts";
+import { OriginHeaders } from "../origin-headers.ts";
+import type { Stream } from "../stream.ts";
+import { Transform } from "../transform.ts";
+
+export class Republisher {
+  readonly #stream: Stream;
+  readonly #transform: Transform;
+  readonly #headersOnly: boolean;
+  readonly #headers: OriginHeaders;
+  readonly #message = new Outbound();
+
+  constructor(stream: Stream, rule: NonNullable<StreamConfig["republish"]>) {
+    this.#stream = stream;
+    this.#transform = new Transform(rule, stream.host);
+    this.#headersOnly = rule.headers_only;
+    this.#headers = new OriginHeaders(stream.name);
+  }
+
+  /** `previousSeq` is the last sequence of the subject before this message. */
+  publish(view: MessageView, previousSeq: number): void {
+    const subject = this.#transform.apply(view.subject());
+    if (subject === null) return;
+    const { js, bus, label } = this.#stream;
+    if (!isValidLiteral(subject) || isReservedDestination(subject)) {
+      js.warnRarely(`Stream '${label}' suppressing republish with an invalid or reserved subject`);
+      return;
+    }
+    const message = this.#message.setSubject(latin1Bytes(subject));
+    const headers = this.#headers.begin(view).add("Nats-Last-Sequence", previousSeq);
+    if (this.#headersOnly) headers.add("Nats-Msg-Size", view.payloadEnd - view.payloadStart);
+    else message.setBody(view.payloadBytes, view.payloadStart, view.payloadEnd);
+    headers.finish(message);
+    bus.publish(message);
+  }
+}

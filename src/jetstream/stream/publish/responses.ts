@@ -1,0 +1,136 @@
+/**
+ * Responses to publishes. They wait, in order, until the store has committed what came before
+ * them, so that one write or fsync serves a whole batch of input.
+ */
+import { utf8Bytes, utf8ToLatin1 } from "../../../core/index.ts";
+import { type JsonObject, omitEmpty, writeJson } from "../../api/json-write.ts";
+import { ByteWriter } from "../../byte-writer.ts";
+import type { ApiError } from "../../errors.ts";
+import { type Inbound, Outbound } from "../../host.ts";
+import type { Stream } from "../stream.ts";
+
+/** Reply subjects and bodies in one buffer; `ends` has the end of each, alternating. */
+class Batch {
+  readonly buffer = new ByteWriter();
+  readonly ends: number[] = [];
+  /** Resumes each sender that waits for this batch. */
+  readonly paused: (() => void)[] = [];
+  /** Entries of `ends` in use. The list is not shortened, which would free its memory. */
+  length = 0;
+}
+
+export class Responses {
+  readonly #stream: Stream;
+  /** `{"stream":"S","seq":` */
+  readonly #ackPrefix: Uint8Array;
+  readonly #message = new Outbound();
+  #open = new Batch();
+  #spare: Batch | null = null;
+  #isScheduled = false;
+  #waiting = 0;
+
+  constructor(stream: Stream) {
+    this.#stream = stream;
+    const start = writeJson({ stream: stream.name, domain: omitEmpty(stream.js.options.domain) });
+    this.#ackPrefix = utf8Bytes(`${start.slice(0, -1)},"seq":`);
+  }
+
+  /** The number of responses that wait for the disk. */
+  get waiting(): number {
+    return this.#waiting;
+  }
+
+  /** HOT PATH. `rest` is further members, each with a comma before it, one byte per character. */
+  ack(request: Inbound, seq: number, rest = ""): void {
+    const buffer = this.#begin(request);
+    if (buffer === null) return;
+    buffer.range(this.#ackPrefix).decimal(seq).text(rest).byte(125);
+    this.#end();
+  }
+
+  error(request: Inbound, error: ApiError): void {
+    this.json(request, this.errorBody(error));
+  }
+
+  errorBody(error: ApiError): JsonObject {
+    return { error: error.toWire(), stream: this.#stream.name, seq: 0 };
+  }
+
+  /** Null sends an empty message. */
+  json(request: Inbound, body: JsonObject | null): void {
+    const buffer = this.#begin(request);
+    if (buffer === null) return;
+    if (body !== null) buffer.text(utf8ToLatin1(writeJson(body)));
+    // Nothing commits while the disk is full, and the publisher should learn why.
+    if (this.#stream.store.failure !== null && body?.["error"] !== undefined) this.#sendLast();
+    else this.#end();
+  }
+
+  /** Resumes a paused sender when everything stored so far is committed. */
+  resumeAfterCommit(resume: () => void): void {
+    this.#open.paused.push(resume);
+    this.schedule();
+  }
+
+  /** HOT PATH. Arranges the commit. A call before storing puts it ahead of consumers' deliveries. */
+  schedule(): void {
+    if (this.#isScheduled) return;
+    this.#isScheduled = true;
+    this.#stream.host.defer(this.commit);
+  }
+
+  /** Closes the open batch and sends it when the store has committed. */
+  readonly commit = (): void => {
+    this.#isScheduled = false;
+    const batch = this.#open;
+    if (batch.length === 0 && batch.paused.length === 0) return;
+    this.#open = this.#spare ?? new Batch();
+    this.#spare = null;
+    const { store } = this.#stream;
+    // After a failure the outcome is unknown, so the publishers get no response and retry.
+    store.whenCommitted((error) => this.#release(batch, error === null));
+    store.flush();
+  };
+
+  #begin({ bytes, replyStart, replyEnd }: Inbound): ByteWriter | null {
+    if (replyStart === replyEnd || this.#stream.config.no_ack) return null;
+    const batch = this.#open;
+    batch.ends[batch.length] = batch.buffer.range(bytes, replyStart, replyEnd).length;
+    return batch.buffer;
+  }
+
+  #end(): void {
+    const batch = this.#open;
+    batch.ends[batch.length + 1] = batch.buffer.length;
+    batch.length += 2;
+    this.#waiting++;
+    this.schedule();
+  }
+
+  /** Sends the response that is being written at once, and takes it out of the batch. */
+  #sendLast(): void {
+    const { buffer, ends, length } = this.#open;
+    const start = length === 0 ? 0 : (ends[length - 1] ?? 0);
+    this.#send(buffer.bytes, start, ends[length] ?? 0, buffer.length);
+    buffer.length = start;
+  }
+
+  #release(batch: Batch, isCommitted: boolean): void {
+    const { buffer, ends, paused } = batch;
+    for (let i = 0, start = 0; isCommitted && i < batch.length; i += 2) {
+      const end = ends[i + 1] as number;
+      this.#send(buffer.bytes, start, ends[i] as number, end);
+      start = end;
+    }
+    this.#waiting -= batch.length / 2;
+    batch.length = 0;
+    buffer.reset();
+    while (paused.length > 0) paused.pop()?.();
+    this.#spare = batch;
+  }
+
+  #send(bytes: Uint8Array, start: number, bodyStart: number, end: number): void {
+    const message = this.#message.setSubject(bytes, start, bodyStart).setBody(bytes, bodyStart, end);
+    this.#stream.bus.publish(message);
+  }
+}

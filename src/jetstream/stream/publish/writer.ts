@@ -1,0 +1,213 @@
+/** Checks and stores one message, and does everything that follows from storing it. */
+import { latin1Bytes, wallTime } from "../../../core/index.ts";
+import { NANOS_PER_SECOND } from "../../constants.ts";
+import { type ApiError, apiError } from "../../errors.ts";
+import { appendHeader, removeHeader } from "../../headers.ts";
+import type { MessageView } from "../../store/index.ts";
+import { enforceTotals, trimSubject } from "../limits.ts";
+import { Scheduler } from "../schedule/scheduler.ts";
+import type { Stream } from "../stream.ts";
+import { Transform } from "../transform.ts";
+import {
+  checkAccountLimit,
+  checkServerLimit,
+  checkSingle,
+  DUPLICATE,
+  lastSeqOn,
+  STREAM_FULL,
+} from "./checks.ts";
+import { Dedupe } from "./dedupe.ts";
+import { NO_HEADERS, type Origin, parseTtl, Publication, TTL_INVALID } from "./publication.ts";
+import { Republisher } from "./republish.ts";
+
+/** A clock that went back by more than this many milliseconds was set, and is believed. */
+const MAX_CLOCK_JITTER = 1000;
+
+export class Writer {
+  readonly dedupe: Dedupe;
+  readonly #stream: Stream;
+  readonly #scheduler: Scheduler;
+  readonly #pub = new Publication();
+  #transform: Transform | null = null;
+  #republisher: Republisher | null = null;
+  #lastTime = 0;
+  #lastNanos = 0;
+
+  constructor(stream: Stream) {
+    this.#stream = stream;
+    this.dedupe = new Dedupe(stream);
+    this.#scheduler = new Scheduler(stream);
+    this.configure();
+  }
+
+  start(): void {
+    // Acknowledged messages leave at once, and their ids could not be read later.
+    if (this.#stream.config.retention !== "limits") this.dedupe.load();
+    this.#scheduler.start();
+  }
+
+  configure(): void {
+    const stream = this.#stream;
+    const { subject_transform, republish } = stream.config;
+    this.#transform = subject_transform ? new Transform(subject_transform, stream.host) : null;
+    this.#republisher = republish ? new Republisher(stream, republish) : null;
+    this.dedupe.sweep();
+  }
+
+  stop(): void {
+    this.dedupe.stop();
+    this.#scheduler.stop();
+  }
+
+  /** Stores a message of a source at the end of the stream. A duplicate is dropped silently. */
+  storeSourced(message: MessageView): ApiError | null {
+    const pub = this.#load(message, "source");
+    this.transformSubject(pub);
+    const error = this.write(pub);
+    return error === DUPLICATE ? null : error;
+  }
+
+  /** Stores a message of a mirror with its own sequence and time. */
+  storeMirrored(message: MessageView): ApiError | null {
+    const { store } = this.#stream;
+    if (message.seq <= store.lastSeq) return apiError("streamWrongLastSequence", store.lastSeq);
+    if (message.seq > store.lastSeq + 1) store.skipTo(message.seq - 1);
+    const pub = this.#load(message, "mirror");
+    this.transformSubject(pub);
+    return this.write(pub);
+  }
+
+  /** Stores a message that the server made: a delete marker, or that of a schedule. */
+  storeOwn(subject: Uint8Array, header: Uint8Array, payload: Uint8Array): ApiError | null {
+    this.#pub.view.set(subject, header, payload);
+    return this.write(this.#pub.begin("server"));
+  }
+
+  transformSubject(pub: Publication): void {
+    const subject = this.#transform?.apply(pub.view.subject()) ?? null;
+    if (subject !== null) pub.setSubject(subject);
+  }
+
+  /** HOT PATH. Checks and stores a message outside a batch. */
+  write(pub: Publication): ApiError | null {
+    const stream = this.#stream;
+    const error = checkSingle(stream, pub) ?? checkServerLimit(stream);
+    if (error !== null) return error;
+    if (this.#skipWithoutInterest(pub)) return null;
+    return checkAccountLimit(stream, pub.sizeIn(stream.store)) ?? this.#store(pub, true);
+  }
+
+  /** Stores a batch member that has passed its checks. */
+  writeChecked(pub: Publication): ApiError | null {
+    return this.#skipWithoutInterest(pub) ? null : this.#store(pub, false);
+  }
+
+  #load(message: MessageView, origin: Origin): Publication {
+    Object.assign(this.#pub.view, message);
+    return this.#pub.begin(origin);
+  }
+
+  /** Under interest retention, a message that no consumer wants only uses up its sequence. */
+  #skipWithoutInterest(pub: Publication): boolean {
+    const stream = this.#stream;
+    const { view } = pub;
+    if (stream.config.retention !== "interest" || stream.hasConsumerFor(view.subject())) return false;
+    view.seq = stream.store.lastSeq + 1;
+    stream.store.skipTo(view.seq);
+    this.dedupe.add(pub.headers.msgId, view.seq, stream.host.date());
+    this.#rollUp(pub, 0);
+    return true;
+  }
+
+  #store(pub: Publication, mayRefuse: boolean): ApiError | null {
+    const stream = this.#stream;
+    const { store, config } = stream;
+    const { view } = pub;
+    const ttl = pub.headers === NO_HEADERS ? 0 : this.#ttlOf(pub);
+    if (ttl === TTL_INVALID) return apiError("messageTTLInvalid");
+    const replaced = this.#replacedBy(view);
+    if (mayRefuse && config.discard === "new") {
+      const error = this.#checkRoom(pub, replaced);
+      if (error !== null) return error;
+    }
+    const previousSeq = this.#republisher === null ? 0 : lastSeqOn(stream, view);
+    if (pub.origin !== "mirror") this.#stamp(view);
+    const seq = store.store(view);
+    if (seq === 0) return apiError("streamStoreFailed", store.failure?.message ?? "store closed");
+    view.seq = seq;
+    this.dedupe.add(pub.headers.msgId, seq, view.time);
+    stream.expiry.stored(seq, view.time, ttl);
+    stream.stored(seq);
+    if (replaced !== 0) stream.remove(replaced, "limits");
+    enforceTotals(stream);
+    if (pub.headers !== NO_HEADERS) {
+      this.#rollUp(pub, 1);
+      if (pub.headers.schedule !== "" && config.allow_msg_schedules) this.#scheduler.add(view);
+    }
+    this.#republisher?.publish(view, previousSeq);
+    return null;
+  }
+
+  /** The oldest message of the subject if the subject is at its limit; otherwise 0. */
+  #replacedBy(view: MessageView): number {
+    const { store, config } = this.#stream;
+    if (config.max_msgs_per_subject <= 0) return 0;
+    const handle = store.findSubject(view.subjectBytes, view.subjectStart, view.subjectEnd);
+    const isFull = handle !== 0 && store.subjectCount(handle) >= config.max_msgs_per_subject;
+    return isFull ? store.subjectFirstSeq(handle) : 0;
+  }
+
+  /** `discard: new`. A message that replaces another one needs only the room that it adds. */
+  #checkRoom(pub: Publication, replaced: number): ApiError | null {
+    const { store, config } = this.#stream;
+    if (replaced !== 0 && config.discard_new_per_subject && pub.headers.rollup === "") {
+      return STREAM_FULL.subject;
+    }
+    if (replaced === 0 && config.max_msgs > 0 && store.messages >= config.max_msgs) {
+      return STREAM_FULL.messages;
+    }
+    if (config.max_bytes <= 0) return null;
+    const size = pub.sizeIn(store);
+    if (store.bytes + size <= config.max_bytes) return null;
+    return replaced !== 0 && store.sizeAt(replaced) >= size ? null : STREAM_FULL.bytes;
+  }
+
+  /** A TTL below that of delete markers is raised, so that watchers see the marker in order. */
+  #ttlOf(pub: Publication): number {
+    const { subject_delete_marker_ttl, max_msgs_per_subject } = this.#stream.config;
+    const ttl = parseTtl(pub.headers.ttl);
+    if (ttl === TTL_INVALID && pub.origin === "mirror") return 0;
+    const minimum = Math.floor(subject_delete_marker_ttl / NANOS_PER_SECOND);
+    if (ttl <= 0 || ttl >= minimum || max_msgs_per_subject === 1) return ttl;
+    pub.editHeader((block) => appendHeader(removeHeader(block, "Nats-TTL"), "Nats-TTL", `${minimum}`));
+    return minimum;
+  }
+
+  /** Times increase strictly, so that a message's time identifies it. */
+  #stamp(view: MessageView): void {
+    view.setTime(this.#stream.host.date());
+    const behind = this.#lastTime - view.time;
+    if (behind === 0 ? view.nanos <= this.#lastNanos : behind > 0 && behind < MAX_CLOCK_JITTER) {
+      const carries = this.#lastNanos === 999_999;
+      view.time = wallTime(this.#lastTime + (carries ? 1 : 0));
+      view.nanos = carries ? 0 : this.#lastNanos + 1;
+    }
+    this.#lastTime = view.time;
+    this.#lastNanos = view.nanos;
+  }
+
+  /** Applies `Nats-Rollup`, and removes the schedule that the message ends. */
+  #rollUp({ view, headers }: Publication, keep: number): void {
+    const stream = this.#stream;
+    if (!stream.config.allow_rollup_hdrs || stream.config.deny_purge) return;
+    const rollup = headers.rollup.toLowerCase();
+    if (rollup === "all") stream.purge({ keep });
+    if (rollup === "sub") {
+      const subject = view.subjectBytes.subarray(view.subjectStart, view.subjectEnd);
+      trimSubject(stream, subject, keep, "rollup");
+    }
+    if (headers.scheduleNext === "purge" && headers.scheduler !== "") {
+      trimSubject(stream, latin1Bytes(headers.scheduler), 0, "rollup");
+    }
+  }
+}

@@ -1,0 +1,285 @@
+/** One stream: its configuration, its store, its consumers, and every way a message leaves it. */
+import { type Latin1, latin1Bytes, rfc3339 } from "../../core/index.ts";
+import type { Completion } from "../../storage/index.ts";
+import type { JetStreamAccount } from "../account.ts";
+import { type JsonObject, omitEmpty } from "../api/json-write.ts";
+import type { Bus, Host } from "../host.ts";
+import type { JetStream } from "../jetstream.ts";
+import { shownMetadata } from "../names.ts";
+import type { MessageStore } from "../store/index.ts";
+import type { Usage } from "../usage.ts";
+import type { RemovalReason, StreamConsumer, StreamSourcing } from "./attachments.ts";
+import { settingsOf, STREAM_CONFIG, type StreamConfig } from "./config.ts";
+import { DirectGet } from "./direct-get.ts";
+import { Expiry } from "./expiry.ts";
+import { enforceAllLimits } from "./limits.ts";
+import { encodeStreamMeta, type StreamMeta } from "./meta.ts";
+import { Ingest } from "./publish/ingest.ts";
+import { Writer } from "./publish/writer.ts";
+import { type StateDetails, streamState } from "./state.ts";
+
+export interface PurgeOptions {
+  readonly filter?: Latin1;
+  readonly below?: number;
+  readonly keep?: number;
+}
+
+export interface InfoOptions extends StateDetails {
+  /** Lists show neither the domain's cluster nor the server's version in the metadata. */
+  readonly isListed?: boolean;
+  readonly cluster?: JsonObject;
+}
+
+const ADVISORY_SUBJECTS = { create: "CREATED", modify: "UPDATED", delete: "DELETED" };
+
+export class Stream {
+  readonly js: JetStream;
+  readonly account: JetStreamAccount;
+  readonly host: Host;
+  readonly bus: Bus;
+  readonly store: MessageStore;
+  readonly name: string;
+  /** `account > stream`, for log lines. */
+  readonly label: string;
+  /** RFC 3339. */
+  readonly created: string;
+  /** Stores messages. Mirrors and sources use it directly. */
+  readonly writer: Writer;
+  readonly expiry: Expiry;
+  readonly direct: DirectGet;
+  readonly accountUsage: Usage;
+  readonly serverUsage: Usage;
+  /** Consumers that are stored but cannot be served, with the reason. */
+  readonly offlineConsumers = new Map<string, { readonly reason: string; destroy(): void }>();
+  sourcing: StreamSourcing | null = null;
+  readonly #ingest: Ingest;
+  readonly #consumersByName = new Map<string, StreamConsumer>();
+  /** Replaced on each change, so that a loop over it is safe. */
+  #consumers: readonly StreamConsumer[] = [];
+  #config: StreamConfig;
+  #removalReason: RemovalReason = "limits";
+  #countedBytes = 0;
+  #isStopped = false;
+
+  constructor(account: JetStreamAccount, store: MessageStore, { config, created }: StreamMeta) {
+    this.js = account.js;
+    this.account = account;
+    this.host = account.host;
+    this.bus = account.bus;
+    this.store = store;
+    this.name = config.name;
+    this.label = `${account.name} > ${config.name}`;
+    this.created = created;
+    this.#config = config;
+    this.accountUsage = account.usage[config.storage];
+    this.serverUsage = account.js.usage[config.storage];
+    this.expiry = new Expiry(this);
+    this.writer = new Writer(this);
+    this.direct = new DirectGet(this);
+    this.#ingest = new Ingest(this);
+    store.configure(settingsOf(config));
+    store.listener = { removed: (seq, subject) => this.#removed(seq, subject) };
+    if (store.lastSeq === 0 && config.first_seq > 1) store.skipTo(config.first_seq - 1);
+    this.#reserve(config, 1);
+    this.countUsage();
+  }
+
+  get config(): StreamConfig {
+    return this.#config;
+  }
+
+  get isStopped(): boolean {
+    return this.#isStopped;
+  }
+
+  get consumers(): ReadonlyMap<string, StreamConsumer> {
+    return this.#consumersByName;
+  }
+
+  /** The number of consumers that are not hidden. */
+  get consumerCount(): number {
+    return this.#consumers.reduce((count, consumer) => count + (consumer.isHidden ? 0 : 1), 0);
+  }
+
+  /** Applies the limits to what is stored, and subscribes. Consumers are attached by now. */
+  start(): void {
+    this.writer.start();
+    enforceAllLimits(this);
+    this.expiry.start();
+    if (this.#config.retention === "interest") this.removeUnneeded();
+    this.#ingest.configure();
+    this.direct.configure();
+  }
+
+  /** Applies a config that has passed `checkStreamUpdate`. `saved` runs when it is stored. */
+  update(config: StreamConfig, saved: Completion): void {
+    const previous = this.#config;
+    this.#reserve(previous, -1);
+    this.#reserve(config, 1);
+    this.#config = config;
+    this.store.configure(settingsOf(config));
+    this.writer.configure();
+    enforceAllLimits(this);
+    this.expiry.configure();
+    if (config.retention === "interest" && previous.retention !== "interest") this.removeUnneeded();
+    this.#ingest.configure();
+    this.direct.configure();
+    this.sourcing?.update(previous);
+    this.advise("modify");
+    this.store.saveMeta(encodeStreamMeta({ config, created: this.created }), saved);
+  }
+
+  /** Stops serving. A file stream stays on the disk. */
+  stop(): void {
+    this.#shutDown(false);
+    if (this.store.kind === "memory") this.store.destroy();
+    else this.store.flush();
+  }
+
+  delete(): void {
+    this.#shutDown(true);
+    this.store.destroy();
+    this.advise("delete");
+  }
+
+  addConsumer(consumer: StreamConsumer): void {
+    this.#consumersByName.set(consumer.name, consumer);
+    this.#consumers = [...this.#consumersByName.values()];
+  }
+
+  /** Under interest retention, this also removes the messages that only this consumer needed. */
+  removeConsumer(consumer: StreamConsumer): void {
+    if (this.#consumersByName.get(consumer.name) !== consumer) return;
+    this.#consumersByName.delete(consumer.name);
+    this.#consumers = [...this.#consumersByName.values()];
+    if (this.#config.retention === "interest" && !this.#isStopped) this.removeUnneeded();
+  }
+
+  /** Whether some consumer's filter matches the subject. */
+  hasConsumerFor(subject: Latin1): boolean {
+    return this.#consumers.some((consumer) => consumer.matches(subject));
+  }
+
+  /** HOT PATH. A consumer no longer needs this message; retention decides whether it goes. */
+  acked(seq: number): void {
+    if (this.#config.retention !== "limits" && !this.#isNeeded(seq)) this.remove(seq, "ack");
+  }
+
+  /** Removes every message that no consumer needs. Only for interest retention. */
+  removeUnneeded(): void {
+    const { store } = this;
+    if (this.#consumers.length === 0) {
+      if (store.messages > 0) this.purge();
+      return;
+    }
+    for (let seq = store.nextSeq(null, 0); seq !== 0; seq = store.nextSeq(null, seq + 1)) {
+      if (!this.#isNeeded(seq)) this.remove(seq, "ack");
+    }
+  }
+
+  /** HOT PATH. The writer has stored this message. */
+  stored(seq: number): void {
+    this.countUsage();
+    const consumers = this.#consumers;
+    if (consumers.length === 0) return;
+    const subject = this.store.subjectAt(seq) ?? "";
+    for (const consumer of consumers) consumer.stored(seq, subject);
+  }
+
+  /** False if there is no such message. */
+  remove(seq: number, reason: RemovalReason, erase = false): boolean {
+    this.#removalReason = reason;
+    const isRemoved = this.store.remove(seq, erase);
+    this.#removalReason = "limits";
+    return isRemoved;
+  }
+
+  /** Returns the number of removed messages. */
+  purge({ filter = "", below = 0, keep = 0 }: PurgeOptions = {}): number {
+    const purged = this.store.purge({
+      filter: filter === "" ? null : this.store.filter([filter]),
+      ...(below > 0 && { below }),
+      ...(keep > 0 && { keep }),
+    });
+    this.countUsage();
+    for (const consumer of this.#consumers) consumer.purged(filter);
+    return purged;
+  }
+
+  /** The last sequence that matches the subject, which may have wildcards; 0 if there is none. */
+  lastSeqOf(subject: Latin1): number {
+    const { store } = this;
+    if (subject.includes("*") || subject.includes(">")) {
+      return store.previousSeq(store.filter([subject]), store.lastSeq);
+    }
+    const handle = store.findSubject(latin1Bytes(subject), 0, subject.length);
+    return handle === 0 ? 0 : store.subjectLastSeq(handle);
+  }
+
+  /** Brings the account's and the server's usage up to date with the store. */
+  countUsage(): void {
+    const change = (this.#isStopped ? 0 : this.store.bytes) - this.#countedBytes;
+    this.#countedBytes += change;
+    this.accountUsage.used += change;
+    this.serverUsage.used += change;
+  }
+
+  state(details?: StateDetails): JsonObject {
+    return streamState(this.store, this.consumerCount, details);
+  }
+
+  /** The members of `StreamInfo`. */
+  info(options: InfoOptions = {}): JsonObject {
+    const config = this.#config;
+    const metadata = options.isListed === true ? config.metadata : shownMetadata(config.metadata);
+    return {
+      config: STREAM_CONFIG.write({ ...config, metadata }),
+      created: this.created,
+      state: this.state(options),
+      domain: omitEmpty(this.js.options.domain),
+      cluster: options.cluster,
+      ...this.sourcing?.info(),
+      ts: rfc3339(this.host.date()),
+    };
+  }
+
+  advise(action: keyof typeof ADVISORY_SUBJECTS): void {
+    const subject = `STREAM.${ADVISORY_SUBJECTS[action]}.${this.name}`;
+    this.account.advise(subject, "stream_action", () => ({ stream: this.name, action }));
+  }
+
+  #isNeeded(seq: number): boolean {
+    const subject = this.store.subjectAt(seq);
+    if (subject === null) return false;
+    for (const consumer of this.#consumers) if (consumer.needs(seq, subject)) return true;
+    return false;
+  }
+
+  #removed(seq: number, subject: Latin1): void {
+    const reason = this.#removalReason;
+    this.countUsage();
+    for (const consumer of this.#consumers) consumer.removed(seq, subject, reason);
+  }
+
+  #reserve({ max_bytes }: StreamConfig, sign: 1 | -1): void {
+    if (max_bytes <= 0) return;
+    this.accountUsage.reserved += sign * max_bytes;
+    this.serverUsage.reserved += sign * max_bytes;
+  }
+
+  #shutDown(isDeleted: boolean): void {
+    this.#isStopped = true;
+    this.account.streams.delete(this.name);
+    this.#ingest.stop();
+    this.direct.stop();
+    this.expiry.stop();
+    this.writer.stop();
+    this.sourcing?.stop(isDeleted);
+    for (const consumer of this.#consumers) consumer.stop(isDeleted);
+    this.#consumers = [];
+    this.#consumersByName.clear();
+    this.store.listener = null;
+    this.#reserve(this.#config, -1);
+    this.countUsage();
+  }
+}
