@@ -12,7 +12,7 @@ import type {
 } from "../core/index.ts";
 import { shownUser } from "../core/index.ts";
 import { quoteText, utf8Bytes } from "../core/bytes/ascii.ts";
-import { decodeBase64Url } from "./keys/base64.ts";
+import { decodeBase64Url } from "../core/bytes/base64.ts";
 import type { AuthLog, Crypto } from "./crypto.ts";
 import { decodePublicKey } from "./keys/nkeys.ts";
 

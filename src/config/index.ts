@@ -36,7 +36,7 @@ export { needsNewLink, type OptionChange, type OptionsDiff } from "./reload/leaf
 export { remoteIdentity, remoteName } from "./tables/remotes.ts";
 export { parseServerUrl } from "./tables/server-url.ts";
 export { textOfBytes } from "./language/characters.ts";
-export { parseDuration } from "./language/duration.ts";
+export { parseDuration } from "../core/bytes/duration.ts";
 export { describeOptions } from "./tables/describe.ts";
 export { ConfigPlaces, type PlaceStep } from "./places.ts";
 export { friendlyBytes } from "./reload/show.ts";

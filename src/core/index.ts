@@ -152,3 +152,6 @@ export { sha256 } from "./bytes/sha256.ts";
 export { encodeBlock } from "./bytes/s2-block.ts";
 export { decodeBlock } from "./bytes/s2-decode.ts";
 export { HASH_KEY_BYTES, hashBytes, hashKey, hashStep, type HashKey } from "./subject/hash.ts";
+export { encodeBase64 } from "./bytes/base64.ts";
+export { parseDuration } from "./bytes/duration.ts";
+export { isJetStreamAction } from "./subject/jetstream.ts";

@@ -3,7 +3,7 @@
  * issuer. Decoding checks everything that can be said without knowing whom to trust and what time it is.
  */
 import { latin1, latin1Bytes, latin1ToUtf8, utf8Bytes } from "../../core/bytes/ascii.ts";
-import { decodeBase64Url, encodeBase64Url } from "../keys/base64.ts";
+import { decodeBase64Url, encodeBase64Url } from "../../core/bytes/base64.ts";
 import { verifiedOnce } from "./verified.ts";
 import type { Crypto } from "../crypto.ts";
 import { encodeBase32 } from "../../core/bytes/base32.ts";

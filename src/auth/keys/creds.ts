@@ -3,7 +3,7 @@
  * operator files hold them; and the signature that proves who holds a seed.
  */
 import { utf8Bytes } from "../../core/bytes/ascii.ts";
-import { encodeBase64Url } from "./base64.ts";
+import { encodeBase64Url } from "../../core/bytes/base64.ts";
 import type { Crypto } from "../crypto.ts";
 import { decodeSeed } from "./nkeys.ts";
 

@@ -5,7 +5,7 @@
  * Ours rather than `@nats-io/nkeys`, which does not hand out the raw bytes that a verifier needs.
  */
 import type { Crypto } from "../crypto.ts";
-import { decodeSignature } from "./base64.ts";
+import { decodeSignature } from "../../core/bytes/base64.ts";
 import { utf8Bytes } from "../../core/bytes/ascii.ts";
 import { decodeChecked, encodeChecked } from "../../core/bytes/base32.ts";
 

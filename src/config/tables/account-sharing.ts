@@ -1,5 +1,5 @@
 /** The `exports` and `imports` of an account. Whether they fit together is `account-check.ts`. */
-import { parseDuration } from "../language/duration.ts";
+import { parseDuration } from "../../core/bytes/duration.ts";
 import { flag, integer, parseInteger, text } from "./kinds.ts";
 import type {
   ExportDefinition,

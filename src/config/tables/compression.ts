@@ -4,7 +4,7 @@
  * The mode's spelling is checked with the options as a whole, at start, as nats-server does; until then an
  * unknown one passes as itself.
  */
-import { parseDuration } from "../language/duration.ts";
+import { parseDuration } from "../../core/bytes/duration.ts";
 import { text } from "./kinds.ts";
 import type { CompressionChoice, CompressionOptions } from "../options.ts";
 import { type Kind, type Reading, snakeCase } from "./rows.ts";

@@ -4,7 +4,7 @@
  * Numbers from a program are milliseconds where a file's bare numbers are seconds.
  */
 import type { Millis } from "../../core/index.ts";
-import { parseDuration } from "../language/duration.ts";
+import { parseDuration } from "../../core/bytes/duration.ts";
 import type { Kind, Reading } from "./rows.ts";
 import { type ConfigNode, display, quote, typeName } from "../language/value.ts";
 

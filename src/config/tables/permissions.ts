@@ -5,7 +5,7 @@
  * may be published.
  */
 import { type Permissions, type SubjectRules, isValidSubject } from "../../core/index.ts";
-import { parseDuration } from "../language/duration.ts";
+import { parseDuration } from "../../core/bytes/duration.ts";
 import { integer } from "./kinds.ts";
 import type { Kind, Reading } from "./rows.ts";
 import { snakeCase } from "./rows.ts";

@@ -3,7 +3,7 @@
  * `URL(...)`, a directory).
  */
 import { messageOf } from "../../core/index.ts";
-import { parseDuration } from "../language/duration.ts";
+import { parseDuration } from "../../core/bytes/duration.ts";
 import { text } from "./kinds.ts";
 import { isPublicNkey } from "../checks/nkey-format.ts";
 import type { ResolverOptions } from "../options.ts";

@@ -3,7 +3,7 @@
  *
  * Names of cipher suites and curves are checked here; certificates are files, which the host checks.
  */
-import { parseDuration } from "../language/duration.ts";
+import { parseDuration } from "../../core/bytes/duration.ts";
 import { timeout } from "./kinds.ts";
 import type { CertificateFiles, HandshakeFirst, TlsOptions } from "../options.ts";
 import {

@@ -1,6 +1,6 @@
 /** The table of the `websocket` block. */
 import { singleUser } from "./authorization.ts";
-import { parseDuration } from "../language/duration.ts";
+import { parseDuration } from "../../core/bytes/duration.ts";
 import { duration, flag, port, record, text, textList } from "./kinds.ts";
 import type { SimpleAuthorizationOptions, WebSocketOptions } from "../options.ts";
 import { type Kind, block, defineSchema } from "./rows.ts";

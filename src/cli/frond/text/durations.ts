@@ -1,5 +1,5 @@
 /** Durations as the `nats` command reads them ("1h30m", "250ms", "2d"), and the shorter form for people. */
-import { GO_UNITS, parseDuration as parse } from "../../../config/language/duration.ts";
+import { GO_UNITS, parseDuration as parse } from "../../../core/bytes/duration.ts";
 import { formatDuration } from "../../../core/index.ts";
 import { CliError } from "../errors.ts";
 

@@ -1,5 +1,5 @@
 /** Durations as Go reads them, in configuration files and elsewhere: `1h30m`, `250ms`. */
-import type { Millis } from "../../core/index.ts";
+import type { Millis } from "../contract/contract.ts";
 
 type Units = Readonly<Record<string, Millis>>;
 

@@ -2,7 +2,7 @@
  * Base64 in the two forms that NATS uses: URL-safe without padding (written, and read first), and the
  * standard padded form that signatures of older clients come in. Decoders return null for malformed text.
  */
-import { latin1 } from "../../core/bytes/ascii.ts";
+import { latin1 } from "./ascii.ts";
 
 const URL_ALPHABET = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
 const STANDARD_ALPHABET = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
@@ -17,6 +17,15 @@ function valuesOf(alphabet: string): Int8Array {
 
 /** Base64url without padding. */
 export function encodeBase64Url(bytes: Uint8Array): string {
+  return encode(bytes, URL_ALPHABET);
+}
+
+/** Standard base64 with padding. */
+export function encodeBase64(bytes: Uint8Array): string {
+  return encode(bytes, STANDARD_ALPHABET).padEnd(4 * Math.ceil(bytes.length / 3), "=");
+}
+
+function encode(bytes: Uint8Array, alphabet: string): string {
   // Characters as bytes first: adding them to a string one by one takes four times as long.
   const codes = new Uint8Array(Math.ceil((bytes.length * 4) / 3));
   let out = 0;
@@ -24,7 +33,7 @@ export function encodeBase64Url(bytes: Uint8Array): string {
     const word = ((bytes[i] ?? 0) << 16) | ((bytes[i + 1] ?? 0) << 8) | (bytes[i + 2] ?? 0);
     // What is written beyond the end of `codes` is dropped.
     for (let shift = 18; shift >= 0; shift -= 6) {
-      codes[out++] = URL_ALPHABET.charCodeAt((word >> shift) & 63);
+      codes[out++] = alphabet.charCodeAt((word >> shift) & 63);
     }
   }
   return latin1(codes, 0, codes.length);
