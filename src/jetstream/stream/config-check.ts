@@ -60,7 +60,8 @@ export function checkStreamConfig(
 function requiredLevel(config: StreamConfig): number {
   if (config.allow_batched) return 4;
   const { allow_msg_counter, allow_atomic, allow_msg_schedules, persist_mode } = config;
-  if (allow_msg_counter || allow_atomic || allow_msg_schedules || persist_mode === "async") return 2;
+  if (allow_msg_counter || allow_atomic || allow_msg_schedules || persist_mode === "async")
+    return 2;
   return config.allow_msg_ttl ? 1 : 0;
 }
 
@@ -93,7 +94,10 @@ function checkLimits(config: StreamConfig, pedantic: boolean): void {
   }
   refuseIf(config.max_age < 0, "max age can not be negative");
   refuseIf(config.max_age > 0 && config.max_age < MIN_DURATION, "max age needs to be >= 100ms");
-  refuseIf(config.first_seq > MAX_FIRST_SEQ, `first sequence can not be larger than ${MAX_FIRST_SEQ}`);
+  refuseIf(
+    config.first_seq > MAX_FIRST_SEQ,
+    `first sequence can not be larger than ${MAX_FIRST_SEQ}`,
+  );
 }
 
 function checkDuplicateWindow(config: StreamConfig, limitMillis: number, pedantic: boolean): void {
@@ -139,7 +143,10 @@ function checkFeatures(config: StreamConfig): void {
 /** Delete markers need TTLs and rollups, and schedules need rollups. */
 function enableImpliedFeatures(config: StreamConfig, pedantic: boolean): void {
   const enableRollups = (feature: string): void => {
-    refuseIf(pedantic && !config.allow_rollup_hdrs, `${feature} cannot be set if roll-ups are disabled`);
+    refuseIf(
+      pedantic && !config.allow_rollup_hdrs,
+      `${feature} cannot be set if roll-ups are disabled`,
+    );
     config.allow_rollup_hdrs = true;
     config.deny_purge = false;
   };
@@ -176,10 +183,16 @@ function checkSubjects(config: StreamConfig): void {
   for (const [index, subject] of config.subjects.entries()) {
     refuseIf(!isValidSubject(subject), "invalid subject");
     if (!config.no_ack) checkAcknowledgeable(subject);
-    refuseIf(subject === ">" && config.num_replicas > 1, "capturing all subjects requires replicas of 1");
+    refuseIf(
+      subject === ">" && config.num_replicas > 1,
+      "capturing all subjects requires replicas of 1",
+    );
     const other = overlaps.findCollision(subject, index);
     if (other !== undefined) {
-      throw apiError("streamInvalidConfig", `subject ${quoteText(subject)} overlaps with ${quoteText(other)}`);
+      throw apiError(
+        "streamInvalidConfig",
+        `subject ${quoteText(subject)} overlaps with ${quoteText(other)}`,
+      );
     }
   }
 }
@@ -201,7 +214,8 @@ function checkAcknowledgeable(subject: string): void {
 function checkMaxBytes({ limits }: JetStreamAccount, config: StreamConfig): void {
   if (limits === null) return;
   if (limits.maxBytesRequired && config.max_bytes <= 0) throw apiError("streamMaxBytesRequired");
-  const limit = config.storage === "memory" ? limits.memoryMaxStreamBytes : limits.storageMaxStreamBytes;
+  const limit =
+    config.storage === "memory" ? limits.memoryMaxStreamBytes : limits.storageMaxStreamBytes;
   if (limit > 0 && config.max_bytes > limit) throw apiError("streamMaxStreamBytesExceeded");
 }
 

@@ -1,5 +1,11 @@
 /** Checks the `mirror` and `sources` of a stream's configuration. */
-import { isTextSubset, isValidLiteral, isValidSubject, quoteText, textsCollide } from "../../core/index.ts";
+import {
+  isTextSubset,
+  isValidLiteral,
+  isValidSubject,
+  quoteText,
+  textsCollide,
+} from "../../core/index.ts";
 import type { JetStreamAccount } from "../account.ts";
 import { apiError, type ApiErrorName } from "../errors.ts";
 import { isValidName } from "../names.ts";
@@ -20,7 +26,11 @@ const NOT_ON_MIRRORS: readonly (readonly [(config: StreamConfig) => boolean, Api
 ];
 
 /** A local mirror also takes `mirror_direct` from its origin. */
-export function checkOrigins(account: JetStreamAccount, config: StreamConfig, pedantic: boolean): void {
+export function checkOrigins(
+  account: JetStreamAccount,
+  config: StreamConfig,
+  pedantic: boolean,
+): void {
   if (config.mirror !== undefined) checkMirror(account, config, config.mirror, pedantic);
   checkSources(account, config);
   checkPrefixes(account, config);
@@ -35,7 +45,9 @@ export function originFilterFault({ mirror, sources }: StreamConfig): string | n
     return `subject filter '${mirror.filter_subject}' for the mirror invalid subject`;
   }
   const source = sources.find(isInvalid);
-  return source ? `subject filter '${source.filter_subject}' for the source: invalid subject` : null;
+  return source
+    ? `subject filter '${source.filter_subject}' for the source: invalid subject`
+    : null;
 }
 
 function localOrigin(account: JetStreamAccount, source: StreamSource): StreamConfig | undefined {
@@ -65,7 +77,8 @@ function checkMirror(
 }
 
 function checkSources(account: JetStreamAccount, config: StreamConfig): void {
-  if (config.sources.length > 0 && config.allow_msg_schedules) throw apiError("sourceWithMsgSchedules");
+  if (config.sources.length > 0 && config.allow_msg_schedules)
+    throw apiError("sourceWithMsgSchedules");
   const identities = new Set<string>();
   const consumers = new Set<string>();
   for (const source of config.sources) {
@@ -97,7 +110,11 @@ function hasInvalidConsumer(source: StreamSource): boolean {
   return opt_start_seq !== 0 || opt_start_time !== undefined || filter_subject !== "";
 }
 
-function checkTransforms(source: StreamSource, badSource: ApiErrorName, badDest: ApiErrorName): void {
+function checkTransforms(
+  source: StreamSource,
+  badSource: ApiErrorName,
+  badDest: ApiErrorName,
+): void {
   refuseIf(
     source.subject_transforms.length > MAX_TRANSFORMS,
     `too many subject transforms, maximum allowed is ${MAX_TRANSFORMS}`,
@@ -123,7 +140,9 @@ function takesSmallerMessages({ max_msg_size }: StreamConfig, origin: StreamConf
 function checkPrefixes(account: JetStreamAccount, { mirror, sources }: StreamConfig): void {
   const origins = mirror === undefined ? sources : [mirror];
   const externals = origins.flatMap((origin) => origin.external ?? []);
-  const subjects = new Set(origins.flatMap((origin) => localOrigin(account, origin)?.subjects ?? []));
+  const subjects = new Set(
+    origins.flatMap((origin) => localOrigin(account, origin)?.subjects ?? []),
+  );
   for (const { deliver } of externals) {
     if (deliver === "") continue;
     if (!isValidLiteral(deliver)) throw apiError("streamInvalidExternalDeliverySubj", deliver);

@@ -79,7 +79,11 @@ export class Expiry {
       if (store.load(this.#ttls.pop(), this.#view)) this.#removeExpired();
     }
     let nextByAge = Infinity;
-    for (; left > 0 && this.#maxAge > 0 && store.loadNext(null, this.#ageCursor, this.#view); left--) {
+    for (
+      ;
+      left > 0 && this.#maxAge > 0 && store.loadNext(null, this.#ageCursor, this.#view);
+      left--
+    ) {
       const { seq, time } = this.#view;
       if (time > wallTime(now - this.#maxAge)) {
         nextByAge = time + this.#maxAge;
@@ -103,7 +107,8 @@ export class Expiry {
     stream.remove(view.seq, "limits");
     const markerTtl = stream.config.subject_delete_marker_ttl;
     if (markerTtl <= 0 || isMarker(headerText(view))) return;
-    if (stream.store.findSubject(view.subjectBytes, view.subjectStart, view.subjectEnd) !== 0) return;
+    if (stream.store.findSubject(view.subjectBytes, view.subjectStart, view.subjectEnd) !== 0)
+      return;
     const ttl = formatDuration(Math.floor(markerTtl / NANOS_PER_MILLI / 1000) * 1000);
     const lines = `Nats-Marker-Reason: MaxAge\r\nNats-TTL: ${ttl}\r\nNats-Rollup: sub\r\n\r\n`;
     const header = latin1Bytes(VERSION_LINE + lines);

@@ -3,11 +3,14 @@ import { type Latin1, latin1Bytes } from "../../core/index.ts";
 import type { RemovalReason } from "./attachments.ts";
 import type { Stream } from "./stream.ts";
 
+function exceeds(value: number, limit: number): boolean {
+  return limit > 0 && value > limit;
+}
+
 /** HOT PATH. Removes the oldest messages until `max_msgs` and `max_bytes` hold. */
 export function enforceTotals(stream: Stream): void {
-  const { store } = stream;
-  const { max_msgs, max_bytes } = stream.config;
-  while ((max_msgs > 0 && store.messages > max_msgs) || (max_bytes > 0 && store.bytes > max_bytes)) {
+  const { store, config } = stream;
+  while (exceeds(store.messages, config.max_msgs) || exceeds(store.bytes, config.max_bytes)) {
     if (!stream.remove(store.firstSeq, "limits")) return;
   }
 }

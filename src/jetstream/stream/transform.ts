@@ -38,7 +38,8 @@ export function transformFault({ src, dest }: TransformConfig): string | null {
   if (dest === "") return null;
   const tokens = dest.split(".");
   const misplaced = tokens.find((token, i) => token === "" || tokens[i - 1] === ">");
-  if (misplaced !== undefined) return `invalid mapping destination: invalid transform in ${misplaced}`;
+  if (misplaced !== undefined)
+    return `invalid mapping destination: invalid transform in ${misplaced}`;
   if (tokens.some((token) => !token.startsWith("{{") && /[\t\n\f\r ]/.test(token))) {
     return "invalid mapping destination: invalid transform";
   }

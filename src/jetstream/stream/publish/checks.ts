@@ -148,7 +148,9 @@ function checkMaxMsgSize({ config }: Stream, pub: Publication): ApiError | null 
 
 function checkSize(stream: Stream, pub: Publication): ApiError | null {
   const error = checkMaxMsgSize(stream, pub);
-  return error ?? (pub.headerSize > MAX_HEADER_SIZE ? apiError("streamHeaderExceedsMaximum") : null);
+  return (
+    error ?? (pub.headerSize > MAX_HEADER_SIZE ? apiError("streamHeaderExceedsMaximum") : null)
+  );
 }
 
 function checkIncrement({ config }: Stream, pub: Publication): ApiError | null {
@@ -194,7 +196,11 @@ function isSeq(value: string, seq: number): boolean {
   return Number(value) === seq;
 }
 
-function checkExpectedSubjectSeq(stream: Stream, pub: Publication, staged: Staged): ApiError | null {
+function checkExpectedSubjectSeq(
+  stream: Stream,
+  pub: Publication,
+  staged: Staged,
+): ApiError | null {
   const { expectedLastSubjectSeq, expectedSubject } = pub.headers;
   if (expectedLastSubjectSeq === "") {
     return expectedSubject === "" ? null : apiError("streamExpectedLastSeqPerSubjectInvalid");
@@ -281,7 +287,11 @@ function checkCounter(stream: Stream, pub: Publication, staged: Staged): ApiErro
 }
 
 /** `discard: new` counts a batch as a whole, and no member replaces an older message. */
-function checkBatchFits({ store, config }: Stream, pub: Publication, staged: Staged): ApiError | null {
+function checkBatchFits(
+  { store, config }: Stream,
+  pub: Publication,
+  staged: Staged,
+): ApiError | null {
   if (config.discard !== "new") return null;
   const { max_msgs, max_bytes, max_msgs_per_subject } = config;
   if (max_msgs > 0 && store.messages + staged.count >= max_msgs) return STREAM_FULL.messages;

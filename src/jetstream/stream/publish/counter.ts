@@ -1,5 +1,11 @@
 /** Turns an increment into the message that a counter stream stores (ADR-49). */
-import { type Latin1, latin1, latin1Bytes, latin1ToUtf8, utf8ToLatin1 } from "../../../core/index.ts";
+import {
+  type Latin1,
+  latin1,
+  latin1Bytes,
+  latin1ToUtf8,
+  utf8ToLatin1,
+} from "../../../core/index.ts";
 import { decode, mapOf, record, text } from "../../api/codec.ts";
 import { writeJson } from "../../api/json-write.ts";
 import { ApiError, apiError } from "../../errors.ts";

@@ -70,7 +70,8 @@ function parseMember(reply: Latin1): Member | null {
   const operation = OPERATIONS[numberOf(code)];
   const seq = numberOf(seqText);
   if (operation === undefined || seq < 1 || (gaps !== "ok" && gaps !== "fail")) return null;
-  if (seq === 1 ? operation === "append" || operation === "end" : operation === "start") return null;
+  if (seq === 1 ? operation === "append" || operation === "end" : operation === "start")
+    return null;
   const wanted = numberOf(flow);
   return {
     id: id as Latin1,
@@ -115,7 +116,15 @@ export class FastBatches {
     if (batch === undefined) {
       if (seq !== 1 || operation === "ping") return apiError("batchPublishUnknownBatchID");
       const interval = this.#open.size > 0 ? 1 : Math.min(flow, MAX_UNACKNOWLEDGED);
-      batch = { id, allowsGaps, maxInterval: flow, interval, received: 0, acknowledged: 0, streamSeq: 0 };
+      batch = {
+        id,
+        allowsGaps,
+        maxInterval: flow,
+        interval,
+        received: 0,
+        acknowledged: 0,
+        streamSeq: 0,
+      };
       if (!this.#open.open(id, batch)) return apiError("batchPublishTooManyInflight");
     }
     if (!meetsRequiredLevel(pub)) {

@@ -91,7 +91,8 @@ export class Ingest {
   #applyBackpressure(message: Inbound): boolean {
     const { store, js, bus, account, name, config } = this.#stream;
     const { maxBufferedMsgs, maxBufferedSize } = js.options;
-    const isFull = this.#responses.waiting >= maxBufferedMsgs || store.pendingBytes >= maxBufferedSize;
+    const isFull =
+      this.#responses.waiting >= maxBufferedMsgs || store.pendingBytes >= maxBufferedSize;
     if ((!isFull && store.pendingBytes < MAX_PENDING_BYTES) || store.failure !== null) return true;
     const resume = bus.pauseSender();
     if (resume !== null) this.#responses.resumeAfterCommit(resume);

@@ -57,7 +57,7 @@ export function readHeaders(view: MessageView): Readonly<PublishHeaders> {
   const { headerBytes: bytes, headerEnd: end } = view;
   let headers: PublishHeaders | null = null;
   let seen = 0;
-  for (let line = lineEnd(bytes, view.headerStart, end) + 2; line < end; ) {
+  for (let line = lineEnd(bytes, view.headerStart, end) + 2; line < end;) {
     const stop = lineEnd(bytes, line, end);
     const index = bytes[line] === CAPITAL_N ? indexOfName(bytes, line, stop) : -1;
     const known = index < 0 || (seen & (1 << index)) !== 0 ? undefined : KNOWN[index];

@@ -117,7 +117,8 @@ export class Responses {
 
   #release(batch: Batch, isCommitted: boolean): void {
     const { buffer, ends, paused } = batch;
-    for (let i = 0, start = 0; isCommitted && i < batch.length; i += 2) {
+    const length = isCommitted ? batch.length : 0;
+    for (let i = 0, start = 0; i < length; i += 2) {
       const end = ends[i + 1] as number;
       this.#send(buffer.bytes, start, ends[i] as number, end);
       start = end;
@@ -130,7 +131,9 @@ export class Responses {
   }
 
   #send(bytes: Uint8Array, start: number, bodyStart: number, end: number): void {
-    const message = this.#message.setSubject(bytes, start, bodyStart).setBody(bytes, bodyStart, end);
+    const message = this.#message
+      .setSubject(bytes, start, bodyStart)
+      .setBody(bytes, bodyStart, end);
     this.#stream.bus.publish(message);
   }
 }

@@ -111,7 +111,8 @@ export class Writer {
   #skipWithoutInterest(pub: Publication): boolean {
     const stream = this.#stream;
     const { view } = pub;
-    if (stream.config.retention !== "interest" || stream.hasConsumerFor(view.subject())) return false;
+    if (stream.config.retention !== "interest" || stream.hasConsumerFor(view.subject()))
+      return false;
     view.seq = stream.store.lastSeq + 1;
     stream.store.skipTo(view.seq);
     this.dedupe.add(pub.headers.msgId, view.seq, stream.host.date());
@@ -179,7 +180,9 @@ export class Writer {
     if (ttl === TTL_INVALID && pub.origin === "mirror") return 0;
     const minimum = Math.floor(subject_delete_marker_ttl / NANOS_PER_SECOND);
     if (ttl <= 0 || ttl >= minimum || max_msgs_per_subject === 1) return ttl;
-    pub.editHeader((block) => appendHeader(removeHeader(block, "Nats-TTL"), "Nats-TTL", `${minimum}`));
+    pub.editHeader((block) =>
+      appendHeader(removeHeader(block, "Nats-TTL"), "Nats-TTL", `${minimum}`),
+    );
     return minimum;
   }
 

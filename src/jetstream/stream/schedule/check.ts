@@ -15,20 +15,29 @@ export function checkScheduleHeaders({ config, host }: Stream, pub: Publication)
   if (schedule.after(host.date()) === null) return apiError("messageSchedulesPatternInvalid");
 
   const value = (name: string): Latin1 => getHeader(header, `Nats-Schedule-${name}`) ?? "";
-  const [ttl, rollup, target, source] = [value("TTL"), value("Rollup"), value("Target"), value("Source")];
+  const [ttl, rollup, target, source] = [
+    value("TTL"),
+    value("Rollup"),
+    value("Target"),
+    value("Source"),
+  ];
   const subject = pub.view.subject();
   const isInStream = (other: Latin1): boolean =>
     config.subjects.some((own) => collide(utf8ToLatin1(own), other));
   if (parseTtl(ttl) === TTL_INVALID) return apiError("messageSchedulesTTLInvalid");
   if (rollup !== "" && rollup !== "sub") return apiError("messageSchedulesRollupInvalid");
   if (ttl !== "" && !config.allow_msg_ttl) return apiError("messageTTLDisabled");
-  if (!isValidLiteral(target) || target === subject) return apiError("messageSchedulesTargetInvalid");
+  if (!isValidLiteral(target) || target === subject)
+    return apiError("messageSchedulesTargetInvalid");
   if (source !== "" && (!isValidLiteral(source) || source === target || source === subject)) {
     return apiError("messageSchedulesSourceInvalid");
   }
   if (!isInStream(target)) return apiError("messageSchedulesTargetInvalid");
   if (source !== "" && !isInStream(source)) return apiError("messageSchedulesSourceInvalid");
 
-  if (pub.headers.rollup === "") pub.editHeader((block) => appendHeader(block, "Nats-Rollup", "sub"));
-  return pub.headers.rollup.toLowerCase() === "sub" ? null : apiError("messageSchedulesRollupInvalid");
+  if (pub.headers.rollup === "")
+    pub.editHeader((block) => appendHeader(block, "Nats-Rollup", "sub"));
+  return pub.headers.rollup.toLowerCase() === "sub"
+    ? null
+    : apiError("messageSchedulesRollupInvalid");
 }

@@ -57,7 +57,7 @@ function parseField(text: string, min: number, max: number, names = ""): Field |
 
 /** The first matching second after `after`, both in seconds since 1970; null if there is none. */
 export function nextMatch(cron: Cron, zone: Zone, after: number): number | null {
-  for (let time = after + 1; time < after + SEARCH_LIMIT; ) {
+  for (let time = after + 1; time < after + SEARCH_LIMIT;) {
     const offset = zone(time);
     const local = nextLocalMatch(cron, time + offset, after + SEARCH_LIMIT);
     if (local === null) return null;
@@ -88,7 +88,7 @@ function firstChange(zone: Zone, from: number, to: number): number {
 
 function nextLocalMatch(cron: Cron, from: number, limit: number): number | null {
   const [seconds, minutes, hours, days, months, weekdays] = cron;
-  for (let time = from; time < limit; ) {
+  for (let time = from; time < limit;) {
     const date = new Date(time * 1000);
     const byDay = days.values.has(date.getUTCDate());
     const byWeekday = weekdays.values.has(date.getUTCDay());

@@ -49,7 +49,11 @@ function parseSchedule(pattern: string, zone: Zone | undefined): Schedule | null
     const second = nextMatch(cron, zone ?? (() => 0), Math.floor(previous / 1000));
     return second === null ? null : second * 1000;
   };
-  return { repeats: true, after, firstAfter: (storedAt, until) => after(Math.max(storedAt, until)) };
+  return {
+    repeats: true,
+    after,
+    firstAfter: (storedAt, until) => after(Math.max(storedAt, until)),
+  };
 }
 
 function every(interval: number): Schedule {

@@ -16,7 +16,13 @@ const MAX_DELAY: Millis = 60_000;
 const MAX_FIRINGS_PER_TURN = 1024;
 /** The store's note with the time up to which all schedules have fired. */
 const FIRED_NOTE = "schedules-fired";
-const DROPPED_HEADERS = ["Nats-Schedule", "Nats-Expected-", "Nats-Msg-Id:", "Nats-TTL:", "Nats-Rollup:"];
+const DROPPED_HEADERS = [
+  "Nats-Schedule",
+  "Nats-Expected-",
+  "Nats-Msg-Id:",
+  "Nats-TTL:",
+  "Nats-Rollup:",
+];
 
 export class Scheduler {
   readonly #stream: Stream;
@@ -66,7 +72,8 @@ export class Scheduler {
     let firedUntil = 0;
     for (let count = 0; count < MAX_FIRINGS_PER_TURN && this.#due.next <= now; count++) {
       const dueAt = this.#due.next;
-      if (!store.load(this.#due.pop(), view) || lastSeqOn(this.#stream, view) !== view.seq) continue;
+      if (!store.load(this.#due.pop(), view) || lastSeqOn(this.#stream, view) !== view.seq)
+        continue;
       const next = this.#fire(view, dueAt, now);
       if (next !== null) this.#due.push(next, view.seq);
       firedUntil = this.#due.next <= now ? this.#due.next - 1 : Math.floor(now);
@@ -87,17 +94,28 @@ export class Scheduler {
 
     const source = getHeader(own, "Nats-Schedule-Source") ?? "";
     const sampled = new MessageView();
-    const content = source !== "" && stream.store.load(stream.lastSeqOf(source), sampled) ? sampled : view;
+    const content =
+      source !== "" && stream.store.load(stream.lastSeqOf(source), sampled) ? sampled : view;
     let header = DROPPED_HEADERS.reduce(removeHeadersWithPrefix, headerText(content));
     header = appendHeader(header, "Nats-Scheduler", view.subject());
-    header = appendHeader(header, "Nats-Schedule-Next", next === null ? "purge" : rfc3339(wallTime(next)));
+    header = appendHeader(
+      header,
+      "Nats-Schedule-Next",
+      next === null ? "purge" : rfc3339(wallTime(next)),
+    );
     for (const name of ["TTL", "Rollup"]) {
       const value = getHeader(own, `Nats-Schedule-${name}`) ?? "";
       if (value !== "") header = appendHeader(header, `Nats-${name}`, value);
     }
-    const error = stream.writer.storeOwn(latin1Bytes(target), latin1Bytes(header), content.payload());
+    const error = stream.writer.storeOwn(
+      latin1Bytes(target),
+      latin1Bytes(header),
+      content.payload(),
+    );
     if (error === null) return next;
-    stream.js.warnRarely(`Stream '${stream.label}' could not store a scheduled message: ${error.message}`);
+    stream.js.warnRarely(
+      `Stream '${stream.label}' could not store a scheduled message: ${error.message}`,
+    );
     return next ?? (stream.config.sealed ? null : now + RETRY_DELAY);
   }
 }
