@@ -132,7 +132,7 @@ export {
   numberWildcards,
   SubjectTransform,
 } from "./subject/transform.ts";
-export { withAccountHashes, type HashedAccounts } from "./subject/account-hash.ts";
+export { accountHash, withAccountHashes, type HashedAccounts } from "./subject/account-hash.ts";
 export type { Ageing, CacheBudget, CacheShare } from "./subject/cache-budget.ts";
 export { Sublist } from "./subject/sublist.ts";
 export { crc32c, maskedCrc } from "./bytes/crc32c.ts";

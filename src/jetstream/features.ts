@@ -2,6 +2,7 @@
 import { ACCOUNT_ROUTES, CLUSTER_ROUTES } from "./api/account-routes.ts";
 import type { ApiRoute } from "./api/call.ts";
 import { STREAM_ROUTES } from "./api/stream-routes.ts";
+import { CONSUMER_ROUTES, recoverConsumers } from "./consumer/index.ts";
 import type { Stream } from "./stream/stream.ts";
 
 export interface Feature {
@@ -17,4 +18,5 @@ export const FEATURES: readonly Feature[] = [
   { routes: ACCOUNT_ROUTES },
   { routes: STREAM_ROUTES },
   { routes: CLUSTER_ROUTES },
+  { routes: CONSUMER_ROUTES, attach: recoverConsumers },
 ];

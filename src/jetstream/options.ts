@@ -20,6 +20,8 @@ export interface JetStreamOptions {
   readonly infoQueueLimit: number;
   /** The server's `max_pending`: the default `max_bytes` of a direct get. */
   readonly maxPending: number;
+  /** The server's `max_payload`: the burst of a consumer's rate limit. */
+  readonly maxPayload: number;
   /** Feature flag `js_ack_fc_v2`. */
   readonly ackV2: boolean;
   readonly limits: ServerLimits;
@@ -51,6 +53,7 @@ export const DEFAULT_OPTIONS: JetStreamOptions = {
   requestQueueLimit: 10_000,
   infoQueueLimit: 10_000,
   maxPending: 64 * 2 ** 20,
+  maxPayload: 2 ** 20,
   ackV2: false,
   limits: {
     maxAckPending: 0,

@@ -18,7 +18,8 @@ const FUNCTION = /^\{\{\s*[aA]ccount-[hH]ash(-[iI]mport|-[lL]eaf-[rR]emote|)\s*\
 const DIGITS = "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";
 const LENGTH = 8;
 
-function accountHash(name: string): string {
+/** Eight characters that stand for a name in subjects. */
+export function accountHash(name: string): string {
   const bytes = sha256(utf8Bytes(name)).subarray(0, LENGTH);
   return Array.from(bytes, (byte) => DIGITS.charAt(byte % DIGITS.length)).join("");
 }

@@ -1,0 +1,334 @@
+/** One consumer: its configuration, the parts that serve it, and what its stream asks of it. */
+import {
+  accountHash,
+  isSubset,
+  type Latin1,
+  rfc3339,
+  utf8ToLatin1,
+  type WallTime,
+} from "../../core/index.ts";
+import type { Completion } from "../../storage/index.ts";
+import { type JsonObject, omitEmpty } from "../api/json-write.ts";
+import { API_PREFIX, NANOS_PER_MILLI } from "../constants.ts";
+import { headerOf, needsHigherLevel } from "../headers.ts";
+import type { Closable, Inbound, Target } from "../host.ts";
+import { bodyTextOf, replyOf } from "../messaging.ts";
+import { shownMetadata } from "../names.ts";
+import type { ConsumerStore } from "../store/index.ts";
+import type { RemovalReason, StreamConsumer } from "../stream/attachments.ts";
+import type { Stream } from "../stream/stream.ts";
+import { prefixesOf } from "./ack-subject.ts";
+import { Acks } from "./acks.ts";
+import { CONSUMER_CONFIG, type ConsumerConfig, filtersOf, isPush, pauseEnd } from "./config.ts";
+import { Cursor } from "./cursor.ts";
+import { Delivery } from "./delivery.ts";
+import { Inactivity } from "./inactivity.ts";
+import { Journal } from "./state/journal.ts";
+import { LAST_CONSUMER, LAST_STREAM, sendStatus } from "./outlet/outlet.ts";
+import { Pause } from "./pause.ts";
+import { NO_SLOT } from "./state/pending-table.ts";
+import { PullOutlet } from "./outlet/pull.ts";
+import { PushOutlet } from "./outlet/push.ts";
+import { Redelivery } from "./redelivery.ts";
+import { serveReset } from "./reset.ts";
+import { ConsumerState } from "./state/consumer-state.ts";
+import { type ConsumerMeta, encodeMeta, type SavedState } from "./state/format.ts";
+
+export class Consumer implements StreamConsumer {
+  readonly stream: Stream;
+  readonly name: string;
+  /** RFC 3339. */
+  readonly created: string;
+  readonly isHidden: boolean;
+  /** Replaced by `update`. */
+  config: ConsumerConfig;
+  lastDelivery: WallTime | null = null;
+  lastAck: WallTime | null = null;
+
+  readonly state = new ConsumerState();
+  readonly cursor: Cursor;
+  readonly journal: Journal;
+  readonly acks: Acks;
+  readonly redelivery: Redelivery;
+  readonly inactivity: Inactivity;
+  readonly pause: Pause;
+  readonly delivery: Delivery;
+  readonly outlet: PullOutlet | PushOutlet;
+  /** Null for a hidden consumer. */
+  readonly #store: ConsumerStore | null;
+  readonly #subscriptions: readonly Closable[];
+
+  /** Starts serving. Without a saved state, the consumer begins where its deliver policy says. */
+  constructor(
+    stream: Stream,
+    { config, created }: ConsumerMeta,
+    store: ConsumerStore | null,
+    saved: SavedState | null,
+  ) {
+    this.stream = stream;
+    this.name = config.durable_name || config.name;
+    this.created = created;
+    this.isHidden = config.direct;
+    this.config = config;
+    this.#store = store;
+    const ackPrefixes = prefixesOf("ACK", stream, this.name);
+    this.cursor = new Cursor(stream.store, filtersOf(config));
+    this.journal = new Journal(stream.host, this.state, store);
+    this.acks = new Acks(this);
+    this.redelivery = new Redelivery(this);
+    this.inactivity = new Inactivity(this);
+    this.pause = new Pause(this);
+    this.delivery = new Delivery(this, ackPrefixes.used);
+    this.outlet = isPush(config) ? new PushOutlet(this) : new PullOutlet(this);
+    if (saved === null) this.#begin();
+    else this.#resume(saved);
+    const subject = (verb: string): Latin1 =>
+      utf8ToLatin1(`${API_PREFIX}CONSUMER.${verb}.${stream.name}.${this.name}`);
+    this.#subscriptions = [
+      stream.bus.subscribe(subject("MSG.NEXT"), (message) => this.#receivePull(message)),
+      stream.bus.subscribe(subject("RESET"), (message) => serveReset(this, message)),
+    ];
+    if (config.ack_policy === "explicit" || config.ack_policy === "all") {
+      this.acks.subscribe(ackPrefixes);
+    }
+    this.#configure();
+    stream.addConsumer(this);
+  }
+
+  /** Changes when a stream is deleted and created again, so that its sources can notice. */
+  get streamIdentity(): string {
+    return accountHash(this.stream.created);
+  }
+
+  matches(subject: Latin1): boolean {
+    return this.cursor.matches(subject);
+  }
+
+  needs(seq: number, subject: Latin1): boolean {
+    return seq >= this.cursor.next ? this.matches(subject) : this.state.isUnacknowledged(seq);
+  }
+
+  stored(_seq: number, subject: Latin1): void {
+    if (this.delivery.wantsMessages && this.matches(subject)) this.delivery.wake();
+  }
+
+  removed(seq: number, subject: Latin1, reason: RemovalReason): void {
+    if (seq >= this.cursor.next) this.cursor.removed(seq, subject);
+    else if (reason !== "ack") this.acks.removed(seq, reason !== "rollup");
+  }
+
+  purged(filter: Latin1): void {
+    const { cursor, state } = this;
+    const { store } = this.stream;
+    const own = filtersOf(this.config);
+    const isCovered =
+      filter === "" || (own.length > 0 && own.every((one) => isSubset(one, filter)));
+    const first =
+      isCovered && filter !== "" ? store.nextSeq(store.filter([filter]), 0) : store.firstSeq;
+    const start = first === 0 ? store.lastSeq + 1 : first;
+    cursor.recount(start);
+    this.#dropMissing();
+    if (!isCovered && own.length > 0) return;
+    state.deliveredStream = Math.max(state.deliveredStream, start - 1);
+    if (state.pending.size === 0) state.raiseFloor();
+    this.journal.touch();
+  }
+
+  /** Applies a config that has passed the checks. `saved` runs when it is stored. */
+  update(config: ConsumerConfig, saved: Completion): void {
+    const { outlet, state, stream } = this;
+    const previous = this.config;
+    this.config = config;
+    const isMoved = config.deliver_subject !== previous.deliver_subject;
+    if (
+      outlet instanceof PushOutlet &&
+      (isMoved || config.deliver_group !== previous.deliver_group)
+    ) {
+      outlet.retarget();
+      if (isMoved) this.redelivery.expireAll();
+    }
+    if (filtersOf(config).join(" ") !== filtersOf(previous).join(" ")) {
+      // Messages that the old filter skipped stay skipped, also after a restart.
+      state.completeFrom = this.cursor.next;
+      this.cursor.filter = stream.store.filter(filtersOf(config));
+      this.cursor.seek(this.cursor.next, state.initialEnd);
+      this.journal.writeSnapshot();
+      if (stream.config.retention === "interest") stream.removeUnneeded();
+    }
+    this.#configure();
+    if (pauseEnd(config) !== pauseEnd(previous)) this.pause.announce();
+    if (this.#store === null) saved(null);
+    else this.#store.saveMeta(encodeMeta(this), saved);
+  }
+
+  /** Drops everything pending and delivers from `start` again, with consumer sequence 1. */
+  reset(start: number): void {
+    const { state, stream, outlet } = this;
+    const isInitial = this.config.deliver_policy === "last_per_subject";
+    state.restart(start);
+    state.initialEnd = isInitial ? stream.store.lastSeq : 0;
+    this.cursor.seek(start, state.initialEnd);
+    this.lastDelivery = this.lastAck = null;
+    this.journal.writeSnapshot();
+    if (outlet instanceof PushOutlet) outlet.resetFlowControl();
+    if (stream.config.retention === "interest") stream.removeUnneeded();
+    this.delivery.wake();
+  }
+
+  /** A pull request, from `MSG.NEXT` or from a `+NXT` acknowledgement. */
+  pull(reply: Latin1, body: string): void {
+    if (reply === "") return;
+    if (this.outlet instanceof PullOutlet) this.outlet.receive(reply, body);
+    else sendStatus(this.stream.bus.target(reply), "409 Consumer is push based");
+  }
+
+  delete(): void {
+    this.stop(true);
+    this.stream.removeConsumer(this);
+  }
+
+  stop(isDeleted: boolean): void {
+    this.acks.finishBatch();
+    for (const part of [this.acks, this.redelivery, this.inactivity, this.pause, this.delivery]) {
+      part.close();
+    }
+    for (const subscription of this.#subscriptions) subscription.close();
+    this.outlet.close(isDeleted);
+    if (!isDeleted) {
+      this.journal.flush();
+      return;
+    }
+    this.journal.cancel();
+    this.#store?.destroy();
+    this.adviseAction("delete");
+  }
+
+  /** The members of `ConsumerInfo`. Lists do not show the server's version in the metadata. */
+  info(isListed = false): JsonObject {
+    const { config, state, outlet } = this;
+    const metadata = isListed ? config.metadata : shownMetadata(config.metadata);
+    const redelivered = state.pending.redeliveredCount + state.exhausted.size;
+    const pause = Math.round(this.pause.remaining() * NANOS_PER_MILLI);
+    const [group] = config.priority_groups;
+    const isPull = outlet instanceof PullOutlet;
+    return {
+      stream_name: this.stream.name,
+      name: this.name,
+      created: this.created,
+      config: CONSUMER_CONFIG.write({ ...config, metadata }),
+      delivered: sequenceInfo(state.deliveredConsumer, state.deliveredStream, this.lastDelivery),
+      ack_floor: sequenceInfo(state.floorConsumer, state.floorStream, this.lastAck),
+      num_ack_pending: state.pending.size,
+      num_redelivered: config.max_deliver === 1 ? 0 : redelivered,
+      num_waiting: isPull ? outlet.countWaiting() : 0,
+      num_pending: this.cursor.numPending(),
+      push_bound: omitEmpty(!isPull && outlet.isBound),
+      paused: omitEmpty(pause > 0),
+      pause_remaining: omitEmpty(Math.min(pause, MAX_DURATION)),
+      ts: rfc3339(this.stream.host.date()),
+      priority_groups:
+        isPull && group !== undefined ? [{ group, ...outlet.pin.info() }] : undefined,
+    };
+  }
+
+  sendHeartbeat(target: Target, moreHeaders: readonly string[]): void {
+    sendStatus(target, "100 Idle Heartbeat", [
+      `${LAST_CONSUMER}: ${this.state.deliveredConsumer}`,
+      `${LAST_STREAM}: ${this.#scannedThrough()}`,
+      ...moreHeaders,
+    ]);
+  }
+
+  /** Publishes `$JS.EVENT.ADVISORY.CONSUMER.<event>.<stream>.<consumer>`. */
+  advise(event: string, type: string, members: () => JsonObject): void {
+    if (this.isHidden) return;
+    const { stream, name } = this;
+    stream.account.advise(`CONSUMER.${event}.${stream.name}.${name}`, type, () => ({
+      stream: stream.name,
+      consumer: name,
+      ...members(),
+    }));
+  }
+
+  adviseAction(action: "create" | "delete"): void {
+    this.advise(action === "create" ? "CREATED" : "DELETED", "consumer_action", () => ({ action }));
+  }
+
+  warn(text: string): void {
+    this.stream.js.warnRarely(`JetStream consumer '${this.stream.label} > ${this.name}' ${text}`);
+  }
+
+  /** A consumer that has delivered all its matches is level with the end of the stream. */
+  #scannedThrough(): number {
+    const { cursor } = this;
+    const isLevel = this.outlet.isReady() && cursor.numPending() === 0;
+    return Math.max(cursor.next - 1, isLevel ? this.stream.store.lastSeq : 0);
+  }
+
+  #configure(): void {
+    for (const part of [this.acks, this.redelivery, this.inactivity, this.pause, this.delivery]) {
+      part.configure();
+    }
+    if (this.outlet instanceof PullOutlet) this.outlet.configure();
+  }
+
+  #begin(): void {
+    const { config, state, stream } = this;
+    const hasHistory = stream.config.max_msgs_per_subject !== 1;
+    const isInitial = config.deliver_policy === "last_per_subject" && hasHistory;
+    state.initialEnd = isInitial ? stream.store.lastSeq : 0;
+    this.cursor.seekStart(config, state.initialEnd);
+    state.restart(this.cursor.next);
+    this.journal.writeSnapshot();
+  }
+
+  /** The stream and the consumer are written separately, so after a crash either may be ahead. */
+  #resume(saved: SavedState): void {
+    const { state } = this;
+    const { lastSeq } = this.stream.store;
+    this.journal.load(saved);
+    if (state.deliveredStream > lastSeq && state.deliveredConsumer > 0) {
+      this.warn(
+        `delivered sequence ${state.deliveredStream} past last stream sequence of ${lastSeq}`,
+      );
+      state.deliveredStream = lastSeq;
+      state.floorStream = Math.min(state.floorStream, lastSeq);
+      state.completeFrom = Math.min(state.completeFrom, lastSeq + 1);
+      this.#dropMissing();
+      this.journal.writeSnapshot();
+    }
+    state.initialEnd = Math.min(state.initialEnd, lastSeq);
+    this.cursor.seek(Math.max(state.deliveredStream + 1, state.completeFrom), state.initialEnd);
+    this.#dropMissing();
+  }
+
+  /** Forgets the delivered messages that the stream no longer has. */
+  #dropMissing(): void {
+    const { pending, exhausted } = this.state;
+    const { store } = this.stream;
+    for (let slot = pending.first; slot !== NO_SLOT; slot = pending.after(slot)) {
+      if (!store.has(pending.sequence(slot))) this.acks.removed(pending.sequence(slot), false);
+    }
+    for (const sequence of exhausted.keys()) {
+      if (!store.has(sequence)) this.acks.removed(sequence, false);
+    }
+  }
+
+  #receivePull(message: Inbound): void {
+    const reply = replyOf(message);
+    if (reply !== "" && message.headerLength > 0 && needsHigherLevel(headerOf(message))) {
+      sendStatus(this.stream.bus.target(reply), "412 Required Api Level");
+    } else this.pull(reply, bodyTextOf(message));
+  }
+}
+
+/** The largest number below 2^63, the limit of a duration in nanoseconds. */
+export const MAX_DURATION = 2 ** 63 - 1024;
+
+function sequenceInfo(consumer: number, stream: number, lastActive: WallTime | null): JsonObject {
+  return {
+    consumer_seq: consumer,
+    stream_seq: stream,
+    last_active: lastActive === null ? undefined : rfc3339(lastActive),
+  };
+}

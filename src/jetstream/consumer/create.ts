@@ -1,0 +1,217 @@
+/** Creates, updates, recovers and restores the consumers of a stream. */
+import { collide, messageOf, rfc3339 } from "../../core/index.ts";
+import type { Completion } from "../../storage/index.ts";
+import { newNuid } from "../advisories.ts";
+import { API_LEVEL, MAX_NAME_LENGTH } from "../constants.ts";
+import { apiError } from "../errors.ts";
+import { byteLength, requiredLevelOf } from "../names.ts";
+import type { ConsumerStore } from "../store/index.ts";
+import type { Stream } from "../stream/stream.ts";
+import { checkConfig, checkUpdate } from "./checks.ts";
+import {
+  type ConsumerConfig,
+  filtersOf,
+  isInternal,
+  isSameConfig,
+  withRequiredLevel,
+} from "./config.ts";
+import { Consumer } from "./consumer.ts";
+import { DEFAULT_INACTIVE_THRESHOLD, withDefaults } from "./defaults.ts";
+import { readBackupEntry, writeBackupEntry } from "./state/portable.ts";
+import { decodeMeta, decodeState, encodeMeta, type SavedState } from "./state/format.ts";
+
+export const GENERATED_NAME_LENGTH = 8;
+
+export interface CreateRequest {
+  readonly config: ConsumerConfig;
+  /** Empty means create or update. */
+  readonly action: "" | "create" | "update";
+  readonly pedantic: boolean;
+}
+
+export function consumersOf(stream: Stream): Consumer[] {
+  return [...stream.consumers.values()].filter((consumer) => consumer instanceof Consumer);
+}
+
+/** Undefined if there is none; throws if it is offline. */
+export function findConsumer(stream: Stream, name: string): Consumer | undefined {
+  const offline = stream.offlineConsumers.get(name);
+  if (offline !== undefined) throw apiError("consumerOfflineReason", offline.reason);
+  const consumer = stream.consumers.get(name);
+  return consumer instanceof Consumer ? consumer : undefined;
+}
+
+/** Creates or updates a consumer. `saved` runs when its config is stored, possibly at once. */
+export function putConsumer(stream: Stream, request: CreateRequest, saved: Completion): Consumer {
+  const existing = findConsumer(stream, request.config.durable_name || request.config.name);
+  const given = existing === undefined ? request.config : withKept(request.config, existing.config);
+  const config = complete(stream, given, request.pedantic);
+  if (existing === undefined) {
+    if (request.action === "update") throw apiError("consumerDoesNotExist");
+    checkRoom(stream, config);
+    return start(stream, config, null, saved);
+  }
+  if (request.action === "create" && !isSameConfig(config, existing.config)) {
+    throw apiError("consumerAlreadyExists");
+  }
+  if (!isInternal(config)) checkPartition(stream, config, existing);
+  checkUpdate(existing.config, config, existing.outlet.isInUse());
+  existing.update(config, saved);
+  // A mirror or source creates its consumer again when it has missed messages.
+  if (config.sourcing) existing.reset(existing.state.floorStream + 1);
+  return existing;
+}
+
+/** Starts the consumers that are stored with a stream. One that cannot be read is offline. */
+export function recoverConsumers(stream: Stream): void {
+  const found = stream.store.recoverConsumers();
+  if (found.length === 0) return;
+  stream.host.log(
+    "notice",
+    `  Recovering ${found.length} consumers for stream - '${stream.label}'`,
+  );
+  const markOffline = (name: string, reason: string, owner: { destroy(): void }): void => {
+    stream.host.log("error", `  Consumer '${stream.label} > ${name}' is offline: ${reason}`);
+    stream.offlineConsumers.set(name, { reason, destroy: () => owner.destroy() });
+  };
+  const consumers: Consumer[] = [];
+  for (const entry of found) {
+    try {
+      if (entry.store === null) markOffline(entry.name, entry.reason, entry);
+      else consumers.push(recover(stream, entry.store));
+    } catch (cause) {
+      markOffline(entry.name, messageOf(cause), entry.store ?? entry);
+    }
+  }
+  if (stream.config.retention === "workqueue") consumers.forEach(removeAcknowledged);
+}
+
+/** The consumers of a backup: the name and the JSON of each entry `consumers/<name>`. */
+export function exportConsumers(stream: Stream): { name: string; json: string }[] {
+  return consumersOf(stream)
+    .filter((consumer) => !consumer.isHidden)
+    .map(({ name, config, journal }) => ({
+      name,
+      json: writeBackupEntry(config, journal.export()),
+    }));
+}
+
+/** Starts a consumer from an entry of a backup. Throws an `ApiError` if it is not valid. */
+export function restoreConsumer(stream: Stream, name: string, json: string): void {
+  const { config: given, state } = readBackupEntry(json);
+  const config = complete(stream, { ...given, name: given.name || name }, false);
+  if (findConsumer(stream, config.name) !== undefined) throw apiError("consumerNameExist");
+  checkRoom(stream, config);
+  start(stream, config, state, () => {}).journal.writeSnapshot();
+}
+
+/** Only `CONSUMER.PAUSE` changes a pause, and a source's consumer keeps its first start. */
+function withKept(given: ConsumerConfig, existing: ConsumerConfig): ConsumerConfig {
+  const { pause_until, deliver_policy, opt_start_seq, opt_start_time } = existing;
+  if (!given.sourcing || given.durable_name === "") return { ...given, pause_until };
+  return { ...given, pause_until, deliver_policy, opt_start_seq, opt_start_time };
+}
+
+function complete(stream: Stream, given: ConsumerConfig, pedantic: boolean): ConsumerConfig {
+  const account = stream.account.requireLimits();
+  const context = { stream: stream.config, server: stream.js.options.limits, account };
+  const config = withRequiredLevel(withDefaults(given, context, pedantic));
+  checkConfig(config, context);
+  if (config.durable_name !== "") return config;
+  config.inactive_threshold =
+    config.inactive_threshold > 0 ? config.inactive_threshold : DEFAULT_INACTIVE_THRESHOLD;
+  config.name ||= unusedName(stream);
+  return config;
+}
+
+function unusedName(stream: Stream): string {
+  for (;;) {
+    const name = newNuid(stream.host, GENERATED_NAME_LENGTH);
+    if (!stream.consumers.has(name)) return name;
+  }
+}
+
+/** Throws if the limits or the rules of a work queue do not allow one more such consumer. */
+function checkRoom(stream: Stream, config: ConsumerConfig): void {
+  if (!isInternal(config)) {
+    const count = consumersOf(stream).filter((other) => !isInternal(other.config)).length;
+    if (count >= maxConsumers(stream)) throw apiError("maximumConsumersLimit");
+    if (stream.config.retention === "workqueue") {
+      if (config.ack_policy !== "explicit" && config.ack_policy !== "flow_control") {
+        throw apiError("consumerWQRequiresExplicitAck");
+      }
+      if (config.deliver_policy !== "all") throw apiError("consumerWQConsumerNotDeliverAll");
+      if (count > 0 && filtersOf(config).length === 0)
+        throw apiError("consumerWQMultipleUnfiltered");
+      checkPartition(stream, config, null);
+    }
+  }
+  if (byteLength(config.durable_name || config.name) > MAX_NAME_LENGTH) {
+    throw apiError("consumerNameTooLong", MAX_NAME_LENGTH);
+  }
+}
+
+function maxConsumers({ config, account, js }: Stream): number {
+  const limits = [config.max_consumers, account.requireLimits().maxConsumers].filter((n) => n > 0);
+  const { defaultMaxConsumers } = js.options.limits;
+  return limits.length === 0 && defaultMaxConsumers > 0 ? defaultMaxConsumers : Math.min(...limits);
+}
+
+/** On a work queue, no subject may match two consumers. */
+function checkPartition(stream: Stream, config: ConsumerConfig, self: Consumer | null): void {
+  if (stream.config.retention !== "workqueue") return;
+  const own = filtersOf(config);
+  for (const other of consumersOf(stream)) {
+    if (other === self || isInternal(other.config)) continue;
+    const theirs = filtersOf(other.config);
+    const overlaps = own.some((mine) => theirs.some((filter) => collide(mine, filter)));
+    if (overlaps || own.length === 0 || theirs.length === 0) {
+      throw apiError("consumerWQConsumerNotUnique");
+    }
+  }
+}
+
+function start(
+  stream: Stream,
+  config: ConsumerConfig,
+  state: SavedState | null,
+  saved: Completion,
+): Consumer {
+  const meta = { config, created: rfc3339(stream.host.date()) };
+  const name = config.durable_name || config.name;
+  let store: ConsumerStore | null = null;
+  try {
+    if (!config.direct)
+      store = stream.store.createConsumer(name, encodeMeta(meta), config.mem_storage);
+  } catch (cause) {
+    stream.host.log(
+      "warn",
+      `Consumer create failed for '${stream.label} > ${name}': ${messageOf(cause)}`,
+    );
+    throw apiError("consumerCreate", "error creating store for consumer");
+  }
+  const consumer = new Consumer(stream, meta, store, state);
+  consumer.adviseAction("create");
+  if (store === null) saved(null);
+  else store.whenCommitted(saved);
+  return consumer;
+}
+
+function recover(stream: Stream, store: ConsumerStore): Consumer {
+  const meta = decodeMeta(store.meta);
+  const level = requiredLevelOf(meta.config.metadata);
+  if (level > API_LEVEL) {
+    throw new Error(`unsupported - required API level: ${level}, current API level: ${API_LEVEL}`);
+  }
+  return new Consumer(stream, meta, store, decodeState(store.read()));
+}
+
+/** Removes what a crash left in a work queue between an acknowledgement and the removal. */
+function removeAcknowledged({ stream, state, cursor }: Consumer): void {
+  const { store } = stream;
+  let sequence = store.nextSeq(cursor.filter, state.completeFrom);
+  while (sequence !== 0 && sequence <= state.deliveredStream) {
+    stream.acked(sequence);
+    sequence = store.nextSeq(cursor.filter, sequence + 1);
+  }
+}

@@ -1,0 +1,30 @@
+/** A timer for many deadlines that fires at the earliest. The owner finds the rest when it fires. */
+import type { Millis } from "../../core/index.ts";
+import type { Host, Timer } from "../host.ts";
+
+export class Deadline {
+  readonly #host: Host;
+  readonly #timer: Timer;
+  #at = Number.POSITIVE_INFINITY;
+
+  constructor(host: Host, callback: () => void) {
+    this.#host = host;
+    this.#timer = host.timer(() => {
+      this.#at = Number.POSITIVE_INFINITY;
+      callback();
+    });
+  }
+
+  /** HOT PATH. Makes the timer fire at this time on the monotonic clock, or earlier. */
+  noLaterThan(at: Millis): void {
+    if (at >= this.#at) return;
+    this.#at = at;
+    // Rounding up keeps a timer from firing just before its deadline, again and again.
+    this.#timer.set(Math.max(0, Math.ceil(at - this.#host.now())));
+  }
+
+  clear(): void {
+    this.#at = Number.POSITIVE_INFINITY;
+    this.#timer.clear();
+  }
+}

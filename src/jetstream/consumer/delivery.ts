@@ -1,0 +1,187 @@
+/**
+ * The delivery loop: picks a consumer's next message, builds it and hands it to the outlet.
+ *
+ * Everything that may allow a delivery calls `wake`. The loop then runs once, after the current
+ * batch of input, until a message or a receiver is missing.
+ */
+import type { Latin1, Millis } from "../../core/index.ts";
+import { ByteWriter } from "../byte-writer.ts";
+import { Outbound } from "../host.ts";
+import { MessageView } from "../store/index.ts";
+import { AckSubjectWriter } from "./ack-subject.ts";
+import { isInternal } from "./config.ts";
+import type { Consumer } from "./consumer.ts";
+import { Deadline } from "./deadline.ts";
+import { beginExtraHeader, endExtraHeader, type StopReason } from "./outlet/outlet.ts";
+import { Pacer } from "./pacer.ts";
+import { NO_SLOT } from "./state/pending-table.ts";
+
+/** Bytes that one run delivers before the network gets a turn. */
+const MAX_BYTES_PER_RUN = 512 * 1024;
+/** The wait before asking a store again whose write or sync has failed. */
+const STORE_RETRY_DELAY: Millis = 1000;
+const NO_BYTES = new Uint8Array(0);
+
+export class Delivery {
+  /** Whether a receiver waits and only a message is missing. */
+  wantsMessages = false;
+  readonly #consumer: Consumer;
+  readonly #ackSubject: AckSubjectWriter;
+  readonly #pacer: Pacer;
+  readonly #later: Deadline;
+  readonly #stored = new MessageView();
+  readonly #message = new Outbound();
+  #headers: ByteWriter | null = null;
+  #isScheduled = false;
+  #isWaitingForStore = false;
+  #isClosed = false;
+
+  constructor(consumer: Consumer, ackPrefix: Latin1) {
+    const { config, stream } = consumer;
+    this.#consumer = consumer;
+    this.#ackSubject = new AckSubjectWriter(ackPrefix);
+    this.#pacer = new Pacer(config.replay_policy === "original" ? stream.store.lastSeq : 0);
+    this.#later = new Deadline(stream.host, this.wake);
+  }
+
+  configure(): void {
+    const { config, stream } = this.#consumer;
+    const { max_msg_size: maxSize } = stream.config;
+    this.#pacer.setRate(
+      config.rate_limit_bps,
+      maxSize > 0 ? maxSize : stream.js.options.maxPayload,
+    );
+    this.#headers = config.headers_only ? new ByteWriter() : null;
+    this.wake();
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#later.clear();
+  }
+
+  /** HOT PATH. */
+  readonly wake = (): void => {
+    if (this.#isScheduled || this.#isClosed) return;
+    this.#isScheduled = true;
+    this.wantsMessages = false;
+    this.#consumer.stream.host.defer(this.#run);
+  };
+
+  wakeAt(time: Millis): void {
+    this.#later.noLaterThan(time);
+  }
+
+  readonly #run = (): void => {
+    this.#isScheduled = false;
+    const consumer = this.#consumer;
+    consumer.acks.finishBatch();
+    if (this.#isClosed) return;
+    const { state, stream, outlet } = consumer;
+    const now = stream.host.now();
+    const before = state.deliveredConsumer;
+    const reason = consumer.pause.isPaused() ? "end" : this.#deliver(now);
+    if (state.deliveredConsumer !== before) {
+      consumer.lastDelivery = stream.host.date();
+      consumer.inactivity.touch(now);
+      consumer.journal.touch();
+    }
+    if (reason !== null) outlet.stopped(reason);
+    this.wantsMessages = !this.#isScheduled && reason === "end" && outlet.isReady();
+    // The views would keep a block of the store in memory.
+    this.#stored.set(NO_BYTES, null, NO_BYTES);
+    this.#message.setSubject(NO_BYTES).setHeader().setBody();
+  };
+
+  /** HOT PATH. Returns null if deliveries go on later without a new message or acknowledgement. */
+  #deliver(now: Millis): StopReason | null {
+    const { config, state, stream, cursor, outlet, redelivery, acks } = this.#consumer;
+    const { pending } = state;
+    const stored = this.#stored;
+    const needsAck = config.ack_policy !== "none";
+    const maxPending = config.max_ack_pending > 0 ? config.max_ack_pending : Infinity;
+    let safeThrough = this.#safeThrough();
+    for (let bytes = 0; outlet.isReady();) {
+      if (bytes >= MAX_BYTES_PER_RUN) return this.#resumeAt(now);
+      const slot = pending.dueCount === 0 ? NO_SLOT : redelivery.next();
+      const isNew = slot === NO_SLOT;
+      if (isNew) {
+        if (pending.size >= maxPending) return "acks";
+        if (!cursor.peek(stored)) return "end";
+        if (stored.seq > safeThrough) safeThrough = this.#awaitStore(stored.seq);
+        if (stored.seq > safeThrough) return null;
+      } else if (!stream.store.load(pending.sequence(slot), stored)) {
+        const sequence = pending.sequence(slot);
+        if (stream.store.has(sequence)) return this.#resumeAt(now + STORE_RETRY_DELAY);
+        acks.removed(sequence, true);
+        continue;
+      }
+      const deliveries = isNew ? 1 : pending.deliveries(slot) + 1;
+      const size = this.#build(deliveries, cursor.numPending() - (isNew ? 1 : 0));
+      const dueAt = this.#pacer.isActive ? this.#pacer.dueAt(stored, size) : now;
+      if (dueAt > now) return this.#resumeAt(dueAt);
+      if (!outlet.send(this.#message, size, now)) return "end";
+      bytes += size;
+      if (this.#pacer.isActive) this.#pacer.sent(stored, size, now);
+      if (isNew) {
+        cursor.advance(stored.seq);
+        state.delivered(stored.seq, needsAck, now);
+      } else state.redelivered(slot, now);
+      if (needsAck) redelivery.expect(now, deliveries);
+      else stream.acked(stored.seq);
+    }
+    return null;
+  }
+
+  /** HOT PATH. Fills `#message` from `#stored` and returns its size. */
+  #build(deliveries: number, numPending: number): number {
+    const stored = this.#stored;
+    const message = this.#message;
+    const consumerSequence = this.#consumer.state.deliveredConsumer + 1;
+    this.#ackSubject.write(message, stored, deliveries, consumerSequence, numPending);
+    message.setSubject(stored.subjectBytes, stored.subjectStart, stored.subjectEnd);
+    message.setHeader(stored.headerBytes, stored.headerStart, stored.headerEnd);
+    message.setBody(stored.payloadBytes, stored.payloadStart, stored.payloadEnd);
+    if (this.#headers !== null) {
+      const bodySize = stored.payloadEnd - stored.payloadStart;
+      beginExtraHeader(this.#headers, message, "Nats-Msg-Size").decimal(bodySize);
+      endExtraHeader(this.#headers, message);
+      message.setBody();
+    }
+    const subjects = stored.subjectEnd - stored.subjectStart + message.replyEnd;
+    return subjects + message.headerEnd - message.headerStart + message.bodyEnd - message.bodyStart;
+  }
+
+  #resumeAt(time: Millis): null {
+    this.wakeAt(time);
+    return null;
+  }
+
+  /**
+   * The last sequence that may be delivered. After a crash, the stream reuses the sequences of
+   * messages that it lost, so no receiver may have seen them. A mirror or source would skip the
+   * new messages, so it gets only those that also survive a power failure.
+   */
+  #safeThrough(): number {
+    const { config, stream } = this.#consumer;
+    const isSourced = isInternal(config) || config.ack_policy === "flow_control";
+    return isSourced ? stream.store.syncedSeq : stream.store.committedSeq;
+  }
+
+  /** Asks the store to make a message safe, and returns `#safeThrough()`. */
+  #awaitStore(sequence: number): number {
+    const { store, host } = this.#consumer.stream;
+    store.flush();
+    if (this.#safeThrough() < sequence && !this.#isWaitingForStore) {
+      this.#isWaitingForStore = true;
+      const done = (error: Error | null): void => {
+        this.#isWaitingForStore = false;
+        if (error === null) this.wake();
+        else if (!this.#isClosed) this.wakeAt(host.now() + STORE_RETRY_DELAY);
+      };
+      if (store.committedSeq < sequence) store.whenCommitted(done);
+      else store.sync(done);
+    }
+    return this.#safeThrough();
+  }
+}

@@ -1,0 +1,193 @@
+/** The outlet of a push consumer: interest in the deliver subject, heartbeats and flow control. */
+import { type Latin1, type Millis, utf8ToLatin1 } from "../../../core/index.ts";
+import { newNuid } from "../../advisories.ts";
+import { NANOS_PER_MILLI } from "../../constants.ts";
+import { getHeader, headerOf } from "../../headers.ts";
+import type { Closable, Inbound, Outbound, Target } from "../../host.ts";
+import { subjectOf } from "../../messaging.ts";
+import { prefixesOf } from "../ack-subject.ts";
+import type { Consumer } from "../consumer.ts";
+import { Deadline } from "../deadline.ts";
+import {
+  BYTES_PER_CHECK,
+  LAST_CONSUMER,
+  LAST_STREAM,
+  type Outlet,
+  sendStatus,
+  type StopReason,
+} from "./outlet.ts";
+
+const INITIAL_WINDOW = 2 * 1024 * 1024;
+const MAX_WINDOW = 32 * 1024 * 1024;
+/** The wait after a delivery that reached nobody in spite of interest, as under a deny rule. */
+const UNDELIVERED_RETRY_DELAY: Millis = 250;
+
+export class PushOutlet implements Outlet {
+  /** Whether the deliver subject has interest. */
+  isBound = false;
+  readonly #consumer: Consumer;
+  readonly #heartbeat: Deadline;
+  readonly #interval: Millis;
+  readonly #subscriptions: Closable[] = [];
+  readonly #flowPrefix: Latin1 = "";
+  #target: Target;
+  #watcher: Closable;
+  #isCongested = false;
+  #uncheckedBytes = BYTES_PER_CHECK;
+  #lastSent: Millis = 0;
+
+  /** Infinite without flow control. */
+  #window = Number.POSITIVE_INFINITY;
+  /** Bytes that the receiver has not confirmed yet. */
+  #inFlight = 0;
+  /** The reply subject of the open flow-control request, and the bytes that its answer confirms. */
+  #request: Latin1 = "";
+  #requestedBytes = 0;
+
+  constructor(consumer: Consumer) {
+    const { config, stream, name } = consumer;
+    this.#consumer = consumer;
+    this.#interval = config.idle_heartbeat / NANOS_PER_MILLI;
+    this.#heartbeat = new Deadline(stream.host, () => this.#beat());
+    this.#target = this.#makeTarget();
+    this.#watcher = this.#watch();
+    if (!config.flow_control) return;
+    const { v1, v2, used } = prefixesOf("FC", stream, name);
+    this.#flowPrefix = used;
+    this.#window = INITIAL_WINDOW;
+    this.#subscriptions = [v1, v2].map((prefix) =>
+      stream.bus.subscribe(`${prefix}*` as Latin1, (message) => this.#answered(message)),
+    );
+  }
+
+  /** Follows a change of `deliver_subject` or `deliver_group`. */
+  retarget(): void {
+    this.#watcher.close();
+    this.#target = this.#makeTarget();
+    this.#isCongested = false;
+    this.#watcher = this.#watch();
+    this.resetFlowControl();
+  }
+
+  /** Forgets the open request and the bytes in flight, which a new receiver has never seen. */
+  resetFlowControl(): void {
+    this.#request = "";
+    this.#inFlight = this.#requestedBytes = 0;
+  }
+
+  /** HOT PATH. */
+  isReady(): boolean {
+    if (!this.isBound || this.#isCongested || this.#inFlight > this.#window) return false;
+    return this.#uncheckedBytes < BYTES_PER_CHECK || this.#checkCongestion();
+  }
+
+  /** HOT PATH. */
+  send(message: Outbound, size: number, now: Millis): boolean {
+    if (!this.#target.deliver(message)) {
+      this.#consumer.delivery.wakeAt(now + UNDELIVERED_RETRY_DELAY);
+      return false;
+    }
+    this.#lastSent = now;
+    this.#uncheckedBytes += size;
+    if (this.#flowPrefix === "") return true;
+    this.#inFlight += size;
+    if (this.#inFlight * 2 > this.#window) this.#requestFlowControl();
+    return true;
+  }
+
+  stopped(reason: StopReason): void {
+    const acksByFlow = this.#consumer.config.ack_policy === "flow_control";
+    if (reason === "acks" && acksByFlow && this.#inFlight > 0) this.#requestFlowControl();
+  }
+
+  isInUse(): boolean {
+    return this.isBound;
+  }
+
+  close(): void {
+    this.#watcher.close();
+    this.#heartbeat.clear();
+    for (const subscription of this.#subscriptions) subscription.close();
+  }
+
+  #makeTarget(): Target {
+    const { config, stream } = this.#consumer;
+    const subject = utf8ToLatin1(config.deliver_subject);
+    if (config.deliver_group === "") return stream.bus.target(subject);
+    return stream.bus.target(subject, utf8ToLatin1(config.deliver_group));
+  }
+
+  #watch(): Closable {
+    this.#setBound(this.#target.hasInterest());
+    return this.#target.watchInterest((isBound) => {
+      this.#setBound(isBound);
+      if (isBound) this.#consumer.delivery.wake();
+    });
+  }
+
+  #setBound(isBound: boolean): void {
+    const now = this.#consumer.stream.host.now();
+    this.isBound = isBound;
+    this.#lastSent = now;
+    this.#consumer.inactivity.touch(now);
+    if (isBound && this.#interval > 0) this.#heartbeat.noLaterThan(now + this.#interval);
+    else this.#heartbeat.clear();
+  }
+
+  #checkCongestion(): boolean {
+    const target = this.#target;
+    if (!target.isCongested()) {
+      this.#uncheckedBytes = 0;
+      return true;
+    }
+    this.#isCongested = true;
+    target.whenDrained(() => {
+      if (target !== this.#target) return;
+      this.#isCongested = false;
+      this.#consumer.delivery.wake();
+    });
+    return false;
+  }
+
+  #beat(): void {
+    const consumer = this.#consumer;
+    const now = consumer.stream.host.now();
+    if (now >= this.#lastSent + this.#interval) {
+      const stalled = this.#request === "" ? [] : [`Nats-Consumer-Stalled: ${this.#request}`];
+      consumer.sendHeartbeat(this.#target, stalled);
+      this.#lastSent = now;
+    }
+    // The request is sent under a steady trickle too, so that a work queue drains every second.
+    if (consumer.config.ack_policy === "flow_control" && consumer.state.pending.size > 0) {
+      this.#requestFlowControl();
+    }
+    this.#heartbeat.noLaterThan(this.#lastSent + this.#interval);
+  }
+
+  #requestFlowControl(): void {
+    if (this.#request !== "") return;
+    this.#request = (this.#flowPrefix + newNuid(this.#consumer.stream.host, 4)) as Latin1;
+    this.#requestedBytes = this.#inFlight;
+    sendStatus(this.#target, "100 FlowControl Request", [], this.#request);
+  }
+
+  #answered(message: Inbound): void {
+    if (subjectOf(message) !== this.#request) return;
+    const { config, acks, delivery } = this.#consumer;
+    this.#request = "";
+    this.#window = Math.min(this.#window * 2, MAX_WINDOW);
+    this.#inFlight -= this.#requestedBytes;
+    if (config.ack_policy === "flow_control") {
+      const header = headerOf(message);
+      acks.acknowledgeAll(sequenceIn(header, LAST_STREAM), sequenceIn(header, LAST_CONSUMER));
+    }
+    // Large messages may have filled the next window already, and no delivery would ask again.
+    if (this.#inFlight > this.#window) this.#requestFlowControl();
+    delivery.wake();
+  }
+}
+
+function sequenceIn(header: Latin1, name: string): number {
+  const value = getHeader(header, name) ?? "";
+  return /^\d{1,16}$/.test(value) ? Number(value) : 0;
+}

@@ -1,0 +1,56 @@
+/** Spaces deliveries for `replay_policy: original` and `rate_limit_bps`. */
+import type { Millis } from "../../core/index.ts";
+import { NANOS_PER_MILLI } from "../constants.ts";
+import type { MessageView } from "../store/index.ts";
+
+/** Shorter gaps between stored messages are not replayed. */
+const MIN_REPLAY_GAP: Millis = 1;
+
+export class Pacer {
+  /** Gaps are replayed up to this stream sequence. */
+  #replayEnd: number;
+  #lastStoredAt = Number.POSITIVE_INFINITY;
+  #lastSentAt: Millis = Number.NEGATIVE_INFINITY;
+  /** Bytes per millisecond; 0 without a limit. */
+  #rate = 0;
+  #burst = 0;
+  /** The token bucket, in bytes at `#lastSentAt`. */
+  #tokens = 0;
+
+  /** `replayEnd` is 0 for instant replay. */
+  constructor(replayEnd: number) {
+    this.#replayEnd = replayEnd;
+  }
+
+  get isActive(): boolean {
+    return this.#rate > 0 || this.#replayEnd > 0;
+  }
+
+  setRate(bitsPerSecond: number, burst: number): void {
+    this.#rate = bitsPerSecond / 8000;
+    this.#burst = burst;
+  }
+
+  /** The earliest time at which the message may be sent. */
+  dueAt(message: MessageView, size: number): Millis {
+    if (message.seq > this.#replayEnd) this.#replayEnd = 0;
+    const gap = this.#replayEnd === 0 ? 0 : storedAt(message) - this.#lastStoredAt;
+    // A message larger than the burst waits for a full bucket and leaves a debt.
+    const missing = this.#rate === 0 ? 0 : Math.min(size, this.#burst) - this.#tokens;
+    const refill = missing > 0 ? missing / this.#rate : 0;
+    return this.#lastSentAt + Math.max(gap > MIN_REPLAY_GAP ? gap : 0, refill);
+  }
+
+  sent(message: MessageView, size: number, now: Millis): void {
+    if (this.#rate > 0) {
+      const refilled = this.#tokens + (now - this.#lastSentAt) * this.#rate;
+      this.#tokens = Math.min(this.#burst, refilled) - size;
+    }
+    this.#lastStoredAt = storedAt(message);
+    this.#lastSentAt = now;
+  }
+}
+
+function storedAt({ time, nanos }: MessageView): number {
+  return time + nanos / NANOS_PER_MILLI;
+}

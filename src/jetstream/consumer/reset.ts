@@ -1,0 +1,59 @@
+/** Serves `CONSUMER.RESET`, which a consumer subscribes to in its own account. */
+import { decode, record, uint64 } from "../api/codec.ts";
+import { type JsonObject, writeJson } from "../api/json-write.ts";
+import { ApiError, apiError } from "../errors.ts";
+import { appendHeader, getHeader, headerOf, needsHigherLevel } from "../headers.ts";
+import type { Inbound } from "../host.ts";
+import { bodyTextOf, replyOf, send } from "../messaging.ts";
+import type { Consumer } from "./consumer.ts";
+import { sequenceAtTime } from "./cursor.ts";
+
+export const STREAM_IDENTITY = "Nats-Stream-Identity";
+
+const RESET_REQUEST = record("JSApiConsumerResetRequest", { seq: uint64 });
+
+export function serveReset(consumer: Consumer, message: Inbound): void {
+  const reply = replyOf(message);
+  if (reply === "") return;
+  const respond = (members: JsonObject, header = ""): void => {
+    const type = "io.nats.jetstream.api.v1.consumer_reset_response";
+    send(consumer.stream.bus, reply, writeJson({ type, ...members }), { header });
+  };
+  const header = headerOf(message);
+  const body = bodyTextOf(message);
+  try {
+    if (needsHigherLevel(header)) throw apiError("requiredApiLevel");
+    const start = resetStart(consumer, body === "" ? 0 : decode(body, RESET_REQUEST).seq);
+    consumer.reset(start);
+    const wantsIdentity = getHeader(header, STREAM_IDENTITY) !== undefined;
+    const identity = wantsIdentity
+      ? appendHeader("", STREAM_IDENTITY, consumer.streamIdentity)
+      : "";
+    // The response must precede the deliveries, which begin after this batch of input.
+    respond({ ...consumer.info(), reset_seq: start }, identity);
+  } catch (cause) {
+    if (!(cause instanceof ApiError)) throw cause;
+    respond({ error: cause.toWire(), reset_seq: 0 });
+  }
+}
+
+/** Throws if the deliver policy does not allow the sequence. 0 means after the ack floor. */
+function resetStart({ config, state, stream }: Consumer, sequence: number): number {
+  if (sequence === 0) return state.floorStream + 1;
+  switch (config.deliver_policy) {
+    case "all":
+      break;
+    case "by_start_sequence":
+      if (sequence < config.opt_start_seq)
+        throw apiError("consumerInvalidReset", "below start seq");
+      break;
+    case "by_start_time":
+      if (sequence < sequenceAtTime(stream.store, config.opt_start_time)) {
+        throw apiError("consumerInvalidReset", "below start time");
+      }
+      break;
+    default:
+      throw apiError("consumerInvalidReset", "not allowed");
+  }
+  return Math.min(sequence, Number.MAX_SAFE_INTEGER);
+}

@@ -1,0 +1,238 @@
+/** The rows of the API's table for `$JS.API.CONSUMER.>`. */
+import { accountHash } from "../../core/index.ts";
+import type { Completion } from "../../storage/index.ts";
+import { newNuid } from "../advisories.ts";
+import { type ApiCall, type ApiRoute, EMPTY_PAGE, page } from "../api/call.ts";
+import { bool, decode, int64, oneOf, record, text, time } from "../api/codec.ts";
+import { type JsonObject, omitEmpty } from "../api/json-write.ts";
+import { LIST_PAGE_SIZE, NAMES_PAGE_SIZE, NANOS_PER_MILLI } from "../constants.ts";
+import { apiError } from "../errors.ts";
+import { appendHeader, getHeader } from "../headers.ts";
+import { compareNames, hasPathSeparator } from "../names.ts";
+import type { Stream } from "../stream/stream.ts";
+import { formatTimestamp, parseTime, ZERO_TIME } from "../time.ts";
+import { isValidGroupName } from "./checks.ts";
+import { CONSUMER_CONFIG, type ConsumerConfig, isInternal, withRequiredLevel } from "./config.ts";
+import { type Consumer, MAX_DURATION } from "./consumer.ts";
+import { consumersOf, findConsumer, GENERATED_NAME_LENGTH, putConsumer } from "./create.ts";
+import { PullOutlet } from "./outlet/pull.ts";
+import { STREAM_IDENTITY } from "./reset.ts";
+
+const CREATE_REQUEST = record("CreateConsumerRequest", {
+  stream_name: text,
+  config: CONSUMER_CONFIG,
+  action: oneOf(["", "create", "update"]),
+  pedantic: bool,
+});
+const PAGE_REQUEST = record("JSApiConsumersRequest", { offset: int64 });
+const PAUSE_REQUEST = record("JSApiConsumerPauseRequest", { pause_until: time });
+const UNPIN_REQUEST = record("JSApiConsumerUnpinRequest", { group: text });
+
+/** `ephemeral` and `durable` are the subjects of servers before 2.9. */
+type CreateForm = "ephemeral" | "named" | "durable";
+
+function createRoute(subject: string, form: CreateForm): ApiRoute {
+  const handle = (call: ApiCall): null => create(call, form);
+  return { subject, type: "consumer_create_response", ownChecks: true, handle };
+}
+
+export const CONSUMER_ROUTES: readonly ApiRoute[] = [
+  createRoute("CONSUMER.CREATE.*", "ephemeral"),
+  createRoute("CONSUMER.CREATE.*.*", "named"),
+  createRoute("CONSUMER.CREATE.*.*.>", "named"),
+  createRoute("CONSUMER.DURABLE.CREATE.*.*", "durable"),
+  {
+    subject: "CONSUMER.NAMES.*",
+    type: "consumer_names_response",
+    isInfo: true,
+    errorMembers: { ...EMPTY_PAGE, consumers: null },
+    handle: names,
+  },
+  {
+    subject: "CONSUMER.LIST.*",
+    type: "consumer_list_response",
+    isInfo: true,
+    errorMembers: { ...EMPTY_PAGE, consumers: [] },
+    handle: list,
+  },
+  {
+    subject: "CONSUMER.INFO.*.*",
+    type: "consumer_info_response",
+    isInfo: true,
+    ownChecks: true,
+    handle: info,
+  },
+  { subject: "CONSUMER.DELETE.*.*", type: "consumer_delete_response", handle: remove },
+  {
+    subject: "CONSUMER.PAUSE.*.*",
+    type: "consumer_pause_response",
+    ownChecks: true,
+    errorMembers: { paused: false, pause_until: ZERO_TIME },
+    handle: pause,
+  },
+  {
+    subject: "CONSUMER.UNPIN.*.*",
+    type: "consumer_unpin_response",
+    ownChecks: true,
+    handle: unpin,
+  },
+];
+
+function create(call: ApiCall, form: CreateForm): null {
+  const request = call.decode(CREATE_REQUEST);
+  call.checkLevel();
+  call.account();
+  if (request.stream_name !== call.arg(0)) throw apiError("streamMismatch");
+  const named = namedAsInSubject(request.config, form, call.arg(1), call.arg(2));
+  if (named.num_replicas > 1) throw apiError("streamReplicasNotSupported");
+  const stream = call.stream();
+  const config =
+    named.direct && named.sourcing && named.name !== "" ? forSourcing(stream, named) : named;
+  const identity = accountHash(stream.created);
+  if (
+    isInternal(config) &&
+    (getHeader(call.request.header, STREAM_IDENTITY) || identity) !== identity
+  ) {
+    throw apiError("consumerStreamIdentityMismatch", identity);
+  }
+  respondWhenSaved(call, (saved) => {
+    const consumer = putConsumer(stream, { ...request, config }, saved);
+    if (isInternal(config)) call.responseHeader = appendHeader("", STREAM_IDENTITY, identity);
+    if (consumer.pause.isPaused()) consumer.pause.announce();
+    return consumer.info();
+  });
+  return null;
+}
+
+/** Checks the config against the name and the filter in the request's subject. */
+function namedAsInSubject(
+  config: ConsumerConfig,
+  form: CreateForm,
+  name: string,
+  filter: string,
+): ConsumerConfig {
+  const durable = config.durable_name;
+  if (hasPathSeparator(form === "ephemeral" ? config.name : name)) {
+    throw apiError("consumerNameContainsPathSeparators");
+  }
+  if (form === "ephemeral") {
+    if (durable !== "") throw apiError("consumerEphemeralWithDurableName");
+    return config;
+  }
+  if (form === "durable" && durable === "") throw apiError("consumerDurableNameNotSet");
+  if (durable !== "" && durable !== name) throw apiError("consumerDurableNameNotMatchSubject");
+  if (filter !== "") {
+    if (config.filter_subjects.length > 0) throw apiError("consumerMultipleFiltersNotAllowed");
+    if (config.filter_subject !== filter) throw apiError("consumerCreateFilterSubjectMismatch");
+  }
+  return { ...config, name };
+}
+
+/**
+ * The consumer that a mirror or source gets. Where acknowledgements remove messages it is durable
+ * and acknowledged through flow control, so a message leaves only after the other side stored it.
+ */
+function forSourcing(stream: Stream, config: ConsumerConfig): ConsumerConfig {
+  if (stream.config.retention === "limits") {
+    return { ...config, name: `${config.name}-${newNuid(stream.host, GENERATED_NAME_LENGTH)}` };
+  }
+  return {
+    ...config,
+    direct: false,
+    durable_name: config.name,
+    ack_policy: "flow_control",
+    ack_wait: 0,
+    max_deliver: 0,
+    inactive_threshold: 0,
+  };
+}
+
+/** Responds with what `change` returns, once the store has called `saved`. */
+function respondWhenSaved(call: ApiCall, change: (saved: Completion) => JsonObject): void {
+  let members: JsonObject | undefined;
+  let outcome: Error | null | undefined;
+  const respond = (): void => {
+    if (members === undefined || outcome === undefined) return;
+    if (outcome === null) call.succeed(members);
+    else call.fail(apiError("consumerStoreFailed", outcome.message));
+  };
+  members = change((error) => {
+    outcome = error;
+    respond();
+  });
+  respond();
+}
+
+/** The consumer that the first two wildcards name. */
+function requireConsumer(call: ApiCall): Consumer {
+  const consumer = findConsumer(call.stream(), call.arg(1));
+  if (consumer === undefined) throw apiError("consumerNotFound");
+  return consumer;
+}
+
+function listed(stream: Stream): Consumer[] {
+  const consumers = consumersOf(stream).filter((consumer) => !consumer.isHidden);
+  return consumers.sort((a, b) => compareNames(a.name, b.name));
+}
+
+function names(call: ApiCall): JsonObject {
+  const { offset } = call.decodeOptional(PAGE_REQUEST);
+  const stream = call.stream();
+  const all = [...listed(stream).map(({ name }) => name), ...stream.offlineConsumers.keys()];
+  const { items, ...paging } = page(all.sort(compareNames), offset, NAMES_PAGE_SIZE);
+  return { ...paging, consumers: items };
+}
+
+function list(call: ApiCall): JsonObject {
+  const { offset } = call.decodeOptional(PAGE_REQUEST);
+  const stream = call.stream();
+  const { items, ...paging } = page(listed(stream), offset, LIST_PAGE_SIZE);
+  const offline = new Map([...stream.offlineConsumers].map(([name, { reason }]) => [name, reason]));
+  return {
+    ...paging,
+    consumers: items.map((consumer) => consumer.info(true)),
+    ...(offline.size > 0 && { missing: [...offline.keys()], offline }),
+  };
+}
+
+function info(call: ApiCall): JsonObject {
+  if (!call.isEmpty) throw apiError("notEmptyRequest");
+  call.checkLevel();
+  return requireConsumer(call).info();
+}
+
+function remove(call: ApiCall): JsonObject {
+  if (!call.isEmpty) throw apiError("notEmptyRequest");
+  const { offlineConsumers } = call.stream();
+  offlineConsumers.get(call.arg(1))?.destroy();
+  if (!offlineConsumers.delete(call.arg(1))) requireConsumer(call).delete();
+  return { success: true };
+}
+
+function pause(call: ApiCall): null {
+  const end = parseTime(call.decodeOptional(PAUSE_REQUEST).pause_until);
+  call.checkLevel();
+  const consumer = requireConsumer(call);
+  const until = end === null ? ZERO_TIME : formatTimestamp(end);
+  const pause_until = until === ZERO_TIME ? undefined : until;
+  respondWhenSaved(call, (saved) => {
+    consumer.update(withRequiredLevel({ ...consumer.config, pause_until }), saved);
+    const remaining = Math.min(
+      Math.round(consumer.pause.remaining() * NANOS_PER_MILLI),
+      MAX_DURATION,
+    );
+    return { paused: remaining > 0, pause_until: until, pause_remaining: omitEmpty(remaining) };
+  });
+  return null;
+}
+
+function unpin(call: ApiCall): JsonObject {
+  call.checkLevel();
+  const { group } = decode(call.text, UNPIN_REQUEST);
+  if (group === "") throw apiError("invalidJSON", "consumer group not specified");
+  if (!isValidGroupName(group)) throw apiError("consumerInvalidGroupName");
+  const { config, outlet } = requireConsumer(call);
+  if (!config.priority_groups.includes(group)) throw apiError("consumerInvalidPriorityGroup");
+  if (outlet instanceof PullOutlet) outlet.pin.release("admin", group);
+  return {};
+}

@@ -1,0 +1,137 @@
+/**
+ * Writes a consumer's state to its store. Changes are collected for a short time, so a message
+ * that is delivered and acknowledged within it is never written.
+ */
+import type { Millis } from "../../../core/index.ts";
+import type { Host, Timer } from "../../host.ts";
+import type { ConsumerStore } from "../../store/index.ts";
+import { NO_SLOT } from "./pending-table.ts";
+import type { ConsumerState } from "./consumer-state.ts";
+import { decodeState, RecordWriter, type SavedState } from "./format.ts";
+
+/** How long a change that nobody waits for stays unwritten. */
+const WRITE_DELAY: Millis = 50;
+/** A journal is replaced by a snapshot when it exceeds both of these sizes. */
+const MIN_COMPACTED_SIZE = 256 * 1024;
+const COMPACTED_SIZE_PER_ENTRY = 128;
+
+export class Journal {
+  readonly #host: Host;
+  readonly #state: ConsumerState;
+  /** Null if the state is not kept. */
+  readonly #store: ConsumerStore | null;
+  readonly #timer: Timer;
+
+  constructor(host: Host, state: ConsumerState, store: ConsumerStore | null) {
+    this.#host = host;
+    this.#state = state;
+    this.#store = store?.isPersistent === true ? store : null;
+    this.#timer = host.timer(() => this.#append());
+  }
+
+  /** Schedules a write. */
+  touch(): void {
+    if (this.#store !== null && !this.#timer.isSet) this.#timer.set(WRITE_DELAY);
+  }
+
+  /** Writes a scheduled change now. */
+  flush(): void {
+    if (!this.#timer.isSet) return;
+    this.#append();
+    this.#store?.flush();
+  }
+
+  /** Calls back when the state is written, or when the write has failed and will be retried. */
+  commit(done: () => void): void {
+    this.flush();
+    if (this.#store === null || this.#store.failure !== null) done();
+    else this.#store.whenCommitted(done);
+  }
+
+  /** Replaces the journal with the whole state. */
+  writeSnapshot(): void {
+    if (this.#store === null) return;
+    this.#store.replace(this.#snapshot());
+    this.#markSaved();
+  }
+
+  /** Drops a scheduled write. */
+  cancel(): void {
+    this.#timer.clear();
+  }
+
+  export(): SavedState {
+    return decodeState([this.#snapshot()]) as SavedState;
+  }
+
+  /** Puts a saved state in force. */
+  load({ entries, ...positions }: SavedState): void {
+    const state = Object.assign(this.#state, positions);
+    const offset = this.#clockOffset();
+    for (const [sequence, entry] of [...entries].sort(([a], [b]) => a - b)) {
+      const { deliveries, consumerSequence, time } = entry;
+      if (consumerSequence === 0) state.exhausted.set(sequence, deliveries);
+      else state.pending.add(sequence, consumerSequence, time - offset, deliveries);
+    }
+    if (this.#store !== null) this.#markSaved();
+  }
+
+  #append(): void {
+    const store = this.#store;
+    if (store === null) return;
+    const state = this.#state;
+    const entries = state.pending.size + state.exhausted.size;
+    if (store.journalBytes > Math.max(MIN_COMPACTED_SIZE, entries * COMPACTED_SIZE_PER_ENTRY)) {
+      this.writeSnapshot();
+      return;
+    }
+    const writer = new RecordWriter(state);
+    const offset = this.#clockOffset();
+    for (const sequence of state.changed) {
+      const slot = state.pending.find(sequence);
+      if (slot !== NO_SLOT) this.#writePending(writer, slot, offset);
+      else writer.entry(sequence, state.exhausted.get(sequence) ?? 0, 0, 0);
+    }
+    this.#writePendingFrom(writer, state.savedThrough + 1);
+    const bytes = writer.finish();
+    store.append(bytes, 0, bytes.length);
+    this.#markSaved();
+  }
+
+  #snapshot(): Uint8Array {
+    const writer = new RecordWriter(this.#state);
+    for (const [sequence, count] of this.#state.exhausted) writer.entry(sequence, count, 0, 0);
+    this.#writePendingFrom(writer, 0);
+    return writer.finish();
+  }
+
+  #writePendingFrom(writer: RecordWriter, sequence: number): void {
+    const { pending } = this.#state;
+    const offset = this.#clockOffset();
+    for (let slot = pending.findFrom(sequence); slot !== NO_SLOT; slot = pending.after(slot)) {
+      this.#writePending(writer, slot, offset);
+    }
+  }
+
+  #writePending(writer: RecordWriter, slot: number, offset: number): void {
+    const { pending } = this.#state;
+    const time = pending.time(slot) + offset;
+    writer.entry(
+      pending.sequence(slot),
+      pending.deliveries(slot),
+      pending.consumerSequence(slot),
+      time,
+    );
+  }
+
+  #markSaved(): void {
+    this.#state.savedThrough = this.#state.deliveredStream;
+    this.#state.changed.length = 0;
+    this.#timer.clear();
+  }
+
+  /** The wall clock minus the monotonic clock. */
+  #clockOffset(): number {
+    return this.#host.date() - this.#host.now();
+  }
+}

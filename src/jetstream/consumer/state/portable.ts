@@ -1,0 +1,76 @@
+/** A consumer as the entry `consumers/<name>` of a backup, in the JSON of nats-server. */
+import { decode, type Decoded, int64, mapOf, record, uint64 } from "../../api/codec.ts";
+import { type JsonObject, writeJson } from "../../api/json-write.ts";
+import { NANOS_PER_MILLI } from "../../constants.ts";
+import { CONSUMER_CONFIG, type ConsumerConfig } from "../config.ts";
+import type { SavedEntry, SavedState } from "./format.ts";
+
+const SEQUENCE_PAIR = record("SequencePair", { consumer_seq: uint64, stream_seq: uint64 });
+
+const PORTABLE_STATE = record("ConsumerState", {
+  delivered: SEQUENCE_PAIR,
+  ack_floor: SEQUENCE_PAIR,
+  /** By stream sequence: the consumer sequence, and nanoseconds since 1970. */
+  pending: mapOf(record("Pending", { sequence: uint64, timestamp: int64 })),
+  /** By stream sequence: the number of deliveries minus one. */
+  redelivered: mapOf(uint64),
+});
+
+const BACKUP_ENTRY = record("Consumer", { config: CONSUMER_CONFIG, state: PORTABLE_STATE });
+
+export type PortableState = Decoded<typeof PORTABLE_STATE>;
+
+export function writeBackupEntry(config: ConsumerConfig, state: SavedState): string {
+  const pending = new Map<string, JsonObject>();
+  const redelivered = new Map<string, number>();
+  for (const [sequence, { deliveries, consumerSequence, time }] of state.entries) {
+    const key = String(sequence);
+    // nats-server also counts the attempt that found the limit of deliveries reached.
+    if (consumerSequence === 0) redelivered.set(key, deliveries);
+    else {
+      const nanos = BigInt(Math.round(time)) * BigInt(NANOS_PER_MILLI);
+      pending.set(key, { Sequence: consumerSequence, Timestamp: nanos });
+      if (deliveries > 1) redelivered.set(key, deliveries - 1);
+    }
+  }
+  return writeJson({
+    config: CONSUMER_CONFIG.write(config),
+    state: {
+      delivered: { consumer_seq: state.deliveredConsumer, stream_seq: state.deliveredStream },
+      ack_floor: { consumer_seq: state.floorConsumer, stream_seq: state.floorStream },
+      pending: pending.size > 0 ? pending : undefined,
+      redelivered: redelivered.size > 0 ? redelivered : undefined,
+    },
+  });
+}
+
+/** Throws error 10025 if the text is not such an entry. */
+export function readBackupEntry(source: string): { config: ConsumerConfig; state: SavedState } {
+  const { config, state } = decode(source, BACKUP_ENTRY);
+  return { config, state: fromPortableState(state) };
+}
+
+/** Converts the state of a nats-server consumer. Entries that were never delivered are dropped. */
+export function fromPortableState(state: PortableState): SavedState {
+  const { delivered, ack_floor: floor, pending, redelivered } = state;
+  const entries = new Map<number, SavedEntry>();
+  for (const key of new Set([...pending.keys(), ...redelivered.keys()])) {
+    if (!/^[1-9]\d*$/.test(key) || Number(key) > delivered.stream_seq) continue;
+    const entry = pending.get(key);
+    const count = redelivered.get(key) ?? 0;
+    entries.set(Number(key), {
+      deliveries: Math.max(1, entry === undefined ? count : count + 1),
+      consumerSequence: entry === undefined ? 0 : Math.max(1, entry.sequence),
+      time: (entry?.timestamp ?? 0) / NANOS_PER_MILLI,
+    });
+  }
+  return {
+    deliveredConsumer: delivered.consumer_seq,
+    deliveredStream: delivered.stream_seq,
+    floorConsumer: Math.min(floor.consumer_seq, delivered.consumer_seq),
+    floorStream: Math.min(floor.stream_seq, delivered.stream_seq),
+    completeFrom: delivered.stream_seq + 1,
+    initialEnd: 0,
+    entries,
+  };
+}
