@@ -1,6 +1,7 @@
 /** All rows, in the table's order. */
 import { accountRows } from "./accounts.mjs";
 import { burstRows } from "./bursts.mjs";
+import { jetStreamRows } from "./jetstream.mjs";
 import { latencyRows } from "./latency.mjs";
 import { leafRows } from "./leaf.mjs";
 import { messageRows } from "./messages.mjs";
@@ -15,6 +16,7 @@ export const rows = [
   ...routeRows,
   ...latencyRows,
   ...burstRows,
+  ...jetStreamRows,
   ...processRows,
   ...accountRows,
   ...serviceRows,

@@ -1,0 +1,245 @@
+/**
+ * JetStream loads: publish, consume, work queue, key-value put and get. Each moves a fixed number
+ * of messages, counts the answers or deliveries that arrive, and checks the stream's state.
+ */
+import { performance } from "node:perf_hooks";
+import { cpuSeconds } from "../../lib/processes.mjs";
+import { JetStreamClient } from "./client.mjs";
+
+/**
+ * @typedef {{ port: number, pid: number, work: keyof typeof WORK, storage: "file" | "memory",
+ *   messages: number, payloadBytes: number, window: number, warmUp: boolean }} Job
+ *   `window`: requests that may be unanswered; 1 means one request at a time.
+ * @typedef {{ job: Job, name: string, count: number, client: JetStreamClient }} Run
+ */
+
+const DEFAULTS = { payloadBytes: 128, window: 4000, warmUp: true };
+/** The share of the measured messages that a warm-up moves through a stream of its own. */
+const WARM_UP_SHARE = 0.3;
+const KEYS = 10_000;
+const BATCH = 1000;
+const OPEN_PULLS = 4;
+const MAX_BLOCK_BYTES = 128 * 1024;
+const ACK_END = Buffer.from(" 0\r\n\r\n");
+const PUB = Buffer.from("PUB ");
+
+/**
+ * Each kind of work prepares its stream and returns the part that is timed.
+ * @satisfies {Record<string, (run: Run) => Promise<() => Promise<void>>>}
+ */
+const WORK = {
+  async publish(run) {
+    await createStream(run, {});
+    return async () => {
+      await publish(run, run.job.window);
+      await expectMessages(run, run.count);
+    };
+  },
+  async pull(run) {
+    await createStream(run, {});
+    await publish(run, DEFAULTS.window);
+    await createConsumer(run, { durable_name: "C", ack_policy: "explicit" });
+    return () => consume(run, true);
+  },
+  async ordered(run) {
+    await createStream(run, {});
+    await publish(run, DEFAULTS.window);
+    await createConsumer(run, { ack_policy: "none", max_deliver: 1, mem_storage: true });
+    return () => consume(run, false);
+  },
+  async workQueue(run) {
+    await createStream(run, { retention: "workqueue" });
+    await createConsumer(run, { durable_name: "C", ack_policy: "explicit" });
+    const producer = { ...run, client: await JetStreamClient.open(run.job.port) };
+    return async () => {
+      await Promise.all([publish(producer, run.job.window), consume(run, true)]);
+      await expectMessages(run, 0);
+    };
+  },
+  async put(run) {
+    await createBucket(run);
+    return async () => {
+      await put(run, run.count, run.job.window);
+      await expectMessages(run, Math.min(KEYS, run.count));
+    };
+  },
+  async get(run) {
+    const { client, name, count, job } = run;
+    await createBucket(run);
+    await put(run, KEYS, DEFAULTS.window);
+    const frames = keysOf(name).map((key) => client.frame(`$JS.API.DIRECT.GET.${name}.${key}`, ""));
+    // A status would have a space behind `NATS/1.0`.
+    const isValue = () => client.hasHeaders && client.bytes[client.payloadStart + 8] === 13;
+    return () => request(client, frames, count, job.window, isValue);
+  },
+};
+
+/**
+ * @param {Partial<Job> & Pick<Job, "port" | "pid" | "work" | "storage" | "messages">} given
+ * @returns {Promise<Record<string, number>>}
+ */
+export async function run(given) {
+  const job = { ...DEFAULTS, ...given };
+  const client = await JetStreamClient.open(job.port);
+  if (job.warmUp) {
+    const count = Math.ceil(job.messages * WARM_UP_SHARE);
+    await (
+      await WORK[job.work]({ job, client, name: "WARM", count })
+    )();
+    await client.api("STREAM.DELETE.WARM");
+  }
+  const timed = await WORK[job.work]({ job, client, name: "BENCH", count: job.messages });
+  const serverBefore = cpuSeconds(job.pid);
+  const generatorBefore = process.cpuUsage();
+  const began = performance.now();
+  await timed();
+  const seconds = (performance.now() - began) / 1000;
+  const serverSeconds = cpuSeconds(job.pid) - serverBefore;
+  const { user, system } = process.cpuUsage(generatorBefore);
+  return {
+    rate: job.messages / seconds,
+    serverMicrosEach: (serverSeconds * 1e6) / job.messages,
+    serverCpu: serverSeconds / seconds,
+    generatorCpu: (user + system) / 1e6 / seconds,
+  };
+}
+
+/**
+ * @param {Run} run
+ * @param {object} config
+ */
+function createStream({ client, name, job }, config) {
+  const subjects = [`${name}.>`];
+  return client.api(`STREAM.CREATE.${name}`, { name, subjects, storage: job.storage, ...config });
+}
+
+/** @param {Run} run */
+function createBucket(run) {
+  const config = { max_msgs_per_subject: 1, discard: "new", allow_direct: true };
+  return createStream(run, { ...config, allow_rollup_hdrs: true, deny_delete: true });
+}
+
+/**
+ * @param {Run} run
+ * @param {{ ack_policy: string } & Record<string, unknown>} config
+ */
+function createConsumer({ client, name }, config) {
+  const limit = config.ack_policy === "none" ? {} : { max_ack_pending: 10 * BATCH };
+  return client.api(`CONSUMER.CREATE.${name}.C`, {
+    stream_name: name,
+    config: { ...config, ...limit },
+  });
+}
+
+/**
+ * @param {Run} run
+ * @param {number} expected
+ */
+async function expectMessages({ client, name }, expected) {
+  const { state } = await client.api(`STREAM.INFO.${name}`);
+  if (state.messages !== expected) throw new Error(`${state.messages} stored, not ${expected}`);
+}
+
+/** @param {string} name */
+function keysOf(name) {
+  return Array.from({ length: KEYS }, (_, i) => `${name}.device.${(i * 7919) % KEYS}`);
+}
+
+/**
+ * @param {Run} run
+ * @param {number} window
+ */
+function publish({ client, name, job, count }, window) {
+  const frame = client.frame(`${name}.eu.created`, "x".repeat(job.payloadBytes));
+  const frames = Array.from({ length: Math.ceil(MAX_BLOCK_BYTES / frame.length) }, () => frame);
+  return request(client, frames, count, window, () => isStored(client));
+}
+
+/**
+ * @param {Run} run
+ * @param {number} count
+ * @param {number} window
+ */
+function put({ client, name, job }, count, window) {
+  const frames = keysOf(name).map((key) => client.frame(key, "x".repeat(job.payloadBytes)));
+  return request(client, frames, count, window, () => isStored(client));
+}
+
+/**
+ * An acknowledgement starts with `{"stream"` and an error with `{"error"`.
+ * @param {JetStreamClient} client
+ */
+function isStored(client) {
+  return !client.hasHeaders && client.bytes[client.payloadStart + 2] === 115;
+}
+
+/**
+ * Sends the frames in a cycle until `count` of them are answered.
+ * @param {JetStreamClient} client
+ * @param {string[]} frames
+ * @param {number} count
+ * @param {number} window
+ * @param {() => boolean} isGood checks the current answer
+ * @returns {Promise<void>}
+ */
+function request(client, frames, count, window, isGood) {
+  const block = Buffer.from(frames.join(""), "latin1");
+  const starts = [0];
+  for (const frame of frames) starts.push(Number(starts.at(-1)) + frame.length);
+  let [sent, answered] = [0, 0];
+  return new Promise((resolve) => {
+    client.onFrame = () => {
+      if (!isGood()) throw new Error(`request ${answered + 1} failed: ${client.text()}`);
+      answered++;
+    };
+    client.onBatchEnd = () => {
+      if (answered === count) resolve();
+      const limit = Math.min(count, answered + window);
+      while (sent < limit) {
+        const first = sent % frames.length;
+        const last = Math.min(frames.length, first + limit - sent);
+        client.socket.write(block.subarray(starts[first], starts[last]));
+        sent += last - first;
+      }
+    };
+    client.onBatchEnd();
+  });
+}
+
+/**
+ * Pulls all messages in batches, then waits until the consumer's ack floor has reached the last.
+ * @param {Run} run
+ * @param {boolean} acknowledges
+ */
+async function consume({ client, name, count, job }, acknowledges) {
+  const next = `$JS.API.CONSUMER.MSG.NEXT.${name}.C`;
+  const acks = Buffer.alloc(2 * BATCH * OPEN_PULLS * 128);
+  let [requested, received, ackBytes] = [0, 0, 0];
+  await new Promise((resolve) => {
+    client.onFrame = () => {
+      const { bytes, sizesAt, payloadStart, payloadEnd } = client;
+      if (client.hasHeaders || payloadEnd - payloadStart !== job.payloadBytes) {
+        throw new Error(`delivery ${received + 1} is wrong: ${client.text()}`);
+      }
+      received++;
+      if (!acknowledges) return;
+      let at = client.lineStart;
+      while (bytes[at] !== 36) at++;
+      for (const byte of PUB) acks[ackBytes++] = byte;
+      while (at < sizesAt) acks[ackBytes++] = Number(bytes[at++]);
+      for (const byte of ACK_END) acks[ackBytes++] = byte;
+    };
+    client.onBatchEnd = () => {
+      while (requested < count && requested - received <= (OPEN_PULLS - 1) * BATCH) {
+        const batch = Math.min(BATCH, count - requested);
+        ackBytes += acks.write(client.frame(next, `{"batch":${batch}}`), ackBytes, "latin1");
+        requested += batch;
+      }
+      if (ackBytes > 0) client.socket.write(Buffer.from(acks.subarray(0, ackBytes)));
+      ackBytes = 0;
+      if (received === count) resolve(undefined);
+    };
+    client.onBatchEnd();
+  });
+  while ((await client.api(`CONSUMER.INFO.${name}.C`))["ack_floor"].stream_seq < count);
+}
