@@ -3,6 +3,7 @@ import { ACCOUNT_ROUTES, CLUSTER_ROUTES } from "./api/account-routes.ts";
 import type { ApiRoute } from "./api/call.ts";
 import { STREAM_ROUTES } from "./api/stream-routes.ts";
 import { CONSUMER_ROUTES, recoverConsumers } from "./consumer/index.ts";
+import { attachSourcing } from "./sourcing/index.ts";
 import type { Stream } from "./stream/stream.ts";
 
 export interface Feature {
@@ -19,4 +20,5 @@ export const FEATURES: readonly Feature[] = [
   { routes: STREAM_ROUTES },
   { routes: CLUSTER_ROUTES },
   { routes: CONSUMER_ROUTES, attach: recoverConsumers },
+  { attach: attachSourcing },
 ];

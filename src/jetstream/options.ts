@@ -24,6 +24,8 @@ export interface JetStreamOptions {
   readonly maxPayload: number;
   /** Feature flag `js_ack_fc_v2`. */
   readonly ackV2: boolean;
+  /** Feature flag `js_api_reply_v2`. */
+  readonly replyV2: boolean;
   readonly limits: ServerLimits;
 }
 
@@ -55,6 +57,7 @@ export const DEFAULT_OPTIONS: JetStreamOptions = {
   maxPending: 64 * 2 ** 20,
   maxPayload: 2 ** 20,
   ackV2: false,
+  replyV2: false,
   limits: {
     maxAckPending: 0,
     maxRequestBatch: 0,

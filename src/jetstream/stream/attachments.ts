@@ -1,7 +1,7 @@
 /** What a stream knows of its consumers and of its mirror or sources. */
 import type { Latin1 } from "../../core/index.ts";
 import type { JsonObject } from "../api/json-write.ts";
-import type { StreamConfig } from "./config.ts";
+import type { SourcingStatus } from "../sourcing/sourcing.ts";
 
 /**
  * Why one message left the stream: an acknowledgement under interest or work-queue retention, the
@@ -19,6 +19,8 @@ export interface StreamConsumer {
   readonly isHidden: boolean;
   /** What an update of the stream's `consumer_limits` is checked against. */
   readonly config: { readonly max_ack_pending: number; readonly inactive_threshold: number };
+  /** The members of `ConsumerInfo`. `isListed` leaves out the server's version. */
+  info(isListed: boolean): JsonObject;
   /** Whether the consumer's filter matches. */
   matches(subject: Latin1): boolean;
   /** Whether the message matches and the consumer has yet to deliver it or get its ack. */
@@ -37,6 +39,9 @@ export interface StreamSourcing {
   /** The members `mirror` and `sources` of the stream's info. */
   info(): JsonObject;
   /** `stream.config` has changed. */
-  update(previous: StreamConfig): void;
+  update(): void;
+  /** A leaf link of the account has come up. */
+  linkUp(): void;
+  status(): SourcingStatus[];
   stop(isDeleted: boolean): void;
 }

@@ -124,7 +124,7 @@ export class Stream {
     if (config.retention === "interest" && previous.retention !== "interest") this.removeUnneeded();
     this.#ingest.configure();
     this.direct.configure();
-    this.sourcing?.update(previous);
+    this.sourcing?.update();
     this.advise("modify");
     this.store.saveMeta(encodeStreamMeta({ config, created: this.created }), saved);
   }

@@ -1,0 +1,289 @@
+/**
+ * Copies one origin into a stream, as a client of the origin's API.
+ *
+ *     unreachable -> requesting -> active
+ *          ^            |  ^         |
+ *          |            v  |         v
+ *          +-------- retrying <------+
+ *
+ * A follower watches the interest in the origin's API. It becomes `unreachable` from any state when
+ * that interest goes, and requests a consumer as soon as it returns.
+ */
+import { latin1ToUtf8, type Millis, type WallTime } from "../../core/index.ts";
+import { type ApiError, apiError } from "../errors.ts";
+import type { Closable, Inbound, Target, Timer } from "../host.ts";
+import { send } from "../messaging.ts";
+import { Delivery } from "./delivery.ts";
+import type { Origin } from "./origin.ts";
+import { type Position, savePosition } from "./position.ts";
+import {
+  API_LEVELS,
+  consumerRequest,
+  readResponse,
+  type RemoteConsumer,
+  replySubject,
+} from "./request.ts";
+import { Session, type SessionEnd } from "./session.ts";
+import type { SourcingTarget } from "./target.ts";
+
+export type FollowerState = "unreachable" | "requesting" | "active" | "retrying" | "stopped";
+
+/** The pause after an error grows by this much with each further one, up to the maximum. */
+const RETRY_STEP: Millis = 2000;
+const MAX_RETRY_PAUSE: Millis = 10_000;
+/** The shortest time between two requests, after a gap in the deliveries. */
+const MIN_REQUEST_GAP: Millis = 500;
+/** The timeout doubles, because the response may wait behind much data on a slow link. */
+const FIRST_RESPONSE_TIMEOUT: Millis = 1500;
+const MAX_RESPONSE_TIMEOUT: Millis = 30_000;
+/** The origin sends a heartbeat every second. */
+const MAX_SILENCE: Millis = 10_000;
+const MAX_SILENCE_AFTER_RECONNECT: Millis = 1300;
+/** Time for a new link's interest to arrive. */
+const RECONNECT_PAUSE: Millis = 100;
+const ERR_INVALID_JSON = 10_025;
+const ERR_API_LEVEL = 10_185;
+const ERR_IDENTITY = 10_225;
+
+export class Follower {
+  readonly origin: Origin;
+  readonly position: Position;
+  state: FollowerState = "retrying";
+  /** Messages that the origin has not delivered yet, as of the last delivery. */
+  pending = 0;
+  /** When the origin was last heard from; null if never. */
+  heardAt: Millis | null = null;
+  /** The error that stream info shows, until a consumer works again. */
+  apiError: ApiError | null = null;
+  /** The last problem of any kind. It is kept after recovery. */
+  lastError: { readonly text: string; readonly at: WallTime } | null = null;
+  readonly #target: SourcingTarget;
+  readonly #delivery: Delivery;
+  readonly #timer: Timer;
+  readonly #api: Target;
+  readonly #apiWatch: Closable;
+  #reply: Closable | null = null;
+  #session: Session | null = null;
+  #failures = 0;
+  #requestedAt: Millis = -Infinity;
+  /** The session must have heard something since this time when the timer fires. */
+  #checkedAt: Millis = 0;
+  #subscribesEarly = false;
+  #isSaveDue = false;
+
+  constructor(target: SourcingTarget, origin: Origin, position: Position) {
+    this.#target = target;
+    this.origin = origin;
+    this.position = position;
+    this.#delivery = new Delivery(origin, () => target.host.random());
+    this.#timer = target.host.timer(() => this.#timeout());
+    this.#api = target.bus.target(consumerRequest(target, origin, position, 4).subject);
+    this.#apiWatch = this.#api.watchInterest(() => this.#request());
+    this.#timer.set(0);
+  }
+
+  /** A leaf link has come up. It may replace a dead one without any change of interest. */
+  linkUp(): void {
+    if (this.state === "stopped" || this.state === "unreachable") return;
+    this.#failures = 0;
+    this.#checkedAt = this.#target.host.now();
+    if (this.state === "active") this.#timer.set(MAX_SILENCE_AFTER_RECONNECT);
+    else if (this.state === "retrying") this.#timer.set(RECONNECT_PAUSE);
+    else this.#timer.set(FIRST_RESPONSE_TIMEOUT);
+  }
+
+  /** `isRemoved`: nobody will continue, so the origin may delete the consumer. */
+  stop(isRemoved: boolean): void {
+    this.#enter("stopped");
+    this.#timer.clear();
+    this.#apiWatch.close();
+    const { origin, position } = this;
+    if (!isRemoved || origin.config.consumer) return;
+    const { bus, domain } = this.#target;
+    const subject = `CONSUMER.DELETE.${origin.config.name}.${position.consumer}`;
+    const reply = replySubject(this.#target, origin, position.consumer);
+    send(bus, origin.apiSubject(subject, domain), "", { reply });
+  }
+
+  save(): void {
+    savePosition(this.#target.store, this.origin.key, this.position);
+  }
+
+  #enter(state: FollowerState): void {
+    this.state = state;
+    this.#reply?.close();
+    this.#session?.close();
+    this.#reply = this.#session = null;
+  }
+
+  #request(attempt = 0): void {
+    const { bus, host, store } = this.#target;
+    if (!this.#api.hasInterest()) {
+      this.#enter("unreachable");
+      this.#timer.clear();
+      this.#failures = 0;
+      this.#noteError(`no server answers on "${this.origin.api}"`);
+      return;
+    }
+    this.#enter("requesting");
+    if (this.origin.kind === "mirror") this.position.seq = store.lastSeq;
+    const level = API_LEVELS[this.origin.kind][attempt] ?? 0;
+    const request = consumerRequest(this.#target, this.origin, this.position, level);
+    this.#reply = bus.subscribe(request.reply, (message) => this.#respond(message, attempt));
+    if (this.#subscribesEarly) this.#session = this.#open(request.deliverSubject);
+    this.#requestedAt = host.now();
+    this.#timer.set(Math.min(FIRST_RESPONSE_TIMEOUT * 2 ** this.#failures, MAX_RESPONSE_TIMEOUT));
+    send(bus, request.subject, request.body, request);
+  }
+
+  #respond(message: Inbound, attempt: number): void {
+    const { kind, config } = this.origin;
+    const response = readResponse(message);
+    if ("deliverSubject" in response) {
+      if (!config.consumer || response.needsConfirmation) this.#activate(response);
+      else this.#refused(apiError(`${kind}ConsumerRequiresAckFC`));
+      return;
+    }
+    const isTooNew = response.errCode === ERR_API_LEVEL || response.errCode === ERR_INVALID_JSON;
+    if (isTooNew && attempt + 1 < API_LEVELS[kind].length) this.#request(attempt + 1);
+    else if (response.errCode === ERR_IDENTITY && this.position.identity !== "") {
+      this.#restart();
+      this.#request();
+    } else this.#refused(response);
+  }
+
+  #refused(error: ApiError): void {
+    const { kind, config } = this.origin;
+    const what =
+      kind === "mirror"
+        ? "for create mirror consumer"
+        : `for stream ${this.#target.name} create source consumer ${config.name}`;
+    const text = `${error.message} (${error.errCode})`;
+    this.#fail(error, text, `JetStream error response ${what}: ${text}`);
+  }
+
+  /** Logs an error once, however often it repeats, and tries again after a pause. */
+  #fail(error: ApiError, text: string, line: string): void {
+    if (this.apiError?.message !== error.message) this.#target.host.log("warn", line);
+    this.apiError = error;
+    this.#noteError(text);
+    this.#enter("retrying");
+    this.#timer.set(Math.min(++this.#failures * RETRY_STEP, MAX_RETRY_PAUSE));
+  }
+
+  #noteError(text: string): void {
+    this.lastError = { text, at: this.#target.host.date() };
+  }
+
+  /** The origin is a new stream with the old name: its sequences start again. */
+  #restart(): void {
+    const origin = `JetStream source stream ${JSON.stringify(this.origin.config.name)}`;
+    const line = `${origin} for stream ${this.#label} was recreated, resetting source state`;
+    this.#target.host.log("warn", line);
+    Object.assign(this.position, { seq: 0, identity: "", since: "" });
+    this.save();
+  }
+
+  get #label(): string {
+    return `'${this.#target.bus.accountName} > ${this.#target.name}'`;
+  }
+
+  #activate(consumer: RemoteConsumer): void {
+    const { position, origin } = this;
+    const { host } = this.#target;
+    const known = position.identity;
+    if (known !== "" && consumer.identity !== "" && known !== consumer.identity) {
+      if (origin.kind === "source") {
+        this.#restart();
+        this.#request();
+        return;
+      }
+      const text = `the origin was recreated; its messages up to sequence ${position.seq} are skipped`;
+      host.log("warn", `JetStream mirror ${this.#label}: ${text}`);
+      this.#noteError(text);
+    }
+    position.identity = consumer.identity || known;
+    // Nothing before the consumer's first message will ever come.
+    if (consumer.startsAfter > position.seq) {
+      position.seq = consumer.startsAfter;
+      if (origin.kind === "mirror") this.#target.store.skipTo(position.seq);
+    }
+    this.save();
+    const early = this.#session?.subject === consumer.deliverSubject ? this.#session : null;
+    if (early !== null) this.#session = null;
+    this.#enter("active");
+    this.#session = early ?? this.#open(consumer.deliverSubject);
+    this.apiError = null;
+    this.#failures = 0;
+    this.pending = consumer.pending;
+    this.heardAt = this.#checkedAt = host.now();
+    this.#timer.set(MAX_SILENCE);
+    this.#delivery.expect(consumer.name, position.identity);
+    this.#session.start(consumer);
+  }
+
+  #open(subject: RemoteConsumer["deliverSubject"]): Session {
+    const { host } = this.#target;
+    return new Session(this.#target, subject, {
+      delivery: this.#delivery,
+      position: this.position,
+      isMirror: this.origin.kind === "mirror",
+      heard: (pending) => {
+        this.heardAt = host.now();
+        if (pending !== null) this.pending = pending;
+      },
+      moving: () => {
+        if (this.#isSaveDue || this.origin.kind === "mirror") return;
+        this.#isSaveDue = true;
+        host.defer(this.#saveDeferred);
+      },
+      ended: (end) => this.#ended(end),
+    });
+  }
+
+  readonly #saveDeferred = (): void => {
+    this.#isSaveDue = false;
+    if (this.state !== "stopped") this.save();
+  };
+
+  #ended(end: SessionEnd): void {
+    const { kind, config } = this.origin;
+    if (end === "stalled") {
+      const error = apiError("sourceConsumerFlowControlStalled");
+      const problem = "is stalled on flow control, replies are not reaching the consumer";
+      const line = `JetStream stream ${this.#label} ${kind} '${config.name}' ${problem}`;
+      this.#fail(error, `${error.message}: responses on "$JS.FC.>" do not reach the origin`, line);
+      return;
+    }
+    this.#enter("retrying");
+    if (end === "gap" || end === "missedStart") {
+      // A wildcard subscriber makes the origin deliver before this server has subscribed.
+      this.#subscribesEarly = end === "missedStart" && !this.#subscribesEarly && !config.consumer;
+      this.#timer.set(Math.max(0, this.#requestedAt + MIN_REQUEST_GAP - this.#target.host.now()));
+      return;
+    }
+    const text = `cannot store a message: ${end.message}`;
+    if (this.lastError?.text !== text) {
+      this.#target.host.log("warn", `JetStream ${kind} "${config.name}" of ${this.#label} ${text}`);
+    }
+    this.#noteError(text);
+    this.#timer.set(RETRY_STEP);
+  }
+
+  #timeout(): void {
+    const now = this.#target.host.now();
+    if (this.state === "active") {
+      const heardAt = this.heardAt ?? 0;
+      if (heardAt > this.#checkedAt) {
+        this.#checkedAt = heardAt;
+        this.#timer.set(heardAt + MAX_SILENCE - now);
+        return;
+      }
+      this.#noteError("the origin stopped sending heartbeats");
+    } else if (this.state === "requesting") {
+      this.#failures++;
+      this.#noteError(`no response to "${latin1ToUtf8(this.#api.subject)}"`);
+    }
+    this.#request();
+  }
+}

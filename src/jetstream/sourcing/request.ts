@@ -1,0 +1,163 @@
+/** The request that creates or resets a consumer at the origin, and its response. */
+import { accountHash, type Latin1, parseJson, utf8ToLatin1 } from "../../core/index.ts";
+import { omitEmpty, writeJson } from "../api/json-write.ts";
+import { ApiError, apiError } from "../errors.ts";
+import { appendHeader, getHeader, headerOf, REQUIRED_API_LEVEL } from "../headers.ts";
+import type { Inbound } from "../host.ts";
+import { bodyTextOf } from "../messaging.ts";
+import type { Origin } from "./origin.ts";
+import type { Position } from "./position.ts";
+import type { SourcingTarget } from "./target.ts";
+
+const IDENTITY_HEADER = "Nats-Stream-Identity";
+const SECOND = 1e9;
+const DIGITS = "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";
+
+/**
+ * The API levels to try, in order. Level 5 detects a re-created origin, level 4 sources work queues
+ * without loss, and 0 is for servers before 2.14.
+ */
+export const API_LEVELS = { source: [5, 4, 0], mirror: [4, 0] } as const;
+
+export interface ConsumerRequest {
+  readonly subject: Latin1;
+  readonly reply: Latin1;
+  readonly header: string;
+  readonly body: string;
+  readonly deliverSubject: Latin1;
+}
+
+/** The consumer that an origin has set up. */
+export interface RemoteConsumer {
+  readonly name: string;
+  readonly deliverSubject: Latin1;
+  /** The origin keeps a message until a flow control response confirms it. */
+  readonly needsConfirmation: boolean;
+  /** It delivers the messages after this sequence; 0 if it has delivered some already. */
+  readonly startsAfter: number;
+  readonly pending: number;
+  readonly identity: string;
+}
+
+function unique({ host }: SourcingTarget): string {
+  return Array.from(host.randomBytes(8), (byte) => DIGITS.charAt(byte % DIGITS.length)).join("");
+}
+
+/** The name that nats-server would choose. `isRepeated`: another source has the same origin name. */
+export function consumerName(target: SourcingTarget, origin: Origin, isRepeated: boolean): string {
+  const { name, bus, domain } = target;
+  const hash = accountHash(`${name} ${bus.accountName}${domain === "" ? "" : ` ${domain}`}`);
+  if (origin.kind === "mirror") return `JS_MIRROR_${hash}`;
+  return `JS_SRC_${accountHash(isRepeated ? `${hash} ${origin.key}` : hash)}`;
+}
+
+export function replySubject(target: SourcingTarget, origin: Origin, consumer: string): Latin1 {
+  const account = accountHash(target.bus.accountName);
+  const scope = `${origin.domain || "_"}.${account}.${origin.config.name}.${consumer}.`;
+  return utf8ToLatin1(`$JSC.R.${target.replyV2 ? scope : ""}${unique(target)}`);
+}
+
+export function consumerRequest(
+  target: SourcingTarget,
+  origin: Origin,
+  position: Position,
+  level: number,
+): ConsumerRequest {
+  const { name: stream, consumer } = origin.config;
+  let header = level === 0 ? "" : appendHeader("", REQUIRED_API_LEVEL, String(level));
+  if (level === 5) header = appendHeader(header, IDENTITY_HEADER, position.identity);
+  if (consumer) {
+    const name = consumer.name ?? "";
+    return {
+      subject: origin.apiSubject(`CONSUMER.RESET.${stream}.${name}`, target.domain),
+      reply: replySubject(target, origin, name),
+      header,
+      body: "",
+      deliverSubject: utf8ToLatin1(consumer.deliver_subject ?? ""),
+    };
+  }
+  // An older origin does not make the name unique itself.
+  const name = level === 0 ? `${position.consumer}_${unique(target)}` : position.consumer;
+  const deliverSubject = origin.deliverSubject(unique(target));
+  const { filters } = origin;
+  const filter = filters.length === 1 ? filters[0] : undefined;
+  const scope = origin.kind === "mirror" ? "_nats.mirror" : "_nats.src";
+  const config = {
+    name,
+    ...startOf(origin, position),
+    ack_policy: "none",
+    ack_wait: 22 * 3600 * SECOND,
+    max_deliver: 1,
+    filter_subject: filter,
+    filter_subjects: filters.length > 1 ? filters : undefined,
+    replay_policy: "instant",
+    flow_control: true,
+    deliver_subject: deliverSubject,
+    idle_heartbeat: SECOND,
+    inactive_threshold: 10 * SECOND,
+    num_replicas: 0,
+    direct: true,
+    sourcing: omitEmpty(level > 0),
+    metadata: {
+      [`${scope}.acc`]: target.bus.accountName,
+      [`${scope}.domain`]: omitEmpty(target.domain),
+      [`${scope}.stream`]: target.name,
+    },
+  };
+  const create = `CONSUMER.CREATE.${stream}${filter === undefined ? "" : `.${name}.${filter}`}`;
+  return {
+    subject: origin.apiSubject(create, target.domain),
+    reply: replySubject(target, origin, name),
+    header,
+    body: writeJson({ stream_name: stream, config, action: "" }),
+    deliverSubject: utf8ToLatin1(deliverSubject),
+  };
+}
+
+function startOf({ config }: Origin, { seq, since }: Position) {
+  const first = seq > 0 ? seq + 1 : (config.opt_start_seq ?? 0);
+  if (first > 0) return { deliver_policy: "by_start_sequence", opt_start_seq: first };
+  const time = since || (config.opt_start_time ?? "");
+  if (time !== "") return { deliver_policy: "by_start_time", opt_start_time: time };
+  return { deliver_policy: "all" };
+}
+
+export function readResponse(message: Inbound): RemoteConsumer | ApiError {
+  const parsed = parseJson(bodyTextOf(message));
+  const response = parsed.ok ? parsed.value : null;
+  const error = member(response, "error");
+  if (typeof error === "object" && error !== null) {
+    const description = text(error, "description").slice(0, 1024);
+    return new ApiError(count(error, "code"), count(error, "err_code"), description);
+  }
+  const config = member(response, "config");
+  const deliverSubject = text(config, "deliver_subject");
+  const identity = getHeader(headerOf(message), IDENTITY_HEADER) ?? "";
+  // Both values are written into protocol lines and headers.
+  if (!/^[^\s*>]+$/.test(deliverSubject) || /\s/.test(identity)) {
+    return apiError("sourceConsumerSetupFailed", "invalid consumer create response");
+  }
+  const delivered = member(response, "delivered");
+  return {
+    name: text(response, "name"),
+    deliverSubject: utf8ToLatin1(deliverSubject),
+    needsConfirmation: text(config, "ack_policy") === "flow_control",
+    startsAfter: count(delivered, "consumer_seq") === 0 ? count(delivered, "stream_seq") : 0,
+    pending: count(response, "num_pending"),
+    identity,
+  };
+}
+
+function member(object: unknown, name: string): unknown {
+  return typeof object === "object" && object !== null ? Reflect.get(object, name) : undefined;
+}
+
+function text(object: unknown, name: string): string {
+  const value = member(object, name);
+  return typeof value === "string" ? value : "";
+}
+
+function count(object: unknown, name: string): number {
+  const value = member(object, name);
+  return typeof value === "number" && Number.isSafeInteger(value) && value > 0 ? value : 0;
+}

@@ -1,0 +1,162 @@
+/** The deliveries of one consumer at the origin: their order, their storage and flow control. */
+import type { Latin1 } from "../../core/index.ts";
+import type { ApiError } from "../errors.ts";
+import { appendHeader, getHeader, headerOf } from "../headers.ts";
+import type { Closable, Inbound } from "../host.ts";
+import { replyOf, send } from "../messaging.ts";
+import { type Delivery, isControl } from "./delivery.ts";
+import type { Position } from "./position.ts";
+import type { RemoteConsumer } from "./request.ts";
+import type { SourcingTarget } from "./target.ts";
+
+/** `missedStart` is a gap before the first message. An error is the stream's refusal to store. */
+export type SessionEnd = "gap" | "missedStart" | "stalled" | ApiError;
+
+export interface SessionOwner {
+  readonly delivery: Delivery;
+  readonly position: Position;
+  readonly isMirror: boolean;
+  /** Something arrived. `pending` is null if the message does not tell. */
+  heard(pending: number | null): void;
+  /** The position is about to change. */
+  moving(): void;
+  ended(end: SessionEnd): void;
+}
+
+/** Heartbeats that repeat an answered flow control request before the session counts as stalled. */
+const MAX_STALLED_HEARTBEATS = 3;
+/** A mirror with fewer pending messages answers direct gets. */
+const CAUGHT_UP = 10;
+/** Deliveries that may arrive before the response; more than the origin's first window. */
+const MAX_EARLY_BYTES = 16 * 1024 * 1024;
+
+export class Session {
+  readonly subject: Latin1;
+  readonly #target: SourcingTarget;
+  readonly #owner: SessionOwner;
+  readonly #subscription: Closable;
+  /** Copies of what arrived before `start`; null afterwards. */
+  #early: Inbound[] | null = [];
+  #earlyBytes = 0;
+  #needsConfirmation = false;
+  #consumerSeq = 0;
+  /** The stream sequence of the last delivery that was counted. */
+  #countedSeq = 0;
+  #stalledHeartbeats = 0;
+  #unsentResponses = 0;
+  #isClosed = false;
+
+  constructor(target: SourcingTarget, subject: Latin1, owner: SessionOwner) {
+    this.subject = subject;
+    this.#target = target;
+    this.#owner = owner;
+    this.#subscription = target.bus.subscribe(subject, (message) => this.#receive(message));
+  }
+
+  start(consumer: RemoteConsumer): void {
+    const early = this.#early ?? [];
+    this.#early = null;
+    this.#needsConfirmation = consumer.needsConfirmation;
+    this.#countedSeq = consumer.startsAfter;
+    if (this.#owner.isMirror && consumer.pending < CAUGHT_UP) this.#target.mirrorCaughtUp();
+    for (const message of early) if (!this.#isClosed) this.#receive(message);
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#subscription.close();
+  }
+
+  #receive(message: Inbound): void {
+    if (this.#early !== null) {
+      this.#earlyBytes += message.size + message.replyEnd - message.replyStart;
+      if (this.#earlyBytes <= MAX_EARLY_BYTES) this.#early.push(copyOf(message));
+    } else if (this.#owner.delivery.read(message)) this.#deliver(message);
+    else if (isControl(message)) this.#control(message);
+  }
+
+  /** HOT PATH. */
+  #deliver(message: Inbound): void {
+    const owner = this.#owner;
+    const { delivery, position } = owner;
+    const { streamSeq, consumerSeq } = delivery;
+    if (delivery.deliveries > 1) return;
+    owner.heard(delivery.pending);
+    const isNext = consumerSeq === this.#consumerSeq + 1;
+    if (streamSeq > position.seq) {
+      if (!isNext) {
+        this.#gap();
+        return;
+      }
+      owner.moving();
+      const copy = delivery.message(message);
+      const refusal = owner.isMirror ? this.#target.storeMirrored(copy) : this.#target.storeSourced(copy);
+      if (refusal !== null) {
+        owner.heard(delivery.pending + 1);
+        owner.ended(refusal);
+        return;
+      }
+      position.seq = streamSeq;
+      if (owner.isMirror && delivery.pending < CAUGHT_UP) this.#target.mirrorCaughtUp();
+    } else if (!isNext || streamSeq <= this.#countedSeq) return;
+    // A durable consumer repeats what was stored but not confirmed. That is only counted.
+    this.#consumerSeq = consumerSeq;
+    this.#countedSeq = streamSeq;
+    this.#stalledHeartbeats = 0;
+  }
+
+  #gap(): void {
+    this.#owner.ended(this.#consumerSeq === 0 ? "missedStart" : "gap");
+  }
+
+  #control(message: Inbound): void {
+    if (message.replyEnd > message.replyStart) {
+      this.#owner.heard(null);
+      this.#confirm(replyOf(message));
+      return;
+    }
+    const header = headerOf(message);
+    const delivered = Number(getHeader(header, "Nats-Last-Consumer") ?? 0);
+    const stalled = getHeader(header, "Nats-Consumer-Stalled");
+    this.#owner.heard(null);
+    if (delivered > 0 && delivered !== this.#consumerSeq) this.#gap();
+    else if (stalled === undefined) this.#stalledHeartbeats = 0;
+    else if (this.#unsentResponses > 0) return;
+    else if (++this.#stalledHeartbeats >= MAX_STALLED_HEARTBEATS) this.#owner.ended("stalled");
+    else this.#confirm(stalled);
+  }
+
+  /**
+   * Answers a flow control request once everything before it is written. If the answer lets the
+   * origin delete its messages, the copies are synced first.
+   */
+  #confirm(reply: Latin1): void {
+    // Anyone who may publish to the deliver subject chooses this subject.
+    if (!/^\$JS\.FC\.\S+$/.test(reply)) return;
+    const { bus, store } = this.#target;
+    const counted = appendHeader("", "Nats-Last-Consumer", String(this.#consumerSeq));
+    const header = appendHeader(counted, "Nats-Last-Stream", String(this.#owner.position.seq));
+    this.#unsentResponses++;
+    const respond = (error: Error | null): void => {
+      this.#unsentResponses--;
+      if (error === null && !this.#isClosed) send(bus, reply, "", { header });
+    };
+    if (this.#needsConfirmation) store.sync(respond);
+    else store.whenCommitted(respond);
+  }
+}
+
+function copyOf(m: Inbound): Inbound {
+  const from = m.subjectStart;
+  const hasReply = m.replyEnd > m.replyStart;
+  return {
+    bytes: new Uint8Array(m.bytes.subarray(from, m.payloadStart + m.size)),
+    subjectStart: 0,
+    subjectEnd: m.subjectEnd - from,
+    replyStart: hasReply ? m.replyStart - from : 0,
+    replyEnd: hasReply ? m.replyEnd - from : 0,
+    payloadStart: m.payloadStart - from,
+    headerLength: m.headerLength,
+    size: m.size,
+  };
+}

@@ -1,0 +1,134 @@
+/** The mirror or the sources of one stream: one follower for each, kept in step with the config. */
+import type { Millis, WallTime } from "../../core/index.ts";
+import { type JsonObject, omitEmpty } from "../api/json-write.ts";
+import { formatTimestamp, parseTime } from "../time.ts";
+import { Follower, type FollowerState } from "./follower.ts";
+import { Origin, type SourcingKind } from "./origin.ts";
+import { forgetPosition, loadPositions, type Position } from "./position.ts";
+import { consumerName } from "./request.ts";
+import type { SourcingTarget } from "./target.ts";
+
+/** A mirror or source as monitoring shows it. */
+export interface SourcingStatus {
+  readonly kind: SourcingKind;
+  readonly origin: string;
+  /** The prefix of the origin's API, and the domain in it or "". */
+  readonly api: string;
+  readonly domain: string;
+  readonly filters: readonly string[];
+  readonly state: FollowerState;
+  readonly originSeq: number;
+  readonly lag: number;
+  readonly heardAt: Millis | null;
+  readonly lastError: { readonly text: string; readonly at: WallTime } | null;
+}
+
+export class Sourcing {
+  readonly #target: SourcingTarget;
+  #followers: Follower[] = [];
+
+  constructor(target: SourcingTarget) {
+    this.#target = target;
+    this.update();
+  }
+
+  /** Starts the origins that are new and stops those that are gone. The others continue. */
+  update(): void {
+    const { mirror, sources } = this.#target.config();
+    const { store } = this.#target;
+    const origins = mirror
+      ? [new Origin("mirror", mirror)]
+      : (sources ?? []).map((source) => new Origin("source", source));
+    const running = new Map<string, Follower>();
+    for (const follower of this.#followers) {
+      const { key, kind } = follower.origin;
+      if (origins.some((origin) => origin.key === key && origin.kind === kind)) {
+        running.set(key, follower);
+      } else {
+        follower.stop(true);
+        forgetPosition(store, key);
+      }
+    }
+    const added = origins.filter(({ key }) => !running.has(key));
+    const stored = loadPositions(store, added);
+    this.#followers = origins.map((origin) => {
+      const follower = running.get(origin.key);
+      if (follower !== undefined) return follower;
+      const position = stored.get(origin.key) ?? this.#firstPosition(origin);
+      const isRepeated = origins.some((one) => one !== origin && one.config.name === origin.config.name);
+      // The name is stored, so that a later source does not orphan a durable consumer.
+      position.consumer ||= consumerName(this.#target, origin, isRepeated);
+      const started = new Follower(this.#target, origin, position);
+      if (!stored.has(origin.key)) started.save();
+      return started;
+    });
+  }
+
+  linkUp(): void {
+    for (const follower of this.#followers) follower.linkUp();
+  }
+
+  /** `isDeleted`: the stream is gone for good, and the origins may delete their consumers. */
+  stop(isDeleted: boolean): void {
+    for (const follower of this.#followers.splice(0)) {
+      follower.stop(isDeleted);
+      if (!isDeleted) follower.save();
+    }
+  }
+
+  /** The members `mirror` and `sources` of stream info. */
+  info(): { mirror: JsonObject | undefined; sources: JsonObject[] | undefined } {
+    const infos = this.#followers.map((follower) => this.#infoOf(follower));
+    const isMirror = this.#followers[0]?.origin.kind === "mirror";
+    return {
+      mirror: isMirror ? infos[0] : undefined,
+      sources: isMirror || infos.length === 0 ? undefined : infos,
+    };
+  }
+
+  status(): SourcingStatus[] {
+    return this.#followers.map(({ origin, state, position, pending, heardAt, lastError }) => ({
+      kind: origin.kind,
+      origin: origin.config.name,
+      api: origin.api,
+      domain: origin.domain,
+      filters: origin.filters,
+      state,
+      originSeq: position.seq,
+      lag: pending,
+      heardAt,
+      lastError,
+    }));
+  }
+
+  /**
+   * A source that is added to a stream with history starts at the stream's last time. That time is
+   * fixed now, so an origin that is offline for a while loses nothing.
+   */
+  #firstPosition({ kind, config }: Origin): Position {
+    const { store } = this.#target;
+    const last = kind === "source" ? store.lastTime() : null;
+    const start = parseTime(config.opt_start_time ?? "");
+    const position = { seq: 0, identity: "", since: "", consumer: "" };
+    if (last === null || (start === null ? store.firstSeq <= 1 : start.time >= last.time)) {
+      return position;
+    }
+    return { ...position, since: formatTimestamp(last) };
+  }
+
+  #infoOf({ origin, position, pending, heardAt, apiError }: Follower): JsonObject {
+    const { name, external, filter_subject, subject_transforms } = origin.config;
+    const transforms = (subject_transforms ?? []).map(({ src, dest }) => ({ src, dest }));
+    return {
+      name,
+      external: external ? { api: external.api, deliver: external.deliver } : undefined,
+      // nats-server shows one message fewer than are pending.
+      lag: Math.max(0, pending - 1),
+      seq: origin.kind === "source" ? omitEmpty(position.seq) : undefined,
+      active: heardAt === null ? -1 : Math.round((this.#target.host.now() - heardAt) * 1e6),
+      error: apiError?.toWire(),
+      filter_subject: omitEmpty(filter_subject ?? ""),
+      subject_transforms: transforms.length === 0 ? undefined : transforms,
+    };
+  }
+}

@@ -1,0 +1,28 @@
+/** What mirrors and sources need from the stream that they fill. */
+import type { ApiError } from "../errors.ts";
+import type { Bus, Host } from "../host.ts";
+import type { MessageStore, MessageView } from "../store/index.ts";
+import type { StreamSource } from "../stream/config.ts";
+
+export interface SourcingTarget {
+  readonly name: string;
+  readonly host: Host;
+  readonly bus: Bus;
+  readonly store: MessageStore;
+  /** The domain of this server; "" if it has none. */
+  readonly domain: string;
+  /** Feature flag `js_api_reply_v2`. */
+  readonly replyV2: boolean;
+  config(): SourcingConfig;
+  /** Returns an error if the message should be offered again later. A duplicate is no error. */
+  storeSourced(message: MessageView): ApiError | null;
+  /** The same for a mirror, which keeps the message's sequence and time. */
+  storeMirrored(message: MessageView): ApiError | null;
+  /** A mirror is close enough to its origin to answer direct gets for it. */
+  mirrorCaughtUp(): void;
+}
+
+interface SourcingConfig {
+  readonly mirror?: StreamSource | null | undefined;
+  readonly sources?: readonly StreamSource[] | null | undefined;
+}
