@@ -280,3 +280,26 @@ test("explain asks a server over its system account", async (t) => {
   const other = await explain("app", "app", "1s");
   assert.match(other.err, /no server answers: the user must belong to the system account/);
 });
+
+test("JetStream without a folder, a domain or an account", () => {
+  const url = 'url: "tls://hub.example:7422", tls { }';
+  assert.deepEqual(found(remote(url, "jetstream { store_dir: data, domain: edge }")), []);
+  assert.deepEqual(one(remote(url, "jetstream {}"), /no store_dir/), ["warning", 3]);
+  assert.deepEqual(one(remote(url, "jetstream {}"), /has no domain/), ["warning", 3]);
+  assert.equal(one("jetstream {}", /has no domain/), undefined);
+  assert.equal(one("jetstream {}\naccounts { A {} }", /no account has it/)?.[0], "warning");
+  const open = 'jetstream {}\ndefault_js_domain { "$G": "" }';
+  assert.equal(one(open, /cross leaf links/)?.[0], "warning");
+});
+
+test("JetStream domains of a hub and its leaf that do not fit", () => {
+  const problems = (leaf: string): string => {
+    const [hubFile, leafFile] = [join(directory(), "hub.conf"), join(directory(), "leaf.conf")];
+    writeFileSync(hubFile, "jetstream { domain: hub }\nleafnodes { port: 7422 }");
+    writeFileSync(leafFile, remote('url: "tls://hub.example:7422"', leaf));
+    return examine([hubFile, leafFile]).map(({ problem }) => problem).join("\n");
+  };
+  assert.match(problems("jetstream { domain: hub }"), /the same JetStream domain "hub"/);
+  assert.match(problems('default_js_domain { "$G": cloud }'), /names "cloud".*the domain "hub"/);
+  assert.doesNotMatch(problems('default_js_domain { "$G": hub }'), /default_js_domain/);
+});

@@ -118,7 +118,20 @@ export function describePlan({ limits }: Pick<Plan, "limits">): string {
     count("conn", "connection"),
     count("leaf", "leaf node"),
     data < 0 ? "unlimited data" : `${describeBytes(data)} of data a month`,
+    ...storageText(limits, "disk_storage", "disk"),
+    ...storageText(limits, "mem_storage", "memory"),
   ].join(", ");
+}
+
+function storageText(limits: Limits, name: string, place: string): string[] {
+  const bytes = Number(limits[name] ?? 0);
+  if (bytes === 0) return [];
+  return [`${bytes < 0 ? "unlimited" : `${describeBytes(bytes)} of`} ${place} for streams`];
+}
+
+/** Whether accounts on this plan have JetStream. */
+export function grantsStorage({ limits }: Plan): boolean {
+  return (limits["disk_storage"] ?? 0) !== 0 || (limits["mem_storage"] ?? 0) !== 0;
 }
 
 /** As nsc counts bytes: in thousands. */

@@ -1,6 +1,6 @@
 /** The text of a new `service.conf`: the one file that people edit, so it says what its parts are for. */
 import { isAbsolute, resolve } from "node:path";
-import { completeLimits, type Plan } from "../plans/plan.ts";
+import { completeLimits, grantsStorage, type Plan } from "../plans/plan.ts";
 import type { InitOptions } from "./init.ts";
 
 export type ConfOptions = Omit<InitOptions, "publicUrl" | "plans"> & {
@@ -25,6 +25,9 @@ listen: ${at(nats)}
 ${block(certificates)}leafnodes {
   listen: ${at(leafnodes)}
 ${block(certificates, "  ")}}
+
+# Streams, for accounts whose plan has disk_storage or mem_storage.
+${plans.some(grantsStorage) ? "" : "# "}jetstream { store_dir: "streams", domain: hub }
 
 # Whom it trusts: the accounts that the operator's signing key has signed.
 operator: "operator.jwt"

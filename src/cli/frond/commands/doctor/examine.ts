@@ -11,6 +11,7 @@ import { nodeHost } from "../../../../server/node/host.ts";
 import { areMembers, checkCluster } from "./cluster.ts";
 import { checkCertificates } from "./files.ts";
 import { Examination, type Finding, type Severity } from "./finding.ts";
+import { checkDomainPair, checkJetStream } from "./jetstream.ts";
 import { checkRemotes } from "./remotes.ts";
 import { checkPair, checkServer } from "./server.ts";
 import { CliError } from "../../errors.ts";
@@ -41,8 +42,12 @@ export function examine(files: readonly string[]): Finding[] {
     for (const warning of exam.loaded.warnings) findings.push(ofProblem(warning, "warning"));
     checkServer(exam);
     checkRemotes(exam);
+    checkJetStream(exam);
     checkCertificates(exam);
-    for (const other of sound) if (!areMembers(other, exam)) checkPair(other, exam);
+    for (const other of sound.filter((one) => !areMembers(one, exam))) {
+      checkPair(other, exam);
+      checkDomainPair(other, exam);
+    }
     sound.push(exam);
   }
   checkCluster(sound);

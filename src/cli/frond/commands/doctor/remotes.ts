@@ -8,7 +8,7 @@ const SCHEMES = ["nats", "nats-leaf", "leaf", "tls", "ws", "wss"];
 /** What Go's URL parser takes before the `@`. */
 const USERINFO = /^[A-Za-z0-9\-._:~!$&'()*+,;=%@]*$/;
 const LOCAL = /^(localhost|127\.\d+\.\d+\.\d+|::1)$/;
-const JETSTREAM = ["$JS.API.>", "$JS.ACK.>", "$JS.FC.>", "$KV.>", "$O.>"];
+const JETSTREAM = ["$JS.API.>", "$JS.ACK.>", "$JS.FC.>", "$JSC.R.>", "$JS.M.>", "$JS.S.>", "$KV.>", "$O.>"];
 
 export function checkRemotes(exam: Examination): void {
   const { remotes } = exam.loaded.options.leafnodes;
@@ -44,7 +44,6 @@ export function checkRemotes(exam: Examination): void {
     checkCredentials(exam, i, remote);
   }
   checkDuplicates(exam, remotes);
-  checkDomain(exam, remotes);
 }
 
 /** The path of a URL: `url` may be a single text. */
@@ -258,20 +257,4 @@ function checkDuplicates(exam: Examination, remotes: readonly LeafRemoteOptions[
       break;
     }
   }
-}
-
-function checkDomain(exam: Examination, remotes: readonly LeafRemoteOptions[]): void {
-  const { defaultJsDomain } = exam.loaded.options;
-  const i = remotes.findIndex((remote) => defaultJsDomain[remote.account] === undefined);
-  if (i < 0) return;
-  const account = remotes[i]?.account ?? "$G";
-  exam.add(
-    "note",
-    ["leafnodes", "remotes", i, "urls"],
-    [
-      `default_js_domain has no entry for account ${account}`,
-      "$JS.API.> stays on this side: clients here do not reach the hub's JetStream without its domain",
-      `use the hub's domain in the clients, or default_js_domain { ${account}: "" } to let the API cross`,
-    ],
-  );
 }
