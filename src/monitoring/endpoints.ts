@@ -4,7 +4,8 @@
  */
 import { atOnce, type Task } from "../core/index.ts";
 import { accountz, accountzOptions, accstatz, accstatzOptions } from "./endpoints/accountz.ts";
-import { checkGatewayzQuery, gatewayz, jsz, jszOptions } from "./endpoints/clusters.ts";
+import { checkGatewayzQuery, gatewayz } from "./endpoints/clusters.ts";
+import { jsz, jszOptions } from "./endpoints/jsz.ts";
 import { connz, connzOptions } from "./endpoints/connz.ts";
 import { explainOptions, explainz } from "./endpoints/explainz.ts";
 import { healthJson, healthWarning, healthz, healthzOptions } from "./endpoints/healthz.ts";
@@ -61,7 +62,7 @@ const ENDPOINTS: Readonly<Record<string, Endpoint>> = {
   "/subscriptionsz": SUBSZ,
   "/accountz": json("/accountz", (state, query) => accountz(state, accountzOptions(query))),
   "/accstatz": json("/accstatz", (state, query) => accstatz(state, accstatzOptions(query))),
-  "/jsz": json("/jsz", (state, query) => atOnce(() => jsz(state, jszOptions(query)))),
+  "/jsz": json("/jsz", (state, query) => jsz(state, jszOptions(query))),
   "/healthz": {
     counted: "/healthz",
     answer: (state, query) => atOnce(() => health(state, query)),

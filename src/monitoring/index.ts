@@ -50,6 +50,7 @@ export type {
   RemoteView,
   WebSocketFacts,
 } from "./state.ts";
-export { SERVICE_NAMES, serviceData } from "./services.ts";
+export { accountJetStream, SERVICE_NAMES, serviceData } from "./services.ts";
 export { serverInfo, statsz } from "./endpoints/statsz.ts";
 export { subsz } from "./endpoints/subsz.ts";
+export type * from "./jetstream-view.ts";

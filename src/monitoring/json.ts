@@ -21,9 +21,17 @@ export function omit<T extends Json>(value: T | undefined): T | undefined {
   return value;
 }
 
+/** Written as the largest `uint64`. */
+export const MAX_UINT64 = 2 ** 64;
+/** The largest `uint64` and `int64` as JavaScript rounds them. Go's decoder refuses those digits. */
+const ROUNDED_LIMIT = /(?:18446744073709552|9223372036854776)000(?<=[^\\]": ?\d+)(?!\d)/g;
+const exactLimit = (rounded: string): string =>
+  rounded.startsWith("1") ? "18446744073709551615" : "9223372036854775807";
+
 /** `indent` spaces per level; 0 is compact. */
 export function encodeJson(value: Json, indent: number): string {
-  return JSON.stringify(value, null, indent).replace(/[<>&\u2028\u2029]/g, escape);
+  const text = JSON.stringify(value, null, indent).replace(/[<>&\u2028\u2029]/g, escape);
+  return text.replace(ROUNDED_LIMIT, exactLimit);
 }
 
 /** Items of lists, however deep they stand, that are encoded at once. */

@@ -4,7 +4,8 @@
  */
 import { atOnce, type Task } from "../core/index.ts";
 import { accountz } from "./endpoints/accountz.ts";
-import { gatewayz, jsz } from "./endpoints/clusters.ts";
+import { gatewayz } from "./endpoints/clusters.ts";
+import { accountJsz, jsz, type JszOptions } from "./endpoints/jsz.ts";
 import { routez } from "./endpoints/routez.ts";
 import { connz } from "./endpoints/connz.ts";
 import { explainz } from "./endpoints/explainz.ts";
@@ -80,7 +81,7 @@ const SERVICES = {
       test: options.text("test"),
     }),
   ACCOUNTZ: (state, options) => accountz(state, { account: options.text("account") }),
-  JSZ: (state, options) => atOnce(() => jsz(state, { leaderOnly: options.flag("leader_only") })),
+  JSZ: (state, options) => jsz(state, jszRequest(options)),
   HEALTHZ: (state, options) =>
     atOnce(() =>
       healthJson(
@@ -88,6 +89,8 @@ const SERVICES = {
           account: options.text("account"),
           stream: options.text("stream"),
           consumer: options.text("consumer"),
+          jsEnabledOnly: options.flag("js-enabled-only") || options.flag("js-enabled"),
+          jsServerOnly: options.flag("js-server-only"),
           details: options.flag("details"),
           leafRemotesConnected: options.flag("leaf-remotes-connected"),
           links: options.flag("links"),
@@ -116,4 +119,27 @@ export function serviceData(
   members: Readonly<Record<string, unknown>>,
 ): Task<Json> {
   return SERVICES[name](state, new ServiceOptions(members));
+}
+
+/** The `data` of `$SYS.REQ.ACCOUNT.<account>.JSZ`. */
+export function accountJetStream(
+  state: MonitorState,
+  members: Readonly<Record<string, unknown>>,
+): Task<Json> {
+  return accountJsz(state, jszRequest(new ServiceOptions(members)));
+}
+
+function jszRequest(options: ServiceOptions): JszOptions {
+  return {
+    account: options.text("account"),
+    accounts: options.flag("accounts"),
+    streams: options.flag("streams"),
+    consumers: options.flag("consumer"),
+    directConsumers: options.flag("direct_consumer"),
+    config: options.flag("config"),
+    leaderOnly: options.flag("leader_only"),
+    raft: options.flag("raft"),
+    offset: options.number("offset"),
+    limit: options.number("limit"),
+  };
 }

@@ -13,6 +13,7 @@ import type {
   WallTime,
 } from "../core/index.ts";
 import type { ClosedConnections } from "./connection-snapshot.ts";
+import type { JetStreamView } from "./jetstream-view.ts";
 import type { Json } from "./json.ts";
 
 export interface MonitorState {
@@ -29,6 +30,8 @@ export interface MonitorState {
   readonly requests: Map<string, number>;
   readonly config: ConfigFacts;
   readonly closed: ClosedConnections;
+  /** Null unless JetStream is running. */
+  readonly jetstream: JetStreamView | null;
   /** Every configured listener, up or not. */
   readonly listeners: readonly ListenerView[];
   /** Every configured remote, up or down, in the configuration's order. */

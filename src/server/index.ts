@@ -259,6 +259,7 @@ export async function startServer(options: StartOptions = {}): Promise<Server> {
     logger: log,
     origin: loaded.origin,
     takesClients,
+    defaultStore: "memory",
   });
   inner.authentication.program.check = authenticate;
   await inner.start();

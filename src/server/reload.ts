@@ -55,6 +55,7 @@ export async function applyReload(
   if (server.authentication.operator === null)
     server.engine.at(now(), () => endRevokedLeaves(server.engine, before, options));
   closeAboveLimit(server, options.maxConnections);
+  await server.jetstream.reloaded();
 }
 
 /**

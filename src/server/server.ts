@@ -30,6 +30,7 @@ import { System } from "./system/system.ts";
 import { date, now, watchClock } from "./clock.ts";
 import { Connection, ConnectionHub } from "./connection.ts";
 import { engineOptions } from "./engine-options.ts";
+import { type DefaultStore, JetStreamSlot } from "./jetstream/slot.ts";
 import { LameDuck } from "./lame-duck.ts";
 import type { ListenersHost } from "./listen/listener-kinds.ts";
 import { Listeners } from "./listen/listeners.ts";
@@ -65,6 +66,8 @@ export interface ServerDeps {
   readonly takesClients?: boolean;
   /** A folder of account tokens that somebody else in this process keeps: the resolver does not store them again. */
   readonly sharedTokens?: string;
+  /** Where file streams go without a `store_dir`; the temporary folder by default. */
+  readonly defaultStore?: DefaultStore;
 }
 
 export class FrondServer implements ListenersHost, UnauthenticatedHost {
@@ -93,6 +96,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
   readonly listeners = new Listeners(this);
   readonly routes: Routes;
   readonly system: System;
+  readonly jetstream: JetStreamSlot;
   /** What a program hears. */
   readonly events = new Events();
   /** What a request to reload does; set by who knows where the configuration comes from. */
@@ -110,6 +114,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
     this.platform = deps.platform ?? nodePlatform();
     this.crypto = this.platform.crypto;
     this.routes = new Routes(this);
+    this.jetstream = new JetStreamSlot(this, deps.defaultStore ?? "temporary folder");
     const operator = operatorSettings(options, this.crypto);
     this.options = withOperator(options, operator);
     this.logger = new PrintableLogger(deps.logger);
@@ -145,6 +150,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
         remote?.discovered(websocketUrls, true);
       },
       remoteNeedsTls: (link) => this.remotes.of(link)?.needsTls(),
+      flushing: () => this.jetstream.service?.host.scheduler.flushing(),
       traced: (trace) => publishTrace(this.system.bus, trace),
       ...this.routes.observer,
       routeDown: (link, isLast) => {
@@ -156,7 +162,10 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
     this.#timer = new EngineTimer(this.engine, this.platform.clock);
     applyAccounts(this.engine, this.options, null);
     this.system = new System(this);
-    this.hub.afterCall = () => this.#timer.update();
+    this.hub.afterCall = () => {
+      this.jetstream.service?.host.congestion.transportMoved();
+      this.#timer.update();
+    };
   }
 
   log(level: LogLevel, label: string, text: string): void {
@@ -191,8 +200,11 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
       this.listeners.loadTls(this.options);
       this.system.serve();
       await this.#monitoring.start();
+      await this.jetstream.follow();
+      this.checkRunning();
       await this.listeners.open();
     } catch (error) {
+      await this.jetstream.stop();
       await this.listeners.close();
       throw error;
     }
@@ -433,7 +445,10 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
       // From now on the link says what it takes.
       if (connection.wire instanceof WebSocketWire) connection.wire.setMaxPayload(-1);
     }
-    if (link.kind === KIND_LEAF) this.remotes.of(link)?.ready();
+    if (link.kind === KIND_LEAF) {
+      this.remotes.of(link)?.ready();
+      this.jetstream.service?.linkUp(link);
+    }
     this.system.events.connected(link);
     this.events.connected(link);
   }
@@ -471,6 +486,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
     for (const remote of this.remotes.all) remote.stop("Server Shutdown", true);
     await this.listeners.close();
     this.unauthenticated.close();
+    await this.jetstream.stop();
     this.authentication.operator?.stop();
     await this.#monitoring.close();
     this.drive(() => {

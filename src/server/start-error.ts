@@ -4,6 +4,7 @@ export type StartErrorCode =
   | "LISTEN_FAILED"
   | "BAD_TLS"
   | "BAD_OPTIONS"
+  | "STORE_FAILED"
   | "LINKS_DOWN"
   | "MEMBERS_MISSING"
   | "NO_INTEREST"

@@ -297,7 +297,9 @@ test("JetStream domains of a hub and its leaf that do not fit", () => {
     const [hubFile, leafFile] = [join(directory(), "hub.conf"), join(directory(), "leaf.conf")];
     writeFileSync(hubFile, "jetstream { domain: hub }\nleafnodes { port: 7422 }");
     writeFileSync(leafFile, remote('url: "tls://hub.example:7422"', leaf));
-    return examine([hubFile, leafFile]).map(({ problem }) => problem).join("\n");
+    return examine([hubFile, leafFile])
+      .map(({ problem }) => problem)
+      .join("\n");
   };
   assert.match(problems("jetstream { domain: hub }"), /the same JetStream domain "hub"/);
   assert.match(problems('default_js_domain { "$G": cloud }'), /names "cloud".*the domain "hub"/);

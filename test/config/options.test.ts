@@ -301,8 +301,6 @@ test("one remote may mix plain, TLS and WebSocket URLs", () => {
 
 const UNSUPPORTED = [
   "mqtt { port: 1883 }",
-  "jetstream: true",
-  "jetstream { store_dir: x }",
   "gateway { name: x }",
   "ocsp: true",
   "ocsp { mode: never, MODE: always }",
@@ -323,13 +321,10 @@ for (const config of UNSUPPORTED) {
 }
 
 const HARMLESS = [
-  "jetstream: false",
-  "jetstream: disabled",
   "cluster { name: x }",
   "cluster {}",
   "gateway {}",
   'gateway { gateways: [], name: "" }',
-  "jetstream { enabled: false }",
   "mqtt {}",
   "mqtt { no_auth_user: u, port: 0 }",
   "ocsp {}",

@@ -163,6 +163,7 @@ export class Fixture {
   #makeState(): MonitorState {
     return {
       engine: this.engine,
+      jetstream: null,
       now: START,
       start: START,
       configLoadTime: START,

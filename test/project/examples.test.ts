@@ -39,6 +39,19 @@ test("leaf-node.mjs: what crosses, what stays, and the hub gone", () => {
   ]);
 });
 
+test("jetstream.mjs: an outbox and a mirrored bucket work without the link", () => {
+  deepEqual(run("examples/jetstream.mjs"), {
+    code: 0,
+    lines: [
+      "offline: 2 orders in the outbox",
+      "hub has tea",
+      "hub has coffee",
+      "online: the outbox is empty",
+      "offline: the currency is EUR",
+    ],
+  });
+});
+
 test("cluster.mjs: a service that goes on when its server stops", () => {
   deepEqual(run("examples/cluster.mjs"), { code: 0, lines: ["42", "42 from n2"] });
 });

@@ -78,7 +78,7 @@ export function viewAccount(claims: AccountClaims): AccountClaimsView {
       maxSubscriptions: limits.subscriptions,
       maxPayload: limits.payload,
     },
-    jetstream: claims.jetStream,
+    jetstream: claims.jetStream !== null,
     defaultPermissions: permissionsOf(claims.defaultPermissions),
     revocations: claims.revocations,
     msgTrace:

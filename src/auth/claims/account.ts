@@ -74,11 +74,24 @@ interface ExternalAuthorization {
   readonly xkey: string;
 }
 
+/** The two sizes are unlimited at -1; the other numbers are unlimited at 0 or below. */
+interface JetStreamClaim {
+  readonly maxMemory: number;
+  readonly maxStorage: number;
+  readonly maxStreams: number;
+  readonly maxConsumers: number;
+  readonly maxAckPending: number;
+  readonly memoryMaxStreamBytes: number;
+  readonly storageMaxStreamBytes: number;
+  readonly maxBytesRequired: boolean;
+}
+
 export interface AccountClaims extends Common, InfoClaims {
   readonly imports: readonly ImportClaim[];
   readonly exports: readonly ExportClaim[];
   readonly limits: AccountLimitClaims;
-  readonly jetStream: boolean;
+  /** By tier, or under "" without tiers. Null if the account may store nothing. */
+  readonly jetStream: ReadonlyMap<string, JetStreamClaim> | null;
   /** null: a signing key without a scope. */
   readonly signingKeys: ReadonlyMap<string, UserScope | null>;
   readonly revocations: ReadonlyMap<string, number>;
@@ -177,16 +190,28 @@ function readLimits(limits: Limits, absent: number): AccountLimitClaims {
   };
 }
 
-/** Whether JetStream may store anything. With limits for tiers the others count no more. */
-function readJetStream(limits: Limits): boolean {
-  const tiers = limits.tiered_limits ?? {};
-  if (Object.hasOwn(tiers, "")) {
+/** With limits for tiers, the plain ones do not count. */
+function readJetStream(limits: Limits): AccountClaims["jetStream"] {
+  const tiered = limits.tiered_limits ?? {};
+  if (Object.hasOwn(tiered, "")) {
     throw new ClaimsError('Tiered JetStream Limits can not contain a blank "" tier name');
   }
-  const tiered = Object.values(tiers);
-  return (tiered.length > 0 ? tiered : [limits]).some(
-    ({ mem_storage: memory = 0, disk_storage: disk = 0 }) => memory !== 0 || disk !== 0,
-  );
+  const given = Object.keys(tiered).length > 0 ? tiered : { "": limits };
+  const tiers = Object.entries(given).map(([name, tier]): [string, JetStreamClaim] => [
+    name,
+    {
+      maxMemory: tier.mem_storage ?? 0,
+      maxStorage: tier.disk_storage ?? 0,
+      maxStreams: tier.streams ?? 0,
+      maxConsumers: tier.consumer ?? 0,
+      maxAckPending: tier.max_ack_pending ?? 0,
+      memoryMaxStreamBytes: tier.mem_max_stream_bytes ?? 0,
+      storageMaxStreamBytes: tier.disk_max_stream_bytes ?? 0,
+      maxBytesRequired: tier.max_bytes_required ?? false,
+    },
+  ]);
+  const mayStore = tiers.some(([, tier]) => tier.maxMemory !== 0 || tier.maxStorage !== 0);
+  return mayStore ? new Map(tiers) : null;
 }
 
 function readSigningKeys(

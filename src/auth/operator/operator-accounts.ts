@@ -235,7 +235,7 @@ const PLACEHOLDER: AccountClaims = {
     connections: -1,
     leafnodes: -1,
   },
-  jetStream: false,
+  jetStream: null,
   signingKeys: new Map(),
   revocations: new Map(),
   defaultPermissions: { publish: NO_SUBJECTS, subscribe: NO_SUBJECTS, responses: null },

@@ -126,7 +126,8 @@ class AccountImports implements SubscriptionObserver {
 
   added(sub: Subscription): void {
     // A walk may come to one that has ended since, and nobody would take its shadows back.
-    if (this.#streams.length === 0 || sub.link.kind === KIND_INTERNAL || sub.closed) return;
+    if (this.#streams.length === 0 || sub.closed) return;
+    if (sub.link.kind === KIND_INTERNAL && sub.receiver?.takesImports !== true) return;
     // What another member's clients want they import there.
     if (sub.link.route !== null || this.#tableOf(sub).has(sub)) return;
     // Loop detection is an account's own.

@@ -110,7 +110,10 @@ export class Delivery {
   /** The origin has already acted on expectations and batches. */
   #dropHeaders(view: MessageView): void {
     let block: Latin1 = latin1(view.headerBytes, view.headerStart, view.headerEnd);
-    block = removeHeadersWithPrefix(removeHeadersWithPrefix(block, "Nats-Expected-"), "Nats-Batch-");
+    block = removeHeadersWithPrefix(
+      removeHeadersWithPrefix(block, "Nats-Expected-"),
+      "Nats-Batch-",
+    );
     if (this.#origin.kind === "source") block = removeHeader(block, SOURCE_HEADER);
     view.headerBytes = latin1Bytes(block);
     view.headerStart = 0;

@@ -94,7 +94,10 @@ function readNote(text: string | null): { position: Position; writtenAt: number 
 /** Reads every form of the header that nats-server has written. Older ones name only the stream. */
 function sourceOf(view: MessageView): { key: string; seq: number; identity: string } | null {
   if (view.headerStart === view.headerEnd) return null;
-  const value = getHeader(latin1(view.headerBytes, view.headerStart, view.headerEnd), SOURCE_HEADER);
+  const value = getHeader(
+    latin1(view.headerBytes, view.headerStart, view.headerEnd),
+    SOURCE_HEADER,
+  );
   if (value === undefined) return null;
   const text = latin1ToUtf8(value);
   const isAckSubject = text.startsWith("$JS.ACK.");

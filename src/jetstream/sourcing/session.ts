@@ -90,7 +90,9 @@ export class Session {
       }
       owner.moving();
       const copy = delivery.message(message);
-      const refusal = owner.isMirror ? this.#target.storeMirrored(copy) : this.#target.storeSourced(copy);
+      const refusal = owner.isMirror
+        ? this.#target.storeMirrored(copy)
+        : this.#target.storeSourced(copy);
       if (refusal !== null) {
         owner.heard(delivery.pending + 1);
         owner.ended(refusal);

@@ -55,7 +55,9 @@ export class Sourcing {
       const follower = running.get(origin.key);
       if (follower !== undefined) return follower;
       const position = stored.get(origin.key) ?? this.#firstPosition(origin);
-      const isRepeated = origins.some((one) => one !== origin && one.config.name === origin.config.name);
+      const isRepeated = origins.some(
+        (one) => one !== origin && one.config.name === origin.config.name,
+      );
       // The name is stored, so that a later source does not orphan a durable consumer.
       position.consumer ||= consumerName(this.#target, origin, isRepeated);
       const started = new Follower(this.#target, origin, position);

@@ -55,7 +55,7 @@ export function* accountDetail(state: MonitorState, account: Account): Task<Json
     is_system: omit(account.name === state.engine.options.systemAccount),
     expired: facts?.expired ?? false,
     complete: facts?.complete ?? true,
-    jetstream_enabled: false,
+    jetstream_enabled: (state.jetstream?.account(account.name) ?? null) !== null,
     leafnode_connections: account.leaves.size,
     client_connections: account.clients.size,
     subscriptions: account.sublist.count,

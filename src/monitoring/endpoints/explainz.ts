@@ -18,6 +18,7 @@ import {
   type Verdict,
   type Task,
 } from "../../core/index.ts";
+import { domainAdvice } from "../domains.ts";
 import { dated } from "../formats.ts";
 import { type JsonObject, omit } from "../json.ts";
 import { remoteAddress } from "./linkz.ts";
@@ -119,6 +120,7 @@ export function* explainSubject(state: MonitorState, options: ExplainOptions): T
   yield* each(up, (live) => {
     if (!ofRemotes.has(live.link)) links.push(linkEntry(state, live.link, live));
   });
+  const advice = domainAdvice(state, name, options.subject);
   return {
     account: name,
     subject: options.subject,
@@ -126,7 +128,7 @@ export function* explainSubject(state: MonitorState, options: ExplainOptions): T
     accountKnown: account !== undefined || remotes.length > 0,
     links,
     members: account === undefined ? [] : yield* members(state, account, subject),
-    notes: notes(state, name, links),
+    notes: [...notes(state, name, links), ...(advice === null ? [] : [advice])],
   };
 }
 

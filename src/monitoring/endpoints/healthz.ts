@@ -1,15 +1,17 @@
 /** `/healthz`: whether this server does its work; with `links=1`, whether its required remotes are up too. */
 import { quoteText } from "../../core/index.ts";
 import { type JsonObject, omit } from "../json.ts";
+import {
+  type JetStreamHealthOptions,
+  type JetStreamProblem,
+  jetStreamProblems,
+} from "./jetstream-health.ts";
 import { isDown, remoteAddress } from "./linkz.ts";
 import { membersFault } from "../members.ts";
 import { type Query, queryBool, queryInt, queryText } from "../query.ts";
 import type { MonitorState, RemoteView } from "../state.ts";
 
-export interface HealthzOptions {
-  readonly account?: string;
-  readonly stream?: string;
-  readonly consumer?: string;
+export interface HealthzOptions extends JetStreamHealthOptions {
   readonly details?: boolean;
   /** A remote that is not connected is a failure, unless it is disabled. */
   readonly leafRemotesConnected?: boolean;
@@ -29,16 +31,22 @@ export interface Health {
 }
 
 interface HealthProblem {
-  readonly type: "BAD_REQUEST" | "CONNECTION" | "LINK";
+  readonly type: "BAD_REQUEST" | "CONNECTION" | "LINK" | JetStreamProblem["type"];
   readonly account: string;
+  readonly stream?: string;
+  readonly consumer?: string;
   readonly error: string;
 }
 
+const JS_OPTIONS = ["js-enabled", "js-enabled-only", "js-server-only", "js-meta-only"];
+
 export function healthzOptions(query: Query): HealthzOptions {
-  for (const name of ["js-enabled", "js-enabled-only", "js-server-only", "js-meta-only"]) {
-    queryBool(query, name);
-  }
+  const [deprecated, enabledOnly, jsServerOnly = false] = JS_OPTIONS.map((name) =>
+    queryBool(query, name),
+  );
   return {
+    jsEnabledOnly: deprecated === true || enabledOnly === true,
+    jsServerOnly,
     account: queryText(query, "account"),
     stream: queryText(query, "stream"),
     consumer: queryText(query, "consumer"),
@@ -86,6 +94,9 @@ export function healthz(state: MonitorState, options: HealthzOptions = {}): Heal
   if (lonely !== null) {
     return failed(503, details, [{ type: "CONNECTION", account: "", error: lonely }]);
   }
+  const stored = jetStreamProblems(state, options);
+  const [first] = stored;
+  if (first !== undefined) return failed(first.code, details, details ? stored : [first]);
   return { code: 200, status: "ok", problems: [], details };
 }
 
@@ -96,10 +107,12 @@ export function healthJson(health: Health, withCode: boolean): JsonObject {
     status: health.status,
     status_code: withCode ? health.code : undefined,
     error: details ? undefined : omit(problems.map((problem) => problem.error).join("; ")),
-    errors: details
-      ? omit(problems.map(({ type, account, error }) => ({ type, account: omit(account), error })))
-      : undefined,
+    errors: details ? omit(problems.map(problemJson)) : undefined,
   };
+}
+
+function problemJson({ type, account, stream, consumer, error }: HealthProblem): JsonObject {
+  return { type, account: omit(account), stream, consumer, error };
 }
 
 /** The line for the log, or null. */
@@ -113,7 +126,8 @@ export function healthWarning(health: Health): string | null {
 }
 
 function failed(code: number, details: boolean, problems: readonly HealthProblem[]): Health {
-  return { code, status: code === 503 && !details ? "unavailable" : "error", problems, details };
+  const isUnavailable = code === 503 || code === 404;
+  return { code, status: isUnavailable && !details ? "unavailable" : "error", problems, details };
 }
 
 function badRequest(error: string): HealthProblem[] {

@@ -4,6 +4,7 @@
  * there is none, never a zero that looks measured.
  */
 import { gather, type Link, type Millis, type Task } from "../../core/index.ts";
+import { sourcingEntries } from "../domains.ts";
 import { roundTrip, dated, uptime } from "../formats.ts";
 import { type JsonObject, omit } from "../json.ts";
 import { membersView } from "../members.ts";
@@ -50,6 +51,7 @@ export function* linkz(state: MonitorState, options: LinkzOptions = {}): Task<Js
     remotes: remotes.map((remote) => remoteEntry(state, remote)),
     cluster: membersView(state),
     accepted,
+    sourcing: state.jetstream === null ? undefined : yield* sourcingEntries(state, account),
   };
 }
 

@@ -1,4 +1,5 @@
 /** What STATSZ events and answers say of a server, and who the server is in every system message. */
+import { jetStreamBlock } from "./jsz.ts";
 import { each, type KindCounts, type Task } from "../../core/index.ts";
 import { dated } from "../formats.ts";
 import { type JsonObject, omit, sortedObject } from "../json.ts";
@@ -6,6 +7,9 @@ import type { MonitorState } from "../state.ts";
 import { routeStats } from "./routez.ts";
 import { serverTraffic, subscriptionCount, sumOf } from "../traffic.ts";
 import { FEATURE_FLAGS } from "./varz.ts";
+
+/** The capability bits of a nats-server with JetStream. */
+const JETSTREAM_FLAGS = 7;
 
 export function* statsz(state: MonitorState): Task<JsonObject> {
   const { engine, process } = state;
@@ -36,6 +40,7 @@ export function* statsz(state: MonitorState): Task<JsonObject> {
     stalled_clients: omit(engine.output.stalls.count),
     routes: omit(routeStats(engine)),
     active_servers: 1 + engine.cluster.members.size,
+    jetstream: omit(jetStreamBlock(state.jetstream, false)),
     gomaxprocs: process.cores,
   };
 }
@@ -59,8 +64,8 @@ export function serverInfo(state: MonitorState, seq: number): JsonObject {
     tags: omit(config.tags.map((tag) => tag.toLowerCase())),
     metadata: omit(sortedObject(Object.entries(config.metadata))),
     feature_flags: sortedObject(Object.entries({ ...FEATURE_FLAGS, ...config.featureFlags })),
-    jetstream: false,
-    flags: 0,
+    jetstream: options.jetstream,
+    flags: options.jetstream ? JETSTREAM_FLAGS : 0,
     seq,
     time: dated(state, state.now),
   };

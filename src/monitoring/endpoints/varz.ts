@@ -1,4 +1,5 @@
 /** `/varz`: who this server is, how it is configured, and what it has done so far. */
+import { jetStreamBlock } from "./jsz.ts";
 import { rfc3339, type WallTime, type Task } from "../../core/index.ts";
 import { nanoseconds, seconds, dated, uptime } from "../formats.ts";
 import { type JsonObject, omit, sortedObject } from "../json.ts";
@@ -44,7 +45,9 @@ function identity({ engine }: MonitorState): JsonObject {
   };
 }
 
-function configuration({ engine: { options }, http, config }: MonitorState): JsonObject {
+function configuration(state: MonitorState): JsonObject {
+  const { http, config } = state;
+  const { options } = state.engine;
   return {
     // -1: nobody may connect.
     max_connections: options.maxConnections,
@@ -64,7 +67,7 @@ function configuration({ engine: { options }, http, config }: MonitorState): Jso
     leaf: leafBlock(config),
     mqtt: {},
     websocket: config.websocket === null ? {} : websocketBlock(config.websocket),
-    jetstream: {},
+    jetstream: jetStreamBlock(state.jetstream, true),
     tls_timeout: seconds(config.tlsTimeout),
     write_deadline: nanoseconds(config.writeDeadline),
     write_timeout: omit(config.writeTimeout),

@@ -57,6 +57,7 @@ export interface OperatorHost {
   serverInfo(): object;
   /** Brings exports, imports, mappings and limits of an account into force. */
   applyAccount(account: SharedAccount): void;
+  accountDeleted?(key: string): void;
   /** After the engine was called from outside its own calls. */
   afterCall(): void;
 }
@@ -363,6 +364,7 @@ export class OperatorMode {
     this.#log("debug", `Disable account ${key} due to remove`);
     this.accounts.remove(key);
     this.#timers.get(key)?.cancel();
+    this.#host.accountDeleted?.(key);
     const account = this.#host.engine.account(key);
     account.limits = { maxConnections: 0, maxLeafNodes: 0, maxSubscriptions: 0, maxPayload: 0 };
     this.#host.slices.add(expireLinks(this.#host.engine, account));

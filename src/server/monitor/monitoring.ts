@@ -98,6 +98,7 @@ export class Monitoring {
         routeTls: listeners.tls("routes"),
       }),
       closed: this.closed,
+      jetstream: this.#server.jetstream.service?.view ?? null,
       listeners: listeners.views,
       remotes: remotes.all,
       routeDials: this.#server.routes.dials,

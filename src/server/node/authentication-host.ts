@@ -5,6 +5,7 @@ import { buildClientTls } from "../../transports/node/index.ts";
 import { applyAccount } from "../accounts/accounts.ts";
 import type { ConnectionHub } from "../connection.ts";
 import type { OperatorHost } from "../accounts/operator.ts";
+import type { JetStreamSlot } from "../jetstream/slot.ts";
 import type { Slices } from "../slices.ts";
 import type { System } from "../system/system.ts";
 import type { NodeCrypto } from "./crypto.ts";
@@ -19,6 +20,7 @@ interface Served {
   readonly hub: ConnectionHub;
   readonly slices: Slices;
   readonly system: System;
+  readonly jetstream: JetStreamSlot;
   readonly sharedTokens: string | null;
   log(level: LogLevel, label: string, text: string): void;
 }
@@ -43,7 +45,11 @@ export function authenticationHost(server: Served): OperatorHost {
     },
     openDirectory: (path) => new JwtDirectory(path, server.sharedTokens),
     serverInfo: () => server.system.bus.info(),
-    applyAccount: (view) => applyAccount(server.engine, view, server.options),
+    applyAccount(view) {
+      applyAccount(server.engine, view, server.options);
+      server.jetstream.service?.accountChanged(view.name);
+    },
+    accountDeleted: (key) => server.jetstream.service?.accountChanged(key, true),
     afterCall: () => server.hub.afterCall(),
   };
 }

@@ -21,6 +21,7 @@ import {
 } from "../../core/index.ts";
 import {
   accountDetail,
+  accountJetStream,
   accountStat,
   accstatz,
   MonitorError,
@@ -171,7 +172,7 @@ export class SystemServices {
         case "JSZ":
           break;
       }
-      throw new MonitorError(400, "jetstream not enabled");
+      return accountJetStream(state, { ...members, account });
     });
   }
 

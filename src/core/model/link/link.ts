@@ -59,6 +59,8 @@ export interface InternalMessage {
 export interface Receiver {
   /** Every member of a cluster has the same one: others are not told of it. */
   readonly isLocal?: boolean;
+  /** It gets the messages of its account's stream imports, as a client does. */
+  readonly takesImports?: boolean;
   /** The one subscription that it passes messages on to, if it stands for one. */
   readonly target?: Subscription;
   /** Takes a message; returns how many it was delivered to. */

@@ -8,7 +8,16 @@ const SCHEMES = ["nats", "nats-leaf", "leaf", "tls", "ws", "wss"];
 /** What Go's URL parser takes before the `@`. */
 const USERINFO = /^[A-Za-z0-9\-._:~!$&'()*+,;=%@]*$/;
 const LOCAL = /^(localhost|127\.\d+\.\d+\.\d+|::1)$/;
-const JETSTREAM = ["$JS.API.>", "$JS.ACK.>", "$JS.FC.>", "$JSC.R.>", "$JS.M.>", "$JS.S.>", "$KV.>", "$O.>"];
+const JETSTREAM = [
+  "$JS.API.>",
+  "$JS.ACK.>",
+  "$JS.FC.>",
+  "$JSC.R.>",
+  "$JS.M.>",
+  "$JS.S.>",
+  "$KV.>",
+  "$O.>",
+];
 
 export function checkRemotes(exam: Examination): void {
   const { remotes } = exam.loaded.options.leafnodes;

@@ -1,0 +1,62 @@
+/** What monitoring reads of a running JetStream. The server implements it. */
+import type { Millis, WallTime } from "../core/index.ts";
+import type { JsonObject } from "./json.ts";
+
+export interface JetStreamView {
+  /** The three members of `jetstream` in `/varz`. */
+  readonly config: JsonObject;
+  readonly stats: JsonObject;
+  readonly limits: JsonObject;
+  /** The accounts that have JetStream. */
+  accountNames(): string[];
+  /** The accounts that have streams on the disk, with or without JetStream. */
+  storedAccountNames(): string[];
+  account(name: string): JetStreamAccountView | null;
+}
+
+export interface JetStreamAccountView {
+  readonly memory: number;
+  readonly storage: number;
+  /** -1 is unlimited; 0 if the account has limits per tier. */
+  readonly maxMemory: number;
+  readonly maxStorage: number;
+  readonly api: { readonly total: number; readonly errors: number };
+  /** Stored streams that could not be recovered. */
+  readonly offlineStreams: readonly string[];
+  streams(): Iterable<StreamView>;
+}
+
+export interface StreamView {
+  readonly name: string;
+  readonly messages: number;
+  readonly bytes: number;
+  readonly consumerCount: number;
+  /** Why writes fail at the moment; "" if they work. */
+  readonly writeError: string;
+  /** As the API lists it. */
+  info(): JsonObject;
+  consumers(): Iterable<ConsumerView>;
+  sourcing(): readonly SourcingView[];
+}
+
+export interface ConsumerView {
+  readonly name: string;
+  /** It serves a mirror or source, and the API does not list it. */
+  readonly isHidden: boolean;
+  info(): JsonObject;
+}
+
+/** One mirror, or one source of a stream. */
+export interface SourcingView {
+  readonly kind: "mirror" | "source";
+  readonly origin: string;
+  /** The prefix of the origin's API, and the domain that it names or "". */
+  readonly api: string;
+  readonly domain: string;
+  readonly filters: readonly string[];
+  readonly state: string;
+  readonly originSeq: number;
+  readonly lag: number;
+  readonly heardAt: Millis | null;
+  readonly lastError: { readonly text: string; readonly at: WallTime } | null;
+}

@@ -1,0 +1,63 @@
+/** The subscription of one account to `$JS.API.>`, which hands requests to the dispatcher. */
+import { clientInfoJson, latin1Bytes, type Link } from "../../core/index.ts";
+import type { Message } from "../../core/model/message.ts";
+import {
+  type ApiRequest,
+  headerOf,
+  type Inbound,
+  replyOf,
+  send,
+  subjectOf,
+} from "../../jetstream/index.ts";
+import { type AccountBus, Listener } from "./bus.ts";
+
+/** Consumers and streams subscribe to these themselves, so that a missing one yields a 503. */
+const SERVED_ELSEWHERE = ["$JS.API.CONSUMER.MSG.NEXT.", "$JS.API.DIRECT.GET."].map(latin1Bytes);
+/** The reply subject of a mirror's or source's request, as sent or as an import replaces it. */
+const SOURCING_REPLY = /^(\$JSC\.R|_R_)\./;
+const FULL_DETAIL = { through: "", full: true, server: true };
+
+export class ApiListener extends Listener {
+  constructor(bus: AccountBus, submit: (request: ApiRequest) => void) {
+    const { scheduler } = bus.context;
+    super(scheduler, (message) => submit(requestOf(bus, message, scheduler.sender)));
+  }
+
+  /** HOT PATH: pull requests and direct gets match this subscription too. */
+  override receive(source: Link | null, m: Message): number {
+    for (const prefix of SERVED_ELSEWHERE) if (hasPrefix(m, prefix)) return 0;
+    // A delivery, a republished message or an answer is not a request, whatever its subject.
+    if (source === null && !SOURCING_REPLY.test(replyOf(m))) return 0;
+    return super.receive(source, m);
+  }
+}
+
+function hasPrefix({ bytes, subjectStart, subjectEnd }: Message, prefix: Uint8Array): boolean {
+  if (subjectEnd - subjectStart < prefix.length) return false;
+  for (let i = prefix.length - 1; i >= 0; i--)
+    if (bytes[subjectStart + i] !== prefix[i]) return false;
+  return true;
+}
+
+function requestOf(bus: AccountBus, message: Inbound, source: Link | null): ApiRequest {
+  const { bytes, payloadStart, headerLength, size } = message;
+  const reply = replyOf(message);
+  const { engine } = bus.context;
+  return {
+    bus,
+    subject: subjectOf(message),
+    header: headerOf(message),
+    body: new Uint8Array(bytes.subarray(payloadStart + headerLength, payloadStart + size)),
+    client: () =>
+      source === null
+        ? JSON.stringify({
+            acc: bus.accountName,
+            server: engine.options.serverName,
+            kind: "JetStream",
+          })
+        : clientInfoJson(engine, source, FULL_DETAIL),
+    respond(body, header) {
+      if (reply !== "") send(bus, reply, body, { header });
+    },
+  };
+}

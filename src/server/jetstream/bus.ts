@@ -1,0 +1,213 @@
+/** JetStream's view of one account of the engine: subscriptions, publishing and interest. */
+import {
+  type Account,
+  type Engine,
+  hasWildcard,
+  isOpen,
+  isSubset,
+  KIND_CLIENT,
+  type Latin1,
+  latin1Bytes,
+  type Link,
+} from "../../core/index.ts";
+import type { Match } from "../../core/model/account/match.ts";
+import type { Receiver } from "../../core/model/link/link.ts";
+import type { Message } from "../../core/model/message.ts";
+import { addSubscription } from "../../core/registry/subscriptions.ts";
+import type { Bus, Closable, Handler, Inbound, Outbound, Target } from "../../jetstream/index.ts";
+import type { Congestion } from "./congestion.ts";
+import type { Recipient } from "./inbound-queue.ts";
+import type { Scheduler } from "./scheduler.ts";
+import type { Route, Sender } from "./sender.ts";
+
+/** What all buses of one engine share. */
+export interface BusContext {
+  readonly engine: Engine;
+  readonly scheduler: Scheduler;
+  readonly sender: Sender;
+  readonly congestion: Congestion;
+}
+
+interface Watcher {
+  readonly target: Target;
+  readonly changed: (hasInterest: boolean) => void;
+  hadInterest: boolean;
+}
+
+export class AccountBus implements Bus {
+  readonly account: Account;
+  readonly context: BusContext;
+  readonly #watchers = new Map<Latin1, Set<Watcher>>();
+  /** Watched subjects whose subscriptions have changed. */
+  readonly #changed = new Set<Latin1>();
+
+  constructor(context: BusContext, account: Account) {
+    this.context = context;
+    this.account = account;
+  }
+
+  get accountName(): string {
+    return this.account.name;
+  }
+
+  subscribe(subject: Latin1, handler: Handler, queue: Latin1 = ""): Closable {
+    return this.listen(subject, queue, new Listener(this.context.scheduler, handler));
+  }
+
+  /** As `subscribe`, for a listener that selects its messages. */
+  listen(subject: Latin1, queue: Latin1, listener: Listener): Closable {
+    const { engine, scheduler } = this.context;
+    const sub = engine.internal.prepare(this.account, subject, queue, listener);
+    addSubscription(engine, sub);
+    scheduler.needsFlush();
+    return {
+      close() {
+        listener.isClosed = true;
+        engine.removeSubscription(sub);
+        scheduler.needsFlush();
+      },
+    };
+  }
+
+  publish(message: Outbound): void {
+    this.context.sender.publish(this.account, message);
+    this.context.scheduler.needsFlush();
+  }
+
+  hasInterest(subject: Latin1): boolean {
+    return this.account.sublist.buckets(subject).length > 0;
+  }
+
+  hasLeafLinks(): boolean {
+    return this.account.leaves.size > 0;
+  }
+
+  target(subject: Latin1, queue: Latin1 = ""): Target {
+    return new BusTarget(this, subject, queue);
+  }
+
+  /** Only clients are paused: a leaf link also carries the traffic of others. */
+  pauseSender(): (() => void) | null {
+    const { engine, scheduler } = this.context;
+    const link = scheduler.sender;
+    if (link === null || link.kind !== KIND_CLIENT || !isOpen(link)) return null;
+    const holder = {};
+    engine.scheduler.deferredInput.hold(link, holder);
+    return () => {
+      engine.scheduler.deferredInput.release(link, holder);
+      scheduler.needsFlush();
+    };
+  }
+
+  watch(target: Target, changed: (hasInterest: boolean) => void): Closable {
+    const { subject } = target;
+    const watcher = { target, changed, hadInterest: target.hasInterest() };
+    const watchers = this.#watchers.get(subject) ?? new Set();
+    this.#watchers.set(subject, watchers.add(watcher));
+    this.account.onInterestChange = this.#interestChanged;
+    return {
+      close: () => {
+        if (watchers.delete(watcher) && watchers.size === 0) this.#watchers.delete(subject);
+        if (this.#watchers.size === 0) this.account.onInterestChange = null;
+      },
+    };
+  }
+
+  readonly #interestChanged = (pattern: Latin1): void => {
+    const wasIdle = this.#changed.size === 0;
+    if (hasWildcard(pattern)) {
+      for (const subject of this.#watchers.keys()) {
+        if (isSubset(subject, pattern)) this.#changed.add(subject);
+      }
+    } else if (this.#watchers.has(pattern)) this.#changed.add(pattern);
+    if (wasIdle && this.#changed.size > 0) this.context.scheduler.defer(this.#notify);
+  };
+
+  readonly #notify = (): void => {
+    const subjects = [...this.#changed];
+    this.#changed.clear();
+    for (const subject of subjects) {
+      for (const watcher of this.#watchers.get(subject) ?? []) {
+        if (watcher.target.hasInterest() === watcher.hadInterest) continue;
+        watcher.hadInterest = !watcher.hadInterest;
+        watcher.changed(watcher.hadInterest);
+      }
+    }
+  };
+}
+
+/** One of JetStream's subscriptions, as the engine and the scheduler see it. */
+export class Listener implements Receiver, Recipient {
+  readonly takesImports = true;
+  isClosed = false;
+  readonly #scheduler: Scheduler;
+  readonly #handler: Handler;
+
+  constructor(scheduler: Scheduler, handler: Handler) {
+    this.#scheduler = scheduler;
+    this.#handler = handler;
+  }
+
+  /** HOT PATH. A message that is only traced has no effect. */
+  receive(source: Link | null, m: Message): number {
+    if (m.trace === null || !m.trace.request.only) this.#scheduler.receive(this, m, source);
+    return 1;
+  }
+
+  handle(message: Inbound, source: Link | null): void {
+    if (this.isClosed) return;
+    this.#scheduler.sender = source;
+    this.#handler(message);
+  }
+}
+
+class BusTarget implements Target, Route {
+  readonly subject: Latin1;
+  readonly bytes: Uint8Array;
+  readonly hash: number;
+  match: Match | null = null;
+  matchedIn: object | null = null;
+  readonly #bus: AccountBus;
+  readonly #queue: Latin1;
+
+  constructor(bus: AccountBus, subject: Latin1, queue: Latin1) {
+    this.#bus = bus;
+    this.#queue = queue;
+    this.subject = subject;
+    this.bytes = latin1Bytes(subject);
+    this.hash = bus.context.sender.hash(this.bytes, 0, this.bytes.length);
+  }
+
+  deliver(message: Outbound): boolean {
+    const { account, context } = this.#bus;
+    context.scheduler.needsFlush();
+    return context.sender.deliver(account, this, message);
+  }
+
+  hasInterest(): boolean {
+    const { account, context } = this.#bus;
+    const { singles, fans, leaves, queues } = context.sender.resolve(account, this).result;
+    if (this.#queue !== "") return queues.some(({ name }) => name === this.#queue);
+    if (fans.length > 0 || leaves.length > 0) return true;
+    const { responses } = account;
+    for (const { receiver } of singles) {
+      // One subscription takes the answers to all imported requests, also to abandoned ones.
+      const isResponse = responses !== null && Object.is(receiver, responses);
+      if (!isResponse || responses.awaits(this.subject)) return true;
+    }
+    return false;
+  }
+
+  watchInterest(changed: (hasInterest: boolean) => void): Closable {
+    return this.#bus.watch(this, changed);
+  }
+
+  isCongested(): boolean {
+    const { account, context } = this.#bus;
+    return context.congestion.isCongested(context.sender.resolve(account, this).result);
+  }
+
+  whenDrained(drained: () => void): void {
+    this.#bus.context.congestion.wait({ isCongested: () => this.isCongested(), drained });
+  }
+}

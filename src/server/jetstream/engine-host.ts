@@ -1,0 +1,68 @@
+/** JetStream's `Host` on a core engine. It uses no platform API, so any driver can run it. */
+import type { Account, Engine, LogLevel, Millis, WallTime } from "../../core/index.ts";
+import type { Bus, Host, Timer } from "../../jetstream/index.ts";
+import type { StorageHost } from "../../storage/index.ts";
+import { AccountBus, type BusContext } from "./bus.ts";
+import { Congestion } from "./congestion.ts";
+import { Scheduler, type SchedulerDriver } from "./scheduler.ts";
+import { Sender } from "./sender.ts";
+
+export class EngineHost implements Host, StorageHost, BusContext {
+  readonly engine: Engine;
+  readonly scheduler: Scheduler;
+  readonly sender: Sender;
+  readonly congestion: Congestion;
+  readonly #buses = new Map<Account, AccountBus>();
+
+  constructor(engine: Engine, driver: SchedulerDriver) {
+    this.engine = engine;
+    this.scheduler = new Scheduler(engine, driver);
+    this.sender = new Sender(engine);
+    this.congestion = new Congestion(this.scheduler, () => engine.options.maxPending);
+  }
+
+  get systemBus(): Bus | null {
+    const name = this.engine.options.systemAccount;
+    return name === "" ? null : this.busOf(this.engine.account(name));
+  }
+
+  busOf(account: Account): AccountBus {
+    let bus = this.#buses.get(account);
+    if (bus === undefined) this.#buses.set(account, (bus = new AccountBus(this, account)));
+    return bus;
+  }
+
+  now(): Millis {
+    return this.scheduler.now();
+  }
+
+  date(): WallTime {
+    return this.scheduler.date();
+  }
+
+  random(): number {
+    return this.engine.world.random();
+  }
+
+  randomBytes(length: number): Uint8Array {
+    return this.engine.world.randomBytes(length);
+  }
+
+  log(level: LogLevel, text: string): void {
+    this.engine.log(level, null, text);
+  }
+
+  timer(callback: () => void): Timer {
+    return this.scheduler.timer(callback);
+  }
+
+  defer(task: () => void): void {
+    this.scheduler.defer(task);
+  }
+
+  after(delay: Millis, task: () => void): () => void {
+    const timer = this.scheduler.timer(task);
+    timer.set(delay);
+    return () => timer.clear();
+  }
+}

@@ -1,0 +1,176 @@
+/** JetStream in a running server: its start and stop, and which accounts have it. */
+import { friendlyBytes } from "../../config/index.ts";
+import {
+  type Account,
+  formatDuration,
+  JETSTREAM_API,
+  type Latin1,
+  type Link,
+} from "../../core/index.ts";
+import { API_LEVEL, type Closable, JetStream, type TieredLimits } from "../../jetstream/index.ts";
+import type { JetStreamView } from "../../monitoring/index.ts";
+import { ApiListener } from "./api-listener.ts";
+import { EngineHost } from "./engine-host.ts";
+import { type Capacity, configuredLimits, jetStreamOptions } from "./settings.ts";
+import type { DefaultStore, JetStreamServer } from "./slot.ts";
+import { type StoreFolder, storeFolder } from "./store-folder.ts";
+import { jetStreamView } from "./view.ts";
+
+const CIPHER_NAMES = { chacha: "ChaCha20-Poly1305", aes: "AES-GCM" };
+
+interface Running {
+  readonly js: JetStream;
+  readonly folder: StoreFolder;
+  capacity: Capacity;
+}
+
+export class JetStreamService {
+  readonly host: EngineHost;
+  readonly #server: JetStreamServer;
+  /** Every account has one: an account without JetStream gets an error, not a timeout. */
+  readonly #apiSubscriptions = new Map<Account, Closable>();
+  #running: Running | null = null;
+
+  constructor(server: JetStreamServer) {
+    this.#server = server;
+    this.host = new EngineHost(server.engine, {
+      now: () => server.platform.clock.now(),
+      soon: (work) => queueMicrotask(() => server.drive(work)),
+    });
+  }
+
+  /** What monitoring shows; null until recovery is complete. */
+  get view(): JetStreamView | null {
+    const running = this.#running;
+    return (
+      running && jetStreamView(running.js, this.#server.options.jetstream, running.folder.path)
+    );
+  }
+
+  /** Opens the storage and recovers the streams of all known accounts. */
+  async start(usual: DefaultStore): Promise<void> {
+    const { host } = this;
+    const { options, engine } = this.#server;
+    const began = host.now();
+    host.log("notice", "Starting JetStream");
+    const folder = await storeFolder(options, usual);
+    try {
+      const capacity = folder.capacity(0);
+      const settings = jetStreamOptions(options, engine.options, capacity);
+      this.#logSettings(folder, settings);
+      const storage = await folder.open(host);
+      this.#running = { js: new JetStream(host, storage, settings), folder, capacity };
+    } catch (error) {
+      host.scheduler.stop();
+      folder.close();
+      throw error;
+    }
+    const running = this.#running;
+    // An operator's accounts are loaded on demand, and stored streams are such a demand.
+    const { operator } = this.#server.authentication;
+    for (const name of running.js.storage.accounts()) void operator?.lookup(name);
+    this.reloaded();
+    running.capacity = folder.capacity(running.js.usage.file.used);
+    this.#applySettings(running);
+    host.log("notice", `Took ${formatDuration(host.now() - began)} to start JetStream`);
+  }
+
+  /** Applies the current options to the server's limits and to all accounts. */
+  reloaded(): void {
+    const running = this.#running;
+    if (running === null) return;
+    this.#applySettings(running);
+    const { engine, options, authentication } = this.#server;
+    const byToken = authentication.operator !== null;
+    const configured = byToken ? null : configuredLimits(options, engine.options.systemAccount);
+    this.#run(() => {
+      for (const account of engine.accounts.values()) {
+        const limits =
+          configured === null ? this.#claimed(account.name) : configured.get(account.name);
+        this.#apply(account, limits ?? null);
+      }
+    });
+  }
+
+  /** The claims of an operator's account were loaded, replaced or deleted. */
+  accountChanged(name: string, isDeleted = false): void {
+    const account = this.#server.engine.account(name);
+    this.host.defer(() => this.#apply(account, isDeleted ? null : this.#claimed(name)));
+  }
+
+  /** Mirrors and sources of the link's account do not wait for their next retry. */
+  linkUp({ account }: Link): void {
+    const streams = this.#running?.js.accounts.get(account.name)?.streams;
+    if (streams === undefined) return;
+    this.host.defer(() => {
+      for (const stream of streams.values()) stream.sourcing?.linkUp();
+    });
+  }
+
+  async stop(): Promise<void> {
+    const running = this.#running;
+    if (running === null) return;
+    const { host } = this;
+    this.#running = null;
+    host.log("notice", "Initiating JetStream Shutdown...");
+    await new Promise<void>((resolve) => {
+      this.#run(() => {
+        for (const subscription of this.#apiSubscriptions.values()) subscription.close();
+        running.js.stop(resolve);
+      });
+    });
+    host.scheduler.stop();
+    running.folder.close();
+    host.log("notice", "JetStream Shutdown");
+  }
+
+  #run(task: () => void): void {
+    this.#server.drive(() => this.host.scheduler.run(task));
+  }
+
+  #applySettings({ js, capacity }: Running): void {
+    js.options = jetStreamOptions(this.#server.options, this.#server.engine.options, capacity);
+  }
+
+  #claimed(name: string): TieredLimits | null {
+    const { engine, authentication } = this.#server;
+    const limits = authentication.operator?.accounts.loaded(name)?.claims.jetStream ?? null;
+    if (limits === null || name !== engine.options.systemAccount) return limits;
+    this.host.log("error", "jetstream can not be enabled on the system account");
+    return null;
+  }
+
+  #apply(account: Account, limits: TieredLimits | null): void {
+    const js = this.#running?.js;
+    if (js === undefined) return;
+    const bus = this.host.busOf(account);
+    if (!this.#apiSubscriptions.has(account)) {
+      const listener = new ApiListener(bus, (request) => js.api.submit(request));
+      this.#apiSubscriptions.set(account, bus.listen(JETSTREAM_API as Latin1, "", listener));
+    }
+    if (limits === null) js.disableAccount(account.name);
+    else js.enableAccount(bus, limits);
+  }
+
+  #logSettings(folder: StoreFolder, settings: JetStream["options"]): void {
+    const { key, cipher } = this.#server.options.jetstream;
+    if (folder.isTemporary) {
+      this.host.log(
+        "warn",
+        "Temporary storage directory used, data could be lost on system reboot",
+      );
+    }
+    const lines = [
+      "---------------- JETSTREAM ----------------",
+      settings.strict && "  Strict:          true",
+      `  Max Memory:      ${friendlyBytes(settings.maxMemory)}`,
+      `  Max Storage:     ${friendlyBytes(settings.maxStorage)}`,
+      `  Store Directory: ${folder.path === "" ? "none; file streams are kept in memory" : `"${folder.path}"`}`,
+      settings.domain !== "" && `  Domain:          ${settings.domain}`,
+      key !== "" && `  Encryption:      ${CIPHER_NAMES[cipher]}`,
+      `  API Level:       ${API_LEVEL}`,
+      "-------------------------------------------",
+    ];
+    for (const line of lines) if (line !== false) this.host.log("notice", line);
+  }
+}

@@ -1,0 +1,84 @@
+/** Translates a server's options into JetStream's settings. */
+import type { AccountJetStreamOptions, Options } from "../../config/index.ts";
+import type { EngineOptions } from "../../core/index.ts";
+import {
+  type AccountLimits,
+  DEFAULT_OPTIONS,
+  type JetStreamOptions,
+  NO_ACCOUNT_LIMITS,
+  type TieredLimits,
+} from "../../jetstream/index.ts";
+
+const GLOBAL = "$G";
+
+/** The size limits that apply where the options give none. */
+export interface Capacity {
+  readonly memory: number;
+  readonly storage: number;
+}
+
+export function jetStreamOptions(
+  { jetstream, featureFlags, maxPending, maxPayload }: Options,
+  { serverName, serverId, clusterName }: EngineOptions,
+  capacity: Capacity,
+): JetStreamOptions {
+  const { limits } = jetstream;
+  const usual = DEFAULT_OPTIONS.limits;
+  return {
+    serverName,
+    serverId,
+    clusterName,
+    domain: jetstream.domain,
+    strict: jetstream.strict,
+    maxMemory: sizeOr(jetstream.maxMemoryStore, capacity.memory),
+    maxStorage: sizeOr(jetstream.maxFileStore, capacity.storage),
+    maxBufferedMsgs: jetstream.maxBufferedMsgs,
+    maxBufferedSize: jetstream.maxBufferedSize,
+    requestQueueLimit: jetstream.requestQueueLimit,
+    infoQueueLimit: jetstream.infoQueueLimit ?? jetstream.requestQueueLimit,
+    maxPending,
+    maxPayload,
+    ackV2: featureFlags["js_ack_fc_v2"] === true,
+    replyV2: featureFlags["js_api_reply_v2"] === true,
+    limits: {
+      maxAckPending: Math.max(0, limits.maxAckPending),
+      maxRequestBatch: Math.max(0, limits.maxRequestBatch),
+      duplicateWindow: Math.max(0, limits.duplicateWindow),
+      defaultMaxConsumers: Math.max(0, limits.defaultMaxConsumers),
+      maxBatchesPerStream: Math.max(0, limits.batch.maxInflightPerStream),
+      maxBatchesTotal: Math.max(0, limits.batch.maxInflightTotal),
+      maxBatchSize: positiveOr(limits.batch.maxMsgs, usual.maxBatchSize),
+      batchTimeout: positiveOr(limits.batch.timeout, usual.batchTimeout),
+    },
+  };
+}
+
+const sizeOr = (size: number | null, usual: number): number =>
+  size === null || size < 0 ? usual : size;
+const positiveOr = (value: number, usual: number): number => (value > 0 ? value : usual);
+
+/** The accounts of a configuration that have JetStream. Without accounts, that is the global one. */
+export function configuredLimits(options: Options, system: string): Map<string, TieredLimits> {
+  const accounts = (options.accounts ?? []).filter(({ name }) => name !== system);
+  const limits = new Map<string, TieredLimits>();
+  if (accounts.every(({ name }) => name === GLOBAL)) {
+    limits.set(GLOBAL, new Map([["", NO_ACCOUNT_LIMITS]]));
+  }
+  for (const { name, jetstream } of accounts) {
+    if (jetstream !== null) limits.set(name, new Map([["", fromOptions(jetstream)]]));
+  }
+  return limits;
+}
+
+function fromOptions(options: AccountJetStreamOptions): AccountLimits {
+  return {
+    maxMemory: options.maxMemory,
+    maxStorage: options.maxStore,
+    maxStreams: options.maxStreams,
+    maxConsumers: options.maxConsumers,
+    maxAckPending: options.maxAckPending,
+    memoryMaxStreamBytes: options.memoryMaxStreamBytes,
+    storageMaxStreamBytes: options.storeMaxStreamBytes,
+    maxBytesRequired: options.maxBytesRequired,
+  };
+}

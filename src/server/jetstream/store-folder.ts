@@ -1,0 +1,69 @@
+/** Opens the storage of a server on Node: a locked folder, or memory alone. */
+import { statfsSync } from "node:fs";
+import { tmpdir, totalmem } from "node:os";
+import { join } from "node:path";
+import type { Options } from "../../config/index.ts";
+import { memoryStorage, openStorage, type StreamStorage } from "../../jetstream/index.ts";
+import type { StorageHost } from "../../storage/index.ts";
+import { nodeEncryption, openNodeDisk } from "../../storage/node/index.ts";
+import type { Capacity } from "./settings.ts";
+import type { DefaultStore } from "./slot.ts";
+
+/** The part of the machine's memory and disk that JetStream may use by default. */
+const DEFAULT_SHARE = 0.75;
+const UNKNOWN_DISK_SIZE = 2 ** 40;
+
+export interface StoreFolder {
+  /** "" if nothing is written to disk. */
+  readonly path: string;
+  readonly isTemporary: boolean;
+  /** `stored`: the size of the file streams that exist already. */
+  capacity(stored: number): Capacity;
+  /** Rejects if the folder cannot be used or holds data that cannot be read. */
+  open(host: StorageHost): Promise<StreamStorage>;
+  /** Releases the lock, after the storage is closed. */
+  close(): void;
+}
+
+/** Creates and locks the folder. Rejects if that fails. */
+export async function storeFolder(options: Options, usual: DefaultStore): Promise<StoreFolder> {
+  const { storeDir, jetstream } = options;
+  const memory = share(Math.min(totalmem(), process.constrainedMemory() || Infinity));
+  if (storeDir === null && usual === "memory") {
+    return {
+      path: "",
+      isTemporary: false,
+      capacity: () => ({ memory, storage: memory }),
+      open: (host) => Promise.resolve(memoryStorage(host)),
+      close() {},
+    };
+  }
+  const path = join(storeDir ?? join(tmpdir(), "nats"), "jetstream");
+  const disk = await openNodeDisk(path);
+  const available = availableBytes(path);
+  const { key, prevKey, cipher, syncInterval } = jetstream;
+  const encryption = key === "" ? null : nodeEncryption({ key, prevKey, cipher });
+  return {
+    path,
+    isTemporary: storeDir === null,
+    capacity: (stored) => ({ memory, storage: share(available + stored) }),
+    open: (host) =>
+      new Promise((resolve, reject) => {
+        openStorage({ host, disk, syncInterval, encryption }, (result) =>
+          result instanceof Error ? reject(result) : resolve(result),
+        );
+      }),
+    close: () => disk.close(),
+  };
+}
+
+const share = (bytes: number): number => Math.floor(bytes * DEFAULT_SHARE);
+
+function availableBytes(path: string): number {
+  try {
+    const { bavail, bsize } = statfsSync(path);
+    return bavail * bsize;
+  } catch {
+    return UNKNOWN_DISK_SIZE;
+  }
+}

@@ -1,0 +1,110 @@
+/** JetStream as the monitoring endpoints read it. */
+import type { JetStreamOptions } from "../../config/index.ts";
+import { parseJson } from "../../core/index.ts";
+import {
+  API_LEVEL,
+  type JetStream,
+  type JetStreamAccount,
+  type Json as ApiJson,
+  type Stream,
+  writeJson,
+} from "../../jetstream/index.ts";
+import {
+  type JetStreamAccountView,
+  type JetStreamView,
+  type JsonObject,
+  omit,
+  type StreamView,
+} from "../../monitoring/index.ts";
+
+const DEFAULT_SYNC_INTERVAL = 120_000;
+const NANOS_PER_MILLI = 1e6;
+
+export function jetStreamView(
+  js: JetStream,
+  options: JetStreamOptions,
+  path: string,
+): JetStreamView {
+  const { syncInterval, limits } = options;
+  const { memory, file } = js.usage;
+  const isAlways = syncInterval === "always";
+  return {
+    config: {
+      max_memory: js.options.maxMemory,
+      max_storage: js.options.maxStorage,
+      store_dir: omit(path),
+      sync_interval: (isAlways ? DEFAULT_SYNC_INTERVAL : syncInterval) * NANOS_PER_MILLI,
+      sync_always: omit(isAlways),
+      domain: omit(options.domain),
+      compress_ok: true,
+      unique_tag: omit(options.uniqueTag),
+      strict: omit(options.strict),
+    },
+    limits: {
+      max_request_batch: omit(limits.maxRequestBatch),
+      max_ack_pending: omit(limits.maxAckPending),
+      max_ha_assets: omit(limits.maxHaAssets),
+      max_duplicate_window: omit(limits.duplicateWindow * NANOS_PER_MILLI),
+      max_batch_inflight_per_stream: omit(limits.batch.maxInflightPerStream),
+      max_batch_inflight_total: omit(limits.batch.maxInflightTotal),
+      max_batch_size: omit(limits.batch.maxMsgs),
+      max_batch_timeout: omit(limits.batch.timeout * NANOS_PER_MILLI),
+      default_max_consumers: omit(limits.defaultMaxConsumers),
+    },
+    stats: {
+      memory: memory.used,
+      storage: file.used,
+      reserved_memory: memory.reserved,
+      reserved_storage: file.reserved,
+      accounts: js.accounts.size,
+      ha_assets: 0,
+      api: { level: API_LEVEL, ...js.apiStats, inflight: omit(js.api.inflight) },
+    },
+    accountNames: () => [...js.accounts.keys()],
+    storedAccountNames: () => js.storage.accounts(),
+    account(name) {
+      const account = js.accounts.get(name);
+      return account === undefined ? null : accountView(account);
+    },
+  };
+}
+
+function accountView(account: JetStreamAccount): JetStreamAccountView {
+  const limits = account.tiers.get("");
+  return {
+    memory: account.usage.memory.used,
+    storage: account.usage.file.used,
+    maxMemory: limits?.maxMemory ?? 0,
+    maxStorage: limits?.maxStorage ?? 0,
+    api: account.apiStats,
+    offlineStreams: [...account.offline.keys()],
+    *streams() {
+      for (const stream of account.streams.values()) yield streamView(stream);
+    },
+  };
+}
+
+function streamView(stream: Stream): StreamView {
+  const { store } = stream;
+  return {
+    name: stream.name,
+    messages: store.messages,
+    bytes: store.bytes,
+    consumerCount: stream.consumerCount,
+    writeError: store.failure?.message ?? "",
+    info: () => plain(stream.info({ isListed: true })),
+    *consumers() {
+      for (const consumer of stream.consumers.values()) {
+        const { name, isHidden } = consumer;
+        yield { name, isHidden, info: () => plain(consumer.info(true)) };
+      }
+    },
+    sourcing: () => stream.sourcing?.status() ?? [],
+  };
+}
+
+/** JetStream's JSON may hold maps, big integers and raw text. */
+function plain(value: ApiJson): JsonObject {
+  const parsed = parseJson(writeJson(value));
+  return parsed.ok ? (parsed.value as JsonObject) : {};
+}
