@@ -15,6 +15,10 @@ export class VirtualHost implements StorageHost {
     this.#random = random;
   }
 
+  get now(): number {
+    return this.#now;
+  }
+
   get timers(): number {
     return this.#timers.length;
   }

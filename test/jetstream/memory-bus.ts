@@ -1,0 +1,138 @@
+/** Core NATS for one account, reduced to what JetStream's `Bus` needs. */
+import { isSubset, latin1, latin1Bytes, type Latin1 } from "../../src/core/index.ts";
+import type { Bus, Closable, Handler, Outbound, Target } from "../../src/jetstream/index.ts";
+
+/** All members have one character per byte. */
+export interface Routed {
+  readonly subject: string;
+  readonly reply: string;
+  readonly header: string;
+  readonly body: string;
+}
+
+interface Subscription {
+  readonly subject: Latin1;
+  readonly queue: string;
+  readonly receive: (message: Routed) => void;
+}
+
+export class MemoryBus implements Bus {
+  readonly accountName: string;
+  /** Whether the sender of a message can be paused, and how many are. */
+  canPause = true;
+  paused = 0;
+  isLeafLinked = false;
+  readonly #defer: (task: () => void) => void;
+  readonly #subscriptions = new Set<Subscription>();
+  readonly #watchers = new Set<() => void>();
+  #drained: (() => void)[] | null = null;
+
+  constructor(accountName: string, defer: (task: () => void) => void) {
+    this.accountName = accountName;
+    this.#defer = defer;
+  }
+
+  get subscriptionCount(): number {
+    return this.#subscriptions.size;
+  }
+
+  /** While the bus is congested, all of its targets are. */
+  setCongested(isCongested: boolean): void {
+    if (!isCongested) this.#drained?.forEach((drained) => this.#defer(drained));
+    this.#drained = isCongested ? (this.#drained ?? []) : null;
+  }
+
+  listen(subject: string, receive: (message: Routed) => void, queue = ""): Closable {
+    const subscription = { subject: subject as Latin1, queue, receive };
+    this.#subscriptions.add(subscription);
+    this.#watchers.forEach((watcher) => this.#defer(watcher));
+    return {
+      close: () => {
+        this.#subscriptions.delete(subscription);
+        this.#watchers.forEach((watcher) => this.#defer(watcher));
+      },
+    };
+  }
+
+  /** Queues the message for each plain subscription and for one member of each group. */
+  route(message: Routed, to = message.subject): boolean {
+    const groups = new Set<string>();
+    const matches = this.#matches(to);
+    for (const subscription of matches) {
+      if (groups.has(subscription.queue)) continue;
+      if (subscription.queue !== "") groups.add(subscription.queue);
+      this.#defer(() => this.#subscriptions.has(subscription) && subscription.receive(message));
+    }
+    return matches.length > 0;
+  }
+
+  subscribe(subject: Latin1, handler: Handler, queue = ""): Closable {
+    const receive = ({ subject, reply, header, body }: Routed): void => {
+      const bytes = latin1Bytes(subject + reply + header + body);
+      const payloadStart = subject.length + reply.length;
+      handler({
+        bytes,
+        subjectStart: 0,
+        subjectEnd: subject.length,
+        replyStart: subject.length,
+        replyEnd: payloadStart,
+        payloadStart,
+        headerLength: header.length,
+        size: header.length + body.length,
+      });
+      // The bytes were only borrowed.
+      bytes.fill(0);
+    };
+    return this.listen(subject, receive, queue);
+  }
+
+  publish(message: Outbound): void {
+    this.route(copyOf(message));
+  }
+
+  hasInterest(subject: string): boolean {
+    return this.#matches(subject).length > 0;
+  }
+
+  hasLeafLinks(): boolean {
+    return this.isLeafLinked;
+  }
+
+  target(subject: Latin1, queue = ""): Target {
+    const hasInterest = (): boolean => this.#matches(subject).some((sub) => sub.queue === queue);
+    return {
+      subject,
+      hasInterest,
+      deliver: (message) => this.route(copyOf(message), subject),
+      watchInterest: (changed) => {
+        let had = hasInterest();
+        const watcher = (): void => {
+          if (this.#watchers.has(watcher) && had !== hasInterest()) changed((had = !had));
+        };
+        this.#watchers.add(watcher);
+        return { close: () => void this.#watchers.delete(watcher) };
+      },
+      isCongested: () => this.#drained !== null,
+      whenDrained: (drained) => void (this.#drained?.push(drained) ?? this.#defer(drained)),
+    };
+  }
+
+  pauseSender(): (() => void) | null {
+    if (!this.canPause) return null;
+    this.paused++;
+    return () => void this.paused--;
+  }
+
+  #matches(subject: string): Subscription[] {
+    return [...this.#subscriptions].filter((sub) => isSubset(subject as Latin1, sub.subject));
+  }
+}
+
+function copyOf(message: Outbound): Routed {
+  return {
+    subject: latin1(message.subject, message.subjectStart, message.subjectEnd),
+    reply: latin1(message.reply, message.replyStart, message.replyEnd),
+    header: latin1(message.header, message.headerStart, message.headerEnd),
+    body: latin1(message.body, message.bodyStart, message.bodyEnd),
+  };
+}
