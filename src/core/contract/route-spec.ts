@@ -1,4 +1,5 @@
 /** What the engine must know of a route that was dialled, and what it tells of other members of the cluster. */
+import type { SubjectRules } from "./contract.ts";
 
 /** What a told member may do with what it hears: `gossip_mode` of INFO. */
 export const GOSSIP = { default: 0, disabled: 1, override: 2 } as const;
@@ -31,6 +32,8 @@ export interface MemberInfo {
   /** The account of a dedicated route that it speaks of, or "". */
   readonly account: string;
   readonly gossipMode: GossipMode;
+  /** The subjects for which it accepts interest; null for all. */
+  readonly exportRules: SubjectRules | null;
   /** All members as they came, to be passed on. */
   readonly members: Readonly<Record<string, unknown>>;
 }

@@ -169,11 +169,16 @@ export class Routes {
     const newlyPinned = accounts.filter((name) => !old.includes(name));
     const kept = cluster.routes.filter((url) => !added.includes(url));
     this.#solicit(kept, newlyPinned);
-    const isOther =
-      cluster.poolSize !== before.poolSize || old.some((name) => !accounts.includes(name));
-    // What is agreed on when a route is made needs another route.
+    // The pool size is agreed in the handshake, so a new size needs new routes.
+    const isOther = cluster.poolSize !== before.poolSize;
     if (isOther) this.#renew();
-    else this.#host.drive(() => this.#engine.protocols.route.reconfigured());
+    else {
+      this.#host.drive(() => {
+        const { route } = this.#engine.protocols;
+        route.oneSided.returnToPool(old.filter((name) => !accounts.includes(name)));
+        route.reconfigured();
+      });
+    }
     const told = ({ advertise, noAdvertise }: ClusterOptions): unknown => [advertise, noAdvertise];
     if (!isOther && !same(told(cluster), told(before))) this.#tellMembers();
   }
@@ -304,6 +309,8 @@ export class Routes {
   #down({ route }: Link, isLast: boolean): void {
     // This server is what goes: its clients and leaf nodes need the others' addresses now.
     if (isLast && !this.#isEnding) this.#addresses.leave(route?.remoteId ?? "");
+    // The member may have returned the account to the pool.
+    if (!isLast && route?.isDedicated === true) this.#engine.protocols.route.oneSided.watch();
   }
 
   /** A route has ended, whether it took part or not. */
@@ -321,9 +328,19 @@ export class Routes {
       if (route.redial === null || !link.isRegistered) return;
       const { isExplicit } = route.redial;
       const delay = (isExplicit ? AGAIN_DELAY : 0) + this.#host.platform.random() * AGAIN_JITTER;
-      this.#dialAgain(route.redial, delay);
+      for (const account of this.#accountsToRedial(route.redial, route.info)) {
+        this.#dialAgain({ ...route.redial, account }, delay);
+      }
     } else if (route.redial === null) dial.end();
     else dial.refused(link.shutdown.reason ?? "");
+  }
+
+  /** A member without pools may come back with them, so its dedicated routes get one new attempt. */
+  #accountsToRedial({ account }: RouteSpec, info: MemberInfo | null): readonly string[] {
+    const cluster = this.options;
+    const hadPool = Number(info?.members["route_pool_size"] ?? 0) > 0;
+    if (hadPool || cluster === null) return [account];
+    return [account, ...pinnedAccounts(this.#host.options, cluster)];
   }
 
   #dialAgain(spec: RouteSpec, delay: number): void {

@@ -1,4 +1,5 @@
 /** Asks the operator's own program, such as one for payments, about changes of plans. */
+import { fetchWithSystemRoots } from "../../transports/node/index.ts";
 import type { ServiceLog } from "../store/account-store.ts";
 import type { PlanChange } from "./plan-changes.ts";
 
@@ -18,7 +19,7 @@ export async function askHook(
   url.username = url.password = "";
   let answer: Response;
   try {
-    answer = await fetch(url, {
+    answer = await fetchWithSystemRoots(url, {
       method: "POST",
       headers: {
         "content-type": "application/json",

@@ -54,12 +54,12 @@ const TURNED_AWAY: AuthVerdict = {
 export class RouteHandshake {
   readonly #engine: LinksHost;
   readonly #pinning: Pinning;
-  readonly #oneSided: OneSidedAccounts;
+  readonly oneSided: OneSidedAccounts;
 
   constructor(engine: LinksHost) {
     this.#engine = engine;
     this.#pinning = new Pinning(engine);
-    this.#oneSided = new OneSidedAccounts(engine);
+    this.oneSided = new OneSidedAccounts(engine);
   }
 
   /** A member dialled us. */
@@ -232,7 +232,7 @@ export class RouteHandshake {
     joinCluster(engine, link, route, options, fields, () => {
       if (wasDelayed) this.sendInfo(link);
     });
-    this.#oneSided.watch();
+    this.oneSided.watch();
   }
 
   /** Returns whether the line is compressed from now on: another INFO comes then. */

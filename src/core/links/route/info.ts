@@ -95,6 +95,7 @@ export function memberInfo(fields: Fields, host: string): MemberInfo {
     leafnodeUrls: fields.strings("leafnode_urls") ?? [],
     account: fields.string("route_account"),
     gossipMode: Object.values(GOSSIP).find((one) => one === mode) ?? GOSSIP.default,
+    exportRules: fields.rules("export"),
     members: { ...fields.values, ip },
   };
 }

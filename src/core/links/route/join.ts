@@ -19,6 +19,8 @@ import { send } from "../../runtime/output/send.ts";
 const MAX_FIRST_PING = 1000;
 /** The largest pool that another member may ask for. */
 const MAX_POOL = 256;
+/** How a server without pools refuses a dedicated route. Dialling again would not help. */
+export const NO_DEDICATED_ROUTE = "Not possible to have a dedicated route";
 
 /** `sayInfo` tells the peer its place, before any interest. */
 export function joinCluster(
@@ -36,6 +38,7 @@ export function joinCluster(
   const size = Math.max(options.poolSize, Math.min(theirs, MAX_POOL));
   const fault = faultOf(engine, route, options, { account, hasPool, index, size, theirs });
   if (fault !== "") {
+    if (fault.startsWith(NO_DEDICATED_ROUTE)) route.redial = null;
     const isMissing = fault.startsWith("Unable to lookup");
     failHandshake(engine, link, fault, isMissing ? "Missing Account" : "Protocol Violation");
     return;
@@ -113,7 +116,7 @@ function faultOf(
   if (account !== "" && !engine.accounts.has(account))
     return `Unable to lookup account "${account}": account missing`;
   if (account !== "" && !hasPool)
-    return `Not possible to have a dedicated route for account "${account}" between those servers`;
+    return `${NO_DEDICATED_ROUTE} for account "${account}" between those servers`;
   if (index !== 0 && (!hasPool || route.spec !== null))
     return `Route pool index should not be set but is set to ${index}`;
   if (index < 0 || (hasPool && index >= asked.size))

@@ -17,6 +17,8 @@ const PATIENCE: Millis = 2000;
 export class OneSidedAccounts {
   readonly #timer: Timer;
   readonly #engine: LinksHost;
+  /** Accounts that returned to the pool since the last check. */
+  readonly #returned = new Set<string>();
 
   constructor(engine: LinksHost) {
     this.#engine = engine;
@@ -25,7 +27,30 @@ export class OneSidedAccounts {
     );
   }
 
-  /** A connection of a pool has come. */
+  /** These accounts no longer have dedicated routes: those close, and the pool takes over. */
+  returnToPool(names: readonly string[]): void {
+    const engine = this.#engine;
+    for (const name of names) {
+      for (const member of engine.cluster.members) {
+        const link = member.dedicated.get(name);
+        if (link !== undefined) engine.close(link, "Route Removed");
+        if (!member.onPool.delete(name)) this.#announce(member, name);
+      }
+      // A member ignores that interest until it has seen the close, so the next check repeats it.
+      this.#returned.add(name);
+      this.#timer.set(engine.now + PATIENCE);
+    }
+  }
+
+  #announce(member: Member, name: string): void {
+    const { accounts, options } = this.#engine;
+    const account = accounts.get(name);
+    if (account === undefined || options.route === null || member.isAlone) return;
+    const link = member.routeOf(account, options.route);
+    if (link !== null) tellEverything(this.#engine, link, account);
+  }
+
+  /** Call when a pool connection has opened or a dedicated route has closed. */
   watch(): void {
     const { now, options } = this.#engine;
     if (this.#timer.at === 0 && (options.route?.accounts.length ?? 0) > 0)
@@ -36,10 +61,12 @@ export class OneSidedAccounts {
     const { options, cluster } = this.#engine;
     if (options.route === null) return;
     for (const member of cluster.members) {
+      for (const name of this.#returned) this.#announce(member, name);
       const isNew = member.pool.some((link) => link !== null && link.opened + PATIENCE > now);
       if (isNew) this.watch();
       else if (!member.isAlone) this.#check(member, options.route);
     }
+    this.#returned.clear();
   }
 
   #check(member: Member, route: RouteOptions): void {

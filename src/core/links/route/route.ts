@@ -35,6 +35,8 @@ import { acceptTraced, mayAskForTrace } from "../../routing/trace/trace-request.
 import { isDisowned } from "../../routing/replies/reply-prefixes.ts";
 import { takeFromPeer } from "../../routing/rewrite/stored-subject.ts";
 import { RouteHandshake } from "./handshake.ts";
+import type { OneSidedAccounts } from "./one-sided-accounts.ts";
+import { NO_DEDICATED_ROUTE } from "./join.ts";
 import { removeSubscription } from "../../registry/subscriptions.ts";
 import { refuse, send } from "../../runtime/output/send.ts";
 
@@ -80,6 +82,11 @@ export class RouteProtocol extends BaseProtocol implements Protocol {
   /** These accounts are to have connections of their own; `done` once all members have agreed, or not in time. */
   pin(accounts: readonly string[], done: (isConfirmed: boolean) => void): void {
     this.#handshake.pin(accounts, done);
+  }
+
+  /** Accounts that lose their dedicated routes, and may fall back on the pool. */
+  get oneSided(): OneSidedAccounts {
+    return this.#handshake.oneSided;
   }
 
   /** Our own INFO again, after something in it has changed. */
@@ -166,6 +173,9 @@ export class RouteProtocol extends BaseProtocol implements Protocol {
         return false;
       case "-ERR":
         logPeerError(this.#engine, link, "Route", bytes, start, end);
+        if (link.route !== null && latin1(bytes, start, end).includes(NO_DEDICATED_ROUTE)) {
+          link.route.redial = null;
+        }
         this.#engine.close(link, "Parse Error");
         return false;
       default:
@@ -253,6 +263,8 @@ export class RouteProtocol extends BaseProtocol implements Protocol {
       ? link.account
       : this.#accountOf(link, bytes, first - 1, subject);
     if (account === null) return;
+    const member = route.isDedicated ? undefined : engine.cluster.members.get(route.remoteId);
+    if (member?.leftPool.has(account.name) === true) return;
     const queue = names === 3 ? this.#token(bytes, first + 1) : "";
     const origin = verb === "LS+" ? this.#token(bytes, 0) : "";
     const key = this.#key(route, verb, bytes, names === 3 ? count - 1 : count, subject);

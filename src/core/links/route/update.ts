@@ -1,8 +1,11 @@
 /** INFO on a route that stands: about another member, or what has changed with this one. */
+import type { Latin1 } from "../../bytes/ascii.ts";
+import type { SubjectRules } from "../../contract/contract.ts";
 import type { MemberInfo } from "../../contract/route-spec.ts";
 import type { LinksHost } from "../host.ts";
 import type { Link } from "../../model/link/link.ts";
-import { tellEverything } from "../../runtime/output/route-interest.ts";
+import { SubjectFilter } from "../../model/link/permissions.ts";
+import { announceWhere } from "../../runtime/output/route-interest.ts";
 import { sendUtf8 } from "../../runtime/output/send.ts";
 import { forgetPooled, type Pinning } from "./dedicated-routes.ts";
 import { accountsOn } from "./reconfigure.ts";
@@ -31,13 +34,24 @@ export function processUpdate(
     engine.observer.memberLameDuck?.(link, info);
     return;
   }
-  const before = rules(route.info);
+  const before = route.info?.exportRules ?? null;
   route.info = info;
   engine.observer.memberChanged?.(link, info);
-  const options = engine.options.route;
-  // It may take now what it refused before.
-  if (before === rules(info) || options === null) return;
-  for (const account of accountsOn(engine, link)) tellEverything(engine, link, account);
+  if (before !== null) announceNewlyExported(engine, link, before, info.exportRules);
+}
+
+/** The peer discarded the interest that its old rules refused; it gets what the new ones allow. */
+function announceNewlyExported(
+  engine: LinksHost,
+  link: Link,
+  before: SubjectRules,
+  after: SubjectRules | null,
+): void {
+  if (JSON.stringify(before) === JSON.stringify(after)) return;
+  const [was, is] = [new SubjectFilter(before), after && new SubjectFilter(after)];
+  const isNew = (subject: Latin1): boolean =>
+    !was.allowsSubscription(subject, "") && is?.allowsSubscription(subject, "") !== false;
+  for (const account of accountsOn(engine, link)) announceWhere(engine, link, account, isNew);
 }
 
 /** A member gives an account a connection of its own, and is answered with its own words less the account. */
@@ -46,11 +60,9 @@ function agree(engine: LinksHost, link: Link, info: MemberInfo): void {
   if (options === null || !engine.accounts.has(info.account)) return;
   if (!options.accounts.includes(info.account))
     options.accounts = [...options.accounts, info.account];
-  forgetPooled(engine, engine.cluster.members.get(link.route?.remoteId ?? ""), info.account);
+  const member = engine.cluster.members.get(link.route?.remoteId ?? "");
+  if (member?.isAlone === false) member.leftPool.add(info.account);
+  forgetPooled(engine, member, info.account);
   const { route_account: _, ...members } = info.members;
   sendUtf8(engine, link, `INFO ${JSON.stringify(members)}\r\n`);
-}
-
-function rules(info: MemberInfo | null): string {
-  return JSON.stringify([info?.members["import"], info?.members["export"]]);
 }

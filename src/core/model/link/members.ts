@@ -17,6 +17,8 @@ export class Member {
   readonly dedicated = new Map<string, Link>();
   /** Accounts that have connections of their own here, but not at this member. */
   readonly onPool = new Set<string>();
+  /** Accounts that this member moved to a dedicated route. Their interest on the pool is stale. */
+  readonly leftPool = new Set<string>();
 
   constructor(id: string) {
     this.id = id;
@@ -49,8 +51,15 @@ export class Member {
 
   remove(link: Link): void {
     const place = this.pool.indexOf(link);
-    if (place >= 0) this.pool[place] = null;
-    for (const [name, route] of this.dedicated) if (route === link) this.dedicated.delete(name);
+    if (place >= 0) {
+      this.pool[place] = null;
+      this.leftPool.clear();
+    }
+    for (const [name, route] of this.dedicated) {
+      if (route !== link) continue;
+      this.dedicated.delete(name);
+      this.leftPool.delete(name);
+    }
   }
 }
 

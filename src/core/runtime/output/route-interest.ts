@@ -28,9 +28,20 @@ export function tellMembers(engine: OutputHost, account: Account): void {
 
 /** Tells a new route, or one whose rules have changed, of all that an account wants. */
 export function tellEverything(engine: OutputHost, link: Link, account: Account): void {
+  announceWhere(engine, link, account, () => true);
+}
+
+/** Announces an account's interest in the subjects that pass a test. */
+export function announceWhere(
+  engine: OutputHost,
+  link: Link,
+  account: Account,
+  passes: (subject: Latin1) => boolean,
+): void {
   const { members } = account.interest;
   if (members === null) return;
   for (const [entry, origin, weight] of known(link, members)) {
+    if (!passes(entry.subject)) continue;
     tell(engine, link, account, entry, origin, weight);
     // The member reads the first of many while the others are written.
     if (link.out.bytes > READ_AT_ONCE) flushNow(engine, link);

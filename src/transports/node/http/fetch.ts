@@ -10,13 +10,33 @@ export interface FetchOptions {
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: string;
   readonly signal?: AbortSignal;
+  /** By default, a redirect is followed with the same request. */
+  readonly redirect?: "error";
 }
 
 const WITHOUT_BODY = new Set([204, 205, 304]);
 
-/** Sends one request. Redirects are returned, not followed, and bodies are not decompressed. */
-export function fetchWithSystemRoots(url: URL, options: FetchOptions = {}): Promise<Response> {
-  const { body, ...rest } = options;
+const REDIRECTS = new Set([301, 302, 303, 307, 308]);
+const MAX_REDIRECTS = 10;
+
+/** Bodies are not decompressed; the request asks for no compression. */
+export async function fetchWithSystemRoots(
+  url: URL,
+  options: FetchOptions = {},
+): Promise<Response> {
+  for (let target = url, count = 0; ; count++) {
+    const response = await send(target, options);
+    const location = REDIRECTS.has(response.status) ? response.headers.get("location") : null;
+    if (location === null) return response;
+    await response.body?.cancel();
+    if (options.redirect === "error") throw new Error("unexpected redirect");
+    if (count === MAX_REDIRECTS) throw new Error(`stopped after ${MAX_REDIRECTS} redirects`);
+    target = new URL(location, target);
+  }
+}
+
+function send(url: URL, options: FetchOptions): Promise<Response> {
+  const { body, redirect: _, ...rest } = options;
   const common = { ...rest, agent: false, lookup: socketLookup(options.signal) };
   return new Promise((resolve, reject) => {
     const request =

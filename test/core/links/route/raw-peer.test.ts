@@ -77,6 +77,33 @@ test("what is told of one subject for several accounts, groups and leaf nodes en
     }
 });
 
+test("when a peer widens its exports, only the newly allowed subjects are announced", () => {
+  const member = new Mesh().member("S1");
+  member.client("SUB old 1\r\nSUB new 2\r\nSUB never 3\r\n");
+  const route = accept(member);
+  member.feed(route, HELLO.replace(info(), info({ export: { allow: ["old"] } })));
+  member.taken(route);
+  member.feed(route, info({ export: { allow: ["*"], deny: ["never"] } }));
+  equal(member.taken(route), "RS+ $G new\r\n");
+  member.feed(route, info());
+  equal(member.taken(route), "RS+ $G never\r\n");
+});
+
+test("interest on the pool is ignored after its account has moved to a dedicated route", () => {
+  const member = new Mesh().member("S1", { route: { poolSize: 1 } });
+  const route = accept(member);
+  const move = { route_pool_size: 1, route_account: "A", route_acc_add_reqid: "1" };
+  member.feed(route, HELLO.replace(info(), info({ route_pool_size: 1 })));
+  member.feed(
+    route,
+    `RS+ A early\r\nINFO ${JSON.stringify(move)}\r\nRS+ A late\r\nRS+ $G kept\r\n`,
+  );
+  deepEqual(
+    [...(route.subs?.values() ?? [])].map(({ subject }) => subject),
+    ["kept"],
+  );
+});
+
 const REFUSED = {
   "RS+ $G a\r\n": "Authentication Failure",
   [info()]: "Authentication Failure",
