@@ -26,7 +26,7 @@ test("the installed command logs in after STARTTLS, and mails a link that works"
   const conf = join(person.home, "ngs/service.conf");
   const mail = `mail { smtp: "smtp://me:s%40fe@127.0.0.1:${smtp.port}", from: "Us <us@example.com>" }`;
   writeFileSync(conf, readFileSync(conf, "utf8").replace(/\n {2}mail \{.*/, `\n  ${mail}`));
-  const env = { NODE_EXTRA_CA_CERTS: saved(certificate).certFile };
+  const env = { SSL_CERT_FILE: saved(certificate).certFile };
   const service = await TestService.start(t, join(person.home, "ngs"), [], env);
   const url = await service.url();
   const account = newKey(crypto, "account");

@@ -2,11 +2,11 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 import { subscribe, unsubscribe } from "node:diagnostics_channel";
 import { readFileSync } from "node:fs";
-import type { Socket } from "node:net";
-import { rootCertificates } from "node:tls";
+import { isIP, type Socket } from "node:net";
 import { type Authenticator, connect, type NatsConnection } from "@nats-io/transport-node";
 import { type Crypto, sections, signNonce } from "../../auth/index.ts";
 import { connectInProcess, type InProcessConnector } from "../../server/program/in-process.ts";
+import { systemRoots } from "../../transports/node/index.ts";
 import type { ServiceFolder } from "../setup/folder.ts";
 
 const PATIENCE = 5000;
@@ -34,7 +34,9 @@ export async function connectToHub(
     return connectInProcess(hub, options);
   }
   const secure = /^(tls|wss):/.test(hub);
-  const tls = secure && { tls: { ca: trustedRoots(folder) } };
+  // Without `host`, Node 20 to 24 check the certificate of an IP address against "localhost".
+  const host = secure && URL.canParse(hub) ? new URL(hub).hostname.replaceAll(/[[\]]/g, "") : "";
+  const tls = secure && { tls: { ca: trustedRoots(folder), ...(isIP(host) !== 0 && { host }) } };
   return leavingNoSocket(() => connect({ ...options, servers: hub, timeout: PATIENCE, ...tls }));
 }
 
@@ -56,11 +58,9 @@ export async function leavingNoSocket<T>(dial: () => Promise<T>): Promise<T> {
   }
 }
 
-/** Those of the system, and the service's own certificate, which its hub often has as well. */
+/** The system's roots, and the service's own certificate, which its hub often has as well. */
 function trustedRoots({ certificate, hub }: ServiceFolder): string {
-  const { SSL_CERT_FILE, NODE_EXTRA_CA_CERTS } = process.env;
-  const files = [SSL_CERT_FILE, NODE_EXTRA_CA_CERTS, hub.options.tls?.caFile].flatMap((file) =>
-    typeof file === "string" && file !== "" ? [readFileSync(file, "utf8")] : [],
-  );
-  return [...rootCertificates, ...files, certificate?.cert ?? ""].join("\n");
+  const caFile = hub.options.tls?.caFile;
+  const own = [caFile ? readFileSync(caFile, "utf8") : "", certificate?.cert ?? ""];
+  return [...systemRoots(), ...own].join("\n");
 }

@@ -15,7 +15,7 @@ export async function askHook(
   if (hook === null) return null;
   const url = new URL(hook);
   const login = `${decoded(url.username)}:${decoded(url.password)}`;
-  // `fetch` takes no URL with a password, and the log must not have it.
+  // The password goes into a header, so that no error message can show it.
   url.username = url.password = "";
   let answer: Response;
   try {
@@ -27,7 +27,6 @@ export async function askHook(
       },
       body: JSON.stringify(change),
       signal: AbortSignal.timeout(PATIENCE),
-      redirect: "error",
     });
   } catch (error) {
     log("error", `The hook ${url.origin} does not answer: ${reasonOf(error)}`);
@@ -58,7 +57,7 @@ async function beginningOf({ body }: Response, most: number): Promise<string> {
   return text.trim().slice(0, most);
 }
 
-/** What `fetch` says is only that it failed; the cause says why. */
+/** An aborted request has the reason as its cause. */
 function reasonOf(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
   return error.cause instanceof Error ? error.cause.message : error.message;
