@@ -1,0 +1,116 @@
+/**
+ * Installs the package as users do, beside their own client and nodemailer, and runs its main job:
+ * a request across a leaf link, from the library and from the commands. It needs an npm registry.
+ */
+import { equal, match } from "node:assert/strict";
+import { execFile } from "node:child_process";
+import { cpSync, existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { pathToFileURL } from "node:url";
+import { directory } from "../../src/testing/servers/directory.ts";
+import { ROOT } from "./releases.ts";
+
+const CLIENT = "@nats-io/transport-node";
+const RANGE: string = JSON.parse(readFileSync(join(ROOT, "package.json"), "utf8")).dependencies[CLIENT];
+const timeout = 900_000;
+
+const PROGRAM = `
+import { deepEqual, equal, ok } from "node:assert/strict";
+import { execFile } from "node:child_process";
+import { createRequire } from "node:module";
+import { promisify } from "node:util";
+import * as client from "${CLIENT}";
+import * as imported from "frond";
+import { initService, startService } from "frond/service";
+
+for (const { startServer } of [imported, createRequire(import.meta.url)("frond")]) {
+  const hub = await startServer({ leafnodes: { port: -1 } });
+  const leaf = await startServer({ leafnodes: { remotes: [{ url: hub.leafUrl }] } });
+  const responder = await client.connect({ servers: hub.clientUrl });
+  responder.subscribe("q", { callback: (_, message) => message.respond("42") });
+  responder.subscribe("silent");
+  await leaf.ready({ interest: "silent", timeout: 60_000 });
+  const inProcess = await leaf.connect();
+  equal((await inProcess.request("q", "", { timeout: 60_000 })).string(), "42");
+  const late = await inProcess.request("silent", "", { timeout: 10 }).catch((error) => error);
+  ok(late instanceof client.errors.TimeoutError);
+  const args = ["node_modules/frond/dist/bin/frond.js", "-s", leaf.clientUrl, "request", "q", "", "--raw"];
+  equal((await promisify(execFile)(process.execPath, args)).stdout.trim(), "42");
+  await Promise.all([inProcess.close(), responder.close()]);
+  await Promise.all([leaf.stop(), hub.stop()]);
+}
+const service = await startService((await initService("service")).dir);
+const health = await fetch(new URL("/healthz", service.operatorUrl));
+deepEqual(await health.json(), { status: "ok", hub: "connected" });
+await service.stop();
+console.log("done");
+`;
+
+const TYPES = `
+import type { NatsConnection } from "${CLIENT}";
+import { startServer } from "frond";
+import { parseDuration } from "frond/config";
+import { isSubset } from "frond/core";
+import { Simulation, testLeaf } from "frond/testing";
+
+export const connection: NatsConnection = await (await startServer()).connect();
+export const simulation: Simulation = new Simulation({ seed: 1 });
+export const others = [parseDuration("1s"), isSubset("a", "*"), testLeaf];
+`;
+
+function run(cwd: string, command: string, ...args: string[]): Promise<string> {
+  // Variables of an outer `npm test` or `node --test` would change what these programs do.
+  const own = Object.entries(process.env).filter(
+    ([name]) => !/^(npm_(config_local_prefix|package|lifecycle)|NODE_TEST|GIT_(?!CONFIG))/.test(name),
+  );
+  return new Promise((resolve, reject) => {
+    execFile(command, args, { cwd, env: Object.fromEntries(own) }, (error, out) =>
+      error ? reject(new Error(error.message + out)) : resolve(out),
+    );
+  });
+}
+
+/** Installs each step's packages in turn, and runs the job. */
+async function installAndRun(...steps: string[][]): Promise<void> {
+  const dir = directory();
+  writeFileSync(join(dir, "package.json"), '{ "private": true, "type": "module" }');
+  writeFileSync(join(dir, "main.js"), PROGRAM);
+  writeFileSync(join(dir, "types.ts"), TYPES);
+  for (const names of steps) await run(dir, "npm", "install", "--no-audit", "--no-fund", ...names);
+  equal(await run(dir, process.execPath, "main.js"), "done\n");
+  match(await run(dir, "npm", "exec", "--no", "--", "frond-server", "--version"), /\d+\.\d+\.\d+/);
+  const tsc = join(ROOT, "node_modules/typescript/bin/tsc");
+  const flags = ["--noEmit", "--strict", "--module", "nodenext", "--target", "es2023"];
+  await run(dir, process.execPath, tsc, ...flags, "types.ts");
+}
+
+async function tarball(): Promise<string> {
+  const dir = directory();
+  await run(ROOT, "npm", "pack", "--ignore-scripts", "--pack-destination", dir);
+  return join(dir, readdirSync(dir)[0] ?? "");
+}
+
+test("the tarball works when the oldest client is added after it", { timeout }, async () => {
+  await installAndRun([await tarball()], [`${CLIENT}@${RANGE.slice(1)}`, "nodemailer@6"]);
+});
+
+test("the tarball works when it is added after the newest client", { timeout }, async () => {
+  const listed = JSON.parse(await run(ROOT, "npm", "view", `${CLIENT}@${RANGE}`, "version", "--json"));
+  const newest = [listed].flat().toSorted(new Intl.Collator("en", { numeric: true }).compare).at(-1);
+  await installAndRun([`${CLIENT}@${newest}`, "nodemailer@latest"], [await tarball()]);
+});
+
+test("a git URL builds and works", { timeout }, async () => {
+  // A repository of the files as they are now, committed or not.
+  const repository = directory();
+  const files = await run(ROOT, "git", "ls-files", "-z", "--cached", "--others", "--exclude-standard");
+  for (const file of files.split("\0").filter((name) => name && existsSync(join(ROOT, name)))) {
+    if (!file.startsWith(".reference")) cpSync(join(ROOT, file), join(repository, file));
+  }
+  const author = ["-c", "user.name=test", "-c", "user.email=test@example.com"];
+  await run(repository, "git", "init");
+  await run(repository, "git", "add", ".");
+  await run(repository, "git", ...author, "commit", "--quiet", "--no-gpg-sign", "-m", "test");
+  await installAndRun([`git+${pathToFileURL(repository).href}`, CLIENT]);
+});
