@@ -17,6 +17,8 @@ export interface Place {
 
 export interface ConfigProblem extends Place {
   readonly message: string;
+  /** For an unknown option: the option that was probably meant. */
+  readonly suggestion?: string;
 }
 
 /** A configuration that cannot be used. `message` lists everything, warnings first, one a line. */
@@ -35,9 +37,11 @@ export class ConfigError extends Error {
 
 /** The line a user reads. */
 export function formatProblem(problem: ConfigProblem): string {
-  if (problem.path !== null) return `${problem.path || "options"}: ${problem.message}`;
-  if (problem.line === 0) return problem.message;
-  return `${problem.file}:${problem.line}:${problem.column}: ${problem.message}`;
+  const { message, suggestion } = problem;
+  const text = suggestion === undefined ? message : `${message} (did you mean "${suggestion}"?)`;
+  if (problem.path !== null) return `${problem.path || "options"}: ${text}`;
+  if (problem.line === 0) return text;
+  return `${problem.file}:${problem.line}:${problem.column}: ${text}`;
 }
 
 /** A problem at the place of a value; at no place without one. The message may quote the value: no secret of it stays. */

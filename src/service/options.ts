@@ -195,7 +195,8 @@ function readLimit(
 ): number | boolean | undefined {
   if (FLAGS.includes(name)) return flag.read(node, reading, key);
   if (!NUMBERS.includes(name)) {
-    return node.usedVariable ? undefined : reading.error(node, `unknown limit ${quote(key)}`);
+    const names = [...Object.keys(LIMIT_ALIASES), ...NUMBERS, ...FLAGS];
+    return reading.unknown(node, key, names, `unknown limit ${quote(key)}`);
   }
   const value = integer.read(node, reading, key);
   if (value === undefined || (value >= -1 && Number.isSafeInteger(value))) return value;

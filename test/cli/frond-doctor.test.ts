@@ -58,7 +58,7 @@ test("addresses of remotes that cannot be right", () => {
     ['url: "nats://127.0.0.1:4222"', /4222 is a client port/, "error"],
     ['url: "nats-laef://hub.example"', /scheme nats-laef:\/\/ is taken for plain TCP/, "warning"],
     ['urls: ["ws://h:80", "nats://h:7422"]', /WebSocket and TCP URLs/, "warning"],
-    ['url: "tls://alice@hub.example"', /name without a password/, "warning"],
+    ['url: "tls://alice@hub.example"', /name without a password/, "note"],
     ['url: "nats://a:b@hub.example"', /may cross the network in clear/, "warning"],
     ['url: "tls://a:p^b@hub.example", tls { }', /characters that nats-server refuses/, "warning"],
     ['url: "tls://hub.example"', /trusts the system's authorities alone/, "note"],

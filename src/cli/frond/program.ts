@@ -1,5 +1,6 @@
 /** The command line as a whole: flags for all, the verbs, and how it ends. */
 import { Command } from "commander";
+import { nearestName } from "../../config/nearest-name.ts";
 import { loggableLines } from "../../core/index.ts";
 import { drainOutput } from "./text/output.ts";
 import { CliError, errorText } from "./errors.ts";
@@ -21,21 +22,28 @@ export function createProgram(): Command {
   addGlobalFlags(program);
   for (const add of VERBS) add(program);
   nameExtraArguments(program);
-  // A word that is no verb reaches the action below, which says so. Verbs do not inherit this: they take
-  // no more words than they know, as `pub subject two words` means something else than was meant.
-  program.allowExcessArguments();
-  program.action(() => {
-    if (program.args.length === 0) program.outputHelp();
-    else program.error(`error: expected command but got "${program.args[0] ?? ""}"`);
-  });
+  program.action(() => program.outputHelp());
   return program;
+}
+
+/** Exits for a first word that is no verb, before the flags after it are reported as unknown. */
+function checkVerb(program: Command, args: readonly string[]): void {
+  const [first, second] = program.parseOptions([...args]).operands;
+  const word = first === "help" ? second : first;
+  const verbs = ["help", ...program.commands.flatMap((verb) => [verb.name(), ...verb.aliases()])];
+  if (word === undefined || verbs.includes(word)) return;
+  const meant = nearestName(word, verbs);
+  const hint = meant === null ? "" : `\n(Did you mean ${meant}?)`;
+  program.error(`error: expected command but got "${word}"${hint}`);
 }
 
 /** Runs the command in `args` (without node and script); the exit code. */
 export async function runFrond(args: readonly string[]): Promise<number> {
   let code = 0;
   try {
-    await createProgram().parseAsync([...args], { from: "user" });
+    const program = createProgram();
+    checkVerb(program, args);
+    await program.parseAsync([...args], { from: "user" });
     code = Number(process.exitCode ?? 0);
   } catch (error) {
     code = error instanceof CliError ? error.exitCode : 1;

@@ -5,7 +5,7 @@ import { addBench } from "./commands/bench/bench.ts";
 import { addCheck } from "./commands/check/check.ts";
 import { addContext } from "./commands/context/context.ts";
 import { addDoctor } from "./commands/doctor/doctor.ts";
-import { addExplain } from "./commands/explain.ts";
+import { addExplain } from "./commands/explain/explain.ts";
 import { addLatency } from "./commands/latency.ts";
 import { addPlan } from "./commands/service/plan.ts";
 import { addPub } from "./commands/pub.ts";

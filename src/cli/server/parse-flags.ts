@@ -3,6 +3,7 @@
  * is: one or two dashes, `-f=value` or `-f value`, switches take a value only with `=`, and the first word that
  * is no flag ends them.
  */
+import { nearestName } from "../../config/nearest-name.ts";
 import { FLAGS, type Flag } from "./flags.ts";
 
 const BY_NAME: ReadonlyMap<string, Flag> = new Map(
@@ -32,7 +33,7 @@ export function parseFlags(args: readonly string[]): CommandLine {
     if (arg === "--") break;
     const { name, given } = splitFlag(arg);
     const flag = BY_NAME.get(name);
-    if (flag === undefined) throw new FlagError(`flag provided but not defined: -${name}`);
+    if (flag === undefined) throw unknownFlag(name);
     let text = given;
     if (text === null && flag.kind !== "switch") {
       text = args[at++] ?? null;
@@ -45,6 +46,12 @@ export function parseFlags(args: readonly string[]): CommandLine {
     flags.set(first, word ?? readValue(flag.kind, name, text));
   }
   return { flags, words: args.slice(at) };
+}
+
+function unknownFlag(name: string): FlagError {
+  const meant = nearestName(name, BY_NAME.keys());
+  const hint = meant === null ? "" : `\n(Did you mean --${meant}?)`;
+  return new FlagError(`flag provided but not defined: -${name}${hint}`);
 }
 
 function splitFlag(arg: string): { readonly name: string; readonly given: string | null } {

@@ -169,7 +169,7 @@ function readExportMember(
       draft.accountTokenPosition = integer.read(node, reading, key) ?? 0;
       return;
     default:
-      if (!node.usedVariable) reading.error(node, `unknown field ${quote(key)}`);
+      reading.unknown(node, key, ["stream", "service", "response_type", "response_threshold", "latency", "allow_trace", "accounts", "account_token_position"]);
   }
 }
 
@@ -327,7 +327,7 @@ function readImportMember(
       draft.allowTrace = { value: flag.read(node, reading, key) ?? false, node };
       return;
     default:
-      if (!node.usedVariable) reading.error(node, `unknown field ${quote(key)}`);
+      reading.unknown(node, key, ["stream", "service", "prefix", "to", "share", "allow_trace"]);
   }
 }
 
@@ -352,7 +352,7 @@ function readImportSource(
     const name = key.toLowerCase();
     if (name === "account") account = text.read(child, reading, key) ?? "";
     else if (name === "subject") subject = text.read(child, reading, key) ?? "";
-    else if (!child.usedVariable) reading.error(child, `unknown field ${quote(key)}`);
+    else reading.unknown(child, key, ["account", "subject"]);
   }
   if (account === "" || subject === "") {
     reading.error(node, "Expect an account name and a subject");

@@ -78,7 +78,7 @@ function readMap(
         rttThresholds = readThresholds(node, reading);
         break;
       default:
-        if (!node.usedVariable) reading.error(node, `unknown field ${quote(key)}`);
+        reading.unknown(node, key, ["mode", "rtt_thresholds"]);
     }
   }
   return { mode, rttThresholds };

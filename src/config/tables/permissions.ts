@@ -68,7 +68,7 @@ function readDirection(
         return;
       }
   }
-  if (!node.usedVariable) reading.error(node, `Unknown field ${quote(key)} parsing permissions`);
+  reading.unknown(node, key, ["publish", "subscribe", "allow_responses"], `Unknown field ${quote(key)} parsing permissions`);
 }
 
 const nameOf = (key: string, node: ConfigNode): string =>
@@ -159,9 +159,7 @@ function readResponses(node: ConfigNode, reading: Reading): Permissions["respons
         result.expires = readExpires(child, reading) || RESPONSES.expires;
         break;
       default:
-        if (!child.usedVariable) {
-          reading.error(child, `Unknown field ${quote(key)} parsing permissions`);
-        }
+        reading.unknown(child, key, ["max", "expires"], `Unknown field ${quote(key)} parsing permissions`);
     }
   }
   return result;

@@ -6,6 +6,7 @@
  * knows an option's name; the rest reads rows. Problems are gathered, never thrown: a row that yields
  * `undefined` has reported why, and the default stays.
  */
+import { nearestName } from "../nearest-name.ts";
 import { camelCase } from "../../core/contract/limits.ts";
 import type { ConfigHost } from "../config-host.ts";
 import { type ConfigProblem, problemAt } from "../config-error.ts";
@@ -164,6 +165,14 @@ export class Reading {
     this.errors.push(problemAt(node, message));
   }
 
+  /** Reports a key that is none of `names`, unless it defines a variable that is used. */
+  unknown(node: ConfigNode, key: string, names: readonly string[], text?: string): undefined {
+    if (node.usedVariable) return;
+    const problem = problemAt(node, text ?? `unknown field ${quote(key)}`);
+    const meant = nearestName(key, node.path === null ? names : names.map(camelCase));
+    this.errors.push(meant === null ? problem : { ...problem, suggestion: meant });
+  }
+
   warn(node: ConfigNode, key: string, reason: string): void {
     this.warnings.push(problemAt(node, `invalid use of field ${quote(key)}: ${reason}`));
   }
@@ -216,8 +225,7 @@ export function readInto<B>(
     const entry = find(schema, key, node.path !== null);
     if (entry !== undefined && child.path !== null && !suits(entry, child, reading)) continue;
     if (entry === undefined) {
-      if (child.usedVariable) continue;
-      reading.error(child, schema.unknownField?.(key) ?? `unknown field ${quote(key)}`);
+      reading.unknown(child, key, [...schema.byName.keys()], schema.unknownField?.(key));
     } else if ("directive" in entry) {
       entry.directive.apply(draft, child, reading, key);
     } else {

@@ -18,10 +18,11 @@ export function remoteCredentials(
   const signing = path === null ? {} : fromFile(path, files.readCredentials(path), nonce, crypto);
   const proof =
     remote.nkey === null ? signing : { ...signing, ...fromSeed(remote.nkey, nonce, crypto) };
-  return { ...fromUrl(remote, url), ...proof };
+  return { ...credentialsInUrl(remote, url), ...proof };
 }
 
-function fromUrl(remote: LeafRemoteOptions, url: ServerUrl): Partial<Credentials> {
+/** The user and password, or the token, of this URL or else of another URL of the remote. */
+export function credentialsInUrl(remote: LeafRemoteOptions, url: ServerUrl): Partial<Credentials> {
   const named = url.user !== null ? url : remote.urls.find((other) => other.user !== null);
   if (named === undefined || named.user === null) return {};
   if (named.password !== null) return { user: named.user, pass: named.password };

@@ -20,7 +20,7 @@ export class LeafRemotes {
   }
 
   add(options: LeafRemoteOptions): Remote {
-    const remote = this.#create(options);
+    const remote = this.create(options);
     remote.start();
     return remote;
   }
@@ -31,14 +31,15 @@ export class LeafRemotes {
     if (this.all.some((other) => other.identity === identity)) {
       throw new StartError("BAD_OPTIONS", `duplicate remote ${remoteName(options)}`);
     }
-    const remote = this.#create(options);
+    const remote = this.create(options);
     remote.addedByProgram = true;
     this.defaultClusterName();
     remote.start();
     return remote;
   }
 
-  #create(options: LeafRemoteOptions): Remote {
+  /** Adds a remote that does not dial until it is started. */
+  create(options: LeafRemoteOptions): Remote {
     const host = this.#host;
     const remote: Remote = new Remote(this.#nextId++, options, host, (link) => {
       this.#byLink.set(link, remote);

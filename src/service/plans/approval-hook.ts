@@ -27,6 +27,7 @@ export async function askHook(
       },
       body: JSON.stringify(change),
       signal: AbortSignal.timeout(PATIENCE),
+      redirect: "error",
     });
   } catch (error) {
     log("error", `The hook ${url.origin} does not answer: ${reasonOf(error)}`);

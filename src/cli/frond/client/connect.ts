@@ -23,6 +23,7 @@ import { CliError, errorText } from "../errors.ts";
 import type { Globals } from "../globals.ts";
 import { readGlobals } from "../globals.ts";
 import { log } from "../text/output.ts";
+import { reportRefusals } from "./refusals.ts";
 import { tlsRefusal } from "./tls-probe.ts";
 import { connectOverTcp, nodeTlsOptions } from "./transport.ts";
 import { FROND_VERSION } from "../../../server/version.ts";
@@ -138,6 +139,7 @@ export async function connect(
   servers = to.settings.url,
   tlsName?: string,
 ): Promise<Link> {
+  reportRefusals();
   const list = serverList(servers);
   const options = connectionOptions(to, list);
   try {

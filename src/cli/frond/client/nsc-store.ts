@@ -4,18 +4,16 @@
  */
 import {
   existsSync,
-  mkdirSync,
   readdirSync,
   readFileSync,
-  renameSync,
   rmSync,
-  writeFileSync,
 } from "node:fs";
 import { homedir } from "node:os";
 import { dirname, join } from "node:path";
 import { decodeWhole, type WholeToken } from "../../../auth/index.ts";
 import { NodeCrypto } from "../../../server/node/crypto.ts";
 import type { NewKey } from "../../../service/setup/init.ts";
+import { makeDirectoryDurably, replaceFile } from "../../../service/store/durable-files.ts";
 import { CliError } from "../errors.ts";
 
 export const crypto = new NodeCrypto();
@@ -202,7 +200,6 @@ function filesIn(dir: string, ending: string): readonly string[] {
 }
 
 function writeSecret(file: string, text: string): void {
-  mkdirSync(dirname(file), { recursive: true, mode: 0o700 });
-  writeFileSync(`${file}.part`, text, { mode: 0o600 });
-  renameSync(`${file}.part`, file);
+  makeDirectoryDurably(dirname(file));
+  replaceFile(file, text);
 }

@@ -2,6 +2,7 @@
 import { request as requestHttp } from "node:http";
 import { request as requestHttps } from "node:https";
 import { Readable } from "node:stream";
+import type { ConnectionOptions } from "node:tls";
 import { socketLookup } from "../dns/lookup.ts";
 import { systemRoots } from "../tls/system-roots.ts";
 
@@ -12,6 +13,8 @@ export interface FetchOptions {
   readonly signal?: AbortSignal;
   /** By default, a redirect is followed with the same request. */
   readonly redirect?: "error";
+  /** With `ca`, it replaces the system's roots. */
+  readonly tls?: ConnectionOptions;
 }
 
 const WITHOUT_BODY = new Set([204, 205, 304]);
@@ -36,12 +39,12 @@ export async function fetchWithSystemRoots(
 }
 
 function send(url: URL, options: FetchOptions): Promise<Response> {
-  const { body, redirect: _, ...rest } = options;
+  const { body, tls, redirect: _, ...rest } = options;
   const common = { ...rest, agent: false, lookup: socketLookup(options.signal) };
   return new Promise((resolve, reject) => {
     const request =
       url.protocol === "https:"
-        ? requestHttps(url, { ...common, ca: systemRoots() })
+        ? requestHttps(url, { ...common, ...tls, ca: tls?.ca ?? systemRoots() })
         : requestHttp(url, common);
     request.on("error", reject).on("response", (response) => {
       const { statusCode: status = 0 } = response;

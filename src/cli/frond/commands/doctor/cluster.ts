@@ -1,6 +1,7 @@
 /** The doctor on the files of all members of a cluster together: what keeps them apart, and what they lose. */
-import type { ClusterOptions, PlaceStep } from "../../../../config/index.ts";
+import { type ClusterOptions, isBcryptHash, type PlaceStep } from "../../../../config/index.ts";
 import type { Examination } from "./finding.ts";
+import { matchesHash } from "./leaf-login.ts";
 
 interface Member {
   readonly exam: Examination;
@@ -88,9 +89,12 @@ function checkLogin(a: Member, b: Member): void {
   ] as const) {
     const user = to.cluster.authorization?.user ?? "";
     if (user === "" || !leadsTo(from, to)) continue;
-    if (from.cluster.routes.some((url) => url.user === user)) continue;
+    const named = from.cluster.routes.filter((url) => url.user === user);
+    if (named.some(({ password }) => acceptsPassword(to, password ?? ""))) continue;
     from.exam.add("error", CLUSTER("routes"), [
-      `no route here names the user ${JSON.stringify(user)} that ${to.exam.file} asks for`,
+      named.length === 0
+        ? `no route here names the user ${JSON.stringify(user)} that ${to.exam.file} asks for`
+        : `${to.exam.file} does not accept the user ${JSON.stringify(user)} with this password`,
       "the route is refused with Authorization Violation",
       "write the URL as nats-route://user:password@host:port",
     ]);
@@ -103,6 +107,12 @@ function checkLogin(a: Member, b: Member): void {
     "a member dials those that it hears of with its own user and password",
     "use the same cluster { authorization } on all members",
   ]);
+}
+
+function acceptsPassword({ cluster }: Member, given: string): boolean {
+  const { authorization, previousPassword } = cluster;
+  const known = [authorization?.password ?? "", ...(previousPassword ? [previousPassword] : [])];
+  return known.some((one) => (isBcryptHash(one) ? matchesHash(given, one) : one === given));
 }
 
 /** What members must have in common, or messages stop at one of them. */

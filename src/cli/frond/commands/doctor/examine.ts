@@ -12,6 +12,7 @@ import { areMembers, checkCluster } from "./cluster.ts";
 import { checkCertificates } from "./files.ts";
 import { Examination, type Finding, type Severity } from "./finding.ts";
 import { checkDomainPair, checkJetStream } from "./jetstream.ts";
+import { checkLeafLogins } from "./leaf-login.ts";
 import { checkRemotes } from "./remotes.ts";
 import { checkPair, checkServer } from "./server.ts";
 import { CliError } from "../../errors.ts";
@@ -51,6 +52,7 @@ export function examine(files: readonly string[]): Finding[] {
     sound.push(exam);
   }
   checkCluster(sound);
+  checkLeafLogins(sound);
   for (const exam of sound) findings.push(...exam.findings);
   const line = (finding: Finding): number => finding.place?.line ?? 0;
   return findings.sort((a, b) => RANK[a.severity] - RANK[b.severity] || line(a) - line(b));
@@ -72,7 +74,7 @@ function load(file: string, findings: Finding[]): Examination | null {
 function ofProblem(problem: ConfigProblem, severity: Severity): Finding {
   const place = problem.line === 0 && problem.path === null ? null : problem;
   const name = /unknown field "([^"]+)"/.exec(problem.message)?.[1]?.toLowerCase() ?? "";
-  const meant = MEANT[name];
+  const meant = Object.hasOwn(MEANT, name) ? MEANT[name] : problem.suggestion;
   const isUrl = problem.message.startsWith("error parsing leafnode url");
   return {
     severity,

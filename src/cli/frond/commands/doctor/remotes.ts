@@ -7,7 +7,7 @@ import type { Examination } from "./finding.ts";
 const SCHEMES = ["nats", "nats-leaf", "leaf", "tls", "ws", "wss"];
 /** What Go's URL parser takes before the `@`. */
 const USERINFO = /^[A-Za-z0-9\-._:~!$&'()*+,;=%@]*$/;
-const LOCAL = /^(localhost|127\.\d+\.\d+\.\d+|::1)$/;
+export const LOCAL = /^(localhost|127\.\d+\.\d+\.\d+|::1)$/;
 const JETSTREAM = [
   "$JS.API.>",
   "$JS.ACK.>",
@@ -56,7 +56,7 @@ export function checkRemotes(exam: Examination): void {
 }
 
 /** The path of a URL: `url` may be a single text. */
-function urlPath(exam: Examination, i: number, k: number): (string | number)[] {
+export function urlPath(exam: Examination, i: number, k: number): (string | number)[] {
   const list = exam.loaded.origin.places.node("leafnodes", "remotes", i, "urls");
   const path = ["leafnodes", "remotes", i, "urls"];
   return list?.value.kind === "array" ? [...path, k] : path;
@@ -103,13 +103,6 @@ function checkUrl(exam: Examination, i: number, k: number, url: ServerUrl): void
       "user or password in the URL holds characters that nats-server refuses there",
       "the file would work here and not there",
       "percent-encode them (encodeURIComponent), or use credentials or nkey",
-    ]);
-  }
-  if (url.user !== null && url.password === null) {
-    exam.add("warning", at, [
-      "a name without a password is sent as a token",
-      "the hub sees a user and a token, both with the text before the @",
-      "write user:password@, or a token that the hub knows",
     ]);
   }
   const clear = url.scheme !== "tls" && url.scheme !== "wss";

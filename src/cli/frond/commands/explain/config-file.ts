@@ -1,0 +1,90 @@
+/**
+ * `frond explain -c FILE`: asks the server that runs with this file. If that server cannot be
+ * asked, the file's own rules give the part of the answer that needs no running link.
+ */
+import { readFileSync } from "node:fs";
+import type { ConnectionOptions } from "node:tls";
+import { type LoadedOptions, loadConfig, type Options } from "../../../../config/index.ts";
+import { finish } from "../../../../core/index.ts";
+import { encodeJson, explainz, normalBasePath } from "../../../../monitoring/index.ts";
+import { nodeHost } from "../../../../server/node/host.ts";
+import { FrondServer } from "../../../../server/server.ts";
+import { hostPort, type Target } from "../../client/connect.ts";
+import type { Answer, Question, Verdict } from "./answer.ts";
+import { ask, askMonitor, Unreachable } from "./ask.ts";
+
+/** Without `account`, it is that of the file's first remote. */
+export async function askByFile(
+  to: Target,
+  file: string,
+  subject: string,
+  account: string | undefined,
+): Promise<Answer> {
+  const loaded = loadConfig(nodeHost(), file);
+  const { options } = loaded;
+  const question = { subject, account: account ?? options.leafnodes.remotes[0]?.account ?? "$G" };
+  const { server, user, token, creds, nkey, jwt, timeoutMs } = to.globals;
+  if (server !== undefined && /^https?:/i.test(server)) return ask(to, question);
+  const monitor = monitoringUrl(options);
+  if (monitor !== null) {
+    return askMonitor(monitor, question, timeoutMs, ownCertificate(options)).catch((error) => {
+      if (!(error instanceof Unreachable)) throw error;
+      return fromFile(file, loaded, question, error.message);
+    });
+  }
+  if (server !== undefined) return ask(to, question);
+  if ((user ?? token ?? creds ?? nkey ?? jwt) !== undefined && options.port > 0) {
+    const url = `nats://${reachable(options.host, options.port)}`;
+    return ask({ ...to, settings: { ...to.settings, url } }, question);
+  }
+  const why = `${file} has no fixed monitoring port; add http: "127.0.0.1:8222" and restart the server`;
+  return fromFile(file, loaded, question, why);
+}
+
+function monitoringUrl(options: Options): string | null {
+  const { host, httpHost, httpPort, httpsPort, httpBasePath } = options;
+  const [scheme, port] = httpPort > 0 ? ["http", httpPort] : ["https", httpsPort];
+  if (port <= 0) return null;
+  return `${scheme}://${reachable(httpHost || host, port)}${normalBasePath(httpBasePath)}`;
+}
+
+function reachable(host: string, port: number): string {
+  return hostPort(["", "0.0.0.0", "::"].includes(host) ? "127.0.0.1" : host, String(port));
+}
+
+/** The server must show the file's own certificate, which need not name this address. */
+function ownCertificate({ tls }: Options): ConnectionOptions {
+  const files = [tls?.certFile, ...(tls?.certs ?? []).map(({ certFile }) => certFile)];
+  const ca = files.flatMap((file) => (file ? [readFileSync(file, "utf8")] : []));
+  const own = { ca, allowPartialTrustChain: true, checkServerIdentity: () => undefined };
+  return ca.length === 0 ? {} : own;
+}
+
+/** The server that is built here is never started, so it opens no port and dials nobody. */
+function fromFile(file: string, loaded: LoadedOptions, question: Question, why: string): Answer {
+  const { options, origin } = loaded;
+  const logger = { debugEnabled: false, traceEnabled: false, log: () => undefined };
+  const server = new FrondServer(options, { logger, origin });
+  for (const remote of options.leafnodes.remotes) server.remotes.create(remote);
+  const json = encodeJson(finish(explainz(server.monitorState(), question)), 0);
+  const answer = JSON.parse(json) as Answer;
+  const byRules = ({ reasons = [] }: Verdict): Verdict => {
+    const rules = reasons.filter(({ rule }) => rule !== "link-state");
+    return { crosses: rules.length === 0, reasons: rules };
+  };
+  return {
+    ...answer,
+    server_name: options.serverName ?? file,
+    // Remotes are numbered from 1. None was started, so each of them reports itself as disabled.
+    links: answer.links.map((link) =>
+      options.leafnodes.remotes[(link.remote_id ?? 0) - 1]?.disabled === true
+        ? link
+        : { ...link, state: "unknown", out: byRules(link.out), in: byRules(link.in) },
+    ),
+    from_file: true,
+    notes: [
+      `the server was not asked: ${why}`,
+      "only the file's rules were checked, not the links, subscriptions or the other side's rules",
+    ],
+  };
+}
