@@ -12,7 +12,9 @@ import { directory } from "../../src/testing/servers/directory.ts";
 import { ROOT } from "./releases.ts";
 
 const CLIENT = "@nats-io/transport-node";
-const RANGE: string = JSON.parse(readFileSync(join(ROOT, "package.json"), "utf8")).dependencies[CLIENT];
+const RANGE: string = JSON.parse(readFileSync(join(ROOT, "package.json"), "utf8")).dependencies[
+  CLIENT
+];
 const timeout = 900_000;
 
 const PROGRAM = `
@@ -62,7 +64,8 @@ export const others = [parseDuration("1s"), isSubset("a", "*"), testLeaf];
 function run(cwd: string, command: string, ...args: string[]): Promise<string> {
   // Variables of an outer `npm test` or `node --test` would change what these programs do.
   const own = Object.entries(process.env).filter(
-    ([name]) => !/^(npm_(config_local_prefix|package|lifecycle)|NODE_TEST|GIT_(?!CONFIG))/.test(name),
+    ([name]) =>
+      !/^(npm_(config_local_prefix|package|lifecycle)|NODE_TEST|GIT_(?!CONFIG))/.test(name),
   );
   return new Promise((resolve, reject) => {
     execFile(command, args, { cwd, env: Object.fromEntries(own) }, (error, out) =>
@@ -96,15 +99,28 @@ test("the tarball works when the oldest client is added after it", { timeout }, 
 });
 
 test("the tarball works when it is added after the newest client", { timeout }, async () => {
-  const listed = JSON.parse(await run(ROOT, "npm", "view", `${CLIENT}@${RANGE}`, "version", "--json"));
-  const newest = [listed].flat().toSorted(new Intl.Collator("en", { numeric: true }).compare).at(-1);
+  const listed = JSON.parse(
+    await run(ROOT, "npm", "view", `${CLIENT}@${RANGE}`, "version", "--json"),
+  );
+  const newest = [listed]
+    .flat()
+    .toSorted(new Intl.Collator("en", { numeric: true }).compare)
+    .at(-1);
   await installAndRun([`${CLIENT}@${newest}`, "nodemailer@latest"], [await tarball()]);
 });
 
 test("a git URL builds and works", { timeout }, async () => {
   // A repository of the files as they are now, committed or not.
   const repository = directory();
-  const files = await run(ROOT, "git", "ls-files", "-z", "--cached", "--others", "--exclude-standard");
+  const files = await run(
+    ROOT,
+    "git",
+    "ls-files",
+    "-z",
+    "--cached",
+    "--others",
+    "--exclude-standard",
+  );
   for (const file of files.split("\0").filter((name) => name && existsSync(join(ROOT, name)))) {
     if (!file.startsWith(".reference")) cpSync(join(ROOT, file), join(repository, file));
   }

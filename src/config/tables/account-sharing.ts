@@ -169,7 +169,16 @@ function readExportMember(
       draft.accountTokenPosition = integer.read(node, reading, key) ?? 0;
       return;
     default:
-      reading.unknown(node, key, ["stream", "service", "response_type", "response_threshold", "latency", "allow_trace", "accounts", "account_token_position"]);
+      reading.unknown(node, key, [
+        "stream",
+        "service",
+        "response_type",
+        "response_threshold",
+        "latency",
+        "allow_trace",
+        "accounts",
+        "account_token_position",
+      ]);
   }
 }
 

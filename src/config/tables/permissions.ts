@@ -68,7 +68,12 @@ function readDirection(
         return;
       }
   }
-  reading.unknown(node, key, ["publish", "subscribe", "allow_responses"], `Unknown field ${quote(key)} parsing permissions`);
+  reading.unknown(
+    node,
+    key,
+    ["publish", "subscribe", "allow_responses"],
+    `Unknown field ${quote(key)} parsing permissions`,
+  );
 }
 
 const nameOf = (key: string, node: ConfigNode): string =>
@@ -159,7 +164,12 @@ function readResponses(node: ConfigNode, reading: Reading): Permissions["respons
         result.expires = readExpires(child, reading) || RESPONSES.expires;
         break;
       default:
-        reading.unknown(child, key, ["max", "expires"], `Unknown field ${quote(key)} parsing permissions`);
+        reading.unknown(
+          child,
+          key,
+          ["max", "expires"],
+          `Unknown field ${quote(key)} parsing permissions`,
+        );
     }
   }
   return result;

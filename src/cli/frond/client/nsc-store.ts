@@ -2,12 +2,7 @@
  * nsc's folders: operators with their accounts and users as tokens, and their keys. Either tool goes on where the
  * other has stopped, so names, places and modes are nsc's.
  */
-import {
-  existsSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-} from "node:fs";
+import { existsSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { homedir } from "node:os";
 import { dirname, join } from "node:path";
 import { decodeWhole, type WholeToken } from "../../../auth/index.ts";

@@ -13,7 +13,12 @@ const NONCE = "doctor";
 
 /** Compares hashes at once, as there are no other clients to serve meanwhile. */
 class BlockingCrypto extends NodeCrypto {
-  override bcryptCompare(plain: string, hash: string, _: unknown, done: (ok: boolean) => void): void {
+  override bcryptCompare(
+    plain: string,
+    hash: string,
+    _: unknown,
+    done: (ok: boolean) => void,
+  ): void {
     done(matchesHash(plain, hash));
   }
 }

@@ -28,7 +28,8 @@ async function askSystemAccount(to: Target, question: Question): Promise<Answer>
   const reply = await link.nc
     .request("$SYS.REQ.SERVER.PING.EXPLAINZ", JSON.stringify(question), { timeout })
     .catch((error: unknown) => {
-      const text = "no server answers: the user must belong to the system account of a Frond server";
+      const text =
+        "no server answers: the user must belong to the system account of a Frond server";
       throw new CliError(`${text} (or ${OTHER_WAYS})`, 1, error);
     })
     .finally(() => link.close());
