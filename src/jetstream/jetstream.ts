@@ -10,6 +10,8 @@ import type { Stream } from "./stream/stream.ts";
 import { type ApiStats, UsageByKind } from "./usage.ts";
 
 const WARNING_INTERVAL: Millis = 10_000;
+/** Different warnings in one interval. */
+const MAX_WARNINGS = 100;
 
 export class JetStream {
   readonly host: Host;
@@ -78,7 +80,7 @@ export class JetStream {
       this.#recentWarnings.clear();
       this.#warningsSince = now;
     }
-    if (this.#recentWarnings.has(text)) return;
+    if (this.#recentWarnings.has(text) || this.#recentWarnings.size >= MAX_WARNINGS) return;
     this.#recentWarnings.add(text);
     this.host.log("warn", text);
   }

@@ -96,7 +96,7 @@ export class ApiCall {
     if (unknown !== "") {
       const where = `${this.request.bus.accountName} > ${latin1ToUtf8(this.request.subject)}`;
       const field = JSON.stringify(unknown.slice(0, 256));
-      this.js.host.log("warn", `Invalid JetStream request '${where}': json: unknown field ${field}`);
+      this.js.warnRarely(`Invalid JetStream request '${where}': json: unknown field ${field}`);
     }
     return value;
   }

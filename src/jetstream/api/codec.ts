@@ -257,5 +257,5 @@ function* splitValues(source: string): Generator<string> {
     }
   }
   if (depth > 0) throw new JsonFault("unexpected EOF");
-  if (start === 0 || source.slice(start).trim() !== "") yield source.slice(start);
+  if (source.slice(start).trim() !== "") yield source.slice(start);
 }

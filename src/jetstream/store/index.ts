@@ -2,3 +2,4 @@
 export type * from "./message-store.ts";
 export { MessageView } from "./message-view.ts";
 export { ROOT, StreamCatalog, streamFolder } from "./stream-catalog.ts";
+export { MAX_SUBJECT_BYTES } from "./message-record.ts";

@@ -155,8 +155,9 @@ export class Stream {
     if (this.#config.retention === "interest" && !this.#isStopped) this.removeUnneeded();
   }
 
-  /** Whether some consumer's filter matches the subject. */
+  /** Whether some consumer's filter matches the subject. That of an offline consumer may. */
   hasConsumerFor(subject: Latin1): boolean {
+    if (this.offlineConsumers.size > 0) return true;
     return this.#consumers.some((consumer) => consumer.matches(subject));
   }
 
@@ -168,6 +169,7 @@ export class Stream {
   /** Removes every message that no consumer needs. Only for interest retention. */
   removeUnneeded(): void {
     const { store } = this;
+    if (this.offlineConsumers.size > 0) return;
     if (this.#consumers.length === 0) {
       if (store.messages > 0) this.purge();
       return;
@@ -251,6 +253,7 @@ export class Stream {
   #isNeeded(seq: number): boolean {
     const subject = this.store.subjectAt(seq);
     if (subject === null) return false;
+    if (this.offlineConsumers.size > 0 && this.#config.retention === "interest") return true;
     for (const consumer of this.#consumers) if (consumer.needs(seq, subject)) return true;
     return false;
   }

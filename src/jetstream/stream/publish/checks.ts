@@ -4,7 +4,7 @@
  */
 import { goQuote, isValidLiteral, type Latin1, latin1ToUtf8 } from "../../../core/index.ts";
 import { type ApiError, apiError } from "../../errors.ts";
-import { MessageView } from "../../store/index.ts";
+import { MAX_SUBJECT_BYTES, MessageView } from "../../store/index.ts";
 import { checkScheduleHeaders } from "../schedule/check.ts";
 import type { Stream } from "../stream.ts";
 import { applyIncrement, isInteger } from "./counter.ts";
@@ -137,7 +137,9 @@ function checkSealed({ config }: Stream): ApiError | null {
 }
 
 function checkRecordSize({ store, config }: Stream, pub: Publication): ApiError | null {
-  if (config.storage !== "file" || pub.sizeIn(store) <= MAX_FILE_RECORD_SIZE) return null;
+  const subjectLength = pub.view.subjectEnd - pub.view.subjectStart;
+  const fits = config.storage !== "file" || pub.sizeIn(store) <= MAX_FILE_RECORD_SIZE;
+  if (fits && subjectLength <= MAX_SUBJECT_BYTES) return null;
   return apiError("streamStoreFailed", "message too large");
 }
 

@@ -85,7 +85,7 @@ export class Writer {
 
   transformSubject(pub: Publication): void {
     const subject = this.#transform?.apply(pub.view.subject()) ?? null;
-    if (subject !== null) pub.setSubject(subject);
+    if (subject !== null && subject !== "") pub.setSubject(subject);
   }
 
   /** HOT PATH. Checks and stores a message outside a batch. */
