@@ -13,7 +13,7 @@ import { Slab } from "../bytes/pool.ts";
 import { type Batch, copyBytes, type Outbox } from "../model/flow/outbox.ts";
 import type { Message } from "../model/message.ts";
 import { SLICE_MIN } from "./deliver/deliver-one.ts";
-import { isExported } from "./deliver/export-permissions.ts";
+import { isExported } from "./forward/export-permissions.ts";
 
 const DOLLAR = 36;
 const UNDERSCORE = 95;

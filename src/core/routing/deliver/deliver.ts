@@ -21,11 +21,11 @@ import { traceDelivery } from "../../runtime/log/protocol-trace.ts";
 import type { LeafState } from "../../model/link/leaf-state.ts";
 import { type Message, subjectOf } from "../../model/message.ts";
 import { effort } from "../../contract/effort.ts";
-import { isEcho } from "./echo-rule.ts";
-import { filtered } from "./link-filter.ts";
+import { isEcho } from "../forward/to-leaf.ts";
+import { filtered } from "../forward/link-filter.ts";
 import { enterForPeer } from "../rewrite/leaf-identity.ts";
 import { sendOwed } from "./deferred-copies.ts";
-import { permits } from "./export-permissions.ts";
+import { permits } from "../forward/export-permissions.ts";
 import { stripped } from "./deliver-checked.ts";
 import {
   appendPayload,
@@ -41,9 +41,9 @@ import {
 } from "./deliver-one.ts";
 import { deliverTracedToServer } from "../trace/deliver-traced.ts";
 import { deliverSinglesInTurns, deliverPlainTraced } from "./deliver-many.ts";
-import { frameToRoute } from "./deliver-route.ts";
+import { frameToRoute } from "../forward/to-route.ts";
 import { chooseMember } from "./queue-group.ts";
-import { fitting, hasLongLine, writeArguments } from "./server-frame.ts";
+import { fitting, hasLongLine, writeArguments } from "../forward/server-frame.ts";
 
 const UPPER_L = 76;
 /** `LMSG `, which a frame has besides its subject and the rest. */

@@ -3,7 +3,7 @@ import type { Slab } from "../../bytes/pool.ts";
 import type { QueueGroup } from "../../model/account/match.ts";
 import type { Message } from "../../model/message.ts";
 import { copyBytes } from "../../model/flow/outbox.ts";
-import { LINE_ROOM, writeRest, writeSizes } from "./deliver-one.ts";
+import { LINE_ROOM, writeRest, writeSizes } from "../deliver/deliver-one.ts";
 import type { RoutingHost } from "../host.ts";
 import type { Link } from "../../model/link/link.ts";
 import { type Latin1, utf8ToLatin1 } from "../../bytes/ascii.ts";

@@ -13,7 +13,7 @@ import type { QueueGroup } from "../../model/account/match.ts";
 import { IMPORTED_NOT, type Message } from "../../model/message.ts";
 import { copyBytes } from "../../model/flow/outbox.ts";
 import { traceDelivery } from "../../runtime/log/protocol-trace.ts";
-import { appendPayload, countOut, LINE_ROOM, MSG_AND_BLANK, SLICE_MIN } from "./deliver-one.ts";
+import { appendPayload, countOut, LINE_ROOM, MSG_AND_BLANK, SLICE_MIN } from "../deliver/deliver-one.ts";
 import { originOf, writeArguments } from "./server-frame.ts";
 import { isExported } from "./export-permissions.ts";
 
