@@ -70,12 +70,12 @@ export abstract class BaseProtocol {
       if (bound !== null) engine.limits.report(bound, account.name);
       engine.log("error", link, "Could not insert subscription: sublist: invalid subject");
       // A member ends the route at an error, and says the same again when it is back: it has no such bounds.
-      if (bound === null || link.route === null) refuse(engine, link, "invalidSubscription");
+      if (bound === null || !link.kind.carriesManyAccounts) refuse(engine, link, "invalidSubscription");
       return;
     }
     if (!engine.limits.subscriptions.admits(link, account)) {
       // A member of the cluster would end the route at an error, for all accounts.
-      if (link.route === null) refuse(engine, link, "maxSubscriptions");
+      if (!link.kind.carriesManyAccounts) refuse(engine, link, "maxSubscriptions");
       return;
     }
     const sub = newSubscription(engine, link, names);

@@ -154,7 +154,7 @@ export class MessageTrace {
     error: TraceError | "",
   ): void {
     // A route speaks for all accounts.
-    const isSame = link.account === this.account || link.route !== null;
+    const isSame = link.account === this.account || link.kind.carriesManyAccounts;
     const account = isSame ? "" : link.account.name;
     const { subject, queue, hop } = to;
     this.#steps.push({ type: "eg", link: this.#named(link), hop, account, subject, queue, error });

@@ -81,7 +81,7 @@ function admitReply(engine: RoutingHost, link: Link, m: Message, match: Match): 
 /** Delivers by `match`; interest that changed in this chunk is announced before the message can overtake it. */
 export function deliverOrAnswer(engine: RoutingHost, link: Link, m: Message, match: Match): void {
   const result = match.result;
-  if (result.leaves.length > 0 || result.queues.length > 0) engine.output.announcer.announceNow();
+  if (result.servers.length > 0 || result.queues.length > 0) engine.output.announcer.announceNow();
   const delivered = result.count === 0 ? 0 : deliver(engine, link, m, match);
   if (delivered === 0 && m.replyEnd !== 0 && link.noResponders) sendNoResponders(engine, link, m);
 }

@@ -50,7 +50,7 @@ export class RepeatedPublish {
     // A leaf node's cluster is named to other members, and what one of them says goes to no other.
     if (isRouted && source.kind.isServer) return;
     if (isRouted && !isExported(single.link, m, "")) return;
-    this.#subs = fan !== null ? fan.subs : isRouted ? result.leaves : result.singles;
+    this.#subs = fan !== null ? fan.subs : isRouted ? result.servers : result.singles;
     if (!this.#subs.every((sub) => takes(sub, source))) return;
     if (this.#engine.options.noStall && this.#subs.some((sub) => sub.link.full)) return;
     this.#lineLength = lineLengthFor(this.#subs[0] as Subscription, m);

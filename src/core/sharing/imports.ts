@@ -129,7 +129,7 @@ class AccountImports implements SubscriptionObserver {
     if (this.#streams.length === 0 || sub.closed) return;
     if (sub.link.kind === KIND_INTERNAL && sub.receiver?.takesImports !== true) return;
     // What another member's clients want they import there.
-    if (sub.link.route !== null || this.#tableOf(sub).has(sub)) return;
+    if (sub.link.kind.carriesManyAccounts || this.#tableOf(sub).has(sub)) return;
     // Loop detection is an account's own.
     if (sub.subject.startsWith("$LDS.")) return;
     let shadows: Shadow[] | null = null;

@@ -90,7 +90,7 @@ export class ServiceImport implements Receiver {
   receive(source: Link | null, m: Message, _queue: Latin1): number {
     const engine = this.#engine;
     // The member that the request came to has passed it on already.
-    if (source !== null && source.route !== null && m.imported === IMPORTED_NOT) return 0;
+    if (source?.kind.carriesManyAccounts === true && m.imported === IMPORTED_NOT) return 0;
     if (!this.#mayCross(m) || !this.#fits(m)) return 0;
     if (engine.router.rewriter.cameThrough(this.#offer)) return 0;
     const exporter = this.#exporter;
@@ -125,7 +125,7 @@ export class ServiceImport implements Receiver {
     inner.queues = null;
     if (crossing !== null) inner.trace = crossing.onward;
     const match = exporter.resolve(inner);
-    if (match.result.leaves.length > 0 || match.result.queues.length > 0)
+    if (match.result.servers.length > 0 || match.result.queues.length > 0)
       engine.output.announcer.announceNow();
     const delivered = deliverFromPeer(engine, source, inner, match);
     engine.router.rewriter.leave();

@@ -9,8 +9,7 @@ import { KIND_LEAF } from "../model/link/kinds.ts";
 import type { Link, Receiver, Subscription } from "../model/link/link.ts";
 import { type StoredNames, storedNames } from "../routing/rewrite/stored-subject.ts";
 import { IMPORTED_AS_STREAM, Message, subjectOf } from "../model/message.ts";
-import { isEcho } from "../routing/forward/to-leaf.ts";
-import { deliverToLeaf } from "../routing/deliver/deliver.ts";
+import { isLeafEcho } from "../routing/forward/to-leaf.ts";
 import { deliverToSub, SLICE_MIN } from "../routing/deliver/deliver-one.ts";
 import { deliverTraced } from "../routing/trace/deliver-traced.ts";
 import type { DeferredCopy } from "../routing/deliver/deferred-copies.ts";
@@ -30,6 +29,7 @@ import { hasWildcard, isSubset } from "../subject/subject.ts";
 import { type QueueGroup, queueGroup } from "../model/account/match.ts";
 import type { Account } from "../model/account/account.ts";
 import type { StreamImportSpec } from "../model/account/account-spec.ts";
+import { forwardUnlessEcho } from "../routing/forward/forward.ts";
 
 /** What it costs to make a shadow, or to take it back. */
 const SHADOW_STEPS = 32;
@@ -248,7 +248,7 @@ export class StreamImport {
     if (view === null) return false;
     const { imported } = view;
     view.imported = IMPORTED_AS_STREAM;
-    const may = !isEcho(source, view, link) && permitsQueue(engine, link, view, target);
+    const may = !isLeafEcho(source, view, link) && permitsQueue(engine, link, view, target);
     view.imported = imported;
     leave(engine, m, view);
     return may;
@@ -272,7 +272,7 @@ export class StreamImport {
     let delivered = 0;
     for (const [link, groups] of leaves) {
       const named = groups.length === 0 ? null : groups;
-      const sent = deliverToLeaf(engine, source, view, link.account.resolve(view), link, named);
+      const sent = forwardUnlessEcho(engine, source, view, link.account.resolve(view), link, named);
       // A queue group's choice was counted when it was made.
       if (named === null) delivered += sent;
     }

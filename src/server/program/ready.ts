@@ -38,7 +38,7 @@ export function interestReady(
   return until(server, timeout, "NO_INTEREST", () => {
     const subs =
       server.engine.accounts.get(account)?.sublist.match(utf8ToLatin1(subject), []) ?? [];
-    if (subs.some(({ link }) => link.leaf !== null || link.route !== null)) return null;
+    if (subs.some(({ link }) => link.kind.isServer)) return null;
     return `nobody at another server subscribed to "${subject}" within ${timeout} ms`;
   });
 }

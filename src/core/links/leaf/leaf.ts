@@ -111,7 +111,7 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
   }
 
   /**
-   * What a leaf sends goes on to other members behind two more names. A line that is too long for that stays here (`fitting`,
+   * What a leaf sends goes on to other members behind two more names. A line that is too long for that stays here (`groupsThatFit`,
    * `#subscribe`). Where even a line of the usual length may be too long, it ends this link, and never a route.
    */
   override maxControlLine(link: Link): number {

@@ -52,7 +52,7 @@ export function queueGroup(name: Latin1, members: readonly Subscription[]): Queu
 const isFar = (sub: Subscription): boolean => !isNear(sub);
 
 function isNear({ link, origin }: Subscription): boolean {
-  return link.leaf === null && origin === "";
+  return !link.kind.isQueueFallback && origin === "";
 }
 
 /** What one of them takes besides its subscriptions: a group or fan with its arrays, a subscription's place. */
@@ -68,8 +68,9 @@ export const FRAMES_AT_ONCE = 4096;
 export class MatchResult {
   readonly singles: readonly Subscription[];
   readonly fans: readonly Fan[];
-  /** Leaf links with plain interest, each once; the subscription is the first that matched. */
-  readonly leaves: readonly Subscription[];
+  /** One subscription, the first that matched, for each other server with plain interest. */
+  readonly servers: readonly Subscription[];
+  /** The frame that several leaf links can share. */
   readonly leafBatch: Batch | null;
   readonly queues: readonly QueueGroup[];
   /** The one fan, or subscription of a client or another member of the cluster, that gets everything; null if there are others. */
@@ -87,23 +88,23 @@ export class MatchResult {
   constructor(
     singles: readonly Subscription[],
     fans: readonly Fan[],
-    leaves: readonly Subscription[],
+    servers: readonly Subscription[],
     leafBatch: Batch | null,
     queues: readonly QueueGroup[],
   ) {
     this.singles = singles;
     this.fans = fans;
-    this.leaves = leaves;
+    this.servers = servers;
     this.leafBatch = leafBatch;
     this.queues = queues;
     this.shared = new Match(this, null);
-    this.count = singles.length + leaves.length + sizes(fans) + sizes(queues);
+    this.count = singles.length + servers.length + sizes(fans) + sizes(queues);
     this.weight =
       RESULT_BYTES + GROUP_BYTES * (fans.length + queues.length) + PLACE_BYTES * this.count;
     this.isFiltered =
-      leaves.some(isFiltered) ||
+      servers.some(isFiltered) ||
       queues.some((group) => group.remote && group.subs.some(isFiltered));
-    const others = leaves.length + queues.length;
+    const others = servers.length + queues.length;
     const [single] = singles;
     const [fan] = fans;
     this.sole = null;
@@ -112,7 +113,7 @@ export class MatchResult {
     } else if (others === 0 && singles.length === 0 && fans.length === 1 && fan !== undefined) {
       this.sole = fan;
     } else if (others === 1 && singles.length === 0 && fans.length === 0) {
-      const [server] = leaves;
+      const [server] = servers;
       if (server !== undefined && server.link.route !== null) this.sole = server;
     }
   }
@@ -121,7 +122,7 @@ export class MatchResult {
     return (
       this.singles.length === 0 &&
       this.fans.length === 0 &&
-      this.leaves.length === 0 &&
+      this.servers.length === 0 &&
       this.queues.length === 0
     );
   }
@@ -235,7 +236,7 @@ export function buildResult(parts: readonly MatchPart[], pool: BufferPool): Matc
   const singles: Subscription[] = [];
   const bySid = [new Map<Latin1, Subscription[]>(), new Map<Latin1, Subscription[]>()] as const;
   /** One link to each server: a member of the cluster may be told of on two while an account moves. */
-  const leaves = new Map<Link | string, Subscription>();
+  const servers = new Map<Link | string, Subscription>();
   for (const { plain } of parts) {
     effort.steps += plain.length;
     let last: Link | null = null;
@@ -245,7 +246,7 @@ export function buildResult(parts: readonly MatchPart[], pool: BufferPool): Matc
       if (link.kind.isServer) {
         const server = link.route?.remoteId ?? link;
         // What a link that is gone had asked for is taken back little by little, and the server may be back already.
-        if (!sub.closed && !leaves.has(server)) leaves.set(server, sub);
+        if (!sub.closed && !servers.has(server)) servers.set(server, sub);
         continue;
       }
       const found = bySid[link.headers ? 1 : 0];
@@ -266,7 +267,7 @@ export function buildResult(parts: readonly MatchPart[], pool: BufferPool): Matc
       else fans.push({ batch: new Batch(pool), headers: first.link.headers, subs });
     }
   }
-  const targets = [...leaves.values()];
+  const targets = [...servers.values()];
   return new MatchResult(
     singles,
     fans,

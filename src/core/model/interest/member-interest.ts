@@ -40,8 +40,8 @@ export class MemberInterest {
 
   /** The entry of `sub`, as `subject`, behind the link `from`, to whose weight the caller adds `delta`; null: members do not hear of it. */
   changing(sub: Subscription, subject: Latin1, delta: number, from: Link): MemberEntry | null {
-    if (from.route !== null || from.leaf?.isSpoke === true || sub.receiver?.isLocal === true)
-      return null;
+    if (!from.kind.isAnnouncedToCluster) return null;
+    if (from.leaf?.isSpoke === true || sub.receiver?.isLocal === true) return null;
     // Interest that comes through an import is news also to the links of its own cluster in this account.
     const cluster = from === sub.link ? from.leaf?.remoteCluster : "";
     const origin = from.leaf === null ? "" : utf8ToLatin1(cluster || NO_CLUSTER);

@@ -1,11 +1,14 @@
 /**
- * The kinds of links, one row each: what the core must know of a kind without knowing its protocol. What a kind says
- * and does is in its folder below `links/`, behind `LinkProtocol`.
+ * The kinds of link, one row each, with the rules that the core applies without knowing the
+ * protocol. A kind also needs its `LinkProtocol` in `links/protocols.ts` and, if its peer is a
+ * server, its `Forwarder` in `routing/forward/forward.ts`. The compiler checks all three tables.
  */
 import type { Millis } from "../../contract/contract.ts";
 import type { EngineOptions, WriteTimeout } from "../../contract/options.ts";
 
-export type KindName = "client" | "leaf" | "route" | "internal";
+/** Kinds whose peer is another server. */
+export type ServerKind = "leaf" | "route";
+export type KindName = "client" | ServerKind | "internal";
 /** Kinds with a transport. Internal links are the server's own. */
 export type WireKind = Exclude<KindName, "internal">;
 
@@ -34,21 +37,25 @@ export interface LinkKind {
   /** The number that message traces show, and the name in logs and monitoring. */
   readonly id: number;
   readonly shownAs: "Client" | "Leafnode" | "Router" | "System";
-  /** Servers get one copy of a message, whatever the number of subscriptions behind them, and choose no queue groups. */
+  /** A server gets one copy of a message, however many subscriptions are behind it. */
   readonly isServer: boolean;
   /**
    * One connection carries the traffic of many accounts. It is scheduled and charged apart from
    * them, and is not sent an error about one of them, because the peer would close it for all.
    */
   readonly carriesManyAccounts: boolean;
-  /** Output is held here and sent a window at a time, so that a slow line is known, and what is urgent overtakes. */
+  /** Queue group members behind it get a message only if no member in this cluster takes it. */
+  readonly isQueueFallback: boolean;
+  /** Interest behind it is announced to the other members of the cluster. */
+  readonly isAnnouncedToCluster: boolean;
+  /** Output is sent one window at a time, which reveals a slow line and lets control lines pass. */
   readonly isPaced: boolean;
-  /** What stands before a link's id in log lines, and over a WebSocket. */
+  /** The prefix of a link's id in log lines, over TCP and over a WebSocket. */
   readonly tag: string;
   readonly websocketTag: string;
-  /** How the log calls its TLS. */
+  /** The name of its TLS handshake in the log. */
   readonly tlsName: string;
-  /** Control lines may be so many times as long as `max_control_line`. */
+  /** The limit on a control line, as a multiple of `max_control_line`. */
   readonly controlLines: number;
   readonly countedAs: keyof KindCounts;
   /** Where an account lists its links of this kind; null: it does not. */
@@ -63,6 +70,8 @@ export const KINDS: Readonly<Record<KindName, LinkKind>> = {
     shownAs: "Client",
     isServer: false,
     carriesManyAccounts: false,
+    isQueueFallback: false,
+    isAnnouncedToCluster: true,
     isPaced: false,
     tag: "cid",
     websocketTag: "wid",
@@ -78,6 +87,8 @@ export const KINDS: Readonly<Record<KindName, LinkKind>> = {
     shownAs: "Leafnode",
     isServer: true,
     carriesManyAccounts: false,
+    isQueueFallback: true,
+    isAnnouncedToCluster: true,
     isPaced: true,
     tag: "lid",
     websocketTag: "lid_ws",
@@ -94,6 +105,8 @@ export const KINDS: Readonly<Record<KindName, LinkKind>> = {
     shownAs: "Router",
     isServer: true,
     carriesManyAccounts: true,
+    isQueueFallback: false,
+    isAnnouncedToCluster: false,
     isPaced: false,
     tag: "rid",
     websocketTag: "rid",
@@ -110,6 +123,8 @@ export const KINDS: Readonly<Record<KindName, LinkKind>> = {
     shownAs: "System",
     isServer: false,
     carriesManyAccounts: false,
+    isQueueFallback: false,
+    isAnnouncedToCluster: true,
     isPaced: false,
     tag: "sid",
     websocketTag: "sid",

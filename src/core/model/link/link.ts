@@ -363,7 +363,7 @@ export function askerOf(link: Link | null): RequesterId {
   const identity = link.user?.identity ?? "";
   return (link.asker = {
     account: link.account.name,
-    share: link.route === null ? link.account.caches : null,
+    share: link.kind.carriesManyAccounts ? null : link.account.caches,
     user: identity.length > MAX_IDENTITY ? sha256(utf8Bytes(identity)).join() : identity,
     network: networkOf(link.host),
     isGone: false,

@@ -90,7 +90,7 @@ function deliverInTurns(
   const copy = copyOf(m, engine);
   waiting.enter(receivers, size);
   // A route speaks for other accounts too, and waits behind nobody.
-  const line = source.route === null ? receivers.line : [];
+  const line = source.kind.carriesManyAccounts ? [] : receivers.line;
   jobs.addInOrder(source, copies(engine, source, copy, receivers, size), line);
   return delivered;
 }

@@ -15,6 +15,11 @@ import { autoUnsubscribe } from "../../registry/subscriptions.ts";
 
 /** From here on receivers get a slice of the incoming payload instead of a copy. */
 export const SLICE_MIN = 32 * 1024;
+/**
+ * An outbox of this many ranges (after a chunk with many subjects) joins no further shared batch:
+ * each would cost a buffer and a range for a few bytes.
+ */
+export const RANGES_MAX = 64;
 const DOLLAR = 36;
 const UNDERSCORE = 95;
 const UPPER_G = 71;

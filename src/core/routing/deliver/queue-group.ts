@@ -8,12 +8,11 @@
 import type { QueueGroup } from "../../model/account/match.ts";
 import type { RoutingHost } from "../host.ts";
 import type { Link, Subscription } from "../../model/link/link.ts";
-import { IMPORTED_NOT, type Message, subjectOf } from "../../model/message.ts";
-import { isExported, permitsQueue } from "../forward/export-permissions.ts";
-import { isEcho } from "../forward/to-leaf.ts";
-import { deliverToSub, mayBeReserved } from "./deliver-one.ts";
+import { type Message, subjectOf } from "../../model/message.ts";
+import { deliverToSub } from "./deliver-one.ts";
 import { deliverTraced } from "../trace/deliver-traced.ts";
 import { effort } from "../../contract/effort.ts";
+import { mayChoose, mayPassTo } from "../forward/forward.ts";
 
 const FEW_TRIES = 4;
 
@@ -76,7 +75,7 @@ function tryMembers(
     if (i === FEW_TRIES) expectMany(m, count);
     if (sub.link.full !== full) continue;
     if (sub.link.kind.isServer) {
-      if (!isEcho(source, m, sub.link) && mayCross(engine, source, m, sub)) return sub;
+      if (mayChoose(engine, source, m, sub)) return sub;
       continue;
     }
     const took =
@@ -113,28 +112,9 @@ function passOn(
     if (isElsewhere(sub) || (sub.closed && sub.counted === 0)) continue;
     if (origin === "" || sub.link.leaf?.remoteCluster !== origin) return null;
   }
-  const others = subs.filter((sub) => isElsewhere(sub) && mayCross(engine, source, m, sub));
+  const others = subs.filter((sub) => isElsewhere(sub) && mayPassTo(engine, source, m, sub));
   // A server with plain subscribers has given them the message already, and cannot tell that it is the same.
-  const had = others[0]?.account.resolve(m).result.leaves ?? [];
+  const had = others[0]?.account.resolve(m).result.servers ?? [];
   const isNew = ({ link }: Subscription): boolean => !had.some((sub) => sub.link === link);
   return others.find(isNew) ?? others[0] ?? null;
-}
-
-/** A leaf of the cluster that the message came from never stands for it. */
-function mayCross(
-  engine: RoutingHost,
-  source: Link | null,
-  m: Message,
-  sub: Subscription,
-): boolean {
-  const { link } = sub;
-  if (link.state !== "active" || sub.closed || !isExported(link, m, sub.queue)) return false;
-  if (link.leaf === null)
-    return sub.origin === "" || m.imported !== IMPORTED_NOT || sub.origin !== clusterOf(source);
-  return !(link.checksDelivery || mayBeReserved(m)) || permitsQueue(engine, link, m, sub);
-}
-
-function clusterOf(source: Link | null): string {
-  if (source === null) return "";
-  return source.leaf?.remoteCluster ?? source.route?.origin ?? "";
 }

@@ -69,5 +69,5 @@ export function isExported({ route }: Link, m: Message, queue: Latin1): boolean 
 }
 
 function hasPlain(match: Match, link: Link): boolean {
-  return match.result.leaves.some((sub) => sub.link === link);
+  return match.result.servers.some((sub) => sub.link === link);
 }

@@ -1,36 +1,78 @@
 /**
- * HOT PATH (bench rows over leaf links). The rule against echo, for every way on which a message leaves over a leaf
- * link: plain interest, queue groups, shared frames, imports.
+ * HOT PATH (bench rows over leaf links). The forwarding rules and the frames of a leaf link. After
+ * the echo rule, a message passes these steps:
+ *
+ *     sendToLeaf (the remote's filter, or the requester's account name)
+ *       > traceIfAsked > writeIfPermitted > writeLeafFrame
  */
+import type { Slab } from "../../bytes/pool.ts";
+import type { Match } from "../../model/account/match.ts";
 import type { LeafState } from "../../model/link/leaf-state.ts";
-import type { Link } from "../../model/link/link.ts";
-import { IMPORTED_AS_REQUEST, IMPORTED_NOT, type Message } from "../../model/message.ts";
+import type { Link, Subscription } from "../../model/link/link.ts";
+import { IMPORTED_NOT, type Message } from "../../model/message.ts";
+import { traceDelivery } from "../../runtime/log/protocol-trace.ts";
+import { admits } from "../../runtime/output/leaf-backpressure.ts";
+import { stripped } from "../deliver/deliver-checked.ts";
+import {
+  appendPayload,
+  countOut,
+  LINE_ROOM,
+  mayBeReserved,
+  MSG_AND_BLANK,
+  SLICE_MIN,
+  UPPER_H,
+} from "../deliver/deliver-one.ts";
+import type { RoutingHost } from "../host.ts";
+import { enterForPeer } from "../rewrite/leaf-identity.ts";
+import { deliverTracedToServer } from "../trace/deliver-traced.ts";
+import { permits, permitsQueue } from "./export-permissions.ts";
+import type { ChosenGroups, Forwarder } from "./forwarder.ts";
+import { filtered } from "./link-filter.ts";
+import { hasLongLine, writeArguments } from "./server-frame.ts";
+
+const UPPER_L = 76;
+/** The length of `LMSG `. */
+const VERB_LENGTH = 5;
+
+export const TO_LEAF: Forwarder = {
+  isEcho: isLeafEcho,
+  permitsMember: (engine, _, m, sub) =>
+    !(sub.link.checksDelivery || mayBeReserved(m)) || permitsQueue(engine, sub.link, m, sub),
+  prefixLength: () => 0,
+  send: sendToLeaf,
+};
 
 /**
- * Whether the leaf link `to` would take `m` back to where it came from, over `source`.
+ * Whether the leaf link `to` would take `m` back to where it came from.
  *
- * Within one account that is the cluster it came from. Another account's links never saw an imported message, so it
- * may go to the same cluster; but it does not go from one hub to another (or to the same one): an import there would
- * send it round for ever, and loop detection, which is one account's own, would not see it.
+ * Within one account, that is the cluster it came from. An imported message may go to that cluster,
+ * because the links of the importing account have not seen it. It never goes from a hub to a hub:
+ * an import there would send it round for ever, and loop detection sees only one account.
  */
-export function isEcho(source: Link | null, m: Message, to: Link): boolean {
-  // An answer that was awaited here may be for somebody where it came from, in another account.
-  if (to === source && (to.route === null || !m.isOfService)) return true;
-  const from = source === null ? null : source.leaf;
-  const leaf = to.leaf;
-  if (source === null || from === null || leaf === null) return staysHere(source, m, to);
-  if (m.imported !== IMPORTED_NOT)
-    return (from.isSpoke && leaf.isSpoke) || areOfOne(source, from, leaf);
+export function isLeafEcho(source: Link | null, m: Message, to: Link): boolean {
+  if (to === source) return true;
+  const leaf = to.leaf as LeafState;
+  const isImported = m.imported !== IMPORTED_NOT;
+  if (source === null) return m.isOfHub && isImported && leaf.isSpoke;
+  const { leaf: from, route } = source;
+  if (route !== null) {
+    // Each member of a cluster has its own link to the hub above it.
+    const origin = isImported ? "" : route.origin;
+    return leaf.isSpoke || (origin !== "" && origin === leaf.remoteCluster);
+  }
+  if (from === null) return false;
+  if (isImported) return (from.isSpoke && leaf.isSpoke) || leadToSameAccount(source, from, leaf);
   if (from.remoteCluster !== "") return from.remoteCluster === leaf.remoteCluster;
-  // Two accounts of one hub: a message would be passed between them here, and come back through an import there.
+  // Two accounts of one hub: the message would cross between them here and return by an import.
   return from.isSpoke && leaf.isSpoke && from.remoteId === leaf.remoteId;
 }
 
 /**
- * Two links from the same account below: it has had the message, and would send it round through its other link. Names prove
- * nothing, as many sites call their cluster `nats`: the very server behind `other` must have a link where the message came in.
+ * Whether two links come from the same account of one leaf site, which would send the message
+ * round again. Many sites call their cluster `nats`, so equal names are not enough: the server
+ * behind `other` must also have a link into the account where the message arrived.
  */
-function areOfOne({ account }: Link, one: LeafState, other: LeafState): boolean {
+function leadToSameAccount({ account }: Link, one: LeafState, other: LeafState): boolean {
   if (one.isSpoke || one.remoteAccount === "" || one.remoteAccount !== other.remoteAccount)
     return false;
   if (one.remoteId !== "" && one.remoteId === other.remoteId) return true;
@@ -38,22 +80,136 @@ function areOfOne({ account }: Link, one: LeafState, other: LeafState): boolean 
   return account.leafPeers.get(other.peerKey) !== undefined;
 }
 
-/**
- * The rule of one hop, for messages that come from a member of the cluster or would go to one: members hear of each
- * other's clients and leaf nodes themselves, and each has its own link to a hub above the cluster. An answer that was
- * awaited here goes on to whoever asked.
- */
-function staysHere(source: Link | null, m: Message, to: Link): boolean {
-  const { leaf } = to;
-  if (source === null) return m.isOfHub && m.imported !== IMPORTED_NOT && leaf?.isSpoke === true;
-  if (leaf === null) {
-    if (source.route !== null) return !m.isOfService;
-    // The hub has sent a request to each member, whose accounts import the same services.
-    const isForAll = m.imported === IMPORTED_NOT || m.imported === IMPORTED_AS_REQUEST;
-    return source.leaf?.isSpoke === true && isForAll;
+/** Whether all `servers` are leaf links that take the same bytes and need no check of their own. */
+export function canShareLeafFrame(
+  source: Link | null,
+  m: Message,
+  servers: readonly Subscription[],
+): boolean {
+  if (mayBeReserved(m) || hasLongLine(m)) return false;
+  // A request's header may name the requester, whose account has another name behind each hub.
+  const named = m.headerEnd !== 0 && m.replyEnd !== 0;
+  for (let i = 0; i < servers.length; i++) {
+    const { link } = servers[i] as Subscription;
+    const { leaf } = link;
+    if (leaf === null || !link.headers || link.checksDelivery || leaf.untold !== null) return false;
+    if (link !== source && isLeafEcho(source, m, link)) return false;
+    if (named && leaf.solicited) return false;
   }
-  if (source.route === null) return false;
-  // Links of the importing account have not had it, whichever cluster they lead to.
-  const origin = m.imported === IMPORTED_NOT ? source.route.origin : "";
-  return leaf.isSpoke || (origin !== "" && origin === leaf.remoteCluster);
+  return true;
+}
+
+/** Applies the remote's filter, or renames the requester's account in a request to a hub. */
+function sendToLeaf(
+  engine: RoutingHost,
+  _source: Link | null,
+  m: Message,
+  match: Match,
+  link: Link,
+  groups: ChosenGroups,
+): number {
+  const leaf = link.leaf as LeafState;
+  if (leaf.filter !== null) return applyFilter(engine, m, match, link, groups);
+  if (m.headerEnd !== 0 && m.replyEnd !== 0 && leaf.solicited && leaf.remoteAccount !== "") {
+    const renamed = enterForPeer(engine, m);
+    if (renamed !== null) {
+      const delivered = traceIfAsked(engine, renamed, match, link, groups);
+      engine.router.rewriter.leave();
+      return delivered;
+    }
+  }
+  return traceIfAsked(engine, m, match, link, groups);
+}
+
+/** The filter may change the subject. The cached permission verdicts in `match` are void then. */
+function applyFilter(
+  engine: RoutingHost,
+  m: Message,
+  match: Match,
+  link: Link,
+  groups: ChosenGroups,
+): number {
+  return filtered(engine, link, m, "out", (view) =>
+    traceIfAsked(engine, view, view === m ? match : match.result.shared, link, groups),
+  );
+}
+
+function traceIfAsked(
+  engine: RoutingHost,
+  m: Message,
+  match: Match,
+  link: Link,
+  groups: ChosenGroups,
+): number {
+  if (m.trace !== null) return writeTraced(engine, m, match, link, groups);
+  return writeIfPermitted(engine, m, match, link, groups);
+}
+
+/** Separate from `traceIfAsked`, where the closure would allocate a context for every message. */
+function writeTraced(
+  engine: RoutingHost,
+  m: Message,
+  match: Match,
+  link: Link,
+  groups: ChosenGroups,
+): number {
+  return deliverTracedToServer(engine, link, m, (view) =>
+    writeIfPermitted(engine, view, match, link, groups),
+  );
+}
+
+/** Checks the link's permissions and `max_pending`. */
+function writeIfPermitted(
+  engine: RoutingHost,
+  m: Message,
+  match: Match,
+  link: Link,
+  groups: ChosenGroups,
+): number {
+  const leaf = link.leaf as LeafState;
+  // The peer must know all interest first, or it could drop the answer to this message.
+  if (leaf.untold !== null && !leaf.isToldAgain) engine.output.announcer.finish(link);
+  let named = groups;
+  if (link.checksDelivery || mayBeReserved(m)) {
+    const kept = permits(engine, link, m, match, groups);
+    if (kept === null) return 0;
+    named = kept.length === 0 ? null : kept;
+  }
+  // A dropped message counts as delivered: the receiver exists, and a 503 would deny that.
+  const frameLength = m.frameEnd - m.subjectStart + VERB_LENGTH;
+  if (link.paced?.isHeld === true && !admits(engine, link, frameLength, m.size)) return 1;
+  writeLeafFrame(engine, m, link, named);
+  countOut(engine, link, m.size);
+  if (engine.options.trace) traceDelivery(engine, link, m, null, named);
+  return 1;
+}
+
+/** Appends the frame to the link's outbox. A large payload is referenced, not copied. */
+function writeLeafFrame(engine: RoutingHost, m: Message, link: Link, groups: ChosenGroups): void {
+  const { out } = link;
+  if (m.headerEnd !== 0 && !link.headers) {
+    stripped(out, m, null, groups);
+    return;
+  }
+  const isSliced = m.size >= SLICE_MIN;
+  let room = (isSliced ? m.payloadStart : m.frameEnd) - m.subjectStart + LINE_ROOM;
+  if (groups !== null) for (const group of groups) room += group.name.length + 1;
+  const target = out.reserve(room);
+  out.advance(writeLmsg(target, out.position, m, groups, isSliced ? 0 : m.frameEnd));
+  if (!isSliced) return;
+  appendPayload(engine, out, m);
+  if (link.paced !== null) link.paced.largeFrame = m.size;
+}
+
+/** Writes `LMSG` or `HMSG`, its arguments and the payload up to `end`. Returns the new position. */
+export function writeLmsg(
+  target: Slab,
+  at: number,
+  m: Message,
+  groups: ChosenGroups,
+  end: number,
+): number {
+  target.bytes[at] = m.headerEnd === 0 ? UPPER_L : UPPER_H;
+  target.view.setInt32(at + 1, MSG_AND_BLANK, true);
+  return writeArguments(target, at + VERB_LENGTH, m, groups, end);
 }

@@ -1,32 +1,102 @@
 /**
- * HOT PATH (bench rows over routes). One copy of a message for another member of the cluster:
+ * HOT PATH (bench rows over routes). The forwarding rules and the frames of a route:
  *
  *     RMSG account subject …      HMSG account subject …      LMSG origin account subject … (from a leaf node)
  *
- * A connection of one account names none.
+ * A route that is dedicated to one account omits the account's name.
  */
-import { latin1, type Latin1 } from "../../bytes/ascii.ts";
+import { latin1, type Latin1, utf8ToLatin1 } from "../../bytes/ascii.ts";
 import type { RoutingHost } from "../host.ts";
 import type { Account } from "../../model/account/account.ts";
-import type { Link } from "../../model/link/link.ts";
-import type { QueueGroup } from "../../model/account/match.ts";
-import { IMPORTED_NOT, type Message } from "../../model/message.ts";
+import type { Link, Subscription } from "../../model/link/link.ts";
+import type { Match } from "../../model/account/match.ts";
+import { IMPORTED_AS_REQUEST, IMPORTED_NOT, type Message } from "../../model/message.ts";
 import { copyBytes } from "../../model/flow/outbox.ts";
 import { traceDelivery } from "../../runtime/log/protocol-trace.ts";
 import { appendPayload, countOut, LINE_ROOM, MSG_AND_BLANK, SLICE_MIN } from "../deliver/deliver-one.ts";
-import { originOf, writeArguments } from "./server-frame.ts";
+import { writeArguments } from "./server-frame.ts";
 import { isExported } from "./export-permissions.ts";
+import type { ChosenGroups, Forwarder } from "./forwarder.ts";
+import { deliverTracedToServer } from "../trace/deliver-traced.ts";
 
 const UPPER_H = 72;
 const UPPER_R = 82;
 
-export function frameToRoute(
+export const TO_ROUTE: Forwarder = {
+  isEcho: isRouteEcho,
+  permitsMember,
+  prefixLength: (source, account) => account.wireName.length + originOf(source).length,
+  send: sendToRoute,
+};
+
+/**
+ * A message crosses at most one route, because members announce their own interest to each other
+ * and each has its own link to a hub. Only what a service import passed on here may cross a second.
+ */
+function isRouteEcho(source: Link | null, m: Message): boolean {
+  if (source === null) return false;
+  if (source.route !== null) return !m.isOfService;
+  // The hub has sent a request to each member, and their accounts import the same services.
+  const isForAll = m.imported === IMPORTED_NOT || m.imported === IMPORTED_AS_REQUEST;
+  return source.leaf?.isSpoke === true && isForAll;
+}
+
+/** A member in the leaf cluster that the message came from is never chosen. */
+function permitsMember(
+  _engine: RoutingHost,
+  source: Link | null,
+  m: Message,
+  { link, queue, origin }: Subscription,
+): boolean {
+  if (!isExported(link, m, queue)) return false;
+  if (origin === "" || m.imported !== IMPORTED_NOT) return true;
+  return origin !== (source?.leaf?.remoteCluster ?? source?.route?.origin);
+}
+
+/** The cluster of the leaf node that a message came from, as routes name it; "" if none. */
+function originOf(source: Link | null): Latin1 {
+  if (source === null) return "";
+  if (source.leaf !== null) return utf8ToLatin1(source.leaf.remoteCluster);
+  return source.route?.origin ?? "";
+}
+
+function sendToRoute(
+  engine: RoutingHost,
+  source: Link | null,
+  m: Message,
+  match: Match,
+  link: Link,
+  groups: ChosenGroups,
+): number {
+  // All subscriptions of a result belong to the account of the message.
+  const sub = (groups?.[0]?.subs ?? match.result.servers)[0];
+  if (sub === undefined) return 0;
+  if (m.trace !== null) return writeTraced(engine, source, m, sub.account, link, groups);
+  return writeIfExported(engine, source, m, sub.account, link, groups);
+}
+
+/** Separate from `sendToRoute`, where the closure would allocate a context for every message. */
+function writeTraced(
   engine: RoutingHost,
   source: Link | null,
   m: Message,
   account: Account,
   link: Link,
-  groups: readonly QueueGroup[] | null,
+  groups: ChosenGroups,
+): number {
+  return deliverTracedToServer(engine, link, m, (view) =>
+    writeIfExported(engine, source, view, account, link, groups),
+  );
+}
+
+/** Checks the cluster's export permissions, and appends the frame to the route's outbox. */
+function writeIfExported(
+  engine: RoutingHost,
+  source: Link | null,
+  m: Message,
+  account: Account,
+  link: Link,
+  groups: ChosenGroups,
 ): number {
   const { route, out } = link;
   if (route === null || !isExported(link, m, "")) return 0;
@@ -68,7 +138,7 @@ function writeSlowly(
   m: Message,
   account: Account,
   origin: Latin1,
-  groups: readonly QueueGroup[] | null,
+  groups: ChosenGroups,
 ): void {
   const { out, headers } = link;
   const skipped = headers ? 0 : m.headerLength;

@@ -97,6 +97,6 @@ function separate(result: MatchResult): Parts {
   }
   return {
     local: new MatchResult(result.singles, result.fans, [], null, here),
-    wire: new MatchResult([], [], result.leaves, result.leafBatch, away),
+    wire: new MatchResult([], [], result.servers, result.leafBatch, away),
   };
 }

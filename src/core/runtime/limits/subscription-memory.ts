@@ -92,7 +92,7 @@ export class SubscriptionMemory extends MemoryBudget {
 
   #hasShare(link: Link, account: Account, more: number): boolean {
     // A route speaks for many clients of many accounts.
-    const own = link.route === null ? link.subscriptionBytes : 0;
+    const own = link.kind.carriesManyAccounts ? 0 : link.subscriptionBytes;
     return this.#hasRoom(more + (own + account.subscriptionBytes + 2 * more) / TIMES_FREE);
   }
 

@@ -3,7 +3,7 @@ import type { QueueGroup } from "../../model/account/match.ts";
 import { goQuote, latin1, type Latin1, latin1ToUtf8, trimBlanks } from "../../bytes/ascii.ts";
 import type { OutputHost } from "../host.ts";
 import type { Message } from "../../model/message.ts";
-import { KIND_INTERNAL, KIND_ROUTE } from "../../model/link/kinds.ts";
+import { KIND_INTERNAL } from "../../model/link/kinds.ts";
 import type { Link, Subscription } from "../../model/link/link.ts";
 
 /** What stood on a control line, as the log shows it. */
@@ -28,7 +28,7 @@ export function traceOperation(
 
 /** A subscription that ends, of a client or a leaf. */
 export function traceRemoval(engine: OutputHost, { link, sid }: Subscription): void {
-  if (link.kind === KIND_INTERNAL || link.kind === KIND_ROUTE) return;
+  if (link.kind === KIND_INTERNAL || link.kind.carriesManyAccounts) return;
   traceOperation(engine, link, "<->", `DELSUB ${traceText(sid)}`);
 }
 

@@ -1,0 +1,158 @@
+/**
+ * HOT PATH (bench rows over leaf links and routes). Sends a message to other servers, one copy
+ * each. The steps for one link, each of which can stop the message:
+ *
+ *     forwardUnlessEcho > forwardIfLineFits > the `send` of the link's kind
+ */
+import type { Match, QueueGroup } from "../../model/account/match.ts";
+import type { Batch } from "../../model/flow/outbox.ts";
+import type { ServerKind } from "../../model/link/kinds.ts";
+import type { Link, Subscription } from "../../model/link/link.ts";
+import type { Message } from "../../model/message.ts";
+import { countOut, LINE_ROOM, RANGES_MAX, SLICE_MIN } from "../deliver/deliver-one.ts";
+import type { RoutingHost } from "../host.ts";
+import type { ChosenGroups, Forwarder } from "./forwarder.ts";
+import { hasLongLine, USUAL_LINE } from "./server-frame.ts";
+import { canShareLeafFrame, TO_LEAF, writeLmsg } from "./to-leaf.ts";
+import { TO_ROUTE } from "./to-route.ts";
+
+const FORWARDERS: Readonly<Record<ServerKind, Forwarder>> = { leaf: TO_LEAF, route: TO_ROUTE };
+
+function forwarderOf({ kind }: Link): Forwarder {
+  return FORWARDERS[kind.name as ServerKind];
+}
+
+/** Sends `m` to each server with plain interest. Returns how many got it. */
+export function forwardToServers(
+  engine: RoutingHost,
+  source: Link | null,
+  m: Message,
+  match: Match,
+): number {
+  const { servers, leafBatch } = match.result;
+  if (
+    leafBatch !== null &&
+    m.size < SLICE_MIN &&
+    m.trace === null &&
+    !engine.options.trace &&
+    canShareLeafFrame(source, m, servers)
+  ) {
+    return forwardSharedFrame(engine, source, m, match, leafBatch);
+  }
+  let delivered = 0;
+  for (let i = 0; i < servers.length; i++) {
+    const { link } = servers[i] as Subscription;
+    delivered += forwardUnlessEcho(engine, source, m, match, link, null);
+  }
+  return delivered;
+}
+
+/** Encodes the frame once into `batch`, which the outboxes of all leaf links refer to. */
+function forwardSharedFrame(
+  engine: RoutingHost,
+  source: Link | null,
+  m: Message,
+  match: Match,
+  batch: Batch,
+): number {
+  const { servers } = match.result;
+  let alone = 0;
+  let shared = 0;
+  for (let i = 0; i < servers.length; i++) {
+    const { link } = servers[i] as Subscription;
+    if (link === source || link.state !== "active") continue;
+    const isScattered = link.out.tail !== batch && link.out.chunks >= RANGES_MAX;
+    // Output that has to wait gets its own copy, so that it does not pin the shared buffer.
+    if (isScattered || link.paced?.isHeld === true) {
+      alone += forwardUnlessEcho(engine, source, m, match, link, null);
+      continue;
+    }
+    shared++;
+    if (link.out.tail !== batch) link.out.follow(batch);
+    countOut(engine, link, m.size);
+  }
+  if (shared > 0) {
+    if (batch.length === 0) engine.output.openBatch(batch);
+    const target = batch.reserve(m.frameEnd - m.subjectStart + LINE_ROOM);
+    batch.length = writeLmsg(target, batch.length, m, null, m.frameEnd);
+  }
+  return shared + alone;
+}
+
+/** Whether a queue group may choose `sub`, a member behind another server. */
+export function mayChoose(
+  engine: RoutingHost,
+  source: Link | null,
+  m: Message,
+  sub: Subscription,
+): boolean {
+  return !forwarderOf(sub.link).isEcho(source, m, sub.link) && mayPassTo(engine, source, m, sub);
+}
+
+/** The same without the echo rule, for a message that a queue group has to pass on. */
+export function mayPassTo(
+  engine: RoutingHost,
+  source: Link | null,
+  m: Message,
+  sub: Subscription,
+): boolean {
+  const { link } = sub;
+  if (link.state !== "active" || sub.closed) return false;
+  return forwarderOf(link).permitsMember(engine, source, m, sub);
+}
+
+/** Sends one copy over a link, which may belong to an account that imports the message. */
+export function forwardUnlessEcho(
+  engine: RoutingHost,
+  source: Link | null,
+  m: Message,
+  match: Match,
+  link: Link,
+  groups: ChosenGroups,
+): number {
+  if (link.state !== "active" || forwarderOf(link).isEcho(source, m, link)) return 0;
+  return forwardIfLineFits(engine, source, m, match, link, groups);
+}
+
+/** A peer closes the link at a control line that is too long, so such a line is never sent. */
+export function forwardIfLineFits(
+  engine: RoutingHost,
+  source: Link | null,
+  m: Message,
+  match: Match,
+  link: Link,
+  groups: ChosenGroups,
+): number {
+  if (groups !== null || hasLongLine(m)) {
+    const kept = groupsThatFit(engine, source, m, link, groups ?? []);
+    if (kept === null) return 0;
+    groups = kept.length === 0 ? null : kept;
+  }
+  return forwarderOf(link).send(engine, source, m, match, link, groups);
+}
+
+/**
+ * The groups whose names fit into the control line, shortest first. Null if subject and reply
+ * alone are too long, which imports and mappings can cause.
+ */
+function groupsThatFit(
+  engine: RoutingHost,
+  source: Link | null,
+  m: Message,
+  link: Link,
+  groups: readonly QueueGroup[],
+): readonly QueueGroup[] | null {
+  const limit = Math.max(USUAL_LINE, engine.options.maxControlLine) * link.kind.controlLines;
+  const { account } = groups[0]?.subs[0] ?? source ?? link;
+  const prefix = forwarderOf(link).prefixLength(source, account);
+  let room =
+    limit - LINE_ROOM - prefix - (m.subjectEnd - m.subjectStart) - (m.replyEnd - m.replyStart);
+  let needed = 0;
+  for (const { name } of groups) needed += name.length + 1;
+  if (needed <= room) return groups;
+  engine.limits.report("server_line", account.name);
+  if (room < 0) return null;
+  return groups
+    .toSorted((a, b) => a.name.length - b.name.length)
+    .filter(({ name }) => (room -= name.length + 1) >= 0);
+}
