@@ -29,7 +29,6 @@ export * from "./claims/account-check.ts";
 export * from "./claims/account-view.ts";
 export * from "./claims/activation.ts";
 export { isBlocking } from "./claims/issues.ts";
-export { partyAt } from "./claims/networks.ts";
 export * from "./claims/operator.ts";
 export {
   decodeAs,

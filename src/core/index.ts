@@ -13,7 +13,7 @@ export { MemoryBudget } from "./contract/memory-budget.ts";
 export { type Timer, TimerQueue } from "./contract/timer-queue.ts";
 export { Engine } from "./engine.ts";
 export type { EngineObserver } from "./model/observer.ts";
-export { networkOf } from "./bytes/network.ts";
+export { isV4, networkOf, parseAddress, plainAddress } from "./bytes/network.ts";
 export { heapBytes } from "./model/heap-bytes.ts";
 export { shownUser, type Cookies } from "./model/link/credentials.ts";
 export { readdress, type LinkPlace } from "./registry/link-origin.ts";
@@ -113,7 +113,7 @@ export {
   utf8ToLatin1,
 } from "./bytes/ascii.ts";
 export { errorOf, messageOf, stackOf } from "./bytes/error-text.ts";
-export { parseJson } from "./bytes/json.ts";
+export { goJson, parseJson } from "./bytes/json.ts";
 export { JsonFault, JsonText } from "./bytes/json-text.ts";
 export { loggable, loggableLines, printable, redactedUrl } from "./bytes/redaction.ts";
 export {

@@ -2,6 +2,7 @@
  * JSON as operators' tools expect it from a NATS server: members in the order they are given, zero values left
  * out where the contract says so, and the characters `<`, `>`, `&` escaped.
  */
+import { goJson } from "../core/index.ts";
 export type Json =
   | string
   | number
@@ -121,8 +122,4 @@ function encodeAt(value: Json, indent: number, depth: number): string {
 /** A map as an object with sorted keys. */
 export function sortedObject<T extends Json>(entries: Iterable<readonly [string, T]>): JsonObject {
   return Object.fromEntries([...entries].sort(([a], [b]) => (a < b ? -1 : a > b ? 1 : 0)));
-}
-
-function escape(character: string): string {
-  return `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`;
 }

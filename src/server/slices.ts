@@ -1,14 +1,14 @@
 /**
- * Long work in short turns: what grows with the number of subscriptions or connections lets others have their messages in
- * between. A server has one of these, so there is one budget for all such work; who asks for it (an account, the
- * monitoring port, the server itself) has a queue, and the queues take turns.
+ * Runs the server's long tasks in time slices, so that messages flow in between. A server has one
+ * `Slices`. Each requester (an account, the monitoring port, the server itself) has a queue, and
+ * the queues take turns.
  */
-import { atOnce, each, type Task } from "../core/index.ts";
+import { atOnce, each, type Job, JobRunner, MemoryBudget, StepBudget, type Task, TimeBudget } from "../core/index.ts";
 import { performanceNow, setImmediate } from "../transports/timers.ts";
 
 const ENCODER = new TextEncoder();
 
-/** Text that is made piece by piece, as bytes; none if there would be more than `most`. */
+/** Encodes text piece by piece. The result is empty if it would exceed `most` bytes. */
 export function* encoded(pieces: Iterable<string>, most = Infinity): Task<Uint8Array> {
   const parts: Uint8Array[] = [];
   let length = 0;
@@ -29,34 +29,29 @@ export function* encoded(pieces: Iterable<string>, most = Infinity): Task<Uint8A
   return bytes;
 }
 
-/** The most that one turn may take. */
+/** The length of one slice. */
 const TURN_MS = 1;
-/** Steps between two turns that need not wait for one: most answers are short. */
+/** The steps that may run between two slices without waiting for one. Most answers are short. */
 const AT_ONCE = 32;
 
 export interface Question<A> {
-  /** Whose budget it is on. */
+  /** The requester whose queue and memory limit the question uses. */
   readonly who: object;
-  /** Equal texts have equal answers; null: nobody else has the same question. */
+  /** Questions with equal texts have equal answers. Null if the answer cannot be shared. */
   readonly text: string | null;
-  /** What it holds while it waits; 0: it may always wait. */
+  /** The memory that it holds while it waits. A question of 0 bytes is never refused. */
   readonly bytes: number;
   work(): Task<A>;
   answer(answer: A): void;
 }
 
-interface Job {
-  readonly work: Task;
-  readonly bytes: number;
+/** What is kept for a requester while some of its jobs are queued. */
+interface Backlog {
+  readonly memory: MemoryBudget<Task>;
+  readonly latest: Latest;
 }
 
-class Queue {
-  readonly jobs: Job[] = [];
-  readonly latest = new Latest();
-  bytes = 0;
-}
-
-/** The last answer. Who asked for the same before it was begun gets it too: it is no older than what was asked for. */
+/** The last answer. It also serves equal questions that arrived before work on it began. */
 export class Latest {
   #text: string | null = null;
   #begun = 0;
@@ -68,7 +63,7 @@ export class Latest {
     this.#answer = answer;
   }
 
-  /** `came`: when it was asked for, by `performanceNow`. */
+  /** `came` is when the question arrived, by `performanceNow`. */
   has(text: string | null, came: number): boolean {
     return text !== null && text === this.#text && came <= this.#begun;
   }
@@ -79,49 +74,49 @@ export class Latest {
 }
 
 export class Slices {
-  /** Bytes that questions of one asker may hold while they wait. */
-  readonly waitingMost: () => number;
-  /** Whose turn is next comes first. */
-  readonly #queues = new Map<object, Queue>();
+  /** The bytes that the waiting questions of one requester may hold. */
+  readonly maxWaiting: () => number;
+  readonly #runner = new JobRunner<object>("sequential");
+  readonly #backlogs = new Map<object, Backlog>();
   readonly #failed: (error: unknown) => void;
-  readonly #within: (turn: () => void) => void;
+  readonly #within: (slice: () => void) => void;
   readonly #awaited: (() => void)[] = [];
-  #atOnce = AT_ONCE;
-  #isWaiting = false;
+  #atOnce = new StepBudget(AT_ONCE);
+  #isScheduled = false;
   #stopped = false;
 
-  /** Each turn runs inside of `within`; work that throws is dropped, and what waits behind it goes on. */
+  /** Each slice runs inside `within`. A task that throws goes to `failed`, and the others go on. */
   constructor(
-    waitingMost: () => number,
+    maxWaiting: () => number,
     failed: (error: unknown) => void,
-    within: (turn: () => void) => void = (turn) => turn(),
+    within: (slice: () => void) => void = (slice) => slice(),
   ) {
-    this.waitingMost = waitingMost;
+    this.maxWaiting = maxWaiting;
     this.#failed = failed;
     this.#within = within;
   }
 
-  /** Work of the server's own. */
-  add(work: Task): void {
-    this.#add(this, { work, bytes: 0 });
+  /** Queues a task of the server itself. */
+  add(task: Task): void {
+    this.#enqueue(this.#job(this, task), 0);
   }
 
   /**
-   * Answers at once where that takes few steps and nothing of the same asker waits, else in turns. False: too much of the
-   * asker's waits already, and there will be no answer.
+   * Answers at once if that takes few steps and the requester has no backlog, otherwise in slices.
+   * Returns false, and never answers, if the requester's waiting questions hold too much memory.
    */
   ask<A>(question: Question<A>): boolean {
     const { who, bytes } = question;
-    const queue = this.#queues.get(who);
-    if (queue !== undefined && bytes > 0 && queue.bytes + bytes > this.waitingMost()) return false;
-    const work = this.#answer(question, performanceNow());
-    if (queue !== undefined || !this.#doAtOnce(work)) this.#add(who, { work, bytes });
+    const backlog = this.#backlogs.get(who);
+    if (backlog !== undefined && bytes > 0 && !backlog.memory.fits(bytes)) return false;
+    const job = this.#job(who, this.#answer(question, performanceNow()));
+    if (backlog !== undefined || !this.#finishAtOnce(job)) this.#enqueue(job, bytes);
     return true;
   }
 
-  /** Resolves when the server's own work that waits now is done, or never will be. */
+  /** Resolves when the server's own tasks that are queued now have ended, or the server stops. */
   caughtUp(): Promise<void> {
-    if (this.#stopped || !this.#queues.has(this)) return Promise.resolve();
+    if (!this.#runner.isBusy(this)) return Promise.resolve();
     return new Promise((resolve) => {
       this.#awaited.push(resolve);
       this.add(atOnce(() => this.#awaited.shift()?.()));
@@ -131,81 +126,62 @@ export class Slices {
   stop(): void {
     this.#stopped = true;
     for (const resolve of this.#awaited.splice(0)) resolve();
-    this.#queues.clear();
+    this.#runner.clear();
+    this.#backlogs.clear();
   }
 
   *#answer<A>(question: Question<A>, came: number): Task {
     const { who, text } = question;
-    const latest = this.#queues.get(who)?.latest;
+    const latest = this.#backlogs.get(who)?.latest;
     if (latest?.has(text, came) === true) {
       question.answer(latest.answer as A);
       return;
     }
     const begun = performanceNow();
     const made = yield* question.work();
-    if (text !== null) this.#queues.get(who)?.latest.keep(text, begun, made);
+    if (text !== null) this.#backlogs.get(who)?.latest.keep(text, begun, made);
     question.answer(made);
   }
 
-  #doAtOnce(work: Task): boolean {
-    this.#wait();
-    while (this.#atOnce > 0) {
-      this.#atOnce--;
-      if (this.#isDone(work)) return true;
-    }
-    return false;
+  #job(owner: object, task: Task): Job<object> {
+    const ended = (): void => {
+      if (this.#runner.isBusy(owner)) this.#backlogs.get(owner)?.memory.setCharge(task, 0);
+      else this.#backlogs.delete(owner);
+    };
+    return { owner, task, failed: this.#failed, ended };
   }
 
-  #add(who: object, job: Job): void {
+  #finishAtOnce(job: Job<object>): boolean {
+    // The next slice renews the budget.
+    this.#schedule();
+    if (this.#atOnce.isSpent || !this.#runner.runNow(job, this.#atOnce)) return false;
+    this.#atOnce.countStep();
+    return true;
+  }
+
+  #enqueue(job: Job<object>, bytes: number): void {
     if (this.#stopped) return;
-    let queue = this.#queues.get(who);
-    if (queue === undefined) this.#queues.set(who, (queue = new Queue()));
-    queue.jobs.push(job);
-    queue.bytes += job.bytes;
-    this.#wait();
-  }
-
-  #wait(): void {
-    if (this.#isWaiting || this.#stopped) return;
-    this.#isWaiting = true;
-    setImmediate(() => this.#turn());
-  }
-
-  #turn(): void {
-    this.#isWaiting = false;
-    this.#atOnce = AT_ONCE;
-    if (this.#queues.size === 0) return;
-    this.#within(() => this.#work());
-    if (this.#queues.size > 0) this.#wait();
-  }
-
-  #work(): void {
-    const until = performanceNow() + TURN_MS;
-    for (const [who, queue] of this.#queues) {
-      const isInTime = this.#goOn(queue, until);
-      // Behind the others, unless it is done.
-      this.#queues.delete(who);
-      if (queue.jobs.length > 0) this.#queues.set(who, queue);
-      if (!isInTime) return;
+    let backlog = this.#backlogs.get(job.owner);
+    if (backlog === undefined) {
+      backlog = { memory: new MemoryBudget(this.maxWaiting), latest: new Latest() };
+      this.#backlogs.set(job.owner, backlog);
     }
+    backlog.memory.setCharge(job.task, bytes);
+    this.#runner.enqueue(job);
+    this.#schedule();
   }
 
-  /** Goes on with one job of a queue; false: the turn is over. */
-  #goOn(queue: Queue, until: number): boolean {
-    const [job] = queue.jobs;
-    if (job === undefined) return true;
-    while (!this.#isDone(job.work)) if (performanceNow() >= until) return false;
-    queue.jobs.shift();
-    queue.bytes -= job.bytes;
-    return performanceNow() < until;
+  #schedule(): void {
+    if (this.#isScheduled || this.#stopped) return;
+    this.#isScheduled = true;
+    setImmediate(() => this.#runSlice());
   }
 
-  #isDone(work: Task): boolean {
-    try {
-      return work.next().done === true;
-    } catch (error) {
-      this.#failed(error);
-      return true;
-    }
+  #runSlice(): void {
+    this.#isScheduled = false;
+    this.#atOnce = new StepBudget(AT_ONCE);
+    if (this.#runner.isEmpty) return;
+    this.#within(() => this.#runner.runSlice(new TimeBudget(performanceNow, TURN_MS)));
+    if (!this.#runner.isEmpty) this.#schedule();
   }
 }

@@ -34,7 +34,7 @@ const BOUNDS: Readonly<Record<string, Bound>> = {
   },
   max_waiting_requests: {
     low: { maxWaitingRequests: 7 },
-    inForce: ({ slices }) => slices.waitingMost(),
+    inForce: ({ slices }) => slices.maxWaiting(),
   },
   max_request_options: {
     low: { maxRequestOptions: 7 },

@@ -5,6 +5,7 @@
  */
 import type { ConfigHost } from "../config-host.ts";
 import type { ConfigNode, ConfigValue } from "./value.ts";
+import { goJson } from "../../core/index.ts";
 
 /** `sha256:<hex>`. */
 export function digestOf(host: ConfigHost, entries: ReadonlyMap<string, ConfigNode>): string {
@@ -13,7 +14,7 @@ export function digestOf(host: ConfigHost, entries: ReadonlyMap<string, ConfigNo
 
 /** The JSON text the digest is taken of, without the newline. */
 export function canonicalJson(value: ConfigValue): string {
-  if (value.kind === "string") return jsonText(value.text);
+  if (value.kind === "string") return goJson(value.text);
   if (value.kind === "timestamp") return `"${value.text}"`;
   if (value.kind === "float") return jsonFloat(value.value);
   if (value.kind === "array") {
@@ -22,29 +23,8 @@ export function canonicalJson(value: ConfigValue): string {
   if (value.kind !== "map") return String(value.value);
   const members = [...value.entries]
     .sort(([a], [b]) => byCodePoints(a, b))
-    .map(([key, node]) => `${jsonText(key)}:${canonicalJson(node.value)}`);
+    .map(([key, node]) => `${goJson(key)}:${canonicalJson(node.value)}`);
   return `{${members.join(",")}}`;
-}
-
-// oxlint-disable-next-line no-control-regex -- control characters are what it looks for
-const SPECIAL = /["\\<>&\u0000-\u001f\u2028\u2029]/g;
-
-const ESCAPES: Readonly<Record<string, string>> = {
-  '"': '\\"',
-  "\\": "\\\\",
-  "\b": "\\b",
-  "\f": "\\f",
-  "\n": "\\n",
-  "\r": "\\r",
-  "\t": "\\t",
-};
-
-function jsonText(text: string): string {
-  const escaped = text.replace(
-    SPECIAL,
-    (c) => ESCAPES[c] ?? `\\u${c.charCodeAt(0).toString(16).padStart(4, "0")}`,
-  );
-  return `"${escaped}"`;
 }
 
 /** JavaScript's shortest digits are Go's, but for the sign of zero. */

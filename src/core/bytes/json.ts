@@ -1,4 +1,4 @@
-/** JSON of strangers. The runtime's own errors quote what was parsed, passwords included: none leaves here. */
+/** Plain JSON in and out. The runtime's parse errors quote the input, so none is passed on. */
 
 export type Parsed = { readonly ok: true; readonly value: unknown } | { readonly ok: false };
 
@@ -12,3 +12,11 @@ export function parseJson(text: string): Parsed {
 
 /** What logs say of a text that cannot be parsed. */
 export const INVALID_JSON = "invalid JSON";
+
+/** JSON as Go's encoder writes it, with `<`, `>`, `&` and the Unicode line separators escaped. */
+export function goJson(value: unknown, indent = 0): string {
+  return JSON.stringify(value, null, indent).replace(
+    /[<>&\u2028\u2029]/g,
+    (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`,
+  );
+}

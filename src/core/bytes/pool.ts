@@ -62,7 +62,7 @@ export class BufferPool {
   #unused = 0;
   #isTrimDue = false;
 
-  /** `onSurplus` asks for a call of `trim` in `TRIM_MS`. */
+  /** `onSurplus` asks for a call of `releaseSurplus` in `TRIM_MS`. */
   constructor(
     size: number,
     allocate: (length: number) => Uint8Array,
@@ -110,7 +110,7 @@ export class BufferPool {
   }
 
   /** Lets go of what was not needed since the surplus was noticed. */
-  trim(): void {
+  releaseSurplus(): void {
     this.#isTrimDue = false;
     let surplus = Math.min(this.#unused, this.#bytes - KEEP_BYTES);
     for (const [size, list] of this.#lists) {

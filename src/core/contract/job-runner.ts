@@ -79,13 +79,12 @@ export class JobRunner<Owner> {
   }
 
   /**
-   * Runs a new job now: one step, and more while `budget` lasts. Queues the rest.
-   * Returns whether the job has finished.
+   * Runs a job that is not queued: one step, and more while `budget` lasts. Returns whether it has
+   * finished. If not, the caller enqueues it.
    */
-  start(job: Job<Owner>, budget: SliceBudget): boolean {
+  runNow(job: Job<Owner>, budget: SliceBudget): boolean {
     const isDone = advance(job, budget);
     if (isDone) job.ended();
-    else this.enqueue(job);
     return isDone;
   }
 

@@ -23,7 +23,7 @@ export class Accounts extends Map<string, Account> {
     this.#host = host;
     this.caches = new CacheBudget(
       () => host.options.maxCacheSize,
-      ({ account }) => host.limits.report("max_cache_size", account),
+      (account) => host.limits.report("max_cache_size", account),
       () => host.now,
     );
     this.hashKey = hashKey(host.world.randomBytes(HASH_KEY_BYTES));

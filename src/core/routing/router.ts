@@ -19,9 +19,10 @@ export class Router {
   readonly refusals: DenialLog;
   readonly owed: DeferredCopy[] = [];
   readonly endedKeys = new EndedRequests();
-  readonly waiting = new WaitingReceivers();
+  readonly waiting: WaitingReceivers;
 
   constructor(host: RoutingHost) {
+    this.waiting = new WaitingReceivers(host);
     this.rewriter = new Rewriter(host);
     this.run = new RepeatedPublish(host);
     this.queue = new PublishQueue(host);

@@ -7,6 +7,7 @@
  */
 import type { Task } from "../contract/task.ts";
 import { SeenOnce } from "./seen-once.ts";
+import { MemoryBudget } from "../contract/memory-budget.ts";
 
 /** The part of a bound that open requests may fill before they give way. */
 const OWED_PART = 3 / 4;
@@ -117,7 +118,7 @@ export class CacheShare {
 
   #count(cache: Ageing, bytes: number): void {
     this.used += bytes;
-    this.#budget.used += bytes;
+    this.#budget.charge(bytes);
     if (cache.isOwed !== true) return;
     this.owed += bytes;
     this.#budget.owed += bytes;
@@ -128,32 +129,23 @@ export class CacheShare {
     this.shrank(cache, dropped);
     if (dropped === 0) return;
     this.evictions++;
-    this.#budget.tell(this);
+    this.#budget.report(this.account);
   }
 }
 
-export class CacheBudget {
+export class CacheBudget extends MemoryBudget {
   readonly seen = new SeenOnce();
-  used = 0;
+  /** The part of `used` that is pending requests. */
   owed = 0;
   readonly shares = new Map<string, CacheShare>();
-  /** Hears of every time that the bound took effect. */
-  readonly tell: (share: CacheShare) => void;
   /** The engine's time, for caches whose entries expire. */
   readonly now: () => number;
-  readonly #limit: () => number;
-  /** The room on its way down to a limit that was lowered. */
+  /** The effective limit while it is stepping down to a lowered `limit`; otherwise 0. */
   #sinking = 0;
 
-  /** `limit` is asked each time, as a reload may change it. */
-  constructor(limit: () => number, tell: (share: CacheShare) => void, now = (): number => 0) {
+  constructor(limit: () => number, report: (account: string) => void, now = (): number => 0) {
+    super(limit, report);
     this.now = now;
-    this.#limit = limit;
-    this.tell = tell;
-  }
-
-  get limit(): number {
-    return this.#limit();
   }
 
   share(account: string): CacheShare {

@@ -1,21 +1,24 @@
 /**
- * Comparing passwords with bcrypt hashes, which takes a tenth of a second each, without holding up anybody else: in
- * worker threads, address by address in turn, mostly first for addresses from which a right password came before. Then comes
- * who is new here, the latest and the earliest by turns: a crowd of strangers may come before an honest login, or after it.
+ * Compares passwords with bcrypt hashes in worker threads. A comparison takes about 0.1 s, so the
+ * order matters under a flood of logins.
  *
- * Who has gone is not served any more, and a right password that comes again is known, also where all the world comes from
- * one address: a proxy's. Clients that are asked again after a reload have every other turn and no bound: to refuse one
- * would close it. All of them with one password share a comparison.
+ * Addresses take turns. Those that sent a correct password before get half of the turns. New
+ * addresses are served newest and oldest first in alternation, because a flood may come before or
+ * after an honest login. Closed connections are skipped. A correct password is remembered, which
+ * also helps when all clients come through one proxy.
  *
- * Where there can be no worker thread (a bundled program, Node's permissions, a container's limit), the main thread
- * hashes, and the log says why. A worker that dies loses nothing: its job is done again, by the next one.
+ * Clients that are checked again after a reload get every second turn and are never refused, since
+ * that would close them. Those with the same password share one comparison.
+ *
+ * Where no worker can start (a bundled program, Node's permissions, a container's limit), the main
+ * thread hashes and the log says why. The job of a worker that dies is done again.
  */
 import { createHmac, randomBytes } from "node:crypto";
 import { Worker } from "node:worker_threads";
 import type { BcryptAnswer, BcryptJob } from "./bcrypt-worker.ts";
 import { compareHash } from "./bcrypt-compare.ts";
 import { now } from "../clock.ts";
-import { networkOf, messageOf } from "../../core/index.ts";
+import { FairQueue, networkOf, messageOf } from "../../core/index.ts";
 import { queueMicrotask, setTimeout } from "../../transports/timers.ts";
 import { sweeper } from "../../auth/index.ts";
 
@@ -35,7 +38,7 @@ interface Waiting extends BcryptJob {
 }
 
 /** Logins by their address. */
-type Round = Map<string, Waiting[]>;
+type Round = FairQueue<string, Waiting>;
 
 interface BusyWorker {
   readonly worker: Worker;
@@ -59,9 +62,9 @@ export class BcryptPool {
   readonly #workers: BusyWorker[] = [];
   /** By address; the first one is next, of those that are new also the last. */
   readonly #rounds = {
-    known: new Map<string, Waiting[]>(),
-    fresh: new Map<string, Waiting[]>(),
-    tried: new Map<string, Waiting[]>(),
+    known: new FairQueue<string, Waiting>(),
+    fresh: new FairQueue<string, Waiting>(),
+    tried: new FairQueue<string, Waiting>(),
   };
   /** Connected clients that wait for the same comparison, by what it is about. */
   readonly #again = new Map<string, ((ok: boolean) => void)[]>();
@@ -73,7 +76,6 @@ export class BcryptPool {
   /** Right passwords with their hashes, in a form that tells nothing without the key. */
   readonly #right = new Set<string>();
   readonly #key = randomBytes(32);
-  #waiting = 0;
   readonly #asked = sweeper(() => this.#sweep());
   #turns = 0;
   #isLatestFirst = false;
@@ -101,17 +103,15 @@ export class BcryptPool {
     const { waitingMax } = this.options;
     const from = networkOf(address);
     const round = this.#roundOf(from);
-    const own = round.get(from) ?? [];
+    const own = round.sizeOf(from);
     const isFull =
-      own.length >= waitingMax / 4 || (this.#waiting >= waitingMax && !this.#makeRoom(own.length));
+      own >= waitingMax / 4 || (this.#waiting >= waitingMax && !this.#makeRoom(own));
     if (this.#isClosed || isFull) {
       if (!this.#isClosed) this.full();
       queueMicrotask(() => done(false));
       return;
     }
-    own.push({ id: ++this.#lastId, plain, hash, from, done, isWaiting });
-    round.set(from, own);
-    this.#waiting++;
+    round.add(from, { id: ++this.#lastId, plain, hash, from, done, isWaiting });
     this.#dispatch();
   }
 
@@ -147,29 +147,31 @@ export class BcryptPool {
     await Promise.all(this.#workers.map((slot) => slot.worker.terminate()));
   }
 
-  /** Logins whose connection is gone give up their place, and the memory of all that they said. */
+  /** The number of logins that wait. */
+  get #waiting(): number {
+    const { known, fresh, tried } = this.#rounds;
+    return known.size + fresh.size + tried.size;
+  }
+
+  /** Removes the logins of closed connections, which frees their places and their memory. */
   #sweep(): void {
     for (const round of Object.values(this.#rounds)) {
-      for (const [from, own] of round) {
-        const live = own.filter((job) => job.isWaiting());
-        if (live.length === own.length) continue;
-        for (const job of own) if (!job.isWaiting()) queueMicrotask(() => job.done(false));
-        this.#waiting -= own.length - live.length;
-        if (live.length === 0) round.delete(from);
-        else round.set(from, live);
+      for (const job of round.keys().flatMap((from) => round.itemsOf(from))) {
+        if (job.isWaiting()) continue;
+        round.delete(job);
+        queueMicrotask(() => job.done(false));
       }
     }
   }
 
-  /** The longest queue loses its last login to one of this `length`; those of strangers first. */
+  /** Evicts the last login of the longest queue beyond `length`, of unknown addresses first. */
   #makeRoom(length: number): boolean {
     const { known, fresh, tried } = this.#rounds;
     const found = longest([tried, fresh], length) ?? longest([known], length + 1);
     if (found === null) return false;
-    const [round, queue] = found;
-    const job = queue.pop() as Waiting;
-    if (queue.length === 0) round.delete(job.from);
-    this.#waiting--;
+    const [round, from] = found;
+    const job = round.itemsOf(from).pop() as Waiting;
+    round.delete(job);
     this.full();
     queueMicrotask(() => job.done(false));
     return true;
@@ -193,18 +195,16 @@ export class BcryptPool {
     const due = this.#rounds[TURNS[this.#turns++ % TURNS.length] ?? "known"];
     const round = [due, known, fresh].find(({ size }) => size > 0) ?? tried;
     if (round === fresh) this.#isLatestFirst = !this.#isLatestFirst;
-    const [first] = round === fresh && this.#isLatestFirst ? [...fresh].slice(-1) : round;
-    if (first === undefined) return null;
-    const [from, own] = first;
-    const job = own.shift() ?? null;
-    round.delete(from);
+    const from = round === fresh && this.#isLatestFirst ? round.lastKey : round.firstKey;
+    if (from === undefined) return null;
+    // After its turn, the address may belong to another round.
     remember(this.#tried, from);
-    if (own.length > 0) {
-      const later = this.#roundOf(from);
-      later.set(from, [...(later.get(from) ?? []), ...own]);
-    }
-    this.#waiting--;
-    return job;
+    const later = this.#roundOf(from);
+    if (later === round) return round.shift() ?? null;
+    const jobs = round.itemsOf(from);
+    for (const job of jobs) round.delete(job);
+    for (const job of jobs.slice(1)) later.add(from, job);
+    return jobs[0] ?? null;
   }
 
   #nextWaiting(): Waiting | null {
@@ -314,12 +314,14 @@ export class BcryptPool {
   }
 }
 
-/** The longest queue with more than `least` logins, and its round. */
-function longest(rounds: readonly Round[], least: number): [Round, Waiting[]] | null {
-  let found: [Round, Waiting[]] | null = null;
-  for (const round of rounds)
-    for (const queue of round.values())
-      if (queue.length > (found?.[1].length ?? least)) found = [round, queue];
+/** The round and the address with the most logins, if they are more than `least`. */
+function longest(rounds: readonly Round[], least: number): [Round, string] | null {
+  let found: [Round, string] | null = null;
+  let size = least;
+  for (const round of rounds) {
+    for (const from of round.keys())
+      if (round.sizeOf(from) > size) [found, size] = [[round, from], round.sizeOf(from)];
+  }
   return found;
 }
 

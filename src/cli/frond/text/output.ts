@@ -3,7 +3,7 @@
  * time of day, colours only where a person looks at a terminal.
  */
 import Table from "cli-table3";
-import { loggableLines } from "../../../core/index.ts";
+import { goJson, loggableLines } from "../../../core/index.ts";
 import { styleText } from "node:util";
 
 /** Writes a result to standard output, as it is. */
@@ -58,10 +58,7 @@ export function bytes(value: number): string {
 
 /** JSON as the `nats` command writes it: two spaces, and <, >, & escaped. */
 export function toJson(value: unknown, indent = 2): string {
-  return JSON.stringify(value, null, indent).replace(
-    /[<>&\u2028\u2029]/g,
-    (c) => `\\u${c.charCodeAt(0).toString(16).padStart(4, "0")}`,
-  );
+  return goJson(value, indent);
 }
 
 /** A table with rounded corners, a title across it and, if wanted, a last row of totals. */

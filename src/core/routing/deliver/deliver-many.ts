@@ -16,8 +16,6 @@ import { FRAMES_AT_ONCE, type MatchResult } from "../../model/account/match.ts";
 const STEP = 256;
 /** Each of these is a system call once the turn ends. */
 const LINKS_IN_STEP = 32;
-/** Without a `max_waiting_messages`, it is this part of `max_subscription_memory`. */
-const WAITING_PART = 1 / 4;
 /** A message that waits, and its sender if that has closed. */
 const WAITING_BYTES = 4096;
 
@@ -68,7 +66,6 @@ function deliverInTurns(
   m: Message,
   receivers: Receivers,
 ): number {
-  const { limits } = engine;
   const { jobs } = engine.scheduler;
   const { waiting } = engine.router;
   const { now, later } = receivers;
@@ -76,11 +73,9 @@ function deliverInTurns(
   // An import and its receiver are a step each.
   const steps = m.trace === null ? 0 : 2 * later.length;
   const size = WAITING_BYTES + 2 * (m.frameEnd - m.subjectStart) + steps * TRACE_STEP_BYTES;
-  const most = engine.options.maxWaitingMessages || limits.subscriptions.limit * WAITING_PART;
   // One message always may wait, however many get it.
   const isFirst = receivers.messages === 0 && !jobs.isBusy(source.account);
-  if (!isFirst && !waiting.hasRoom(receivers, size, most)) {
-    limits.report("max_waiting_messages", source.account.name);
+  if (!isFirst && !waiting.admits(receivers, size, source.account.name)) {
     const taking = later.filter((sub) => takes(sub, m));
     return delivered + deliverEach(engine, source, m, taking);
   }

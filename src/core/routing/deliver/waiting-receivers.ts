@@ -6,6 +6,11 @@ import type { Task } from "../../contract/task.ts";
 import { KIND_CLIENT } from "../../model/link/kinds.ts";
 import type { MessageTrace } from "../../model/message-trace.ts";
 import type { Link, Subscription } from "../../model/link/link.ts";
+import { MemoryBudget } from "../../contract/memory-budget.ts";
+import type { OutputHost } from "../../runtime/host.ts";
+
+/** The default of `max_waiting_messages`, as a part of `max_subscription_memory`. */
+const DEFAULT_PART = 1 / 4;
 
 /** Who gets the message in the end, in this account or in one that imports it. */
 export function receiverOf(sub: Subscription): Link {
@@ -34,48 +39,55 @@ export class Receivers {
   }
 }
 
+/** Enforces `max_waiting_messages`, once on the receiver lists and once on the messages. */
 export class WaitingReceivers {
-  #listBytes = 0;
-  #messageBytes = 0;
-  readonly #traces = new Map<MessageTrace, number>();
+  readonly #listMemory: MemoryBudget;
+  readonly #messageMemory: MemoryBudget<MessageTrace>;
   readonly #lists = new Map<object, Receivers>();
 
-  /** `key` stands for `subs`, which never change. */
+  constructor(host: OutputHost) {
+    const limit = (): number =>
+      host.options.maxWaitingMessages || host.limits.subscriptions.limit * DEFAULT_PART;
+    const report = (account: string): void => host.limits.report("max_waiting_messages", account);
+    this.#listMemory = new MemoryBudget(limit);
+    this.#messageMemory = new MemoryBudget(limit, report);
+  }
+
+  /** `key` identifies `subs`, which never change. */
   of(key: object, subs: () => readonly Subscription[]): Receivers {
     return this.#lists.get(key) ?? new Receivers(key, subs());
   }
 
   get bytes(): number {
-    return this.#listBytes + this.#messageBytes;
+    return this.#listMemory.used + this.#messageMemory.used;
   }
 
-  /** Whether one more message of this size keeps the lists within `most` bytes, and the messages too. */
-  hasRoom(list: Receivers, size: number, most: number): boolean {
-    if (this.#messageBytes + size > most) return false;
-    return list.messages > 0 || this.#listBytes + list.bytes <= most;
+  /** Whether one more message of this size may wait. If not, the limit is reported. */
+  admits(list: Receivers, size: number, account: string): boolean {
+    const listFits = list.messages > 0 || this.#listMemory.fits(list.bytes);
+    if (listFits && this.#messageMemory.fits(size)) return true;
+    this.#messageMemory.report(account);
+    return false;
   }
 
   enter(list: Receivers, size: number): void {
-    this.#messageBytes += size;
+    this.#messageMemory.charge(size);
     if (list.messages++ > 0) return;
     this.#lists.set(list.key, list);
-    this.#listBytes += list.bytes;
+    this.#listMemory.charge(list.bytes);
   }
 
-  /** One delivery of a traced message is over. Returns whether the trace is complete; until it is, it counts as it is now. */
+  /** Ends one delivery of a traced message. Returns whether the trace is complete. */
   ends(trace: MessageTrace): boolean {
     const isComplete = trace.end();
-    const bytes = isComplete ? 0 : trace.bytes;
-    this.#messageBytes += bytes - (this.#traces.get(trace) ?? 0);
-    if (isComplete) this.#traces.delete(trace);
-    else this.#traces.set(trace, bytes);
+    this.#messageMemory.setCharge(trace, isComplete ? 0 : trace.bytes);
     return isComplete;
   }
 
   leave(list: Receivers, size: number): void {
-    this.#messageBytes -= size;
+    this.#messageMemory.release(size);
     if (--list.messages > 0) return;
     this.#lists.delete(list.key);
-    this.#listBytes -= list.bytes;
+    this.#listMemory.release(list.bytes);
   }
 }

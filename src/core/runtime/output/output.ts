@@ -25,7 +25,7 @@ export class Output implements SharedOutput {
   #subId = 0;
 
   constructor(host: OutputHost) {
-    const timer = host.scheduler.timers.create("buffer pool", () => this.pool.trim());
+    const timer = host.scheduler.timers.create("buffer pool", () => this.pool.releaseSurplus());
     const trimLater = (delay: Millis): void => timer.set(host.now + delay);
     this.pool = new BufferPool(POOL_BUFFER, (length) => host.world.allocate(length), trimLater);
     this.announcer = new Announcer(host);

@@ -68,10 +68,11 @@ export class Jobs {
 
   #start(job: Job<Account>): boolean {
     if (this.#engine.now !== this.#budgetAt) this.#renewBudget();
-    if (!this.isBusy(job.owner)) return this.#runner.start(job, this.#budget);
-    const isDone = this.#runner.start(job, new StepBudget(1));
-    if (!isDone) this.#budget.countStep();
-    return isDone;
+    const hasBacklog = this.isBusy(job.owner);
+    if (this.#runner.runNow(job, hasBacklog ? new StepBudget(1) : this.#budget)) return true;
+    if (hasBacklog) this.#budget.countStep();
+    this.#runner.enqueue(job);
+    return false;
   }
 
   #renewBudget(): void {

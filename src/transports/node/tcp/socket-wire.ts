@@ -10,7 +10,7 @@
  */
 import type { Server, Socket } from "node:net";
 import { Socket as NetSocket } from "node:net";
-import {
+import { plainAddress,
   after,
   type ClosedState,
   type CompressionMode,
@@ -500,10 +500,4 @@ function deliverEarly(wire: SocketWire): void {
 
 function destroySocket(socket: Socket): void {
   socket.destroy();
-}
-
-/** An address as logs show it: without the prefix of IPv4 addresses on a dual-stack socket. */
-export function plainAddress(address: string | undefined): string {
-  if (address === undefined) return "";
-  return address.startsWith("::ffff:") && address.includes(".") ? address.slice(7) : address;
 }

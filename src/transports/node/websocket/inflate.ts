@@ -6,6 +6,7 @@ import { constants, createInflateRaw, inflateRaw, inflateRawSync } from "node:zl
 import { memberOf } from "../tcp/tcp-handle.ts";
 import { poolThreads } from "../threads.ts";
 import type { Party } from "../../wire.ts";
+import { FairQueue } from "../../../core/index.ts";
 
 /** A longer message may take more than a turn. */
 const MAX_INFLATE_HERE = 32 * 1024;
@@ -71,64 +72,49 @@ interface Job {
   readonly done: (inflated: Inflated) => void;
 }
 
-/** An account has one thread at most. */
+/** The messages of one account, which uses at most one thread. Its users take turns. */
 interface InflateQueue {
-  /** By user; whose turn is next comes first. */
-  readonly waiting: Map<string, Set<Job>>;
+  readonly waiting: FairQueue<string, Job>;
   isRunning: boolean;
 }
 
-/** Whose turn is next comes first. */
-const shares = new Map<object, InflateQueue>();
+/** By account, in the order in which accounts get a thread. Threads belong to the process. */
+const queues = new Map<object, InflateQueue>();
 let running = 0;
 
-/** Calls `done` later, once. Accounts take turns, and users within them. What is returned takes a message back that has not begun. */
+/** Calls `done` once, later. Returns a function that cancels a message that has not begun. */
 export function inflateElsewhere(
   [account, user]: Party,
   input: Uint8Array,
   limit: number,
   done: Job["done"],
 ): () => void {
-  const share = shares.get(account) ?? { waiting: new Map<string, Set<Job>>(), isRunning: false };
+  const queue = queues.get(account) ?? { waiting: new FairQueue<string, Job>(), isRunning: false };
   const job = { input, limit, done };
-  const jobs = (share.waiting.get(user) ?? new Set()).add(job);
-  shares.set(account, share);
-  share.waiting.set(user, jobs);
+  queues.set(account, queue);
+  queue.waiting.add(user, job);
   runNext();
-  return () => {
-    if (jobs.delete(job) && jobs.size === 0) share.waiting.delete(user);
-  };
+  return () => queue.waiting.delete(job);
 }
 
 function runNext(): void {
-  for (const [account, share] of shares) {
+  for (const [account, queue] of queues) {
     if (running === AT_ONCE) return;
-    if (share.isRunning) continue;
-    const job = nextOf(share);
-    if (job === undefined) shares.delete(account);
-    else run(account, share, job);
+    if (queue.isRunning) continue;
+    const job = queue.waiting.shift();
+    if (job === undefined) queues.delete(account);
+    else run(account, queue, job);
   }
 }
 
-function nextOf({ waiting }: InflateQueue): Job | undefined {
-  for (const [user, jobs] of waiting) {
-    const [job] = jobs;
-    jobs.delete(job as Job);
-    waiting.delete(user);
-    if (jobs.size > 0) waiting.set(user, jobs);
-    return job;
-  }
-  return undefined;
-}
-
-function run(account: object, share: InflateQueue, job: Job): void {
-  share.isRunning = true;
+function run(account: object, queue: InflateQueue, job: Job): void {
+  queue.isRunning = true;
   running++;
   inflateRaw(job.input, optionsFor(job.input, job.limit, BUFFER_ELSEWHERE), (error, output) => {
     running--;
-    share.isRunning = false;
-    shares.delete(account);
-    shares.set(account, share);
+    queue.isRunning = false;
+    queues.delete(account);
+    queues.set(account, queue);
     runNext();
     job.done(error === null ? output : faultOf(error));
   });
