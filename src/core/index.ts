@@ -137,7 +137,7 @@ export type { Ageing, CacheBudget, CacheShare } from "./subject/cache-budget.ts"
 export { Sublist } from "./subject/sublist.ts";
 export { crc32c, maskedCrc } from "./bytes/crc32c.ts";
 export { S2Decoder } from "./bytes/s2-decode.ts";
-export { roomFor } from "./links/pre-auth-size.ts";
+export { roomFor } from "./links/input.ts";
 export { ByteAccumulator } from "./bytes/byte-accumulator.ts";
 export { S2Encoder } from "./bytes/s2-encode.ts";
 export { S2Workspace } from "./bytes/s2-block.ts";

@@ -26,3 +26,27 @@ test("a buffer that was given back is neither held nor given back again", () => 
   assert.throws(() => slab.hold(), /free/);
   assert.throws(() => slab.drop(), /given back twice/);
 });
+
+const HUB_INFO = 'INFO {"server_id":"hub","client_id":1,"leafnode_urls":[],"info_on_connect":true}\r\n';
+const SECOND_INFO = 'INFO {"connect_info":true}\r\n';
+
+test("a dialled leaf link is registered at the hub's second INFO, and still says so when closed", () => {
+  const rig = new Rig();
+  const link = rig.remote();
+  assert.deepEqual([link.phase, link.hasConnect], ["awaitingInfo", false]);
+  rig.send(link, HUB_INFO);
+  assert.deepEqual([link.phase, link.hasConnect, link.isRegistered], ["accepted", true, false]);
+  rig.send(link, SECOND_INFO);
+  assert.equal(link.phase, "registered");
+  rig.engine.close(link, "Client Closed");
+  assert.deepEqual([link.phase, link.isRegistered], ["closed", true]);
+});
+
+test("a dialled leaf link that sent no CONNECT is never registered, and times out", () => {
+  const rig = new Rig();
+  const link = rig.remote({ credentials: () => null });
+  rig.send(link, HUB_INFO + SECOND_INFO);
+  assert.equal(link.phase, "sendingConnect");
+  rig.engine.advance(rig.now + 5000);
+  assert.deepEqual([link.phase, link.isRegistered], ["closed", false]);
+});

@@ -1,8 +1,11 @@
 /**
- * What operations have cost since the parser last looked at the clock: steps that grow with what clients have stored.
- * Most take a handful. A single one may take hundreds of thousands, and then the next look must not wait for others.
+ * Counts work that grows with what clients have stored, so that a loop can look at the clock soon
+ * after a costly operation. Most operations add a handful of steps; one may add 100,000.
+ *
+ * All engines of a thread share the counter, because pure text and subject functions add to it.
+ * Readers only measure it across their own synchronous work, so engines do not affect each other.
  */
 export const effort = { steps: 0 };
 
-/** Worth a look at the clock. */
+/** After this many steps, a loop should look at the clock. */
 export const MUCH_EFFORT = 2048;

@@ -16,7 +16,6 @@ import type { DeferredCopy } from "../routing/deliver/deferred-copies.ts";
 import { permitsQueue } from "../routing/forward/export-permissions.ts";
 import { KEEP_REPLY } from "../routing/rewrite/rewrite.ts";
 import { effort } from "../contract/effort.ts";
-import { intersect } from "../subject/intersect.ts";
 import { RewriteCache } from "../routing/rewrite/rewrite-cache.ts";
 import {
   compileTransform,
@@ -25,7 +24,7 @@ import {
   numberWildcards,
   type SubjectTransform,
 } from "../subject/transform.ts";
-import { hasWildcard, isSubset } from "../subject/subject.ts";
+import { intersect, hasWildcard, isSubset } from "../subject/subject.ts";
 import { type QueueGroup, queueGroup } from "../model/account/match.ts";
 import type { Account } from "../model/account/account.ts";
 import type { StreamImportSpec } from "../model/account/account-spec.ts";

@@ -8,10 +8,10 @@ import type { Socket } from "node:net";
 import { createSecureContext, type SecureContext, TLSSocket } from "node:tls";
 import type { ServiceLog } from "../store/account-store.ts";
 import type { HttpBounds } from "../options.ts";
-import { originOf, plainAddress } from "./client-address.ts";
+import { originOf } from "./client-address.ts";
 import { Refusal } from "../refusal.ts";
 import { guardTls } from "../../transports/node/tls/tls-guard.ts";
-import { ByteAccumulator, stackOf } from "../../core/index.ts";
+import { plainAddress, ByteAccumulator, stackOf } from "../../core/index.ts";
 import { HardenedHttpServer } from "../../transports/node/http/hardened-server.ts";
 
 export interface HttpRequest {

@@ -34,7 +34,6 @@ import { levelForRtt, needsCompression, S2_MODES, selectCompression } from "../l
 import { failHandshake } from "../leaf/handshake-common.ts";
 import { type InfoOccasion, connectLine, memberInfo, ownInfo, passedOn } from "./info.ts";
 import { joinCluster } from "./join.ts";
-import { agreeOnName } from "./cluster-name.ts";
 import { OneSidedAccounts } from "./one-sided-accounts.ts";
 import { Pinning } from "./dedicated-routes.ts";
 import { reconfigure, setPermissions } from "./reconfigure.ts";
@@ -344,4 +343,30 @@ function learnOrigins(route: RouteState, fields: Fields): void {
   route.knowsNameless = fields.bool("ln") === true;
   route.knowsOrigins = route.knowsNameless || fields.bool("lnoc") === true;
   route.endsOrigins = route.knowsNameless || fields.bool("lnocu") === true;
+}
+
+/**
+ * Whether the peer's cluster name is ours, or replaces our generated one. A new name closes the
+ * routes to other members and the dialled leaf links.
+ */
+function agreeOnName(
+  engine: LinksHost,
+  link: Link,
+  theirs: string,
+  isDynamic: boolean,
+  id: string = link.route?.remoteId ?? "",
+): boolean {
+  const { options } = engine;
+  const own = options.clusterName;
+  if (theirs === own) return true;
+  if (options.route?.isNameDynamic !== true || (isDynamic && own >= theirs)) return false;
+  options.clusterName = theirs;
+  options.route.isNameDynamic = isDynamic;
+  engine.log("notice", null, `Cluster name updated to ${theirs}`);
+  for (const other of engine.links.values()) {
+    const isRoute = other.route !== null && other !== link && other.route.remoteId !== id;
+    if (isRoute || other.leaf?.solicited === true) engine.close(other, "Cluster Name Conflict");
+  }
+  engine.observer.clusterRenamed?.(theirs, isDynamic);
+  return true;
 }

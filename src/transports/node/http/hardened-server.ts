@@ -13,10 +13,10 @@ import type { Millis } from "../../../core/index.ts";
 import { joinHostPort } from "../../address.ts";
 import { clearTimeout, setTimeout, unref } from "../../timers.ts";
 import { isTlsRecordsError } from "../../wire.ts";
-import { plainAddress } from "../tcp/socket-wire.ts";
 import { Answer, refuseUnread } from "./http-errors.ts";
 import { limitRequests, applyHttpLimits } from "./http-input.ts";
 import { NumberedRequest } from "./numbered-request.ts";
+import { plainAddress } from "../../../core/index.ts";
 
 type HttpLimits = Pick<
   AdvancedLimits,
