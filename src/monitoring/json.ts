@@ -3,6 +3,7 @@
  * out where the contract says so, and the characters `<`, `>`, `&` escaped.
  */
 import { goJson } from "../core/index.ts";
+
 export type Json =
   | string
   | number
@@ -31,7 +32,7 @@ const exactLimit = (rounded: string): string =>
 
 /** `indent` spaces per level; 0 is compact. */
 export function encodeJson(value: Json, indent: number): string {
-  const text = JSON.stringify(value, null, indent).replace(/[<>&\u2028\u2029]/g, escape);
+  const text = goJson(value, indent);
   return text.replace(ROUNDED_LIMIT, exactLimit);
 }
 

@@ -3,7 +3,16 @@
  * `Slices`. Each requester (an account, the monitoring port, the server itself) has a queue, and
  * the queues take turns.
  */
-import { atOnce, each, type Job, JobRunner, MemoryBudget, StepBudget, type Task, TimeBudget } from "../core/index.ts";
+import {
+  atOnce,
+  each,
+  type Job,
+  JobRunner,
+  MemoryBudget,
+  StepBudget,
+  type Task,
+  TimeBudget,
+} from "../core/index.ts";
 import { performanceNow, setImmediate } from "../transports/timers.ts";
 
 const ENCODER = new TextEncoder();

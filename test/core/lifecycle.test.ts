@@ -27,7 +27,8 @@ test("a buffer that was given back is neither held nor given back again", () => 
   assert.throws(() => slab.drop(), /given back twice/);
 });
 
-const HUB_INFO = 'INFO {"server_id":"hub","client_id":1,"leafnode_urls":[],"info_on_connect":true}\r\n';
+const HUB_INFO =
+  'INFO {"server_id":"hub","client_id":1,"leafnode_urls":[],"info_on_connect":true}\r\n';
 const SECOND_INFO = 'INFO {"connect_info":true}\r\n';
 
 test("a dialled leaf link is registered at the hub's second INFO, and still says so when closed", () => {

@@ -70,7 +70,8 @@ export abstract class BaseProtocol {
       if (bound !== null) engine.limits.report(bound, account.name);
       engine.log("error", link, "Could not insert subscription: sublist: invalid subject");
       // A member ends the route at an error, and says the same again when it is back: it has no such bounds.
-      if (bound === null || !link.kind.carriesManyAccounts) refuse(engine, link, "invalidSubscription");
+      if (bound === null || !link.kind.carriesManyAccounts)
+        refuse(engine, link, "invalidSubscription");
       return;
     }
     if (!engine.limits.subscriptions.admits(link, account)) {

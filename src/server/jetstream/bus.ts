@@ -186,9 +186,9 @@ class BusTarget implements Target, Route {
 
   hasInterest(): boolean {
     const { account, context } = this.#bus;
-    const { singles, fans, leaves, queues } = context.sender.resolve(account, this).result;
+    const { singles, fans, servers, queues } = context.sender.resolve(account, this).result;
     if (this.#queue !== "") return queues.some(({ name }) => name === this.#queue);
-    if (fans.length > 0 || leaves.length > 0) return true;
+    if (fans.length > 0 || servers.length > 0) return true;
     const { responses } = account;
     for (const { receiver } of singles) {
       // One subscription takes the answers to all imported requests, also to abandoned ones.

@@ -35,9 +35,9 @@ export class Congestion {
   }
 
   /** HOT PATH. A queue group is congested only if all its members are. */
-  isCongested({ singles, fans, leaves, queues }: MatchResult): boolean {
+  isCongested({ singles, fans, servers, queues }: MatchResult): boolean {
     for (const sub of singles) if (this.#isBehind(sub)) return true;
-    for (const sub of leaves) if (this.#isBehind(sub)) return true;
+    for (const sub of servers) if (this.#isBehind(sub)) return true;
     for (const fan of fans) for (const sub of fan.subs) if (this.#isBehind(sub)) return true;
     for (const group of queues) if (this.#areAllBehind(group.subs)) return true;
     return false;

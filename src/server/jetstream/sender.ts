@@ -96,7 +96,7 @@ export class Sender {
     const m = this.#layOut(out, isLocal ? null : route, isStored);
     m.hash = route.hash;
     if (isLocal) m.sentTo = route.subject;
-    const isMixed = isStored && result.count > result.leaves.length;
+    const isMixed = isStored && result.count > result.servers.length;
     const delivered = this.#deliver(m, match, isMixed);
     m.release();
     return delivered > 0;
@@ -216,8 +216,8 @@ export class Sender {
 const sizeOf = (out: Outbound): number =>
   out.headerEnd - out.headerStart + out.bodyEnd - out.bodyStart;
 
-function hasOnlyClients({ singles, leaves, queues }: MatchResult): boolean {
-  if (leaves.length > 0) return false;
+function hasOnlyClients({ singles, servers, queues }: MatchResult): boolean {
+  if (servers.length > 0) return false;
   for (const sub of singles) if (sub.link.kind !== KIND_CLIENT) return false;
   for (const group of queues) {
     for (const sub of group.subs) if (sub.link.kind !== KIND_CLIENT) return false;

@@ -162,7 +162,8 @@ export class ClosedRing implements ClosedConnections, ClosedTotals {
    * while such links had more than `bytesMost` of subscriptions, none are kept of others, and the answer is false.
    */
   closing(link: Link, bytesMost = DEFAULT_ADVANCED_LIMITS.endingSubscriptions): boolean {
-    if (this.#max <= 0 || link.kind.carriesManyAccounts || (link.subs?.size ?? 0) === 0) return true;
+    if (this.#max <= 0 || link.kind.carriesManyAccounts || (link.subs?.size ?? 0) === 0)
+      return true;
     if (this.#held.has(link.id)) return true;
     if (link.state !== "closing" && this.#heldBytes > bytesMost) return false;
     this.#held.set(link.id, { subs: this.#copyOf(link), bytes: link.subscriptionBytes });

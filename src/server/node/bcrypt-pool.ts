@@ -104,8 +104,7 @@ export class BcryptPool {
     const from = networkOf(address);
     const round = this.#roundOf(from);
     const own = round.sizeOf(from);
-    const isFull =
-      own >= waitingMax / 4 || (this.#waiting >= waitingMax && !this.#makeRoom(own));
+    const isFull = own >= waitingMax / 4 || (this.#waiting >= waitingMax && !this.#makeRoom(own));
     if (this.#isClosed || isFull) {
       if (!this.#isClosed) this.full();
       queueMicrotask(() => done(false));

@@ -19,15 +19,10 @@ import { type Message, subjectOf } from "../../model/message.ts";
 import { effort } from "../../contract/effort.ts";
 import { sendOwed } from "./deferred-copies.ts";
 import {
-  
-  
   deliverToSub,
   LINE_ROOM,
-  
-  
   RANGES_MAX,
   SLICE_MIN,
-  
   writeHead,
   writeRest,
 } from "./deliver-one.ts";

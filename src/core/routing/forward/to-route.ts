@@ -13,7 +13,13 @@ import type { Match } from "../../model/account/match.ts";
 import { IMPORTED_AS_REQUEST, IMPORTED_NOT, type Message } from "../../model/message.ts";
 import { copyBytes } from "../../model/flow/outbox.ts";
 import { traceDelivery } from "../../runtime/log/protocol-trace.ts";
-import { appendPayload, countOut, LINE_ROOM, MSG_AND_BLANK, SLICE_MIN } from "../deliver/deliver-one.ts";
+import {
+  appendPayload,
+  countOut,
+  LINE_ROOM,
+  MSG_AND_BLANK,
+  SLICE_MIN,
+} from "../deliver/deliver-one.ts";
 import { writeArguments } from "./server-frame.ts";
 import { isExported } from "./export-permissions.ts";
 import type { ChosenGroups, Forwarder } from "./forwarder.ts";

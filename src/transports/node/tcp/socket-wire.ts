@@ -10,7 +10,8 @@
  */
 import type { Server, Socket } from "node:net";
 import { Socket as NetSocket } from "node:net";
-import { plainAddress,
+import {
+  plainAddress,
   after,
   type ClosedState,
   type CompressionMode,
