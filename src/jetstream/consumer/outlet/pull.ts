@@ -43,6 +43,10 @@ class Waiter {
     this.pinId = request.id;
   }
 
+  get isImported(): boolean {
+    return this.target.subject.startsWith("_R_.");
+  }
+
   get nextDeadline(): Millis {
     return Math.min(this.expiresAt, this.lastSentAt + this.heartbeatInterval);
   }
@@ -247,7 +251,7 @@ export class PullOutlet implements Outlet {
     const { request, target } = waiter;
     if (pin.id === "") {
       if (request.group === "") return target.deliver(message);
-      if (!this.#consumer.stream.bus.hasInterest(target.subject)) return false;
+      if (!this.#hasInterest(waiter)) return false;
       pin.assign(request.group);
       waiter.pinId = pin.id;
     }
@@ -278,8 +282,13 @@ export class PullOutlet implements Outlet {
       return "skipped";
     }
     // The status also releases the response mapping of a request that came through an import.
-    const isImported = waiter.target.subject.startsWith("_R_.");
-    return isImported ? this.#end(waiter, "408 Interest Expired") : "ended";
+    return waiter.isImported ? this.#end(waiter, "408 Interest Expired") : "ended";
+  }
+
+  /** The target counts plain subscriptions and imports, and the bus also counts queue groups. */
+  #hasInterest({ target, isImported }: Waiter): boolean {
+    if (target.hasInterest()) return true;
+    return !isImported && this.#consumer.stream.bus.hasInterest(target.subject);
   }
 
   #mayGainInterest(waiter: Waiter, now: Millis): boolean {
@@ -290,8 +299,7 @@ export class PullOutlet implements Outlet {
   #sweep(): void {
     if (this.#waiters.length === 0) return;
     const consumer = this.#consumer;
-    const { host, bus } = consumer.stream;
-    const now = host.now();
+    const now = consumer.stream.host.now();
     this.#lastSweep = now;
     this.#waiters = this.#waiters.filter((waiter) => {
       if (now >= waiter.expiresAt) {
@@ -299,8 +307,7 @@ export class PullOutlet implements Outlet {
         consumer.inactivity.touch(now);
         return false;
       }
-      if (!bus.hasInterest(waiter.target.subject) && !this.#mayGainInterest(waiter, now))
-        return false;
+      if (!this.#hasInterest(waiter) && !this.#mayGainInterest(waiter, now)) return false;
       if (now >= waiter.nextDeadline) {
         consumer.sendHeartbeat(waiter.target, []);
         waiter.lastSentAt = now;

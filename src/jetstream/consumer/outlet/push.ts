@@ -151,15 +151,18 @@ export class PushOutlet implements Outlet {
 
   #beat(): void {
     const consumer = this.#consumer;
+    const { pending } = consumer.state;
     const now = consumer.stream.host.now();
-    if (now >= this.#lastSent + this.#interval) {
+    const isIdle = now >= this.#lastSent + this.#interval;
+    if (isIdle) {
       const stalled = this.#request === "" ? [] : [`Nats-Consumer-Stalled: ${this.#request}`];
       consumer.sendHeartbeat(this.#target, stalled);
       this.#lastSent = now;
     }
-    // The request is sent under a steady trickle too, so that a work queue drains every second.
-    if (consumer.config.ack_policy === "flow_control" && consumer.state.pending.size > 0) {
-      this.#requestFlowControl();
+    if (consumer.config.ack_policy === "flow_control" && pending.size > 0) {
+      // A steady trickle causes no heartbeat, but a work queue must drain under it too.
+      const isOverdue = now >= pending.time(pending.first) + this.#interval;
+      if (isIdle || isOverdue) this.#requestFlowControl();
     }
     this.#heartbeat.noLaterThan(this.#lastSent + this.#interval);
   }
