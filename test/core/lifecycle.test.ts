@@ -43,11 +43,9 @@ test("a dialled leaf link is registered at the hub's second INFO, and still says
   assert.deepEqual([link.phase, link.isRegistered], ["closed", true]);
 });
 
-test("a dialled leaf link that sent no CONNECT is never registered, and times out", () => {
+test("a dialled leaf link without usable credentials is closed and never registered", () => {
   const rig = new Rig();
-  const link = rig.remote({ credentials: () => null });
+  const link = rig.remote({ credentials: () => assert.fail("malformed") });
   rig.send(link, HUB_INFO + SECOND_INFO);
-  assert.equal(link.phase, "sendingConnect");
-  rig.engine.advance(rig.now + 5000);
   assert.deepEqual([link.phase, link.isRegistered], ["closed", false]);
 });

@@ -214,7 +214,7 @@ class Batch {
       compression: random.pick(["off", "accept", "s2_auto"]),
       credentials: () => {
         if (way === 0) throw new Error("no such file");
-        return way === 1 ? null : {};
+        return {};
       },
     });
   }

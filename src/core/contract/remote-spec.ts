@@ -52,7 +52,7 @@ export interface RemoteSpec {
   readonly websocket: boolean;
   /**
    * The members of CONNECT that prove who we are, made for this nonce. Throws with a message for the log if
-   * the credentials cannot be read; `null` says the file was malformed: no CONNECT is sent at all.
+   * the credentials cannot be read or are malformed.
    */
-  credentials(nonce: string): Partial<Credentials> | null;
+  credentials(nonce: string): Partial<Credentials>;
 }

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import os from "node:os";
 import { posix, win32 } from "node:path";
-import { PassThrough } from "node:stream";
+import { Writable } from "node:stream";
 import { test } from "node:test";
 import { includePaths } from "../../../src/server/node/host.ts";
 import { openLoggerCommand } from "../../../src/server/node/logger-command.ts";
@@ -22,19 +22,23 @@ test("include paths use the separators of the platform", () => {
 });
 
 function logWith(version: string): string[] {
-  const started: [string, PassThrough][] = [];
+  const started: string[] = [];
   const command = openLoggerCommand("frond", 7, {
     version: () => version,
     start(args) {
-      const input = new PassThrough();
-      started.push([args.join(" "), input]);
-      return input;
+      const at = started.push(`${args.join(" ")}: `) - 1;
+      return new Writable({
+        write(chunk: Buffer, _, done) {
+          started[at] += chunk.toString();
+          done();
+        },
+      });
     },
   });
   command?.send(29, "a");
   command?.send(27, "b");
   command?.send(29, "c");
-  return started.map(([args, input]) => `${args}: ${String(input.read())}`);
+  return started;
 }
 
 test("only the logger of util-linux gets its long options", () => {

@@ -2,14 +2,15 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { writeFileSync } from "node:fs";
-import { type AddressInfo, createServer } from "node:net";
+import { type AddressInfo, createServer, type Socket } from "node:net";
 import { join } from "node:path";
-import { test } from "node:test";
+import { test, type TestContext } from "node:test";
+import type { Server } from "../../../src/server/index.ts";
 import { directory } from "../../../src/testing/servers/directory.ts";
 import { leafTarget } from "../../../src/transports/node/websocket/websocket-dial.ts";
 import { slowTest } from "../../support/slow.ts";
 import { type CertificateRequest, issue, saved } from "../../transports/x509.ts";
-import { logged, start } from "../peers.ts";
+import { logged, start, until } from "../peers.ts";
 
 const timeout = 120_000;
 const ca = issue({ subject: "/CN=firm" });
@@ -50,6 +51,40 @@ for (const [what, [atHub, atLeaf]] of Object.entries(UNUSABLE)) {
   });
 }
 
+/** Both sides present one self-signed certificate, and have it in `ca_file`. */
+async function linkWith(t: TestContext, request: Partial<CertificateRequest>): Promise<string> {
+  const own = saved(issue({ subject: "/CN=x", altNames: ["IP:127.0.0.1"], ...request }));
+  const tls = { ...own, caFile: own.certFile, timeout };
+  const hub = await start(t, { leafnodes: { port: -1, tls: { ...tls, verify: true } } });
+  const leaf = await start(t, { leafnodes: { remotes: [{ url: hub.server.leafUrl, tls }] } });
+  const failure = () => [...leaf.log, ...hub.log].find((line) => line.includes("x509"));
+  await until("a result", () =>
+    Boolean(failure() ?? leaf.server.inner.remotes.all[0]?.state === "up"),
+  );
+  return failure() ?? "up";
+}
+
+test("a certificate in ca_file is accepted whatever its key usage", async (t) => {
+  assert.equal(await linkWith(t, { keyUsage: ["keyCertSign"] }), "up");
+  assert.equal(await linkWith(t, { keyUsage: ["keyEncipherment"], ca: false }), "up");
+  assert.equal(await linkWith(t, { extKeyUsage: ["any"] }), "up");
+});
+
+test("a certificate in ca_file still needs the right name, dates and extended usage", async (t) => {
+  const keyUsage = ["keyCertSign"] as const;
+  assert.match(await linkWith(t, { keyUsage, altNames: ["DNS:other"] }), /valid for other/);
+  assert.match(await linkWith(t, { keyUsage, days: -1 }), /expired/);
+  assert.match(await linkWith(t, { extKeyUsage: ["clientAuth"] }), /key usage/);
+});
+
+test("a certificate in ca_file that is no authority cannot issue others", async (t) => {
+  const issuer = issue({ subject: "/CN=plain", ca: false });
+  const hub = await start(t, { leafnodes: { port: -1, tls: certificate({ issuer }) } });
+  const remote = { url: hub.server.leafUrl, tls: { caFile: saved(issuer).certFile, timeout } };
+  const leaf = await start(t, { leafnodes: { remotes: [remote] } });
+  await logged(leaf.log, /TLS leafnode handshake error/);
+});
+
 test("/leafnode is appended to the path of a WebSocket URL, before its query", () => {
   const targets = {
     "": "/leafnode",
@@ -66,13 +101,17 @@ test("a proxy's TLS handshake ends at its own tls.timeout", async (t) => {
   await once(silent.listen(0, "127.0.0.1"), "listening");
   t.after(() => silent.close());
   const url = `https://127.0.0.1:${(silent.address() as AddressInfo).port}`;
-  const logFor = async (ms: number): Promise<string[]> => {
+  const sockets: Socket[] = [];
+  silent.on("connection", (socket) => sockets.push(socket));
+  const leafWith = async (ms: number): Promise<{ server: Server; log: string[] }> => {
     const remote = { url: "ws://127.0.0.1:1", proxy: { url, tls: { caFile, timeout: ms } } };
-    return (await start(t, { leafnodes: { remotes: [remote] } })).log;
+    return start(t, { leafnodes: { remotes: [remote] } });
   };
-  const [patient, hasty] = [await logFor(timeout), await logFor(1)];
-  await logged(hasty, /proxy TLS handshake failed: TLS handshake timeout/);
-  assert.ok(!patient.some((line) => line.includes("handshake failed")));
+  const [patient, hasty] = [await leafWith(timeout), await leafWith(1)];
+  await logged(hasty.log, /proxy TLS handshake failed: TLS handshake timeout/);
+  assert.ok(!patient.log.some((line) => line.includes("handshake failed")));
+  await Promise.all([patient.server.stop(), hasty.server.stop()]);
+  await until("the end of both handshakes", () => sockets.every(({ destroyed }) => destroyed));
 });
 
 test("a malformed credentials file is named at the start and at each attempt", async (t) => {

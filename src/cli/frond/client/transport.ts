@@ -23,6 +23,7 @@ import { parseJson } from "../../../core/index.ts";
 import { FROND_VERSION } from "../../../server/version.ts";
 import { lookUp } from "../../../transports/node/dns/lookup.ts";
 import { systemRoots } from "../../../transports/node/tls/system-roots.ts";
+import { trustAnchors } from "../../../transports/node/tls/tls-options.ts";
 
 /** The first line of a server is refused beyond this size. */
 const MAX_INFO_BYTES = 1024 * 1024;
@@ -55,7 +56,7 @@ export function nodeTlsOptions(
   return {
     host: name,
     ...(isIP(name) === 0 && { servername: name }),
-    ca: caFile === undefined ? systemRoots() : readFileSync(caFile),
+    ca: caFile === undefined ? systemRoots() : trustAnchors(readFileSync(caFile)),
     allowPartialTrustChain: true,
     ...(certFile !== undefined && { cert: readFileSync(certFile) }),
     ...(keyFile !== undefined && { key: readFileSync(keyFile) }),

@@ -191,8 +191,6 @@ export class LeafSolicitor {
       engine.close(link, "Authentication Failure");
       return;
     }
-    // A malformed credentials file: no CONNECT, the timer ends the attempt, as in nats-server.
-    if (credentials === null) return;
     const { options } = engine;
     const members = {
       version: options.version,

@@ -58,12 +58,16 @@ export async function dialThroughProxy(
   } catch (error) {
     throw prefixed("failed to connect to proxy", error);
   }
+  const abort = (): void => wire.destroy();
+  signal?.addEventListener("abort", abort);
   try {
     if (secure) await secureProxy(wire, options, host);
     await openTunnel(wire, options);
   } catch (error) {
     wire.destroy();
     throw error;
+  } finally {
+    signal?.removeEventListener("abort", abort);
   }
   wire.handler = handler;
   wire.setRemote(options.targetHost, options.targetPort);

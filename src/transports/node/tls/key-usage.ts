@@ -1,7 +1,25 @@
-/** The error for a certificate that is refused because of its key usage. */
+/** Key usage: OpenSSL refuses some certificates for it that Go accepts. */
+import type { X509Certificate } from "node:crypto";
+
+const ANY_EXTENDED_USAGE = "2.5.29.37.0";
+/** OpenSSL's trust settings, in DER: trusted for serverAuth and clientAuth. */
+const TRUST_FOR_TLS = Buffer.from("3016301406082b0601050507030106082b06010505070302", "hex");
 
 /**
- * OpenSSL is stricter about key usage than Go. Node reports only the last error of a verification,
+ * A certificate of `ca_file` as PEM. Unless its extended key usage restricts it, it is marked as
+ * trusted for TLS. OpenSSL then skips the key usage of this one certificate, as Go does, and still
+ * checks chain, dates and names. So a peer's self-signed certificate works whatever its key usage.
+ */
+export function trustAnchor(certificate: X509Certificate): string {
+  const extendedUsage: readonly string[] | undefined = certificate.keyUsage;
+  if (extendedUsage?.includes(ANY_EXTENDED_USAGE) === false) return certificate.toString();
+  const body = Buffer.concat([certificate.raw, TRUST_FOR_TLS]).toString("base64");
+  const lines = body.replaceAll(/.{1,64}/g, "$&\n");
+  return `-----BEGIN TRUSTED CERTIFICATE-----\n${lines}-----END TRUSTED CERTIFICATE-----\n`;
+}
+
+/**
+ * For a certificate that is not itself in `ca_file`. Node reports only the last error of a verification,
  * and this one hides an unknown issuer, so it cannot be ignored safely.
  */
 export const KEY_USAGE_ADVICE =

@@ -8,6 +8,7 @@ import { constants, createPrivateKey, X509Certificate } from "node:crypto";
 import { createSecureContext, type SecureContext, type SecureContextOptions } from "node:tls";
 import { DEFAULT_ADVANCED_LIMITS } from "../../../core/contract/limits.ts";
 import { messageOf } from "../../../core/bytes/error-text.ts";
+import { trustAnchor } from "./key-usage.ts";
 import { systemRoots } from "./system-roots.ts";
 
 /** The part of a `tls {}` block that matters here; the configuration's `TlsOptions` has this shape. */
@@ -271,6 +272,11 @@ function commonOptions(settings: TlsSettings): SecureContextOptions {
   };
 }
 
+/** The certificates of a CA file, for the `ca` option of a TLS connection. */
+export function trustAnchors(pem: Buffer): string[] {
+  return certificatesIn(pem).map(trustAnchor);
+}
+
 function loadRoots(file: string): Buffer {
   const roots = certificatesIn(readFile(file));
   if (roots.length === 0) throw new Error("failed to parse root ca certificate");
@@ -285,7 +291,9 @@ function loadChain(file: string): Buffer {
 }
 
 /** Older OpenSSLs lack the post-quantum groups; the classical ones that were asked for remain. */
-function makeContext(options: SecureContextOptions): SecureContext {
+function makeContext(given: SecureContextOptions): SecureContext {
+  // `ca_file` is a buffer; the system's roots are a list.
+  const options = Buffer.isBuffer(given.ca) ? { ...given, ca: trustAnchors(given.ca) } : given;
   try {
     return createSecureContext(options);
   } catch (error) {
