@@ -1,7 +1,8 @@
 /**
- * Text and bytes. Inside the core a subject, sid or queue name is `Latin1`: one character per byte, so that any
- * bytes survive the way there and back. Everything else (files, JSON, tokens, logs) is Unicode text.
- * Nothing here is on the path of a message; it serves control lines and misses of the match cache.
+ * Converts between text and bytes. In the core, a subject, sid or queue name is `Latin1` (one
+ * character per byte), so arbitrary bytes survive a round trip. Files, JSON, JWTs and logs are
+ * Unicode text. These functions serve control lines and match cache misses, not the per-message
+ * path.
  */
 
 import type { Latin1 } from "../contract/latin1.ts";
@@ -9,7 +10,7 @@ import { effort } from "../contract/effort.ts";
 
 export type { Latin1 };
 
-/** Room for the codes of a short string, by its length: a view of the bytes would cost more than the string. */
+/** Reusable arrays of character codes, by length. A `subarray` would cost more than the string. */
 const codesOf: number[][] = [];
 const SHORT = 256;
 
@@ -29,7 +30,7 @@ export function latin1(bytes: Uint8Array, start: number, end: number): Latin1 {
     return hashedText as Latin1;
   }
   let text = "";
-  // In pieces: `apply` with too many arguments would overflow the stack.
+  // Convert in chunks: `apply` with too many arguments would overflow the stack.
   for (let at = start; at < end; at += 4096) {
     const stop = at + 4096 < end ? at + 4096 : end;
     text += String.fromCharCode.apply(null, bytes.subarray(at, stop) as unknown as number[]);
@@ -37,14 +38,14 @@ export function latin1(bytes: Uint8Array, start: number, end: number): Latin1 {
   return text as Latin1;
 }
 
-/** The last text whose hash was asked for, or that was made of bytes: mostly the next one to be asked about. */
+/** The last string hashed or built by `latin1`. It is usually the next one to be hashed. */
 let hashedText = "";
 let hashOfText = 0;
-/** Reading 64 characters takes about as long as a step of other work. */
+/** Reading 64 characters counts as one step of `effort`. */
 const CHARS_A_STEP_LOG = 6;
 const HASH_PRIME = 16777619;
 
-/** For tables that bound what texts with equal hashes cost: strangers can make them. */
+/** An unkeyed hash. Attackers can craft collisions, so tables that use it must limit probing. */
 export function hashText(text: string): number {
   effort.steps += text.length >> CHARS_A_STEP_LOG;
   if (text !== hashedText) {
@@ -56,7 +57,7 @@ export function hashText(text: string): number {
   return hashOfText ^ (hashOfText >>> 15);
 }
 
-/** Without blanks at its ends. `trim()` would take bytes away: 0xA0, with which `à` ends, is white space to JavaScript. */
+/** Trims ASCII white space. `trim()` would also remove 0xA0, the last UTF-8 byte of `à`. */
 export function trimBlanks(text: Latin1): Latin1 {
   let start = 0;
   let end = text.length;
@@ -67,7 +68,7 @@ export function trimBlanks(text: Latin1): Latin1 {
 
 const isBlank = (code: number): boolean => code === 32 || (code >= 9 && code <= 13 && code !== 11);
 
-/** Whether the bytes `[start, end)` are this text, without making one of them. */
+/** Compares the bytes `[start, end)` with `text` without allocating a string. */
 export function isText(text: string, bytes: Uint8Array, start: number, end: number): boolean {
   if (text.length !== end - start) return false;
   for (let i = 0; i < text.length; i++) if (text.charCodeAt(i) !== bytes[start + i]) return false;
@@ -81,7 +82,7 @@ export function latin1Bytes(text: string): Uint8Array {
   return bytes;
 }
 
-/** A text that is made character by character. With `+=` each of them would stay an object of 32 bytes. */
+/** Builds a string character by character. With `+=`, V8 would keep 32 bytes per character. */
 class TextBuilder {
   #text = "";
   readonly #codes: number[] = [];
@@ -125,7 +126,7 @@ export function utf8ToLatin1(text: string): Latin1 {
   return out.text() as Latin1;
 }
 
-/** Of a UTF-8 sequence, by the number of bytes that follow. */
+/** The marker bits of a UTF-8 lead byte, indexed by the number of continuation bytes. */
 const FIRST_BITS = [0, 0xc0, 0xe0, 0xf0];
 
 /** A latin1 string of UTF-8 bytes as text; malformed sequences become U+FFFD, as Go's decoder does. */
@@ -133,7 +134,7 @@ export function latin1ToUtf8(text: Latin1): string {
   return decodeUtf8(text, "\uFFFD");
 }
 
-/** The same with a text of the caller's for each byte that belongs to no character. */
+/** Decodes a latin1 string of UTF-8 bytes, replacing each invalid byte with `malformed`. */
 export function decodeUtf8(text: Latin1, malformed: string): string {
   effort.steps += text.length >> CHARS_A_STEP_LOG;
   let plain = true;
@@ -151,7 +152,7 @@ export function decodeUtf8(text: Latin1, malformed: string): string {
   return out.text();
 }
 
-/** 0: no character begins with this byte. */
+/** The length of the UTF-8 sequence that starts with this byte, or 0 for an invalid lead byte. */
 function sequenceLength(first: number): number {
   if (first < 0x80) return 1;
   if (first < 0xc2 || first >= 0xf5) return 0;
@@ -172,7 +173,6 @@ function decodeOne(text: string, at: number, length: number, first: number): num
   return code;
 }
 
-/** UTF-8 bytes of a text. */
 export function utf8Bytes(text: string): Uint8Array {
   return latin1Bytes(utf8ToLatin1(text));
 }
@@ -215,7 +215,7 @@ const ESCAPES = new Map([
   [BACKSLASH, "\\"],
 ]);
 
-/** The same for Unicode text. */
+/** Quotes Unicode text as Go's `%q` does. */
 export function quoteText(text: string): string {
   return goQuote(utf8ToLatin1(text));
 }
@@ -232,12 +232,12 @@ export function parseSize(bytes: Uint8Array, start: number, end: number): number
   return n;
 }
 
-/** A copy of a part of a text: to V8 the part is a view that keeps all of it. */
+/** Copies a substring. V8 represents a slice as a view that keeps the whole parent in memory. */
 export function detached(part: string): string {
   return part.split("").join("");
 }
 
-/** A copy of `[start, end)`. Not `slice`: on Node's `Buffer`, a `Uint8Array`, that is a view of the same memory. */
+/** Copies `[start, end)`. `slice` would not do: on a Node `Buffer` it returns a view. */
 export function copyOf(bytes: Uint8Array, start: number, end: number): Uint8Array {
   return new Uint8Array(bytes.subarray(start, end));
 }

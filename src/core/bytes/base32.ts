@@ -1,8 +1,7 @@
-/** Base32 (RFC 4648, without padding), and with a checksum as NKeys have it. */
+/** Base32 (RFC 4648, without padding), plain or with the checksum that NKeys use. */
 
 const ALPHABET = "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567";
 
-/** RFC 4648 base32 without padding. */
 export function encodeBase32(bytes: Uint8Array): string {
   let text = "";
   let word = 0;
@@ -19,7 +18,7 @@ export function encodeBase32(bytes: Uint8Array): string {
 }
 
 function decodeBase32(text: string): Uint8Array | null {
-  // A whole character that adds no byte is no base32.
+  // Reject a length at which the last character contributes to no byte.
   if ((text.length * 5) % 8 >= 5) return null;
   const bytes = new Uint8Array(Math.floor((text.length * 5) / 8));
   let out = 0;
@@ -37,15 +36,15 @@ function decodeBase32(text: string): Uint8Array | null {
   return bytes;
 }
 
-/** Base32 of some bytes and their CRC-16: the form of NKeys. */
+/** Encodes bytes followed by their CRC-16, which is the NKey format. */
 export function encodeChecked(payload: Uint8Array): string {
   const crc = crc16(payload);
   return encodeBase32(Uint8Array.of(...payload, crc & 255, crc >> 8));
 }
 
-/** The bytes without their CRC; null if the text is no such form, or was changed. */
+/** Decodes an NKey and strips its CRC. Returns null for a wrong format or checksum. */
 export function decodeChecked(text: string): Uint8Array | null {
-  // Longer text than any key's is not looked at: it comes from strangers.
+  // The input is untrusted, so reject anything longer than a key before decoding it.
   if (text.length > 60) return null;
   const raw = decodeBase32(text);
   if (raw === null || raw.length < 4) return null;

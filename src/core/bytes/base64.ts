@@ -1,6 +1,6 @@
 /**
- * Base64 in the two forms that NATS uses: URL-safe without padding (written, and read first), and the
- * standard padded form that signatures of older clients come in. Decoders return null for malformed text.
+ * Base64 in the two forms that NATS uses: URL-safe without padding, and the standard padded form in
+ * which older clients send signatures. Decoders return null for malformed text.
  */
 import { latin1 } from "./ascii.ts";
 
@@ -26,12 +26,12 @@ export function encodeBase64(bytes: Uint8Array): string {
 }
 
 function encode(bytes: Uint8Array, alphabet: string): string {
-  // Characters as bytes first: adding them to a string one by one takes four times as long.
+  // Collect character codes first: appending to a string takes four times as long.
   const codes = new Uint8Array(Math.ceil((bytes.length * 4) / 3));
   let out = 0;
   for (let i = 0; i < bytes.length; i += 3) {
     const word = ((bytes[i] ?? 0) << 16) | ((bytes[i + 1] ?? 0) << 8) | (bytes[i + 2] ?? 0);
-    // What is written beyond the end of `codes` is dropped.
+    // A typed array ignores writes past its end, which drops the padding positions.
     for (let shift = 18; shift >= 0; shift -= 6) {
       codes[out++] = alphabet.charCodeAt((word >> shift) & 63);
     }

@@ -1,6 +1,6 @@
 /**
- * Bytes that come in pieces and are needed together. They lie in one buffer that grows with what arrived, so that a
- * thousand pieces of one byte cost a thousand bytes; `memory` is what a bound must count.
+ * Collects byte chunks in one growing buffer, so that many tiny chunks carry no per-chunk overhead.
+ * Memory limits must count `memory`, not `length`.
  */
 const FIRST_BYTES = 64;
 const NOTHING = new Uint8Array(0);
@@ -9,12 +9,12 @@ export class ByteAccumulator {
   length = 0;
   #buffer: Uint8Array = NOTHING;
 
-  /** What is kept in memory for the pieces. */
+  /** The allocated size of the buffer, in bytes. */
   get memory(): number {
     return this.#buffer.length;
   }
 
-  /** All bytes so far; a view that the next `add` may leave behind. */
+  /** A view of all bytes so far. It may be stale after the next `add`. */
   get bytes(): Uint8Array {
     return this.#buffer.subarray(0, this.length);
   }
@@ -30,7 +30,7 @@ export class ByteAccumulator {
     this.length = length;
   }
 
-  /** Hands the bytes over for good and begins anew. */
+  /** Returns the bytes, which the caller now owns, and resets the accumulator. */
   take(): Uint8Array {
     const all = this.bytes;
     this.#buffer = NOTHING;

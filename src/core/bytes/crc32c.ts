@@ -1,7 +1,7 @@
 /**
- * HOT PATH (leaf links with S2 framing: each byte passes here once per direction). CRC-32C (Castagnoli), the
- * checksum of S2 chunks. Sixteen tables of 256 words (16 KB, within the L1 cache) take 16 bytes per step, so
- * that the steps' dependency chain, not the lookups, bounds the speed.
+ * CRC-32C (Castagnoli), the checksum of S2 chunks. HOT PATH: every byte of a leaf link with S2
+ * framing passes through here. Sixteen tables of 256 words (16 KB, within the L1 cache) process 16
+ * bytes per step, so the dependency between steps limits the speed, not the lookups.
  */
 
 const TABLE = makeTables();
@@ -10,7 +10,7 @@ const TABLE = makeTables();
 export function crc32c(bytes: Uint8Array, start: number, end: number, seed: number): number {
   let at = start;
   let crc = ~seed;
-  // To the next word boundary of the memory behind, so that whole words can be read.
+  // Advance to a word boundary of the underlying buffer, so that whole words can be read.
   while (at < end && ((bytes.byteOffset + at) & 3) !== 0) crc = step(crc, bytes[at++] as number);
   const words = (end - at) >> 2;
   if (LITTLE_ENDIAN && words >= 8) {
@@ -21,7 +21,7 @@ export function crc32c(bytes: Uint8Array, start: number, end: number, seed: numb
   return ~crc;
 }
 
-/** As S2 stores it: rotated and shifted by a constant. Unsigned. */
+/** Masks a CRC as S2 stores it: rotated, plus a constant. The result is unsigned. */
 export function maskedCrc(crc: number): number {
   return (((crc >>> 15) | (crc << 17)) + 0xa282ead8) >>> 0;
 }
@@ -30,7 +30,7 @@ function step(crc: number, byte: number): number {
   return (TABLE[(crc ^ byte) & 255] as number) ^ (crc >>> 8);
 }
 
-/** Four words at a time; what remains of fewer is left to the caller. */
+/** Processes four words at a time. The caller handles the remainder. */
 function crcWords(words: Int32Array, seed: number): number {
   const t = TABLE;
   const stop = words.length & ~3;
@@ -40,7 +40,7 @@ function crcWords(words: Int32Array, seed: number): number {
     const b = words[i + 1] as number;
     const c = words[i + 2] as number;
     const d = words[i + 3] as number;
-    // What does not depend on the step before comes first, so that the processor can run ahead with it.
+    // These lookups do not depend on the previous step, so the CPU can run them early.
     const ahead =
       (t[2816 + (b & 255)] as number) ^
       (t[2560 + ((b >>> 8) & 255)] as number) ^
@@ -63,7 +63,7 @@ function crcWords(words: Int32Array, seed: number): number {
 
 const LITTLE_ENDIAN = new Uint8Array(new Uint32Array([1]).buffer)[0] === 1;
 
-/** Table k at index 256k: the effect of a byte that k more bytes follow. */
+/** Table k, at index 256k, holds the CRC of a byte followed by k zero bytes. */
 function makeTables(): Int32Array {
   const tables = new Int32Array(16 * 256);
   for (let i = 0; i < 256; i++) {

@@ -1,4 +1,4 @@
-/** Durations as Go reads them, in configuration files and elsewhere: `1h30m`, `250ms`. */
+/** Parses durations in Go's syntax, such as `1h30m` or `250ms`. */
 import type { Millis } from "../contract/contract.ts";
 
 type Units = Readonly<Record<string, Millis>>;
@@ -14,7 +14,7 @@ export const GO_UNITS: Units = {
   h: 3_600_000,
 };
 
-/** Milliseconds, or a text that says what is wrong. */
+/** Returns the duration in milliseconds, or Go's error text. */
 export function parseDuration(
   text: string,
   units: Units = GO_UNITS,

@@ -1,9 +1,9 @@
-/** Programs may throw anything, also what has no text. Whoever reports an error must not throw another. */
+/** Turns any thrown value into text or an `Error`, without ever throwing. */
 
 /** The text of whatever was thrown. */
 export const messageOf = (error: unknown): string => textOf(error, "message");
 
-/** The same with its place, where it has one. */
+/** The stack trace of a thrown value, or its text if it has none. */
 export const stackOf = (error: unknown): string => textOf(error, "stack");
 
 function textOf(error: unknown, member: "message" | "stack"): string {
@@ -15,12 +15,12 @@ function textOf(error: unknown, member: "message" | "stack"): string {
   }
 }
 
-/** Itself, if it is an error. */
+/** Returns the value if it is an `Error`, and otherwise wraps its text in one. */
 export function errorOf(error: unknown): Error {
   try {
     if (error instanceof Error) return error;
   } catch {
-    // A proxy that was revoked.
+    // `instanceof` throws for a revoked Proxy.
   }
   return new Error(messageOf(error));
 }

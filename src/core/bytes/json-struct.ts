@@ -1,19 +1,23 @@
 /**
- * JSON from outside is read as nats-server reads it, which is as Go's encoding/json fills a struct: the names of
- * members match in any letter case; a member that comes again is read over what was there; null leaves numbers,
- * texts and bools as they are; and a value of another type is an error. A rule that one server reads and the other
- * ignores would fail open, so whoever reads such JSON declares its struct, and gets each member by its one name.
+ * Decodes untrusted JSON by the rules of Go's encoding/json, as nats-server does:
+ * - Member names match in any letter case.
+ * - A repeated member is decoded over the earlier value.
+ * - null leaves numbers, strings and booleans unchanged.
+ * - A value of the wrong type is an error.
+ *
+ * A restriction that one server reads and the other ignores would fail open. Callers therefore
+ * declare a struct, and get each member under its declared name.
  */
 import { INVALID_JSON, parseJson } from "./json.ts";
 import { JsonFault, JsonText } from "./json-text.ts";
 
-/** How a value is read. */
+/** A decoder for one Go type. */
 export interface JsonType<T> {
-  /** What Go calls it. */
+  /** The Go type name, for error messages. */
   readonly name: string;
-  /** What stands for null in a list or a map; a new one each time, as it may be read over. */
+  /** The value for null in a list or map. It is created anew each time, as `read` may mutate it. */
   zero(): T;
-  /** Reads the next value over the one that was there, which it may change; `undefined`: none. */
+  /** Decodes the next value over `before`, which it may mutate. `undefined` means unset. */
   read(json: JsonText, before: T | undefined): T | undefined;
 }
 
@@ -34,14 +38,14 @@ export type ReadStruct<T> =
   | { readonly ok: true; readonly value: T }
   | { readonly ok: false; readonly error: string };
 
-/** What is in a text, or what is wrong with it in the words of nats-server. `levels`: fewer than the usual may nest. */
+/** Decodes `text`, or returns nats-server's error text. `levels` lowers the nesting limit. */
 export function readStruct<T>(text: string, type: JsonType<T>, levels?: number): ReadStruct<T> {
   return parseJson(text).ok
     ? readParsed(text, type, false, levels)
     : { ok: false, error: INVALID_JSON };
 }
 
-/** The same of a text that was read before. `rest`: members that the struct does not have stay as they came. */
+/** Like `readStruct`, for text known to be valid JSON. `rest` keeps undeclared members. */
 export function readParsed<T>(
   text: string,
   type: JsonType<T>,
@@ -59,7 +63,7 @@ export function readParsed<T>(
   }
 }
 
-/** A type whose null changes nothing. */
+/** Defines a scalar type, for which null keeps the earlier value. */
 function scalar<T>(name: string, zero: T, take: (json: JsonText) => T): JsonType<T> {
   return {
     name,
@@ -78,13 +82,13 @@ export const bool = scalar("bool", false, (json) => {
   return json.literal() === "true";
 });
 
-function integer(name: string, least: bigint, most: bigint): JsonType<number> {
+function integer(name: string, min: bigint, max: bigint): JsonType<number> {
   return scalar(name, 0, (json) => {
     if (json.kind() !== "number") throw json.fault(name);
     const text = json.literal();
-    // No number of 64 bits is longer.
-    const isWhole = text.length <= 20 && (least < 0n ? /^-?\d+$/ : /^\d+$/).test(text);
-    if (!isWhole || BigInt(text) < least || BigInt(text) > most) {
+    // A 64-bit integer has at most 20 characters.
+    const isWhole = text.length <= 20 && (min < 0n ? /^-?\d+$/ : /^\d+$/).test(text);
+    if (!isWhole || BigInt(text) < min || BigInt(text) > max) {
       throw json.fault(name, `number ${text.slice(0, 32)}`);
     }
     return Number(text);
@@ -98,17 +102,17 @@ export const uint = integer("uint", 0n, 2n ** 64n - 1n);
 export const uint64 = integer("uint64", 0n, 2n ** 64n - 1n);
 export const uint8 = integer("uint8", 0n, 255n);
 
-/** Any value, as `JSON.parse` has it. */
+/** Any JSON value, decoded by `JSON.parse`. */
 export const any: JsonType<unknown> = {
   name: "interface {}",
   zero: () => null,
   read: (json) => JSON.parse(json.any()) as unknown,
 };
 
-/** What lists held behind their end: Go's slices keep it, and show it when they grow again. */
-const behind = new WeakMap<readonly unknown[], unknown[]>();
+/** The backing arrays of shortened lists. A Go slice exposes old items again when it regrows. */
+const backingArrays = new WeakMap<readonly unknown[], unknown[]>();
 
-/** A list; null makes it none. One that comes again is read over the items of the one before. */
+/** A Go slice. null unsets it, and a repeated list is decoded over the earlier items. */
 export function listOf<T>(item: JsonType<T>): JsonType<readonly T[]> {
   const name = `[]${item.name}`;
   return {
@@ -117,20 +121,22 @@ export function listOf<T>(item: JsonType<T>): JsonType<readonly T[]> {
     read(json, before = []) {
       if (json.passNull()) return undefined;
       if (json.kind() !== "array") throw json.fault(name);
-      const slots = (behind.get(before) ?? before) as T[];
+      const slots = (backingArrays.get(before) ?? before) as T[];
       let count = 0;
       for (json.open(); json.more(); count++) {
         slots[count] = item.read(json, slots[count]) ?? item.zero();
       }
       if (count === slots.length) return slots;
       const items = slots.slice(0, count);
-      if (count > 0) behind.set(items, slots);
+      if (count > 0) backingArrays.set(items, slots);
       return items;
     },
   };
 }
 
-/** A map, whose keys keep their case; null makes it none. One that comes again adds to the one before. */
+/**
+ * A Go map with case-sensitive keys. null unsets it, and a repeated map adds to the earlier one.
+ */
 export function mapOf<T>(item: JsonType<T>): JsonType<Readonly<Record<string, T>>> {
   const name = `map[string]${item.name}`;
   return {
@@ -147,7 +153,7 @@ export function mapOf<T>(item: JsonType<T>): JsonType<Readonly<Record<string, T>
   };
 }
 
-/** A struct behind a pointer: null makes it none. */
+/** A Go pointer to `type`: null unsets the value. */
 export function nullable<T>(type: JsonType<T>): JsonType<T> {
   return {
     ...type,
@@ -155,7 +161,9 @@ export function nullable<T>(type: JsonType<T>): JsonType<T> {
   };
 }
 
-/** Members by the names that they have here; a struct that comes again is read over the one before. */
+/**
+ * A Go struct. Members get their declared names, and a repeated struct is merged into the first.
+ */
 export function struct<const M extends Members>(name: string, members: M): JsonStruct<M> {
   const all = Object.entries(members).map(([member, type]) => ({ member, type }));
   const exact = new Map(all.map((entry) => [entry.member, entry]));
@@ -169,11 +177,11 @@ export function struct<const M extends Members>(name: string, members: M): JsonS
       if (json.kind() !== "object") throw json.fault(name);
       const values = before as Record<string, unknown>;
       for (json.open(); json.more();) {
-        const said = json.name();
-        const entry = exact.get(said) ?? folded.get(fold(said));
+        const key = json.name();
+        const entry = exact.get(key) ?? folded.get(fold(key));
         if (entry === undefined) {
           const rest = json.any();
-          if (json.rest) set(values, said, JSON.parse(rest));
+          if (json.rest) set(values, key, JSON.parse(rest));
           continue;
         }
         const { member, type } = entry;
@@ -186,15 +194,15 @@ export function struct<const M extends Members>(name: string, members: M): JsonS
   };
 }
 
-/** Names that Go takes for the same become the same. Beside capitals, only U+212A (K) and U+017F (s) stand for letters. */
+/** Case-folds a member name as Go does. U+212A folds to `k` and U+017F to `s`. */
 export function fold(name: string): string {
-  return SMALL.test(name) ? name : name.replaceAll("\u017F", "s").toLowerCase();
+  return ALREADY_FOLDED.test(name) ? name : name.replaceAll("\u017F", "s").toLowerCase();
 }
 
-/** Mostly nothing is to be done. */
-const SMALL = /^[\0-@[-\x7f]*$/;
+/** Matches ASCII names without capitals, which need no folding. */
+const ALREADY_FOLDED = /^[\0-@[-\x7f]*$/;
 
-/** Also where the name is `__proto__`. */
+/** Sets an own property, even if its name is `__proto__`. */
 function set(values: object, name: string, value: unknown): void {
   const own = { value, enumerable: true, configurable: true, writable: true };
   if (name === "__proto__") Object.defineProperty(values, name, own);

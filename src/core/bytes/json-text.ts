@@ -1,16 +1,16 @@
 /**
- * Walks through the text of a JSON value that `JSON.parse` has taken: what stands there in order, repeated members
- * included. The text's form was checked and is not asked about again.
+ * A cursor over JSON text that yields values in source order, including repeated members. The text
+ * must already have passed `JSON.parse`; the cursor does not check syntax.
  */
 
-/** What does not fit; `readStruct` makes it a text. */
+/** A type mismatch or excessive nesting. `readStruct` turns it into an error text. */
 export class JsonFault extends Error {}
 
-/** Deeper ones are refused: no claims or options are, and who reads them needs a stack. */
+/** Decoding is recursive, so nesting is limited. Real claims and options are far shallower. */
 const MAX_DEPTH = 1000;
 export const TOO_DEEP = "JSON is nested too deeply";
 
-/** Of a longer string a copy is taken: a slice would keep the whole text in memory. */
+/** Longer strings are copied, because a V8 slice would keep the whole JSON text in memory. */
 const MAX_SLICE = 12;
 
 const QUOTE = 34;
@@ -24,11 +24,11 @@ const LIST_END = 93;
 export type JsonKind = "null" | "bool" | "number" | "string" | "array" | "object";
 
 export class JsonText {
-  /** Whether structs keep members that they do not have. */
+  /** Whether structs keep undeclared members. */
   readonly rest: boolean;
   readonly #text: string;
   readonly #levels: number;
-  /** The members that lead to the value at hand, and the struct that has the last. */
+  /** The member path of the current value, and its innermost struct, for error messages. */
   readonly #path: string[] = [];
   #struct = "";
   #at = 0;
@@ -40,7 +40,7 @@ export class JsonText {
     this.rest = rest;
   }
 
-  /** Of the value that comes next. */
+  /** The JSON type of the next value. */
   kind(): JsonKind {
     switch (this.#next()) {
       case QUOTE:
@@ -59,7 +59,7 @@ export class JsonText {
     }
   }
 
-  /** Whether null came next; if so, it is passed. */
+  /** Consumes the next value if it is null, and returns whether it was. */
   passNull(): boolean {
     if (this.#next() !== 110) return false;
     this.#at += 4;
@@ -73,7 +73,7 @@ export class JsonText {
     if (++this.#depth > this.#levels) throw new JsonFault(TOO_DEEP);
   }
 
-  /** Whether the open object or list goes on; if not, it is left. */
+  /** Whether the open object or list has another item. If not, consumes its closing bracket. */
   more(): boolean {
     if (this.#next() === COMMA) this.#at++;
     const code = this.#next();
@@ -97,7 +97,7 @@ export class JsonText {
     const inner = this.#text.slice(start + 1, this.#at - 1);
     if (inner.length <= MAX_SLICE && !inner.includes("\\")) return inner;
     const value = JSON.parse(this.#text.slice(start, this.#at)) as string;
-    // Escapes, which are longer than what they stand for, may stand for halves of characters.
+    // Escapes can encode lone surrogates, which Go replaces with U+FFFD.
     return value.length < inner.length ? value.replaceAll(/\p{Surrogate}/gu, "\uFFFD") : value;
   }
 
@@ -125,7 +125,7 @@ export class JsonText {
     return this.#text.slice(start, this.#at);
   }
 
-  /** The value of this member comes next: faults name it until `leave`. */
+  /** Records the member being decoded, so that errors name it until `leave` is called. */
   enter(struct: string, member: string): void {
     this.#struct = struct;
     this.#path.push(member);
@@ -135,7 +135,7 @@ export class JsonText {
     this.#path.pop();
   }
 
-  /** Something is not of this type, in Go's words. */
+  /** Builds Go's error for a value that does not have the expected type. */
   fault(type: string, what: string = this.kind()): JsonFault {
     const struct = this.#struct.slice(this.#struct.indexOf(".") + 1);
     const member = `Go struct field ${struct}.${this.#path.join(".")}`;
@@ -148,7 +148,7 @@ export class JsonText {
     this.#depth--;
   }
 
-  /** Passes white space; the character after it. */
+  /** Skips white space and returns the next character code. */
   #next(): number {
     let code = this.#text.charCodeAt(this.#at);
     while (code <= 32) code = this.#text.charCodeAt(++this.#at);
@@ -168,7 +168,7 @@ export class JsonText {
   }
 }
 
-/** Whether numbers, bools and null have such a character: letters, digits, signs, points. */
+/** Whether the character can occur in a number, a boolean or null. */
 function isLiteral(code: number): boolean {
   const isDigit = code >= 48 && code <= 57;
   const isLetter = (code | 32) >= 97 && (code | 32) <= 122;

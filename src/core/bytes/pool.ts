@@ -1,27 +1,29 @@
 /**
- * HOT PATH. Buffers that are used again. A `Slab` counts who needs its bytes as they are: whoever fills it, the
- * pieces of it that wait in outboxes, the transports that were handed one. When the last of them has dropped it, it
- * goes back to its pool; one that is forgotten instead (with a closed link) is left to the collector.
+ * A pool of reference-counted buffers (HOT PATH). A `Slab` is held by its writer, by the slices
+ * queued in outboxes and by the transports that are sending it. It returns to the pool when the
+ * last holder drops it. A slab that is never dropped (on a closed link) is garbage-collected.
  */
 import type { Millis } from "../contract/contract.ts";
 
-/** What a PING or a few lines of interest need, and how many of those are kept. */
+/** The size of a small slab, enough for a PING or a few subscription lines. */
 export const SMALL = 2048;
-const SMALL_MAX = 2048;
-/** So much is kept for good; more, up to the bound, only as long as it is used again. */
+const MAX_SMALL_SLABS = 2048;
+/** The pool always keeps this many free bytes. More, up to `MAX_BYTES`, stay only while reused. */
 const KEEP_BYTES = 8 * 1024 * 1024;
 const MAX_BYTES = 64 * 1024 * 1024;
-/** Surplus that was not needed for so long is let go. */
+/** Surplus slabs that stay unused for this long are released. */
 const TRIM_MS = 1000;
 
-/** Bytes with a view of them: `DataView` moves four at a time, three times as fast as a loop over bytes. */
+/**
+ * A reference-counted buffer. Copying by words through `view` is three times as fast as by bytes.
+ */
 export class Slab {
   readonly bytes: Uint8Array;
   readonly view: DataView;
   readonly #pool: BufferPool | null;
   #holders = 1;
 
-  /** Held once, by whoever asked for it. Without a pool nothing becomes of it when it is dropped. */
+  /** The creator holds the first reference. A slab without a pool is not reused. */
   constructor(bytes: Uint8Array, pool: BufferPool | null = null) {
     this.bytes = bytes;
     this.view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
@@ -34,12 +36,12 @@ export class Slab {
   }
 
   drop(): void {
-    // Its next user's bytes would go to whoever forgot that it was given back.
+    // A double release would expose the next user's bytes to the previous holder.
     if (this.#holders === 0) throw new Error("a buffer was given back twice");
     if (--this.#holders === 0) this.#pool?.give(this);
   }
 
-  /** For the pool: it is in use again. */
+  /** Resets the reference count when the pool hands the slab out again. */
   reused(): this {
     this.#holders = 1;
     return this;
@@ -47,18 +49,18 @@ export class Slab {
 }
 
 /**
- * Free slabs by size. What a burst needed (the backlog of a receiver that stalled) is used again if the next burst
- * follows soon, rather than being left to the collector beside its successor, and is let go if none does.
+ * Keeps free slabs by size. The slabs of a burst, such as a stalled receiver's backlog, are reused
+ * if another burst follows soon, and are released otherwise.
  */
 export class BufferPool {
-  /** What outboxes take. */
+  /** The standard slab size, which outboxes use. */
   readonly size: number;
   readonly #allocate: (length: number) => Uint8Array;
   readonly #onSurplus: () => void;
   readonly #small: Slab[] = [];
   readonly #lists = new Map<number, Slab[]>();
   #bytes = 0;
-  /** The least of `#bytes` since the last look: what nobody needed. */
+  /** The minimum of `#bytes` since the last trim, i.e. the bytes that stayed unused. */
   #unused = 0;
   #isTrimDue = false;
 
@@ -76,7 +78,7 @@ export class BufferPool {
     };
   }
 
-  /** A slab for a link that had little to say last time: a thousand of them at once must not cost much. */
+  /** Returns a small slab, for links with little output, so that thousands of them stay cheap. */
   takeSmall(): Slab {
     return this.#small.pop()?.reused() ?? this.#new(SMALL);
   }
@@ -86,16 +88,16 @@ export class BufferPool {
     return this.#take(length > this.size ? fittedSize(length) : this.size);
   }
 
-  /** A slab of `length` bytes or up to a quarter more, which may be kept for long. */
+  /** Returns a slab at most 25% larger than `length`, suitable for keeping a long time. */
   fit(length: number): Slab {
     return length <= SMALL ? this.takeSmall() : this.#take(fittedSize(length));
   }
 
-  /** Called by the slab that nobody needs any more. */
+  /** Takes back a slab whose last reference was dropped. */
   give(slab: Slab): void {
     const size = slab.bytes.length;
     if (size === SMALL) {
-      if (this.#small.length < SMALL_MAX) this.#small.push(slab);
+      if (this.#small.length < MAX_SMALL_SLABS) this.#small.push(slab);
       return;
     }
     if (this.#bytes + size > MAX_BYTES) return;
@@ -137,7 +139,7 @@ export class BufferPool {
   }
 }
 
-/** Four sizes from one power of two to the next. */
+/** Rounds up to a size class. There are four classes per power of two. */
 function fittedSize(length: number): number {
   const step = 1 << Math.max(0, 29 - Math.clz32(length - 1));
   return Math.ceil(length / step) * step;

@@ -1,12 +1,12 @@
-/** What logs and messages may show of texts that others wrote: no control characters, no passwords. */
+/** Removes control characters and secrets from untrusted text before it is logged or shown. */
 
 const UNPRINTABLE = /[\p{Cc}\u061c\u200b\u200e\u200f\u2028-\u202e\u2060-\u2069\ufeff]/gu;
 
 const ESCAPES: Readonly<Record<string, string>> = { "\t": "\\t", "\n": "\\n", "\r": "\\r" };
 
 /**
- * One line that a terminal prints and does not obey: line ends, escape sequences, blanks without a width and marks
- * that turn the direction of writing around become visible.
+ * Makes text safe to print as one terminal line. Escapes line ends, control characters, zero-width
+ * spaces and bidirectional marks.
  */
 export function printable(text: string): string {
   return text.replace(UNPRINTABLE, (character) => {
@@ -18,12 +18,12 @@ export function printable(text: string): string {
 
 const HIDDEN = "xxxxx";
 const REDACTED = "[REDACTED]";
-/** Members of JSON with something in them that lets in whoever reads it. */
+/** The JSON members that hold credentials. */
 export const SECRET_MEMBERS = ["pass", "auth_token", "jwt", "sig", "proxy_sig"] as const;
 const NAMES = SECRET_MEMBERS.join("|");
 /**
- * The rest of a text in quotes. V8 keeps a step back for each `character`, and throws at some millions of them: behind a very
- * long secret the rest of the line is hidden too.
+ * A pattern for the rest of a quoted string. V8 keeps a backtracking entry per `character` and
+ * throws at a few million, so after a very long secret the pattern takes the rest of the line.
  */
 const restOf = (character: string, quote: string): string =>
   `(?:(?:${character}){16384}[^]*|(?:${character})*(?:${quote})?)`;
@@ -31,28 +31,28 @@ const TEXT = restOf(String.raw`[^"\\]|\\.`, '"');
 const QUOTED_TEXT = restOf(String.raw`[^"\\]|\\[^"\\]|\\\\(?:\\.|[^\\])`, String.raw`\\"`);
 const BLANKS = String.raw`\s*(?:\\[nrt]\s*){0,64}`;
 const SECRET_MEMBER = new RegExp(String.raw`("(?:${NAMES})"\s*:\s*)(?:"${TEXT}|[^\s,}]+)`, "gi");
-/** The same in a payload as a trace shows it, where each quote has a backslash. */
+/** Matches a secret member in a traced payload, where quotes are escaped with a backslash. */
 const QUOTED_MEMBER = new RegExp(
   String.raw`(\\"(?:${NAMES})\\"${BLANKS}:${BLANKS})(?:\\"${QUOTED_TEXT}|[^\s,}"\\]+)`,
   "gi",
 );
 const WORD = /[^\s"]+/g;
-/** Where a secret may begin: at a word's start, or behind an escape such as the `\n` or `\x02` of a quoted payload. */
+/** A secret can start at a word boundary, or after an escape such as `\n` or `\x02`. */
 const START = String.raw`(?:\b|(?<=\\[a-z]|\\x..|\\u....))`;
-/** Seeds of nkeys. */
-const KEY = new RegExp(`${START}S[ACNOPUX][A-Z2-7]{40}[A-Z2-7]*`, "g");
+/** Matches NKey seeds. */
+const SEED = new RegExp(`${START}S[ACNOPUX][A-Z2-7]{40}[A-Z2-7]*`, "g");
 /**
- * JWTs, cut or whole: some let in whoever has them, and a callout's request holds the password. Each word is looked at from its
- * start alone, and once: strangers make long ones.
+ * Matches whole or truncated JWTs. Bearer JWTs grant access, and a callout request contains the
+ * password. The pattern scans each word only once, so long untrusted words take linear time.
  */
-const TOKEN = new RegExp(
+const JWT = new RegExp(
   String.raw`(?<![\w-])(?=([\w-]*?)${START}(eyJ[\w-]+))\1\2\.eyJ[\w-]*(?:\.[\w-]+)?`,
   "g",
 );
 
 /**
- * A line of a log, which others wrote parts of: it is one line, and shows no password in a URL and no secret of a CONNECT,
- * wherever they stand in it.
+ * Makes untrusted text safe to log: one line, without URL passwords, CONNECT secrets, seeds or
+ * JWTs.
  */
 export function loggable(text: string): string {
   const mayHaveUrl = text.includes("://") && /[@?]|%40/.test(text);
@@ -63,19 +63,19 @@ export function loggable(text: string): string {
     shown
       .replace(SECRET_MEMBER, `$1"${REDACTED}"`)
       .replace(QUOTED_MEMBER, String.raw`$1\"${REDACTED}\"`)
-      .replace(KEY, REDACTED)
-      .replace(TOKEN, `$1${REDACTED}`),
+      .replace(SEED, REDACTED)
+      .replace(JWT, `$1${REDACTED}`),
   );
 }
 
-/** The same for text of several lines, which only this program and its operator wrote: it keeps its line ends. */
+/** Like `loggable`, but keeps line ends. Use it only for text from Frond or its operator. */
 export function loggableLines(text: string): string {
   return text.split("\n").map(loggable).join("\n");
 }
 
 /**
- * A URL, or a list of them, without passwords, tokens and what follows a `?`, which may be one. Also for text that is no URL: whatever stands before
- * the last `@` may be a password with an unescaped `/` or `@` in it.
+ * Hides passwords, tokens and query strings in a URL or a list of URLs. It also handles malformed
+ * URLs: anything before the last `@` may be a password with an unescaped `/` or `@`.
  */
 export function redactedUrl(text: string): string {
   return redactList(text, PORT);
@@ -86,7 +86,7 @@ function redactList(text: string, port: RegExp): string {
     text
       .split(NEXT_URL)
       .map((url, at) => (at === 0 ? url.trimEnd() : url.trim()))
-      // In a text, anything may stand before a scheme. Else a `://` behind a colon is a part of a password.
+      // In free text, anything may precede a scheme. In a URL, `://` after a colon is a password.
       .map((url) => redactOne(port === PORT ? url.replace(NO_SCHEME, `$1${HIDDEN}@`) : url))
       .map((url, at, all) => redactNoPort(url, port, port === PORT && at < all.length - 1))
       .join(",")
@@ -94,14 +94,17 @@ function redactList(text: string, port: RegExp): string {
 }
 
 const NO_SCHEME = /^([^:]*:)(?!\/\/)(?=.*:\/\/).*@/s;
-/** A comma before any other scheme may be a part of a password. */
+/** Splits a URL list. A comma before an unknown scheme may be part of a password. */
 const NEXT_URL = /,(?=\s*(?:nats(?:-[a-z]+)?|tls|wss?|https?):\/\/)/i;
-/** All that may follow a host's colon: further hosts and a path too. In a text, something else may go on behind the port. */
+/** Matches what may follow a host's colon in a URL: a port, further hosts, a path. */
 const PORT = /^(?:-?\d+(?:,[\w.-]+:\d+){0,1024})?(?:[/?]|\}?$)/;
 const PORT_IN_TEXT = /^(?:$|[/?#]|-?\d+(?![\w%]))/;
 const QUERY = /\?[^\s"'()[\]<>,]+/;
 
-/** What is no port may be a password: its `@` is escaped or missing, or it has a comma in it. `isCut`: a comma followed. */
+/**
+ * Hides text that stands where a port belongs but is not one. It may be a password whose `@` is
+ * escaped or missing, or that contains a comma. `isCut` means that a comma followed the URL.
+ */
 function redactNoPort(url: string, port: RegExp, isCut: boolean): string {
   const host = Math.max(url.lastIndexOf("@") + 1, /^[^/]*:\/\/?/.exec(url)?.[0].length ?? 0);
   const rest = url.slice(host);
@@ -118,7 +121,7 @@ function redactNoPort(url: string, port: RegExp, isCut: boolean): string {
 
 function redactOne(url: string): string {
   const at = url.lastIndexOf("@");
-  // That `@` may as well stand in a value of the query.
+  // The last `@` may be inside a query value.
   const mark = url.indexOf("?");
   const equals = mark < 0 ? -1 : url.indexOf("=", mark);
   if (equals >= 0 && equals < at) return `${redactUser(url.slice(0, at + 1), at)}${HIDDEN}`;
@@ -136,7 +139,7 @@ function redactUser(url: string, at: number): string {
   const start = url.indexOf("://") < 0 ? 0 : url.indexOf("://") + 3;
   if (at < start) return HIDDEN;
   const colon = url.indexOf(":", start);
-  // A lone name is a token.
+  // A user name without a password is an auth token, so it is hidden.
   const kept = colon < 0 || colon > at ? start : colon + 1;
   return `${url.slice(0, kept)}${HIDDEN}${url.slice(at)}`;
 }

@@ -1,9 +1,9 @@
 /**
- * HOT PATH (leaf links beyond 10 ms). Finds repetitions in one block and writes it as S2 elements.
+ * Compresses one block into S2 elements. HOT PATH on leaf links with an RTT over 10 ms.
  *
- * `s2_fast` looks up one candidate per position in a hash table and steps ever faster through what does not
- * repeat. `s2_better` and `s2_best` follow chains of earlier positions within 64 KB and prefer a longer
- * match that begins one byte later. Any legal output is fine for every reader.
+ * `s2_fast` checks one hash table candidate per position, and takes growing steps through
+ * incompressible data. `s2_better` and `s2_best` follow chains of earlier positions within 64 KB,
+ * and prefer a longer match that starts one byte later. Decoders accept any valid encoding.
  */
 import type { CompressionMode } from "../contract/contract.ts";
 import { TAG_COPY1, TAG_COPY2, TAG_COPY4, TAG_LITERAL } from "./s2-format.ts";
@@ -12,7 +12,7 @@ const FAST_BITS = 14;
 const CHAIN_BITS = 15;
 const WINDOW = 1 << 16;
 const MIN_MATCH = 4;
-/** The last bytes are literals, so that words can be read without looking. */
+/** The last bytes are always literals, so word reads need no bounds check. */
 const TAIL_BYTES = 12;
 const BETTER_DEPTH = 6;
 const BEST_DEPTH = 64;
@@ -114,7 +114,7 @@ function encodeChained(
       continue;
     }
     let source = matcher.source;
-    // Lazy: a better match one byte on is worth a literal.
+    // Lazy matching: emit one more literal if the next position has a longer match.
     while (count < GOOD_MATCH && s + 1 < stop) {
       const next = matcher.find(s + 1, writer.lastOffset);
       if (next <= count + 1) break;
@@ -138,7 +138,7 @@ function encodeChained(
   writer.literals(literals, src.length);
 }
 
-/** Earlier positions by the hash of their four bytes, the latest first. */
+/** Finds matches through chains of earlier positions with the same 4-byte hash, newest first. */
 class ChainMatcher {
   /** Where the match that `find` returned begins. */
   source = 0;
@@ -203,7 +203,7 @@ class ChainMatcher {
   }
 }
 
-/** How many bytes from `a` and `b` (earlier) on are equal. */
+/** The number of equal bytes at position `a` and the earlier position `b`. */
 function matchLength(words: DataView, a: number, b: number, length: number): number {
   const start = a;
   while (a + 4 <= length && words.getInt32(a, true) === words.getInt32(b, true)) {
@@ -217,11 +217,11 @@ function matchLength(words: DataView, a: number, b: number, length: number): num
   return a - start;
 }
 
-/** Writes elements, as short as the format allows; stops for good when they would pass the limit. */
+/** Writes S2 elements in their shortest form. Sets `full` and stops at the output limit. */
 class ElementWriter {
   at: number;
   full = false;
-  /** 0 before the first copy, when no repeat is allowed. */
+  /** The offset of the previous copy. It is 0 before the first, when a repeat is not allowed. */
   lastOffset = 0;
   readonly #src: Uint8Array;
   readonly #out: Uint8Array;
@@ -272,7 +272,7 @@ class ElementWriter {
       return;
     }
     this.lastOffset = offset;
-    // What a first element cannot carry follows as a repeat, of at least 4 bytes.
+    // Length that does not fit in the first element follows as a repeat of at least 4 bytes.
     if (offset >= WINDOW) {
       const first = count > 64 ? 60 : count;
       this.#far(offset, first);
@@ -289,13 +289,13 @@ class ElementWriter {
     }
   }
 
-  /** A copy with the offset of the one before. */
+  /** Writes a repeat, which is a copy that reuses the previous offset. */
   #repeat(offset: number, count: number): void {
     const out = this.#out;
     if (count <= 8) {
       this.#put2(((count - 4) << 2) | TAG_COPY1, 0);
     } else if (count < 12 && offset < 2048) {
-      // As short with its offset as it would be as a repeat with a length byte.
+      // A copy with an explicit offset is no longer than a repeat with a length byte.
       this.#near(offset, count);
     } else if (count <= 8 + 255) {
       this.#put2((5 << 2) | TAG_COPY1, 0);

@@ -1,10 +1,10 @@
 /**
- * Reading S2 streams (leaf links with compression). Written here since no kept npm package reads S2 with its
- * repeat offsets and large blocks; those there are read Snappy only.
+ * Decodes the S2 streams of compressed leaf links. The maintained npm packages read only Snappy,
+ * without S2's repeat offsets and large blocks.
  *
- * Bytes come from a stranger: nothing throws, memory is bounded by one block of at most 4 MiB and grows only
- * as bytes arrive. Data is handed on as soon as its chunk is complete and its checksum holds. What is held
- * between calls is an unfinished chunk only.
+ * The input is untrusted: the decoder never throws, and its memory grows only as bytes arrive, up
+ * to one 4 MiB block. It emits each chunk once the checksum is verified, and buffers only an
+ * incomplete chunk between calls.
  */
 import { crc32c, maskedCrc } from "./crc32c.ts";
 import { ByteAccumulator } from "./byte-accumulator.ts";
@@ -24,7 +24,7 @@ import {
   TAG_LITERAL,
 } from "./s2-format.ts";
 
-/** The texts of Go's library, as they show in logs. */
+/** The error texts of Go's S2 library, which appear in logs. */
 export const S2_ERRORS = {
   corrupt: "s2: corrupt input",
   checksum: "s2: corrupt input, crc mismatch",
@@ -34,10 +34,10 @@ export const S2_ERRORS = {
 
 export type S2Error = (typeof S2_ERRORS)[keyof typeof S2_ERRORS];
 
-/** Gets the decoded bytes; each piece is borrowed for the call. */
+/** Receives the decoded bytes. Each chunk is valid only during the call. */
 export interface S2Sink {
   data(chunk: Uint8Array): void;
-  /** The most bytes that a block may unpack to now; 0: it must wait, packed. */
+  /** The largest decoded block that the sink accepts now. 0 pauses decoding. */
   room(): number;
 }
 
@@ -50,15 +50,15 @@ export class S2Decoder {
   /** Bytes of the current chunk's body still to come; meaningful once the header is whole. */
   #bodyLeft = 0;
   #bodyLength = 0;
-  /** The beginning of a body that did not come in one piece. */
+  /** The start of a chunk body that spans several reads. */
   readonly #held = new ByteAccumulator();
   #maxBlockBytes = 0;
   #output: Uint8Array | null = null;
   #error: S2Error | null = null;
-  /** How much of the last chunk was taken: less than all where the sink had no room. */
+  /** Bytes consumed by the last `read`. Fewer than it was given if the sink was full. */
   taken = 0;
 
-  /** Decodes what `chunk` completes. Returns null or why the stream is broken; it stays broken. */
+  /** Decodes the S2 chunks that this input completes. Returns null, or a permanent error. */
   read(chunk: Uint8Array, sink: S2Sink): S2Error | null {
     let at = 0;
     while (at < chunk.length && this.#error === null) {
@@ -81,7 +81,7 @@ export class S2Decoder {
       if (whole) this.#error = this.#endChunk(chunk, at - take, at, sink);
       else this.#error = this.#endHeld(sink);
     }
-    // Its buffer serves the next chunk only if that has begun (bench rows with s2).
+    // Release the buffer unless it already holds the start of the next chunk.
     if (this.#held.length === 0) this.#held.take();
     this.taken = at;
     return this.#error;
@@ -98,7 +98,7 @@ export class S2Decoder {
     if (type >= CHUNK_SKIPPABLE) return null;
     if (type > CHUNK_UNCOMPRESSED) return S2_ERRORS.unsupported;
     if (length < CHECKSUM_BYTES) return S2_ERRORS.corrupt;
-    // Refused before its bytes are kept; a sink that has just run out of room takes it later.
+    // Reject before buffering. If the sink is merely full, only the format's limit applies.
     const max = Math.min(this.#maxBlockBytes, sink.room() || Infinity);
     // A block of literals alone is a little longer than its content.
     const limit = type === CHUNK_UNCOMPRESSED ? max : max + (max >> 3) + 32;
@@ -151,7 +151,7 @@ export class S2Decoder {
       length += (byte & 127) * 2 ** shift;
       if (byte < 128) break;
     }
-    // Refused before it is decoded, and before memory is taken for it.
+    // Reject an oversized block before allocating memory for it.
     if (length > this.#maxBlockBytes || length > sink.room()) return S2_ERRORS.tooLarge;
     let output = this.#output;
     if (output === null || output.length < length) {
@@ -182,12 +182,12 @@ function equals(bytes: Uint8Array, start: number, other: Uint8Array, from: numbe
   return true;
 }
 
-/** Up to here a loop copies literals faster than a call with views. */
-const LOOP_LITERAL_MAX = 32;
+/** Up to this length, a byte loop is faster than `set` with a subarray. */
+const MAX_LOOP_COPY = 32;
 
 /**
- * Decodes the elements `src[s, end)` into exactly `length` bytes of `dst`; false if they do not fit or point
- * nowhere. Reads past `end` give bytes of other chunks or undefined, and are checked for before use.
+ * Decodes the elements `src[start, end)` into exactly `length` bytes of `dst`. Returns false for a
+ * wrong length or an invalid offset. `src` may hold other chunks after `end`.
  */
 export function decodeBlock(
   src: Uint8Array,
@@ -211,7 +211,7 @@ export function decodeBlock(
         s += extra;
       }
       if (count > end - s || count > length - d) return false;
-      if (count <= LOOP_LITERAL_MAX) {
+      if (count <= MAX_LOOP_COPY) {
         for (const stop = s + count; s < stop;) dst[d++] = src[s++] as number;
       } else {
         dst.set(src.subarray(s, s + count), d);
@@ -246,7 +246,7 @@ export function decodeBlock(
   return d === length;
 }
 
-/** The lengths that repeats with 1, 2 and 3 extra bytes begin at. */
+/** The base lengths of repeats with 1, 2 and 3 extra bytes. */
 const REPEAT_BASE = [0, 8, 260, 65540] as const;
 
 function readLittleEndian(bytes: Uint8Array, at: number, width: number): number {
@@ -258,11 +258,11 @@ function readLittleEndian(bytes: Uint8Array, at: number, width: number): number 
 
 /** Copies from `offset` bytes back, byte by byte in effect: the source may overlap what is written. */
 function copyWithin(dst: Uint8Array, at: number, offset: number, count: number): void {
-  if (count <= LOOP_LITERAL_MAX) {
+  if (count <= MAX_LOOP_COPY) {
     for (let i = at, stop = at + count; i < stop; i++) dst[i] = dst[i - offset] as number;
     return;
   }
-  // Each round copies all that is there of the repeating pattern, so rounds double.
+  // Each round copies the whole pattern written so far, so the copied length doubles.
   let done = 0;
   while (done < count) {
     const take = Math.min(count - done, offset + done);

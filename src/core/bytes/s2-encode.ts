@@ -1,10 +1,9 @@
 /**
- * HOT PATH (leaf links with compression; with the defaults every byte of a nearby leaf passes as stored
- * blocks). Writing S2 streams: one stream identifier, then chunks of at most 1 MiB, each of them compressed if
- * that makes it shorter.
+ * Encodes S2 streams: a stream identifier, then chunks of at most 1 MiB, each compressed if that
+ * makes it shorter. HOT PATH: by default, all traffic of a nearby leaf passes here uncompressed.
  *
- * Stored chunks do not copy: the frames themselves stand among the pieces to send. Matching is in
- * `s2-block.ts`; its tables are in a workspace that many encoders of one thread may share.
+ * Large uncompressed chunks reference the frames instead of copying them. `s2-block.ts` does the
+ * compression, with tables that the encoders of one thread can share.
  */
 import type { CompressionMode } from "../contract/contract.ts";
 import { crc32c, maskedCrc } from "./crc32c.ts";
@@ -18,12 +17,12 @@ import {
   WRITER_BLOCK_BYTES,
 } from "./s2-format.ts";
 
-/** Up to here a chunk and its header go into one buffer; a further buffer to send costs more than the copy. */
-const COPY_MAX_BYTES = 4096;
-/** Shorter blocks are not worth a search. */
-const COMPRESS_MIN_BYTES = 32;
+/** A chunk up to this size is copied behind its header, which is cheaper than a second buffer. */
+const MAX_COPY_BYTES = 4096;
+/** Shorter blocks are not compressed. */
+const MIN_COMPRESS_BYTES = 32;
 const HEADER_BYTES = STREAM_IDENTIFIER.length + CHUNK_HEADER_BYTES + CHECKSUM_BYTES;
-/** Most bytes of the varint before a block's elements. */
+/** The maximum size of the length prefix of a compressed block. */
 const MAX_VARINT_BYTES = 4;
 
 export class S2Encoder {
@@ -37,15 +36,15 @@ export class S2Encoder {
   }
 
   /**
-   * Appends to `pieces` what must be sent, in order, for `frames`. Some pieces may be (parts of) the frames
-   * themselves: those must stay as they are until they are sent.
+   * Encodes `frames` and appends the output buffers to `pieces`. Some buffers may be views of the
+   * frames, so the frames must not change until they are sent.
    */
   encode(frames: readonly Uint8Array[], pieces: Uint8Array[]): void {
     const compresses = this.mode !== "s2_uncompressed";
     let first = 0;
     let from = 0;
     while (first < frames.length) {
-      // One block: from `first[from]` on, as many frames (or parts) as fit.
+      // Fill one block, starting at byte `from` of `frames[first]`.
       let room = WRITER_BLOCK_BYTES;
       const block: Uint8Array[] = [];
       while (first < frames.length && room > 0) {
@@ -61,7 +60,7 @@ export class S2Encoder {
       }
       const length = WRITER_BLOCK_BYTES - room;
       if (length === 0) continue;
-      if (!compresses || length < COMPRESS_MIN_BYTES || !this.#compressed(block, length, pieces)) {
+      if (!compresses || length < MIN_COMPRESS_BYTES || !this.#compressed(block, length, pieces)) {
         this.#stored(block, length, pieces);
       }
     }
@@ -70,7 +69,7 @@ export class S2Encoder {
   #stored(block: readonly Uint8Array[], length: number, pieces: Uint8Array[]): void {
     let crc = 0;
     for (const frame of block) crc = crc32c(frame, 0, frame.length, crc);
-    const copies = length <= COPY_MAX_BYTES;
+    const copies = length <= MAX_COPY_BYTES;
     const out = new Uint8Array(copies ? HEADER_BYTES + length : HEADER_BYTES);
     let at = this.#chunkHeader(out, CHUNK_UNCOMPRESSED, length, crc);
     if (!copies) {
@@ -85,7 +84,7 @@ export class S2Encoder {
     pieces.push(out.subarray(0, at));
   }
 
-  /** false if it did not get shorter. */
+  /** Appends the block as a compressed chunk. Returns false if compression saves too little. */
   #compressed(block: readonly Uint8Array[], length: number, pieces: Uint8Array[]): boolean {
     const input = block.length === 1 ? (block[0] as Uint8Array) : joined(block, length);
     // The encoder gives up before it writes more than the input's length.

@@ -1,7 +1,7 @@
-/** SHA-256 of a few bytes, where the core must give the answer that other servers give. Not for secrets or for much. */
+/** SHA-256 for short names that must hash as on other servers. Not for secrets or bulk data. */
 const BLOCK = 64;
 
-/** The first 64 bits after the point of a root of each of the first primes, cut to 32. */
+/** The SHA-256 constants: the first 32 fractional bits of a root of each of the first primes. */
 function roots(count: number, exponent: number): Uint32Array {
   const words = new Uint32Array(count);
   let found = 0;
@@ -35,7 +35,7 @@ export function sha256(bytes: Uint8Array): Uint8Array {
   return new Uint8Array(out.buffer);
 }
 
-const turned = (x: number, by: number): number => (x >>> by) | (x << (32 - by));
+const rotateRight = (x: number, by: number): number => (x >>> by) | (x << (32 - by));
 
 function compress(hash: Uint32Array, view: DataView, at: number): void {
   const w = new Uint32Array(64);
@@ -43,16 +43,16 @@ function compress(hash: Uint32Array, view: DataView, at: number): void {
   for (let i = 0; i < 16; i++) w[i] = view.getUint32(at + i * 4);
   for (let i = 16; i < 64; i++) {
     const [x, y] = [word(i - 15), word(i - 2)];
-    const low = turned(x, 7) ^ turned(x, 18) ^ (x >>> 3);
-    const high = turned(y, 17) ^ turned(y, 19) ^ (y >>> 10);
+    const low = rotateRight(x, 7) ^ rotateRight(x, 18) ^ (x >>> 3);
+    const high = rotateRight(y, 17) ^ rotateRight(y, 19) ^ (y >>> 10);
     w[i] = word(i - 16) + low + word(i - 7) + high;
   }
   const s = hash.slice();
   const state = (i: number): number => s[i] as number;
   for (let i = 0; i < 64; i++) {
     const [a, b, c, e, f, g] = [state(0), state(1), state(2), state(4), state(5), state(6)];
-    const ofE = turned(e, 6) ^ turned(e, 11) ^ turned(e, 25);
-    const ofA = turned(a, 2) ^ turned(a, 13) ^ turned(a, 22);
+    const ofE = rotateRight(e, 6) ^ rotateRight(e, 11) ^ rotateRight(e, 25);
+    const ofA = rotateRight(a, 2) ^ rotateRight(a, 13) ^ rotateRight(a, 22);
     const first = state(7) + ofE + ((e & f) ^ (~e & g)) + (K[i] as number) + word(i);
     const second = ofA + ((a & b) ^ (a & c) ^ (b & c));
     s.copyWithin(1, 0, 7);

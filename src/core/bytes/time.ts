@@ -1,9 +1,9 @@
-/** Times and durations as the texts that NATS has of them; the core has no calendar of the platform's. */
+/** Formats times and durations as NATS does, without using the platform's `Date`. */
 import type { Millis, WallTime } from "../contract/contract.ts";
 
 const DAY = 86_400_000;
 
-/** The date that so many milliseconds since 1970 stand for: where a number from outside says one. */
+/** Marks a number of milliseconds since 1970 as a `WallTime`. */
 export function wallTime(milliseconds: number): WallTime {
   return milliseconds as WallTime;
 }
@@ -16,7 +16,7 @@ export function rfc3339(at: WallTime): string {
   const { year, month, day } = civil(days);
   const date = `${digits(year, 4)}-${digits(month, 2)}-${digits(day, 2)}`;
   const time = [Math.floor(seconds / 3600), Math.floor(seconds / 60) % 60, seconds % 60];
-  // A double holds the present to about 200 ns, so microseconds are what there is.
+  // A double resolves current times to about 200 ns, so only microseconds are printed.
   const micros = Math.min(999_999, Math.round((rest - seconds * 1000) * 1000));
   const fraction = micros === 0 ? "" : `.${digits(micros, 6).replace(/0+$/, "")}`;
   return `${date}T${time.map((part) => digits(part, 2)).join(":")}${fraction}Z`;

@@ -1,6 +1,6 @@
 /**
- * CONNECT and INFO as peers send them. A wrong type or bad JSON is an error text, which is only logged: the link closes
- * without `-ERR`.
+ * Decodes the CONNECT and INFO that peers send. Invalid JSON or a wrong type yields an error text
+ * that is only logged; the link closes without `-ERR`.
  */
 import {
   bool,
@@ -21,7 +21,7 @@ const strings = listOf(string);
 
 const rules = nullable(struct("server.SubjectPermission", { allow: strings, deny: strings }));
 
-/** Each link reads CONNECT as a client's first. */
+/** The client's CONNECT fields. They are decoded on every kind of link. */
 const client = {
   verbose: bool,
   pedantic: bool,
@@ -72,7 +72,7 @@ export const ROUTE_CONNECT = struct("server.connectInfo", {
   gateway: string,
 });
 
-/** Of all kinds of links. */
+/** The INFO fields of all kinds of link. */
 export const INFO = struct("server.Info", {
   server_id: string,
   server_name: string,
@@ -125,7 +125,7 @@ export const INFO = struct("server.Info", {
   xkey: string,
 });
 
-/** The members that were given. */
+/** Typed access to the members of a decoded CONNECT or INFO. */
 export class Fields {
   readonly values: Readonly<Record<string, unknown>>;
 
@@ -142,7 +142,7 @@ export class Fields {
     return typeof value === "string" ? value : "";
   }
 
-  /** undefined = not given. */
+  /** Returns undefined if the member is absent. */
   bool(key: string): boolean | undefined {
     const value = this.values[key];
     return typeof value === "boolean" ? value : undefined;
@@ -167,7 +167,7 @@ export class Fields {
   }
 }
 
-/** The members of a JSON object by this struct (`null` has none), or the error's text. */
+/** Decodes a JSON object, or returns the error text. JSON `null` has no members. */
 export function parseFields(json: string, type: JsonStruct, levels?: number): Fields | string {
   const read = readStruct(json, type, levels);
   return read.ok ? new Fields(read.value) : read.error;

@@ -1,15 +1,15 @@
 /**
- * What goes inside the quotes of `-ERR '…'`, how the link ends, and whether the log has the same text. The texts are wire
- * contract: clients and peers match on them.
+ * The table of `-ERR` texts, each with its close reason and log level. Clients and peers match on
+ * these texts, so they must not change.
  */
 import type { LogLevel } from "../contract/contract.ts";
 import type { ClosedState } from "../contract/closed-state.ts";
 
 interface WireError {
   readonly text: string;
-  /** Null: the link stays open. */
+  /** The close reason, or null if the link stays open. */
   readonly closes: ClosedState | null;
-  /** Null: the log says more, or nothing. */
+  /** The level at which the text is logged, or null if the caller logs its own text or nothing. */
   readonly logs: LogLevel | null;
 }
 

@@ -1,4 +1,4 @@
-/** Header blocks as latin1 strings: reading them as leniently as nats-server does, and setting one header. */
+/** Reads and edits header blocks (latin1 strings), as leniently as nats-server does. */
 import type { Latin1 } from "../bytes/ascii.ts";
 
 const [LF, CR] = [10, 13];
@@ -6,16 +6,17 @@ const [LF, CR] = [10, 13];
 export const VERSION_LINE = "NATS/1.0\r\n";
 
 /**
- * Names and values in their order, empty ones left out; null if this is no header block. A name is all there is
- * up to the next colon, and what follows a line without its end is not read. Nor is what follows the first one beyond `most`.
+ * Returns the headers in order, or null if the version line is missing. A name runs to the next
+ * colon. Empty names and values and an unterminated last line are skipped. Parsing stops after
+ * `limit + 1` entries, so that the caller can detect an excess.
  */
 export function headerEntries(
   block: Latin1,
-  most: number,
+  limit: number,
 ): readonly (readonly [Latin1, Latin1])[] | null {
   if (!block.startsWith(VERSION_LINE)) return null;
   const entries: (readonly [Latin1, Latin1])[] = [];
-  for (let at = VERSION_LINE.length; at < block.length && entries.length <= most;) {
+  for (let at = VERSION_LINE.length; at < block.length && entries.length <= limit;) {
     const colon = block.indexOf(":", at);
     if (colon < 0) break;
     let start = colon + 1;
@@ -31,14 +32,15 @@ export function headerEntries(
 }
 
 /**
- * Finds each line of a header, with its value. Libraries differ in whether case matters and in what ends a line (some take
- * a lone CR or LF), and some cut blanks off names: what any of them would take for the header is one.
+ * A pattern that finds each line of the named header and captures its value. It matches whatever
+ * any client library would read as that header: any letter case, blanks around the name, and a lone
+ * CR or LF as the line end.
  */
 export function linesOf(name: string): RegExp {
   return new RegExp(`(?<=^|[\\r\\n])[ \\t]*${name}[ \\t]*:([^\\r\\n]*)(?:\\r\\n|\\r|\\n|$)`, "gi");
 }
 
-/** The block with `added`, whole lines, in place of what `lines` finds; "" for a message that has no block. */
+/** Removes the matches of `lines` and appends the whole lines in `added`. `block` may be "". */
 export function replaceLines(block: Latin1, lines: RegExp, added: string): Uint8Array {
   const kept = block.replace(lines, "");
   const bytes = new Uint8Array(kept.length + VERSION_LINE.length + added.length + 2);
@@ -48,7 +50,10 @@ export function replaceLines(block: Latin1, lines: RegExp, added: string): Uint8
   return bytes.subarray(0, length);
 }
 
-/** Leaves out the last line end and empty lines, as any library sees them: they would hide what is added. Returns the length. */
+/**
+ * Copies header lines without empty lines or the final line end, and returns the length. Clients
+ * stop at an empty line, so it would hide the headers that are appended.
+ */
 function copyLines(text: string, bytes: Uint8Array): number {
   let length = 0;
   let ends = 0;

@@ -1,11 +1,11 @@
 /**
- * INFO as this server sends it: members in the reference's order, with the reference's choice of which are
- * left out when empty. On the wire there is one blank between the JSON and CRLF.
+ * Builds the INFO lines that this server sends. Member order and omitted empty members follow
+ * nats-server. One space separates the JSON from the CRLF.
  */
 import { utf8Bytes } from "../bytes/ascii.ts";
 import type { SubjectRules } from "../contract/contract.ts";
 
-/** Everything an INFO may carry; undefined members are left out. Which are always there is the builder's care. */
+/** The members of an INFO line. Undefined members are omitted. */
 export interface InfoFields {
   server_id: string;
   server_name: string;
@@ -58,8 +58,8 @@ export interface RulesJson {
 }
 
 /**
- * `api_lvl`: of JetStream's API. 2.15.3 says it without JetStream too; from 2 on it also means that a proxy's
- * `proxy_sig` is understood.
+ * The JetStream API level (`api_lvl`). nats-server 2.15.3 announces it even without JetStream.
+ * Level 2 and above also means that the server understands `proxy_sig`.
  */
 export const API_LEVEL = 5;
 
@@ -109,7 +109,7 @@ const ORDER: readonly (keyof InfoFields)[] = [
   "gossip_mode",
 ];
 
-/** Members that stand in INFO even when they are empty. */
+/** The members that are sent even when empty. */
 const ALWAYS = new Set<keyof InfoFields>([
   "server_id",
   "server_name",
@@ -129,19 +129,22 @@ export function infoLine(fields: InfoFields): string {
   return `INFO {${membersOf(fields, ORDER)}} \r\n`;
 }
 
-/** What tells connections apart. These stand side by side. */
+/** The members that differ per connection. They are adjacent in `ORDER`. */
 const OWN: readonly (keyof InfoFields)[] = ["client_id", "client_ip", "nonce"];
 
-/** INFO lines that differ in `client_id`, `client_ip` and `nonce` mostly: the rest is made into bytes once. */
+/** Caches the encoded parts of INFO that all connections share. */
 export class InfoLines {
-  /** The bytes of the last line before what is its own, and those behind. */
+  /** The encoded line before the per-connection members. `behind` is the part after them. */
   before: Uint8Array = new Uint8Array(0);
   behind: Uint8Array = new Uint8Array(0);
   #last: InfoFields | null = null;
-  /** Its members but its own. */
+  /** The names of the members that the cached parts contain. */
   #shared: readonly (keyof InfoFields)[] = [];
 
-  /** What stands between `before` and `behind`. The fields name the same members each time, `client_id` among them. */
+  /**
+   * Returns the per-connection members as JSON, and refreshes `before` and `behind` if needed.
+   * Every call must pass the same set of members, including `client_id`.
+   */
   own(fields: InfoFields): string {
     const own = membersOf(fields, OWN);
     const last = this.#last;

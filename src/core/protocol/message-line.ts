@@ -1,10 +1,10 @@
 /**
- * The arguments of a message, those with queue groups between servers only:
+ * Parses the arguments of a message's control line. Only servers send the forms with queues:
  *
- *     subject [reply] size          subject + reply queue… size          subject | queue… size
+ *     subject [reply] size      subject + reply queue… size      subject | queue… size
  *
- * with the header's length before the size where there is one. What stands in front of the subject (an account, the
- * cluster of a leaf node) is the caller's.
+ * With headers, the header length precedes the size. The caller parses what precedes the subject
+ * (an account, or the origin cluster of a leaf node).
  */
 import { latin1, type Latin1, latin1ToUtf8, parseSize, trimBlanks } from "../bytes/ascii.ts";
 import { hashBytes, type HashKey } from "../subject/hash.ts";
@@ -12,7 +12,7 @@ import { type Frame, isCanonical, type Tokens } from "./message.ts";
 
 export const NO_QUEUES: readonly string[] = [];
 
-/** How such a line can be wrong, in the words of nats-server's log. */
+/** The errors of a message line, as nats-server logs them. */
 export type MessageFault =
   | "Parse Error"
   | "Bad or Missing Reply Indicator"
@@ -73,7 +73,7 @@ export function readMessageLine(
 
 const REPLY_FAULT = "Bad or Missing Reply Indicator";
 
-/** The line as the log shows it behind a fault: as nats-server, some as a list of its tokens. */
+/** Formats a bad line for the log. As in nats-server, some errors show it as a list of tokens. */
 export function describeFault(fault: MessageFault, line: Latin1): string {
   if (fault !== "Parse Error" && fault !== "Bad or Missing Size" && fault !== REPLY_FAULT)
     return `'${latin1ToUtf8(line)}'`;

@@ -1,11 +1,11 @@
 /**
- * The frame of a message: one reused view of the incoming bytes, and offsets into them.
- * Valid only until the next message is parsed; whoever keeps something copies it.
+ * The frame of a message (offsets into the incoming bytes) and the scanners of its control line.
+ * The frame object is reused for the next message, so callers must copy what they keep.
  *
  *     PUB subject reply 5\r\nhello\r\n
  *         |       |     |    |       |
  *         subject reply size payload frameEnd
- *                 ^rest: `[reply ]size CRLF payload CRLF`, as it goes out again
+ *                 ^rest: `[reply ]size CRLF payload CRLF`, which is forwarded unchanged
  */
 import { hashStep, type HashKey } from "../subject/hash.ts";
 import { type BufferPool, Slab } from "../bytes/pool.ts";
@@ -14,18 +14,18 @@ import type { Sized } from "../subject/match-cache.ts";
 export class Frame {
   bytes: Uint8Array;
   view: DataView;
-  /** The frame's bytes stay as they are after the call, so that a slice may be kept; as long as `slab` is held. */
+  /** Whether receivers may keep slices of the bytes, for as long as they hold `slab`. */
   owned = false;
-  /** What the frame stands in, held by this message, where it is a buffer that will be used again. */
+  /** The pooled buffer that contains the frame, if any. The frame holds a reference to it. */
   slab: Slab | null = null;
   subjectStart = 0;
   subjectEnd = 0;
   /** Hash of the subject with the engine's key. */
   hash = 0;
-  /** 0, 0 without a reply. */
+  /** The range of the reply subject. Both offsets are 0 if there is none. */
   replyStart = 0;
   replyEnd = 0;
-  /** Where the contiguous rest starts, or -1 where single spaces and CRLF are not what stands there. */
+  /** The start of the part that is forwarded unchanged, or -1 if its spacing is irregular. */
   restStart = 0;
   /** The token with the header's length; 0, 0 without headers. */
   headerStart = 0;
@@ -40,8 +40,8 @@ export class Frame {
   /** Queue groups named by a leaf; null on messages of clients, where all groups are served. */
   queues: readonly string[] | null = null;
   /**
-   * What the subject leads to, once it was looked up, and the state of the cache in which that was so: a repeated
-   * control line needs no second look.
+   * The cached routing result for the subject. `matchedIn` is the cache state in which it is valid,
+   * so a repeated control line needs no second lookup.
    */
   match: Sized | null = null;
   matchedIn: object | null = null;
@@ -51,17 +51,17 @@ export class Frame {
     this.view = new DataView(this.bytes.buffer);
   }
 
-  /** The frame stands in these bytes from now on. */
+  /** Points the frame at these bytes. */
   use(bytes: Uint8Array): void {
     this.release();
     this.bytes = bytes;
     const { view } = this;
-    // Sockets read into one buffer: its view is made once, for whatever length.
+    // Sockets reuse one read buffer, so its view is created once and covers any length.
     if (view.buffer !== bytes.buffer || view.byteOffset !== bytes.byteOffset)
       this.view = new DataView(bytes.buffer, bytes.byteOffset);
   }
 
-  /** The frame stands in this slab, which its caller holds for it. */
+  /** Points the frame at a slab, and takes over one reference from the caller. */
   useSlab(slab: Slab): void {
     this.release();
     this.bytes = slab.bytes;
@@ -69,7 +69,7 @@ export class Frame {
     this.slab = slab;
   }
 
-  /** The frame is not needed any more. */
+  /** Drops the frame's reference to its slab. */
   release(): void {
     this.slab?.drop();
     this.slab = null;
@@ -85,7 +85,7 @@ export class Frame {
     this.owned = true;
   }
 
-  /** The same control line again, `by` bytes further on. */
+  /** Moves all offsets by `by` bytes, as for an identical control line later in the buffer. */
   shift(by: number): void {
     this.subjectStart += by;
     this.subjectEnd += by;
@@ -180,7 +180,7 @@ export function scanMessageLine(
   return i + 2;
 }
 
-/** Token offsets of a control line's arguments: `starts[k]`, `ends[k]`. As many as the line has. */
+/** The start and end offsets of a control line's arguments. */
 export class Tokens {
   readonly starts: number[] = [];
   readonly ends: number[] = [];
@@ -204,14 +204,14 @@ export class Tokens {
 }
 
 /**
- * SP, TAB and CR, in the lines of all kinds of links: what one server took for a part of a subject, and the next one for a
- * blank, would be a way past every rule.
+ * SP, TAB and CR separate arguments on every kind of link. If one server read a byte as part of a
+ * subject and the next as a separator, a message could bypass permissions.
  */
 function isBlank(c: number): boolean {
   return c <= 32 && (c === 32 || c === 9 || c === 13);
 }
 
-/** Single blanks between tokens and CRLF at the end: the rest of the frame can go out as it stands. */
+/** Whether the line has single spaces and ends in CRLF, so that it can be forwarded unchanged. */
 export function isCanonical(bytes: Uint8Array, tokens: Tokens, end: number): boolean {
   for (let k = 1; k < tokens.count; k++) {
     const start = tokens.starts[k] as number;

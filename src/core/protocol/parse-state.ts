@@ -1,19 +1,19 @@
-/** What a link remembers between two chunks: an unfinished unit, or a line whose rest is to be skipped. */
+/** The parser state that a link keeps between chunks. A unit is a control line and its payload. */
 import type { Slab } from "../bytes/pool.ts";
 import type { Verb } from "./verbs.ts";
 
 export class ParseState {
-  /** The start of an unfinished unit, `length` bytes of it. */
+  /** Buffers the first `length` bytes of an incomplete unit. */
   carry: Slab | null = null;
   length = 0;
-  /** The unit's whole length once its control line is known; 0 = its LF has not come yet. */
+  /** The total length of the buffered unit, or 0 while its control line is incomplete. */
   need = 0;
-  /** Without its LF, the line needs no look before it is longer than this. */
+  /** An incomplete line is not parsed again until its LF arrives or it exceeds this length. */
   unseen = 0;
-  /** A verb without arguments was read; its effect comes at the next LF, what stands before that is ignored. */
+  /** A verb without arguments whose LF has not arrived. Bytes before the LF are ignored. */
   skipping: Verb | null = null;
-  /** What the fast path looks for on this link instead of the protocol's own verb: one with an account. */
+  /** Overrides the protocol's `fastVerb` on this link with a prefix that includes the account. */
   fastVerb: Uint8Array | null = null;
-  /** The link's turn is over: what was not taken waits for the next one. */
+  /** The link's time slice has ended, and its remaining input waits for the next one. */
   rests = false;
 }

@@ -1,10 +1,8 @@
 /**
- * HOT PATH (every bench row). Bytes in, operations out. Units are parsed where they stand in the read chunk;
- * only a unit that spans chunks is assembled in the link's `ParseState.carry`, a payload once, into a buffer
- * of its announced size.
+ * Parses incoming bytes into protocol operations (HOT PATH). A unit is a control line with its
+ * payload. Units are parsed in place; only one that spans chunks is copied, to `ParseState.carry`.
  *
- * Three outcomes per unit: it was applied, the link is closing, or more bytes are needed. What a peer sends
- * never throws.
+ * Each unit is applied, closes the link, or waits for more bytes. Bad input never throws.
  */
 import type { BufferPool, Slab } from "../bytes/pool.ts";
 import { effort, MUCH_EFFORT } from "../contract/effort.ts";
@@ -20,16 +18,16 @@ export interface Peer {
   readonly parse: ParseState;
 }
 
-/** Takes messages with the same control line as the one before, without their lines being parsed again. */
+/** The fast path for consecutive messages with identical control lines, which skips parsing. */
 export interface Repeats {
   readonly isOpen: boolean;
-  /** `m`, just published, had the line of the one before. */
+  /** Starts a run. `m` was just published and had the same control line as the previous message. */
   open(from: Peer, m: Frame): void;
   append(m: Frame, payload: number, end: number): void;
   close(): void;
 }
 
-/** What the parser asks of the protocol of one kind of link. Every method may close the link. */
+/** The parser's callbacks for one kind of link. Every method may close the link. */
 export interface Protocol {
   readonly verbs: readonly VerbForm[];
   /** `PUB ` of clients or `LMSG ` of leaves, upper case: what the fast path looks for. */
@@ -37,14 +35,14 @@ export interface Protocol {
   readonly hashKey: HashKey;
   readonly message: Frame;
   readonly run: Repeats;
-  /** The turn of the link whose bytes are parsed is over: the rest waits. */
+  /** Whether the current link has used up its time slice. */
   isTurnOver(): boolean;
-  /** False if the first byte of an operation must not be looked at further (CONNECT has not come). */
+  /** Checks an operation's first byte. Returns false if it is rejected because CONNECT is due. */
   mayComeFirst(link: Peer, firstByte: number): boolean;
   maxControlLine(link: Peer): number;
-  /** Checks a message's announced size against the link's limit, before its payload, here up to `end`, is read. */
+  /** Checks the announced size against the link's limit. `end` is the end of the received bytes. */
   checkSize(link: Peer, size: number, end: number): boolean;
-  /** Takes a whole message in `this.message`. */
+  /** Handles the complete message in `this.message`. */
   accept(link: Peer): void;
   /**
    * A control line of a verb with arguments, `[start, end)` without its line end. For message verbs it fills
@@ -57,15 +55,15 @@ export interface Protocol {
 }
 
 const NEEDS_MORE = -1;
-/** So many operations are taken between two looks at whether the turn is over; a long line counts for more. */
-const LOOK_AFTER = 16;
+/** Operations between two checks of the time slice. A long line counts as several. */
+const CHECK_INTERVAL = 16;
 const LINE_BYTES = 32;
-/** A payload of the usual `max_payload` with the longest line before it. */
+/** The most that is allocated up front: the default `max_payload` plus the longest control line. */
 const RESERVED = (1024 + 64) * 1024;
 
 /**
- * Feeds a chunk. Returns how many bytes were taken: fewer than all only if the link stopped being active, or its turn is
- * over (`link.parse.rests`).
+ * Parses a chunk and returns the number of bytes consumed. Bytes remain only if the link is no
+ * longer active or its time slice has ended (`link.parse.isDeferred`).
  */
 export function parseChunk(
   protocol: Protocol,
@@ -75,7 +73,7 @@ export function parseChunk(
 ): number {
   const state = link.parse;
   state.rests = false;
-  // A unit that spans chunks is never left for another turn, whatever others have cost.
+  // Reset the counter so that work done for other links cannot defer a unit that spans chunks.
   effort.steps = 0;
   let at = 0;
   while (state.carry !== null || state.skipping !== null) {
@@ -125,9 +123,9 @@ function refill(
   }
   const carry = addToCarry(state, chunk, from, stop, pool);
   const length = state.length;
-  // An unfinished line is not read again from its start for each piece that comes.
+  // Avoid parsing an incomplete line again for every chunk.
   if (state.need === 0 && length <= state.unseen && chunk[stop - 1] !== 10) return stop;
-  // One byte before the end of its unit a payload can already be seen to lack its CR.
+  // Parse one byte before the unit is complete, to detect a missing CR early.
   if (state.need > 0 && length < state.need - 1) return stop;
   // The unit owns its buffer: a large payload may be kept by receivers without copying it.
   state.carry = null;
@@ -168,7 +166,7 @@ function addToCarry(
   return carry;
 }
 
-/** Memory follows what has come, not what was announced, but for payloads of the usual size. */
+/** The carry size. Above `RESERVED`, it grows with the received bytes, not the announced size. */
 function roomFor(need: number, have: number): number {
   return Math.max(have, Math.min(need, Math.max(RESERVED, 2 * have)));
 }
@@ -197,7 +195,7 @@ function skipLine(
   return lf + 1;
 }
 
-/** Parses units of the bytes that the message uses from `at`; returns the start of the first unfinished one, or `end`. */
+/** Parses units from `at`. Returns the start of the first incomplete unit, or `end`. */
 function parseUnits(
   protocol: Protocol,
   link: Peer,
@@ -208,13 +206,13 @@ function parseUnits(
   const m = protocol.message;
   let fast = link.parse.fastVerb ?? protocol.fastVerb;
   const f0 = fast[0] as number;
-  // A run of messages with the same control line needs its first one parsed only.
+  // In a run of identical control lines, only the first is parsed.
   let lineAt = -1;
   let lineLength = 0;
   const owned = m.owned;
   const run = protocol.run;
   run.close();
-  let left = LOOK_AFTER;
+  let left = CHECK_INTERVAL;
   while (at < end) {
     if (m.bytes !== bytes) {
       // Delivery moved the last message to a buffer of its own.
@@ -236,7 +234,7 @@ function parseUnits(
       }
     }
     run.close();
-    if (--left < 0 || effort.steps > MUCH_EFFORT) left = look(protocol, link);
+    if (--left < 0 || effort.steps > MUCH_EFFORT) left = checkTimeSlice(protocol, link);
     if (link.parse.rests) return at;
     if (isRepeated) {
       m.shift(at - lineAt);
@@ -272,12 +270,12 @@ function parseUnits(
   return at;
 }
 
-/** Is the link's turn over? Returns how many operations are taken before the next look. */
-function look(protocol: Protocol, link: Peer): number {
-  // What was delivered may have ended the turn already.
+/** Checks the time slice, and returns the number of operations until the next check. */
+function checkTimeSlice(protocol: Protocol, link: Peer): number {
+  // Delivering a message may already have used up the time slice.
   if (protocol.isTurnOver()) link.parse.rests = true;
   effort.steps = 0;
-  return LOOK_AFTER;
+  return CHECK_INTERVAL;
 }
 
 function startsWith(bytes: Uint8Array, at: number, end: number, verb: Uint8Array): boolean {
@@ -286,14 +284,14 @@ function startsWith(bytes: Uint8Array, at: number, end: number, verb: Uint8Array
   return true;
 }
 
-/** Below `unseen` bytes nothing but the line's end can change what is known of it. */
+/** Waits for the rest of a control line. Up to `unseen` bytes, only an LF triggers a new parse. */
 function needMore(link: Peer, unseen: number): number {
   link.parse.need = 0;
   link.parse.unseen = unseen;
   return NEEDS_MORE;
 }
 
-/** `protocol.message` has its line; applies it once the payload is whole. Returns the next unit, or -1. */
+/** Applies the message once its payload is complete. Returns the next offset, or `NEEDS_MORE`. */
 function payloadOf(
   protocol: Protocol,
   link: Peer,
@@ -306,7 +304,7 @@ function payloadOf(
   if (!protocol.checkSize(link, size, end)) return end;
   const close = m.payloadStart + size;
   if (close + 2 > end) {
-    // A wrong byte where CR LF must stand is judged as soon as it is there.
+    // Reject a wrong byte in place of the CR without waiting for the LF.
     if (close < end && bytes[close] !== 13) {
       protocol.unknownOperation(link, bytes, close, end);
       return end;
@@ -323,7 +321,7 @@ function payloadOf(
   return close + 2;
 }
 
-/** Everything but the canonical message line. */
+/** Parses any unit that the fast path does not handle. */
 function slowUnit(
   protocol: Protocol,
   link: Peer,
@@ -353,7 +351,7 @@ function slowUnit(
   }
   while (start < end && (bytes[start] === 32 || bytes[start] === 9)) start++;
   const limit = protocol.maxControlLine(link);
-  // Blanks in front are no part of the argument, but they are kept until the line is whole.
+  // Leading blanks are not part of the argument, but they are buffered, so limit them too.
   if (start - from > limit) {
     protocol.controlLineExceeded(link);
     return end;
@@ -380,7 +378,7 @@ function indexOfLf(bytes: Uint8Array, from: number, end: number): number {
   return -1;
 }
 
-/** A CR anywhere in the argument costs exactly one byte at its end, as in nats-server's parser. */
+/** The end of the argument. As in nats-server, a CR anywhere in it drops exactly one final byte. */
 function lineEnd(bytes: Uint8Array, start: number, lf: number): number {
   if (lf > start && bytes[lf - 1] === 13) return lf - 1;
   for (let i = start; i < lf; i++) if (bytes[i] === 13) return lf - 1;

@@ -1,6 +1,6 @@
 /**
- * The verbs that a peer may send, by kind of link, and how to recognise one in an unfinished buffer.
- * As nats-server's parser does, a wrong byte is judged at once, without waiting for the end of the line.
+ * The verbs that each kind of link accepts, and their recognition in incomplete input. As in
+ * nats-server, a wrong byte is rejected without waiting for the end of the line.
  */
 export type Verb =
   | "CONNECT"
@@ -43,7 +43,7 @@ const COMMON: readonly Verb[] = ["PING", "PONG", "CONNECT", "INFO", "+OK", "-ERR
 export const CLIENT_VERBS: readonly VerbForm[] = [...COMMON, "PUB", "HPUB", "SUB", "UNSUB"].map(
   (v) => form(v as Verb),
 );
-/** Servers tell of interest by the hundred thousand: that is looked for first. */
+/** Subscription verbs come first, because servers send them by the hundred thousand. */
 export const LEAF_VERBS: readonly VerbForm[] = (
   ["LS+", "LS-", ...COMMON, "LMSG", "HMSG"] as const
 ).map(form);

@@ -1,16 +1,16 @@
 /**
- * `{{account-hash()}}` and its kin in subjects: tokens that stand for an account by its hash. They are replaced once,
- * when the subject is put in force; whoever matches subjects never sees them.
+ * Expands `{{account-hash()}}` and related functions in subjects to the hash of an account name.
+ * Expansion happens once, when a subject is applied, so matching never sees the functions.
  */
 import { utf8Bytes } from "../bytes/ascii.ts";
 import { sha256 } from "../bytes/sha256.ts";
 import type { TransformFault } from "./transform-token.ts";
 
-/** The accounts that the functions may stand for; one that is left out is not available. */
+/** The account names that the functions can refer to. An omitted one is not available. */
 export interface HashedAccounts {
   readonly account: string;
   readonly imported?: string;
-  /** On the other side of a leaf link; null: not known yet, the token stays. */
+  /** The account at the other end of a leaf link. While it is null, the token is not expanded. */
   readonly leafRemote?: string | null;
 }
 
@@ -18,13 +18,13 @@ const FUNCTION = /^\{\{\s*[aA]ccount-[hH]ash(-[iI]mport|-[lL]eaf-[rR]emote|)\s*\
 const DIGITS = "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";
 const LENGTH = 8;
 
-/** Eight characters that stand for a name in subjects. */
+/** The eight-character hash that represents a name in subjects. */
 export function accountHash(name: string): string {
   const bytes = sha256(utf8Bytes(name)).subarray(0, LENGTH);
   return Array.from(bytes, (byte) => DIGITS.charAt(byte % DIGITS.length)).join("");
 }
 
-/** The subject with hashes in place of these functions; other functions stay. `hashes`: those made so far, by name. */
+/** Expands the account hash functions and leaves others. `hashes` caches the results by name. */
 export function withAccountHashes(
   subject: string,
   accounts: HashedAccounts,
@@ -52,7 +52,7 @@ export function withAccountHashes(
   return tokens.join(".");
 }
 
-/** Entries of a list of what may not cross; one that cannot be resolved denies just what it says. */
+/** Expands account hashes in a deny list. An entry that cannot be expanded stays as written. */
 export function hashedEntries(
   entries: readonly string[],
   accounts: HashedAccounts,

@@ -1,23 +1,23 @@
-/** The prefix that gateways put before a reply, so that the answer finds back to the cluster and the server that asked. */
+/** The prefix that gateways add to a reply subject to route the response back to its server. */
 import type { Latin1 } from "../contract/latin1.ts";
 
-/** What a server with gateways wants of every leaf link. */
+/** A server with gateways subscribes to this subject on every leaf link. */
 export const GATEWAY_ANSWERS = "_GR_.>" as Latin1;
 
 export const GATEWAY_PREFIX = "_GR_.";
-/** What servers before 2.2 put there. */
+/** The prefix that servers before 2.2 use. */
 const OLD_PREFIX = "$GR.";
-/** `_GR_.<cluster>.<server>.`: gateways count characters, and look at no dot. */
+/** The length of `_GR_.<cluster>.<server>.`. Gateways strip it by length, not by tokens. */
 export const GATEWAY_PREFIX_LENGTH = 19;
 
-/** The subject that permissions are asked about: what a gateway put before it is no part of it. */
+/** The subject to check permissions against, which excludes any gateway prefix. */
 export function permittedAs(subject: Latin1): Latin1 {
   if (subject.length <= GATEWAY_PREFIX_LENGTH || !subject.startsWith(GATEWAY_PREFIX))
     return subject;
   return subject.slice(GATEWAY_PREFIX_LENGTH) as Latin1;
 }
 
-/** Whether a subject is between gateways: no client publishes there of its own accord. */
+/** Whether the subject has a gateway reply prefix. Clients may publish to it only to respond. */
 export function isOfGateways(subject: Latin1): boolean {
   return (
     (subject.length > GATEWAY_PREFIX.length && subject.startsWith(GATEWAY_PREFIX)) ||

@@ -1,7 +1,6 @@
 /**
- * HOT PATH (every bench row). The hash of a subject. Subjects come from strangers, so a secret word stands in for
- * each byte: without the key nobody can tell which subjects meet in a table. The tables bound their probing all the
- * same (`match-cache.ts`).
+ * The keyed hash of a subject (HOT PATH). Subjects are untrusted, so each byte is replaced by a
+ * secret word, and attackers cannot predict collisions. `match-cache.ts` also limits probing.
  */
 
 const PRIME = 16777619;
@@ -20,19 +19,19 @@ export function hashKey(random: Uint8Array): HashKey {
 
 export const HASH_KEY_BYTES = 1024;
 
-/** Over `bytes[start, end)`; the parser computes the same while it scans. */
+/** Hashes `bytes[start, end)`. The parser computes the same hash while it scans. */
 export function hashBytes(key: HashKey, bytes: Uint8Array, start: number, end: number): number {
   let hash = key[0] as number;
   for (let i = start; i < end; i++) hash = hashStep(key, hash, bytes[i] as number);
   return hash;
 }
 
-/** Takes one more byte in. */
+/** Adds one byte to a hash. */
 export function hashStep(key: HashKey, hash: number, byte: number): number {
   return Math.imul(hash ^ (key[byte] as number), PRIME);
 }
 
-/** Plain FNV-1a, as `partition()` of other servers: the same for everybody, so never for a table. */
+/** Unkeyed FNV-1a, to match `partition()` on other servers. Do not use it for hash tables. */
 export function fnv1a(bytes: Uint8Array): number {
   let hash = FNV_OFFSET;
   for (const byte of bytes) hash = Math.imul(hash ^ byte, PRIME);

@@ -59,8 +59,8 @@ export function isAckSubject(bytes: Uint8Array, start: number, end: number): boo
 }
 
 /**
- * HOT PATH. Between servers, a delivery's reply is `<ack subject>@<stored subject>`. Returns the
- * position of that `@`, or -1.
+ * Finds the `@` in `<ack subject>@<stored subject>`, the reply of a delivery between servers.
+ * Returns -1 if there is none. HOT PATH.
  */
 export function storedSubjectAt(bytes: Uint8Array, start: number, end: number): number {
   if (!isAckSubject(bytes, start, end)) return -1;

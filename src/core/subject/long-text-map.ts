@@ -1,29 +1,31 @@
 /**
- * A `Map` for texts that peers choose. V8's own can be made slow in two ways:
+ * A `Map` for untrusted string keys. It avoids two ways of making V8's `Map` slow:
  *
- * - It hashes a long text by its length alone, so that all of one length collide. Here such a text is looked up piece by piece.
- * - A deleted entry stays in its bucket until the whole table is rebuilt. One text that comes and goes beside 60,000 others
- *   leaves as many of them, and each look-up walks past all. Here an entry is emptied first, and used again if its text returns.
+ * - V8 hashes a very long string by its length alone, so all strings of one length collide. This
+ *   map looks up long keys piece by piece.
+ * - V8 leaves a deleted entry in its bucket until the table is rebuilt. Adding and deleting one key
+ *   beside 60,000 others builds a chain of that length. This map keeps a tombstone instead, and
+ *   reuses it when the key returns.
  */
 
 /** The longest text whose characters V8 hashes (`String::kMaxHashCalcLength`). */
 export const MAX_HASHED = 16_383;
 const PIECE = 16_000;
-/** Smaller tables are rebuilt often enough. */
+/** Below this size, V8 rebuilds the table often enough and keys are deleted directly. */
 const FEW = 64;
-/** Empty entries may take so many bytes for each full one; each counts its text and `ENTRY_BYTES`. */
+/** Tombstone bytes allowed per live entry. A tombstone counts as its key plus `ENTRY_BYTES`. */
 const SPARE_BYTES = 8;
 const ENTRY_BYTES = 64;
 
 export class LongTextMap<V> {
   size = 0;
-  /** By the text, or by the number of a long one. */
+  /** Keyed by the string itself, or by the ID of a long string. */
   readonly #values = new Map<string | number, V | undefined>();
-  /** Texts whose entries were emptied, and what they weigh. */
+  /** The keys of the tombstones. */
   #emptied: string[] | null = null;
   #emptiedBytes = 0;
-  /** Numbers for the beginnings of long texts, by their last piece and the number of what stands before it. */
-  #beginnings: Map<string, { readonly id: number; uses: number }> | null = null;
+  /** IDs for the prefixes of long keys, by the ID of the previous prefix and the next piece. */
+  #prefixes: Map<string, { readonly id: number; uses: number }> | null = null;
   #lastId = 0;
 
   get(text: string): V | undefined {
@@ -52,11 +54,11 @@ export class LongTextMap<V> {
 
   clear(): void {
     this.#values.clear();
-    this.#beginnings = this.#emptied = null;
+    this.#prefixes = this.#emptied = null;
     this.size = this.#emptiedBytes = 0;
   }
 
-  /** In no certain order. */
+  /** Yields the values in no particular order. */
   *values(): IterableIterator<V> {
     for (const value of this.#values.values()) if (value !== undefined) yield value;
   }
@@ -68,19 +70,21 @@ export class LongTextMap<V> {
     this.#emptiedBytes = 0;
   }
 
-  /** `uses`: how many texts more begin in this way from now on. */
+  /**
+   * The internal key for `text`. `uses` is added to the reference count of each of its prefixes.
+   */
   #key(text: string, uses: number): string | number {
     if (text.length <= MAX_HASHED) return text;
-    this.#beginnings ??= new Map();
-    const beginnings = this.#beginnings;
+    this.#prefixes ??= new Map();
+    const prefixes = this.#prefixes;
     let id = 0;
     for (let at = 0; at < text.length; at += PIECE) {
       const piece = `${id} ${text.slice(at, at + PIECE)}`;
-      const beginning = beginnings.get(piece) ?? { id: ++this.#lastId, uses: 0 };
-      beginning.uses += uses;
-      if (beginning.uses > 0) beginnings.set(piece, beginning);
-      else beginnings.delete(piece);
-      ({ id } = beginning);
+      const prefix = prefixes.get(piece) ?? { id: ++this.#lastId, uses: 0 };
+      prefix.uses += uses;
+      if (prefix.uses > 0) prefixes.set(piece, prefix);
+      else prefixes.delete(piece);
+      ({ id } = prefix);
     }
     return id;
   }

@@ -1,30 +1,29 @@
 /**
- * HOT PATH (bench rows with 1, 1,000 and 100,000 subjects). From the bytes of a published subject to what was worked
- * out for it, without making a string.
+ * Caches routing results by the bytes of the published subject, without making a string (HOT PATH).
  *
- * Open addressing, checked by comparing bytes. A look-up ends after a fixed number of steps, whatever the hash: one
- * record may stand for a hash, and one that finds no free slot in reach takes another's place.
+ * The table uses open addressing and compares bytes. Probing is limited to a fixed number of steps.
+ * Each hash has at most one record, and a record that finds no free slot replaces another.
  *
- * Two generations bound it: when the budget says so, the young one becomes the old one and the old one is dropped,
- * so that a hundred thousand live subjects do not thrash it and what is not used fades away. A hit in the old
- * generation is copied to the young one. In a large cache a subject gets its record when it comes the second time:
- * most of those that come once, as reply subjects do, never come again.
+ * Two generations limit its size. When the budget is exceeded, the old generation is dropped and
+ * the young one becomes old. A hit in the old generation is copied to the young one, so active
+ * subjects survive. A large cache admits a subject only on its second use, because most subjects
+ * that appear once, such as reply subjects, never return.
  *
- * It stays right through churn without being emptied: a change of a literal subject drops that one value; a change of
- * a wildcard goes into a short log that is read when a subject is next looked up.
+ * Subscription changes do not clear the cache. A literal subject invalidates its own entry. A
+ * wildcard pattern goes into a short change log, which is checked at a subject's next lookup.
  */
 import { type Latin1, latin1Bytes } from "../bytes/ascii.ts";
 import type { Ageing, CacheShare } from "./cache-budget.ts";
 import { hashBytes, type HashKey } from "./hash.ts";
 import { hasWildcard, matchesBytes } from "./subject.ts";
 
-/** What a cache holds. */
+/** A cached value that can report its memory use. */
 export interface Sized {
-  /** The bytes that it adds to a generation; what others in there hold as well counts once. */
+  /** The bytes that the value adds to a generation. Parts shared with other values count once. */
   weigh(generation: object): number;
 }
 
-/** A subject where it stands: in `bytes[subjectStart, subjectEnd)`. `hash` is that of `hashBytes`. */
+/** A subject in `bytes[subjectStart, subjectEnd)`, with its hash from `hashBytes`. */
 export interface SubjectBytes {
   readonly hash: number;
   readonly bytes: Uint8Array;
@@ -33,43 +32,43 @@ export interface SubjectBytes {
 }
 
 const CHANGE_LOG = 64;
-/** The log is not weighed, so what stands in it is short. */
+/** The longest pattern in the change log, which the memory budget does not count. */
 const MAX_LOGGED = 96;
 const FIRST_SLOTS = 64;
 const FIRST_WORDS = 128;
-/** Tables are half full at most: honest subjects practically never need so many steps. */
+/** The probe limit. Tables are at most half full, so only crafted subjects reach it. */
 const MAX_STEPS = 64;
-/** Of a slot: the hash, and where its record begins. A record never begins at 0, which stands for a free slot. */
+/** A slot holds the hash and the record's offset. Offset 0 marks a free slot. */
 const SLOT_WORDS = 2;
-/** Of a record before its subject: the number of its value, the version up to which that is right, the length. */
+/** A record starts with its value's index, the version it is valid for, and the subject length. */
 const HEAD_WORDS = 3;
-/** A record with its slots and its place among the values, without its subject. */
+/** The memory of a record, its slots and its value reference, excluding the subject. */
 const RECORD_BYTES = 48;
-/** From so many subjects on, a new one must come twice. */
-const ADMITS_ALL = 8192;
-/** Versions stand in a word. */
+/** Above this many entries, a subject is admitted only on its second use. */
+const MAX_UNFILTERED = 8192;
+/** A version must fit in a signed 32-bit word. */
 const MAX_VERSION = 0x7fffffff;
-/** Never written: an account that nobody publishes in keeps no table. */
+/** The shared, read-only empty table, so that an idle account allocates none. */
 const NOTHING = new Int32Array(SLOT_WORDS);
 
 /**
- * Among a hundred thousand subjects a look-up is nothing but waits for memory. So it reads two places, and what they
- * stand in is small: no object is made for a subject.
+ * One generation of the cache. With many subjects, memory latency dominates a lookup, so it reads
+ * just two compact typed arrays and uses no object per subject.
  */
 class Generation<V> {
-  /** Stands for it in what may outlive it. */
+  /** Identifies the generation without keeping its tables in memory. */
   readonly id: object = {};
   count = 0;
   weight = 0;
   #slots = NOTHING;
   #mask = 0;
-  /** Records in the order in which their subjects came, and the same memory as bytes. */
+  /** The records in insertion order. `#bytes` is a byte view of the same memory. */
   #words = NOTHING;
   #bytes = new Uint8Array(NOTHING.buffer);
   #used = 1;
   readonly #values: (V | null)[] = [];
 
-  /** Where the subject's record begins; 0: there is none. */
+  /** Returns the offset of the subject's record, or 0 if there is none. */
   find({ hash, bytes, subjectStart, subjectEnd }: SubjectBytes): number {
     const slots = this.#slots;
     const mask = this.#mask;
@@ -106,7 +105,7 @@ class Generation<V> {
     this.#words[record + 1] = version;
   }
 
-  /** Makes a record; returns where it begins. */
+  /** Adds a record and returns its offset. */
   add({ hash, bytes, subjectStart, subjectEnd }: SubjectBytes): number {
     if (this.count * 2 >= this.#mask) this.#widen();
     const length = subjectEnd - subjectStart;
@@ -140,7 +139,7 @@ class Generation<V> {
   }
 }
 
-/** False: it took another's place, that of its hash or the first where it looked. */
+/** Puts a record in a slot. Returns false if it replaced one (same hash, or no free slot found). */
 function place(slots: Int32Array, mask: number, hash: number, record: number): boolean {
   const home = (hash ^ (hash >>> 15)) & mask;
   let slot = home;
@@ -161,7 +160,9 @@ function place(slots: Int32Array, mask: number, hash: number, record: number): b
 }
 
 export class MatchCache<V extends Sized> implements Ageing {
-  /** Another one after every change since it was kept: what was looked up before may not be right any more. */
+  /**
+   * A token that is replaced at the first change after `keepState`, to invalidate saved lookups.
+   */
   state: object = {};
   #isKept = false;
   misses = 0;
@@ -169,10 +170,10 @@ export class MatchCache<V extends Sized> implements Ageing {
   readonly #share: CacheShare;
   #young = new Generation<V>();
   #old: Generation<V> | null = null;
-  /** How many patterns with wildcards changed, and the last of them. */
+  /** The number of wildcard changes so far. `#changes` is a ring of the latest patterns. */
   #version = 0;
   #changes: Uint8Array[] = [];
-  /** Tells its subjects from those of other caches among all that came once. */
+  /** Separates this cache's subjects from those of other caches in the shared `SeenOnce` filter. */
   #salt: number;
 
   constructor(key: HashKey, share: CacheShare) {
@@ -181,7 +182,7 @@ export class MatchCache<V extends Sized> implements Ageing {
     this.#salt = share.seen.newSalt();
   }
 
-  /** The state, for whoever compares it later. */
+  /** Returns the state token, which the caller compares with `state` to detect later changes. */
   keepState(): object {
     this.#isKept = true;
     return this.state;
@@ -205,26 +206,26 @@ export class MatchCache<V extends Sized> implements Ageing {
     return this.#young.weight;
   }
 
-  /** What is known for a subject, as long as it is right. */
+  /** Returns the cached value, or null if it is missing or stale. */
   get(subject: SubjectBytes): V | null {
     const young = this.#young;
     const record = young.find(subject);
     if (record === 0) return this.#getOld(subject);
     const version = young.versionAt(record);
     if (version !== this.#version) {
-      if (!this.#isRight(version, subject)) return null;
+      if (!this.#isValid(version, subject)) return null;
       young.put(record, young.valueAt(record), this.#version);
     }
     return young.valueAt(record);
   }
 
-  /** Keeps a subject's value; false where the subject has yet to come again. */
+  /** Caches a value. Returns false if the subject is not admitted until its second use. */
   set(subject: SubjectBytes, value: V): boolean {
     const young = this.#young;
     let record = young.find(subject);
     let weight = 0;
     if (record === 0) {
-      if (this.count >= ADMITS_ALL && !this.#share.seen.cameBefore(subject.hash ^ this.#salt))
+      if (this.count >= MAX_UNFILTERED && !this.#share.seen.cameBefore(subject.hash ^ this.#salt))
         return false;
       record = young.add(subject);
       weight = RECORD_BYTES + subject.subjectEnd - subject.subjectStart;
@@ -234,14 +235,14 @@ export class MatchCache<V extends Sized> implements Ageing {
     return true;
   }
 
-  /** A value that is held holds so many bytes more. */
+  /** Accounts for a cached value that grew by `bytes`. */
   grow(bytes: number): void {
     if (bytes === 0) return;
     this.#young.weight += bytes;
     this.#share.grew(this, bytes);
   }
 
-  /** The values of all subjects that match this one are not right any more. */
+  /** Invalidates the entries of all subjects that match `pattern`. */
   forget(pattern: Latin1): void {
     this.#changed();
     if (this.count === 0) return;
@@ -284,7 +285,7 @@ export class MatchCache<V extends Sized> implements Ageing {
       return null;
     }
     const value = old.valueAt(record);
-    if (value === null || !this.#isRight(old.versionAt(record), subject)) return null;
+    if (value === null || !this.#isValid(old.versionAt(record), subject)) return null;
     const young = this.#young;
     young.put(young.add(subject), value, this.#version);
     const length = subject.subjectEnd - subject.subjectStart;
@@ -293,7 +294,7 @@ export class MatchCache<V extends Sized> implements Ageing {
   }
 
   /** Whether no pattern that changed after `version` matches the subject. */
-  #isRight(version: number, { bytes, subjectStart, subjectEnd }: SubjectBytes): boolean {
+  #isValid(version: number, { bytes, subjectStart, subjectEnd }: SubjectBytes): boolean {
     if (this.#version - version > CHANGE_LOG) return false;
     for (let v = version + 1; v <= this.#version; v++) {
       const pattern = this.#changes[v % CHANGE_LOG] as Uint8Array;
@@ -303,7 +304,7 @@ export class MatchCache<V extends Sized> implements Ageing {
   }
 }
 
-/** A pattern that matches as much or more. */
+/** Shortens a long pattern to one that matches a superset of its subjects. */
 function shortened(pattern: Latin1): Latin1 {
   if (pattern.length <= MAX_LOGGED) return pattern;
   return `${pattern.slice(0, pattern.lastIndexOf(".", MAX_LOGGED - 2) + 1)}>` as Latin1;

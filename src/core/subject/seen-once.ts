@@ -1,10 +1,11 @@
-/** Hashes that came once, by four bits of one word each, and after how many of them all are forgotten. */
+/** A Bloom filter that tells the match caches whether a subject has been published before. */
 const SEEN_WORDS = 1 << 17;
 const MAX_SEEN = SEEN_WORDS * 2;
 
 /**
- * Subjects that came once, of all caches of a server: its half megabyte does not grow with their number. One in a thousand is taken
- * for another, which costs a record.
+ * One 512 KB filter serves all caches of a server. Each hash sets four bits of one word, and the
+ * filter resets after `MAX_SEEN` hashes. About one lookup in a thousand is a false positive, which
+ * only costs a cache record.
  */
 export class SeenOnce {
   #seen: Uint32Array | null = null;

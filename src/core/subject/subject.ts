@@ -1,10 +1,10 @@
 /**
- * Subjects as latin1 strings: validity, literals, matching. The rules are in the client protocol's section on
- * subjects: tokens split at ".", `*` and `>` are wildcards only as whole tokens, comparison is bytewise.
+ * Validates and matches subjects. Tokens are separated by ".", `*` and `>` are wildcards only as
+ * whole tokens, and comparison is bytewise.
  */
 import { type Latin1, utf8ToLatin1 } from "../bytes/ascii.ts";
 
-/** More than the control line of a client has room for; a leaf link's has room for more. */
+/** More tokens than fit in a client's control line. Only a server link can exceed it. */
 export const MAX_TOKENS = 2048;
 
 const WHITE = /[ \t\n\r\f]/;
@@ -42,14 +42,14 @@ export function hasWildcard(subject: string): boolean {
   return false;
 }
 
-/** No pattern matches such a subject. */
+/** Whether the subject has an empty token. No pattern matches such a subject. */
 export function hasEmptyToken(subject: string): boolean {
   return (
     subject === "" || subject.startsWith(".") || subject.endsWith(".") || subject.includes("..")
   );
 }
 
-/** Whether a client that asked for checks may publish to it. */
+/** Whether a client in pedantic mode may publish to the subject. */
 export function isPublishable(subject: string): boolean {
   return isValidInterest(subject) && !hasWildcard(subject);
 }
@@ -61,7 +61,7 @@ export function isValidLiteral(subject: string): boolean {
 
 /** Whether every subject that `narrow` stands for is covered by `wide`; both may hold wildcards. */
 export function isSubset(narrow: Latin1, wide: Latin1): boolean {
-  // Nothing is split: a message asks for each of its receivers, and only as much of it is read as `wide` has.
+  // Avoid splitting: this runs per receiver, and reads only as many tokens as `wide` has.
   for (let [mine, at] = [0, 0]; mine <= narrow.length;) {
     const end = tokenEnd(wide, at);
     const wildcard = end === at + 1 ? wide.charAt(at) : "";
@@ -94,7 +94,7 @@ export function areTokensWithin(narrow: readonly string[], wide: readonly string
   return narrow.length === wide.length;
 }
 
-/** `isSubset` for patterns as text: of a configuration or a token. */
+/** `isSubset` for Unicode patterns, such as those in a configuration or a JWT. */
 export function isTextSubset(narrow: string, wide: string): boolean {
   return isSubset(utf8ToLatin1(narrow), utf8ToLatin1(wide));
 }

@@ -1,6 +1,6 @@
 /**
- * The subscriptions of one account by subject, asked only when the match cache misses. Literal subjects are found by hash,
- * patterns in a trie:
+ * The subscriptions of one account by subject, consulted only on a match cache miss. Literal
+ * subjects are in a hash table and patterns in a trie:
  *
  *            root
  *           /    \
@@ -8,10 +8,9 @@
  *        /   \     \
  *       *     >    "bar"       values are at the node of their last token
  *
- * Invariants: a node without values and children is removed, and none keeps anything of a pattern that has gone;
- * order among values is insertion order. Nothing here
- * recurses: how many tokens a subject has is up to a peer. Subjects are latin1 strings that the caller has
- * checked. Bench: `bench/` rows with many subjects.
+ * Empty nodes are removed, and no node retains the string of a removed pattern. Values keep their
+ * insertion order. Nothing recurses, because peers choose the number of tokens. The caller
+ * validates the subjects.
  */
 import { latin1, type Latin1, latin1Bytes } from "../bytes/ascii.ts";
 import { effort } from "../contract/effort.ts";
@@ -19,16 +18,16 @@ import { each, type Task } from "../contract/task.ts";
 import { hasEmptyToken, hasWildcard } from "./subject.ts";
 import { TextMap } from "./text-map.ts";
 
-/** From this many values on a node finds them by hash, so that they may leave in any order. */
+/** Above this many values, a node uses a `Set` so that removal takes constant time. */
 const MANY = 16;
 
-/** Measured on V8 with 64-bit pointers. */
+/** The memory of one trie node, measured on V8 with 64-bit pointers. */
 const NODE_BYTES = 128;
 
-/** From this length on, V8 makes a part of a string a view that keeps all of it. */
-const VIEW_LEAST = 13;
+/** V8 makes a substring of this length or more a view that keeps the whole parent in memory. */
+const MIN_VIEW_LENGTH = 13;
 
-/** What the nodes of a subject take at most: a pattern has one for each token, with its text. */
+/** An upper estimate of the trie memory for a subject: one node per token, plus the text. */
 export function nodeBytes(subject: Latin1): number {
   if (!hasWildcard(subject)) return 0;
   let bytes = subject.length;
@@ -36,24 +35,24 @@ export function nodeBytes(subject: Latin1): number {
   return bytes;
 }
 
-/** A node may outlive the pattern that it was made for. */
+/** Copies a token, because its node may outlive the pattern string that it was sliced from. */
 function detached(token: string): string {
-  return token.length < VIEW_LEAST ? token : latin1(latin1Bytes(token), 0, token.length);
+  return token.length < MIN_VIEW_LENGTH ? token : latin1(latin1Bytes(token), 0, token.length);
 }
 
 /** The values of one pattern. */
 export interface Bucket<T> {
   readonly values: Iterable<T>;
   readonly size: number;
-  /** Another number with every change, and no other bucket's. */
+  /** A version number that changes with every modification and is unique across buckets. */
   readonly stamp: number;
-  /** What a reader worked out of the values; every change takes it away, and what it holds. */
+  /** Data that a reader derived from the values. Every modification resets it to null. */
   summary: object | null;
 }
 
 const NO_VALUES: never[] = [];
 
-/** Most patterns have one value: no list is made for it. */
+/** A bucket that allocates no list for a single value, which is the common case. */
 class Values<T> implements Bucket<T> {
   single: T | null = null;
   several: T[] | Set<T> | null = null;
@@ -64,7 +63,7 @@ class Values<T> implements Bucket<T> {
     return this.several ?? (this.single === null ? NO_VALUES : [this.single]);
   }
 
-  /** For walks in which values may go: none that stays is left out. */
+  /** The values, in a form that is safe to iterate while some are removed. */
   get stable(): Iterable<T> {
     const { several } = this;
     return Array.isArray(several) ? [...several] : this.values;
@@ -105,7 +104,7 @@ class Values<T> implements Bucket<T> {
   }
 }
 
-/** Most nodes have one child of a literal token: it stands in `only`, and no map is made for it. */
+/** A trie node. The common single literal child is stored in `only`, without a map. */
 class TrieNode<T> extends Values<T> {
   token = "";
   only: TrieNode<T> | null = null;
@@ -123,7 +122,7 @@ class TrieNode<T> extends Values<T> {
     );
   }
 
-  /** Its child with its token, if it has one and nothing else. */
+  /** The only child with its token, or null if the node has values or other children. */
   get soleChild(): [string, TrieNode<T>] | null {
     const { only, partial } = this;
     if (this.size > 0 || this.next !== null || this.full !== null) return null;
@@ -135,7 +134,7 @@ class TrieNode<T> extends Values<T> {
     return this.only !== null || this.next !== null;
   }
 
-  /** The child of a token that a published subject has. */
+  /** The child for a literal token. */
   literal(token: string): TrieNode<T> | null {
     if (this.only !== null) return this.token === token ? this.only : null;
     return this.next?.get(token) ?? null;
@@ -178,7 +177,7 @@ class TrieNode<T> extends Values<T> {
 }
 
 export class Sublist<T> {
-  /** Most literal subjects have one value: it stands there by itself. */
+  /** The values by literal subject. A single value is stored directly, without a bucket. */
   readonly #literals = new TextMap<T | Values<T>>();
   readonly #numberOf: (value: T) => number;
   #root = new TrieNode<T>();
@@ -189,7 +188,7 @@ export class Sublist<T> {
   /** Walks of the trie, i.e. misses of the cache above. */
   matches = 0;
 
-  /** `numberOf`: a number that no other value has. */
+  /** `numberOf` must return a unique number for each value. */
   constructor(numberOf: (value: T) => number = Number) {
     this.#numberOf = numberOf;
   }
@@ -198,7 +197,7 @@ export class Sublist<T> {
     return this.#count;
   }
 
-  /** Whether there are values of this very subject, which is no pattern. */
+  /** Whether any value is stored under exactly this literal subject. */
   hasLiteral(subject: Latin1): boolean {
     return this.#literals.has(subject);
   }
@@ -226,7 +225,7 @@ export class Sublist<T> {
     }
   }
 
-  /** What stands at a literal subject, with room for more values and for a stamp of its own. */
+  /** Returns the bucket of a literal subject, first converting a directly stored value to one. */
   #several(subject: Latin1, known: T | Values<T>): Values<T> {
     if (known instanceof Values) return known;
     const values = this.#alone(known);
@@ -234,11 +233,11 @@ export class Sublist<T> {
     return values;
   }
 
-  /** The values of a literal subject that has one. */
+  /** Wraps a directly stored value in a bucket. */
   #alone(value: T): Values<T> {
     const values = new Values<T>();
     values.add(value);
-    // Not the number of any change.
+    // A negative stamp cannot collide with the stamp of any modification.
     values.stamp = -1 - this.#numberOf(value);
     return values;
   }
@@ -263,14 +262,14 @@ export class Sublist<T> {
     return true;
   }
 
-  /** The values of this very pattern or subject. */
+  /** The values stored under exactly this pattern or subject. */
   bucket(subject: Latin1): Bucket<T> | null {
     const literal = this.#literals.get(subject);
     if (literal !== undefined) return literal instanceof Values ? literal : this.#alone(literal);
     return hasWildcard(subject) ? (this.#path(subject.split(".")).at(-1) ?? null) : null;
   }
 
-  /** The nodes from the root to the one of this pattern; none: there is no such pattern. */
+  /** The nodes from the root to this pattern's node, or an empty list if it has none. */
   #path(tokens: readonly string[]): TrieNode<T>[] {
     let node: TrieNode<T> | null = this.#root;
     const path = [node];
@@ -282,7 +281,7 @@ export class Sublist<T> {
     return path;
   }
 
-  /** A value of this pattern has changed. */
+  /** Marks the bucket of `subject` as modified, after one of its values changed. */
   touch(subject: Latin1): void {
     const literal = this.#literals.get(subject);
     const values =
@@ -292,7 +291,7 @@ export class Sublist<T> {
     values?.changed(++this.#lastStamp);
   }
 
-  /** Takes out all values of which `isGone` holds, wherever they are: for what `remove` could not do. */
+  /** Rebuilds the list without the values that satisfy `isGone`, for when `remove` has failed. */
   purge(isGone: (value: T) => boolean): void {
     const old = [...this.#entries()];
     this.#literals.clear();
@@ -301,7 +300,7 @@ export class Sublist<T> {
     for (const [subject, value] of old) if (!isGone(value)) this.insert(subject as Latin1, value);
   }
 
-  /** Appends to `found` every value whose subject matches this literal one (taken token by token as it is). */
+  /** Appends to `found` every value whose subject matches. Wildcards in `subject` are literal. */
   match(subject: Latin1, found: T[]): T[] {
     for (const { values, size } of this.buckets(subject)) {
       for (const value of values) found.push(value);
@@ -310,7 +309,7 @@ export class Sublist<T> {
     return found;
   }
 
-  /** The same in steps, for monitoring: a hundred thousand patterns may match one subject, or nearly. */
+  /** An interruptible `match` for monitoring, since very many patterns may match one subject. */
   *eachMatching(subject: Latin1, visit: (value: T) => void): Task {
     if (hasEmptyToken(subject)) return;
     yield* each(this.#matching(subject), (value) => {
@@ -318,7 +317,7 @@ export class Sublist<T> {
     });
   }
 
-  /** Null for each node on the way. */
+  /** Yields the matching values, and null for each visited node so that the task can pause. */
   *#matching(subject: Latin1): Generator<T | null> {
     const tokens = subject.split(".");
     const open: [TrieNode<T> | null, number][] = [[this.#root, 0]];
@@ -335,10 +334,10 @@ export class Sublist<T> {
     if (literal !== undefined) yield* literal instanceof Values ? literal.stable : [literal];
   }
 
-  /** What `match` finds, as it lies there, in buckets that are not empty: what it costs does not grow with the number of values. */
+  /** The non-empty buckets that match. Unlike `match`, its cost is independent of their sizes. */
   buckets(subject: Latin1): Bucket<T>[] {
     this.matches++;
-    // As in nats-server's tokenizer for publishing.
+    // As in nats-server, a subject with an empty token matches nothing.
     if (hasEmptyToken(subject)) return [];
     const found: Values<T>[] = this.#patterns(subject);
     const literal = this.#literals.size === 0 ? undefined : this.#literals.get(subject);
@@ -347,10 +346,10 @@ export class Sublist<T> {
     return found;
   }
 
-  /** A subject is taken apart only as far as patterns go with it: most that are looked up here match none. */
+  /** Finds the matching trie nodes. Tokens are split lazily, as most subjects match no pattern. */
   #patterns(subject: string): TrieNode<T>[] {
     const found: TrieNode<T>[] = [];
-    /** Branches to be taken later: nodes, and where the rest of the subject begins. */
+    /** The branches still to visit, each with the offset of the remaining subject. */
     let branches: [TrieNode<T>, number][] | null = null;
     let node: TrieNode<T> | null = this.#root;
     let at = 0;
@@ -382,7 +381,7 @@ export class Sublist<T> {
     }
   }
 
-  /** Whether one of the patterns has subjects in common with this one. Literal subjects are not looked at. */
+  /** Whether any stored wildcard pattern overlaps `pattern`. Literal subjects are ignored. */
   collides(pattern: Latin1): boolean {
     let nodes = [this.#root];
     for (const token of pattern.split(".")) {
@@ -420,7 +419,7 @@ function push<T>(found: TrieNode<T>[], node: TrieNode<T>): void {
   if (node.size > 0) found.push(node);
 }
 
-/** Goes on where it was, also if there are other nodes by then. */
+/** Yields every value with its subject. The trie may be modified between steps. */
 function* walk<T>(root: TrieNode<T>): IterableIterator<[string, T]> {
   const open = [{ prefix: "", nodes: childrenOf(root) }];
   for (let last = open.at(-1); last !== undefined; last = open.at(-1)) {
@@ -431,7 +430,7 @@ function* walk<T>(root: TrieNode<T>): IterableIterator<[string, T]> {
     }
     let [token, node] = next.value;
     let subject = last.prefix + token;
-    // Thousands of tokens may follow each other without a branch: those need no place to go on from.
+    // Skip along unbranched chains, which can be thousands of tokens long, without stack entries.
     for (let sole = node.soleChild; sole !== null; sole = node.soleChild) {
       [token, node] = sole;
       subject += `.${token}`;

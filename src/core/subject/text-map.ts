@@ -1,19 +1,19 @@
 /**
- * Values by text, in the order in which they came: a `Map` for subjects.
+ * An insertion-ordered map with string keys, tuned for subjects.
  *
- * Members of a cluster tell each other of a hundred thousand at once, which takes half the time here. And V8 keeps a copy
- * of each text that a `Map` is asked for in vain, such as a subject that is published once, until its next full collection
- * (Node 26: 0.9 us each, and a table of 12 MB for a million).
+ * It inserts 100,000 subjects from a route in half the time of a `Map`. It also avoids V8's
+ * retention of every key that a `Map` lookup misses, which lasts until the next full collection (on
+ * Node 26, 0.9 µs per key and 12 MB per million).
  */
 import { hashText } from "../bytes/ascii.ts";
 import { LongTextMap } from "./long-text-map.ts";
 
-/** So few are looked at one by one, without an index. */
+/** Up to this many rows are searched linearly, without an index. */
 const FEW = 16;
 const LATER_ROWS = 64;
-/** Slots of the index for each row; with the rows a power of two. */
+/** Index slots per row. The number of rows is a power of two. */
 const SPARSE = 2;
-/** Honest texts practically never need so many steps; those that are made to collide go to a `Map`. */
+/** The probe limit. In practice only crafted keys reach it, and they overflow to `#overflow`. */
 const MAX_STEPS = 64;
 
 const NO_HASHES = new Int32Array(0);
@@ -21,18 +21,18 @@ const NO_HASHES = new Int32Array(0);
 export class TextMap<V> implements Iterable<[string, V]> {
   size = 0;
   #texts: string[] = [];
-  /** Undefined where the value has gone. */
+  /** The value of each row, or undefined for a deleted row. */
   #values: (V | undefined)[] = [];
-  /** Rows before this one are gone. */
+  /** All rows before this one are deleted. */
   #first = 0;
-  /** The hashes of the rows' texts; none as long as there are few. */
+  /** The hash of each row's key. Empty while the map is searched linearly. */
   #hashes = NO_HASHES;
-  /** By the lower bits of a hash: the upper ones, and below them its row and one more. 0: nothing ever stood there. */
+  /** Indexed by a hash's low bits. Holds its high bits and `row + 1`, or 0 in an unused slot. */
   #index = NO_HASHES;
-  /** Rows from this one on are not in the index yet: what nobody asks for needs no place there. */
-  #unseen = 0;
-  /** The rows of texts that found no slot in reach. */
-  #crowded: LongTextMap<number> | null = null;
+  /** The first row that is not in the index yet. Rows are indexed lazily, at the next lookup. */
+  #firstUnindexed = 0;
+  /** The rows of keys that found no free slot within `MAX_STEPS`. */
+  #overflow: LongTextMap<number> | null = null;
 
   get(text: string): V | undefined {
     const row = this.#row(text);
@@ -50,7 +50,7 @@ export class TextMap<V> implements Iterable<[string, V]> {
     return this;
   }
 
-  /** `set` for a text that is known not to be there. */
+  /** A faster `set` for a key that is known to be absent. */
   add(text: string, value: V): void {
     const rows = this.#texts.length;
     if (rows === Math.max(FEW, this.#hashes.length)) this.#makeRoom();
@@ -58,12 +58,12 @@ export class TextMap<V> implements Iterable<[string, V]> {
     this.size++;
   }
 
-  /** False: it was not there. */
+  /** Returns false if the key was absent. */
   delete(text: string): boolean {
     const row = this.#row(text);
     if (row < 0) return false;
     const values = this.#values;
-    this.#crowded?.delete(text);
+    this.#overflow?.delete(text);
     values[row] = undefined;
     this.#texts[row] = "";
     this.size--;
@@ -77,13 +77,13 @@ export class TextMap<V> implements Iterable<[string, V]> {
     this.#rebuild();
   }
 
-  /** Whoever comes meanwhile may be left out, and nobody who has gone comes up. */
+  /** Entries added during iteration may be skipped. Deleted entries are never yielded. */
   *values(): IterableIterator<V> {
     const texts = this.#texts;
     const values = this.#values;
     for (let row = this.#first; row < values.length; row++) {
       let value = values[row];
-      // The rows may have been outgrown since.
+      // The tables may have been rebuilt since the iteration started.
       if (value !== undefined && values !== this.#values) value = this.get(texts[row] as string);
       if (value !== undefined) yield value;
     }
@@ -111,7 +111,7 @@ export class TextMap<V> implements Iterable<[string, V]> {
         if (texts[row] === text && values[row] !== undefined) return row;
       return -1;
     }
-    while (this.#unseen < texts.length) this.#place(this.#unseen++);
+    while (this.#firstUnindexed < texts.length) this.#place(this.#firstUnindexed++);
     const index = this.#index;
     const hash = hashText(text);
     const mask = index.length - 1;
@@ -122,12 +122,12 @@ export class TextMap<V> implements Iterable<[string, V]> {
       const row = (word & mask) - 1;
       if (texts[row] === text && values[row] !== undefined) return row;
     }
-    return this.#crowded?.get(text) ?? -1;
+    return this.#overflow?.get(text) ?? -1;
   }
 
   #append(text: string, value: V): void {
     if (this.#hashes.length === 0) {
-      // Most connections have a few: there is no room to spare for them.
+      // Most connections have few subjects, so allocate arrays without spare capacity.
       this.#texts = [...this.#texts, text];
       this.#values = [...this.#values, value];
       return;
@@ -148,11 +148,11 @@ export class TextMap<V> implements Iterable<[string, V]> {
       index[slot] = (hash & ~mask) | (row + 1);
       return;
     }
-    this.#crowded ??= new LongTextMap();
-    this.#crowded.set(this.#texts[row] as string, row);
+    this.#overflow ??= new LongTextMap();
+    this.#overflow.set(this.#texts[row] as string, row);
   }
 
-  /** For as many rows again; without a new table for the rows where nobody has gone. */
+  /** Doubles the capacity. The rows are rebuilt only if some were deleted. */
   #makeRoom(): void {
     const hashes = this.#hashes;
     if (hashes.length === 0 || hashes.length > this.size) {
@@ -166,11 +166,11 @@ export class TextMap<V> implements Iterable<[string, V]> {
 
   #clearIndex(): void {
     this.#index = new Int32Array(this.#hashes.length * SPARSE);
-    this.#unseen = 0;
-    this.#crowded = null;
+    this.#firstUnindexed = 0;
+    this.#overflow = null;
   }
 
-  /** New tables for what is there, and for as much again. */
+  /** Compacts the live entries into new tables with twice the room they need. */
   #rebuild(): void {
     const [texts, values] = [this.#texts, this.#values];
     let rows = LATER_ROWS;
@@ -181,7 +181,6 @@ export class TextMap<V> implements Iterable<[string, V]> {
     this.#hashes = this.size < FEW ? NO_HASHES : new Int32Array(rows);
     this.#clearIndex();
     if (this.size === 0) return;
-    // Most of a large table may be gone.
     for (let row = 0; row < values.length; row++) {
       const value = values[row];
       if (value !== undefined) this.#append(texts[row] as string, value);

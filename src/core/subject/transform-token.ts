@@ -1,6 +1,6 @@
 /**
- * One token of a transform's destination: a literal, `$1`, or a call such as `{{split(1,-)}}`, with
- * nats-server's texts for what is wrong with it. Tokens are parsed from text; what they write has the core's form.
+ * Parses one token of a transform's destination: a literal, `$1`, or a call such as
+ * `{{split(1,-)}}`. The input is Unicode and the output `Latin1`. Errors match nats-server's.
  */
 
 import { type Latin1, utf8ToLatin1 } from "../bytes/ascii.ts";
@@ -16,7 +16,7 @@ export type TransformToken =
   /** `>`: the tokens that the source's `>` stands for. */
   | { readonly kind: "rest" };
 
-/** How a token is cut, at `size`. */
+/** The functions that cut a token at `size` characters. */
 const CUTS = {
   left: (token: string, size: number) => token.slice(0, size),
   right: (token: string, size: number) => token.slice(token.length - size),
@@ -49,7 +49,7 @@ const FUNCTIONS: readonly (readonly [FunctionName, readonly string[]])[] = [
   ["random", ["random"]],
 ];
 
-/** Names as written, each word capitalised or not. */
+/** Maps each accepted spelling to its function. Each word of a name may be capitalised. */
 const NAMES: ReadonlyMap<string, FunctionName> = new Map(
   FUNCTIONS.flatMap(([name, words]) =>
     spellings(words).map((text): [string, FunctionName] => [text, name]),
@@ -127,12 +127,12 @@ function integer(text: string): number | null {
   return number <= 0x7fffffff ? number : null;
 }
 
-/** Cuts a token as `splitfromleft` and its like do; a size that leaves nothing to cut leaves it whole. */
+/** Applies a cutting function such as `splitfromleft`. An out-of-range size has no effect. */
 export function cutToken(how: Cut, token: string, size: number): string {
   return size <= 0 || size >= token.length ? token : CUTS[how](token, size);
 }
 
-/** A first piece, and then others of `size`. */
+/** Splits a token into a piece of `first` characters followed by pieces of `size`. */
 function sliced(token: string, first: number, size: number): string {
   const pieces = [token.slice(0, first)];
   for (let i = first; i < token.length; i += size) pieces.push(token.slice(i, i + size));

@@ -1,9 +1,9 @@
 /**
- * Subject transforms: a source pattern and a destination template, compiled once. Mappings know all functions;
- * imports (`strict`) only the wildcard's, and must use every wildcard of the source.
+ * Compiles and applies subject transforms, which have a source pattern and a destination template.
+ * Mappings may use all functions. Imports (`strict`) may use only `wildcard`, and must use every
+ * wildcard of the source.
  *
- * Source and destination are text, as they were written; what is transformed has the core's form, so lengths and
- * positions count bytes. What a subject becomes is remembered by the callers on the path of messages; nothing here is.
+ * Subjects are `Latin1`, so lengths and positions count bytes. Callers cache the results.
  */
 import { type Latin1, latin1Bytes, utf8ToLatin1 } from "../bytes/ascii.ts";
 import { fnv1a } from "./hash.ts";
@@ -17,16 +17,16 @@ import {
 } from "./transform-token.ts";
 
 /**
- * How long a subject of `length` may become under `renamed_subject`. One that is longer already may get a prefix, but is
- * never multiplied: the result of one step is the input of the next.
+ * The maximum result length for a subject of `length` under the `renamed_subject` limit. A subject
+ * that is already longer may gain a prefix but not multiply, because transforms can be chained.
  */
-export const longestRenamed = (length: number, bound: number): number =>
-  Math.max(bound, length + (bound >> 2));
+export const longestRenamed = (length: number, limit: number): number =>
+  Math.max(limit, length + (limit >> 2));
 
 export class SubjectTransform {
   readonly source: string;
   readonly destination: string;
-  /** False where `{{random}}` makes two results of one subject differ. */
+  /** False if the destination uses `{{random}}`, so results must not be cached. */
   readonly isConstant: boolean;
   readonly #from: readonly string[];
   readonly #to: readonly TransformToken[];
@@ -43,13 +43,13 @@ export class SubjectTransform {
   }
 
   /**
-   * What a subject that matches the source becomes. A destination may use one token again and again: null if the result
-   * is too long for `bound`, or if its functions would go through twice as many bytes.
+   * Transforms a subject that matches the source. A destination can repeat a token many times, so
+   * this returns null if the result exceeds `limit` or its functions would read twice that length.
    */
-  apply(subject: Latin1, random: () => number, bound: number): Latin1 | null {
+  apply(subject: Latin1, random: () => number, limit: number): Latin1 | null {
     const tokens = subject.split(".");
     const made: string[] = [];
-    let room = longestRenamed(subject.length, bound) + 1;
+    let room = longestRenamed(subject.length, limit) + 1;
     let toRead = 2 * room;
     for (const token of this.#to) {
       toRead -= this.#readBy(token, subject, tokens);
@@ -62,7 +62,7 @@ export class SubjectTransform {
     return made.join(".") as Latin1;
   }
 
-  /** Bytes that a function goes through, although its result may be short. */
+  /** The bytes that a function must read, which can be far more than it writes. */
   #readBy(token: TransformToken, subject: string, tokens: readonly string[]): number {
     if (token.kind === "split") return this.#wildcard(token.at, tokens).length;
     if (token.kind !== "partition") return 0;
@@ -75,8 +75,8 @@ export class SubjectTransform {
   }
 
   /**
-   * The pattern of source subjects for a pattern of results, which must lie within `destinationPattern`; null
-   * if there is none. Only for transforms that are strict.
+   * Maps a pattern of results back to a pattern of source subjects, or null if there is none. The
+   * transform must be strict, and `pattern` must be a subset of its `destinationPattern`.
    */
   reverse(pattern: Latin1): Latin1 | null {
     const tokens = pattern.split(".");
@@ -144,7 +144,7 @@ export class SubjectTransform {
   }
 }
 
-/** Compiles a transform, or says in nats-server's words why that cannot be done. */
+/** Compiles a transform, or returns nats-server's error text. */
 export function compileTransform(
   source: string,
   destination: string,
