@@ -1,11 +1,11 @@
-/** Logins whose connections are gone must not keep all that these said for as long as their verdict takes. */
+/** Schedules the cleanup of pending logins whose connections have closed, to free their input. */
 
 const SWEEP_EVERY = 64;
 
-/** Returns what to call for each login that begins to wait: `sweep` runs seldom enough that it may look at all of them. */
+/** Returns a function to call for each new pending login. Every 64th call runs `sweep`. */
 export function sweeper(sweep: () => void): () => void {
-  let asked = 0;
+  let calls = 0;
   return () => {
-    if (++asked % SWEEP_EVERY === 0) sweep();
+    if (++calls % SWEEP_EVERY === 0) sweep();
   };
 }

@@ -4,7 +4,7 @@
  */
 import type { LinkId, LogLevel, Millis, WallTime } from "../core/index.ts";
 
-/** Who waits for a verdict. */
+/** The source of a login, used to queue password checks fairly and to drop abandoned ones. */
 export interface LoginOrigin {
   readonly host: string;
   readonly isWaiting?: () => boolean;
@@ -14,7 +14,7 @@ export interface LoginOrigin {
 /** Cryptography and the clock. Keys, seeds and signatures are raw bytes (32, 32 and 64 of them). */
 export interface Crypto {
   verifyEd25519(publicKey: Uint8Array, signature: Uint8Array, data: Uint8Array): boolean;
-  /** The same in another thread: calls `done` once, never from inside this call. Absent: there is no other. */
+  /** Verifies on another thread and calls `done` once, asynchronously. Absent without threads. */
   verifyEd25519Later?(
     publicKey: Uint8Array,
     signature: Uint8Array,
@@ -27,19 +27,19 @@ export interface Crypto {
   /** The X25519 public key of a seed. */
   curvePublicKey(seed: Uint8Array): Uint8Array;
   /**
-   * Calls `done` once, never from inside this call: the work belongs in another thread. Each address has its share,
-   * and nothing is compared for who has gone.
+   * Compares on another thread and calls `done` once, asynchronously. Source addresses are served
+   * fairly, and logins whose connection has closed are skipped.
    */
   bcryptCompare(plain: string, hash: string, from: LoginOrigin, done: (ok: boolean) => void): void;
-  /** False at once if the lengths differ; otherwise in constant time. */
+  /** Compares in constant time, except that different lengths return false immediately. */
   timingSafeEqual(a: Uint8Array, b: Uint8Array): boolean;
   sha256(data: Uint8Array): Uint8Array;
   randomBytes(length: number): Uint8Array;
-  /** The date, by the machine's clock: for what tokens say. */
+  /** The wall-clock time, for comparing with the times in JWTs. */
   now(): WallTime;
-  /** A clock that nobody sets: for how long something took or lasts. */
+  /** A monotonic clock, for measuring durations. */
   elapsed(): Millis;
 }
 
-/** One log line about a link; null for a line of the server's own. */
+/** Logs a line about a link, or about the server if `link` is null. */
 export type AuthLog = (level: LogLevel, link: LinkId | null, text: string) => void;

@@ -1,3 +1,5 @@
+/** The exports of the authentication layer. */
+
 export type { LoginOrigin, AuthLog, Crypto } from "./crypto.ts";
 export { ConfigAuthenticator } from "./users/config-authenticator.ts";
 export {

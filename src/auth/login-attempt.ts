@@ -1,6 +1,6 @@
 /**
- * One login on its way to a verdict: the request, the credentials as they are amended (an assumed
- * `no_auth_user`, a user taken from a certificate), and how users are named in logs and monitoring.
+ * The state of a login in progress, the helpers that accept or reject it, and the user names shown
+ * in logs and monitoring.
  */
 import type {
   AcceptedUser,
@@ -20,26 +20,26 @@ import { decodePublicKey } from "./keys/nkeys.ts";
 export interface LoginAttempt {
   readonly request: AuthRequest;
   credentials: Credentials;
-  /** The name, nkey or JWT subject that was found, whether or not its proof was good; for auth callout. */
+  /** The matched name, nkey or JWT subject, even if authentication failed. Auth callout uses it. */
   userId: string;
   /** The public key of a verified user JWT. */
   publicKey: string;
-  /** What that token calls its user. */
+  /** The `name` claim of the user JWT. */
   nameTag: string;
   tags: readonly string[];
   proxyKey: string;
   proxyRequired: boolean;
 }
 
-/** A verdict with what auth callout must know about how it came to be. */
+/** A verdict with the context that auth callout needs. */
 export interface Decision {
   readonly verdict: AuthVerdict;
   readonly attempt: LoginAttempt;
-  /** False for links that were decided by `leafnodes { authorization {} }`: no callout for those. */
+  /** Whether auth callout may override it. False for `leafnodes { authorization {} }` logins. */
   readonly delegable: boolean;
 }
 
-/** What a decision may still have to wait for. */
+/** Receives a decision that is made asynchronously. */
 export type Decide = (decision: Decision) => void;
 
 export function newAttempt(request: AuthRequest, credentials: Credentials): LoginAttempt {
@@ -58,7 +58,7 @@ export function newAttempt(request: AuthRequest, credentials: Credentials): Logi
 const MAX_NAME = 4096;
 const NO_LIMITS = { maxPayload: -1, maxSubscriptions: -1 } as const;
 
-/** Lets in who proved to be `identity`; `details` overrides the plain answer of configured users. */
+/** Accepts a login as `identity`. `details` overrides the defaults of the resulting user. */
 export function accept(
   attempt: LoginAttempt,
   identity: string,
@@ -89,7 +89,7 @@ export function refuse(
   reason: ClosedState = "Authentication Failure",
 ): RefusedUser {
   const { credentials, publicKey } = attempt;
-  // A refused JWT has no key to show at first login, and then nothing is shown.
+  // A JWT that is rejected at its first login has no verified key, so no name is logged.
   const named = rawUser(credentials, publicKey) !== "";
   return {
     ok: false,
@@ -122,19 +122,19 @@ function describeUser(credentials: Credentials, publicKey: string): string {
   return 'Token "[REDACTED]"';
 }
 
-/** A stranger chooses it: a few packed bytes are not to become a line of 200 KB. */
+/** Quotes an untrusted name, truncated so that a small compressed CONNECT cannot flood the log. */
 function quoteName(name: string): string {
   return quoteText(name.length > MAX_NAME ? `${name.slice(0, MAX_NAME)}...` : name);
 }
 
-/** The warning about a user named in CONNECT where the certificate names it. */
+/** Warns if CONNECT names a user although the certificate determines the user. */
 export function warnOfConnectUser(attempt: LoginAttempt, log: AuthLog): void {
   const { user } = attempt.credentials;
   if (user === "") return;
   log("warn", null, `User ${quoteName(user)} found in connect proto, but user required from cert`);
 }
 
-/** What trusted proxies say about a connection. */
+/** Checks whether a connection came through a trusted proxy. */
 export class ProxyCheck {
   readonly #keys: readonly string[];
   readonly #crypto: Crypto;
@@ -150,7 +150,7 @@ export class ProxyCheck {
     return this.#keys.length > 0;
   }
 
-  /** Notes the proxy's key on the attempt; answers a refusal if its signature is none of a trusted key. */
+  /** Records the key of the proxy that signed the nonce. Rejects the login if it is not trusted. */
   identify(attempt: LoginAttempt): RefusedUser | null {
     const { proxySig } = attempt.credentials;
     const { nonce, link } = attempt.request;

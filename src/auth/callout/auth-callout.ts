@@ -1,8 +1,8 @@
 /**
- * Auth callout: after the ordinary decision a service is asked about the login and may overrule it, in either
- * direction. One question is one row in a table until its answer or its timeout, whichever comes first.
+ * Auth callout: after normal authentication, an external service may accept or reject the login.
+ * Each request stays pending until its response arrives or it times out.
  *
- * The server must bring messages on a question's reply subject back by `onResponse`.
+ * The server must pass messages on a request's reply subject to `onResponse`.
  */
 import type {
   AcceptedUser,
@@ -19,7 +19,7 @@ import {
   encodeRequest,
   readResponse,
   type CalloutServer,
-  type Question,
+  type CalloutQuery,
 } from "./callout-messages.ts";
 import { CALLOUT_SUBJECT, withhold } from "./callout-denials.ts";
 import type { AccountClaims } from "../claims/account.ts";
@@ -40,13 +40,13 @@ import { grantUser, typeAdmitted } from "../operator/user-grant.ts";
 import { GLOBAL_ACCOUNT } from "../users/users.ts";
 import { sweeper } from "../abandoned-logins.ts";
 
-/** The header of sealed requests: the server's public curve key. */
+/** The header that carries the server's public curve key in encrypted requests. */
 export const CALLOUT_XKEY_HEADER = "Nats-Server-Xkey";
 
 /** `authorization { auth_callout {} }`. */
 export interface CalloutOptions {
   readonly issuer: string;
-  /** "" stands for `$G`. */
+  /** The account that the service runs in; "" means `$G`. */
   readonly account: string;
   readonly authUsers: readonly string[];
   /** A public curve key, or "". */
@@ -59,7 +59,7 @@ export interface CalloutRequest {
   readonly subject: string;
   readonly payload: Uint8Array;
   readonly reply: string;
-  /** The value of `Nats-Server-Xkey`; "": no headers. */
+  /** The value of the `Nats-Server-Xkey` header, or "" to send no headers. */
   readonly xkey: string;
 }
 
@@ -70,22 +70,22 @@ export interface CalloutWorld {
   /** The seed of the server's nkey (`SN…`), and its curve key. */
   readonly seed: string;
   readonly curve: CurveKey;
-  /** `authorization.timeout`: how long an answer may take. */
+  /** How long to wait for a response (`authorization.timeout`). */
   readonly timeout: Millis;
   server(): CalloutServer;
-  /** "" = none. */
+  /** The name of the system account, or "" if there is none. */
   readonly systemAccount: string;
   /** Whether a configured account of this name exists. */
   hasAccount(name: string): boolean;
-  /** A fresh reply subject. */
+  /** Returns a new, unique reply subject. */
   newReply(): string;
-  /** May be called inside `authenticate`; must not call back from inside. */
+  /** May be called during `authenticate`, so it must not deliver the response synchronously. */
   publishRequest(request: CalloutRequest): void;
-  /** Calls `fire` once after the delay, unless the returned function was called before. */
+  /** Calls `fire` once after the delay. Returns a function that cancels the timer. */
   startTimer(delay: Millis, fire: () => void): () => void;
 }
 
-/** The ordinary authentication that callout comes after. */
+/** The authenticator that runs before the callout. */
 export type CalloutBase =
   | {
       readonly mode: "config";
@@ -94,23 +94,23 @@ export type CalloutBase =
     }
   | { readonly mode: "operator"; readonly auth: OperatorAuthenticator };
 
-/** A refusal whose account event gives another reason than the close. */
+/** A rejection with the details for the authentication error event. */
 export interface CalloutRefusal extends RefusedUser {
-  /** "" after a timeout. */
+  /** The reason that the event reports, or "" after a timeout. */
   readonly eventReason: string;
-  /** The account that hears of it. */
+  /** The account in which the event is published. */
   readonly eventAccount: string;
 }
 
 type Later = (verdict: AuthVerdict) => void;
 
-interface Pending extends Question {
+interface Pending extends CalloutQuery {
   readonly later: Later;
   readonly callout: AccountClaims | null;
   readonly stopTimer: () => void;
 }
 
-/** The user, where it goes, and by which rights. */
+/** A user from a callout response, with its target account and effective rights. */
 interface Placement {
   readonly user: UserClaims;
   readonly rights: UserRights;
@@ -124,19 +124,19 @@ export class CalloutAuthenticator implements Authenticator {
   #base: CalloutBase;
   readonly #world: CalloutWorld;
   readonly #pending = new Map<string, Pending>();
-  readonly #asked = sweeper(() => this.#sweep());
+  readonly #sweepOccasionally = sweeper(() => this.#sweep());
 
   constructor(base: CalloutBase, world: CalloutWorld) {
     this.#base = base;
     this.#world = world;
   }
 
-  /** After a reload: other users come first, and questions that wait go on. */
+  /** Replaces the base authenticator after a reload. Pending requests continue. */
   rebase(base: CalloutBase): void {
     this.#base = base;
   }
 
-  /** How many logins wait for an answer. */
+  /** The number of logins that wait for a response. */
   get pending(): number {
     return this.#pending.size;
   }
@@ -171,7 +171,7 @@ export class CalloutAuthenticator implements Authenticator {
     return decision === null ? null : proceed(decision);
   }
 
-  /** A message on a question's reply subject. */
+  /** Handles a message on the reply subject of a callout request. */
   onResponse(reply: string, payload: Uint8Array): void {
     const pending = this.#pending.get(reply);
     if (pending === undefined) return;
@@ -185,7 +185,7 @@ export class CalloutAuthenticator implements Authenticator {
     if (this.#base.mode !== "config" || !delegable || isUntrusted(verdict)) return verdict;
     const { options } = this.#base;
     const account = options.account === "" ? GLOBAL_ACCOUNT : options.account;
-    // Who is refused is bound to `$G` at this moment, whichever user it tried to be.
+    // A rejected client counts as being in `$G`, whichever user it named.
     const bound = verdict.ok ? verdict.account : GLOBAL_ACCOUNT;
     const { allowedAccounts, authUsers } = options;
     if (attempt.request.kind === "client" && bound !== GLOBAL_ACCOUNT) {
@@ -194,7 +194,8 @@ export class CalloutAuthenticator implements Authenticator {
     if (attempt.userId !== "" && authUsers.includes(attempt.userId)) {
       return isIn(verdict, account) ? withhold(verdict, "service") : verdict;
     }
-    // Administrators get in while the service is down; nats-server asks about them too.
+    // System users bypass the callout, so administrators can log in while the service is down.
+    // nats-server sends a request for them too.
     if (verdict.ok && allowedAccounts.length === 0 && bound === this.#world.systemAccount) {
       return isIn(verdict, account) ? withhold(verdict, "user") : verdict;
     }
@@ -213,25 +214,25 @@ export class CalloutAuthenticator implements Authenticator {
     if (authUsers.includes(attempt.userId)) {
       return isIn(verdict, account.subject) ? withhold(verdict, "service") : verdict;
     }
-    // A token that is not good names no account whose service could be asked.
+    // An invalid JWT does not establish an account whose service could be called.
     if (!verdict.ok) return verdict;
     const { subject } = account;
     this.#ask({ attempt, account: subject, subject, xkey }, account, later);
     return null;
   }
 
-  #ask(asked: Omit<Question, "userKey">, callout: AccountClaims | null, later: Later): void {
+  #ask(asked: Omit<CalloutQuery, "userKey">, callout: AccountClaims | null, later: Later): void {
     const { crypto, seed, curve, timeout } = this.#world;
-    // Nobody ever signs with this key: it only has to be fresh, so any 32 bytes will do.
+    // The key never signs anything and only has to be unique, so random bytes suffice.
     const userKey = encodePublicKey("user", crypto.randomBytes(32));
-    const question = { ...asked, userKey };
+    const query = { ...asked, userKey };
     const reply = this.#world.newReply();
     const expires = crypto.now() + timeout;
     const server = this.#world.server();
-    const payload = encodeRequest(crypto, question, server, { seed, curve }, expires);
+    const payload = encodeRequest(crypto, query, server, { seed, curve }, expires);
     const stopTimer = this.#world.startTimer(timeout, () => this.#timedOut(reply));
-    this.#asked();
-    this.#pending.set(reply, { ...question, callout, later, stopTimer });
+    this.#sweepOccasionally();
+    this.#pending.set(reply, { ...query, callout, later, stopTimer });
     this.#world.publishRequest({
       account: asked.account,
       subject: CALLOUT_SUBJECT,
@@ -293,7 +294,7 @@ export class CalloutAuthenticator implements Authenticator {
     });
   }
 
-  /** Who may sign a plain response. */
+  /** Checks the signer of an unencrypted response. Returns an error text or null. */
   #signerFault(pending: Pending, issuer: string, issuerAccount: string): string | null {
     const base = this.#base;
     const unknown = "auth callout signing key is unknown";
@@ -331,7 +332,7 @@ export class CalloutAuthenticator implements Authenticator {
     return `account "${issuer}" ${option} "${account}"`;
   }
 
-  /** Finds the user's account, and its rights there; a text says why not. */
+  /** Resolves the user's account and rights. `done` receives them, or an error text. */
   #place(pending: Pending, user: UserClaims, done: (placed: Placement | string) => void): void {
     const base = this.#base;
     const missing = (name: string, error: string): string => {
@@ -409,13 +410,14 @@ export class CalloutAuthenticator implements Authenticator {
       user.name === "" ? kept : { ...kept, user: user.name, nkey: "", authToken: "" };
     attempt.publicKey = "";
     const granted = grantUser(attempt, user, rights, account, window.ends);
-    // The user's key is new for each question, and only the service knows which credentials it checked.
+    // Identify the user by name: its key is new for each request, and only the service knows which
+    // credentials it checked.
     const identity = user.name === "" ? "" : `user:${user.name}`;
     const placed = { ...granted, identity, grant: { ...granted.grant, byCallout: true } };
     later(this.#hasService(pending, account.subject) ? withhold(placed, "user") : placed);
   }
 
-  /** Whether questions are asked in this account: those of this login's service, or another's. */
+  /** Whether any callout service, this login's or another, runs in the account. */
   #hasService(pending: Pending, account: string): boolean {
     if (account === pending.account) return true;
     const base = this.#base;

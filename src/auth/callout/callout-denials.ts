@@ -1,13 +1,15 @@
-/** What the users of an account may not touch when an auth callout's service listens there. */
+/**
+ * Adds deny rules that hide callout requests and responses from the users of the callout account.
+ */
 import type { AcceptedUser, Permissions } from "../../core/index.ts";
 import { grantOf } from "../operator/user-grant.ts";
 
-/** The subject that services listen to in their account. */
+/** The subject on which a callout service receives requests. */
 export const CALLOUT_SUBJECT = "$SYS.REQ.USER.AUTH";
-/** Where their answers go. */
+/** The reply subjects of callout requests. */
 const REPLIES = "$SYS._INBOX.>";
 
-/** The service's own user gets the questions and answers them; all others see neither. */
+/** The "service" role may receive and answer callout requests. A "user" may do neither. */
 export type CalloutRole = "service" | "user";
 
 const ANYTHING = { allow: null, deny: [] };
@@ -33,7 +35,7 @@ function denying(permissions: Permissions | null, role: CalloutRole): Permission
   };
 }
 
-/** The user without the right to take part in the callout of its account. */
+/** Returns the user with the callout deny rules for its role added. */
 export function withhold(user: AcceptedUser, role: CalloutRole): AcceptedUser {
   const grant = grantOf(user);
   const permissions = denying(user.permissions, role);
@@ -41,7 +43,7 @@ export function withhold(user: AcceptedUser, role: CalloutRole): AcceptedUser {
   return grant === null ? kept : Object.assign(kept, { grant: { ...grant, withheld: role } });
 }
 
-/** The user when the default permissions of its account have changed. */
+/** Applies changed account default permissions to a user, keeping its callout deny rules. */
 export function withDefaults(user: AcceptedUser, permissions: Permissions | null): AcceptedUser {
   const role = grantOf(user)?.withheld ?? null;
   return { ...user, permissions: role === null ? permissions : denying(permissions, role) };

@@ -1,6 +1,6 @@
 /**
- * The two messages of auth callout: the request that describes a login, and the look at the response up to the
- * user's token inside. Where that user may go is decided in `auth-callout.ts`.
+ * Encodes auth callout requests and validates the responses. `auth-callout.ts` then checks the user
+ * JWT in a response and assigns the account.
  */
 import type { AuthRequest, Millis } from "../../core/index.ts";
 import { latin1, latin1ToUtf8, utf8Bytes } from "../../core/bytes/ascii.ts";
@@ -11,7 +11,7 @@ import { readUser, type UserClaims } from "../claims/user.ts";
 import type { CurveKey } from "../keys/curve-key.ts";
 import type { Crypto } from "../crypto.ts";
 
-/** Who this server is, as requests tell it. */
+/** The server's identity in callout requests. */
 export interface CalloutServer {
   readonly name: string;
   readonly host: string;
@@ -22,31 +22,31 @@ export interface CalloutServer {
   readonly tags: readonly string[];
 }
 
-/** One login that a service is asked about. */
-export interface Question {
+/** The details of one callout request. */
+export interface CalloutQuery {
   readonly attempt: LoginAttempt;
   /** The fresh public user key that the response must be about. */
   readonly userKey: string;
   /** The account that the service runs in. */
   readonly account: string;
-  /** The request's subject: the configured issuer, or the account. */
+  /** The `sub` claim of the request: the configured issuer, or the account. */
   readonly subject: string;
-  /** The service's public curve key; "" asks in clear. */
+  /** The service's public curve key, or "" to send the request unencrypted. */
   readonly xkey: string;
 }
 
 const VERSION = 2;
-const TOKEN_START = "eyJ";
+const JWT_PREFIX = "eyJ";
 
-/** The payload of a request: a token of the server, sealed where the service wants that. */
+/** Builds a request: a JWT signed by the server, encrypted if the service has an xkey. */
 export function encodeRequest(
   crypto: Crypto,
-  question: Question,
+  query: CalloutQuery,
   server: CalloutServer,
   keys: { readonly seed: string; readonly curve: CurveKey },
   expires: Millis,
 ): Uint8Array {
-  const { attempt, userKey, subject, xkey } = question;
+  const { attempt, userKey, subject, xkey } = query;
   const { id, name, host, version, cluster, tags } = server;
   const sealed = xkey !== "";
   const nats = {
@@ -126,30 +126,30 @@ function clientTls(request: AuthRequest): object {
   return { client_tls: { ...present({ version: tls.version, cipher: tls.cipher }), ...chain } };
 }
 
-/** The members that say something. */
+/** Omits the members that are empty strings. */
 function present(members: Readonly<Record<string, string>>): object {
   return Object.fromEntries(Object.entries(members).filter(([, value]) => value !== ""));
 }
 
-/** Whether a signer may answer for the callout account: null, or what to say of it. */
+/** Checks that a key may sign responses for the callout account. Returns an error text or null. */
 export type SignerCheck = (issuer: string, issuerAccount: string) => string | null;
 
-/** The user's claims in a response, or why there are none. */
+/** Validates a response and returns the claims of the user JWT in it, or an error. */
 export function readResponse(
   crypto: Crypto,
   payload: Uint8Array,
-  question: Question,
+  query: CalloutQuery,
   server: { readonly id: string; readonly curve: CurveKey },
   signerFault: SignerCheck,
 ): Decoded<UserClaims> {
-  const { account, xkey, userKey } = question;
+  const { account, xkey, userKey } = query;
   const fault = (error: string): Decoded<UserClaims> => ({ ok: false, error });
   if (payload.length === 0) {
     return fault(`auth callout violation: "no reason supplied" on account "${account}"`);
   }
   const sealed = xkey !== "";
-  if (sealed && latin1(payload, 0, Math.min(3, payload.length)) === TOKEN_START) {
-    // nats-server takes it: then sealing would protect nothing.
+  if (sealed && latin1(payload, 0, Math.min(3, payload.length)) === JWT_PREFIX) {
+    // nats-server accepts a plain response here, which would defeat the encryption.
     return fault(`auth callout response is not encrypted on account "${account}"`);
   }
   const opened = sealed ? server.curve.open(payload, xkey) : payload;
@@ -168,7 +168,7 @@ export function readResponse(
   const violation = "auth callout violation: auth callout response is not for";
   if (response.subject !== userKey) return fault(`${violation} expected user`);
   if (response.audience !== server.id) return fault(`${violation} server`);
-  // Sealing proves the service; where nothing is sealed, a response must be signed by a key that it may use.
+  // Encryption authenticates the service. An unencrypted response needs an authorized signer.
   const signer = sealed ? null : signerFault(response.issuer, response.issuerAccount);
   if (signer !== null) return fault(signer);
   if (response.error !== "") {

@@ -1,6 +1,6 @@
 /**
- * What is wrong with account claims. One error makes the whole account unusable, so this follows the token
- * library of nats-server closely: neither stricter nor laxer.
+ * Validates account claims. One error makes the whole account unusable, so the rules are exactly
+ * those of nats-server's JWT library.
  */
 import type { Millis } from "../../core/index.ts";
 import { utf8Bytes } from "../../core/bytes/ascii.ts";
@@ -44,7 +44,7 @@ function importsIssues(crypto: Crypto, account: AccountClaims): readonly Issue[]
   return issues;
 }
 
-/** Two services of one exporter must not meet in one subject. */
+/** Reports a service import that overlaps another import from the same account. */
 function overlapIssues(claim: ImportClaim, taken: Map<string, Patterns>): readonly Issue[] {
   const named = claim.to === "" ? withWildcards(claim.localSubject) : claim.to;
   const subject = named === "" ? claim.subject : named;
@@ -102,7 +102,7 @@ function renamingIssues(local: string, subject: string): readonly Issue[] {
     else if (index !== undefined) {
       const where = `in "${local}" reference * in "${subject}"`;
       issues.push(error(`Reference $${index} ${where} that do not exist`));
-      // Each would quote the whole subject again.
+      // Report only the first bad reference, because each error quotes the whole subject.
       break;
     }
   }
@@ -147,7 +147,7 @@ function exportsIssues(exports: readonly ExportClaim[]): readonly Issue[] {
   ];
 }
 
-/** Exports of one kind that lie within one another leave open which rules hold. */
+/** Reports exports of one kind that contain one another, which makes their rules ambiguous. */
 function containment(kind: SharingKind, exports: readonly ExportClaim[]): readonly Issue[] {
   const all = new Patterns();
   const subjects = exports
@@ -205,11 +205,11 @@ const INFO_URL = new RegExp(
   ].join(""),
   "i",
 );
-const INFO_BYTES_MAX = 8 * 1024;
+const MAX_INFO_BYTES = 8 * 1024;
 
 function infoIssues({ description, infoUrl }: InfoClaims): readonly Issue[] {
   const issues: Issue[] = [];
-  const tooLong = (text: string): boolean => utf8Bytes(text).length > INFO_BYTES_MAX;
+  const tooLong = (text: string): boolean => utf8Bytes(text).length > MAX_INFO_BYTES;
   if (tooLong(description)) issues.push(error("Description is too long"));
   if (tooLong(infoUrl)) issues.push(error("Info URL is too long"));
   if (infoUrl !== "" && (/\p{Cc}/u.test(infoUrl) || !INFO_URL.test(infoUrl))) {

@@ -1,6 +1,6 @@
 /**
- * An account's claims in the shape that configured accounts have, for the server to apply to the core's
- * account: what it shares, maps and limits. Whether a token activates an import is asked in `activation.ts`.
+ * Converts account claims to the form of a configured account (exports, imports, mappings and
+ * limits), so that the server applies both alike. `activation.ts` checks activation JWTs.
  */
 import {
   compileTransform,
@@ -20,7 +20,7 @@ import { permissionsOf } from "./user.ts";
 type ViewedExport = ExportDefinition & { readonly claim: ExportClaim };
 type ViewedImport = ImportDefinition & { readonly claim: ImportClaim };
 
-/** `fault`: why one of its subjects cannot be resolved. */
+/** An import with account hashes expanded. `fault` is the error if that failed. */
 type ResolvedImport = ViewedImport & {
   readonly fault: string | null;
 };
@@ -32,7 +32,7 @@ export interface AccountClaimsView {
   readonly tags: readonly string[];
   readonly issuer: string;
   readonly issuedAt: number;
-  /** When the whole account ends; null = never. */
+  /** When the account expires, or null for never. */
   readonly expires: Millis | null;
   readonly exports: readonly ViewedExport[];
   readonly imports: readonly ResolvedImport[];
@@ -50,7 +50,7 @@ export interface AccountClaimsView {
   readonly claims: AccountClaims;
 }
 
-/** The view of checked claims. */
+/** Converts validated account claims. */
 export function viewAccount(claims: AccountClaims): AccountClaimsView {
   const { limits, trace, subject: account } = claims;
   return {
@@ -89,7 +89,7 @@ export function viewAccount(claims: AccountClaims): AccountClaimsView {
   };
 }
 
-/** What cannot be resolved stays, and matches nothing. */
+/** Expands account hashes. A subject that cannot be expanded stays as is, and matches nothing. */
 function literal(subject: string, accounts: HashedAccounts): string {
   const resolved = withAccountHashes(subject, accounts);
   return typeof resolved === "string" ? resolved : subject;
@@ -110,7 +110,7 @@ function resolvedImport(view: ViewedImport, account: string): ResolvedImport {
   return { ...view, ...common, prefix: literal(view.prefix, accounts) };
 }
 
-/** The first mapping that could not work. A token that is pushed with one is refused, as in nats-server. */
+/** The error of the first invalid mapping, or null. As in nats-server, it fails a pushed JWT. */
 export function mappingFault({ mappings, subject: account }: AccountClaims): string | null {
   for (const [source, destinations] of mappings) {
     const from = withAccountHashes(source, { account });
@@ -129,7 +129,7 @@ export function mappingFault({ mappings, subject: account }: AccountClaims): str
   return null;
 }
 
-/** As nats-server: what is no percentage stands for all. */
+/** As in nats-server, a sampling rate outside 1 to 100 means 100. */
 function inPercent(sampling: number): number {
   return sampling > 0 && sampling <= 100 ? sampling : 100;
 }
@@ -144,7 +144,7 @@ function viewExport(claim: ExportClaim): ViewedExport {
   };
   if (claim.kind !== "service") return { kind: "stream", ...shared };
   const type = responseType(claim.responseType);
-  // Of several answers none tells how long the service took.
+  // Latency is defined only for services that send a single response.
   const isMeasured = latency !== null && type === "singleton";
   return {
     kind: "service",
@@ -164,7 +164,7 @@ function responseType(text: string): ResponseType {
 function viewImport(claim: ImportClaim): ViewedImport {
   const { account, subject, to, localSubject } = claim;
   if (claim.kind === "service") {
-    // The old member `to` is the exporter's subject, the new one names the local subject.
+    // The deprecated `to` is the exporter's subject, while `local_subject` is the importer's.
     const remote = localSubject === "" && to !== "" ? to : subject;
     const local = localSubject === "" ? subject : localSubject;
     return { kind: "service", account, subject: remote, to: local, share: claim.share, claim };

@@ -1,13 +1,15 @@
 /**
- * Account claims: what an operator lets an account do and what the account shares. Read here, checked in
- * `account-check.ts`, turned into the shape that configured accounts have in `account-view.ts`.
+ * Reads the claims of an account JWT. `account-check.ts` validates them, and `account-view.ts`
+ * converts them to the form of a configured account.
  */
 import type { SharingKind } from "./sharing-kind.ts";
 import type { NatsOf } from "./structs.ts";
 import { ClaimsError, type Common, type Token } from "./token.ts";
 import { readPermissions, readRights, type PermissionClaims, type UserRights } from "./user.ts";
 
-/** What people are told; no server needs it, but one that reads too much of it refuses the account. */
+/**
+ * Descriptive fields. The server does not use them, but invalid values make the account invalid.
+ */
 export interface InfoClaims {
   readonly description: string;
   readonly infoUrl: string;
@@ -30,7 +32,7 @@ export interface ExportClaim extends InfoClaims {
   readonly name: string;
   readonly subject: string;
   readonly tokenRequired: boolean;
-  /** Importing accounts (or `*`) whose activations up to that second count no more. */
+  /** By importing account (or `*`), the Unix time up to which its activations are revoked. */
   readonly revocations: ReadonlyMap<string, number>;
   readonly responseType: string;
   /** Nanoseconds; 0 where absent. */
@@ -40,7 +42,7 @@ export interface ExportClaim extends InfoClaims {
   readonly allowTrace: boolean;
 }
 
-/** -1 = no limit; an absent number is 0. */
+/** The limits of an account. -1 means unlimited, and an absent limit is 0. */
 interface AccountLimitClaims {
   readonly subscriptions: number;
   readonly data: number;
@@ -68,7 +70,7 @@ interface MappingDestination {
 }
 
 interface ExternalAuthorization {
-  /** Public user keys that are not asked about. Empty: no auth callout. */
+  /** The public keys of users that bypass the callout. An empty list disables auth callout. */
   readonly authUsers: readonly string[];
   readonly allowedAccounts: readonly string[];
   readonly xkey: string;
@@ -92,7 +94,7 @@ export interface AccountClaims extends Common, InfoClaims {
   readonly limits: AccountLimitClaims;
   /** By tier, or under "" without tiers. Null if the account may store nothing. */
   readonly jetStream: ReadonlyMap<string, JetStreamClaim> | null;
-  /** null: a signing key without a scope. */
+  /** Each signing key with its scope, or null if it is unscoped. */
   readonly signingKeys: ReadonlyMap<string, UserScope | null>;
   readonly revocations: ReadonlyMap<string, number>;
   readonly defaultPermissions: PermissionClaims;

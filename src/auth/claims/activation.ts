@@ -1,6 +1,4 @@
-/**
- * Activation tokens: what an exporting account signs so that one other account may import a private export.
- */
+/** Reads and checks activation JWTs, with which an exporter grants one account a private export. */
 import type { Millis } from "../../core/index.ts";
 import { isTextSubset } from "../../core/subject/subject.ts";
 import type { Crypto } from "../crypto.ts";
@@ -33,7 +31,7 @@ export function activationIssues(claims: ActivationClaims): readonly Issue[] {
   return issues;
 }
 
-/** The parties of an import by token. */
+/** An import that needs an activation, with the export and the two accounts involved. */
 export interface ActivationCase {
   readonly importer: string;
   readonly claim: ImportClaim;
@@ -41,7 +39,9 @@ export interface ActivationCase {
   readonly exported: ExportClaim;
 }
 
-/** Until when a token activates an import: a time, "always", or null if it does not (now). */
+/**
+ * When the import's activation expires, "always" if it never does, or null if it is invalid now.
+ */
 export function activatedUntil(
   crypto: Crypto,
   { importer, claim, exporter, exported }: ActivationCase,
@@ -58,7 +58,7 @@ export function activatedUntil(
   if (issuerAccount !== "" && issuerAccount !== exporter.subject) return null;
   if (!signs(exporter, issuer, issuerAccount)) return null;
   if (isRevoked(exported.revocations, importer, issuedAt)) return null;
-  // The last second of its life counts, as in every other check of `exp`.
+  // A JWT is still valid during the second named by `exp`.
   return expires === 0 ? "always" : (expires + 1) * 1000;
 }
 
@@ -67,12 +67,12 @@ function signs(exporter: AccountClaims, issuer: string, issuerAccount: string): 
   return issuerAccount === exporter.subject && exporter.signingKeys.has(issuer);
 }
 
-/** The subject of an import in the exporter's space. */
+/** The subject of an import in the exporting account. */
 export function exporterSubject(claim: ImportClaim): string {
   return claim.kind === "service" && claim.to !== "" ? claim.to : claim.subject;
 }
 
-/** Whether a token issued then to this key is revoked: by name or with all others. */
+/** Whether a JWT issued to `key` at `issuedAt` is revoked, by its own entry or by `*`. */
 export function isRevoked(
   revocations: ReadonlyMap<string, number>,
   key: string,

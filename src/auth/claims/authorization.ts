@@ -1,13 +1,11 @@
-/**
- * Authorization responses: what an auth callout service answers about a login.
- */
+/** Reads and validates the response JWT of an auth callout service. */
 import type { Millis } from "../../core/index.ts";
 import { isPublicKey } from "../keys/nkeys.ts";
 import { error, timeIssues, type Issue } from "./issues.ts";
 import { ClaimsError, type Common, type Token } from "./token.ts";
 
 export interface AuthorizationResponse extends Common {
-  /** The user's token; exactly one of it and `error` is there. */
+  /** The user JWT. Exactly one of `jwt` and `error` is set. */
   readonly jwt: string;
   readonly error: string;
   readonly issuerAccount: string;

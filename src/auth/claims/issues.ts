@@ -1,5 +1,5 @@
 /**
- * What a look at a token's claims found: errors, time issues (which heal or come with time) and warnings.
+ * The results of validating JWT claims: errors, time issues (expired or not yet valid), warnings.
  */
 import type { Millis } from "../../core/index.ts";
 import type { Common } from "./token.ts";
@@ -9,7 +9,7 @@ export interface Issue {
   readonly text: string;
 }
 
-/** Whether the issues forbid the use of the token. */
+/** Whether the issues make the JWT unusable. */
 export function isBlocking(issues: readonly Issue[], includingTime: boolean): boolean {
   return issues.some(
     (issue) => issue.level === "error" || (includingTime && issue.level === "time"),
@@ -29,7 +29,7 @@ export function warning(text: string): Issue {
   return { level: "warning", text };
 }
 
-/** Expired or not yet valid; whole seconds, as everywhere in tokens. */
+/** Reports claims that are expired or not yet valid. JWT times are compared in whole seconds. */
 export function timeIssues(claims: Common, now: Millis): readonly Issue[] {
   const seconds = Math.floor(now / 1000);
   const issues: Issue[] = [];
@@ -42,7 +42,7 @@ export function timeIssues(claims: Common, now: Millis): readonly Issue[] {
   return issues;
 }
 
-/** What is wrong with a subject inside a claim. */
+/** Validates a subject in a claim. */
 export function subjectIssues(subject: string): readonly Issue[] {
   if (subject === "") return [error("subject cannot be empty")];
   const issues: Issue[] = [];

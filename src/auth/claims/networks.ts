@@ -3,7 +3,7 @@
  */
 import { isV4, parseAddress } from "../../core/index.ts";
 
-/** An address as 16 bytes (IPv4 mapped), and how many leading bits count. */
+/** A 16-byte address (IPv4 is mapped into IPv6) and its prefix length. */
 export interface Network {
   readonly address: Uint8Array;
   readonly bits: number;
@@ -22,7 +22,7 @@ export function parseNetwork(text: string): Network | null {
   return bits > 128 ? null : { address, bits };
 }
 
-/** Whether an address text lies in one of the networks; an unreadable network matches nothing. */
+/** Whether `host` is in one of the networks. A malformed network matches nothing. */
 export function isWithin(host: string, networks: readonly string[]): boolean {
   const address = parseAddress(host);
   if (address === null) return false;

@@ -1,6 +1,4 @@
-/**
- * Operator claims: who may sign accounts, and what an operator asks of servers.
- */
+/** Reads operator claims: the keys that may sign accounts, and the requirements on servers. */
 import { isPublicKey } from "../keys/nkeys.ts";
 import { ClaimsError, type Common, type Token } from "./token.ts";
 
@@ -45,7 +43,7 @@ export function strictKeys(operators: readonly OperatorClaims[]): readonly strin
     .flatMap((operator) => operator.signingKeys);
 }
 
-/** What a server of this version has against the operators' demands; null if nothing. */
+/** Checks the operators' keys and required server versions. Returns an error text or null. */
 export function operatorFault(
   operators: readonly OperatorClaims[],
   serverVersion: string,

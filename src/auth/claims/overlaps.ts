@@ -1,6 +1,6 @@
 /**
- * Subjects of one token that lie within one another. Strangers write tokens with thousands of them: each is taken
- * apart once, and only those with wildcards are compared with all others.
+ * Finds overlapping subjects in the claims of one JWT. An untrusted JWT can have thousands, so each
+ * is split once, and only wildcard subjects are compared with all the others.
  */
 import { areTokensWithin, hasWildcard } from "../../core/subject/subject.ts";
 
@@ -25,13 +25,13 @@ export class Patterns {
     return pattern;
   }
 
-  /** Another one that this one covers. */
+  /** Finds another pattern that is a subset of `wide`. */
   within(wide: Pattern): Pattern | undefined {
     const others = wide.isWild ? this.#all : (this.#byText.get(wide.text) ?? []);
     return others.find((other) => other !== wide && areTokensWithin(other.tokens, wide.tokens));
   }
 
-  /** Another one that this one covers, or that covers it. */
+  /** Finds another pattern that is a subset or a superset of `pattern`. */
   overlapping(pattern: Pattern): Pattern | undefined {
     const wider = (other: Pattern): boolean =>
       other !== pattern && areTokensWithin(pattern.tokens, other.tokens);

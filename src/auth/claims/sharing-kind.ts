@@ -3,7 +3,7 @@ import { ClaimsError } from "./token.ts";
 
 export type SharingKind = "stream" | "service";
 
-/** The kind that a claim names; "" where it names none. */
+/** Parses the kind in a claim, which may be "". Throws `ClaimsError` for an unknown kind. */
 export function sharingKind(text: string): SharingKind | "" {
   if (text === "" || text === "stream" || text === "service") return text;
   throw new ClaimsError(`unknown export type "${text}"`);

@@ -1,4 +1,4 @@
-/** What the tokens of each kind may say, as the structs of nats-server's token library have it. */
+/** The JSON schemas of each kind of JWT, matching the Go structs of nats-server's JWT library. */
 import {
   any,
   bool,
@@ -20,7 +20,7 @@ import { JsonFault, type JsonText } from "../../core/bytes/json-text.ts";
 
 const strings = listOf(string);
 
-/** One of these texts; an empty one is none of them, and null stands for that. */
+/** A string enumeration. Any other value, including "" and null, is an error. */
 function oneOf<const T extends string>(what: string, texts: readonly T[]): JsonType<T | ""> {
   return {
     name: what,
@@ -36,7 +36,7 @@ function oneOf<const T extends string>(what: string, texts: readonly T[]): JsonT
 
 const sharing = oneOf("export type", ["stream", "service"]);
 
-/** Networks: a list, or one text with commas. */
+/** A list of networks, or one comma-separated string. */
 const networks: JsonType<readonly string[]> = {
   ...strings,
   read(json) {
@@ -89,7 +89,7 @@ const SCOPE = struct("jwt.UserScope", {
 
 type SigningKey = string | ValueOf<typeof SCOPE>;
 
-/** Keys, some with a scope. What comes again adds to what was there. */
+/** Signing keys, plain or scoped. A repeated member appends to the earlier list. */
 const signingKeys: JsonType<readonly SigningKey[]> = {
   name: "jwt.SigningKeys",
   zero: () => [],
@@ -106,7 +106,7 @@ const signingKeys: JsonType<readonly SigningKey[]> = {
   },
 };
 
-/** The library makes a scope a map and writes it anew, its members in order, before it reads it as a struct. */
+/** Like the Go library, re-encodes a scope with sorted members before decoding it as a struct. */
 function readScope(item: Readonly<Record<string, unknown>>, json: JsonText): SigningKey {
   const { kind } = item;
   if (kind !== "user_scope") throw new JsonFault(`unknown signing key scope "${String(kind)}"`);
@@ -232,7 +232,9 @@ const AUTHORIZATION_RESPONSE = struct("jwt.AuthorizationResponse", {
   error: string,
 });
 
-/** The `nats` object of each kind. Nobody here reads requests for authorization: this server writes them. */
+/**
+ * The `nats` object of each kind. The server only writes authorization requests, never reads them.
+ */
 const NATS = {
   operator: OPERATOR,
   account: ACCOUNT,
@@ -245,7 +247,7 @@ const NATS = {
 
 export type ClaimsKind = keyof typeof NATS;
 
-/** What the `nats` object of a kind says. */
+/** The decoded `nats` object of a JWT of this kind. */
 export type NatsOf<Kind extends ClaimsKind> = ValueOf<(typeof NATS)[Kind]>;
 
 const common = {
@@ -259,10 +261,10 @@ const common = {
   sub: string,
 };
 
-/** Members that version 1 has at the top. */
+/** The members that version 1 JWTs have at the top level. */
 const old = { type: string, tags: strings, ...issuerAccount };
 
-/** What tells the kind of a token, and its version. */
+/** The members that identify a JWT's kind and version. */
 export const IDENTIFIER = struct("jwt.identifier", {
   type: string,
   nats: struct("jwt.GenericFields", generic),
@@ -280,12 +282,12 @@ function claimsWith(members: typeof common): Readonly<Record<string, JsonType<Cl
 const CLAIMS = claimsWith(common);
 const OLD_CLAIMS = claimsWith({ ...common, ...old });
 
-/** All claims of a token of this kind. */
+/** The schema of all claims of a JWT of this kind and version. */
 export function claimsOf(kind: ClaimsKind, version: number): JsonType<Claims> {
   return (version === 1 ? OLD_CLAIMS : CLAIMS)[kind] as JsonType<Claims>;
 }
 
-/** Who signed, and until when it holds. */
-export const STATED = struct("jwt.ClaimsData", { iss: string, exp: int64 });
+/** The issuer and expiry alone, for reading a JWT without verifying it. */
+export const ISSUER_AND_EXPIRY = struct("jwt.ClaimsData", { iss: string, exp: int64 });
 
 export const HEADER = struct("jwt.Header", { typ: string, alg: string });

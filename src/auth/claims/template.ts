@@ -1,14 +1,14 @@
 /**
- * Scoped signing keys: a user they sign has the rights of the key's template, whose subjects may refer to the
- * user and its account (`{{name()}}`, `{{tag(region)}}`). A tag with several values multiplies the subject.
+ * Expands the permission templates of scoped signing keys. A template's subjects may refer to the
+ * user and its account (`{{name()}}`, `{{tag(region)}}`). A tag yields one subject per value.
  */
 import { isValidSubject } from "../../core/subject/subject.ts";
 import type { AccountClaims, UserScope } from "./account.ts";
 import { isBlank, type SubjectClaims, type UserClaims, type UserRights } from "./user.ts";
 
-const EXPANSIONS_MAX = 4096;
+const MAX_EXPANSIONS = 4096;
 const NOT_ASCII = /[\u0080-\uffff]/;
-/** What may stand in a template: `{{name()}}`, with what is inside. Each part of the text is looked at once. */
+/** Yields each `{{…}}` placeholder and its content, in linear time. */
 function* placeholders(template: string): Generator<[whole: string, inner: string]> {
   for (let open = template.indexOf("{{"); open >= 0;) {
     const close = template.indexOf("}", open + 2);
@@ -19,11 +19,13 @@ function* placeholders(template: string): Generator<[whole: string, inner: strin
   }
 }
 
-/** nats-server has no such bound: a long name fills any heap. */
+/**
+ * Limits template expansion, which a long name could use to fill the heap. nats-server does not.
+ */
 export interface TemplateBound {
-  /** In bytes: all that is made for one user, steps between included. */
+  /** The maximum bytes generated for one user, including intermediate results. */
   most(): number;
-  /** A user of the account with this key needed more. */
+  /** Reports that a user of this account exceeded the limit. */
   reached(account: string): void;
 }
 
@@ -36,7 +38,7 @@ export function scopedRights(
   scope: UserScope,
   user: UserClaims,
   account: AccountClaims,
-  bound: TemplateBound,
+  limit: TemplateBound,
 ): ScopedRights {
   if (!isBlank(user.rights)) {
     const error = "scoped users require no permissions or limits set";
@@ -44,7 +46,7 @@ export function scopedRights(
   }
   try {
     const { permissions } = scope.template;
-    const expand = new Expansion(user, account, bound);
+    const expand = new Expansion(user, account, limit);
     const publish = expand.lists(permissions.publish);
     const subscribe = expand.lists(permissions.subscribe);
     return {
@@ -64,11 +66,11 @@ class TemplateError extends Error {}
 class Expansion {
   readonly #user: UserClaims;
   readonly #account: AccountClaims;
-  readonly #bound: TemplateBound;
+  readonly #limit: TemplateBound;
   #spent = 0;
 
-  constructor(user: UserClaims, account: AccountClaims, bound: TemplateBound) {
-    this.#bound = bound;
+  constructor(user: UserClaims, account: AccountClaims, limit: TemplateBound) {
+    this.#limit = limit;
     this.#user = user;
     this.#account = account;
   }
@@ -76,12 +78,14 @@ class Expansion {
   lists({ allow, deny }: SubjectClaims): SubjectClaims {
     const allowed = this.#list(allow, false);
     const denied = this.#list(deny, true);
-    // An allow list of which nothing is left must not turn into "everything".
+    // An allow list that expands to nothing must not allow everything.
     const closed = allow.length > 0 && allowed.length === 0;
     return { allow: allowed, deny: closed ? [...denied, ">"] : denied };
   }
 
-  /** In a strict (deny) list whatever does not become a subject is an error; elsewhere it is dropped. */
+  /**
+   * Expands a list. An invalid result is an error in a deny list (`strict`), and dropped otherwise.
+   */
   #list(list: readonly string[], strict: boolean): readonly string[] {
     if (!list.some((subject) => placeholders(subject).next().done !== true)) return list;
     const out: string[] = [];
@@ -90,7 +94,7 @@ class Expansion {
         if (isValidSubject(subject)) out.push(subject);
         else if (strict) throw new TemplateError("generated invalid subject");
       }
-      if (out.length > EXPANSIONS_MAX) throw tooMany();
+      if (out.length > MAX_EXPANSIONS) throw tooMany();
     }
     return out;
   }
@@ -99,13 +103,13 @@ class Expansion {
     let subjects: readonly string[] = [template];
     for (const [whole, inner] of placeholders(template)) {
       const values = this.#values(template, inner.trim(), strict);
-      if (subjects.length * values.length > EXPANSIONS_MAX) throw tooMany();
-      // Each occurrence is its own factor, but a value replaces all occurrences that are still there.
+      if (subjects.length * values.length > MAX_EXPANSIONS) throw tooMany();
+      // Each placeholder multiplies the results, but a value replaces all its occurrences at once.
       subjects = subjects.flatMap((subject) => {
         const parts = subject.split(whole);
         return values.map((value) => {
           const length = subject.length + (parts.length - 1) * value.length;
-          // Such text is kept in wide characters, and again as bytes.
+          // Non-ASCII text is stored twice: as UTF-16 and as UTF-8 bytes.
           this.#spend(NOT_ASCII.test(value) || NOT_ASCII.test(subject) ? 4 * length : length);
           return parts.join(value);
         });
@@ -116,10 +120,10 @@ class Expansion {
 
   #spend(bytes: number): void {
     this.#spent += bytes;
-    const most = this.#bound.most();
-    if (this.#spent <= most) return;
-    this.#bound.reached(this.#account.subject);
-    throw tooMany(`${most} bytes`);
+    const max = this.#limit.most();
+    if (this.#spent <= max) return;
+    this.#limit.reached(this.#account.subject);
+    throw tooMany(`${max} bytes`);
   }
 
   #values(template: string, operation: string, strict: boolean): readonly string[] {
@@ -146,6 +150,6 @@ class Expansion {
   }
 }
 
-function tooMany(limit = String(EXPANSIONS_MAX)): TemplateError {
+function tooMany(limit = String(MAX_EXPANSIONS)): TemplateError {
   return new TemplateError(`template expansion exceeds limit: ${limit}`);
 }

@@ -1,6 +1,6 @@
 /**
- * Daily time windows of user claims: whether now lies in one, and when the latest that holds now ends. Windows
- * whose end is before their start wrap midnight.
+ * Evaluates the daily time windows of user claims. A window that ends before its start spans
+ * midnight.
  */
 import type { Millis } from "../../core/index.ts";
 
@@ -21,7 +21,9 @@ export function isZone(name: string): boolean {
   }
 }
 
-/** Null if no window holds now; otherwise when access ends (null inside: never, there are no windows). */
+/**
+ * Returns null outside all windows, and otherwise when access ends (`ends: null` for no windows).
+ */
 export function windowAt(
   windows: readonly TimeWindow[],
   zone: string,
@@ -35,7 +37,7 @@ export function windowAt(
   return left < 0 ? null : { ends: now + left };
 }
 
-/** How long a window still lasts at a time of day; -1 if it does not hold. */
+/** The time left in a window at the time of day `clock`, or -1 outside the window. */
 function remaining(start: Millis, end: Millis, clock: Millis): Millis {
   if (start < clock && clock < end) return end - clock;
   if (start <= end) return -1;

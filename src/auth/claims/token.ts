@@ -1,6 +1,6 @@
 /**
- * NATS JWTs: three base64url segments, the last an Ed25519 signature by the key that the claims name as their
- * issuer. Decoding checks everything that can be said without knowing whom to trust and what time it is.
+ * Encodes and decodes NATS JWTs: three base64url segments, the last an Ed25519 signature by the
+ * issuer. Decoding checks format and signature. Callers check trust and expiry.
  */
 import { latin1, latin1Bytes, latin1ToUtf8, utf8Bytes } from "../../core/bytes/ascii.ts";
 import { decodeBase64Url, encodeBase64Url } from "../../core/bytes/base64.ts";
@@ -9,20 +9,20 @@ import type { Crypto } from "../crypto.ts";
 import { encodeBase32 } from "../../core/bytes/base32.ts";
 import { decodePublicKey, decodeSeed, isPublicKey, type KeyKind } from "../keys/nkeys.ts";
 import { readParsed, readStruct, type ReadStruct } from "../../core/bytes/json-struct.ts";
-import { HEADER, IDENTIFIER, STATED, claimsOf, type ClaimsKind, type NatsOf } from "./structs.ts";
+import { HEADER, IDENTIFIER, ISSUER_AND_EXPIRY, claimsOf, type ClaimsKind, type NatsOf } from "./structs.ts";
 
-/** A token that cannot be read. Caught in `decodeToken`, never thrown out of this layer. */
+/** An invalid JWT. `decodeAs` turns it into an error text, so it never leaves this layer. */
 export class ClaimsError extends Error {}
 
-/** Larger tokens are refused unread. */
-const TOKEN_BYTES_MAX = 1024 * 1024;
+/** Larger JWTs are rejected without being parsed. */
+const MAX_JWT_BYTES = 1024 * 1024;
 
 const WRITTEN_VERSION = 2;
 const WRITTEN_ALGORITHM = "ed25519-nkey";
-/** Of all tokens that are written today. */
+/** The encoded header of all version 2 JWTs. */
 const WRITTEN_HEADER = encoded({ typ: "JWT", alg: WRITTEN_ALGORITHM });
 
-/** What every token says; times are Unix seconds, 0 where absent. */
+/** The claims that every JWT has. Times are Unix seconds, or 0 if absent. */
 export interface Common {
   readonly audience: string;
   readonly expires: number;
@@ -38,13 +38,13 @@ export interface Common {
 interface Signed<Kind extends ClaimsKind> extends Common {
   readonly kind: Kind;
   readonly version: number;
-  /** The account whose signing key the issuer is; "" where the token names none. */
+  /** The account that owns the issuing signing key, or "" if the JWT names none. */
   readonly issuerAccount: string;
   /** The object under `nats`. */
   readonly nats: NatsOf<Kind>;
 }
 
-/** A token whose signature is good, with the claims of its kind. */
+/** A JWT with a verified signature, and the claims of its kind. */
 export type Token = { [Kind in ClaimsKind]: Signed<Kind> }[ClaimsKind];
 
 export type Decoded<T> =
@@ -61,7 +61,7 @@ const ISSUERS: Readonly<Record<ClaimsKind, readonly KeyKind[]>> = {
   generic: [],
 };
 
-/** What is signed again, with claims that this version does not know. */
+/** A verified JWT that keeps unknown claims, so that it can be signed again without loss. */
 export interface WholeToken extends Common {
   readonly kind: ClaimsKind;
   readonly version: number;
@@ -69,12 +69,12 @@ export interface WholeToken extends Common {
   readonly nats: Readonly<Record<string, unknown>>;
 }
 
-/** A token of any kind, for who signs its claims anew. */
+/** Decodes a JWT of any kind, keeping unknown claims. */
 export function decodeWhole(crypto: Crypto, text: string): Decoded<WholeToken> {
   return decode(crypto, text, (token) => token, true);
 }
 
-/** Reads a token with `read`; every fault of the token comes back as a text. */
+/** Verifies a JWT and converts it with `read`. An invalid JWT yields an error text. */
 export function decodeAs<T>(crypto: Crypto, text: string, read: (token: Token) => T): Decoded<T> {
   return decode(crypto, text, read, false);
 }
@@ -85,10 +85,10 @@ function decode<T>(
   read: (token: Token) => T,
   rest: boolean,
 ): Decoded<T> {
-  // What is not there yet is asked for all the time, and an exception is dear.
+  // Empty input is common, so avoid the cost of an exception.
   if (text === "") return { ok: false, error: "expected 3 chunks" };
   try {
-    return { ok: true, claims: read(decodeToken(crypto, text, rest)) };
+    return { ok: true, claims: read(decodeJwt(crypto, text, rest)) };
   } catch (cause) {
     if (cause instanceof ClaimsError) return { ok: false, error: cause.message };
     throw cause;
@@ -96,21 +96,21 @@ function decode<T>(
 }
 
 /**
- * Who a token says has signed it, and when it ends, in Unix seconds; 0: never. Nothing is checked, which a store of
- * many has no time for.
+ * Reads a JWT's issuer and expiry (Unix seconds, 0 for never) without verifying it, which would be
+ * too slow for a store of many JWTs.
  */
 export function stated(text: string): { readonly issuer: string; readonly expires: number } {
   const payload = decodeBase64Url(text.split(".", 2)[1] ?? "");
-  const claims = payload === null ? null : readStruct(utf8Text(payload), STATED);
+  const claims = payload === null ? null : readStruct(utf8Text(payload), ISSUER_AND_EXPIRY);
   if (claims?.ok !== true) return { issuer: "", expires: 0 };
   const { iss: issuer = "", exp: expires = 0 } = claims.value;
   return { issuer, expires };
 }
 
-/** The token of a text; throws `ClaimsError`. */
-function decodeToken(crypto: Crypto, text: string, rest: boolean): Token {
-  if (text.length > TOKEN_BYTES_MAX) {
-    const sizes = `${text.length} exceeds maximum of ${TOKEN_BYTES_MAX}`;
+/** Parses a JWT and verifies its signature. Throws `ClaimsError`. */
+function decodeJwt(crypto: Crypto, text: string, rest: boolean): Token {
+  if (text.length > MAX_JWT_BYTES) {
+    const sizes = `${text.length} exceeds maximum of ${MAX_JWT_BYTES}`;
     throw new ClaimsError(`token size ${sizes} bytes: token too large`);
   }
   const chunks = text.split(".");
@@ -118,7 +118,7 @@ function decodeToken(crypto: Crypto, text: string, rest: boolean): Token {
   if (chunks.length !== 3) throw new ClaimsError("expected 3 chunks");
   const algorithm = algorithmOf(header);
   const token = readClaims(utf8Text(segment(payload)), rest);
-  // Generic claims have no version of their own; there the algorithm tells what was signed.
+  // Generic claims have no version, so the algorithm determines which part was signed.
   const old = token.kind === "generic" ? algorithm === "ed25519" : token.version <= 1;
   const data = old ? payload : `${header}.${payload}`;
   const check = (): boolean => isSignedBy(crypto, token.issuer, segment(signed), data);
@@ -146,10 +146,10 @@ function algorithmOf(header: string): string {
 }
 
 function readClaims(text: string, rest: boolean): Token {
-  const { type: oldType = "", nats: said = {} } = valueOf(readStruct(text, IDENTIFIER));
-  const version = oldType === "" ? (said.version ?? 0) : 1;
+  const { type: oldType = "", nats: generic = {} } = valueOf(readStruct(text, IDENTIFIER));
+  const version = oldType === "" ? (generic.version ?? 0) : 1;
   if (version > WRITTEN_VERSION) throw new ClaimsError("JWT was generated by a newer version ");
-  const kind = kindOf(oldType === "" ? (said.type ?? "") : oldType);
+  const kind = kindOf(oldType === "" ? (generic.type ?? "") : oldType);
   if (kind !== "generic" && version < 1) {
     throw new ClaimsError("library supports version 2 or less - received 0");
   }
@@ -169,7 +169,7 @@ function readClaims(text: string, rest: boolean): Token {
     name: claims.name ?? "",
     notBefore: claims.nbf ?? 0,
     subject: claims.sub ?? "",
-    tags: (version === 1 ? claims.tags : said.tags) ?? [],
+    tags: (version === 1 ? claims.tags : generic.tags) ?? [],
   } as Token;
 }
 
@@ -213,16 +213,16 @@ function utf8Text(bytes: Uint8Array): string {
 function isSignedBy(crypto: Crypto, issuer: string, signature: Uint8Array, data: string): boolean {
   const key = decodePublicKey(issuer);
   if (key === null || key.kind === "curve" || signature.length !== 64) return false;
-  // The segments were base64: one character is one byte.
+  // The segments are base64, so each character is one byte.
   return crypto.verifyEd25519(key.key, signature, latin1Bytes(data));
 }
 
-/** Remembers a token that this process has just signed, so that nobody here checks it again. */
+/** Marks a JWT that this process just signed as verified, which saves a signature check. */
 export function rememberSigned(crypto: Crypto, jwt: string): void {
   verifiedOnce(crypto, jwt, () => true);
 }
 
-/** What a token that this server writes says; absent members are left out. */
+/** The claims of a JWT to be signed. Undefined members are omitted. */
 export interface Outgoing {
   readonly aud?: string;
   readonly exp?: number;
@@ -233,7 +233,7 @@ export interface Outgoing {
   readonly nats: Readonly<Record<string, unknown>>;
 }
 
-/** A signed token of version 2. */
+/** Encodes and signs a version 2 JWT. */
 export function encodeToken(
   crypto: Crypto,
   seed: string,

@@ -1,6 +1,4 @@
-/**
- * User claims, and the permissions and limits that a user and a scoped signing key's template share.
- */
+/** Reads and validates user claims. Scoped signing keys use the same permissions and limits. */
 import type { Millis, Permissions, SubjectRules } from "../../core/index.ts";
 import { isPublicKey } from "../keys/nkeys.ts";
 import { settle } from "../users/users.ts";
@@ -23,7 +21,7 @@ export interface PermissionClaims {
   readonly responses: { readonly max: number; readonly ttl: number } | null;
 }
 
-/** What a user may do, be it said by its own token or by a template. -1 = no limit. */
+/** A user's permissions and limits, from its JWT or a scope template. -1 means unlimited. */
 export interface UserRights {
   readonly permissions: PermissionClaims;
   readonly maxSubscriptions: number;
@@ -44,7 +42,7 @@ export interface UserClaims extends Common {
   readonly issuerAccount: string;
 }
 
-/** The account that a user belongs to, by its own word. */
+/** The account that the user JWT claims to belong to. */
 export function accountOf(user: UserClaims): string {
   return user.issuerAccount === "" ? user.issuer : user.issuerAccount;
 }
@@ -55,7 +53,7 @@ export function readUser(token: Token): UserClaims {
   return { ...common, rights: readRights(nats, version === 1 ? -1 : 0) };
 }
 
-/** Rights of a user or template; `absent` stands for numbers that are not there. */
+/** Reads the rights of a user or template. `absent` is the value for missing limits. */
 export function readRights(nats: NatsOf<"user">, absent: number): UserRights {
   return {
     permissions: readPermissions(nats),

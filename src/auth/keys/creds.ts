@@ -1,6 +1,6 @@
 /**
- * Decorated files: armoured sections between dashed lines, as `.creds` files (user JWT, then seed) and
- * operator files hold them; and the signature that proves who holds a seed.
+ * Parses `.creds` and operator files, which hold a JWT or seed between dashed lines, and signs
+ * nonces with a seed.
  */
 import { utf8Bytes } from "../../core/bytes/ascii.ts";
 import { encodeBase64Url } from "../../core/bytes/base64.ts";

@@ -1,5 +1,5 @@
 /**
- * Curve keys (`X…`): sealing for one reader, opening from one writer, in the `xkv1` format. The library for both takes six
+ * Encrypts and decrypts with curve keys (`X…`) in the `xkv1` format. The library takes six
  * megabytes, so only servers with an auth callout load it.
  */
 import { latin1Bytes } from "../../core/bytes/ascii.ts";
@@ -9,14 +9,14 @@ import { decodeSeed, encodePublicKey, encodeSeed } from "./nkeys.ts";
 type Nkeys = typeof import("@nats-io/nkeys");
 let nkeys: Nkeys | null = null;
 
-/** Must have resolved before anything is sealed or opened. */
+/** Loads the encryption library. It must resolve before `seal` or `open` is called. */
 export async function loadSealing(): Promise<void> {
   nkeys ??= await import("@nats-io/nkeys");
 }
 
 /** A curve key pair of this server. */
 export class CurveKey {
-  /** `X…`. */
+  /** The encoded public key (`X…`). */
   readonly publicKey: string;
   readonly #seed: string;
   readonly #crypto: Crypto;
@@ -30,18 +30,18 @@ export class CurveKey {
     this.publicKey = encodePublicKey("curve", crypto.curvePublicKey(decoded.key));
   }
 
-  /** The data sealed for the holder of `reader`, a well-formed public curve key. */
+  /** Encrypts `data` for `reader`, which must be a valid public curve key. */
   seal(data: Uint8Array, reader: string): Uint8Array {
     return this.#pair().seal(data, reader, this.#crypto.randomBytes(24));
   }
 
-  /** The data that the holder of `writer` sealed for this key; null if it was not so. */
+  /** Decrypts `data` from the public key `writer`. Returns null if that fails. */
   open(data: Uint8Array, writer: string): Uint8Array | null {
     const pair = this.#pair();
     try {
       return pair.open(data, writer);
     } catch {
-      // The library throws for a malformed message, and answers null for a wrong key.
+      // The library throws for a malformed message, and returns null for a wrong key.
       return null;
     }
   }

@@ -1,8 +1,8 @@
 /**
- * NKeys as text: base32 of a prefix byte, 32 bytes of key and a CRC-16, and the same for seeds with two prefix
- * bytes. Only encodings live here; signatures are the platform's (`Crypto`).
+ * Encodes and decodes NKeys: base32 of a prefix byte (two for seeds), 32 key bytes and a CRC-16.
+ * The platform's `Crypto` does the signing.
  *
- * Ours rather than `@nats-io/nkeys`, which does not hand out the raw bytes that a verifier needs.
+ * `@nats-io/nkeys` is not used here because it does not expose the raw bytes that a verifier needs.
  */
 import type { Crypto } from "../crypto.ts";
 import { decodeSignature } from "../../core/bytes/base64.ts";
@@ -29,7 +29,7 @@ export interface DecodedKey {
   readonly key: Uint8Array;
 }
 
-/** A public key's text (56 characters, `A…`, `U…`). */
+/** Encodes a public key as 56 characters (`A…`, `U…`). */
 export function encodePublicKey(kind: KeyKind, key: Uint8Array): string {
   return encodeChecked(Uint8Array.of(PREFIX[kind], ...key));
 }
@@ -48,7 +48,7 @@ export function isPublicKey(text: string, kind?: KeyKind): boolean {
   return key !== null && (kind === undefined || key.kind === kind);
 }
 
-/** A seed's text (58 characters, `SU…`). */
+/** Encodes a seed as 58 characters (`SU…`). */
 export function encodeSeed(kind: KeyKind, seed: Uint8Array): string {
   const prefix = PREFIX[kind];
   return encodeChecked(Uint8Array.of(SEED_PREFIX | (prefix >> 5), (prefix & 31) << 3, ...seed));
@@ -71,7 +71,7 @@ export function publicKeyOfSeed(crypto: Crypto, seed: string): string | null {
   return encodePublicKey(key.kind, crypto.publicKey(key.key));
 }
 
-/** Why a nonce's signature is not accepted, in nats-server's debug words; null if it is good. */
+/** Verifies a nonce's signature. Returns null, or nats-server's debug text for the failure. */
 export function signatureFault(
   crypto: Crypto,
   publicKey: string,
@@ -83,7 +83,9 @@ export function signatureFault(
   return faultOf(crypto.verifyEd25519(proof.key, proof.signature, proof.data));
 }
 
-/** As `signatureFault`, in another thread where there is one: null says that `later` will be called. */
+/**
+ * Like `signatureFault`, but on another thread if possible. Then it returns null and calls `later`.
+ */
 export function checkSignature(
   crypto: Crypto,
   publicKey: string,
@@ -117,7 +119,7 @@ function readProof(publicKey: string, sig: string, nonce: string): Proof | strin
   if (signature === null) return "Signature not valid base64";
   const key = decodePublicKey(publicKey);
   if (key === null) return "User nkey not valid: nkeys: invalid encoded key";
-  // A signature of nothing would prove nothing: without a nonce no key is ever accepted.
+  // Without a nonce, a signature could be replayed, so it is never accepted.
   if (nonce === "" || signature.length !== 64) return "Signature not verified";
   return { key: key.key, signature, data: utf8Bytes(nonce) };
 }

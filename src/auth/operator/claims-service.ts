@@ -1,7 +1,7 @@
 /**
- * The services through which tools and servers exchange account tokens over the system account
- * (`$SYS.REQ.CLAIMS.*`, `$SYS.REQ.ACCOUNT.*.CLAIMS.*`). Subject and payload in, reply payloads out; the
- * server subscribes and publishes.
+ * Handles the system account requests that exchange account JWTs (`$SYS.REQ.CLAIMS.*` and
+ * `$SYS.REQ.ACCOUNT.*.CLAIMS.*`). It maps requests to reply payloads; the server does the
+ * messaging.
  */
 import { latin1, latin1ToUtf8 } from "../../core/bytes/ascii.ts";
 import { readAccount, type AccountClaims } from "../claims/account.ts";
@@ -35,14 +35,13 @@ const LOOKUP = /^\$SYS\.REQ\.ACCOUNT\.([^.]+)\.CLAIMS\.LOOKUP$/;
 const NAMED_UPDATES = ["$SYS.REQ.ACCOUNT.*.CLAIMS.UPDATE", "$SYS.ACCOUNT.*.CLAIMS.UPDATE"];
 
 export interface ClaimsServiceOptions {
-  /** The first operator's word counts here; null where only trusted keys are configured. */
+  /** The first configured operator, or null if only trusted keys are configured. */
   readonly operator: OperatorClaims | null;
   readonly systemAccount: string;
   /** The `server` member of replies, as of now. */
   readonly serverInfo: () => object;
 }
 
-/** Answers requests about account tokens. */
 export class ClaimsService {
   readonly #options: ClaimsServiceOptions;
   readonly #accounts: OperatorAccounts;
@@ -107,7 +106,7 @@ export class ClaimsService {
     return this.#updateLoaded(jwt, named ?? "");
   }
 
-  /** Without a store only loaded accounts take part, and nothing outlives the process. */
+  /** Updates an account for a resolver without a store. It must be loaded, and is not persisted. */
   #updateLoaded(jwt: string, named: string): ClaimsReply {
     if (jwt === "") return this.#status(named, "jwt update error", "request body is empty");
     const decoded = decodeAs(this.#crypto, jwt, readAccount);
@@ -142,12 +141,15 @@ export class ClaimsService {
       return this.#status(subject, validation, invalid);
     }
     const fault =
-      this.#useless(decoded.claims) ?? this.#store()?.save(subject, jwt, expires) ?? null;
+      this.#rejectionOf(decoded.claims) ?? this.#store()?.save(subject, jwt, expires) ?? null;
     return fault === null ? this.#status(subject, done) : failed(subject, fault);
   }
 
-  /** What is not worth its room, or would take an account back or down; nats-server keeps it. */
-  #useless({ subject, issuer, issuedAt, expires }: AccountClaims): string | null {
+  /**
+   * Rejects an untrusted, expired or outdated JWT, which would waste space, disable an account or
+   * roll it back. nats-server stores such JWTs.
+   */
+  #rejectionOf({ subject, issuer, issuedAt, expires }: AccountClaims): string | null {
     const expired = expires > 0 && expires * 1000 <= this.#crypto.now();
     if (!this.#accounts.isTrusted(issuer) || (expired && this.#accounts.loaded(subject) !== null)) {
       return "account validation failed";
@@ -228,7 +230,10 @@ export class ClaimsService {
 
 const LOOKUP_ALL = "$SYS.REQ.ACCOUNT.*.CLAIMS.LOOKUP";
 
-/** The request that full servers send each other to find out what they lack: its payload is a store's hash. */
+/**
+ * The subject on which full resolvers synchronize. A request carries the hash of the sender's
+ * store.
+ */
 export const PACK_SUBJECT = PACK;
 
 function isKeyList(value: unknown): value is readonly string[] {

@@ -1,8 +1,8 @@
 /**
- * The tokens of a FULL or CACHE resolver: one per account, on files that are handed in, with an index in
- * memory. Answers are texts for replies and logs: null where all went well.
+ * Stores the account JWTs of a full or cache resolver, one file per account, with an index in
+ * memory. Methods that can fail return an error text, or null on success.
  *
- * Invariant: the index holds a row for each readable file, and `hash` is the XOR of the rows' hashes.
+ * The index has a row for each readable file, and `hash` is the XOR of the rows' hashes.
  */
 import { messageOf, type Millis, type Task } from "../../core/index.ts";
 import { latin1, utf8Bytes } from "../../core/bytes/ascii.ts";
@@ -11,7 +11,7 @@ import { decodeAs, stated } from "../claims/token.ts";
 import type { Crypto } from "../crypto.ts";
 import { isPublicKey } from "../keys/nkeys.ts";
 
-/** The directory of `<account>.jwt` files. All calls may throw; the message goes into the answer. */
+/** The directory of `<account>.jwt` files. Any method may throw; the store reports the message. */
 export interface JwtFiles {
   /** The accounts that have a file. */
   list(): readonly string[];
@@ -23,51 +23,53 @@ export interface JwtFiles {
 }
 
 export interface JwtStoreOptions {
-  /** How many tokens; -1 = unlimited. */
+  /** The maximum number of JWTs, or -1 for unlimited. */
   readonly limit: number;
-  /** At the limit: drop the least recently used token instead of refusing the new one. */
+  /**
+   * At the limit, whether to evict the least recently used JWT instead of rejecting the new one.
+   */
   readonly evict: boolean;
   readonly deleting: "no" | "rename" | "remove";
-  /** Files unused for so long go away; 0: tokens go when they expire. */
+  /** Files unused for this long are removed. With 0, a JWT is removed when it expires. */
   readonly ttl: Millis;
 }
 
 export interface JwtStoreEvents {
-  /** A token was replaced or added. */
+  /** Reports that an account's JWT was added or replaced. */
   changed(account: string): void;
   deleted(account: string): void;
-  /** The token that the account runs on, which outlives its file in a cache or at its expiry. */
+  /** The JWT of a loaded account, which may still be in use after its file was removed. */
   inUse?(account: string): string | null;
-  /** `limit` cost this account's token its place. */
+  /** Reports that this account's JWT was evicted or rejected because of `limit`. */
   full?(account: string): void;
-  /** The store goes on as if the file were gone. */
+  /** Reports a file error. The store then treats the file as missing. */
   failed?(account: string, not: "read" | "removed", fault: string): void;
 }
 
 interface Row {
-  /** A character a byte: as arrays, those of a hundred thousand tokens take 30 MB more. */
+  /** The SHA-256 as a latin1 string. For 100,000 JWTs, byte arrays would take 30 MB more. */
   readonly hash: string;
-  /** A date, from the token. With a `ttl`, a time of the monotonic clock. */
-  goesAt: Millis;
+  /** When to remove the JWT: its expiry in wall time or, with a `ttl`, a monotonic time. */
+  removeAt: Millis;
   isUnreadable: boolean;
 }
 
 const HASH_BYTES = 32;
 const EVICT_AT_ONCE = 64;
-/** The two clocks may drift so far apart without the machine's having been set. */
+/** A larger drift between wall time and monotonic time means that the system clock was set. */
 const CLOCK_STEP = 60_000;
 const CLOCK_TRUSTED_AFTER = 86_400_000;
 
-/** Tokens by account, in order of use (the least recent first). */
+/** JWTs by account, ordered from least to most recently used. */
 export class JwtStore {
   #options: JwtStoreOptions;
   readonly #files: JwtFiles;
   readonly #crypto: Crypto;
   readonly #events: JwtStoreEvents;
   readonly #rows = new Map<string, Row>();
-  /** Those that `expire` has left in their files. No look-up finds them, and they take nobody's place. */
-  readonly #spared = new Set<string>();
-  /** Since when the machine's clock has not been set, by both clocks. */
+  /** Expired JWTs kept in case the clock is wrong. `lookUp` and the limit ignore them. */
+  readonly #keptExpired = new Set<string>();
+  /** Both clocks' readings at startup, or when the system clock was last set. */
   #steady: { readonly date: Millis; readonly elapsed: Millis };
 
   constructor(options: JwtStoreOptions, files: JwtFiles, crypto: Crypto, events: JwtStoreEvents) {
@@ -99,8 +101,8 @@ export class JwtStore {
   }
 
   /**
-   * For who is about to replace a token: what the file holds now, or without a file the token in use. A file that cannot be
-   * read may be newer, so it stays.
+   * The JWT that an update would replace: the file's content or, without a file, the JWT in use. An
+   * unreadable file is an error, because it may be newer than the update.
    */
   current(account: string): { readonly jwt: string | null } | { readonly fault: string } {
     if (!isPublicKey(account)) return { jwt: null };
@@ -111,13 +113,17 @@ export class JwtStore {
     }
   }
 
-  /** For who would ask other servers otherwise: one that is only spared must not hide their newer one. */
+  /**
+   * Like `load`, but hides an expired JWT, so that the caller asks other servers for a newer one.
+   */
   lookUp(account: string): string | null {
-    const goesAt = this.#spared.has(account) ? this.#rows.get(account)?.goesAt : undefined;
-    return (goesAt ?? Infinity) <= this.#crypto.now() ? null : this.load(account);
+    const removeAt = this.#keptExpired.has(account) ? this.#rows.get(account)?.removeAt : undefined;
+    return (removeAt ?? Infinity) <= this.#crypto.now() ? null : this.load(account);
   }
 
-  /** Keeps the token, whatever was there. Who has read it says when it expires, in Unix seconds; 0: never. */
+  /**
+   * Stores a JWT unconditionally. Pass `expires` (Unix seconds, 0 for never) to save parsing it.
+   */
   save(account: string, jwt: string, expires?: number): string | null {
     if (!isPublicKey(account)) return "invalid public key";
     if (jwt === "") return "invalid JWT";
@@ -128,7 +134,7 @@ export class JwtStore {
     }
   }
 
-  /** Keeps the token unless the stored one is the same or was issued later. */
+  /** Stores a JWT unless the stored one is the same or was issued later. */
   saveIfNewer(account: string, jwt: string): string | null {
     const stored = this.current(account);
     if ("fault" in stored) return stored.fault;
@@ -157,12 +163,12 @@ export class JwtStore {
       return messageOf(cause);
     }
     this.#rows.delete(account);
-    this.#spared.delete(account);
+    this.#keptExpired.delete(account);
     this.#events.deleted(account);
     return null;
   }
 
-  /** One hash over all tokens: equal stores have equal hashes. */
+  /** A hash of all JWTs, which is equal for equal stores. */
   hash(): Uint8Array {
     const total = new Uint8Array(HASH_BYTES);
     for (const { hash } of this.#rows.values()) {
@@ -171,7 +177,7 @@ export class JwtStore {
     return total;
   }
 
-  /** `<account>|<jwt>` of every token that has not expired. */
+  /** Yields `<account>|<jwt>` for every JWT that has not expired. */
   *pack(): Generator<string> {
     const seconds = Math.floor(this.#crypto.now() / 1000);
     for (const account of this.#rows.keys()) {
@@ -181,7 +187,7 @@ export class JwtStore {
     }
   }
 
-  /** Takes over the tokens of another server's pack that are newer than ours. */
+  /** Stores those JWTs from another server's pack that are newer than the local ones. */
   merge(pack: string): string | null {
     for (const line of pack.split("\n")) {
       if (line === "") continue;
@@ -198,7 +204,9 @@ export class JwtStore {
     return null;
   }
 
-  /** Reads the directory again, after someone else may have changed it. A file that cannot be read keeps no other from it. */
+  /**
+   * Rereads the directory to pick up external changes. Unreadable files are reported and skipped.
+   */
   *reload(failed: (account: string, fault: string) => void = () => {}): Task {
     for (const account of new Set([...this.#rows.keys(), ...this.#files.list()])) {
       try {
@@ -211,7 +219,7 @@ export class JwtStore {
     this.expire();
   }
 
-  /** The limit holds at once. What is returned brings a cache down to one that is lower than before. */
+  /** Applies a new limit immediately. The returned task evicts a cache's excess entries. */
   setLimit(limit: number): Task {
     const before = this.#options.limit;
     this.#options = { ...this.#options, limit };
@@ -222,7 +230,7 @@ export class JwtStore {
     const jwt = this.#files.read(account);
     if (jwt === null) {
       this.#rows.delete(account);
-      this.#spared.delete(account);
+      this.#keptExpired.delete(account);
       return null;
     }
     const hash = this.#hashOf(jwt);
@@ -233,8 +241,9 @@ export class JwtStore {
   }
 
   /**
-   * Drops what has gone out of date; the driver calls it now and then. A clock that was wrong at the start, or was just set, may
-   * be corrected, and nobody would send the tokens again. So one that expired before that stays until the clock has run for a day.
+   * Removes expired JWTs; the server calls it periodically. The clock may be wrong after startup or
+   * after being set, and removed JWTs are not sent again. So a JWT that was already expired at that
+   * point stays until the clock has been steady for a day.
    */
   expire(): void {
     const [date, elapsed] = [this.#crypto.now(), this.#crypto.elapsed()];
@@ -245,31 +254,31 @@ export class JwtStore {
       this.#options.ttl !== 0 || elapsed - this.#steady.elapsed > CLOCK_TRUSTED_AFTER;
     const since = isTrusted ? -Infinity : this.#steady.date;
     const now = this.#options.ttl === 0 ? date : elapsed;
-    this.#spared.clear();
-    for (const [account, { goesAt }] of this.#rows) {
-      if (goesAt > now) continue;
-      if (goesAt > since) this.#forget(account);
-      else this.#spared.add(account);
+    this.#keptExpired.clear();
+    for (const [account, { removeAt }] of this.#rows) {
+      if (removeAt > now) continue;
+      if (removeAt > since) this.#forget(account);
+      else this.#keptExpired.add(account);
     }
   }
 
   #isFull(): boolean {
     const { limit } = this.#options;
-    return limit >= 0 && this.#rows.size - this.#spared.size >= limit;
+    return limit >= 0 && this.#rows.size - this.#keptExpired.size >= limit;
   }
 
-  /** The least recently used go until at most so many are left; negative: all stay. */
-  *#trim(most: number): Task {
+  /** Evicts the least recently used JWTs until `limit` remain. A negative limit evicts none. */
+  *#trim(limit: number): Task {
     for (const oldest of this.#rows.keys()) {
-      if (most < 0 || this.#rows.size - this.#spared.size <= most) return;
-      if (this.#spared.has(oldest)) continue;
+      if (limit < 0 || this.#rows.size - this.#keptExpired.size <= limit) return;
+      if (this.#keptExpired.has(oldest)) continue;
       this.#forget(oldest);
       this.#events.full?.(oldest);
       yield;
     }
   }
 
-  /** For one more. A cache that is far above its limit comes down a few at a time. */
+  /** Makes room for one JWT. A cache far above its limit shrinks by `EVICT_AT_ONCE` per call. */
   #makeRoom(): void {
     if (!this.#isFull()) return;
     const trimming = this.#trim(Math.max(0, this.#options.limit - 1));
@@ -283,9 +292,9 @@ export class JwtStore {
       this.#touch(account, row);
       if (row.hash === hash) return null;
     }
-    // A token that is there is always replaced, also one that was only spared: the new one may revoke users.
+    // Always replace an existing JWT, even an expired one, because the new one may revoke users.
     if (this.#options.evict) {
-      if (row === undefined || this.#spared.has(account)) this.#makeRoom();
+      if (row === undefined || this.#keptExpired.has(account)) this.#makeRoom();
     } else if (row === undefined && this.#isFull()) {
       this.#events.full?.(account);
       return "jwt store is full";
@@ -301,20 +310,20 @@ export class JwtStore {
   }
 
   #track(account: string, jwt: string, hash = this.#hashOf(jwt), expiry?: number): void {
-    this.#spared.delete(account);
-    const row = { hash, goesAt: Infinity, isUnreadable: false };
+    this.#keptExpired.delete(account);
+    const row = { hash, removeAt: Infinity, isUnreadable: false };
     const expires = this.#options.ttl === 0 ? (expiry ?? stated(jwt).expires) : 0;
-    if (expires > 0) row.goesAt = expires * 1000;
+    if (expires > 0) row.removeAt = expires * 1000;
     this.#touch(account, row);
   }
 
   #touch(account: string, row: Row): void {
-    if (this.#options.ttl !== 0) row.goesAt = this.#crypto.elapsed() + this.#options.ttl;
+    if (this.#options.ttl !== 0) row.removeAt = this.#crypto.elapsed() + this.#options.ttl;
     this.#rows.delete(account);
     this.#rows.set(account, row);
   }
 
-  /** A file that cannot be read counts as missing. That is reported once, until it can be read again. */
+  /** Reads a JWT, treating an unreadable file as missing. The error is reported only once. */
   #readable(account: string): string | null {
     const row = this.#rows.get(account);
     if (row === undefined) return null;
@@ -336,7 +345,7 @@ export class JwtStore {
       this.#events.failed?.(account, "removed", messageOf(cause));
     }
     this.#rows.delete(account);
-    this.#spared.delete(account);
+    this.#keptExpired.delete(account);
   }
 
   #decode(jwt: string): Token | null {

@@ -1,8 +1,8 @@
 /**
- * The accounts of an operator's server: loaded through the resolver when first asked for, trusted by their
- * issuer, replaced when newer claims arrive.
+ * The accounts of a server in operator mode. Each is fetched from the resolver on first use, and
+ * replaced when newer claims arrive.
  *
- * Invariant: every loaded account was signed by a trusted key and had no blocking issue when it was loaded.
+ * Every loaded account was signed by a trusted key and was valid when it was loaded.
  */
 import type { Millis } from "../../core/index.ts";
 import { readAccount, type AccountClaims, type UserScope } from "../claims/account.ts";
@@ -22,25 +22,25 @@ export type AccountLookup =
 export interface LoadedAccount {
   readonly claims: AccountClaims;
   readonly view: AccountClaimsView;
-  /** "" for the placeholder of a system account that is not to be had yet. */
+  /** The account JWT, or "" for the placeholder of a system account that is not available yet. */
   readonly jwt: string;
-  /** When it was loaded, on the clock that nobody sets. */
+  /** When the account was loaded, in monotonic time. */
   readonly since: Millis;
 }
 
 export interface OperatorTrust {
   /** Keys whose signature makes an account trusted. */
   readonly trustedKeys: readonly string[];
-  /** Those of them that forbid accounts to sign users with their own key. */
+  /** The trusted keys whose accounts must sign users with a signing key, not the account key. */
   readonly strictKeys: readonly string[];
 }
 
-/** Called with the new claims, and those they replace (null: just loaded). */
+/** Receives an account's new claims and its previous ones, which are null on the first load. */
 export type AccountChanged = (view: AccountClaimsView, before: AccountClaimsView | null) => void;
 
 /** A loaded account is not fetched again sooner than this. */
 const FETCH_PAUSE: Millis = 1000;
-/** Longer fetches are worth a warning. */
+/** A fetch that takes longer than this logs a warning. */
 const FETCH_SLOW: Millis = 1000;
 
 interface Waiter {
@@ -60,7 +60,7 @@ export class OperatorAccounts {
   readonly #loaded = new Map<string, LoadedAccount>();
   /** Logins that wait for one fetch of an account. */
   readonly #waiting = new Map<string, Waiter[]>();
-  readonly #asked = sweeper(() => this.#sweep());
+  readonly #sweepOccasionally = sweeper(() => this.#sweep());
 
   constructor(
     resolver: AccountResolver,
@@ -88,7 +88,7 @@ export class OperatorAccounts {
     return this.#trust.trustedKeys.includes(issuer);
   }
 
-  /** The keys that may sign this account's users: null stands for one without a scope. */
+  /** The keys that may sign this account's users, each with its scope or null. */
   signers(claims: AccountClaims): ReadonlyMap<string, UserScope | null> {
     if (this.#trust.strictKeys.includes(claims.issuer)) return claims.signingKeys;
     return new Map([...claims.signingKeys, [claims.subject, null]]);
@@ -99,7 +99,10 @@ export class OperatorAccounts {
     return expires !== null && this.#crypto.now() >= expires;
   }
 
-  /** The account now, or null and `later` once; perhaps never, once `isWaiting` says no. */
+  /**
+   * Returns the account, or returns null and calls `later` once. `later` may be dropped after
+   * `isWaiting` has returned false.
+   */
   lookup(
     key: string,
     later: Waiter["later"],
@@ -111,7 +114,7 @@ export class OperatorAccounts {
       this.#log("debug", null, `Requested account [${key}] has expired`);
       if (this.#crypto.elapsed() - account.since < FETCH_PAUSE) return expired();
     }
-    this.#asked();
+    this.#sweepOccasionally();
     const waiting = this.#waiting.get(key);
     if (waiting !== undefined) {
       waiting.push({ later, isWaiting });
@@ -128,7 +131,7 @@ export class OperatorAccounts {
     return null;
   }
 
-  /** Replaces the claims of a loaded account; answers why not, or null. */
+  /** Replaces the claims of a loaded account. Returns an error text or null. */
   update(key: string, jwt: string): string | null {
     const account = this.#loaded.get(key);
     if (account === undefined) return "account missing";
@@ -143,7 +146,7 @@ export class OperatorAccounts {
     return null;
   }
 
-  /** Claims that this server would trust. */
+  /** Decodes an account JWT, and checks that it is valid and signed by a trusted key. */
   verify(jwt: string): Decoded<AccountClaims> {
     const decoded = decodeAs(this.#crypto, jwt.trim(), readAccount);
     if (!decoded.ok) return decoded;
@@ -153,7 +156,7 @@ export class OperatorAccounts {
     return { ok: false, error: "account validation failed" };
   }
 
-  /** A system account without claims, so that its users can bring the first ones. */
+  /** Adds a system account without claims, so that its users can push the first JWTs. */
   addPlaceholder(key: string, operator: string): void {
     const claims: AccountClaims = { ...PLACEHOLDER, subject: key, issuer: operator };
     const view = viewAccount(claims);

@@ -1,6 +1,6 @@
 /**
- * Authentication by user tokens: the trust runs from an operator's key over the account's token, which a
- * resolver finds, to the user's. The order of the questions is nats-server's.
+ * Authenticates user JWTs. Trust runs from the operator's key through the account JWT, which a
+ * resolver provides, to the user JWT. The checks run in nats-server's order.
  */
 import { quoteText } from "../../core/bytes/ascii.ts";
 import type { AuthRequest, AuthVerdict, Authenticator, ConnectionType } from "../../core/index.ts";
@@ -34,16 +34,16 @@ import { grantUser, typeAdmitted } from "./user-grant.ts";
 import type { LeafAuthOptions } from "../users/users.ts";
 
 export interface OperatorAuthOptions {
-  /** A user token for clients that bring none, or "". */
+  /** The user JWT assumed for clients that send none, or "". */
   readonly defaultSentinel: string;
-  /** Only users of these accounts may connect (and of the system account); empty: of all. */
+  /** If not empty, only users of these accounts and of the system account may connect. */
   readonly pinnedAccounts: readonly string[];
   readonly systemAccount: string;
   readonly trustedProxies: readonly string[];
   readonly leafnodes: LeafAuthOptions;
 }
 
-/** A decision with the account that the user's token names, where it was found. */
+/** A decision with the claims of the user's account, or null if it was not found. */
 export interface OperatorDecision extends Decision {
   readonly account: AccountClaims | null;
 }
@@ -92,7 +92,7 @@ export class OperatorAuthenticator implements Authenticator {
     return this.decide(request, (decision) => later(decision.verdict))?.verdict ?? null;
   }
 
-  /** As `authenticate`, with what auth callout wants to know besides. */
+  /** Like `authenticate`, but also returns the context that auth callout needs. */
   decide(request: AuthRequest, later: Later): OperatorDecision | null {
     const attempt = newAttempt(request, request.credentials);
     if (request.kind === "leaf" && this.#leaf.applies) return this.#decideLeaf(attempt, later);
@@ -124,7 +124,7 @@ export class OperatorAuthenticator implements Authenticator {
     return lookup === null ? null : this.#prove(attempt, user, lookup, answer);
   }
 
-  /** Checks the nonce's signature, and what the account says when that is done: it may have changed meanwhile. */
+  /** Verifies the nonce's signature, then looks up the account again, as it may have changed. */
   #prove(
     attempt: LoginAttempt,
     user: UserClaims,
@@ -137,7 +137,7 @@ export class OperatorAuthenticator implements Authenticator {
         : this.#refuse(attempt, `Account JWT lookup error: ${found.error}`);
     const { nonce } = attempt.request;
     const known = lookup.ok && this.accounts.signers(lookup.account.claims).has(user.issuer);
-    // Whoever signs tokens with keys of their own is refused for that, and costs no further check.
+    // A JWT from an unknown signer is rejected anyway, so skip the costly signature check.
     if (!known) return conclude(lookup, "Signature not verified");
     const { sig } = attempt.credentials;
     const proof = checkSignature(this.#crypto, user.subject, sig, nonce, (fault) => {
@@ -168,7 +168,7 @@ export class OperatorAuthenticator implements Authenticator {
     return verdict === null ? null : finish(verdict, later);
   }
 
-  /** The user of CONNECT's token, or of the sentinel; a token that does not verify counts as absent. */
+  /** The claims of the JWT in CONNECT or, if that is absent or invalid, of the default sentinel. */
   #user(attempt: LoginAttempt): UserClaims | null {
     const { jwt } = attempt.credentials;
     const own = jwt === "" ? null : decodeAs(this.#crypto, jwt, readUser);
@@ -187,7 +187,7 @@ export class OperatorAuthenticator implements Authenticator {
     );
   }
 
-  /** `unproven`: what is wrong with the nonce's signature, which bearers need not give. */
+  /** Runs the account's checks. `unproven` is the signature error, ignored for bearer JWTs. */
   #admit(
     attempt: LoginAttempt,
     user: UserClaims,
@@ -210,7 +210,7 @@ export class OperatorAuthenticator implements Authenticator {
     return this.#grant(attempt, user, rights, account);
   }
 
-  /** The user's rights, by its own token or the scope of its signer; a text says why it has none. */
+  /** The user's rights, from its JWT or its signing key's scope, or an error text. */
   #rights(user: UserClaims, account: AccountClaims): UserRights | string {
     const scope = this.accounts.signers(account).get(user.issuer);
     if (scope === undefined) return "User JWT issuer is not known";
@@ -235,7 +235,7 @@ export class OperatorAuthenticator implements Authenticator {
     }
     const debug = (text: string): void => this.#log("debug", request.link, text);
     const admitted = typeAdmitted(rights.connectionTypes, request.connectionType, debug);
-    // "unknown" has already said what it does not know.
+    // `typeAdmitted` has already logged the unknown types.
     if (admitted !== "yes") return admitted === "no" ? "Connection type not allowed" : "";
     if (!rights.bearer && unproven !== null) return unproven;
     return isRevoked(account.revocations, user.subject, user.issuedAt)
@@ -296,7 +296,7 @@ function describeLogin(attempt: LoginAttempt, user: UserClaims, account: Account
   );
 }
 
-/** What is wrong with a configured default sentinel; null if nothing. */
+/** Validates the configured `default_sentinel`. Returns an error text or null. */
 export function sentinelFault(crypto: Crypto, sentinel: string): string | null {
   if (sentinel === "") return null;
   const decoded = decodeAs(crypto, sentinel, readUser);

@@ -1,6 +1,6 @@
 /**
- * Where account tokens come from: memory, an HTTP server, or a store of files that servers share over the
- * system account. What needs the network is handed in; nothing here waits by itself.
+ * The resolvers that provide account JWTs: from memory, from an HTTP server, or from a directory
+ * that servers synchronize over the system account. The caller supplies network access and timers.
  */
 import { redactedUrl } from "../../core/index.ts";
 import { isPublicKey } from "../keys/nkeys.ts";
@@ -12,33 +12,33 @@ export type Fetched =
 
 export interface AccountResolver {
   readonly kind: "memory" | "url" | "full" | "cache";
-  /** Now, or null and `later` once, never from inside this call. */
+  /** Returns the result, or returns null and calls `later` once, asynchronously. */
   fetch(account: string, later: (fetched: Fetched) => void): Fetched | null;
-  /** Keeps a token that was pushed to this server; answers what went wrong, or null. */
+  /** Stores a JWT that was pushed to this server. Returns an error text or null. */
   store(account: string, jwt: string): string | null;
 }
 
-/** The configured preload, and what was pushed since; nothing survives the process. */
+/** Holds the preloaded JWTs, and those pushed later, in memory only. */
 export class MemoryResolver implements AccountResolver {
   readonly kind = "memory";
-  #tokens: Map<string, string>;
+  #jwts: Map<string, string>;
 
   constructor(preload: Iterable<readonly [account: string, jwt: string]>) {
-    this.#tokens = new Map(preload);
+    this.#jwts = new Map(preload);
   }
 
-  /** Another preload; what was pushed is gone. */
+  /** Replaces all JWTs, including pushed ones, with a new preload. */
   replace(preload: Iterable<readonly [account: string, jwt: string]>): void {
-    this.#tokens = new Map(preload);
+    this.#jwts = new Map(preload);
   }
 
   fetch(account: string): Fetched {
-    const jwt = this.#tokens.get(account);
+    const jwt = this.#jwts.get(account);
     return jwt === undefined ? { ok: false, error: "account missing" } : { ok: true, jwt };
   }
 
   store(account: string, jwt: string): string | null {
-    this.#tokens.set(account, jwt);
+    this.#jwts.set(account, jwt);
     return null;
   }
 }
@@ -49,7 +49,7 @@ export type HttpGet = (
   done: (answer: { readonly body: string } | { readonly reason: string }) => void,
 ) => void;
 
-/** `GET <url>/<account>`; read-only. */
+/** A read-only resolver that fetches `<url>/<account>`. */
 export class UrlResolver implements AccountResolver {
   readonly kind = "url";
   readonly #base: string;
@@ -60,7 +60,7 @@ export class UrlResolver implements AccountResolver {
     this.#get = get;
   }
 
-  /** Asks the bare URL once: a server does not start without it. */
+  /** Requests the base URL once. The server does not start if that fails. */
   probe(done: (error: string | null) => void): void {
     this.#ask("", (fetched) => done(fetched.ok ? null : fetched.error));
   }
@@ -83,10 +83,10 @@ export class UrlResolver implements AccountResolver {
   }
 }
 
-/** Asks the other servers of the system for an account; `later` gets the token, or the reason. */
+/** Requests an account's JWT from the other servers. `later` receives the JWT or an error. */
 export type RemoteLookup = (account: string, later: (fetched: Fetched) => void) => void;
 
-/** A directory of tokens (FULL: all of them, CACHE: those in use); what is missing the other servers have. */
+/** Resolves from a directory (full: all JWTs, cache: those in use), then from other servers. */
 export class StoreResolver implements AccountResolver {
   readonly kind: "full" | "cache";
   readonly tokens: JwtStore;
@@ -105,7 +105,7 @@ export class StoreResolver implements AccountResolver {
       if (!fetched.ok) return later(fetched);
       const error = this.tokens.saveIfNewer(account, fetched.jwt);
       const current = error === null ? this.tokens.current(account) : { fault: error };
-      // Ours may be the newer one, and only look expired: an older one must not take its place.
+      // The stored JWT may be newer and only appear expired, so an older one must not replace it.
       if ("fault" in current) later({ ok: false, error: current.fault });
       else later({ ok: true, jwt: current.jwt ?? fetched.jwt });
     });
@@ -118,8 +118,8 @@ export class StoreResolver implements AccountResolver {
 }
 
 /**
- * The answers to one lookup among servers. Empty ones mean "not here" and count only when every known server
- * has given one; the first token decides.
+ * Collects the responses to one account lookup. The first JWT wins. The lookup fails only when
+ * every known server has sent an empty response.
  */
 export class LookupAnswers {
   #awaited: number;
@@ -128,7 +128,7 @@ export class LookupAnswers {
     this.#awaited = servers;
   }
 
-  /** Null: wait on. */
+  /** Takes one response. Returns the result, or null to keep waiting. */
   take(payload: string): Fetched | null {
     this.#awaited--;
     if (payload !== "") return { ok: true, jwt: payload };

@@ -1,6 +1,6 @@
 /**
- * Users by token: from checked claims to what the engine is told, and whether a user who is already in may
- * stay when the claims of the account change.
+ * Builds the engine's user from validated JWT claims, and decides whether a connected user may stay
+ * after its account's claims or the clock change.
  */
 import { quoteText } from "../../core/bytes/ascii.ts";
 import {
@@ -19,14 +19,14 @@ import { isRevoked } from "../claims/activation.ts";
 import { windowAt } from "../claims/time-windows.ts";
 import { permissionsOf, type UserClaims, type UserRights } from "../claims/user.ts";
 
-/** What a millisecond more or less makes of the end of a window. */
+/** The tolerance for rounding errors when the ends of time windows are compared. */
 const ROUNDING: Millis = 1000;
 
-/** What must be known of a user by token to judge it again. */
+/** The facts about a JWT user that are needed to check it again later. */
 export interface UserGrant {
   readonly publicKey: string;
   readonly issuedAt: number;
-  /** The signing key that made the token; "" if the account's own key did. */
+  /** The signing key that issued the JWT, or "" if the account key did. */
   readonly signingKey: string;
   readonly bearer: boolean;
   /** The times of day at which it may be connected. */
@@ -35,16 +35,18 @@ export interface UserGrant {
   readonly defaulted: boolean;
   /** An auth callout decided about this user. */
   readonly byCallout: boolean;
-  /** What part of an auth callout is kept from this user; null: its account has none. */
+  /**
+   * The role whose callout deny rules apply to this user, or null if its account has no callout.
+   */
   readonly withheld: CalloutRole | null;
 }
 
-/** A user who came with a token (or was made one by auth callout). */
+/** A user authenticated by a JWT or by auth callout. */
 export interface GrantedUser extends AcceptedUser {
   readonly grant: UserGrant;
 }
 
-/** The grant of a user by token; null for all others. */
+/** The grant of a JWT user, or null for other users. */
 export function grantOf(user: AcceptedUser): UserGrant | null {
   return isGranted(user) ? user.grant : null;
 }
@@ -53,7 +55,7 @@ function isGranted(user: AcceptedUser): user is GrantedUser {
   return "grant" in user;
 }
 
-/** The user that checked claims make. `ends`: when its time window closes. */
+/** Builds the user from validated claims. `ends` is when its time window closes. */
 export function grantUser(
   attempt: LoginAttempt,
   user: UserClaims,
@@ -90,8 +92,8 @@ export function grantUser(
 }
 
 /**
- * Whether a user must log in anew after the machine's clock was set: it may not be connected at this time of day, or not as
- * long as the old time made it seem.
+ * Whether a user must log in again after the system clock was set, because it is now outside its
+ * time windows or its window ends earlier than was computed at login.
  */
 export function outstays(user: AcceptedUser, now: WallTime): boolean {
   const { times = null } = grantOf(user) ?? {};
@@ -101,7 +103,7 @@ export function outstays(user: AcceptedUser, now: WallTime): boolean {
   return window.ends !== null && (user.expires ?? Infinity) > window.ends + ROUNDING;
 }
 
-/** What a user is told whose stay new claims end; null if it may stay. */
+/** The error with which new account claims disconnect this user, or null if it may stay. */
 export function evictionBy(
   grant: UserGrant,
   before: AccountClaims,
@@ -115,13 +117,13 @@ export function evictionBy(
   const scope = signers.get(signingKey);
   const was = before.signingKeys.get(signingKey) ?? null;
   const same = scope !== undefined && JSON.stringify(scope) === JSON.stringify(was);
-  // nats-server closes these without a word.
+  // When a signing key or its scope changes, nats-server closes the link without an error.
   return same ? null : "authorization";
 }
 
 const KNOWN_TYPES: readonly string[] = CONNECTION_TYPES;
 
-/** Whether a token's list admits this type: "unknown" if it names nothing that this server knows. */
+/** Whether a JWT allows this connection type, or "unknown" if it lists only unknown types. */
 export function typeAdmitted(
   listed: readonly string[],
   type: ConnectionType,

@@ -1,6 +1,6 @@
 /**
- * `verify_and_map`: which user a client certificate stands for. Candidates in order: e-mail names, DNS names,
- * URIs, then the subject as a distinguished name, as Go's text with domain components, as Go's text.
+ * Maps a client certificate to a user (`verify_and_map`). It tries e-mail addresses, DNS names and
+ * URIs, then the subject: as a distinguished name, and as Go prints it with and without `DC`s.
  */
 import type { LinkId, TlsState } from "../../core/index.ts";
 import { quoteText } from "../../core/bytes/ascii.ts";
@@ -14,10 +14,10 @@ import {
   type DistinguishedName,
 } from "./distinguished-name.ts";
 
-/** How the caller looks for its users. */
+/** Gives access to the configured users. */
 export interface CertificateLookup<User> {
   byName(name: string): User | null;
-  /** The users that may be meant by a distinguished name, with their names; empty if only texts count. */
+  /** The users to match by distinguished name. Empty if only exact names may match. */
   candidates(): Iterable<readonly [name: string, user: User]>;
 }
 
@@ -79,7 +79,7 @@ function subjectUser<User>(
   const texts = [
     ...(components === "" ? [] : [["RDNSequence", `${goText},${components}`] as const]),
     ["certificate subject", goText] as const,
-    // The plain RFC 2253 text, where it is another than Go's.
+    // The plain RFC 2253 form, which can differ from Go's.
     ["certificate subject", subject] as const,
   ];
   for (const [what, text] of texts) {

@@ -1,7 +1,7 @@
 /**
- * Authentication by the configuration: nkey users, users with passwords or certificates, a single user or
- * token, the websocket overrides, `no_auth_user`, trusted proxies, and the leafnodes block (in
- * `leaf-authorization.ts`). The order of the questions is nats-server's and part of the contract.
+ * Authenticates against the configuration: nkeys, passwords, certificates, a single user or token,
+ * WebSocket overrides, `no_auth_user` and trusted proxies. `leaf-authorization.ts` handles the
+ * leafnodes block. The checks must run in nats-server's order.
  */
 import { quoteText } from "../../core/bytes/ascii.ts";
 import type { AuthRequest, AuthVerdict, Authenticator, ConnectionType } from "../../core/index.ts";
@@ -30,7 +30,7 @@ import {
   type UserTable,
 } from "./users.ts";
 
-/** Credentials and assumptions that hold for one type of connection. */
+/** The authentication settings for one type of connection. */
 interface Rules extends SingleCredentials {
   readonly noAuthUser: string;
   readonly tlsMap: boolean;
@@ -40,7 +40,7 @@ const LETTERS = "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"
 
 /** Decides by the `authorization`, `accounts`, `websocket` and `leafnodes` blocks. */
 export class ConfigAuthenticator implements Authenticator {
-  /** The user that stands for clients without credentials beside a lone system account; "" = none. */
+  /** The generated user for anonymous clients if only a system account is defined, or "". */
   readonly inventedUser: string;
   readonly #options: ConfigAuthOptions;
   readonly #crypto: Crypto;
@@ -56,7 +56,7 @@ export class ConfigAuthenticator implements Authenticator {
     this.#options = options;
     this.#crypto = crypto;
     this.#log = log;
-    this.inventedUser = inventUser(options, crypto);
+    this.inventedUser = generateAnonymousUser(options, crypto);
     this.#noAuthUser = this.inventedUser === "" ? options.noAuthUser : this.inventedUser;
     this.#users =
       this.inventedUser === "" ? users : new Map([...users, invented(this.inventedUser)]);
@@ -71,7 +71,8 @@ export class ConfigAuthenticator implements Authenticator {
   }
 
   advertised(type: ConnectionType): boolean {
-    // As nats-server: only the client port's INFO is silent about it, and not for an invented user.
+    // As in nats-server, `no_auth_user` hides `auth_required` on the client port only. The
+    // generated user does not hide it.
     if (isLeaf(type) || isWebsocket(type)) return this.required(type);
     return this.required(type) && this.#options.noAuthUser === "";
   }
@@ -87,7 +88,7 @@ export class ConfigAuthenticator implements Authenticator {
     return this.#nkeys.size > 0 || this.#proxies.configured;
   }
 
-  /** Whether a plain password stands where a hash or a certificate could (a warning at start). */
+  /** Whether any password is plain text, which causes a warning at startup. */
   plaintextPasswords(): boolean {
     const { user, pass } = this.#options.authorization;
     if (user !== "" && pass !== "" && !isBcrypt(pass)) return true;
@@ -108,9 +109,9 @@ export class ConfigAuthenticator implements Authenticator {
     return this.decide(request, (decision) => later(decision.verdict))?.verdict ?? null;
   }
 
-  /** As `authenticate`, with what auth callout wants to know besides. */
+  /** Like `authenticate`, but also returns the context that auth callout needs. */
   decide(request: AuthRequest, later: Decide): Decision | null {
-    // Outside operator mode a JWT means nothing, and must not name anybody.
+    // Outside operator mode, ignore any JWT so that it cannot identify a user.
     const attempt = newAttempt(request, { ...request.credentials, jwt: "" });
     if (request.kind === "leaf" && this.#leaf.applies) {
       const conclude = (verdict: AuthVerdict): Decision => ({ verdict, attempt, delegable: false });
@@ -247,7 +248,7 @@ export class ConfigAuthenticator implements Authenticator {
       ok
         ? accept(attempt, `user:${user.user}`, user.account, { permissions: user.permissions })
         : refuse(attempt);
-    // An assumed user is let in without a proof, also where its password is a hash.
+    // The `no_auth_user` needs no password check, even if its password is a hash.
     if (anonymous && pass === user.pass) return conclude(true);
     return this.#withPassword(attempt, user.pass, pass, conclude, later);
   }
@@ -284,7 +285,9 @@ export class ConfigAuthenticator implements Authenticator {
     return ok === null ? null : conclude(ok);
   }
 
-  /** Whether some listener could take this user from a certificate: then its empty password is no password. */
+  /**
+   * Whether a listener can map a certificate to this user. If so, an empty password is rejected.
+   */
   #mapsFromCertificate(user: BoundUser): boolean {
     const { tlsMap, listening, websocket, leafnodes } = this.#options;
     const allowed = (type: ConnectionType): boolean => admits(user.connectionTypes, type);
@@ -310,10 +313,11 @@ function isWebsocket(type: ConnectionType): boolean {
 }
 
 /**
- * A lone system account beside `$G`, with neither an `authorization` block nor a `no_auth_user`: its users
- * must not lock out clients that bring no credentials, so a user is invented for them.
+ * Generates a user name for anonymous clients, or returns "". It is needed if the system account is
+ * the only configured account and there is no `authorization` block or `no_auth_user`. The system
+ * users would otherwise lock out clients without credentials.
  */
-function inventUser(options: ConfigAuthOptions, crypto: Crypto): string {
+function generateAnonymousUser(options: ConfigAuthOptions, crypto: Crypto): string {
   const { authorization, accounts, systemAccount, noAuthUser, inventedUser } = options;
   const others = accounts.filter((account) => account.name !== GLOBAL_ACCOUNT);
   const lone = systemAccount !== "" && others.length === 1 && others[0]?.name === systemAccount;

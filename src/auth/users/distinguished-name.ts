@@ -1,6 +1,6 @@
 /**
- * Distinguished names as text (RFC 4514): parsing, comparison by position or as a set, and the text that Go's
- * pkix prints for a certificate subject, which old configurations spell their users by.
+ * Parses and compares distinguished names (RFC 4514). Also formats a certificate subject as Go's
+ * pkix does, because older configurations name their users that way.
  */
 interface Attribute {
   readonly type: string;
@@ -12,7 +12,7 @@ type RelativeName = readonly Attribute[];
 
 export type DistinguishedName = readonly RelativeName[];
 
-/** The names of the text, most specific first, or null if it is no distinguished name. */
+/** Parses a distinguished name, most specific part first. Returns null if it is malformed. */
 export function parseDistinguishedName(text: string): DistinguishedName | null {
   const names: Attribute[][] = [];
   let current: Attribute[] = [];
@@ -75,12 +75,12 @@ function unescapeValue(text: string): string | null {
   return out.slice(0, kept);
 }
 
-/** Equal relative names at equal positions. */
+/** Whether two names have the same parts in the same order. */
 export function sameName(a: DistinguishedName, b: DistinguishedName): boolean {
   return a.length === b.length && a.every((name, i) => sameRelative(name, b[i] ?? []));
 }
 
-/** Equal relative names in any order. */
+/** Whether two names have the same parts in any order. */
 export function sameNameReordered(a: DistinguishedName, b: DistinguishedName): boolean {
   if (a.length !== b.length) return false;
   const left = [...b];

@@ -1,6 +1,6 @@
 /**
- * `leafnodes { authorization {} }` on the accepting side: a single user, an nkey, or a list of users, each
- * bound to an account. Where the block names none of them, leaf links are asked as clients are.
+ * Authenticates incoming leaf links by `leafnodes { authorization {} }`: a single user, an nkey or
+ * a list of users. If the block has none of these, leaf links authenticate like clients.
  */
 import type { AuthVerdict, RefusedUser } from "../../core/index.ts";
 import {
@@ -16,7 +16,6 @@ import { signatureFault } from "../keys/nkeys.ts";
 import { checkPassword } from "./passwords.ts";
 import { GLOBAL_ACCOUNT, type LeafAuthOptions, type LeafUserEntry } from "./users.ts";
 
-/** Decides about leaf links by the block's own credentials. */
 export class LeafAuthorization {
   readonly #options: LeafAuthOptions;
   readonly #proxies: ProxyCheck;

@@ -1,7 +1,4 @@
-/**
- * Passwords and tokens: plain texts compared in constant time, bcrypt hashes by the platform, which answers
- * later.
- */
+/** Checks passwords and auth tokens: plain text in constant time, bcrypt hashes asynchronously. */
 import { utf8Bytes } from "../../core/bytes/ascii.ts";
 import type { LoginOrigin, Crypto } from "../crypto.ts";
 
@@ -12,7 +9,7 @@ export function isBcrypt(configured: string): boolean {
   return BCRYPT.test(configured);
 }
 
-/** The answer at once, or null and `later` is called once, after this call. */
+/** Returns whether the password matches, or returns null and calls `later` once, asynchronously. */
 export function checkPassword(
   crypto: Crypto,
   configured: string,

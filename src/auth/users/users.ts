@@ -1,11 +1,10 @@
 /**
- * The configured facts that authentication reads: users, the single credentials, the overrides of the
- * websocket and leafnodes blocks, trusted proxies. Plain values, shaped like the configuration; "" stands for
- * an absent text.
+ * The configuration that authentication reads: users, single credentials, the overrides of the
+ * websocket and leafnodes blocks, and trusted proxies. An unset string is "".
  */
 import type { ConnectionType, Permissions } from "../../core/index.ts";
 
-/** The account of everyone who is given no other. */
+/** The account of all users that have no other account. */
 export const GLOBAL_ACCOUNT = "$G";
 
 /** One entry of a `users` list: a name with a password, or an nkey. */
@@ -13,9 +12,9 @@ export interface UserEntry {
   readonly user: string;
   readonly pass: string;
   readonly nkey: string;
-  /** null: the defaults of its block apply. */
+  /** The user's permissions, or null to use the defaults of its block. */
   readonly permissions: Permissions | null;
-  /** Upper-case names; empty = every type. */
+  /** The allowed connection types in upper case. An empty list allows all. */
   readonly connectionTypes: readonly ConnectionType[];
   readonly proxyRequired: boolean;
 }
@@ -35,14 +34,14 @@ export interface SingleCredentials {
 
 /** `authorization {}`. */
 interface AuthorizationOptions extends SingleCredentials {
-  /** Whether the block stands in the configuration at all. */
+  /** Whether the configuration has this block. */
   readonly defined: boolean;
   readonly users: readonly UserEntry[];
   readonly defaultPermissions: Permissions | null;
   readonly proxyRequired: boolean;
 }
 
-/** What the websocket block overrides; it takes effect if it names a user, a token or a no_auth_user. */
+/** The websocket block's overrides. They apply if it sets a user, a token or `no_auth_user`. */
 interface WebsocketAuthOptions extends SingleCredentials {
   readonly noAuthUser: string;
   readonly listening: boolean;
@@ -55,7 +54,7 @@ interface WebsocketAuthOptions extends SingleCredentials {
 export interface LeafUserEntry {
   readonly user: string;
   readonly pass: string;
-  /** "" binds to `$G`. */
+  /** The account that the link binds to; "" means `$G`. */
   readonly account: string;
   readonly proxyRequired: boolean;
 }
@@ -86,11 +85,11 @@ export interface ConfigAuthOptions {
   readonly leafnodes: LeafAuthOptions;
   /** `proxies.trusted`: public nkeys. */
   readonly trustedProxies: readonly string[];
-  /** The user invented by the authenticator that this one replaces at a reload; "" at start. */
+  /** The user that the previous authenticator generated, kept across a reload. "" at startup. */
   readonly inventedUser: string;
 }
 
-/** No users, no credentials, nothing overridden: the base that callers spread their facts over. */
+/** The options of a server without authentication, which callers use as defaults. */
 export const OPEN_SERVER: ConfigAuthOptions = {
   authorization: {
     defined: false,
@@ -160,8 +159,8 @@ export function collectUsers(options: ConfigAuthOptions): UserTable {
 }
 
 /**
- * `allow_responses` as the core wants it: zeros replaced by the defaults (one response within two minutes), and
- * an allow list that is empty left out, so that nothing but responses may be published.
+ * Normalizes permissions with `allow_responses`. Zero values get the defaults (one response within
+ * two minutes), and an empty publish allow list becomes null, which then permits only responses.
  */
 export function settle(permissions: Permissions | null): Permissions | null {
   const responses = permissions?.responses ?? null;
@@ -182,7 +181,7 @@ export function admits(types: readonly ConnectionType[], type: ConnectionType): 
   return types.length === 0 || types.includes(type);
 }
 
-/** What is wrong with a `no_auth_user` of a configured server, checked at start and reload; null if nothing. */
+/** Checks that `no_auth_user` names a configured user. Returns an error text or null. */
 export function noAuthUserFault(options: ConfigAuthOptions, name: string): string | null {
   if (name === "") return null;
   const { users, nkeys } = collectUsers(options);
