@@ -1,6 +1,6 @@
 /**
- * What authentication needs from the platform: signatures, password hashes, randomness and a log. The layer
- * itself knows no platform; the server, the simulator and the tests hand these in.
+ * What authentication needs from the platform: signatures, password hashes, randomness and a log.
+ * The layer itself knows no platform; the server, the simulator and the tests hand these in.
  */
 import type { LinkId, LogLevel, Millis, WallTime } from "../core/index.ts";
 

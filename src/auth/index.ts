@@ -16,7 +16,7 @@ export {
 } from "./operator/operator-accounts.ts";
 export * from "./callout/auth-callout.ts";
 export { decodeBase64Url, decodeSignature, encodeBase64Url } from "../core/bytes/base64.ts";
-export { CALLOUT_SUBJECT, withDefaults, withhold } from "./callout/callout-denials.ts";
+export { CALLOUT_SUBJECT, withDefaults, withCalloutDenied } from "./callout/callout-denials.ts";
 export { CurveKey, loadSealing } from "./keys/curve-key.ts";
 export * from "./operator/claims-service.ts";
 export * from "./keys/creds.ts";
@@ -35,12 +35,12 @@ export * from "./claims/operator.ts";
 export {
   decodeAs,
   decodeWhole,
-  encodeToken,
+  encodeJwt,
   rememberSigned,
-  stated,
+  peekClaims,
   type Decoded,
-  type Token,
-  type WholeToken,
-} from "./claims/token.ts";
+  type Jwt,
+  type WholeJwt,
+} from "./claims/jwt.ts";
 export { readUser } from "./claims/user.ts";
 export { sweeper } from "./abandoned-logins.ts";

@@ -2,7 +2,7 @@
  * The composition root: options in, a running server out. It owns the engine and its clock, the listeners, the
  * remotes and the monitor, and their order of starting and stopping.
  */
-import { encodePublicKey, encodeSeed, outstays } from "../auth/index.ts";
+import { encodePublicKey, encodeSeed, exceedsTimeWindow } from "../auth/index.ts";
 import { type Options, type OptionsOrigin } from "../config/index.ts";
 import {
   type AcceptedUser,
@@ -470,7 +470,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
   #clockSet(): void {
     this.engine.clockSet(now());
     for (const link of this.engine.links.values())
-      if (link.user !== null && outstays(link.user, date()))
+      if (link.user !== null && exceedsTimeWindow(link.user, date()))
         this.engine.refuse(link, "userExpired");
     this.authentication.operator?.clockSet();
     this.#timer.update();

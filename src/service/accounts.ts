@@ -10,7 +10,7 @@ import {
   decodeWhole,
   encodeBase64Url,
   readAccount,
-  stated,
+  peekClaims,
   type Crypto,
 } from "../auth/index.ts";
 import { utf8Bytes } from "../core/bytes/ascii.ts";
@@ -134,7 +134,7 @@ export class ServiceAccounts {
     const jwt = await store.jwt(account);
     // A file that somebody copied here is served as it is until it is adopted; then its signature is checked.
     if (row !== null || jwt === null) return jwt;
-    return this.settings.operators.includes(stated(jwt).issuer) ? jwt : null;
+    return this.settings.operators.includes(peekClaims(jwt).issuer) ? jwt : null;
   }
 
   /** Changes what the service knows of an account, signs it anew if that matters, and tells the servers. */

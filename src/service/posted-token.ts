@@ -5,13 +5,13 @@
 import {
   accountIssues,
   decodeWhole,
-  encodeToken,
+  encodeJwt,
   isPublicKey,
   readAccount,
   rememberSigned,
   type Crypto,
-  type Token,
-  type WholeToken,
+  type Jwt,
+  type WholeJwt,
 } from "../auth/index.ts";
 import { printable } from "../core/bytes/redaction.ts";
 import { hasWildcard } from "../core/subject/subject.ts";
@@ -126,7 +126,7 @@ export function readPost(account: string, text: string, context: PostContext): P
   return { words, issuer: token.issuer, issuedAt: token.issuedAt, fresh };
 }
 
-function checkTimes(token: WholeToken, fresh: boolean, row: AccountRow | null, now: number): void {
+function checkTimes(token: WholeJwt, fresh: boolean, row: AccountRow | null, now: number): void {
   if (token.expires > 0 && now > token.expires) {
     throw new Refusal(400, "EXPIRED", "the token has expired: sign a new one");
   }
@@ -146,7 +146,7 @@ export function replayed(): Refusal {
 }
 
 function checkClaims(
-  token: WholeToken,
+  token: WholeJwt,
   words: AccountWords,
   { crypto, limits }: PostContext,
 ): void {
@@ -161,7 +161,7 @@ function checkClaims(
   }
   const nats = { ...words.nats, limits };
   // The words were read as an account's.
-  const decoded = readAccount({ ...token, nats } as Token);
+  const decoded = readAccount({ ...token, nats } as Jwt);
   const faults = accountIssues(crypto, decoded, crypto.now())
     .filter((issue) => issue.level === "error")
     .map((issue) => issue.text);
@@ -179,7 +179,7 @@ function isDeeper(value: unknown, levels: number): boolean {
 }
 
 /** The user's part of an account token. */
-function wordsOf(token: WholeToken): AccountWords {
+function wordsOf(token: WholeJwt): AccountWords {
   const nats: Record<string, unknown> = {};
   for (const name of OWN_WORDS) if (token.nats[name] !== undefined) nats[name] = token.nats[name];
   const { subject: account, name, expires, notBefore } = token;
@@ -213,7 +213,7 @@ export function signAccount(
   issuedAt: number,
 ): string {
   const { account, name, expires, notBefore } = words;
-  const jwt = encodeToken(crypto, signer.seed, signer.key, {
+  const jwt = encodeJwt(crypto, signer.seed, signer.key, {
     ...(expires > 0 && { exp: expires }),
     ...(notBefore > 0 && { nbf: notBefore }),
     iat: issuedAt,

@@ -4,7 +4,7 @@
  */
 import { MessageChannel, parentPort, workerData, type MessagePort } from "node:worker_threads";
 import { errorOf } from "../core/index.ts";
-import { stated } from "../auth/index.ts";
+import { peekClaims } from "../auth/index.ts";
 import { NodeCrypto } from "../server/node/crypto.ts";
 import { doorThrough } from "../server/node/thread-port.ts";
 import { readServiceFolder } from "./setup/folder.ts";
@@ -69,7 +69,7 @@ function handOver(account: string, jwt: string): Promise<boolean> {
   return new Promise((resolve) => {
     const id = ++lastToken;
     handed.set(id, resolve);
-    say({ token: { id, account, jwt, expires: stated(jwt).expires } });
+    say({ token: { id, account, jwt, expires: peekClaims(jwt).expires } });
   });
 }
 

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { test } from "node:test";
-import { claimsOf, type ClaimsKind } from "../../src/auth/claims/structs.ts";
+import { claimsOf, type ClaimsKind } from "../../src/auth/claims/schemas.ts";
 import { readStruct } from "../../src/core/bytes/json-struct.ts";
 import { goProgram } from "../core/bytes/go-program.ts";
 import { seeded } from "../core/bytes/s2-samples.ts";

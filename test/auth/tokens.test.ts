@@ -5,7 +5,7 @@ import { createAccount, createOperator, createUser } from "@nats-io/nkeys";
 import {
   accountIssues,
   decodeAs,
-  encodeToken,
+  encodeJwt,
   isBlocking,
   operatorFault,
   readAccount,
@@ -159,7 +159,7 @@ test("tokens are exchanged with the client library", async () => {
 
   const server = new Key("server");
   const nats = { type: "authorization_request", version: 2, who: "me" };
-  const ours = encodeToken(crypto, server.seed, server.public, { iat: SECONDS, sub: "A", nats });
+  const ours = encodeJwt(crypto, server.seed, server.public, { iat: SECONDS, sub: "A", nats });
   const theirs = decode<{ who: string }>(ours);
   assert.deepEqual([theirs.iss, theirs.nats.who], [server.public, "me"]);
 });

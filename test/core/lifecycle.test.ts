@@ -1,7 +1,7 @@
 /** States change by their tables alone, and memory that is lent is counted. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { BufferPool } from "../../src/core/bytes/pool.ts";
+import { BufferPool } from "../../src/core/bytes/buffer-pool.ts";
 import { Rig } from "./rig.ts";
 
 test("an event that a link's state does not list throws", () => {

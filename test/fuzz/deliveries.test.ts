@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import test from "node:test";
-import { BufferPool } from "../../src/core/bytes/pool.ts";
+import { BufferPool } from "../../src/core/bytes/buffer-pool.ts";
 import { runDeliveries } from "./deliveries.ts";
 import { poisonPool } from "./poisoned-pool.ts";
 

@@ -2,7 +2,7 @@
  * A buffer pool that tells on its users. What a free slab held is overwritten, so that whoever still reads it reads
  * nonsense; a slab that was written to while it was free, or is held or dropped without being held, is a fault.
  */
-import { type BufferPool, SMALL, type Slab } from "../../src/core/bytes/pool.ts";
+import { type BufferPool, SMALL, type Slab } from "../../src/core/bytes/buffer-pool.ts";
 
 const POISON = 0xee;
 let poison = Buffer.alloc(1024 * 1024, POISON);

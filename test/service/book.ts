@@ -1,6 +1,6 @@
 /** A book of accounts over a disk in memory, and the people who post to it. */
 import { type Authenticator, credsAuthenticator } from "@nats-io/nats-core";
-import { encodeToken, publicKeyOfSeed } from "../../src/auth/index.ts";
+import { encodeJwt, publicKeyOfSeed } from "../../src/auth/index.ts";
 import { wallTime, type WallTime } from "../../src/core/index.ts";
 import { NodeCrypto } from "../../src/server/node/crypto.ts";
 import { ServiceAccounts, type AccountsSettings } from "../../src/service/accounts.ts";
@@ -92,7 +92,7 @@ const UNLIMITED = { subs: -1, data: -1, payload: -1, imports: -1, exports: -1, c
 export function accountJwt(account: NewKey, claims: Claims = {}, by: NewKey = account): string {
   const { name = "A", iat = crypto.seconds, exp, sub = account.key, nats = {} } = claims;
   const limits = { ...UNLIMITED, wildcards: true };
-  return encodeToken(crypto, by.seed, publicKeyOfSeed(crypto, by.seed) ?? "", {
+  return encodeJwt(crypto, by.seed, publicKeyOfSeed(crypto, by.seed) ?? "", {
     iat,
     name,
     sub,
@@ -106,6 +106,6 @@ export function userOf(account: NewKey): Authenticator {
   const user = newKey(crypto, "user");
   const nats = { subs: -1, data: -1, payload: -1, type: "user", version: 2 };
   const claims = { iat: Math.floor(Date.now() / 1000), name: "u", sub: user.key, nats };
-  const creds = credsText(encodeToken(crypto, account.seed, account.key, claims), user.seed);
+  const creds = credsText(encodeJwt(crypto, account.seed, account.key, claims), user.seed);
   return credsAuthenticator(new TextEncoder().encode(creds));
 }

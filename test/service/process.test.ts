@@ -4,7 +4,7 @@ import { existsSync, readdirSync, readFileSync, renameSync, writeFileSync } from
 import { join } from "node:path";
 import { test } from "node:test";
 import { connect } from "@nats-io/transport-node";
-import { decodeWhole, type WholeToken } from "../../src/auth/index.ts";
+import { decodeWhole, type WholeJwt } from "../../src/auth/index.ts";
 import { NodeCrypto } from "../../src/server/node/crypto.ts";
 import { newKey, type NewKey } from "../../src/service/setup/init.ts";
 import { frondCli } from "../interop/servers.ts";
@@ -27,7 +27,7 @@ async function push(url: string, account: NewKey, description: string): Promise<
   return (await fetch(path, { method: "POST", body: jwt })).status;
 }
 
-async function served(url: string, { key }: NewKey): Promise<WholeToken | null> {
+async function served(url: string, { key }: NewKey): Promise<WholeJwt | null> {
   const answer = await fetch(`${url}/jwt/v1/accounts/${key}`);
   const decoded = decodeWhole(crypto, await answer.text());
   return decoded.ok ? decoded.claims : null;

@@ -1,7 +1,7 @@
 /** What may be pushed, what is refused and in which words, and what the service makes of a token. */
 import { deepEqual, equal, match, ok, rejects } from "node:assert/strict";
 import { suite, test } from "node:test";
-import { decodeWhole, encodeToken, type WholeToken } from "../../src/auth/index.ts";
+import { decodeWhole, encodeJwt, type WholeJwt } from "../../src/auth/index.ts";
 import { newKey, type NewKey } from "../../src/service/setup/init.ts";
 import { DEFAULT_PLANS } from "../../src/service/plans/plan.ts";
 import { Refusal } from "../../src/service/refusal.ts";
@@ -20,7 +20,7 @@ const account = newKey(crypto, "account");
 const other = newKey(crypto, "account");
 const user = newKey(crypto, "user");
 
-async function served({ book }: Opened, key = account.key): Promise<WholeToken> {
+async function served({ book }: Opened, key = account.key): Promise<WholeJwt> {
   const decoded = decodeWhole(crypto, (await book.served(key)) ?? "");
   ok(decoded.ok, "there is no good token");
   return decoded.claims;
@@ -63,7 +63,7 @@ const BAD: readonly BadPost[] = [
   {
     what: "a user's token",
     jwt: () =>
-      encodeToken(crypto, account.seed, account.key, {
+      encodeJwt(crypto, account.seed, account.key, {
         iat: crypto.seconds,
         sub: user.key,
         nats: { type: "user", version: 2 },

@@ -21,10 +21,10 @@ import {
   type CalloutServer,
   type CalloutQuery,
 } from "./callout-messages.ts";
-import { CALLOUT_SUBJECT, withhold } from "./callout-denials.ts";
+import { CALLOUT_SUBJECT, withCalloutDenied } from "./callout-denials.ts";
 import type { AccountClaims } from "../claims/account.ts";
 import { isWithin } from "../claims/networks.ts";
-import { scopedRights } from "../claims/template.ts";
+import { scopedRights } from "../claims/permission-template.ts";
 import { windowAt } from "../claims/time-windows.ts";
 import { userIssues, type UserClaims, type UserRights } from "../claims/user.ts";
 import type { ConfigAuthenticator } from "../users/config-authenticator.ts";
@@ -192,12 +192,12 @@ export class CalloutAuthenticator implements Authenticator {
       if (allowedAccounts.length > 0 && !allowedAccounts.includes(bound)) return verdict;
     }
     if (attempt.userId !== "" && authUsers.includes(attempt.userId)) {
-      return isIn(verdict, account) ? withhold(verdict, "service") : verdict;
+      return isIn(verdict, account) ? withCalloutDenied(verdict, "service") : verdict;
     }
     // System users bypass the callout, so administrators can log in while the service is down.
     // nats-server sends a request for them too.
     if (verdict.ok && allowedAccounts.length === 0 && bound === this.#world.systemAccount) {
-      return isIn(verdict, account) ? withhold(verdict, "user") : verdict;
+      return isIn(verdict, account) ? withCalloutDenied(verdict, "user") : verdict;
     }
     if (!this.#world.hasAccount(account)) {
       const text = `No valid account "${account}" for auth callout request: account missing`;
@@ -212,7 +212,7 @@ export class CalloutAuthenticator implements Authenticator {
     if (account === null || account.authorization.authUsers.length === 0) return verdict;
     const { authUsers, xkey } = account.authorization;
     if (authUsers.includes(attempt.userId)) {
-      return isIn(verdict, account.subject) ? withhold(verdict, "service") : verdict;
+      return isIn(verdict, account.subject) ? withCalloutDenied(verdict, "service") : verdict;
     }
     // An invalid JWT does not establish an account whose service could be called.
     if (!verdict.ok) return verdict;
@@ -414,7 +414,7 @@ export class CalloutAuthenticator implements Authenticator {
     // credentials it checked.
     const identity = user.name === "" ? "" : `user:${user.name}`;
     const placed = { ...granted, identity, grant: { ...granted.grant, byCallout: true } };
-    later(this.#hasService(pending, account.subject) ? withhold(placed, "user") : placed);
+    later(this.#hasService(pending, account.subject) ? withCalloutDenied(placed, "user") : placed);
   }
 
   /** Whether any callout service, this login's or another, runs in the account. */

@@ -36,7 +36,7 @@ function denying(permissions: Permissions | null, role: CalloutRole): Permission
 }
 
 /** Returns the user with the callout deny rules for its role added. */
-export function withhold(user: AcceptedUser, role: CalloutRole): AcceptedUser {
+export function withCalloutDenied(user: AcceptedUser, role: CalloutRole): AcceptedUser {
   const grant = grantOf(user);
   const permissions = denying(user.permissions, role);
   const kept = { ...user, permissions };

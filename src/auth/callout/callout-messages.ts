@@ -6,7 +6,7 @@ import type { AuthRequest, Millis } from "../../core/index.ts";
 import { latin1, latin1ToUtf8, utf8Bytes } from "../../core/bytes/ascii.ts";
 import { rawUser, type LoginAttempt } from "../login-attempt.ts";
 import { authorizationResponseIssues, readAuthorizationResponse } from "../claims/authorization.ts";
-import { decodeAs, encodeToken, type Decoded } from "../claims/token.ts";
+import { decodeAs, encodeJwt, type Decoded } from "../claims/jwt.ts";
 import { readUser, type UserClaims } from "../claims/user.ts";
 import type { CurveKey } from "../keys/curve-key.ts";
 import type { Crypto } from "../crypto.ts";
@@ -65,7 +65,7 @@ export function encodeRequest(
     type: "authorization_request",
     version: VERSION,
   };
-  const jwt = encodeToken(crypto, keys.seed, id, {
+  const jwt = encodeJwt(crypto, keys.seed, id, {
     aud: "nats-authorization-request",
     exp: Math.floor(expires / 1000),
     iat: Math.floor(crypto.now() / 1000),

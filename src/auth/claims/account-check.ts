@@ -12,7 +12,7 @@ import { activationIssues, exporterSubject, readActivation } from "./activation.
 import { error, subjectIssues, timeIssues, warning, type Issue } from "./issues.ts";
 import { Patterns } from "./overlaps.ts";
 import type { SharingKind } from "./sharing-kind.ts";
-import { decodeAs } from "./token.ts";
+import { decodeAs } from "./jwt.ts";
 import { permissionIssues } from "./user.ts";
 
 export function accountIssues(

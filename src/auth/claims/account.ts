@@ -3,8 +3,8 @@
  * converts them to the form of a configured account.
  */
 import type { SharingKind } from "./sharing-kind.ts";
-import type { NatsOf } from "./structs.ts";
-import { ClaimsError, type Common, type Token } from "./token.ts";
+import type { NatsOf } from "./schemas.ts";
+import { ClaimsError, type CommonClaims, type Jwt } from "./jwt.ts";
 import { readPermissions, readRights, type PermissionClaims, type UserRights } from "./user.ts";
 
 /**
@@ -88,7 +88,7 @@ interface JetStreamClaim {
   readonly maxBytesRequired: boolean;
 }
 
-export interface AccountClaims extends Common, InfoClaims {
+export interface AccountClaims extends CommonClaims, InfoClaims {
   readonly imports: readonly ImportClaim[];
   readonly exports: readonly ExportClaim[];
   readonly limits: AccountLimitClaims;
@@ -107,9 +107,9 @@ export interface AccountClaims extends Common, InfoClaims {
 type AccountNats = NatsOf<"account">;
 type ItemOf<Member extends "imports" | "exports"> = NonNullable<AccountNats[Member]>[number];
 
-export function readAccount(token: Token): AccountClaims {
-  if (token.kind !== "account") throw new ClaimsError("not account claim");
-  const { kind: _kind, version, issuerAccount: _account, nats, ...common } = token;
+export function readAccount(jwt: Jwt): AccountClaims {
+  if (jwt.kind !== "account") throw new ClaimsError("not account claim");
+  const { kind: _kind, version, issuerAccount: _account, nats, ...common } = jwt;
   const { limits = {}, authorization = {}, trace } = nats;
   return {
     ...common,

@@ -6,17 +6,17 @@ import { isPublicKey } from "../keys/nkeys.ts";
 import type { AccountClaims, ExportClaim, ImportClaim } from "./account.ts";
 import { error, isBlocking, subjectIssues, timeIssues, type Issue } from "./issues.ts";
 import { sharingKind, type SharingKind } from "./sharing-kind.ts";
-import { ClaimsError, decodeAs, type Common, type Token } from "./token.ts";
+import { ClaimsError, decodeAs, type CommonClaims, type Jwt } from "./jwt.ts";
 
-export interface ActivationClaims extends Common {
+export interface ActivationClaims extends CommonClaims {
   readonly importSubject: string;
   readonly importKind: SharingKind | "";
   readonly issuerAccount: string;
 }
 
-export function readActivation(token: Token): ActivationClaims {
-  if (token.kind !== "activation") throw new ClaimsError("not activation claim");
-  const { kind: _kind, version, nats, ...common } = token;
+export function readActivation(jwt: Jwt): ActivationClaims {
+  if (jwt.kind !== "activation") throw new ClaimsError("not activation claim");
+  const { kind: _kind, version, nats, ...common } = jwt;
   const kind = version === 1 ? sharingKind(nats.type ?? "") : (nats.kind ?? "");
   return { ...common, importSubject: nats.subject ?? "", importKind: kind };
 }

@@ -2,20 +2,20 @@
 import type { Millis } from "../../core/index.ts";
 import { isPublicKey } from "../keys/nkeys.ts";
 import { error, timeIssues, type Issue } from "./issues.ts";
-import { ClaimsError, type Common, type Token } from "./token.ts";
+import { ClaimsError, type CommonClaims, type Jwt } from "./jwt.ts";
 
-export interface AuthorizationResponse extends Common {
+export interface AuthorizationResponse extends CommonClaims {
   /** The user JWT. Exactly one of `jwt` and `error` is set. */
   readonly jwt: string;
   readonly error: string;
   readonly issuerAccount: string;
 }
 
-export function readAuthorizationResponse(token: Token): AuthorizationResponse {
-  if (token.kind !== "authorization_response") {
+export function readAuthorizationResponse(jwt: Jwt): AuthorizationResponse {
+  if (jwt.kind !== "authorization_response") {
     throw new ClaimsError("not an authorization request claim");
   }
-  const { kind: _kind, version: _version, nats, ...common } = token;
+  const { kind: _kind, version: _version, nats, ...common } = jwt;
   return { ...common, jwt: nats.jwt ?? "", error: nats.error ?? "" };
 }
 

@@ -2,7 +2,7 @@
  * The results of validating JWT claims: errors, time issues (expired or not yet valid), warnings.
  */
 import type { Millis } from "../../core/index.ts";
-import type { Common } from "./token.ts";
+import type { CommonClaims } from "./jwt.ts";
 
 export interface Issue {
   readonly level: "error" | "time" | "warning";
@@ -30,7 +30,7 @@ export function warning(text: string): Issue {
 }
 
 /** Reports claims that are expired or not yet valid. JWT times are compared in whole seconds. */
-export function timeIssues(claims: Common, now: Millis): readonly Issue[] {
+export function timeIssues(claims: CommonClaims, now: Millis): readonly Issue[] {
   const seconds = Math.floor(now / 1000);
   const issues: Issue[] = [];
   if (claims.expires > 0 && seconds > claims.expires) {

@@ -1,8 +1,8 @@
 /** Reads operator claims: the keys that may sign accounts, and the requirements on servers. */
 import { isPublicKey } from "../keys/nkeys.ts";
-import { ClaimsError, type Common, type Token } from "./token.ts";
+import { ClaimsError, type CommonClaims, type Jwt } from "./jwt.ts";
 
-export interface OperatorClaims extends Common {
+export interface OperatorClaims extends CommonClaims {
   readonly signingKeys: readonly string[];
   readonly accountServerUrl: string;
   readonly serviceUrls: readonly string[];
@@ -13,9 +13,9 @@ export interface OperatorClaims extends Common {
   readonly strictSigningKeyUsage: boolean;
 }
 
-export function readOperator(token: Token): OperatorClaims {
-  if (token.kind !== "operator") throw new ClaimsError("not operator claim");
-  const { kind: _kind, version: _version, issuerAccount: _account, nats, ...common } = token;
+export function readOperator(jwt: Jwt): OperatorClaims {
+  if (jwt.kind !== "operator") throw new ClaimsError("not operator claim");
+  const { kind: _kind, version: _version, issuerAccount: _account, nats, ...common } = jwt;
   return {
     ...common,
     signingKeys: nats.signing_keys ?? [],

@@ -1,5 +1,5 @@
 /** Whether an export, an import or an activation is about a stream or a service. */
-import { ClaimsError } from "./token.ts";
+import { ClaimsError } from "./jwt.ts";
 
 export type SharingKind = "stream" | "service";
 

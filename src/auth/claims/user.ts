@@ -1,12 +1,12 @@
 /** Reads and validates user claims. Scoped signing keys use the same permissions and limits. */
 import type { Millis, Permissions, SubjectRules } from "../../core/index.ts";
 import { isPublicKey } from "../keys/nkeys.ts";
-import { settle } from "../users/users.ts";
+import { normalizePermissions } from "../users/users.ts";
 import { error, subjectIssues, timeIssues, type Issue } from "./issues.ts";
 import { isZone, type TimeWindow } from "./time-windows.ts";
 import { parseNetwork } from "./networks.ts";
-import type { NatsOf } from "./structs.ts";
-import { ClaimsError, type Common, type Token } from "./token.ts";
+import type { NatsOf } from "./schemas.ts";
+import { ClaimsError, type CommonClaims, type Jwt } from "./jwt.ts";
 
 /** Allow and deny lists as they stand in claims; empty allow lists restrict nothing. */
 export interface SubjectClaims {
@@ -36,7 +36,7 @@ export interface UserRights {
   readonly connectionTypes: readonly string[];
 }
 
-export interface UserClaims extends Common {
+export interface UserClaims extends CommonClaims {
   readonly rights: UserRights;
   /** The account that the issuer, a signing key, belongs to; "" if the account itself signed. */
   readonly issuerAccount: string;
@@ -47,9 +47,9 @@ export function accountOf(user: UserClaims): string {
   return user.issuerAccount === "" ? user.issuer : user.issuerAccount;
 }
 
-export function readUser(token: Token): UserClaims {
-  if (token.kind !== "user") throw new ClaimsError("not user claim");
-  const { kind: _kind, version, nats, ...common } = token;
+export function readUser(jwt: Jwt): UserClaims {
+  if (jwt.kind !== "user") throw new ClaimsError("not user claim");
+  const { kind: _kind, version, nats, ...common } = jwt;
   return { ...common, rights: readRights(nats, version === 1 ? -1 : 0) };
 }
 
@@ -85,7 +85,7 @@ export function permissionsOf(claims: PermissionClaims): Permissions | null {
   const { publish, subscribe, responses } = claims;
   const lists = [publish.allow, publish.deny, subscribe.allow, subscribe.deny];
   if (responses === null && lists.every((list) => list.length === 0)) return null;
-  return settle({
+  return normalizePermissions({
     publish: rulesOf(publish),
     subscribe: rulesOf(subscribe),
     responses:

@@ -34,7 +34,9 @@ export function encodePublicKey(kind: KeyKind, key: Uint8Array): string {
   return encodeChecked(Uint8Array.of(PREFIX[kind], ...key));
 }
 
-/** A public key's kind and bytes; null if the text is not one (length, alphabet, checksum, prefix). */
+/**
+ * A public key's kind and bytes; null if the text is not one (length, alphabet, checksum, prefix).
+ */
 export function decodePublicKey(text: string): DecodedKey | null {
   const raw = decodeChecked(text);
   if (raw === null || raw.length !== 1 + KEY_BYTES) return null;
@@ -64,7 +66,9 @@ export function decodeSeed(text: string): DecodedKey | null {
   return kind === undefined ? null : { kind, key: raw.subarray(2) };
 }
 
-/** The public key text that belongs to a seed text; null if the seed is malformed or a curve key. */
+/**
+ * The public key text that belongs to a seed text; null if the seed is malformed or a curve key.
+ */
 export function publicKeyOfSeed(crypto: Crypto, seed: string): string | null {
   const key = decodeSeed(seed);
   if (key === null || key.kind === "curve") return null;

@@ -8,7 +8,7 @@ import { readAccount, type AccountClaims } from "../claims/account.ts";
 import { accountIssues } from "../claims/account-check.ts";
 import { mappingFault } from "../claims/account-view.ts";
 import { isBlocking } from "../claims/issues.ts";
-import { decodeAs, decodeWhole, type WholeToken } from "../claims/token.ts";
+import { decodeAs, decodeWhole, type WholeJwt } from "../claims/jwt.ts";
 import type { OperatorClaims } from "../claims/operator.ts";
 import { trustedKeys } from "../claims/operator.ts";
 import type { AuthLog, Crypto } from "../crypto.ts";
@@ -70,7 +70,9 @@ export class ClaimsService {
     return kind === "full" ? [...plain, { subject: PACK, queue: "responder" }] : plain;
   }
 
-  /** The payloads to send to the reply subject, in order; none where the request is not answered. */
+  /**
+   * The payloads to send to the reply subject, in order; none where the request is not answered.
+   */
   handle(subject: string, payload: Uint8Array): readonly ClaimsReply[] {
     const store = this.#store();
     const account = NAMED_UPDATE.exec(subject)?.[1];
@@ -94,7 +96,7 @@ export class ClaimsService {
 
   #store(): JwtStore | null {
     const { resolver } = this.#accounts;
-    return resolver instanceof StoreResolver ? resolver.tokens : null;
+    return resolver instanceof StoreResolver ? resolver.jwts : null;
   }
 
   #update(jwt: string, named: string | null): ClaimsReply {
@@ -205,12 +207,12 @@ export class ClaimsService {
   }
 
   /** The accounts that a request may delete, or why it may not. */
-  #deletable(store: JwtStore, token: WholeToken): readonly string[] | string {
+  #deletable(store: JwtStore, request: WholeJwt): readonly string[] | string {
     const { operator, systemAccount } = this.#options;
-    const accounts = token.nats["accounts"];
+    const accounts = request.nats["accounts"];
     if (store.options.deleting === "no") return "delete must be enabled in server config";
-    if (token.subject !== token.issuer) return "not self signed";
-    if (operator === null || !trustedKeys([operator]).includes(token.issuer)) return "not trusted";
+    if (request.subject !== request.issuer) return "not self signed";
+    if (operator === null || !trustedKeys([operator]).includes(request.issuer)) return "not trusted";
     if (!isKeyList(accounts)) return "malformed request";
     return accounts.includes(systemAccount) ? "not allowed to delete system account" : accounts;
   }

@@ -6,8 +6,8 @@
  */
 import { messageOf, type Millis, type Task } from "../../core/index.ts";
 import { latin1, utf8Bytes } from "../../core/bytes/ascii.ts";
-import type { Token } from "../claims/token.ts";
-import { decodeAs, stated } from "../claims/token.ts";
+import type { Jwt } from "../claims/jwt.ts";
+import { decodeAs, peekClaims } from "../claims/jwt.ts";
 import type { Crypto } from "../crypto.ts";
 import { isPublicKey } from "../keys/nkeys.ts";
 
@@ -312,7 +312,7 @@ export class JwtStore {
   #track(account: string, jwt: string, hash = this.#hashOf(jwt), expiry?: number): void {
     this.#keptExpired.delete(account);
     const row = { hash, removeAt: Infinity, isUnreadable: false };
-    const expires = this.#options.ttl === 0 ? (expiry ?? stated(jwt).expires) : 0;
+    const expires = this.#options.ttl === 0 ? (expiry ?? peekClaims(jwt).expires) : 0;
     if (expires > 0) row.removeAt = expires * 1000;
     this.#touch(account, row);
   }
@@ -348,12 +348,12 @@ export class JwtStore {
     this.#keptExpired.delete(account);
   }
 
-  #decode(jwt: string): Token | null {
+  #decode(jwt: string): Jwt | null {
     const decoded = decodeAs(this.#crypto, jwt, identity);
     return decoded.ok ? decoded.claims : null;
   }
 }
 
-function identity(token: Token): Token {
-  return token;
+function identity(jwt: Jwt): Jwt {
+  return jwt;
 }

@@ -9,8 +9,8 @@ import { readAccount, type AccountClaims, type UserScope } from "../claims/accou
 import { accountIssues } from "../claims/account-check.ts";
 import { viewAccount, type AccountClaimsView } from "../claims/account-view.ts";
 import { isBlocking } from "../claims/issues.ts";
-import { decodeAs, type Decoded } from "../claims/token.ts";
-import type { TemplateBound } from "../claims/template.ts";
+import { decodeAs, type Decoded } from "../claims/jwt.ts";
+import type { TemplateLimit } from "../claims/permission-template.ts";
 import type { AuthLog, Crypto } from "../crypto.ts";
 import { fetchAccount, type AccountResolver, type Fetched } from "./resolver.ts";
 import { sweeper } from "../abandoned-logins.ts";
@@ -52,7 +52,7 @@ export class OperatorAccounts {
   readonly resolver: AccountResolver;
   /** How many logins named an account that is not pinned (`/varz`). */
   pinnedFails = 0;
-  readonly templates: TemplateBound;
+  readonly templates: TemplateLimit;
   readonly #trust: OperatorTrust;
   readonly #crypto: Crypto;
   readonly #log: AuthLog;
@@ -65,7 +65,7 @@ export class OperatorAccounts {
   constructor(
     resolver: AccountResolver,
     trust: OperatorTrust,
-    platform: { readonly crypto: Crypto; readonly log: AuthLog; readonly templates: TemplateBound },
+    platform: { readonly crypto: Crypto; readonly log: AuthLog; readonly templates: TemplateLimit },
     changed: AccountChanged,
   ) {
     this.resolver = resolver;

@@ -15,9 +15,9 @@ import type { AccountClaims } from "../claims/account.ts";
 import { isRevoked } from "../claims/activation.ts";
 import { describeIssues, isBlocking } from "../claims/issues.ts";
 import { isWithin } from "../claims/networks.ts";
-import { scopedRights } from "../claims/template.ts";
+import { scopedRights } from "../claims/permission-template.ts";
 import { windowAt } from "../claims/time-windows.ts";
-import { decodeAs } from "../claims/token.ts";
+import { decodeAs } from "../claims/jwt.ts";
 import {
   accountOf,
   isBlank,

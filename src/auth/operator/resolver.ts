@@ -89,22 +89,22 @@ export type RemoteLookup = (account: string, later: (fetched: Fetched) => void) 
 /** Resolves from a directory (full: all JWTs, cache: those in use), then from other servers. */
 export class StoreResolver implements AccountResolver {
   readonly kind: "full" | "cache";
-  readonly tokens: JwtStore;
+  readonly jwts: JwtStore;
   readonly #remote: RemoteLookup;
 
-  constructor(kind: "full" | "cache", tokens: JwtStore, remote: RemoteLookup) {
+  constructor(kind: "full" | "cache", jwts: JwtStore, remote: RemoteLookup) {
     this.kind = kind;
-    this.tokens = tokens;
+    this.jwts = jwts;
     this.#remote = remote;
   }
 
   fetch(account: string, later: (fetched: Fetched) => void): Fetched | null {
-    const jwt = this.tokens.lookUp(account);
+    const jwt = this.jwts.lookUp(account);
     if (jwt !== null) return { ok: true, jwt };
     this.#remote(account, (fetched) => {
       if (!fetched.ok) return later(fetched);
-      const error = this.tokens.saveIfNewer(account, fetched.jwt);
-      const current = error === null ? this.tokens.current(account) : { fault: error };
+      const error = this.jwts.saveIfNewer(account, fetched.jwt);
+      const current = error === null ? this.jwts.current(account) : { fault: error };
       // The stored JWT may be newer and only appear expired, so an older one must not replace it.
       if ("fault" in current) later({ ok: false, error: current.fault });
       else later({ ok: true, jwt: current.jwt ?? fetched.jwt });
@@ -113,7 +113,7 @@ export class StoreResolver implements AccountResolver {
   }
 
   store(account: string, jwt: string): string | null {
-    return this.tokens.saveIfNewer(account, jwt);
+    return this.jwts.saveIfNewer(account, jwt);
   }
 }
 

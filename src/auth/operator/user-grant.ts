@@ -95,7 +95,7 @@ export function grantUser(
  * Whether a user must log in again after the system clock was set, because it is now outside its
  * time windows or its window ends earlier than was computed at login.
  */
-export function outstays(user: AcceptedUser, now: WallTime): boolean {
+export function exceedsTimeWindow(user: AcceptedUser, now: WallTime): boolean {
   const { times = null } = grantOf(user) ?? {};
   if (times === null) return false;
   const window = windowAt(times.windows, times.zone, now);

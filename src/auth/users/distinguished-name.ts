@@ -97,7 +97,9 @@ function sameRelative(a: RelativeName, b: RelativeName): boolean {
   return a.length === b.length && a.every((x) => within(x, b)) && b.every((x) => within(x, a));
 }
 
-/** The order in which Go prints the attributes it knows, whatever their order in the certificate. */
+/**
+ * The order in which Go prints the attributes it knows, whatever their order in the certificate.
+ */
 const GO_ORDER = ["SERIALNUMBER", "CN", "POSTALCODE", "STREET", "ST", "L", "OU", "O", "C"] as const;
 
 /** The subject as Go prints it: known attributes in its own order, equal ones joined by `+`. */

@@ -74,7 +74,9 @@ export interface LeafAuthOptions {
 export interface ConfigAuthOptions {
   readonly authorization: AuthorizationOptions;
   readonly accounts: readonly AccountUsers[];
-  /** The effective system account's name if the configuration names one or defines `$SYS`, else "". */
+  /**
+   * The effective system account's name if the configuration names one or defines `$SYS`, else "".
+   */
   readonly systemAccount: string;
   readonly noAuthUser: string;
   /** `verify_and_map` of the client listener's TLS block. */
@@ -144,7 +146,7 @@ export function collectUsers(options: ConfigAuthOptions): UserTable {
   const users = new Map<string, BoundUser>();
   const nkeys = new Map<string, BoundUser>();
   const add = (entry: UserEntry, account: string, defaults: Permissions | null): void => {
-    const bound = { ...entry, account, permissions: settle(entry.permissions ?? defaults) };
+    const bound = { ...entry, account, permissions: normalizePermissions(entry.permissions ?? defaults) };
     if (entry.nkey === "") users.set(entry.user, bound);
     else nkeys.set(entry.nkey, bound);
   };
@@ -162,7 +164,7 @@ export function collectUsers(options: ConfigAuthOptions): UserTable {
  * Normalizes permissions with `allow_responses`. Zero values get the defaults (one response within
  * two minutes), and an empty publish allow list becomes null, which then permits only responses.
  */
-export function settle(permissions: Permissions | null): Permissions | null {
+export function normalizePermissions(permissions: Permissions | null): Permissions | null {
   const responses = permissions?.responses ?? null;
   if (permissions === null || responses === null) return permissions;
   const { allow, deny } = permissions.publish;

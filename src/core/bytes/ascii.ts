@@ -75,7 +75,9 @@ export function isText(text: string, bytes: Uint8Array, start: number, end: numb
   return true;
 }
 
-/** The inverse of `latin1`; characters above 255 are cut to their low byte, so encode them first. */
+/**
+ * The inverse of `latin1`; characters above 255 are cut to their low byte, so encode them first.
+ */
 export function latin1Bytes(text: string): Uint8Array {
   const bytes = new Uint8Array(text.length);
   for (let i = 0; i < text.length; i++) bytes[i] = text.charCodeAt(i);
@@ -129,7 +131,9 @@ export function utf8ToLatin1(text: string): Latin1 {
 /** The marker bits of a UTF-8 lead byte, indexed by the number of continuation bytes. */
 const FIRST_BITS = [0, 0xc0, 0xe0, 0xf0];
 
-/** A latin1 string of UTF-8 bytes as text; malformed sequences become U+FFFD, as Go's decoder does. */
+/**
+ * A latin1 string of UTF-8 bytes as text; malformed sequences become U+FFFD, as Go's decoder does.
+ */
 export function latin1ToUtf8(text: Latin1): string {
   return decodeUtf8(text, "\uFFFD");
 }
@@ -177,7 +181,10 @@ export function utf8Bytes(text: string): Uint8Array {
   return latin1Bytes(utf8ToLatin1(text));
 }
 
-/** A latin1 string (UTF-8 bytes) quoted as Go's `%q` does: `\"`, `\\`, `\t`, `\x01`, printable Unicode kept. */
+/**
+ * A latin1 string (UTF-8 bytes) quoted as Go's `%q` does: `\"`, `\\`, `\t`, `\x01`, printable
+ * Unicode kept.
+ */
 export function goQuote(latin1Text: Latin1): string {
   if (/^[ !#-[\]-~]*$/.test(latin1Text)) return `"${latin1Text}"`;
   const out = new TextBuilder();

@@ -6,7 +6,10 @@
 
 const TABLE = makeTables();
 
-/** The CRC-32C of `bytes[start, end)`; `seed` is the result for the bytes before. The result is signed. */
+/**
+ * The CRC-32C of `bytes[start, end)`; `seed` is the result for the bytes before. The result is
+ * signed.
+ */
 export function crc32c(bytes: Uint8Array, start: number, end: number, seed: number): number {
   let at = start;
   let crc = ~seed;

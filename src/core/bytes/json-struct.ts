@@ -9,7 +9,7 @@
  * declare a struct, and get each member under its declared name.
  */
 import { INVALID_JSON, parseJson } from "./json.ts";
-import { JsonFault, JsonText } from "./json-text.ts";
+import { JsonFault, JsonCursor } from "./json-cursor.ts";
 
 /** A decoder for one Go type. */
 export interface JsonType<T> {
@@ -18,7 +18,7 @@ export interface JsonType<T> {
   /** The value for null in a list or map. It is created anew each time, as `read` may mutate it. */
   zero(): T;
   /** Decodes the next value over `before`, which it may mutate. `undefined` means unset. */
-  read(json: JsonText, before: T | undefined): T | undefined;
+  read(json: JsonCursor, before: T | undefined): T | undefined;
 }
 
 export type ValueOf<Type> = Type extends JsonType<infer T> ? T : never;
@@ -55,7 +55,7 @@ export function readParsed<T>(
   try {
     return {
       ok: true,
-      value: type.read(new JsonText(text, rest, levels), undefined) ?? type.zero(),
+      value: type.read(new JsonCursor(text, rest, levels), undefined) ?? type.zero(),
     };
   } catch (cause) {
     if (cause instanceof JsonFault) return { ok: false, error: cause.message };
@@ -64,7 +64,7 @@ export function readParsed<T>(
 }
 
 /** Defines a scalar type, for which null keeps the earlier value. */
-function scalar<T>(name: string, zero: T, take: (json: JsonText) => T): JsonType<T> {
+function scalar<T>(name: string, zero: T, take: (json: JsonCursor) => T): JsonType<T> {
   return {
     name,
     zero: () => zero,

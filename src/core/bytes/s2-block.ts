@@ -19,7 +19,10 @@ const BEST_DEPTH = 64;
 /** A match this long is taken without looking further. */
 const GOOD_MATCH = 128;
 
-/** The matchers' tables: used within one call only, so one workspace serves all encoders of a thread. */
+/**
+ * The matchers' tables: used within one call only, so one workspace serves all encoders of a
+ * thread.
+ */
 export class S2Workspace {
   readonly fast: Int32Array = new Int32Array(1 << FAST_BITS);
   #head: Int32Array | null = null;
@@ -35,8 +38,8 @@ export class S2Workspace {
 }
 
 /**
- * Writes the elements for `src` at `out[at..]` and returns the index after them, or -1 if they would pass
- * `limit`.
+ * Writes the elements for `src` at `out[at..]` and returns the index after them, or -1 if they
+ * would pass `limit`.
  */
 export function encodeBlock(
   mode: CompressionMode,
@@ -190,7 +193,8 @@ class ChainMatcher {
         }
       }
       const older = this.#previous[candidate & (WINDOW - 1)] as number;
-      // Slots are reused after a window's length: an entry that is not older belongs to a later position.
+      // Slots are reused after a window's length: an entry that is not older belongs to a later
+      // position.
       if (older >= candidate) break;
       candidate = older;
     }

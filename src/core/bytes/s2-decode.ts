@@ -256,7 +256,9 @@ function readLittleEndian(bytes: Uint8Array, at: number, width: number): number 
   return width > 3 ? value + (bytes[at + 3] as number) * 0x1000000 : value;
 }
 
-/** Copies from `offset` bytes back, byte by byte in effect: the source may overlap what is written. */
+/**
+ * Copies from `offset` bytes back, byte by byte in effect: the source may overlap what is written.
+ */
 function copyWithin(dst: Uint8Array, at: number, offset: number, count: number): void {
   if (count <= MAX_LOOP_COPY) {
     for (let i = at, stop = at + count; i < stop; i++) dst[i] = dst[i - offset] as number;

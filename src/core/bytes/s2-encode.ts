@@ -110,7 +110,10 @@ export class S2Encoder {
     return true;
   }
 
-  /** Writes the header (before the first chunk also the identifier); returns where the content begins. */
+  /**
+   * Writes the header (before the first chunk also the identifier); returns where the content
+   * begins.
+   */
   #chunkHeader(out: Uint8Array, type: number, contentBytes: number, crc: number): number {
     let at = 0;
     if (!this.#identified) {

@@ -36,7 +36,7 @@ export class Input {
     if (taken === chunk.length || !isOpen(link)) return;
     const rest = chunk.subarray(taken);
     if (link.state === "authenticating") this.#engine.limits.preAuth.buffer(link, rest);
-    else if (waits || link.parse.rests) {
+    else if (waits || link.parse.isDeferred) {
       this.#deferredInput.add(link, rest, owned);
       this.#engine.outlet.pause(link.id);
       // It was counted while it was packed.

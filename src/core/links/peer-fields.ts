@@ -1,6 +1,6 @@
 /** What peers say of themselves in CONNECT and INFO. */
 import type { JsonStruct } from "../bytes/json-struct.ts";
-import { TOO_DEEP } from "../bytes/json-text.ts";
+import { TOO_DEEP } from "../bytes/json-cursor.ts";
 import type { Link } from "../model/link/link.ts";
 import type { OutputHost } from "../runtime/host.ts";
 import { type Fields, parseFields } from "../protocol/connect.ts";

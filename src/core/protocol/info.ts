@@ -175,7 +175,10 @@ function membersOf(fields: InfoFields, keys: readonly (keyof InfoFields)[]): str
   return JSON.stringify(out).slice(1, -1);
 }
 
-/** As Go's omitempty prints a permission: empty lists are left out, so an empty allow list becomes `{}`. */
+/**
+ * As Go's omitempty prints a permission: empty lists are left out, so an empty allow list becomes
+ * `{}`.
+ */
 export function rulesJson(rules: SubjectRules): RulesJson {
   const out: RulesJson = {};
   if (rules.allow !== null && rules.allow.length > 0) out.allow = rules.allow;

@@ -8,7 +8,7 @@
  *                 ^rest: `[reply ]size CRLF payload CRLF`, which is forwarded unchanged
  */
 import { hashStep, type HashKey } from "../subject/hash.ts";
-import { type BufferPool, Slab } from "../bytes/pool.ts";
+import { type BufferPool, Slab } from "../bytes/buffer-pool.ts";
 import type { Sized } from "../subject/match-cache.ts";
 
 export class Frame {
@@ -119,9 +119,9 @@ const SCAN_INCOMPLETE = -1;
 const SCAN_IRREGULAR = -2;
 
 /**
- * HOT PATH. Scans `subject [reply] size CRLF` from `at` in one pass, hashing the subject, and returns the
- * index after LF. SCAN_IRREGULAR sends the caller to the thorough tokenizer: tabs, runs of blanks, bare LF, bad
- * numbers, control characters.
+ * HOT PATH. Scans `subject [reply] size CRLF` from `at` in one pass, hashing the subject, and
+ * returns the index after LF. SCAN_IRREGULAR sends the caller to the thorough tokenizer: tabs, runs
+ * of blanks, bare LF, bad numbers, control characters.
  */
 export function scanMessageLine(
   m: Frame,

@@ -4,7 +4,7 @@
  *
  * Each unit is applied, closes the link, or waits for more bytes. Bad input never throws.
  */
-import type { BufferPool, Slab } from "../bytes/pool.ts";
+import type { BufferPool, Slab } from "../bytes/buffer-pool.ts";
 import { effort, MUCH_EFFORT } from "../contract/effort.ts";
 import type { HashKey } from "../subject/hash.ts";
 import { type Frame, sameBytes, scanMessageLine } from "./message.ts";
@@ -45,8 +45,8 @@ export interface Protocol {
   /** Handles the complete message in `this.message`. */
   accept(link: Peer): void;
   /**
-   * A control line of a verb with arguments, `[start, end)` without its line end. For message verbs it fills
-   * `this.message` and returns true; the parser goes on to the payload.
+   * A control line of a verb with arguments, `[start, end)` without its line end. For message verbs
+   * it fills `this.message` and returns true; the parser goes on to the payload.
    */
   line(link: Peer, verb: Verb, bytes: Uint8Array, start: number, end: number): boolean;
   bare(link: Peer, verb: Verb): void;
@@ -72,7 +72,7 @@ export function parseChunk(
   pool: BufferPool,
 ): number {
   const state = link.parse;
-  state.rests = false;
+  state.isDeferred = false;
   // Reset the counter so that work done for other links cannot defer a unit that spans chunks.
   effort.steps = 0;
   let at = 0;
@@ -99,7 +99,7 @@ export function parseChunk(
 }
 
 function stopped({ state, parse }: Peer): boolean {
-  return parse.rests || state === "closing" || state === "closed" || state === "authenticating";
+  return parse.isDeferred || state === "closing" || state === "closed" || state === "authenticating";
 }
 
 function complete(state: ParseState): boolean {
@@ -124,7 +124,7 @@ function refill(
   const carry = addToCarry(state, chunk, from, stop, pool);
   const length = state.length;
   // Avoid parsing an incomplete line again for every chunk.
-  if (state.need === 0 && length <= state.unseen && chunk[stop - 1] !== 10) return stop;
+  if (state.need === 0 && length <= state.reparseAbove && chunk[stop - 1] !== 10) return stop;
   // Parse one byte before the unit is complete, to detect a missing CR early.
   if (state.need > 0 && length < state.need - 1) return stop;
   // The unit owns its buffer: a large payload may be kept by receivers without copying it.
@@ -235,7 +235,7 @@ function parseUnits(
     }
     run.close();
     if (--left < 0 || effort.steps > MUCH_EFFORT) left = checkTimeSlice(protocol, link);
-    if (link.parse.rests) return at;
+    if (link.parse.isDeferred) return at;
     if (isRepeated) {
       m.shift(at - lineAt);
       const next = payloadOf(protocol, link, bytes, at, end);
@@ -273,7 +273,7 @@ function parseUnits(
 /** Checks the time slice, and returns the number of operations until the next check. */
 function checkTimeSlice(protocol: Protocol, link: Peer): number {
   // Delivering a message may already have used up the time slice.
-  if (protocol.isTurnOver()) link.parse.rests = true;
+  if (protocol.isTurnOver()) link.parse.isDeferred = true;
   effort.steps = 0;
   return CHECK_INTERVAL;
 }
@@ -287,7 +287,7 @@ function startsWith(bytes: Uint8Array, at: number, end: number, verb: Uint8Array
 /** Waits for the rest of a control line. Up to `unseen` bytes, only an LF triggers a new parse. */
 function needMore(link: Peer, unseen: number): number {
   link.parse.need = 0;
-  link.parse.unseen = unseen;
+  link.parse.reparseAbove = unseen;
   return NEEDS_MORE;
 }
 

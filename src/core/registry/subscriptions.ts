@@ -18,7 +18,7 @@ export function bind(engine: OutputHost, link: Link, account: Account): void {
   countPeer(link, 1);
   // What came along with its CONNECT is input of this account.
   if (engine.scheduler.current === link && engine.scheduler.deferredInput.mustDefer(link))
-    link.parse.rests = true;
+    link.parse.isDeferred = true;
 }
 
 function countPeer({ account: { leafPeers }, leaf }: Link, more: number): void {

@@ -14,7 +14,7 @@ import type { MessageTrace } from "../model/message-trace.ts";
 
 import { logViolation } from "../runtime/log/violations.ts";
 import type { Message } from "../model/message.ts";
-import { isOfGateways } from "../subject/gateway.ts";
+import { hasGatewayPrefix } from "../subject/gateway.ts";
 import { JETSTREAM_PREFIX } from "../subject/jetstream.ts";
 import { mayAnswer } from "./replies/reply-permissions.ts";
 import { deliver } from "./deliver/deliver.ts";
@@ -139,7 +139,7 @@ function reservedSubject(engine: RoutingHost, link: Link, m: Message): boolean {
 
 /** Subjects that only servers, or only the system account, publish to, less the answers that gateways await. */
 export function isReserved(engine: RoutingHost, link: Link, subject: Latin1): boolean {
-  if (isOfGateways(subject)) return link.account.gatewayReplies?.get(subject) === undefined;
+  if (hasGatewayPrefix(subject)) return link.account.gatewayReplies?.get(subject) === undefined;
   return subject.startsWith("$NRG.") && link.account.name !== engine.options.systemAccount;
 }
 
@@ -149,7 +149,7 @@ function reservedReply(engine: RoutingHost, link: Link, m: Message): boolean {
     reply.startsWith("_R_.") ||
     // JetStream would answer there, and so make a request in the client's name.
     (reply.length > JETSTREAM_PREFIX.length && reply.startsWith(JETSTREAM_PREFIX)) ||
-    isOfGateways(reply);
+    hasGatewayPrefix(reply);
   if (!reserved) return false;
   logViolation(engine, link, `Publish Violation - Reply ${goQuote(reply)}`);
   refuse(

@@ -9,7 +9,7 @@
 import type { Fan, Match } from "../model/account/match.ts";
 import type { RoutingHost } from "./host.ts";
 import { isOpen, type Link, type Subscription } from "../model/link/link.ts";
-import { Slab } from "../bytes/pool.ts";
+import { Slab } from "../bytes/buffer-pool.ts";
 import { type Batch, copyBytes, type Outbox } from "../model/flow/outbox.ts";
 import type { Message } from "../model/message.ts";
 import { SLICE_MIN } from "./deliver/deliver-one.ts";

@@ -10,7 +10,7 @@ import type { Link, Subscription } from "../model/link/link.ts";
 import type { Members } from "../model/link/members.ts";
 import type { EngineObserver } from "../model/observer.ts";
 import type { Batch } from "../model/flow/outbox.ts";
-import type { BufferPool } from "../bytes/pool.ts";
+import type { BufferPool } from "../bytes/buffer-pool.ts";
 import type { Task } from "../contract/task.ts";
 import type { DeferredInput } from "./schedule/deferred-input.ts";
 import type { Account } from "../model/account/account.ts";

@@ -2,7 +2,7 @@
 import type { Latin1 } from "../contract/latin1.ts";
 
 /** A server with gateways subscribes to this subject on every leaf link. */
-export const GATEWAY_ANSWERS = "_GR_.>" as Latin1;
+export const GATEWAY_REPLIES = "_GR_.>" as Latin1;
 
 export const GATEWAY_PREFIX = "_GR_.";
 /** The prefix that servers before 2.2 use. */
@@ -18,7 +18,7 @@ export function permittedAs(subject: Latin1): Latin1 {
 }
 
 /** Whether the subject has a gateway reply prefix. Clients may publish to it only to respond. */
-export function isOfGateways(subject: Latin1): boolean {
+export function hasGatewayPrefix(subject: Latin1): boolean {
   return (
     (subject.length > GATEWAY_PREFIX.length && subject.startsWith(GATEWAY_PREFIX)) ||
     (subject.length > OLD_PREFIX.length && subject.startsWith(OLD_PREFIX))

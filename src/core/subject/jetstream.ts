@@ -35,7 +35,9 @@ export const domainApi = (domain: string): string => `$JS.${domain}.API.>`;
 
 const API_GROUPS = ["STREAM", "CONSUMER", "DIRECT", "META", "SERVER", "ACCOUNT"];
 
-/** The subjects that reach a domain from anywhere, each with the subject it has inside the domain. */
+/**
+ * The subjects that reach a domain from anywhere, each with the subject it has inside the domain.
+ */
 export function domainSubjects(domain: string): { remote: string; local: string }[] {
   return ["INFO", ...API_GROUPS.map((group) => `${group}.>`), "$KV.>", "$OBJ.>"].map((rest) => ({
     remote: `$JS.${domain}.API.${rest}`,

@@ -225,7 +225,7 @@ export class MatchCache<V extends Sized> implements Ageing {
     let record = young.find(subject);
     let weight = 0;
     if (record === 0) {
-      if (this.count >= MAX_UNFILTERED && !this.#share.seen.cameBefore(subject.hash ^ this.#salt))
+      if (this.count >= MAX_UNFILTERED && !this.#share.seen.testAndAdd(subject.hash ^ this.#salt))
         return false;
       record = young.add(subject);
       weight = RECORD_BYTES + subject.subjectEnd - subject.subjectStart;

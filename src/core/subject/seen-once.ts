@@ -16,7 +16,7 @@ export class SeenOnce {
     return Math.imul(++this.#salts, 0x9e3779b1);
   }
 
-  cameBefore(hash: number): boolean {
+  testAndAdd(hash: number): boolean {
     const seen = (this.#seen ??= new Uint32Array(SEEN_WORDS));
     const at = Math.imul(hash ^ (hash >>> 15), 0x9e3779b1) >>> 15;
     const bits = Math.imul(hash ^ (hash >>> 13), 0x85ebca6b);

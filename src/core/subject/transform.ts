@@ -210,7 +210,9 @@ function positionsOf(token: TransformToken): readonly number[] {
   return [token.at];
 }
 
-/** `orders.$2.{{wildcard(1)}}` -> `orders.*.*`: the subjects a strict transform's result can have. */
+/**
+ * `orders.$2.{{wildcard(1)}}` -> `orders.*.*`: the subjects a strict transform's result can have.
+ */
 export function destinationPattern(destination: string): string {
   return destination
     .split(".")

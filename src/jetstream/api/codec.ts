@@ -5,7 +5,7 @@
  * Decoded values are plain objects with their wire names and with every member present. Durations
  * are nanoseconds. Integers are numbers; beyond 2^53 they are rounded, but stay within their type.
  */
-import { JsonFault, JsonText, parseJson } from "../../core/index.ts";
+import { JsonFault, JsonCursor, parseJson } from "../../core/index.ts";
 import { apiError } from "../errors.ts";
 import { normalizeTime } from "../time.ts";
 import type { Json, JsonObject } from "./json-write.ts";
@@ -13,7 +13,7 @@ import type { Json, JsonObject } from "./json-write.ts";
 export interface Codec<T> {
   zero(): T;
   /** Reads the next value, which is not null, over the previous one. */
-  read(json: JsonText, before: T, unknownMember: UnknownMember): T;
+  read(json: JsonCursor, before: T, unknownMember: UnknownMember): T;
   write(value: T): Json;
   /** Whether a record leaves the value out when it is written. */
   isOmitted?(value: T): boolean;
@@ -32,11 +32,11 @@ export interface RecordCodec<M extends Members> extends Codec<RecordOf<M>> {
   write(value: RecordOf<M>): JsonObject;
 }
 
-function expect(json: JsonText, kind: string, type: string): void {
+function expect(json: JsonCursor, kind: string, type: string): void {
   if (json.kind() !== kind) throw json.fault(type);
 }
 
-function readValue<T>(codec: Codec<T>, json: JsonText, before: T, unknown: UnknownMember): T {
+function readValue<T>(codec: Codec<T>, json: JsonCursor, before: T, unknown: UnknownMember): T {
   if (!json.passNull()) return codec.read(json, before, unknown);
   // Null clears lists, maps and optional values, and leaves everything else as it is.
   const zero = codec.zero();
@@ -231,7 +231,7 @@ function decodeValues<T>(sources: Iterable<string>, codec: Codec<T>, unknown: Un
       if (!parseJson(source).ok) {
         throw new JsonFault(source.trim() === "" ? "unexpected end of JSON input" : "syntax error");
       }
-      value = readValue(codec, new JsonText(source, false), value, unknown);
+      value = readValue(codec, new JsonCursor(source, false), value, unknown);
     }
   } catch (cause) {
     throw cause instanceof JsonFault ? apiError("invalidJSON", cause.message) : cause;

@@ -6,7 +6,7 @@ import {
   evictionBy,
   grantOf,
   withDefaults,
-  withhold,
+  withCalloutDenied,
   type AccountClaimsView,
   type OperatorAccounts,
 } from "../../auth/index.ts";
@@ -100,7 +100,7 @@ function keepFromCallout(engine: Engine, link: Link, authUsers: readonly string[
   if (isService !== (grant.withheld === "user")) return;
   // A service gets its rights back by a new login, and a leaf link keeps those that it came with.
   if (isService) engine.close(link, "Client Closed");
-  else if (link.leaf === null) engine.updateUser(link, withhold(user, "user"));
+  else if (link.leaf === null) engine.updateUser(link, withCalloutDenied(user, "user"));
   else evict(engine, link, "authorization");
 }
 

@@ -3,7 +3,7 @@
  * for a single client is written straight into that client's outbox; any other is first laid out
  * as a frame, as if a connection had sent it.
  */
-import { Slab } from "../../core/bytes/pool.ts";
+import { Slab } from "../../core/bytes/buffer-pool.ts";
 import {
   type Account,
   type Engine,

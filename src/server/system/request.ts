@@ -1,7 +1,7 @@
 /** The body of a request to a system service: options as JSON, and filters that say which servers answer. */
 import type { EngineOptions } from "../../core/contract/options.ts";
 import { INVALID_JSON } from "../../core/bytes/json.ts";
-import { TOO_DEEP } from "../../core/bytes/json-text.ts";
+import { TOO_DEEP } from "../../core/bytes/json-cursor.ts";
 import {
   any,
   bool,

@@ -9,7 +9,7 @@ import { messageOf } from "../../core/index.ts";
 import {
   encodePublicKey,
   encodeSeed,
-  encodeToken,
+  encodeJwt,
   type Crypto,
   type KeyKind,
 } from "../../auth/index.ts";
@@ -125,7 +125,7 @@ function writeFolder(
   const toldHost = ["0.0.0.0", "::"].includes(host) ? new URL(base).hostname : host;
   const accountServerUrl = `${base.replace(/\/+$/, "")}/jwt/v1`;
   const iat = Math.floor(crypto.now() / 1000);
-  const operatorJwt = encodeToken(crypto, operator.seed, operator.key, {
+  const operatorJwt = encodeJwt(crypto, operator.seed, operator.key, {
     iat,
     name,
     sub: operator.key,
@@ -138,7 +138,7 @@ function writeFolder(
       version: 2,
     },
   });
-  const userJwt = encodeToken(crypto, system.seed, system.key, {
+  const userJwt = encodeJwt(crypto, system.seed, system.key, {
     iat,
     name: "sys",
     sub: user.key,

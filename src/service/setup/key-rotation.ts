@@ -4,7 +4,7 @@ import { join, resolve } from "node:path";
 import {
   decodeWhole,
   decoratedJwt,
-  encodeToken,
+  encodeJwt,
   publicKeyOfSeed,
   type Crypto,
 } from "../../auth/index.ts";
@@ -42,7 +42,7 @@ export function rotateSigningKey(
     replaceFile(join(root, FILES.keys, `${signing.key}.nk`), `${signing.seed}\n`);
     keys.push(signing.key);
   }
-  const jwt = encodeToken(crypto, seed, subject, {
+  const jwt = encodeJwt(crypto, seed, subject, {
     iat: Math.floor(crypto.now() / 1000),
     name,
     sub: subject,

@@ -1,5 +1,5 @@
 /** The system account's token, as nsc makes one: accounts may watch their own connections and ask about themselves. */
-import { encodeToken, type Crypto } from "../../auth/index.ts";
+import { encodeJwt, type Crypto } from "../../auth/index.ts";
 import { completeLimits } from "../plans/plan.ts";
 import type { Signer } from "../posted-token.ts";
 
@@ -7,7 +7,7 @@ const DOCS = "https://docs.nats.io/nats-server/configuration/sys_accounts";
 
 export function systemAccountJwt(crypto: Crypto, signer: Signer, account: string): string {
   const common = { account_token_position: 3, info_url: DOCS };
-  return encodeToken(crypto, signer.seed, signer.key, {
+  return encodeJwt(crypto, signer.seed, signer.key, {
     iat: Math.floor(crypto.now() / 1000),
     name: "SYS",
     sub: account,

@@ -5,7 +5,7 @@
 import { existsSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { homedir } from "node:os";
 import { dirname, join } from "node:path";
-import { decodeWhole, type WholeToken } from "../../../auth/index.ts";
+import { decodeWhole, type WholeJwt } from "../../../auth/index.ts";
 import { NodeCrypto } from "../../../server/node/crypto.ts";
 import type { NewKey } from "../../../service/setup/init.ts";
 import { makeDirectoryDurably, replaceFile } from "../../../service/store/durable-files.ts";
@@ -23,7 +23,7 @@ interface NscConfig {
 export interface Entry {
   readonly name: string;
   readonly jwt: string;
-  readonly token: WholeToken;
+  readonly token: WholeJwt;
 }
 
 export class NscStore {

@@ -30,7 +30,7 @@ import { Tokens } from "../../protocol/message.ts";
 import { describeFault, NO_QUEUES, readMessageLine } from "../../protocol/message-line.ts";
 import type { Protocol } from "../../protocol/parser.ts";
 import { LEAF_VERBS, type Verb } from "../../protocol/verbs.ts";
-import { GATEWAY_ANSWERS, isOfGateways, permittedAs } from "../../subject/gateway.ts";
+import { GATEWAY_REPLIES, hasGatewayPrefix, permittedAs } from "../../subject/gateway.ts";
 import { hasWildcard } from "../../subject/subject.ts";
 import { filtered } from "../../routing/forward/link-filter.ts";
 import { LINE_ROOM, mayBeReserved } from "../../routing/deliver/deliver-one.ts";
@@ -205,8 +205,8 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
 
   /** Who passes on what came through a gateway wants the answers, also where permissions kept it from saying so. */
   #awaitsAnswers(link: Link): void {
-    const names = { subject: GATEWAY_ANSWERS, queue: "", sid: GATEWAY_ANSWERS } as const;
-    if (link.subs?.has(GATEWAY_ANSWERS) !== true) this.interested(link, names, 1);
+    const names = { subject: GATEWAY_REPLIES, queue: "", sid: GATEWAY_REPLIES } as const;
+    if (link.subs?.has(GATEWAY_REPLIES) !== true) this.interested(link, names, 1);
   }
 
   line(link: Link, verb: Verb, bytes: Uint8Array, start: number, end: number): boolean {
@@ -410,7 +410,7 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
     const engine = this.#engine;
     const filter = link.leaf?.sendFilter ?? null;
     if (filter === null || hasWildcard(subject)) return true;
-    if (subject.startsWith("$LDS.") || isOfGateways(subject) || filter.allows(subject)) return true;
+    if (subject.startsWith("$LDS.") || hasGatewayPrefix(subject) || filter.allows(subject)) return true;
     const quoted = goQuote(subject);
     if (link.leaf?.isSpoke === true) {
       engine.log("debug", link, `Permissions Violation for Subscription to ${quoted}`);

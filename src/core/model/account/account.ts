@@ -6,7 +6,7 @@ import { IdMap } from "../../contract/id-map.ts";
 import { type Latin1, latin1, utf8ToLatin1 } from "../../bytes/ascii.ts";
 import type { InterestTable } from "../interest/interest.ts";
 import type { Link, Subscription } from "../link/link.ts";
-import type { BufferPool } from "../../bytes/pool.ts";
+import type { BufferPool } from "../../bytes/buffer-pool.ts";
 import type { Message } from "../message.ts";
 import type { CacheShare } from "../../subject/cache-budget.ts";
 import type { HashKey } from "../../subject/hash.ts";

@@ -6,7 +6,7 @@ import type { SubjectFilter } from "../link/permissions.ts";
 import { KIND_CLIENT } from "../link/kinds.ts";
 import type { Link, Subscription } from "../link/link.ts";
 import type { Latin1 } from "../../bytes/ascii.ts";
-import type { BufferPool } from "../../bytes/pool.ts";
+import type { BufferPool } from "../../bytes/buffer-pool.ts";
 import { Batch } from "../flow/outbox.ts";
 import { effort } from "../../contract/effort.ts";
 import type { MatchCache, Sized } from "../../subject/match-cache.ts";

@@ -1,5 +1,5 @@
 /** Results by the subscriptions they hold, so that many subjects with the same receivers share one. */
-import type { BufferPool } from "../../bytes/pool.ts";
+import type { BufferPool } from "../../bytes/buffer-pool.ts";
 import type { Subscription } from "../link/link.ts";
 import type { Ageing, CacheShare } from "../../subject/cache-budget.ts";
 import type { Bucket } from "../../subject/sublist.ts";

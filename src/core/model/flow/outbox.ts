@@ -9,7 +9,7 @@
  * it is written again only once the transport has said that it holds nothing any more (`returned`).
  */
 
-import { type BufferPool, SMALL, type Slab } from "../../bytes/pool.ts";
+import { type BufferPool, SMALL, type Slab } from "../../bytes/buffer-pool.ts";
 import type { LinkId, Outlet } from "../../contract/contract.ts";
 import type { Cuts } from "./frame-walk.ts";
 

@@ -1,5 +1,5 @@
 /** What waits to leave on a paced link, as leaf links are, and what may overtake it; `runtime/output/flush.ts` says why. */
-import type { BufferPool } from "../../bytes/pool.ts";
+import type { BufferPool } from "../../bytes/buffer-pool.ts";
 import type { Millis } from "../../contract/contract.ts";
 import { SendWindow } from "./send-window.ts";
 import type { Link } from "../link/link.ts";

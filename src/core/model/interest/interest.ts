@@ -14,7 +14,7 @@ import { type LeafState, mayBeTold } from "../link/leaf-state.ts";
 import type { Link, Subscription } from "../link/link.ts";
 import type { MemberInterest } from "./member-interest.ts";
 import { each, type Task } from "../../contract/task.ts";
-import { Slab } from "../../bytes/pool.ts";
+import { Slab } from "../../bytes/buffer-pool.ts";
 import { hasWildcard } from "../../subject/subject.ts";
 import { TextMap } from "../../subject/text-map.ts";
 import { KeyedSums } from "../keyed-sums.ts";

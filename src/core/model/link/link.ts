@@ -32,7 +32,7 @@ import type { LeafState } from "./leaf-state.ts";
 import type { RouteState } from "./route-state.ts";
 import type { PeerState } from "./peer-state.ts";
 import type { TextMap } from "../../subject/text-map.ts";
-import type { BufferPool } from "../../bytes/pool.ts";
+import type { BufferPool } from "../../bytes/buffer-pool.ts";
 import { heapBytes } from "../heap-bytes.ts";
 import { Outbox } from "../flow/outbox.ts";
 import { ProducerStats } from "../flow/producer-stats.ts";

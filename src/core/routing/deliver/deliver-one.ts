@@ -8,7 +8,7 @@ import { KIND_INTERNAL } from "../../model/link/kinds.ts";
 import type { Link, Subscription } from "../../model/link/link.ts";
 import { copyBytes, type Outbox } from "../../model/flow/outbox.ts";
 import { traceDelivery } from "../../runtime/log/protocol-trace.ts";
-import type { Slab } from "../../bytes/pool.ts";
+import type { Slab } from "../../bytes/buffer-pool.ts";
 import type { Message } from "../../model/message.ts";
 import { deliverChecked, deliverInternal, stripped } from "./deliver-checked.ts";
 import { autoUnsubscribe } from "../../registry/subscriptions.ts";

@@ -78,7 +78,7 @@ function lookAtTurn(
   { count }: MatchResult,
 ): void {
   const isOver = world.isTurnOver?.(now) === true;
-  if (isOver) source.parse.rests = true;
+  if (isOver) source.parse.isDeferred = true;
   // Its link waits where most copies are made later.
   const isLong = isOver
     ? count > FRAMES_AT_ONCE

@@ -7,7 +7,7 @@ import type { Link, Subscription } from "../../model/link/link.ts";
 import type { Message } from "../../model/message.ts";
 import { serversOf } from "../../model/account/match.ts";
 import { summaryOf } from "../../model/account/shared-results.ts";
-import { GATEWAY_ANSWERS, permittedAs } from "../../subject/gateway.ts";
+import { GATEWAY_REPLIES, permittedAs } from "../../subject/gateway.ts";
 
 /** Where latency is measured, a server's hash and `T` follow. */
 const BLOCK = /^(_R_\.[0-9A-Za-z]{6}\.)[0-9A-Za-z]{6}(?:(?:\.[0-9A-Za-z]{8})?\.T)?$/;
@@ -52,7 +52,7 @@ export function awaitedBy(link: Link, full: Latin1): readonly Subscription[] {
 
 /** The interest of servers that take answers with a prefix towards a gateway. */
 export function gatewaysOf(link: Link): readonly Subscription[] {
-  return interestOf(link, GATEWAY_ANSWERS);
+  return interestOf(link, GATEWAY_REPLIES);
 }
 
 /** The servers other than `link` that want this very pattern. No other pattern is looked at, no queue group and no client. */

@@ -6,7 +6,7 @@
  * payloads that receivers keep slices of: those get a buffer to themselves, once for all receivers.
  */
 import { copyOf } from "../../bytes/ascii.ts";
-import { type BufferPool, Slab } from "../../bytes/pool.ts";
+import { type BufferPool, Slab } from "../../bytes/buffer-pool.ts";
 import type { OutputHost } from "../../runtime/host.ts";
 import { copyBytes } from "../../model/flow/outbox.ts";
 import type { ServiceExportSpec } from "../../model/account/exports.ts";

@@ -14,7 +14,7 @@
  * Messages keep their order. At a boundary between frames a link can always be interrupted; a frame larger
  * than the window goes out whole.
  */
-import { Slab } from "../../bytes/pool.ts";
+import { Slab } from "../../bytes/buffer-pool.ts";
 import type { Task } from "../../contract/task.ts";
 import { ANYWHERE, FrameWalk } from "../../model/flow/frame-walk.ts";
 import { isOpen, type Link } from "../../model/link/link.ts";

@@ -1,5 +1,5 @@
 /** The output side that all links share: buffers, backpressure and the list of links to flush. */
-import { BufferPool } from "../../bytes/pool.ts";
+import { BufferPool } from "../../bytes/buffer-pool.ts";
 import type { LinkId, Millis } from "../../contract/contract.ts";
 import { Counters } from "../../model/counters.ts";
 import type { Link } from "../../model/link/link.ts";

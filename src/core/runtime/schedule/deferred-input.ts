@@ -98,14 +98,14 @@ export class DeferredInput {
     this.#queue.delete(link);
     if (!this.#input.has(link)) this.#input.set(link, NOTHING);
     // Stops the parser, in case it is in the middle of this link's chunk.
-    link.parse.rests = true;
+    link.parse.isDeferred = true;
   }
 
   release(link: Link, by: object): void {
     const holders = this.#holders.get(link);
     if (holders?.delete(by) !== true || holders.size > 0) return;
     this.#holders.delete(link);
-    link.parse.rests = false;
+    link.parse.isDeferred = false;
     // A link without input is queued too, because reading resumes in its turn.
     this.#queue.add(partyOf(link), link);
   }

@@ -1,5 +1,5 @@
 /** What the verbs of `frond auth` have in common: signing tokens anew with some of their claims changed. */
-import { encodeToken, type WholeToken } from "../../../../auth/index.ts";
+import { encodeJwt, type WholeJwt } from "../../../../auth/index.ts";
 import { newKey, type NewKey } from "../../../../service/setup/init.ts";
 import { CliError } from "../../errors.ts";
 import { crypto, type Entry, type NscStore } from "../../client/nsc-store.ts";
@@ -7,7 +7,7 @@ import { crypto, type Entry, type NscStore } from "../../client/nsc-store.ts";
 export type Claims = Readonly<Record<string, unknown>>;
 
 /** A new token with what an old one says, other than these members of its `nats` object. */
-export function resign(by: NewKey, token: WholeToken, changes: Claims): string {
+export function resign(by: NewKey, token: WholeJwt, changes: Claims): string {
   const { subject, name, expires, notBefore, nats } = token;
   return sign(by, { subject, name, expires, notBefore, nats: { ...nats, ...changes } });
 }
@@ -24,7 +24,7 @@ export function sign(
   by: NewKey,
   { subject, name, expires = 0, notBefore = 0, nats }: Said,
 ): string {
-  return encodeToken(crypto, by.seed, by.key, {
+  return encodeJwt(crypto, by.seed, by.key, {
     iat: Math.floor(Date.now() / 1000),
     name,
     sub: subject,
@@ -60,7 +60,7 @@ export function roleOf({ token }: Entry, issuer: string): string | null {
   return scope === undefined ? null : String(scope["role"]);
 }
 
-function signingKeys({ nats }: WholeToken): readonly unknown[] {
+function signingKeys({ nats }: WholeJwt): readonly unknown[] {
   const keys = nats["signing_keys"];
   return Array.isArray(keys) ? keys : [];
 }

@@ -4,12 +4,12 @@
  */
 import { latin1, latin1Bytes, latin1ToUtf8, utf8Bytes } from "../../core/bytes/ascii.ts";
 import { decodeBase64Url, encodeBase64Url } from "../../core/bytes/base64.ts";
-import { verifiedOnce } from "./verified.ts";
+import { verifiedOnce } from "./signature-cache.ts";
 import type { Crypto } from "../crypto.ts";
 import { encodeBase32 } from "../../core/bytes/base32.ts";
 import { decodePublicKey, decodeSeed, isPublicKey, type KeyKind } from "../keys/nkeys.ts";
 import { readParsed, readStruct, type ReadStruct } from "../../core/bytes/json-struct.ts";
-import { HEADER, IDENTIFIER, ISSUER_AND_EXPIRY, claimsOf, type ClaimsKind, type NatsOf } from "./structs.ts";
+import { HEADER, IDENTIFIER, ISSUER_AND_EXPIRY, claimsOf, type ClaimsKind, type NatsOf } from "./schemas.ts";
 
 /** An invalid JWT. `decodeAs` turns it into an error text, so it never leaves this layer. */
 export class ClaimsError extends Error {}
@@ -23,7 +23,7 @@ const WRITTEN_ALGORITHM = "ed25519-nkey";
 const WRITTEN_HEADER = encoded({ typ: "JWT", alg: WRITTEN_ALGORITHM });
 
 /** The claims that every JWT has. Times are Unix seconds, or 0 if absent. */
-export interface Common {
+export interface CommonClaims {
   readonly audience: string;
   readonly expires: number;
   readonly id: string;
@@ -35,7 +35,7 @@ export interface Common {
   readonly tags: readonly string[];
 }
 
-interface Signed<Kind extends ClaimsKind> extends Common {
+interface Signed<Kind extends ClaimsKind> extends CommonClaims {
   readonly kind: Kind;
   readonly version: number;
   /** The account that owns the issuing signing key, or "" if the JWT names none. */
@@ -45,7 +45,7 @@ interface Signed<Kind extends ClaimsKind> extends Common {
 }
 
 /** A JWT with a verified signature, and the claims of its kind. */
-export type Token = { [Kind in ClaimsKind]: Signed<Kind> }[ClaimsKind];
+export type Jwt = { [Kind in ClaimsKind]: Signed<Kind> }[ClaimsKind];
 
 export type Decoded<T> =
   | { readonly ok: true; readonly claims: T }
@@ -62,7 +62,7 @@ const ISSUERS: Readonly<Record<ClaimsKind, readonly KeyKind[]>> = {
 };
 
 /** A verified JWT that keeps unknown claims, so that it can be signed again without loss. */
-export interface WholeToken extends Common {
+export interface WholeJwt extends CommonClaims {
   readonly kind: ClaimsKind;
   readonly version: number;
   readonly issuerAccount: string;
@@ -70,19 +70,19 @@ export interface WholeToken extends Common {
 }
 
 /** Decodes a JWT of any kind, keeping unknown claims. */
-export function decodeWhole(crypto: Crypto, text: string): Decoded<WholeToken> {
-  return decode(crypto, text, (token) => token, true);
+export function decodeWhole(crypto: Crypto, text: string): Decoded<WholeJwt> {
+  return decode(crypto, text, (jwt) => jwt, true);
 }
 
 /** Verifies a JWT and converts it with `read`. An invalid JWT yields an error text. */
-export function decodeAs<T>(crypto: Crypto, text: string, read: (token: Token) => T): Decoded<T> {
+export function decodeAs<T>(crypto: Crypto, text: string, read: (jwt: Jwt) => T): Decoded<T> {
   return decode(crypto, text, read, false);
 }
 
 function decode<T>(
   crypto: Crypto,
   text: string,
-  read: (token: Token) => T,
+  read: (jwt: Jwt) => T,
   rest: boolean,
 ): Decoded<T> {
   // Empty input is common, so avoid the cost of an exception.
@@ -99,7 +99,7 @@ function decode<T>(
  * Reads a JWT's issuer and expiry (Unix seconds, 0 for never) without verifying it, which would be
  * too slow for a store of many JWTs.
  */
-export function stated(text: string): { readonly issuer: string; readonly expires: number } {
+export function peekClaims(text: string): { readonly issuer: string; readonly expires: number } {
   const payload = decodeBase64Url(text.split(".", 2)[1] ?? "");
   const claims = payload === null ? null : readStruct(utf8Text(payload), ISSUER_AND_EXPIRY);
   if (claims?.ok !== true) return { issuer: "", expires: 0 };
@@ -108,7 +108,7 @@ export function stated(text: string): { readonly issuer: string; readonly expire
 }
 
 /** Parses a JWT and verifies its signature. Throws `ClaimsError`. */
-function decodeJwt(crypto: Crypto, text: string, rest: boolean): Token {
+function decodeJwt(crypto: Crypto, text: string, rest: boolean): Jwt {
   if (text.length > MAX_JWT_BYTES) {
     const sizes = `${text.length} exceeds maximum of ${MAX_JWT_BYTES}`;
     throw new ClaimsError(`token size ${sizes} bytes: token too large`);
@@ -117,20 +117,20 @@ function decodeJwt(crypto: Crypto, text: string, rest: boolean): Token {
   const [header = "", payload = "", signed = ""] = chunks;
   if (chunks.length !== 3) throw new ClaimsError("expected 3 chunks");
   const algorithm = algorithmOf(header);
-  const token = readClaims(utf8Text(segment(payload)), rest);
+  const jwt = readClaims(utf8Text(segment(payload)), rest);
   // Generic claims have no version, so the algorithm determines which part was signed.
-  const old = token.kind === "generic" ? algorithm === "ed25519" : token.version <= 1;
+  const old = jwt.kind === "generic" ? algorithm === "ed25519" : jwt.version <= 1;
   const data = old ? payload : `${header}.${payload}`;
-  const check = (): boolean => isSignedBy(crypto, token.issuer, segment(signed), data);
+  const check = (): boolean => isSignedBy(crypto, jwt.issuer, segment(signed), data);
   if (!verifiedOnce(crypto, text, check)) {
     const version = old ? "V1" : "V2";
     throw new ClaimsError(`claim failed ${version} signature verification`);
   }
-  const issuers = ISSUERS[token.kind];
-  if (issuers.length > 0 && !issuers.some((kind) => isPublicKey(token.issuer, kind))) {
+  const issuers = ISSUERS[jwt.kind];
+  if (issuers.length > 0 && !issuers.some((kind) => isPublicKey(jwt.issuer, kind))) {
     throw new ClaimsError(`unable to validate expected prefixes - [${issuers.join(" ")}]`);
   }
-  return token;
+  return jwt;
 }
 
 /** The algorithm that a header names, in lower case. */
@@ -145,7 +145,7 @@ function algorithmOf(header: string): string {
   return algorithm.toLowerCase();
 }
 
-function readClaims(text: string, rest: boolean): Token {
+function readClaims(text: string, rest: boolean): Jwt {
   const { type: oldType = "", nats: generic = {} } = valueOf(readStruct(text, IDENTIFIER));
   const version = oldType === "" ? (generic.version ?? 0) : 1;
   if (version > WRITTEN_VERSION) throw new ClaimsError("JWT was generated by a newer version ");
@@ -170,7 +170,7 @@ function readClaims(text: string, rest: boolean): Token {
     notBefore: claims.nbf ?? 0,
     subject: claims.sub ?? "",
     tags: (version === 1 ? claims.tags : generic.tags) ?? [],
-  } as Token;
+  } as Jwt;
 }
 
 function valueOf<T>(read: ReadStruct<T>): T {
@@ -223,7 +223,7 @@ export function rememberSigned(crypto: Crypto, jwt: string): void {
 }
 
 /** The claims of a JWT to be signed. Undefined members are omitted. */
-export interface Outgoing {
+export interface OutgoingClaims {
   readonly aud?: string;
   readonly exp?: number;
   readonly iat: number;
@@ -234,11 +234,11 @@ export interface Outgoing {
 }
 
 /** Encodes and signs a version 2 JWT. */
-export function encodeToken(
+export function encodeJwt(
   crypto: Crypto,
   seed: string,
   issuer: string,
-  claims: Outgoing,
+  claims: OutgoingClaims,
 ): string {
   const key = decodeSeed(seed);
   if (key === null) throw new Error("a token needs a well-formed seed");

@@ -16,7 +16,7 @@ import {
   type StructOf,
   type ValueOf,
 } from "../../core/bytes/json-struct.ts";
-import { JsonFault, type JsonText } from "../../core/bytes/json-text.ts";
+import { JsonFault, type JsonText } from "../../core/bytes/json-cursor.ts";
 
 const strings = listOf(string);
 

@@ -111,7 +111,7 @@ export class BufferPool {
     }
   }
 
-  /** Lets go of what was not needed since the surplus was noticed. */
+  /** Releases the surplus slabs that stayed unused since the release was scheduled. */
   releaseSurplus(): void {
     this.#isTrimDue = false;
     let surplus = Math.min(this.#unused, this.#bytes - KEEP_BYTES);

@@ -22,9 +22,9 @@ function* placeholders(template: string): Generator<[whole: string, inner: strin
 /**
  * Limits template expansion, which a long name could use to fill the heap. nats-server does not.
  */
-export interface TemplateBound {
+export interface TemplateLimit {
   /** The maximum bytes generated for one user, including intermediate results. */
-  most(): number;
+  maxBytes(): number;
   /** Reports that a user of this account exceeded the limit. */
   reached(account: string): void;
 }
@@ -38,7 +38,7 @@ export function scopedRights(
   scope: UserScope,
   user: UserClaims,
   account: AccountClaims,
-  limit: TemplateBound,
+  limit: TemplateLimit,
 ): ScopedRights {
   if (!isBlank(user.rights)) {
     const error = "scoped users require no permissions or limits set";
@@ -66,10 +66,10 @@ class TemplateError extends Error {}
 class Expansion {
   readonly #user: UserClaims;
   readonly #account: AccountClaims;
-  readonly #limit: TemplateBound;
+  readonly #limit: TemplateLimit;
   #spent = 0;
 
-  constructor(user: UserClaims, account: AccountClaims, limit: TemplateBound) {
+  constructor(user: UserClaims, account: AccountClaims, limit: TemplateLimit) {
     this.#limit = limit;
     this.#user = user;
     this.#account = account;
@@ -120,7 +120,7 @@ class Expansion {
 
   #spend(bytes: number): void {
     this.#spent += bytes;
-    const max = this.#limit.most();
+    const max = this.#limit.maxBytes();
     if (this.#spent <= max) return;
     this.#limit.reached(this.#account.subject);
     throw tooMany(`${max} bytes`);
