@@ -114,7 +114,7 @@ export {
 } from "./bytes/ascii.ts";
 export { errorOf, messageOf, stackOf } from "./bytes/error-text.ts";
 export { goJson, parseJson } from "./bytes/json.ts";
-export { JsonFault, JsonText } from "./bytes/json-text.ts";
+export { JsonFault, JsonCursor } from "./bytes/json-cursor.ts";
 export { loggable, loggableLines, printable, redactedUrl } from "./bytes/redaction.ts";
 export {
   collide,

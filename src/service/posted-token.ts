@@ -145,11 +145,7 @@ export function replayed(): Refusal {
   return new Refusal(409, "REPLAYED", text);
 }
 
-function checkClaims(
-  token: WholeJwt,
-  words: AccountWords,
-  { crypto, limits }: PostContext,
-): void {
+function checkClaims(token: WholeJwt, words: AccountWords, { crypto, limits }: PostContext): void {
   if (isDeeper(words.nats, MAX_LEVELS)) {
     throw new Refusal(400, "BAD_CLAIMS", "the claims of the account token are nested too deeply");
   }

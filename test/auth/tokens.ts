@@ -79,7 +79,10 @@ export function scopedToken(
   return token(signer, subject, { ...base, ...nats }, top);
 }
 
-export const TEMPLATES = { most: (): number => 4 * 1024 * 1024, reached: (): void => undefined };
+export const TEMPLATES = {
+  maxBytes: (): number => 4 * 1024 * 1024,
+  reached: (): void => undefined,
+};
 
 export function activationToken(signer: Key, to: string, nats: Json = {}, top: Json = {}): string {
   return token(signer, to, { kind: "stream", type: "activation", version: 2, ...nats }, top);

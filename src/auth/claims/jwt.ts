@@ -9,7 +9,14 @@ import type { Crypto } from "../crypto.ts";
 import { encodeBase32 } from "../../core/bytes/base32.ts";
 import { decodePublicKey, decodeSeed, isPublicKey, type KeyKind } from "../keys/nkeys.ts";
 import { readParsed, readStruct, type ReadStruct } from "../../core/bytes/json-struct.ts";
-import { HEADER, IDENTIFIER, ISSUER_AND_EXPIRY, claimsOf, type ClaimsKind, type NatsOf } from "./schemas.ts";
+import {
+  HEADER,
+  IDENTIFIER,
+  ISSUER_AND_EXPIRY,
+  claimsOf,
+  type ClaimsKind,
+  type NatsOf,
+} from "./schemas.ts";
 
 /** An invalid JWT. `decodeAs` turns it into an error text, so it never leaves this layer. */
 export class ClaimsError extends Error {}
@@ -79,12 +86,7 @@ export function decodeAs<T>(crypto: Crypto, text: string, read: (jwt: Jwt) => T)
   return decode(crypto, text, read, false);
 }
 
-function decode<T>(
-  crypto: Crypto,
-  text: string,
-  read: (jwt: Jwt) => T,
-  rest: boolean,
-): Decoded<T> {
+function decode<T>(crypto: Crypto, text: string, read: (jwt: Jwt) => T, rest: boolean): Decoded<T> {
   // Empty input is common, so avoid the cost of an exception.
   if (text === "") return { ok: false, error: "expected 3 chunks" };
   try {

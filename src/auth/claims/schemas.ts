@@ -16,7 +16,7 @@ import {
   type StructOf,
   type ValueOf,
 } from "../../core/bytes/json-struct.ts";
-import { JsonFault, type JsonText } from "../../core/bytes/json-cursor.ts";
+import { JsonFault, type JsonCursor } from "../../core/bytes/json-cursor.ts";
 
 const strings = listOf(string);
 
@@ -107,7 +107,7 @@ const signingKeys: JsonType<readonly SigningKey[]> = {
 };
 
 /** Like the Go library, re-encodes a scope with sorted members before decoding it as a struct. */
-function readScope(item: Readonly<Record<string, unknown>>, json: JsonText): SigningKey {
+function readScope(item: Readonly<Record<string, unknown>>, json: JsonCursor): SigningKey {
   const { kind } = item;
   if (kind !== "user_scope") throw new JsonFault(`unknown signing key scope "${String(kind)}"`);
   const scope = readParsed(JSON.stringify(inOrder(item)), SCOPE, json.rest);

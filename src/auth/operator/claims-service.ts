@@ -212,7 +212,8 @@ export class ClaimsService {
     const accounts = request.nats["accounts"];
     if (store.options.deleting === "no") return "delete must be enabled in server config";
     if (request.subject !== request.issuer) return "not self signed";
-    if (operator === null || !trustedKeys([operator]).includes(request.issuer)) return "not trusted";
+    if (operator === null || !trustedKeys([operator]).includes(request.issuer))
+      return "not trusted";
     if (!isKeyList(accounts)) return "malformed request";
     return accounts.includes(systemAccount) ? "not allowed to delete system account" : accounts;
   }

@@ -146,7 +146,11 @@ export function collectUsers(options: ConfigAuthOptions): UserTable {
   const users = new Map<string, BoundUser>();
   const nkeys = new Map<string, BoundUser>();
   const add = (entry: UserEntry, account: string, defaults: Permissions | null): void => {
-    const bound = { ...entry, account, permissions: normalizePermissions(entry.permissions ?? defaults) };
+    const bound = {
+      ...entry,
+      account,
+      permissions: normalizePermissions(entry.permissions ?? defaults),
+    };
     if (entry.nkey === "") users.set(entry.user, bound);
     else nkeys.set(entry.nkey, bound);
   };

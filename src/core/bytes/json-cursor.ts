@@ -23,7 +23,7 @@ const LIST_END = 93;
 
 export type JsonKind = "null" | "bool" | "number" | "string" | "array" | "object";
 
-export class JsonText {
+export class JsonCursor {
   /** Whether structs keep undeclared members. */
   readonly rest: boolean;
   readonly #text: string;

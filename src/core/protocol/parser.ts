@@ -99,7 +99,9 @@ export function parseChunk(
 }
 
 function stopped({ state, parse }: Peer): boolean {
-  return parse.isDeferred || state === "closing" || state === "closed" || state === "authenticating";
+  return (
+    parse.isDeferred || state === "closing" || state === "closed" || state === "authenticating"
+  );
 }
 
 function complete(state: ParseState): boolean {

@@ -97,7 +97,7 @@ export class OperatorMode {
     const changed = (view: AccountClaimsView, before: AccountClaimsView | null): void =>
       this.#changed(view, before);
     const templates = {
-      most: () => host.options.maxTemplateSize,
+      maxBytes: () => host.options.maxTemplateSize,
       reached: (account: string) => host.engine.limits.report("max_template_size", account),
     };
     const platform = { crypto, log, templates };

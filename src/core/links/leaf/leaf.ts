@@ -410,7 +410,8 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
     const engine = this.#engine;
     const filter = link.leaf?.sendFilter ?? null;
     if (filter === null || hasWildcard(subject)) return true;
-    if (subject.startsWith("$LDS.") || hasGatewayPrefix(subject) || filter.allows(subject)) return true;
+    if (subject.startsWith("$LDS.") || hasGatewayPrefix(subject) || filter.allows(subject))
+      return true;
     const quoted = goQuote(subject);
     if (link.leaf?.isSpoke === true) {
       engine.log("debug", link, `Permissions Violation for Subscription to ${quoted}`);

@@ -1,5 +1,5 @@
 /** HOT PATH (bench rows over links). The arguments that message frames between servers share. */
-import type { Slab } from "../../bytes/pool.ts";
+import type { Slab } from "../../bytes/buffer-pool.ts";
 import type { QueueGroup } from "../../model/account/match.ts";
 import type { Message } from "../../model/message.ts";
 import { copyBytes } from "../../model/flow/outbox.ts";

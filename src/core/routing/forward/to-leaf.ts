@@ -5,7 +5,7 @@
  *     sendToLeaf (the remote's filter, or the requester's account name)
  *       > traceIfAsked > writeIfPermitted > writeLeafFrame
  */
-import type { Slab } from "../../bytes/pool.ts";
+import type { Slab } from "../../bytes/buffer-pool.ts";
 import type { Match } from "../../model/account/match.ts";
 import type { LeafState } from "../../model/link/leaf-state.ts";
 import type { Link, Subscription } from "../../model/link/link.ts";
