@@ -155,3 +155,4 @@ export { HASH_KEY_BYTES, hashBytes, hashKey, hashStep, type HashKey } from "./su
 export { encodeBase64 } from "./bytes/base64.ts";
 export { parseDuration } from "./bytes/duration.ts";
 export { isJetStreamAction } from "./subject/jetstream.ts";
+export { TRACE_DEST, TRACE_DISABLED } from "./model/message-trace.ts";

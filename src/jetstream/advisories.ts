@@ -1,8 +1,9 @@
 /** Publishes advisories on `$JS.EVENT.ADVISORY.>`. */
 import { nuidOf, rfc3339, utf8ToLatin1 } from "../core/index.ts";
-import { type JsonObject, writeJson } from "./api/json-write.ts";
+import { type JsonObject, omitEmpty, writeJson } from "./api/json-write.ts";
 import { ADVISORY_PREFIX } from "./constants.ts";
 import type { Bus, Host } from "./host.ts";
+import type { JetStreamOptions } from "./options.ts";
 import { send } from "./messaging.ts";
 
 export function newNuid(host: Host, length = 22): string {
@@ -29,4 +30,19 @@ export function advise(
     ...members(),
   };
   send(bus, full, writeJson(advisory));
+}
+
+/** Tells the system account that a stream has run into a full disk. */
+export function adviseOutOfSpace(stream: {
+  readonly name: string;
+  readonly js: { readonly host: Host; readonly options: JetStreamOptions };
+}): void {
+  const { host, options } = stream.js;
+  advise(host, host.systemBus, "SERVER.OUT_OF_STORAGE", "server_out_of_space", () => ({
+    server: options.serverName,
+    server_id: options.serverId,
+    stream: stream.name,
+    cluster: options.clusterName,
+    domain: omitEmpty(options.domain),
+  }));
 }

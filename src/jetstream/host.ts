@@ -40,6 +40,8 @@ export interface Bus {
   readonly accountName: string;
   /** The interest is announced over leaf links like that of a client. */
   subscribe(subject: Latin1, handler: Handler, queue?: Latin1): Closable;
+  /** The same for a stream's subject. Only such a handler sees messages that are only traced. */
+  capture(subject: Latin1, handler: Handler): Closable;
   /** Routes a message by its subject. May be called from a handler. */
   publish(message: Outbound): void;
   /** Whether any subscription, import or leaf link would receive a message on this subject. */
@@ -96,6 +98,15 @@ export interface Inbound {
   readonly headerLength: number;
   /** Header block and body together. */
   readonly size: number;
+  /** Present if the message is traced and was captured by a stream. */
+  readonly traced?: Traced;
+}
+
+export interface Traced {
+  /** The message must not be stored. */
+  readonly isOnly: boolean;
+  /** Adds the stream's step to the trace. `error` is empty if the stream accepts the message. */
+  report(stream: string, subject: Latin1, error: string): void;
 }
 
 const NO_BYTES: Uint8Array = new Uint8Array(0);

@@ -86,6 +86,10 @@ export class MemoryBus implements Bus {
     return this.listen(subject, receive, queue);
   }
 
+  capture(subject: Latin1, handler: Handler): Closable {
+    return this.subscribe(subject, handler);
+  }
+
   publish(message: Outbound): void {
     this.route(copyOf(message));
   }

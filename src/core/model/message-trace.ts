@@ -35,7 +35,7 @@ export type TraceError = (typeof TRACE_ERRORS)[keyof typeof TRACE_ERRORS];
 export type TracedLink = Pick<Link, "id" | "kind" | "name">;
 
 /** One thing that happened to the message; what does not apply is "". */
-export type TraceStep = TraceIngress | TraceMapping | TraceImport | TraceEgress;
+export type TraceStep = TraceIngress | TraceMapping | TraceImport | TraceStorage | TraceEgress;
 
 /** How it came in; always the first step, and the only one of a refused message. */
 interface TraceIngress {
@@ -57,6 +57,14 @@ interface TraceImport {
   readonly account: string;
   readonly from: Latin1;
   readonly to: Latin1;
+}
+
+/** A receiver inside the server that stores messages under the name `stream`. */
+interface TraceStorage {
+  readonly type: "js";
+  readonly stream: string;
+  readonly subject: Latin1;
+  readonly error: string;
 }
 
 /** A receiver. */
@@ -146,6 +154,10 @@ export class MessageTrace {
 
   imported(type: "si" | "se", account: Account, from: Latin1, to: Latin1): void {
     this.#steps.push({ type, account: account.name, from, to });
+  }
+
+  stored(stream: string, subject: Latin1, error: string): void {
+    this.#steps.push({ type: "js", stream, subject, error });
   }
 
   delivered(

@@ -24,6 +24,7 @@ export interface InfoDetail {
   readonly full: boolean;
   /** The server's name and cluster even so. */
   readonly server: boolean;
+  readonly hidesToken?: boolean;
 }
 
 /** A connection as JSON members in nats-server's order; empty ones are left out. */
@@ -46,7 +47,7 @@ export function clientInfoJson(engine: SharingHost, link: Link, detail: InfoDeta
     ["rtt", Math.round(link.rtt * 1e6)],
     ["server", server ? (link.leaf?.remoteName ?? options.serverName) : ""],
     ["cluster", server ? options.clusterName : ""],
-    ["jwt", full ? (user?.jwt ?? "") : ""],
+    ["jwt", full && detail.hidesToken !== true ? (user?.jwt ?? "") : ""],
     ["issuer_key", full ? (user?.issuerKey ?? "") : ""],
     ["name_tag", full ? (user?.nameTag ?? "") : ""],
   ];

@@ -15,7 +15,7 @@ import type { Closable, Inbound, Target, Timer } from "../host.ts";
 import { send } from "../messaging.ts";
 import { Delivery } from "./delivery.ts";
 import type { Origin } from "./origin.ts";
-import { type Position, savePosition } from "./position.ts";
+import { advanceCheckpoint, newPosition, type Position, savePosition } from "./position.ts";
 import {
   API_LEVELS,
   consumerRequest,
@@ -31,6 +31,8 @@ export type FollowerState = "unreachable" | "requesting" | "active" | "retrying"
 /** The pause after an error grows by this much with each further one, up to the maximum. */
 const RETRY_STEP: Millis = 2000;
 const MAX_RETRY_PAUSE: Millis = 10_000;
+/** A new origin that is out of reach counts as a failed request, as in nats-server. */
+const FIRST_RETRY_PAUSE: Millis = 1500;
 /** The shortest time between two requests, after a gap in the deliveries. */
 const MIN_REQUEST_GAP: Millis = 500;
 /** The timeout doubles, because the response may wait behind much data on a slow link. */
@@ -62,6 +64,7 @@ export class Follower {
   readonly #timer: Timer;
   readonly #api: Target;
   readonly #apiWatch: Closable;
+  readonly #notBefore: Millis;
   #reply: Closable | null = null;
   #session: Session | null = null;
   #failures = 0;
@@ -71,15 +74,22 @@ export class Follower {
   #subscribesEarly = false;
   #isSaveDue = false;
 
-  constructor(target: SourcingTarget, origin: Origin, position: Position) {
+  /** `isNew`: the origin was just added to the stream. */
+  constructor(target: SourcingTarget, origin: Origin, position: Position, isNew: boolean) {
     this.#target = target;
     this.origin = origin;
     this.position = position;
     this.#delivery = new Delivery(origin, () => target.host.random());
     this.#timer = target.host.timer(() => this.#timeout());
     this.#api = target.bus.target(consumerRequest(target, origin, position, 4).subject);
-    this.#apiWatch = this.#api.watchInterest(() => this.#request());
+    this.#apiWatch = this.#api.watchInterest((isThere) => {
+      const pause = isThere ? this.#notBefore - target.host.now() : 0;
+      if (pause > 0) this.#timer.set(pause);
+      else this.#request();
+    });
+    this.#notBefore = isNew && !this.#api.hasInterest() ? target.host.now() + FIRST_RETRY_PAUSE : 0;
     this.#timer.set(0);
+    this.save();
   }
 
   /** A leaf link has come up. It may replace a dead one without any change of interest. */
@@ -180,7 +190,8 @@ export class Follower {
     const origin = `JetStream source stream ${JSON.stringify(this.origin.config.name)}`;
     const line = `${origin} for stream ${this.#label} was recreated, resetting source state`;
     this.#target.host.log("warn", line);
-    Object.assign(this.position, { seq: 0, identity: "", since: "" });
+    const { consumer } = this.position;
+    Object.assign(this.position, newPosition(0, this.#target.store.lastSeq), { consumer });
     this.save();
   }
 
@@ -231,6 +242,7 @@ export class Follower {
       heard: (pending) => {
         this.heardAt = host.now();
         if (pending !== null) this.pending = pending;
+        else if (advanceCheckpoint(this.#target.store, this.position)) this.save();
       },
       moving: () => {
         if (this.#isSaveDue || this.origin.kind === "mirror") return;

@@ -17,6 +17,7 @@ export function attachSourcing(stream: Stream): void {
     config: () => stream.config,
     storeSourced: (message) => writer.storeSourced(message),
     storeMirrored: (message) => writer.storeMirrored(message),
+    remove: (seq) => void stream.remove(seq, "delete"),
     mirrorCaughtUp: () => stream.direct.enableMirrorDirect(),
   });
 }

@@ -1,12 +1,17 @@
 /**
- * How far a source has been copied. The position is a note in the stream's store, so it survives
- * the removal of the copied messages. A message that was written after the note has the newer
- * position in its `Nats-Stream-Source` header, so a crash between the two writes copies nothing twice.
+ * How far an origin has been copied. The position is a note in the stream's store, so it survives
+ * the removal of the copied messages. Copies that were written after the note carry the newer
+ * position in their `Nats-Stream-Source` header, so a crash between the writes repeats nothing.
+ *
+ * A power failure can lose copies although later writes survive. The note therefore also has the
+ * last position that was synced, and a source goes back to the first loss after it.
  */
-import { latin1, latin1ToUtf8, parseJson } from "../../core/index.ts";
+import { latin1, latin1ToUtf8 } from "../../core/index.ts";
+import { int, readStruct, string, struct, uint64 } from "../../core/bytes/json-struct.ts";
 import { getHeader } from "../headers.ts";
 import { type MessageStore, MessageView } from "../store/index.ts";
 import type { Origin } from "./origin.ts";
+import type { SourcingTarget } from "./target.ts";
 
 export const SOURCE_HEADER = "Nats-Stream-Source";
 const VERSION = 1;
@@ -20,12 +25,62 @@ export interface Position {
   since: string;
   /** The name of the consumer at the origin; "" if none was chosen yet. */
   consumer: string;
+  /** The latest checkpoint that is known to be on the disk, and the one that waits for a sync. */
+  synced: Checkpoint;
+  unsynced: Checkpoint | null;
+  /** Copies that survived behind a loss and will be replaced: own sequence by origin sequence. */
+  readonly superseded: Map<number, number>;
 }
+
+/** The origin was copied up to `seq` when the stream's own last sequence was `at`. */
+interface Checkpoint {
+  readonly seq: number;
+  readonly at: number;
+  /** No copy up to this own sequence was waiting to be replaced. */
+  readonly settled: number;
+}
+
+export function newPosition(seq: number, at: number): Position {
+  const texts = { identity: "", since: "", consumer: "" };
+  return { seq, ...texts, synced: { seq, at, settled: at }, unsynced: null, superseded: new Map() };
+}
+
+/** Follows the store's syncs. Returns whether the synced checkpoint has moved. */
+export function advanceCheckpoint(store: MessageStore, position: Position): boolean {
+  const before = position.synced;
+  const waiting = position.unsynced;
+  if (waiting !== null && waiting.at > store.syncedSeq) return false;
+  position.synced = waiting ?? before;
+  position.unsynced = null;
+  if (position.seq !== position.synced.seq) {
+    const { seq, superseded } = position;
+    for (const old of superseded.keys()) if (old <= seq) superseded.delete(old);
+    const settled = superseded.size === 0 ? store.lastSeq : position.synced.settled;
+    const current = { seq, at: store.lastSeq, settled };
+    if (current.at <= store.syncedSeq) position.synced = current;
+    else position.unsynced = current;
+  }
+  return position.synced !== before;
+}
+
+const NOTE = struct("source position", {
+  version: int,
+  seq: uint64,
+  identity: string,
+  since: string,
+  consumer: string,
+  /** The stream's own last sequence when the note was written. */
+  written_at: uint64,
+  synced: struct("checkpoint", { seq: uint64, at: uint64, settled: uint64 }),
+});
 
 const noteKey = (key: string): string => `source ${key}`;
 
 export function savePosition(store: MessageStore, key: string, position: Position): void {
-  const note = { version: VERSION, ...position, written_at: store.lastSeq };
+  advanceCheckpoint(store, position);
+  const { seq, identity, since, consumer, synced } = position;
+  const written_at = store.lastSeq;
+  const note = { version: VERSION, seq, identity, since, consumer, written_at, synced };
   store.setNote(noteKey(key), JSON.stringify(note));
 }
 
@@ -40,55 +95,75 @@ export function saveImportedPosition(
   seq: number,
   identity: string,
 ): void {
-  savePosition(store, iname, { seq, identity, since: "", consumer: "" });
+  savePosition(store, iname, { ...newPosition(seq, store.lastSeq), identity });
 }
 
-/** The stored positions of these origins, by key. An origin that was never used has none. */
-export function loadPositions(
+/** The stored position of an origin; null if it was never used. */
+export function loadPosition(target: SourcingTarget, origin: Origin): Position | null {
+  const { store } = target;
+  const note = readNote(store.getNote(noteKey(origin.key)));
+  if (origin.kind === "mirror") return note?.position ?? null;
+  const writtenAt = note?.writtenAt ?? 0;
+  const [newest] = copiesOf(store, origin, writtenAt);
+  if (note === null && newest === undefined) return null;
+  const position = note?.position ?? newPosition(newest?.seq ?? 0, store.lastSeq);
+  position.seq = newest?.seq ?? position.seq;
+  position.identity = newest?.identity || position.identity;
+  const lostAt = firstLoss(store, position);
+  if (lostAt <= (newest?.at ?? writtenAt)) goBack(store, origin, position, lostAt);
+  if (position.synced.settled < position.synced.at) findSuperseded(target, origin, position);
+  return position;
+}
+
+/** The first sequence after the synced checkpoint that the store has lost, or Infinity. */
+function firstLoss(store: MessageStore, { synced }: Position): number {
+  const lost = store.lost?.msgs ?? [];
+  return lost.reduce((first, seq) => (seq > synced.at ? Math.min(first, seq) : first), Infinity);
+}
+
+/** Everything after the loss is copied again, so that the copies stay in the origin's order. */
+function goBack(store: MessageStore, origin: Origin, position: Position, lostAt: number): void {
+  const { synced } = position;
+  position.seq = synced.seq;
+  for (const { seq, at } of copiesOf(store, origin, synced.at)) {
+    if (at > lostAt) continue;
+    position.seq = seq;
+    break;
+  }
+  position.synced = { seq: position.seq, at: store.lastSeq, settled: synced.settled };
+}
+
+/** Notes the copies that will be made again, and removes those that were made twice already. */
+function findSuperseded(target: SourcingTarget, origin: Origin, position: Position): void {
+  const seen = new Set<number>();
+  for (const { seq, at } of copiesOf(target.store, origin, position.synced.settled)) {
+    if (seen.has(seq)) target.remove(at);
+    else if (seq > position.seq) position.superseded.set(seq, at);
+    seen.add(seq);
+  }
+}
+
+/** The stored copies of a source above the sequence `after`, newest first. */
+function* copiesOf(
   store: MessageStore,
-  origins: readonly Origin[],
-): Map<string, Position> {
-  const positions = new Map<string, Position>();
-  /** For each source, the sequence above which its messages are newer than its note. */
-  const unchecked = new Map<Origin, number>();
-  for (const origin of origins) {
-    const note = readNote(store.getNote(noteKey(origin.key)));
-    if (note !== null) positions.set(origin.key, note.position);
-    if (origin.kind === "source") unchecked.set(origin, note?.writtenAt ?? 0);
-  }
+  origin: Origin,
+  after: number,
+): Generator<{ seq: number; at: number; identity: string }> {
   const view = new MessageView();
-  let seq = store.lastSeq + 1;
-  while (unchecked.size > 0 && seq > 1 && (seq = store.previousSeq(null, seq - 1)) > 0) {
-    const copied = store.load(seq, view) ? sourceOf(view) : null;
-    for (const [origin, writtenAt] of unchecked) {
-      if (seq <= writtenAt) unchecked.delete(origin);
-      else if (copied?.key === origin.key || copied?.key === origin.config.name) {
-        const { consumer = "", identity = "" } = positions.get(origin.key) ?? {};
-        const position = { seq: copied.seq, identity: copied.identity || identity };
-        positions.set(origin.key, { ...position, since: "", consumer });
-        unchecked.delete(origin);
-      }
-    }
+  for (let at = store.lastSeq + 1; at > 1 && (at = store.previousSeq(null, at - 1)) > after;) {
+    const copy = store.load(at, view) ? sourceOf(view) : null;
+    if (copy?.key === origin.key || copy?.key === origin.config.name) yield { ...copy, at };
   }
-  return positions;
 }
 
 function readNote(text: string | null): { position: Position; writtenAt: number } | null {
-  const parsed = text === null ? null : parseJson(text);
-  if (parsed?.ok !== true || typeof parsed.value !== "object" || parsed.value === null) return null;
-  const note: Readonly<Record<string, unknown>> = { ...parsed.value };
-  if (note["version"] !== VERSION) return null;
-  const string = (name: string): string => (typeof note[name] === "string" ? note[name] : "");
-  const number = (name: string): number => (typeof note[name] === "number" ? note[name] : 0);
-  return {
-    position: {
-      seq: number("seq"),
-      identity: string("identity"),
-      since: string("since"),
-      consumer: string("consumer"),
-    },
-    writtenAt: number("written_at"),
-  };
+  const note = text === null ? null : readStruct(text, NOTE);
+  if (note?.ok !== true || note.value.version !== VERSION) return null;
+  const { seq = 0, identity = "", since = "", consumer = "" } = note.value;
+  const { at = 0, settled = 0 } = note.value.synced ?? {};
+  const synced = { seq: note.value.synced?.seq ?? 0, at, settled };
+  const position = { ...newPosition(seq, 0), identity, since, consumer, synced };
+  return { position, writtenAt: note.value.written_at ?? 0 };
 }
 
 /** Reads every form of the header that nats-server has written. Older ones name only the stream. */

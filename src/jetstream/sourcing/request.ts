@@ -1,5 +1,6 @@
 /** The request that creates or resets a consumer at the origin, and its response. */
-import { accountHash, type Latin1, parseJson, utf8ToLatin1 } from "../../core/index.ts";
+import { accountHash, isValidLiteral, type Latin1, utf8ToLatin1 } from "../../core/index.ts";
+import { int, readStruct, string, struct, uint64 } from "../../core/bytes/json-struct.ts";
 import { omitEmpty, writeJson } from "../api/json-write.ts";
 import { ApiError, apiError } from "../errors.ts";
 import { appendHeader, getHeader, headerOf, REQUIRED_API_LEVEL } from "../headers.ts";
@@ -11,6 +12,7 @@ import type { SourcingTarget } from "./target.ts";
 
 const IDENTITY_HEADER = "Nats-Stream-Identity";
 const SECOND = 1e9;
+const MAX_DESCRIPTION_LENGTH = 1024;
 const DIGITS = "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";
 
 /**
@@ -122,42 +124,43 @@ function startOf({ config }: Origin, { seq, since }: Position) {
   return { deliver_policy: "all" };
 }
 
+const RESPONSE = struct("consumer response", {
+  error: struct("error", { code: int, err_code: int, description: string }),
+  name: string,
+  config: struct("config", { deliver_subject: string, ack_policy: string }),
+  delivered: struct("delivered", { consumer_seq: uint64, stream_seq: uint64 }),
+  num_pending: uint64,
+});
+
 export function readResponse(message: Inbound): RemoteConsumer | ApiError {
-  const parsed = parseJson(bodyTextOf(message));
-  const response = parsed.ok ? parsed.value : null;
-  const error = member(response, "error");
-  if (typeof error === "object" && error !== null) {
-    const description = text(error, "description").slice(0, 1024);
-    return new ApiError(count(error, "code"), count(error, "err_code"), description);
+  const read = readStruct(bodyTextOf(message), RESPONSE);
+  const {
+    error,
+    name = "",
+    config,
+    delivered,
+    num_pending = 0,
+  } = read.ok ? read.value : RESPONSE.zero();
+  if (error?.code !== undefined) {
+    const description = (error.description ?? "").slice(0, MAX_DESCRIPTION_LENGTH);
+    return new ApiError(error.code, error.err_code ?? 0, description);
   }
-  const config = member(response, "config");
-  const deliverSubject = text(config, "deliver_subject");
+  const deliverSubject = utf8ToLatin1(config?.deliver_subject ?? "");
   const identity = getHeader(headerOf(message), IDENTITY_HEADER) ?? "";
-  // Both values are written into protocol lines and headers.
-  if (!/^[^\s*>]+$/.test(deliverSubject) || /\s/.test(identity)) {
-    return apiError("sourceConsumerSetupFailed", "invalid consumer create response");
-  }
-  const delivered = member(response, "delivered");
+  const { consumer_seq = 0, stream_seq = 0 } = delivered ?? {};
+  // These values go into protocol lines, headers and the store.
+  const isSound =
+    isValidLiteral(deliverSubject) &&
+    !/[ \t\r\n]/.test(deliverSubject) &&
+    /^\w{0,64}$/.test(identity) &&
+    Number.isSafeInteger(stream_seq);
+  if (!isSound) return apiError("sourceConsumerSetupFailed", "invalid consumer create response");
   return {
-    name: text(response, "name"),
-    deliverSubject: utf8ToLatin1(deliverSubject),
-    needsConfirmation: text(config, "ack_policy") === "flow_control",
-    startsAfter: count(delivered, "consumer_seq") === 0 ? count(delivered, "stream_seq") : 0,
-    pending: count(response, "num_pending"),
+    name,
+    deliverSubject,
+    needsConfirmation: config?.ack_policy === "flow_control",
+    startsAfter: consumer_seq === 0 ? stream_seq : 0,
+    pending: num_pending,
     identity,
   };
-}
-
-function member(object: unknown, name: string): unknown {
-  return typeof object === "object" && object !== null ? Reflect.get(object, name) : undefined;
-}
-
-function text(object: unknown, name: string): string {
-  const value = member(object, name);
-  return typeof value === "string" ? value : "";
-}
-
-function count(object: unknown, name: string): number {
-  const value = member(object, name);
-  return typeof value === "number" && Number.isSafeInteger(value) && value > 0 ? value : 0;
 }

@@ -4,6 +4,7 @@ import type { ApiError } from "../errors.ts";
 import { appendHeader, getHeader, headerOf } from "../headers.ts";
 import type { Closable, Inbound } from "../host.ts";
 import { replyOf, send } from "../messaging.ts";
+import type { MessageView } from "../store/index.ts";
 import { type Delivery, isControl } from "./delivery.ts";
 import type { Position } from "./position.ts";
 import type { RemoteConsumer } from "./request.ts";
@@ -89,10 +90,7 @@ export class Session {
         return;
       }
       owner.moving();
-      const copy = delivery.message(message);
-      const refusal = owner.isMirror
-        ? this.#target.storeMirrored(copy)
-        : this.#target.storeSourced(copy);
+      const refusal = this.#store(delivery.message(message));
       if (refusal !== null) {
         owner.heard(delivery.pending + 1);
         owner.ended(refusal);
@@ -105,6 +103,20 @@ export class Session {
     this.#consumerSeq = consumerSeq;
     this.#countedSeq = streamSeq;
     this.#stalledHeartbeats = 0;
+  }
+
+  #store(copy: MessageView): ApiError | null {
+    const target = this.#target;
+    if (this.#owner.isMirror) return target.storeMirrored(copy);
+    const { superseded } = this.#owner.position;
+    if (superseded.size === 0) return target.storeSourced(copy);
+    const { seq } = copy;
+    const [older, lastSeq] = [superseded.get(seq), target.store.lastSeq];
+    const refusal = target.storeSourced(copy);
+    if (refusal === null) superseded.delete(seq);
+    // A duplicate by its id was not stored, and the older copy is the only one.
+    if (older !== undefined && target.store.lastSeq > lastSeq) target.remove(older);
+    return refusal;
   }
 
   #gap(): void {

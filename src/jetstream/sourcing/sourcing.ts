@@ -4,7 +4,7 @@ import { type JsonObject, omitEmpty } from "../api/json-write.ts";
 import { formatTimestamp, parseTime } from "../time.ts";
 import { Follower, type FollowerState } from "./follower.ts";
 import { Origin, type SourcingKind } from "./origin.ts";
-import { forgetPosition, loadPositions, type Position } from "./position.ts";
+import { forgetPosition, loadPosition, newPosition, type Position } from "./position.ts";
 import { consumerName } from "./request.ts";
 import type { SourcingTarget } from "./target.ts";
 
@@ -49,20 +49,17 @@ export class Sourcing {
         forgetPosition(store, key);
       }
     }
-    const added = origins.filter(({ key }) => !running.has(key));
-    const stored = loadPositions(store, added);
     this.#followers = origins.map((origin) => {
       const follower = running.get(origin.key);
       if (follower !== undefined) return follower;
-      const position = stored.get(origin.key) ?? this.#firstPosition(origin);
+      const stored = loadPosition(this.#target, origin);
+      const position = stored ?? this.#firstPosition(origin);
       const isRepeated = origins.some(
         (one) => one !== origin && one.config.name === origin.config.name,
       );
       // The name is stored, so that a later source does not orphan a durable consumer.
       position.consumer ||= consumerName(this.#target, origin, isRepeated);
-      const started = new Follower(this.#target, origin, position);
-      if (!stored.has(origin.key)) started.save();
-      return started;
+      return new Follower(this.#target, origin, position, stored === null);
     });
   }
 
@@ -111,7 +108,7 @@ export class Sourcing {
     const { store } = this.#target;
     const last = kind === "source" ? store.lastTime() : null;
     const start = parseTime(config.opt_start_time ?? "");
-    const position = { seq: 0, identity: "", since: "", consumer: "" };
+    const position = newPosition(0, store.lastSeq);
     if (last === null || (start === null ? store.firstSeq <= 1 : start.time >= last.time)) {
       return position;
     }

@@ -18,6 +18,7 @@ export interface SourcingTarget {
   storeSourced(message: MessageView): ApiError | null;
   /** The same for a mirror, which keeps the message's sequence and time. */
   storeMirrored(message: MessageView): ApiError | null;
+  remove(seq: number): void;
   /** A mirror is close enough to its origin to answer direct gets for it. */
   mirrorCaughtUp(): void;
 }

@@ -15,7 +15,6 @@ import { type AccountBus, Listener } from "./bus.ts";
 const SERVED_ELSEWHERE = ["$JS.API.CONSUMER.MSG.NEXT.", "$JS.API.DIRECT.GET."].map(latin1Bytes);
 /** The reply subject of a mirror's or source's request, as sent or as an import replaces it. */
 const SOURCING_REPLY = /^(\$JSC\.R|_R_)\./;
-const FULL_DETAIL = { through: "", full: true, server: true };
 
 export class ApiListener extends Listener {
   constructor(bus: AccountBus, submit: (request: ApiRequest) => void) {
@@ -42,22 +41,24 @@ function hasPrefix({ bytes, subjectStart, subjectEnd }: Message, prefix: Uint8Ar
 function requestOf(bus: AccountBus, message: Inbound, source: Link | null): ApiRequest {
   const { bytes, payloadStart, headerLength, size } = message;
   const reply = replyOf(message);
-  const { engine } = bus.context;
   return {
     bus,
     subject: subjectOf(message),
     header: headerOf(message),
     body: new Uint8Array(bytes.subarray(payloadStart + headerLength, payloadStart + size)),
-    client: () =>
-      source === null
-        ? JSON.stringify({
-            acc: bus.accountName,
-            server: engine.options.serverName,
-            kind: "JetStream",
-          })
-        : clientInfoJson(engine, source, FULL_DETAIL),
+    client: () => requester(bus, source),
     respond(body, header) {
       if (reply !== "") send(bus, reply, body, { header });
     },
   };
+}
+
+/** Advisories never show a user's token, and of another account's user only the account. */
+function requester({ account, context: { engine } }: AccountBus, source: Link | null): string {
+  if (source === null) {
+    const server = engine.options.serverName;
+    return JSON.stringify({ acc: account.name, server, kind: "JetStream" });
+  }
+  const full = source.account === account;
+  return clientInfoJson(engine, source, { through: "", full, server: true, hidesToken: true });
 }

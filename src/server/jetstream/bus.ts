@@ -9,6 +9,7 @@ import {
   type Latin1,
   latin1Bytes,
   type Link,
+  type MessageTrace,
 } from "../../core/index.ts";
 import type { Match } from "../../core/model/account/match.ts";
 import type { Receiver } from "../../core/model/link/link.ts";
@@ -52,6 +53,10 @@ export class AccountBus implements Bus {
 
   subscribe(subject: Latin1, handler: Handler, queue: Latin1 = ""): Closable {
     return this.listen(subject, queue, new Listener(this.context.scheduler, handler));
+  }
+
+  capture(subject: Latin1, handler: Handler): Closable {
+    return this.listen(subject, "", new Listener(this.context.scheduler, handler, true));
   }
 
   /** As `subscribe`, for a listener that selects its messages. */
@@ -142,16 +147,25 @@ export class Listener implements Receiver, Recipient {
   isClosed = false;
   readonly #scheduler: Scheduler;
   readonly #handler: Handler;
+  readonly #isStream: boolean;
 
-  constructor(scheduler: Scheduler, handler: Handler) {
+  constructor(scheduler: Scheduler, handler: Handler, isStream = false) {
+    this.#isStream = isStream;
     this.#scheduler = scheduler;
     this.#handler = handler;
   }
 
-  /** HOT PATH. A message that is only traced has no effect. */
+  /** HOT PATH. */
   receive(source: Link | null, m: Message): number {
-    if (m.trace === null || !m.trace.request.only) this.#scheduler.receive(this, m, source);
+    const { trace } = m;
+    if (trace !== null && this.#isStream) this.#scheduler.receive(this.#traced(trace), m, source);
+    else if (trace === null || !trace.request.only) this.#scheduler.receive(this, m, source);
     return 1;
+  }
+
+  #traced(trace: MessageTrace): Recipient {
+    const traced = { isOnly: trace.request.only, report: trace.stored.bind(trace) };
+    return { handle: (message, source) => this.handle({ ...message, traced }, source) };
   }
 
   handle(message: Inbound, source: Link | null): void {

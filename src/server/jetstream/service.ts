@@ -9,11 +9,12 @@ import {
 } from "../../core/index.ts";
 import { API_LEVEL, type Closable, JetStream, type TieredLimits } from "../../jetstream/index.ts";
 import type { JetStreamView } from "../../monitoring/index.ts";
+import { queueMicrotask } from "../../transports/timers.ts";
 import { ApiListener } from "./api-listener.ts";
 import { EngineHost } from "./engine-host.ts";
 import { type Capacity, configuredLimits, jetStreamOptions } from "./settings.ts";
 import type { DefaultStore, JetStreamServer } from "./slot.ts";
-import { type StoreFolder, storeFolder } from "./store-folder.ts";
+import { type StoreFolder, storeFolder } from "../node/store-folder.ts";
 import { jetStreamView } from "./view.ts";
 
 const CIPHER_NAMES = { chacha: "ChaCha20-Poly1305", aes: "AES-GCM" };
@@ -95,7 +96,10 @@ export class JetStreamService {
   /** The claims of an operator's account were loaded, replaced or deleted. */
   accountChanged(name: string, isDeleted = false): void {
     const account = this.#server.engine.account(name);
-    this.host.defer(() => this.#apply(account, isDeleted ? null : this.#claimed(name)));
+    const { scheduler } = this.host;
+    // At once: the login that loads an account may be followed by a request in the same read.
+    scheduler.run(() => this.#apply(account, isDeleted ? null : this.#claimed(name)));
+    scheduler.needsFlush();
   }
 
   /** Mirrors and sources of the link's account do not wait for their next retry. */

@@ -1,6 +1,6 @@
 /** JetStream as the monitoring endpoints read it. */
 import type { JetStreamOptions } from "../../config/index.ts";
-import { parseJson } from "../../core/index.ts";
+import { any, readStruct } from "../../core/bytes/json-struct.ts";
 import {
   API_LEVEL,
   type JetStream,
@@ -105,6 +105,6 @@ function streamView(stream: Stream): StreamView {
 
 /** JetStream's JSON may hold maps, big integers and raw text. */
 function plain(value: ApiJson): JsonObject {
-  const parsed = parseJson(writeJson(value));
+  const parsed = readStruct(writeJson(value), any);
   return parsed.ok ? (parsed.value as JsonObject) : {};
 }

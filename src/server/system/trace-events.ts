@@ -56,6 +56,10 @@ function stepJson(step: TraceStep, ts: string): JsonObject {
       const to = latin1ToUtf8(step.to);
       return { type, ts, acc: step.account, from, to };
     }
+    case "js": {
+      const subject = latin1ToUtf8(step.subject);
+      return { type, ts, stream: step.stream, subject, error: omit(step.error) };
+    }
     case "eg":
       return { type, ts, ...connectionJson(step.link), ...receiverJson(step) };
     default:

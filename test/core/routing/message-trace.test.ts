@@ -52,6 +52,8 @@ function shown(step: TraceStep): string {
       const place = step.hop === "" ? step.subject : `hop ${step.hop}`;
       return `eg ${at}${place}${group}${step.error === "" ? "" : `: ${step.error}`}`;
     }
+    case "js":
+      return `js ${step.stream}`;
     default:
       return step satisfies never;
   }

@@ -6,6 +6,7 @@ import { test } from "node:test";
 import { createInbox } from "@nats-io/transport-node";
 import { startServer } from "../../../src/server/index.ts";
 import { directory } from "../../../src/testing/servers/directory.ts";
+import { slowTest } from "../../support/slow.ts";
 import { Operator, push, request, user } from "../operators.ts";
 import { dialPlain, start } from "../peers.ts";
 import { Client, eventually, monitor, numbers } from "./client.ts";
@@ -221,7 +222,7 @@ test("a republished message is not an API request", async (t) => {
   assert.equal((await client.state("KEPT")).messages, 1);
 });
 
-test("a message that is only traced is not stored", async (t) => {
+test("a stream reports to a trace, and stores nothing that would be traced again", async (t) => {
   const { server } = await start(t, { jetstream: true });
   const client = await Client.of(t, server);
   await client.stream("S");
@@ -231,24 +232,30 @@ test("a message that is only traced is not stored", async (t) => {
   const block = `NATS/1.0\r\nNats-Trace-Dest: ${dest}\r\nNats-Trace-Only: true\r\n\r\n`;
   await client.nc.flush();
   peer.send(`CONNECT {"headers":true}\r\nHPUB S ${block.length} ${block.length}\r\n${block}\r\n`);
-  for await (const trace of traces) assert.match(trace.string(), /"type":"in"/);
+  for await (const trace of traces)
+    assert.match(trace.string(), /"type":"js","ts":"[^"]+","stream":"S","subject":"S"\}/);
   assert.equal((await client.state("S")).messages, 0);
+  await client.put("S", "1", { "Nats-Trace-Dest": dest });
+  assert.match((await client.get("S", 1)).header ?? "", /Nats-Trace-Dest: trace disabled/);
 });
 
-test("a pull for more than max_pending waits for its reader instead of closing it", async (t) => {
-  const { server } = await start(t, { jetstream: true, maxPending: 200_000, maxPayload: 50_000 });
-  const client = await Client.of(t, server);
-  await client.stream("S");
-  await client.consumer("S", "C");
-  const payload = "x".repeat(20_000);
-  await Promise.all(numbers(1, 400).map(() => client.put("S", payload)));
-  const peer = dialPlain(t, server.inner.clientPort);
-  peer.send(
-    'CONNECT {"verbose":false}\r\nSUB in 1\r\nPUB $JS.API.CONSUMER.MSG.NEXT.S.C in 3\r\n400\r\n',
-  );
-  await eventually(
-    "the last message",
-    () => peer.closed || peer.received.length > 400 * payload.length,
-  );
-  assert.equal(peer.closed, false);
-});
+slowTest(
+  "a pull for more than max_pending waits for its reader instead of closing it",
+  async (t) => {
+    const { server } = await start(t, { jetstream: true, maxPending: 200_000, maxPayload: 50_000 });
+    const client = await Client.of(t, server);
+    await client.stream("S");
+    await client.consumer("S", "C");
+    const payload = "x".repeat(20_000);
+    await Promise.all(numbers(1, 400).map(() => client.put("S", payload)));
+    const peer = dialPlain(t, server.inner.clientPort);
+    peer.send(
+      'CONNECT {"verbose":false}\r\nSUB in 1\r\nPUB $JS.API.CONSUMER.MSG.NEXT.S.C in 3\r\n400\r\n',
+    );
+    await eventually(
+      "the last message",
+      () => peer.closed || peer.received.length > 400 * payload.length,
+    );
+    assert.equal(peer.closed, false);
+  },
+);

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { directory } from "../../../src/testing/servers/directory.ts";
+import { slowTest } from "../../support/slow.ts";
 import { logged, start } from "../peers.ts";
 import { Client, eventually, external, monitor, numbers, pair } from "./client.ts";
 
@@ -20,7 +21,7 @@ test("each end has its own API, and reaches the other's by its domain", async (t
   assert.equal((await atLeaf.ok("CONSUMER.INFO.S.C"))["num_ack_pending"], 0);
 });
 
-test("a work queue at the leaf keeps its messages until the hub has them", async (t) => {
+slowTest("a work queue at the leaf keeps its messages until the hub has them", async (t) => {
   const { atHub, atLeaf, link } = await pair(t);
   await atLeaf.stream("OUT", { retention: "workqueue" });
   await atHub.stream("IN", { sources: [{ name: "OUT", ...external("leaf") }] });
@@ -62,7 +63,7 @@ test("a mirror at the leaf continues after an outage, and /linkz tells its state
   assert.deepEqual(await atLeaf.get("COPY", 5), await atHub.get("CONFIG", 5));
 });
 
-test("a wildcard subscriber at the origin does not keep a mirror from starting", async (t) => {
+slowTest("a wildcard subscriber at the origin does not keep a mirror from starting", async (t) => {
   const { atHub, atLeaf } = await pair(t);
   await atHub.stream("S");
   await atHub.fill("S", 1, 5);

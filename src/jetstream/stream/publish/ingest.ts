@@ -1,13 +1,13 @@
 /** Subscribes to a stream's subjects, and takes each published message to its writer or batch. */
-import { type Latin1, utf8ToLatin1 } from "../../../core/index.ts";
+import { type Latin1, TRACE_DEST, TRACE_DISABLED, utf8ToLatin1 } from "../../../core/index.ts";
 import { writeJson } from "../../api/json-write.ts";
-import { apiError } from "../../errors.ts";
-import { removeHeader, statusHeader, VERSION_LINE } from "../../headers.ts";
-import type { Closable, Inbound } from "../../host.ts";
+import { type ApiError, apiError } from "../../errors.ts";
+import { removeHeader, setHeader, statusHeader, VERSION_LINE } from "../../headers.ts";
+import type { Closable, Inbound, Traced } from "../../host.ts";
 import { replyOf, send } from "../../messaging.ts";
 import type { Stream } from "../stream.ts";
 import { AtomicBatches } from "./atomic-batch.ts";
-import { DUPLICATE } from "./checks.ts";
+import { checkSingle, DUPLICATE } from "./checks.ts";
 import { FastBatches, fastBatchReply } from "./fast-batch.ts";
 import { Publication } from "./publication.ts";
 import { Responses } from "./responses.ts";
@@ -53,7 +53,7 @@ export class Ingest {
     }
     for (const subject of subjects) {
       if (this.#subscriptions.has(subject)) continue;
-      const subscription = this.#stream.bus.subscribe(utf8ToLatin1(subject), this.#receive);
+      const subscription = this.#stream.bus.capture(utf8ToLatin1(subject), this.#receive);
       this.#subscriptions.set(subject, subscription);
     }
   }
@@ -67,14 +67,22 @@ export class Ingest {
     const fastReply = fastBatchReply(message, pub.headers.requestInfo);
     if (pub.headerSize > 0) cleanHeader(pub);
     writer.transformSubject(pub);
+    const { traced } = message;
+    if (traced?.isOnly === true) return this.#report(traced, checkSingle(this.#stream, pub));
+    if (traced !== undefined) pub.editHeader(withoutTracing);
     responses.schedule();
     if (fastReply !== "") return this.#fast.receive(message, fastReply, pub);
     if (pub.headers.batchId !== "") return this.#atomic.receive(message, pub);
     const error = writer.write(pub);
+    if (traced !== undefined) this.#report(traced, error);
     if (error === DUPLICATE) responses.ack(message, pub.duplicateOf, ',"duplicate": true');
     else if (error !== null) responses.error(message, error);
     else responses.ack(message, pub.view.seq, pub.counter === "" ? "" : `,"val":"${pub.counter}"`);
   };
+
+  #report(traced: Traced, error: ApiError | null): void {
+    traced.report(this.#stream.name, this.#pub.view.subject(), error?.message ?? "");
+  }
 
   #read(message: Inbound): Publication {
     const { view } = this.#pub;
@@ -125,4 +133,11 @@ function withoutStatus(block: Latin1): string {
   if (end < 0 || !block.startsWith(VERSION_LINE.trimEnd())) return block;
   const lines = block.slice(end + 2);
   return lines === "\r\n" ? "" : VERSION_LINE + lines;
+}
+
+/** Deliveries of a stored message must not be traced again. */
+function withoutTracing(block: Latin1): string {
+  return block.includes(`\r\n${TRACE_DEST}:`)
+    ? setHeader(block, TRACE_DEST, TRACE_DISABLED)
+    : block;
 }

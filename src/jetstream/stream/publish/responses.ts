@@ -2,6 +2,7 @@
  * Responses to publishes. They wait, in order, until the store has committed what came before
  * them, so that one write or fsync serves a whole batch of input.
  */
+import { adviseOutOfSpace } from "../../advisories.ts";
 import { utf8Bytes, utf8ToLatin1 } from "../../../core/index.ts";
 import { type JsonObject, omitEmpty, writeJson } from "../../api/json-write.ts";
 import { ByteWriter } from "../../byte-writer.ts";
@@ -28,6 +29,7 @@ export class Responses {
   #spare: Batch | null = null;
   #isScheduled = false;
   #waiting = 0;
+  #isDiskFull = false;
 
   constructor(stream: Stream) {
     this.#stream = stream;
@@ -88,7 +90,12 @@ export class Responses {
     this.#spare = null;
     const { store } = this.#stream;
     // After a failure the outcome is unknown, so the publishers get no response and retry.
-    store.whenCommitted((error) => this.#release(batch, error === null));
+    store.whenCommitted((error) => {
+      const wasFull = this.#isDiskFull;
+      this.#isDiskFull = error?.code === "full";
+      if (this.#isDiskFull && !wasFull) adviseOutOfSpace(this.#stream);
+      this.#release(batch, error === null);
+    });
     store.flush();
   };
 

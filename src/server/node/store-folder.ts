@@ -6,8 +6,8 @@ import type { Options } from "../../config/index.ts";
 import { memoryStorage, openStorage, type StreamStorage } from "../../jetstream/index.ts";
 import type { StorageHost } from "../../storage/index.ts";
 import { nodeEncryption, openNodeDisk } from "../../storage/node/index.ts";
-import type { Capacity } from "./settings.ts";
-import type { DefaultStore } from "./slot.ts";
+import type { Capacity } from "../jetstream/settings.ts";
+import type { DefaultStore } from "../jetstream/slot.ts";
 
 /** The part of the machine's memory and disk that JetStream may use by default. */
 const DEFAULT_SHARE = 0.75;

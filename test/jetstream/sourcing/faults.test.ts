@@ -1,0 +1,79 @@
+/** Seeded histories: a source between two servers, over a line that loses messages, with power failures. */
+import { equal } from "node:assert/strict";
+import { Random } from "../../../src/testing/simulator/random.ts";
+import { slowTest } from "../../support/slow.ts";
+import { Harness } from "../harness.ts";
+import type { Routed } from "../memory-bus.ts";
+
+const HISTORIES = Number(process.env["FROND_SOURCING_HISTORIES"] ?? 20);
+
+/** Carries what a leaf link would. Returns the function that cuts it. */
+function connect(origin: Harness, target: Harness, isLost: () => boolean): () => void {
+  const toOrigin = (message: Routed): void => {
+    if (!isLost())
+      origin.bus().route({ ...message, subject: message.subject.replace("$JS.far.", "$JS.") });
+  };
+  const toTarget = (subject: string) =>
+    origin.bus().listen(subject, (message) => isLost() || target.bus().route(message, subject));
+  let deliveries = toTarget("none");
+  const request = (message: Routed): void => {
+    deliveries.close();
+    toOrigin(message);
+    origin.advance();
+    deliveries = toTarget(JSON.parse(message.body).config.deliver_subject);
+  };
+  const fixed = [
+    target.bus().listen("$JS.far.API.>", request),
+    target.bus().listen("$JS.FC.>", toOrigin),
+    origin.bus().listen("$JSC.R.*", (message) => isLost() || target.bus().route(message)),
+  ];
+  return () => [...fixed, deliveries].forEach((subscription) => subscription.close());
+}
+
+for (const retention of ["limits", "workqueue"]) {
+  slowTest(`every message of a ${retention} stream is copied once and in order`, () => {
+    for (let seed = 1; seed <= HISTORIES; seed++) {
+      const random = new Random(seed);
+      const [origin, target] = [new Harness({ syncInterval: "always" }), new Harness()];
+      origin.addStream({ retention });
+      target.addStream({
+        subjects: undefined,
+        sources: [{ name: "S", external: { api: "$JS.far.API" } }],
+      });
+      target.restart();
+      let lossRate = 0.1;
+      const isLost = (): boolean => random.next() < lossRate;
+      const pass = (duration: number): void => {
+        for (let passed = 0; passed < duration; passed += 100)
+          [origin, target].forEach((h) => h.advance(100));
+      };
+      let cut = connect(origin, target, isLost);
+      const sent: string[] = [];
+      for (let step = 0; step < 40; step++) {
+        const draw = random.next();
+        for (let left = draw < 0.6 ? 3 : 0; left > 0; left--) {
+          equal(origin.publish("s.a", String(sent.length)).error, undefined);
+          sent.push(String(sent.length));
+        }
+        pass(random.next() * 1500);
+        if (draw < 0.8) continue;
+        cut();
+        const failing = draw < 0.9 ? target : origin;
+        failing.disk.powerOff();
+        failing.restart({ kill: true });
+        cut = connect(origin, target, isLost);
+      }
+      lossRate = 0;
+      pass(60_000);
+      equal(
+        target
+          .messages()
+          .map(({ body }) => body)
+          .join(),
+        sent.join(),
+        `seed ${seed}`,
+      );
+      equal(origin.state().messages, retention === "limits" ? sent.length : 0, `seed ${seed}`);
+    }
+  });
+}

@@ -1,0 +1,198 @@
+/** Mirrors and sources whose origin is a real stream of the same server, on virtual time. */
+import { deepEqual, equal, match } from "node:assert/strict";
+import { test } from "node:test";
+import { Harness, type Loose, SECOND } from "../harness.ts";
+
+function withOrigin(config: Loose = {}): Harness {
+  const h = new Harness();
+  h.addStream({ name: "O", subjects: ["o.>"], ...config });
+  return h;
+}
+
+function target(h: Harness, config: Loose): void {
+  h.addStream({ name: "T", subjects: undefined, ...config });
+  h.advance(100);
+}
+
+function put(h: Harness, ...bodies: string[]): void {
+  for (const body of bodies) h.publish(`o.${body}`, body);
+  h.advance(100);
+}
+
+const bodies = (h: Harness, name = "T"): string[] => h.messages(name).map(({ body }) => body);
+const stored = (h: Harness, name: string, seq: number): Loose =>
+  h.api(`STREAM.MSG.GET.${name}`, { seq }).message;
+
+test("a mirror keeps sequences, times, headers and gaps, but no expectations", () => {
+  const h = withOrigin();
+  put(h, "a", "b");
+  h.publish("o.c", "c", { Colour: "red" });
+  h.publish("o.d", "d", { "Nats-Expected-Stream": "O" });
+  h.api("STREAM.MSG.DELETE.O", { seq: 2 });
+  h.advance(5000);
+  target(h, { mirror: { name: "O" } });
+  deepEqual(h.seqs("T"), [1, 3, 4]);
+  deepEqual(stored(h, "T", 3), stored(h, "O", 3));
+  equal(stored(h, "T", 4).hdrs, undefined);
+  const { name, lag, error } = h.api("STREAM.INFO.T").mirror;
+  deepEqual([name, lag, error], ["O", 0, undefined]);
+});
+
+test("a mirror starts where it is told to, and continues alone once it is promoted", () => {
+  const h = withOrigin();
+  put(h, "a", "b", "c");
+  target(h, { mirror: { name: "O", opt_start_seq: 3 } });
+  deepEqual([h.seqs("T"), h.state("T").first_seq], [[3], 3]);
+  equal(h.updateStream({ mirror: undefined, subjects: ["t"] }, "T").error, undefined);
+  put(h, "d");
+  deepEqual([h.publish("t").seq, h.seqs("T")], [4, [3, 4]]);
+});
+
+test("a source names its origin in a header, and replaces that of an earlier hop", () => {
+  const h = withOrigin();
+  h.publish("o.a", "1", { Colour: "red" });
+  const transform = { src: "o.*", dest: "t.{{wildcard(1)}}" };
+  target(h, { sources: [{ name: "O", subject_transforms: [transform] }] });
+  target(h, { name: "U", sources: [{ name: "T" }] });
+  const [first] = h.messages("T");
+  equal(first?.subject, "t.a");
+  match(
+    first.header,
+    /^NATS\/1\.0\r\nColour: red\r\nNats-Stream-Source: O 1 o\.\* t\.\{\{wildcard\(1\)\}\} o\.a \w{8}\r\n\r\n$/,
+  );
+  match(
+    h.messages("U")[0]?.header ?? "",
+    /^NATS\/1\.0\r\nColour: red\r\nNats-Stream-Source: T 1 > > t\.a \w{8}\r\n\r\n$/,
+  );
+});
+
+test("an update keeps unchanged sources, starts new ones and stops removed ones", () => {
+  const h = withOrigin();
+  const source = (last: string) => ({ name: "O", filter_subject: `o.${last}` });
+  put(h, "a", "b");
+  target(h, { sources: [source("a")] });
+  h.updateStream({ sources: [source("a"), source("b")] }, "T");
+  put(h, "a");
+  deepEqual(bodies(h).toSorted(), ["a", "a", "b"]);
+  h.updateStream({ sources: [source("b")] }, "T");
+  put(h, "a", "b");
+  deepEqual(bodies(h).toSorted(), ["a", "a", "b", "b"]);
+});
+
+test("a duplicate is dropped and the source moves on", () => {
+  const h = withOrigin();
+  target(h, { subjects: ["t"], duplicate_window: 60 * SECOND, sources: [{ name: "O" }] });
+  h.publish("t", "own", { "Nats-Msg-Id": "one" });
+  h.publish("o.a", "same", { "Nats-Msg-Id": "one" });
+  put(h, "b");
+  deepEqual(bodies(h), ["own", "b"]);
+});
+
+test("a full target takes the refused message when there is room, and the work queue keeps it", () => {
+  const h = withOrigin({ retention: "workqueue" });
+  target(h, { max_msgs: 2, discard: "new", sources: [{ name: "O" }] });
+  put(h, "a", "b", "c");
+  h.advance(30_000);
+  deepEqual([bodies(h), bodies(h, "O").at(-1)], [["a", "b"], "c"]);
+  h.api("STREAM.PURGE.T");
+  h.advance(5000);
+  deepEqual([bodies(h), bodies(h, "O")], [["c"], []]);
+});
+
+test("a missing origin is shown and logged once, and followed when it appears", () => {
+  const h = new Harness();
+  target(h, { sources: [{ name: "O" }] });
+  h.advance(600_000);
+  const { error, active } = h.api("STREAM.INFO.T").sources[0];
+  deepEqual([error.code, error.err_code, active], [404, 10_059, -1]);
+  equal(h.clock.lines.filter((line) => line.includes("error response")).length, 1);
+  h.addStream({ name: "O", subjects: ["o.>"] });
+  put(h, "a");
+  h.advance(10_000);
+  deepEqual([bodies(h), h.api("STREAM.INFO.T").sources[0].error], [["a"], undefined]);
+});
+
+test("a source follows a re-created origin from its beginning", () => {
+  const h = withOrigin();
+  target(h, { sources: [{ name: "O" }] });
+  put(h, "a", "b");
+  h.api("STREAM.DELETE.O");
+  h.addStream({ name: "O", subjects: ["o.>"] });
+  put(h, "c");
+  h.advance(15_000);
+  deepEqual(bodies(h), ["a", "b", "c"]);
+});
+
+for (const kill of [false, true]) {
+  test(`a source copies nothing twice after ${kill ? "a crash" : "a restart"}, although its copies are gone`, () => {
+    const h = withOrigin();
+    target(h, { sources: [{ name: "O" }] });
+    put(h, "a", "b");
+    h.api("STREAM.PURGE.T");
+    h.advance(100);
+    h.restart({ kill });
+    put(h, "c");
+    deepEqual(bodies(h), ["c"]);
+  });
+}
+
+test("a source that is offline for a while loses nothing while limits trim the target", () => {
+  const h = new Harness();
+  target(h, { subjects: ["t"], max_msgs: 2, sources: [{ name: "O" }] });
+  h.addStream({ name: "O", subjects: ["o.>"] });
+  put(h, "early");
+  for (const body of ["1", "2", "3"]) h.publish("t", body);
+  h.advance(10_000);
+  deepEqual(bodies(h), ["3", "early"]);
+});
+
+test("deleting the target deletes its durable consumer at a work queue", () => {
+  const h = withOrigin({ retention: "workqueue" });
+  target(h, { sources: [{ name: "O" }] });
+  match(h.api("CONSUMER.NAMES.O").consumers.join(), /^JS_SRC_\w{8}$/);
+  h.api("STREAM.DELETE.T");
+  h.advance(100);
+  deepEqual(h.api("CONSUMER.NAMES.O").consumers, []);
+});
+
+test("a named consumer is reset, acknowledged by flow control, and must allow that", () => {
+  const h = withOrigin();
+  const push = { flow_control: true, idle_heartbeat: SECOND };
+  const create = (name: string, ack_policy: string) => {
+    const config = { durable_name: name, deliver_subject: `to.${name}`, ack_policy, ...push };
+    equal(h.api(`CONSUMER.CREATE.O.${name}`, { stream_name: "O", config }).error, undefined);
+    return { name: "O", consumer: { name, deliver_subject: config.deliver_subject } };
+  };
+  put(h, "a");
+  target(h, { sources: [create("C", "flow_control")] });
+  target(h, { name: "U", mirror: create("D", "none") });
+  h.advance(3000);
+  match(h.messages("T")[0]?.header ?? "", /Nats-Stream-Source: O:C=\w{8} 1 > > o\.a /);
+  equal(h.api("CONSUMER.INFO.O.C").ack_floor.stream_seq, 1);
+  equal(h.api("STREAM.INFO.U").mirror.error.err_code, 10_214);
+});
+
+test("a mirror answers direct gets for its origin once it has caught up", () => {
+  const h = withOrigin({ allow_direct: true });
+  put(h, "a");
+  target(h, { mirror: { name: "O" }, mirror_direct: true, allow_direct: true });
+  h.api("STREAM.DELETE.O");
+  equal(h.request("$JS.API.DIRECT.GET.O", { seq: 1 }).body, "a");
+});
+
+test("a full disk is reported once, and a source continues when there is room", () => {
+  const h = withOrigin({ storage: "memory" });
+  target(h, { subjects: ["t"], sources: [{ name: "O" }] });
+  const advisories = h.subscribe("$JS.EVENT.ADVISORY.SERVER.OUT_OF_STORAGE", "$SYS");
+  h.disk.capacity = h.disk.usedBytes;
+  for (const body of ["own", "refused"]) h.requestMany("t", body);
+  put(h, "a", "b");
+  h.advance(10_000);
+  deepEqual(
+    advisories.map(({ json }) => [json.stream, json.server]),
+    [["T", "test"]],
+  );
+  h.disk.capacity = Infinity;
+  h.advance(10_000);
+  deepEqual(bodies(h).slice(-2), ["a", "b"]);
+});

@@ -1,0 +1,216 @@
+/** A source against a scripted origin in another domain: requests, retries, order and flow control. */
+import { deepEqual, equal, match, ok } from "node:assert/strict";
+import { test } from "node:test";
+import { Harness, type Headers, type Loose, type Received } from "../harness.ts";
+
+class Origin {
+  readonly h = new Harness({ domain: "near" });
+  requests = this.h.subscribe("$JS.far.API.>");
+  readonly confirmations = this.h.subscribe("$JS.FC.>");
+  #deliverSubject = "";
+
+  constructor(source: Loose = {}, kind = "sources") {
+    const origin = { name: "O", external: { api: "$JS.far.API" }, ...source };
+    this.h.addStream({
+      name: "T",
+      subjects: undefined,
+      [kind]: kind === "mirror" ? origin : [origin],
+    });
+    this.h.advance(1);
+  }
+
+  get last(): Received {
+    const request = this.requests.at(-1);
+    ok(request !== undefined);
+    return request;
+  }
+
+  get bodies(): string[] {
+    return this.h.messages("T").map(({ body }) => body);
+  }
+
+  respond(body: Loose, headers: Headers = {}): void {
+    this.h.send(this.last.reply, typeof body === "string" ? body : JSON.stringify(body), headers);
+    this.h.advance();
+  }
+
+  accept(config: Loose = {}): void {
+    this.#deliverSubject = this.last.json.config.deliver_subject;
+    const response = { name: "C", config: { deliver_subject: this.#deliverSubject, ...config } };
+    this.respond(response, { "Nats-Stream-Identity": "identity" });
+  }
+
+  send(body: string, header: string, reply: string): void {
+    this.h.send(this.#deliverSubject, body, header, reply);
+    this.h.advance();
+  }
+
+  deliver(streamSeq: number, consumerSeq: number, prefix = "O.C.1"): void {
+    const reply = `$JS.ACK.${prefix}.${streamSeq}.${consumerSeq}.1796149340491412189.7@o.a`;
+    this.send(String(streamSeq), "", reply);
+  }
+
+  heartbeat(lines: string): void {
+    this.send("", `NATS/1.0 100 Idle Heartbeat\r\n${lines}\r\n\r\n`, "");
+  }
+
+  flowControl(reply: string): void {
+    this.send("", "NATS/1.0 100 FlowControl Request\r\n\r\n", reply);
+  }
+}
+
+const refusal = (err_code: number) => ({ error: { code: 400, err_code, description: "no" } });
+
+test("the request is the one that nats-server sends", () => {
+  const { last } = new Origin({
+    filter_subject: "o.a",
+    external: { api: "$JS.far.API", deliver: "dlv" },
+  });
+  const { config } = last.json;
+  equal(last.subject, `$JS.far.API.CONSUMER.CREATE.O.${config.name}.o.a`);
+  match(
+    `${config.name} ${config.deliver_subject} ${last.reply}`,
+    /^JS_SRC_\w{8} dlv\.S\.\w{8} \$JSC\.R\.\w{8}$/,
+  );
+  deepEqual(last.headers, { "Nats-Required-Api-Level": "5", "Nats-Stream-Identity": "" });
+  deepEqual(
+    [config.direct, config.sourcing, config.flow_control, config.deliver_policy],
+    [true, true, true, "all"],
+  );
+  deepEqual(config.metadata, {
+    "_nats.src.acc": "A",
+    "_nats.src.domain": "near",
+    "_nats.src.stream": "T",
+  });
+});
+
+test("an older origin is asked with a lower level, and then without one", () => {
+  const origin = new Origin();
+  origin.respond(refusal(10_185));
+  deepEqual(origin.last.headers, { "Nats-Required-Api-Level": "4" });
+  origin.respond(refusal(10_025));
+  deepEqual([origin.last.header, origin.last.json.config.sourcing], ["", undefined]);
+  match(origin.last.json.config.name, /^JS_SRC_\w{8}_\w{8}$/);
+  origin.respond(refusal(10_025));
+  equal(origin.requests.length, 3);
+  equal(origin.h.api("STREAM.INFO.T").sources[0].error.err_code, 10_025);
+});
+
+test("an unanswered request is repeated, less and less often", () => {
+  const origin = new Origin();
+  origin.h.advance(2000);
+  equal(origin.requests.length, 2);
+  origin.h.advance(600_000);
+  ok(origin.requests.length > 10 && origin.requests.length < 30);
+});
+
+test("the request is repeated as soon as the origin's API can be reached again", () => {
+  const origin = new Origin();
+  origin.accept();
+  origin.deliver(4, 1);
+  origin.requests.close();
+  origin.h.advance(3_600_000);
+  origin.requests = origin.h.subscribe("$JS.far.API.>");
+  origin.h.advance();
+  equal(origin.last.json.config.opt_start_seq, 5);
+  equal(origin.last.headers["Nats-Stream-Identity"], "identity");
+});
+
+test("after a link is replaced, a silent consumer is replaced within two seconds", () => {
+  const origin = new Origin();
+  origin.accept();
+  origin.h.advance(3000);
+  origin.h.js.accounts.get("A")?.streams.get("T")?.sourcing?.linkUp();
+  origin.h.advance(1999);
+  equal(origin.requests.length, 2);
+});
+
+test("heartbeats keep a consumer, and ten seconds of silence end it", () => {
+  const origin = new Origin();
+  origin.accept();
+  for (let second = 0; second < 30; second++) {
+    origin.h.advance(1000);
+    origin.heartbeat("Nats-Last-Consumer: 0");
+  }
+  origin.h.advance(9000);
+  equal(origin.requests.length, 1);
+  origin.h.advance(1100);
+  equal(origin.requests.length, 2);
+});
+
+test("a lost message is noticed from the next one, or from a heartbeat", () => {
+  const origin = new Origin();
+  origin.accept();
+  origin.deliver(1, 1);
+  origin.deliver(3, 3);
+  origin.h.advance(1000);
+  equal(origin.last.json.config.opt_start_seq, 2);
+  origin.accept();
+  origin.deliver(2, 1);
+  origin.heartbeat("Nats-Last-Consumer: 2");
+  origin.h.advance(1000);
+  deepEqual([origin.last.json.config.opt_start_seq, origin.bodies], [3, ["1", "2"]]);
+});
+
+test("redeliveries, other consumers and malformed acknowledgement subjects are ignored", () => {
+  const origin = new Origin({}, "mirror");
+  origin.accept();
+  origin.deliver(1, 1, "O.OLD.1");
+  origin.deliver(1, 1, "O.C.2");
+  for (const reply of [
+    "",
+    "$JS.ACK.O.C",
+    "$JS.ACK.O.C.1.x.1.1.0",
+    `$JS.ACK.O.C.1.${"9".repeat(30)}.1.1.0`,
+  ]) {
+    origin.send("forged", "", reply);
+  }
+  origin.deliver(5, 1, "far.hash.O.C.1");
+  const { subject, time } = origin.h.api("STREAM.MSG.GET.T", { seq: 5 }).message;
+  deepEqual([origin.bodies, subject, time], [["5"], "o.a", "2026-12-01T18:22:20.491412189Z"]);
+  deepEqual([origin.requests.length, origin.h.api("STREAM.INFO.T").mirror.lag], [1, 6]);
+});
+
+test("a malformed response is an error, and nothing is subscribed for it", () => {
+  for (const body of [
+    "",
+    "[]",
+    "{}",
+    { config: { deliver_subject: ">" } },
+    { config: { deliver_subject: "a b" } },
+  ]) {
+    const origin = new Origin();
+    origin.respond(body);
+    equal(origin.h.api("STREAM.INFO.T").sources[0].error.err_code, 10_045);
+  }
+});
+
+test("a work queue's messages are confirmed only after they are synced", () => {
+  const origin = new Origin();
+  origin.accept({ ack_policy: "flow_control" });
+  origin.h.advance(100);
+  origin.h.disk.syncDelay = 1000;
+  origin.deliver(7, 1);
+  origin.flowControl("$JS.API.STREAM.DELETE.T");
+  origin.flowControl("$JS.FC.O.C.x");
+  equal(origin.confirmations.length, 0);
+  origin.h.advance(5000);
+  deepEqual(
+    origin.confirmations.map(({ headers }) => headers),
+    [{ "Nats-Last-Consumer": "1", "Nats-Last-Stream": "7" }],
+  );
+  origin.h.disk.powerOff();
+  origin.h.restart({ kill: true });
+  deepEqual(origin.bodies, ["7"]);
+});
+
+test("a stalled consumer is answered again, and then reported", () => {
+  const origin = new Origin();
+  origin.accept();
+  for (let count = 0; count < 3; count++) {
+    origin.heartbeat("Nats-Consumer-Stalled: $JS.FC.O.C.x");
+    origin.h.advance(1000);
+  }
+  equal(origin.confirmations.length, 2);
+  equal(origin.h.api("STREAM.INFO.T").sources[0].error.err_code, 10_228);
+});
