@@ -918,6 +918,8 @@ interface Place {
 }
 interface ConfigProblem extends Place {
     readonly message: string;
+    /** For an unknown option: the option that was probably meant. */
+    readonly suggestion?: string;
 }
 /** A configuration that cannot be used. `message` lists everything, warnings first, one a line. */
 declare class ConfigError extends Error {

@@ -124,6 +124,8 @@ interface Place {
 }
 interface ConfigProblem extends Place {
     readonly message: string;
+    /** For an unknown option: the option that was probably meant. */
+    readonly suggestion?: string;
 }
 /** A configuration that cannot be used. `message` lists everything, warnings first, one a line. */
 declare class ConfigError extends Error {
@@ -1181,9 +1183,15 @@ interface StartOptions extends Omit<OptionsInput, "port"> {
     /** Gets the log's lines. Without it there is no log. */
     readonly log?: LogSink | undefined;
 }
+/** Every member of a block may be left out, or be `null`. Lists and functions are given whole. */
+type Changes<T> = T extends readonly unknown[] | ((...args: never[]) => unknown) ? T : T extends object ? {
+    readonly [K in keyof T]?: Changes<T[K]> | null | undefined;
+} : T;
+/** What `server.update` takes. */
+type OptionChanges = Changes<OptionsInput> & Pick<StartOptions, "authenticate" | "log">;
 
 /** What `startServer` and a `Server` reject with: one clear line, and a code for programs (docs/errors.md). */
-type StartErrorCode = "PORT_IN_USE" | "LISTEN_FAILED" | "BAD_TLS" | "BAD_OPTIONS" | "LINKS_DOWN" | "MEMBERS_MISSING" | "NO_INTEREST" | "NEEDS_RESTART" | "STOPPED";
+type StartErrorCode = "PORT_IN_USE" | "LISTEN_FAILED" | "BAD_TLS" | "BAD_OPTIONS" | "STORE_FAILED" | "LINKS_DOWN" | "MEMBERS_MISSING" | "NO_INTEREST" | "NEEDS_RESTART" | "STOPPED";
 declare class StartError extends Error {
     readonly code: StartErrorCode;
     constructor(code: StartErrorCode, message: string, cause?: unknown);
@@ -1235,16 +1243,33 @@ declare class Server {
      * Puts NATS on the port of your HTTP server (of `node:http` or `node:https`, so of Express, Fastify, Hono, Next):
      * WebSocket clients at `path`, leaf nodes at `leafnode` below it. Other upgrade handlers keep working. Returns a
      * function that takes it off again.
+     *
+     * Closing the HTTP server (or Fastify) also closes the NATS connections that came through it. The
+     * NATS server keeps running until `stop()`.
      */
     attach(httpServer: UpgradeSource, options?: AttachOptions): () => void;
     /** Closes everything; nothing of this server keeps the process alive afterwards. */
     stop(): Promise<void>;
     [Symbol.asyncDispose](): Promise<void>;
     /**
-     * Applies other options to the running server; takes what `startServer` took. Rejects, and changes nothing, if an
-     * option cannot change at run time.
+     * Replaces all options of the running server; takes what `startServer` takes. An option that is
+     * left out returns to its default, except `log` and `authenticate`. To change single options, use
+     * {@link update}.
+     *
+     * Rejects, and changes nothing, if an option cannot change at run time, or if leaving options out
+     * would turn authentication or TLS off. To turn them off on purpose, pass `authorization: null`,
+     * `accounts: null` or `tls: null`, or remove them from the `configFile`.
      */
     reload(options: StartOptions): Promise<void>;
+    /**
+     * Changes the given options and keeps all others: `await server.update({ debug: true })`.
+     *
+     * Blocks such as `leafnodes`, `tls` and each account are merged member by member. Lists (`users`,
+     * `remotes`) and permissions are replaced whole. `null` restores a default or removes an entry,
+     * as in `accounts: { OLD: null }`. The listeners' certificate files are read again; a
+     * `configFile` is not. Rejects, and changes nothing, if an option cannot change at run time.
+     */
+    update(changes: OptionChanges): Promise<void>;
     /**
      * Whether a message published here on `subject` would cross each leaf link of an account (`$G` by default) and reach
      * each other member of the cluster, in each direction, and if not everything that stops it.
@@ -1294,6 +1319,7 @@ export type {
   AuthorizationInput,
   BoundsInput,
   CertificateInput,
+  Changes,
   ClusterInput,
   ClusterTlsInput,
   CompressionInput,
@@ -1331,6 +1357,7 @@ export type {
   MessageHandler,
   MigrateInput,
   MsgTraceInput,
+  OptionChanges,
   OptionsInput,
   PermissionsInput,
   ProgramSubscription,

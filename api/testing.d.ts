@@ -633,9 +633,9 @@ interface RemoteSpec {
     readonly websocket: boolean;
     /**
      * The members of CONNECT that prove who we are, made for this nonce. Throws with a message for the log if
-     * the credentials cannot be read; `null` says the file was malformed: no CONNECT is sent at all.
+     * the credentials cannot be read or are malformed.
      */
-    credentials(nonce: string): Partial<Credentials> | null;
+    credentials(nonce: string): Partial<Credentials>;
 }
 
 type ResponseType = "singleton" | "stream" | "chunked";
@@ -1133,6 +1133,13 @@ interface FaultProxyOptions {
     readonly down?: number;
     /** Milliseconds that everything takes longer, each way. */
     readonly delay?: number;
+    /**
+     * By default, the addresses that the server announces to clients and leaf nodes are replaced with
+     * the proxy's, so that nobody reconnects around it. `true` forwards them unchanged. Addresses
+     * inside TLS or WebSocket cannot be replaced: set `ignoreDiscoveredServers` on such a remote, or
+     * `ignoreClusterUpdates` on such a client.
+     */
+    readonly passGossip?: boolean;
 }
 declare class FaultProxy {
     #private;

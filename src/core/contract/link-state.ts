@@ -89,7 +89,7 @@ export const LINK_PHASES: Readonly<
   },
   sendingConnect: {
     state: "awaitingInfo",
-    meaning: "The hub's INFO was accepted. Without usable credentials the link times out here.",
+    meaning: "The hub's INFO was accepted. Without usable credentials the link is closed here.",
   },
   accepted: {
     state: "active",
