@@ -1,8 +1,7 @@
 /**
- * The service's accounts: what is posted, signed and served. Each change is decided on what is on the disk, one
- * after the other for each account, and is told to the servers once it is on the disk itself.
- *
- * It knows neither files, sockets nor timers: those are given to it.
+ * Accepts, signs and serves the service's accounts. Changes to one account run in order, and each
+ * is published to the servers after it is on the disk. The caller provides files, sockets and
+ * timers.
  */
 import { messageOf } from "../core/index.ts";
 import {
@@ -38,7 +37,7 @@ export interface AccountsSettings {
   readonly signer: Signer;
   /** Public keys whose tokens count as the service's own. */
   readonly operators: readonly string[];
-  /** Not an account of anybody's: it has no plan. */
+  /** The system account has no plan. */
   readonly systemAccount: string;
   readonly plans: readonly Plan[];
   readonly newAccounts: ServiceOptions["newAccounts"];
@@ -49,9 +48,13 @@ export interface AccountsDeps {
   readonly crypto: Crypto;
   readonly log: ServiceLog;
   readonly pace: BackgroundPacer;
-  /** What one account may add to the journal in a day: by default thousands of changes, and no full disk. */
+  /**
+   * Bytes that one account may add to the journal per day. The default allows thousands of changes.
+   */
   readonly journalADay?: number;
-  /** Tells the servers of a new token; false if none has answered in time, and will be told later. */
+  /**
+   * Sends a new token to the servers. False if none answered in time; it is then sent again later.
+   */
   publish(account: string): Promise<boolean>;
 }
 
@@ -66,7 +69,7 @@ interface Draft {
   readonly what: Change;
   readonly by: string;
   readonly row: AccountRow;
-  /** Null: those of the token that is served. */
+  /** Null keeps the claims of the token that is served. */
   readonly words: AccountWords | null;
 }
 
@@ -84,12 +87,12 @@ const NOBODY: Omit<AccountRow, "account" | "plan"> = {
 
 const WORKERS = 8;
 
-/** Servers take requests of 1 MiB; with another plan a token may get a little longer. */
+/** Servers accept requests of 1 MiB, and another plan can make a token a little longer. */
 const MAX_TOKEN = 1024 * 1024 - 1024;
 
 const JOURNAL_A_DAY = 64 * 1024 * 1024;
 const DAY = 24 * 60 * 60 * 1000;
-/** A record beside its token, about. */
+/** The approximate size of a record without its token. */
 const RECORD_BYTES = 700;
 
 export class ServiceAccounts {
@@ -132,7 +135,7 @@ export class ServiceAccounts {
     const row = store.row(account);
     if (row?.state === "deleted") return null;
     const jwt = await store.jwt(account);
-    // A file that somebody copied here is served as it is until it is adopted; then its signature is checked.
+    // Until a copied file is adopted, only its issuer is checked. Adoption checks its signature.
     if (row !== null || jwt === null) return jwt;
     return this.settings.operators.includes(peekClaims(jwt).issuer) ? jwt : null;
   }
@@ -153,13 +156,13 @@ export class ServiceAccounts {
     return next;
   }
 
-  /** Closes an account everywhere, then forgets its token. Its key cannot open another one here. */
+  /** Disconnects an account, then removes its token. Its key cannot open a new account. */
   async delete(account: string): Promise<AccountRow> {
     await this.change(account, "operator", "suspend", () => ({ state: "suspended" }));
     return this.change(account, "operator", "delete", () => ({ state: "deleted", pending: null }));
   }
 
-  /** Brings back an account as a backup has it; its token is signed anew. */
+  /** Restores an account from a backup, and signs its token again. */
   async restore(account: string, saved: AccountRow, jwt: string): Promise<AccountRow> {
     const words = storedWords(this.#deps.crypto, jwt);
     if (words?.account !== account || saved.account !== account) {
@@ -197,7 +200,7 @@ export class ServiceAccounts {
     throw new Refusal(404, "NO_PLAN", `there is no such plan; there are: ${names}`);
   }
 
-  /** An account whose plan is gone has the one that new accounts get. */
+  /** An account whose plan was removed gets the default plan. */
   planOf(row: AccountRow | null): Plan {
     const { plans } = this.settings;
     const own = row === null ? undefined : plans.find(({ name }) => sameName(name, row.plan));
@@ -206,7 +209,7 @@ export class ServiceAccounts {
     return plan;
   }
 
-  /** Signs all accounts anew whose limits or signing key are others now; resolves with their number. */
+  /** Signs again every account whose limits or signing key changed. Resolves with their number. */
   async refresh(): Promise<number> {
     const stale = [...this.#deps.store.rows()].filter(
       (row) => row.state !== "deleted" && row.mark !== this.#markOf(row),
@@ -218,7 +221,9 @@ export class ServiceAccounts {
     return stale.length;
   }
 
-  /** Ends what `refresh` and `adopt` do in the background after the accounts at hand: a next start goes on. */
+  /**
+   * Stops `refresh` and `adopt` after their current accounts. The next start continues the work.
+   */
   end(): void {
     this.#ended = true;
   }
@@ -252,7 +257,7 @@ export class ServiceAccounts {
     return adopted;
   }
 
-  /** The row for a token that is what we would sign; null if it has to be signed anew. */
+  /** The row for a token that already has our key and limits; null if it must be signed again. */
   #asSigned(row: AccountRow, jwt: string): AccountRow | null {
     const decoded = decodeWhole(this.#deps.crypto, jwt);
     if (!decoded.ok || decoded.claims.issuer !== this.settings.signer.key) return null;
@@ -281,7 +286,7 @@ export class ServiceAccounts {
     await Promise.all(Array.from({ length: WORKERS }, worker));
   }
 
-  /** Signs where words, limits or key are new, and waits for the disk. */
+  /** Signs the account if its claims, limits or key changed, and waits for the disk. */
   async #commit({ what, by, row, words }: Draft): Promise<AccountRow> {
     const { store, crypto } = this.#deps;
     const mark = this.#markOf(row);
@@ -290,7 +295,7 @@ export class ServiceAccounts {
     if (row.state !== "deleted" && (words !== null || mark !== row.mark)) {
       const said = words ?? storedWords(crypto, (await store.jwt(row.account)) ?? "");
       if (said === null) throw new StoreError(`the token of ${row.account} cannot be read`);
-      // Tools keep what is newer: each of our tokens is newer than all that they can have.
+      // Tools keep the newer token, so each of ours must be newer than any that they hold.
       const now = Math.floor(crypto.now() / 1000);
       const signedAt = Math.max(now, row.signedAt + 1, row.postedAt);
       const takenAt = words === null ? row.takenAt : signedAt;
@@ -313,7 +318,7 @@ export class ServiceAccounts {
     return next;
   }
 
-  /** As the served token has them: an account may forbid itself more than its plan does. */
+  /** The limits in the served token, which can be stricter than the plan's. */
   async signedLimits(row: AccountRow): Promise<Limits> {
     const words = storedWords(this.#deps.crypto, (await this.#deps.store.jwt(row.account)) ?? "");
     return signedLimits(this.limitsOf(row), words);
@@ -325,7 +330,7 @@ export class ServiceAccounts {
     return row.state === "active" && row.blocked === "" ? limits : closedLimits(limits);
   }
 
-  /** The same for all accounts of a plan, of which there may be a hundred thousand. */
+  /** The mark is cached per plan, because a plan can have a hundred thousand accounts. */
   #markOf(row: AccountRow): string {
     const limits = this.limitsOf(row);
     const known = this.#marks.get(limits);
@@ -337,7 +342,7 @@ export class ServiceAccounts {
     return mark;
   }
 
-  /** Signing keys that speak for the account. One with a role only makes users who may what the role says. */
+  /** The signing keys that may change the account. A key with a role can only issue users. */
   #keysOf(jwt: string | null): readonly string[] {
     if (jwt === null) return [];
     const decoded = decodeAs(this.#deps.crypto, jwt, readAccount);
@@ -366,8 +371,8 @@ function taken(row: AccountRow, { words, issuedAt, fresh }: Post): AccountRow {
 }
 
 /**
- * Whether a token of ours came back with the words that are served anyway. One with others that is older than
- * ours is what the account once said: whoever kept it must not bring it back.
+ * Whether a token that we signed came back with the claims that are served now. An older token with
+ * other claims is a replay, and is refused.
  */
 function isKnown(post: Post, row: AccountRow, stored: AccountWords | null): boolean {
   if (stored === null) return false;

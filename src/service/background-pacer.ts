@@ -1,6 +1,6 @@
 /**
- * Long work in the background, a piece at a time: between two pieces others have their turn, so whoever asks for
- * something waits for one piece at most. While somebody asks, the pieces are far apart.
+ * Paces background work in small steps, so that a request waits for at most one step. While
+ * requests arrive, the steps are spaced further apart.
  */
 import type { Millis } from "../core/index.ts";
 
@@ -11,12 +11,12 @@ export class BackgroundPacer {
   #last: Promise<void> = Promise.resolve();
   #asked = false;
 
-  /** Somebody waits for an answer. */
+  /** Notes that a request is waiting. */
   asked(): void {
     this.#asked = true;
   }
 
-  /** Called before each piece of work; workers side by side go on one after the other. */
+  /** Called before each step. Concurrent workers continue one at a time. */
   rest(): Promise<void> {
     this.#last = this.#last.then(async () => {
       const time = this.#asked ? REST_WHILE_ASKED : REST;

@@ -1,11 +1,11 @@
-/** Work on one account goes one after the other, work on different accounts side by side. */
+/** Runs the tasks of one key in order, and those of different keys concurrently. */
 export class KeyedMutex {
   readonly #last = new Map<string, Promise<unknown>>();
 
   async take<T>(account: string, work: () => Promise<T>): Promise<T> {
     const before = this.#last.get(account);
     const mine = (async () => {
-      // How it ended is the business of whoever asked for it.
+      // The caller handles the task's failure.
       await before?.catch(() => undefined);
       return work();
     })();

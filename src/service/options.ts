@@ -1,6 +1,6 @@
 /**
- * The `service {}` block of a service's configuration, read by tables like all other blocks, so that its
- * faults are told with place and all at once.
+ * The `service {}` block. It is read by tables like every other block, so all errors are reported
+ * at once, with their places.
  */
 import type { ConfigHost } from "../config/index.ts";
 import { type GuestBlock, loadConfig } from "../config/load.ts";
@@ -50,7 +50,7 @@ export interface MailOptions {
   readonly dir: string | null;
 }
 
-/** Bounds of the service's HTTP server. */
+/** Limits of the service's HTTP server. */
 export interface HttpBounds {
   readonly connections: number;
   readonly answerTimeout: Millis;
@@ -65,7 +65,7 @@ export interface HttpBounds {
 
 export interface ServiceOptions {
   readonly listen: { readonly host: string; readonly port: number };
-  /** What users are told; null: where it listens. */
+  /** The URL that users see; null for the listen address. */
   readonly publicUrl: string | null;
   /** Tells users how to get the `frond` command, on the page and in answers to nsc. */
   readonly installHint: string;
@@ -74,7 +74,7 @@ export interface ServiceOptions {
   readonly mail: MailOptions;
   /** Asked before each change of a plan. */
   readonly hook: string | null;
-  /** Addresses whose `X-Forwarded-For` is believed. */
+  /** Proxies whose `X-Forwarded-For` is trusted. */
   readonly trustedProxies: readonly string[];
   /** Plain HTTP although the hub has certificates, for a proxy that has its own. */
   readonly noTls: boolean;
@@ -114,13 +114,13 @@ const smtpUrl: Kind<string | null> = {
   read(node, reading, key) {
     const url = text.read(node, reading, key);
     if (url === undefined) return undefined;
-    // The URL may hold a password: it is not repeated.
+    // The error leaves out the URL, which may contain a password.
     if (/^smtps?:\/\/./.test(url) && URL.canParse(url)) return url;
     return reading.error(node, `${key} must be an smtp or smtps URL`);
   },
 };
 
-/** Unquoted, `10m` reads as ten million, which is no number of seconds that anybody means. */
+/** An unquoted `10m` is parsed as ten million, so multiples of a million are taken as minutes. */
 const period: Kind<Millis> = {
   label: "duration",
   read(node, reading, key) {
@@ -334,7 +334,7 @@ const SERVICE = defineSchema<ServiceOptions>({
   },
 });
 
-/** The block as a guest of `loadConfig`; `options` holds what was read. */
+/** Reads the block during `loadConfig`, and keeps the result in `options`. */
 export class ServiceBlock implements GuestBlock {
   readonly name = "service";
   options: ServiceOptions = defaultsOf(SERVICE);

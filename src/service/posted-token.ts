@@ -1,6 +1,6 @@
 /**
- * An account token that somebody posts: whether it may be taken, and what the service signs in its place. The
- * user's own words stay, the limits are the plan's.
+ * Validates a posted account token, and signs its replacement. The owner's claims stay, and the
+ * limits are those of the plan.
  */
 import {
   accountIssues,
@@ -19,22 +19,22 @@ import type { AccountRow } from "./store/account-row.ts";
 import type { Limits } from "./plans/plan.ts";
 import { Refusal } from "./refusal.ts";
 
-/** Clocks differ; a token from further ahead would lock its account until then. */
+/** Allows for clock skew. A token from further ahead would lock its account until that time. */
 const MAX_AHEAD = 24 * 60 * 60;
 
-/** Names are printed on terminals and in mails, and become files of nsc. */
+/** Names appear on terminals and in mails, and nsc uses them as file names. */
 const MAX_NAME = 200;
 
-/** Servers compare each export with all others, and each import: more than these only where a plan says so. */
+/** Servers compare imports and exports pairwise, so more than this needs an explicit plan limit. */
 const MAX_SHARED = 1000;
 
-/** No claim is nested as deeply, and signing again what is nested without end would fail. */
+/** No valid claim is nested this deeply, and signing unbounded nesting would overflow the stack. */
 const MAX_LEVELS = 32;
 
-/** Of a token with thousands of faults people read a few. */
+/** The number of errors that a refusal lists. */
 const FAULTS_TOLD = 20;
 
-/** What of the `nats` object is the user's to say. */
+/** The members of the `nats` object that the owner controls. */
 const OWN_WORDS = [
   "description",
   "info_url",
@@ -50,7 +50,7 @@ const OWN_WORDS = [
   "tags",
 ] as const;
 
-/** The words of an account token that are signed again and again with changing limits. */
+/** The owner's claims, which are signed again whenever the limits change. */
 export interface AccountWords {
   readonly account: string;
   readonly name: string;
@@ -82,11 +82,13 @@ export interface Post {
   readonly words: AccountWords;
   readonly issuer: string;
   readonly issuedAt: number;
-  /** Signed by the account or its keys, not sent back as it was pulled. */
+  /**
+   * Signed by the account or one of its keys, rather than pulled from the service and sent back.
+   */
   readonly fresh: boolean;
 }
 
-/** Takes a posted token apart. Throws a `Refusal`. */
+/** Decodes and validates a posted token. Throws a `Refusal`. */
 export function readPost(account: string, text: string, context: PostContext): Post {
   const { crypto, row, operators } = context;
   if (!isPublicKey(account, "account")) {
@@ -133,7 +135,7 @@ function checkTimes(token: WholeJwt, fresh: boolean, row: AccountRow | null, now
   if (token.issuedAt > now + MAX_AHEAD) {
     throw new Refusal(400, "BAD_TIME", "the token was issued in the future: check your clock");
   }
-  // What we signed ourselves holds the account's latest words from `takenAt` on.
+  // Tokens that we signed from `takenAt` on have the account's latest claims.
   const oldest = fresh ? row?.postedAt : row?.takenAt;
   if (token.issuedAt < (oldest ?? 0)) {
     throw replayed();
@@ -188,19 +190,19 @@ function wordsOf(token: WholeJwt): AccountWords {
   return { account, name, expires, notBefore, nats, disallowBearer };
 }
 
-/** The words of a token that the service signed before. */
+/** The owner's claims in a token that the service signed. */
 export function storedWords(crypto: Crypto, jwt: string): AccountWords | null {
   const decoded = decodeWhole(crypto, jwt);
   return decoded.ok && decoded.claims.kind === "account" ? wordsOf(decoded.claims) : null;
 }
 
-/** The limits of a plan as they are signed for an account with these words. */
+/** The plan's limits as they are signed for an account with these claims. */
 export function signedLimits(limits: Limits, words: AccountWords | null): Limits {
   const disallow = limits["disallow_bearer"] === true || words?.disallowBearer === true;
   return { ...limits, disallow_bearer: disallow };
 }
 
-/** Signs an account's words with these limits. */
+/** Signs an account's claims with these limits. */
 export function signAccount(
   crypto: Crypto,
   signer: Signer,
@@ -227,8 +229,8 @@ export function signAccount(
 }
 
 /**
- * Servers refuse an account whole that shares more than its limits allow. A post like that is refused; where a
- * plan shrinks under an account, what is too much is left out.
+ * Servers reject an account that has more imports or exports than its limits allow. Such a post is
+ * refused, but when a plan shrinks, the excess is left out.
  */
 function withinLimits(nats: AccountWords["nats"], limits: Limits): AccountWords["nats"] {
   const { imports, exports } = nats;

@@ -1,4 +1,4 @@
-/** A request that is turned down: words for the person who asked, never more than they may know. */
+/** A refused request. Its message goes to the requester, so it must reveal nothing private. */
 
 export class Refusal extends Error {
   readonly status: number;

@@ -1,4 +1,4 @@
-/** The account service as the thread of a hub sees it: a worker that is told to start, to reload and to stop. */
+/** Starts, reloads and stops the worker thread that runs the account service. */
 import { Worker } from "node:worker_threads";
 import { openPort } from "../server/node/thread-port.ts";
 import type { FrondServer } from "../server/server.ts";
@@ -17,7 +17,7 @@ export interface ServiceThreadOptions {
   /** A hub in this process, which may still be starting, or the URL of another one. */
   readonly hub: Promise<FrondServer> | string;
   readonly log: ServiceLog;
-  /** The service has ended by itself: a defect of ours. */
+  /** Called if the worker ends unexpectedly. */
   readonly crashed: (error: Error) => void;
 }
 
@@ -28,7 +28,7 @@ interface Waiting {
 
 export class ServiceThread {
   readonly #worker: Worker;
-  /** By the number of the order: a stop does not wait for a long reload. */
+  /** Pending commands by id, so that a stop need not wait for a long reload. */
   readonly #waiting = new Map<number, Waiting>();
   #lastOrder = 0;
   #fault: Error | null = null;
@@ -36,7 +36,7 @@ export class ServiceThread {
 
   private constructor({ dir, hub, log, crashed }: ServiceThreadOptions) {
     const workerData: ServiceWork = { dir, hubUrl: typeof hub === "string" ? hub : null };
-    // Its requests leave little behind: more room would only be filled before V8 looks for it.
+    // Requests retain little memory; a larger heap would only fill up before V8 collects it.
     this.#worker = new Worker(new URL("service-worker.js", import.meta.url), {
       workerData,
       resourceLimits: { maxYoungGenerationSizeMb: 24 },
@@ -78,7 +78,7 @@ export class ServiceThread {
     return this.#order("reload");
   }
 
-  /** Whoever asks again waits for the same end. */
+  /** Repeated calls return the same promise. */
   stop(): Promise<void> {
     this.#ending ??= this.#end();
     return this.#ending;

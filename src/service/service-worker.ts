@@ -1,6 +1,6 @@
 /**
- * The thread in which the account service runs: a hub in the same process has its thread for itself. It is told what to
- * do by messages, and answers each.
+ * The worker thread of the account service, which leaves the main thread to the hub. It receives
+ * commands as messages and answers each.
  */
 import { MessageChannel, parentPort, workerData, type MessagePort } from "node:worker_threads";
 import { errorOf } from "../core/index.ts";
@@ -30,7 +30,7 @@ export interface SignedToken {
   readonly expires: number;
 }
 
-/** False: the hub has to be told by a request, as others have to hear it as well. */
+/** `taken` is false if other servers need the token too, so that it must be sent as a request. */
 export interface TokenTaken {
   readonly token: number;
   readonly taken: boolean;
@@ -42,10 +42,10 @@ export type ServiceWord =
   | { readonly hub: MessagePort }
   /** Hands it a token, and waits for a `TokenTaken` of that number. */
   | { readonly token: SignedToken }
-  /** The order of this number is carried out; without an error if all went well. */
+  /** The command with this id has finished. */
   | { readonly done: number; readonly error: Error | null };
 
-/** What may wait for a hub of this process. */
+/** The limit on bytes that wait for a hub in this process. */
 const MAX_PENDING = 64 * 1024 * 1024;
 
 const { dir, hubUrl } = workerData as ServiceWork;

@@ -1,6 +1,6 @@
 /**
- * The account service as a whole: opens the store, listens, keeps the hub informed and the usage counted. Whoever
- * runs it hands in the way to the hub.
+ * Assembles the account service: the store, the HTTP server, the link to the hub and the usage
+ * meter.
  */
 import { join } from "node:path";
 import type { NatsConnection } from "@nats-io/transport-node";
@@ -30,7 +30,7 @@ export interface ServiceDeps {
   readonly log: ServiceLog;
   /** Logs in to the hub's system account; the connection does not reconnect by itself. */
   connect(): Promise<NatsConnection>;
-  /** Hands a token to the hub of this process; false if the servers have to be told. */
+  /** Gives a token to a hub in this process. False if a request to the servers is needed. */
   handOver?(account: string, jwt: string): Promise<boolean>;
   /** The hub ran before this service did. */
   readonly joinsHub: boolean;
@@ -121,14 +121,16 @@ export class AccountService {
     });
   }
 
-  /** Resolves when requests are answered and the hub has been reached; one that does not answer may come later. */
+  /**
+   * Resolves when requests are answered and the hub was tried. An unreachable hub is retried later.
+   */
   static async start(folder: ServiceFolder, deps: ServiceDeps): Promise<AccountService> {
     const { log, crypto } = deps;
     const { listen, store: dir } = folder.service;
     let service: AccountService | null = null;
     const inForce = (): ServiceFolder["service"] =>
       (service === null ? folder : service.#folder).service;
-    // First of all, as the address is what two services of one folder would fight for.
+    // Listening first keeps a second service on the same folder from opening the store.
     const http = await HttpServer.listen({
       ...listen,
       certificate: folder.certificate,
@@ -164,7 +166,9 @@ export class AccountService {
     return this.#http.port;
   }
 
-  /** Plans, mail, certificates and keys as they are now; accounts that this changes are signed at once. */
+  /**
+   * Applies new plans, mail settings, certificates and keys, and signs the affected accounts again.
+   */
   async reload(folder: ServiceFolder): Promise<void> {
     const before = this.#folder;
     this.#folder = folder;
@@ -177,7 +181,7 @@ export class AccountService {
     await this.#catchUp();
   }
 
-  /** Ends what has begun, then closes everything. */
+  /** Finishes running work, then closes everything. */
   async stop(): Promise<void> {
     this.#stopping = true;
     this.#book.end();

@@ -1,4 +1,6 @@
-/** What the operator's own tools ask for, proved by the key of the system account, which never changes. */
+/**
+ * The operator's API. Requests are signed with the key of the system account, which never changes.
+ */
 import { printable } from "../../core/index.ts";
 import { type AccountRow, readSavedRow } from "../store/account-row.ts";
 import type { ApiDeps } from "./api-deps.ts";

@@ -1,4 +1,4 @@
-/** What the answers of the service are made from. */
+/** What the HTTP routes need from the rest of the service. */
 import type { ServiceAccounts } from "../accounts.ts";
 import type { Challenges } from "./challenges.ts";
 import type { PlanChanges } from "../plans/plan-changes.ts";
@@ -10,7 +10,7 @@ export interface ApiDeps {
   readonly desk: PlanChanges;
   readonly meter: UsageMeter;
   readonly challenges: Challenges;
-  /** Bound of the HTTP server -> how often it took effect. */
+  /** How often each limit of the HTTP server was reached. */
   readonly boundsReached: ReadonlyMap<string, number>;
   addresses(): HubAddresses;
   /** Tells users how to get the `frond` command. */

@@ -1,6 +1,6 @@
 /**
- * What the service answers: tokens for nsc and servers under `/jwt/v1`, JSON for people's tools under `/api/v1`, the
- * page, health and metrics. Each answer is made from the book, the desk and the meter.
+ * The service's routes: tokens for nsc and servers under `/jwt/v1`, JSON under `/api/v1`, the page,
+ * health and metrics.
  */
 import { isPublicKey } from "../../auth/index.ts";
 import { type AccountRow, closedReason, shownState } from "../store/account-row.ts";
@@ -21,7 +21,7 @@ import { describePlan, monthlyData } from "../plans/plan.ts";
 import { Refusal } from "../refusal.ts";
 import { monthOf } from "../plans/usage.ts";
 
-/** Names that every shell takes for one word, and no command for a flag. */
+/** Names that need no quoting in a shell and cannot be mistaken for a flag. */
 const TYPED_AS_IS = /^\w[\w.-]*$/;
 
 export class Api {
@@ -51,7 +51,7 @@ export class Api {
     if (found === undefined) throw unknown();
     if (!reads && method !== "POST")
       throw new Refusal(405, "METHOD", "only GET and POST work here");
-    // Servers ask at their start whether somebody answers here.
+    // A server with a URL resolver probes this path when it starts.
     if (account === "" && reads) return words(200, "accounts are served here");
     const system = this.#deps.systemAccount();
     if (reads) {

@@ -1,7 +1,6 @@
 /**
- * How an account proves itself: it signs a text of ours that names the action, the account and a time. The text
- * carries our own seal, so nothing is remembered of challenges that nobody answers; of those that were used, until
- * they run out.
+ * An account authenticates by signing a challenge that names the action, the account and an expiry.
+ * The service seals each challenge, so it stores only those that were used, until they expire.
  */
 import { encodeBase64Url, signatureFault, type Crypto } from "../../auth/index.ts";
 import { utf8Bytes } from "../../core/bytes/ascii.ts";
@@ -21,7 +20,7 @@ const PREFIX = "frond";
 
 export class Challenges {
   readonly #crypto: Crypto;
-  /** New with each start: older challenges are void then, as nobody knows which were used. */
+  /** New at each start. That voids older challenges, because the list of used ones is lost. */
   readonly #secret: Uint8Array;
   readonly #used = new Map<string, number>();
 
@@ -57,7 +56,7 @@ export class Challenges {
     this.#used.set(challenge, Number(until));
   }
 
-  /** They run out in the order in which they were made, or nearly so. */
+  /** Challenges expire roughly in the order of their insertion. */
   #forget(now: number): void {
     for (const [challenge, until] of this.#used) {
       if (until >= now) return;
@@ -66,7 +65,7 @@ export class Challenges {
   }
 
   #seal(text: string): string {
-    // The length of what is sealed is fixed by its five parts, and the secret stands on both sides of it.
+    // The five parts fix the length of the text, and the secret on both sides prevents extension.
     const secret = encodeBase64Url(this.#secret);
     return encodeBase64Url(this.#crypto.sha256(utf8Bytes(`${secret}.${text}.${secret}`)));
   }

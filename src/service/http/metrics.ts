@@ -1,4 +1,4 @@
-/** `/metrics` in Prometheus's text format. What single accounts use is shown to this machine only. */
+/** `/metrics` in Prometheus's text format. Only local requests see the usage of single accounts. */
 import { shownState } from "../store/account-row.ts";
 import type { ApiDeps } from "./api-deps.ts";
 import type { HttpAnswer } from "./http-server.ts";

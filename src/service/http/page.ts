@@ -1,6 +1,6 @@
 /**
- * The page for people: one static answer, the same for everybody. Its script asks the API for the rest and nobody
- * else for anything; the browser holds it to that.
+ * The service's web page, which is static. Its script gets everything else from the API, and its
+ * content security policy forbids requests to other sites.
  */
 import { createHash } from "node:crypto";
 import type { HttpAnswer } from "./http-server.ts";
@@ -107,7 +107,7 @@ export function pageAnswer(): HttpAnswer {
     status: 200,
     type: "text/html; charset=utf-8",
     body: PAGE,
-    // Links of mails hold a secret: no other site may learn of them.
+    // The link in a mail contains a secret, which must not leak through the referrer.
     headers: { "content-security-policy": POLICY, "referrer-policy": "no-referrer" },
   };
 }

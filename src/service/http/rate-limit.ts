@@ -1,4 +1,7 @@
-/** How much one party may use within a time that begins with its first use. Bounded: whoever came longest ago is forgotten first. */
+/**
+ * Limits what one party may use in a time window that starts with its first use. When the table is
+ * full, the oldest party is evicted.
+ */
 import type { Millis } from "../../core/index.ts";
 
 const MAX_PARTIES = 100_000;
@@ -11,7 +14,7 @@ interface Used {
 export class WindowedLimit {
   readonly #parties = new Map<string, Used>();
 
-  /** Uses up some of `most`; false, and nothing is used, if there is not as much left. */
+  /** Charges the amount. Returns false, and charges nothing, if that would exceed the limit. */
   take(party: string, wanted: number, most: number, every: Millis, now: Millis): boolean {
     const known = this.#parties.get(party);
     const used =

@@ -1,4 +1,4 @@
-/** The service's way into its hub: within this process where the hub is here, else over the network. */
+/** Connects the service to its hub, in process or over the network. */
 import { AsyncLocalStorage } from "node:async_hooks";
 import { subscribe, unsubscribe } from "node:diagnostics_channel";
 import { readFileSync } from "node:fs";
@@ -9,7 +9,7 @@ import { connectInProcess, type InProcessConnector } from "../../server/program/
 import { systemRoots } from "../../transports/node/index.ts";
 import type { ServiceFolder } from "../setup/folder.ts";
 
-const PATIENCE = 5000;
+const TIMEOUT = 5000;
 const NEW_SOCKETS = "net.client.socket";
 
 /** Logs in with `sys.creds`; `hub` is a server of this process or a URL. */
@@ -19,11 +19,11 @@ export async function connectToHub(
   crypto: Crypto,
 ): Promise<NatsConnection> {
   const [jwt = "", seed = ""] = sections(folder.creds);
-  // The client's own signatures are JavaScript, which costs a good part of a start.
+  // The client signs in JavaScript, which would take much of the start time.
   const authenticator: Authenticator = (nonce = "") => {
     return { jwt, nkey: "", sig: signNonce(crypto, seed, nonce) ?? "" };
   };
-  // A request is cheaper without a trace of who asked.
+  // Requests are cheaper without async stack traces.
   const options = {
     authenticator,
     reconnect: false,
@@ -37,10 +37,13 @@ export async function connectToHub(
   // Without `host`, Node 20 to 24 check the certificate of an IP address against "localhost".
   const host = secure && URL.canParse(hub) ? new URL(hub).hostname.replaceAll(/[[\]]/g, "") : "";
   const tls = secure && { tls: { ca: trustedRoots(folder), ...(isIP(host) !== 0 && { host }) } };
-  return leavingNoSocket(() => connect({ ...options, servers: hub, timeout: PATIENCE, ...tls }));
+  return leavingNoSocket(() => connect({ ...options, servers: hub, timeout: TIMEOUT, ...tls }));
 }
 
-/** The client gives up a hub that says no INFO, but never closes that socket. Only the last one of a dial that works stays. */
+/**
+ * The client times out on a hub that sends no INFO, but leaves the socket open. This closes every
+ * socket of a dial except the one that connected.
+ */
 export async function leavingNoSocket<T>(dial: () => Promise<T>): Promise<T> {
   const ours = new AsyncLocalStorage<Socket[]>();
   const sockets: Socket[] = [];

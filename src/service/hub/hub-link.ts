@@ -1,6 +1,7 @@
 /**
- * The service's connection to the servers, as a user of the system account. It tells them of new tokens, all of them
- * whenever it has reached a hub, and asks what moves in the accounts. While there is no hub it keeps trying.
+ * The service's connection to the servers, as a user of the system account. It publishes new
+ * tokens, publishes all tokens after each connect, and polls usage. It reconnects until it is
+ * stopped.
  */
 import type { NatsConnection } from "@nats-io/transport-node";
 import {
@@ -21,16 +22,16 @@ export interface HubDeps {
   readonly pace: BackgroundPacer;
   /** A new connection, which does not reconnect by itself. */
   connect(): Promise<NatsConnection>;
-  /** Gives a token to a hub of this process; false if the servers have to be told by a request. */
+  /** Gives a token to a hub in this process. False if a request to the servers is needed. */
   handOver(account: string, jwt: string): Promise<boolean>;
-  /** All accounts to tell of, the system account first. */
+  /** All accounts to publish, the system account first. */
   accounts(): Iterable<string>;
   /** The token to publish now, with a value that changes whenever the token does. */
   token(account: string): Promise<{ readonly jwt: string; readonly version: unknown } | null>;
   version(account: string): unknown;
 }
 
-/** What one server says of one account: totals since that server started. */
+/** One server's totals for one account, since that server started. */
 interface AccountStat {
   readonly account: string;
   readonly connections: number;
@@ -48,16 +49,16 @@ const ANSWER_WITHIN: Millis = 2000;
 const RETRY_FIRST: Millis = 100;
 const MAX_RETRY: Millis = 2000;
 const AT_ONCE = 8;
-/** Servers of a cluster answer one by one: how long to wait for the next. */
+/** How long to wait for the answer of one more cluster member. */
 const STATS_WITHIN: Millis = 1000;
 
 export class HubLink {
   readonly #deps: HubDeps;
-  /** Null while there is none. */
+  /** Null while disconnected. */
   #hub: HubRequests | null = null;
   #stopped = false;
   #retry: NodeJS.Timeout | null = null;
-  /** Accounts whose servers did not answer: told again with the next chance. */
+  /** Accounts whose token no server acknowledged, to be published again. */
   readonly #missed = new Set<string>();
   #running: Promise<void> = Promise.resolve();
   #wake: () => void = () => {};
@@ -78,7 +79,7 @@ export class HubLink {
     this.#running = this.#run();
   }
 
-  /** Resolves when the hub has been told of the system account for the first time, or is not there. */
+  /** Resolves when the hub first has the system account, or has turned out to be unreachable. */
   greeted(): Promise<void> {
     return this.#greeting;
   }
@@ -90,10 +91,12 @@ export class HubLink {
     await this.#running;
   }
 
-  /** Tells the servers of an account's token; false if none has taken it in time: they will be told later. */
+  /**
+   * Publishes an account's token. False if no server took it in time; it is then sent again later.
+   */
   async publish(account: string): Promise<boolean> {
     const hub = this.#hub;
-    // The next connection begins with all accounts.
+    // The next connection publishes all accounts anyway.
     if (hub === null) return false;
     const done = await this.#tell(hub, account);
     if (!done) this.#missed.add(account);
@@ -105,7 +108,7 @@ export class HubLink {
     this.#hub?.connection.publish(subject, JSON.stringify(body));
   }
 
-  /** What each server says of its accounts; a server that answers twice counts once. */
+  /** Each server's account statistics. A server that answers twice counts once. */
   async stats(): Promise<readonly ServerStats[]> {
     const hub = this.#hub;
     if (hub === null) return [];
@@ -121,7 +124,7 @@ export class HubLink {
         if (stats !== null) found.set(stats.server, stats);
       }
     } catch {
-      // The connection ended, which is told where it is opened again. Totals do not get lost.
+      // The connection ended, which the reconnect loop logs. The servers keep their totals.
     }
     return [...found.values()];
   }
@@ -144,7 +147,7 @@ export class HubLink {
         const reason = messageOf(error);
         if (!told) this.#deps.log("warn", `The hub does not answer yet: ${reason}`);
         told = true;
-        // Nobody waits for a hub that is not there.
+        // The start does not wait for an unreachable hub.
         this.#greeted();
       }
       this.#hub = null;
@@ -166,7 +169,7 @@ export class HubLink {
     this.#missed.clear();
     const accounts = this.#deps.accounts()[Symbol.iterator]();
     const first = accounts.next();
-    // Until the servers know the system account, users of other accounts may not get in.
+    // Servers may refuse other accounts until they know the system account.
     if (first.done !== true && !(await this.#tell(hub, first.value))) {
       this.#missed.add(first.value);
     }
@@ -197,7 +200,7 @@ export class HubLink {
 
   async #tell(hub: HubRequests, account: string): Promise<boolean> {
     let token = await this.#deps.token(account);
-    // What is sent last must be what is newest: servers keep what comes last.
+    // Servers keep the token that arrives last, so the last one sent must be the newest.
     while (token !== null && token.version !== this.#deps.version(account)) {
       token = await this.#deps.token(account);
     }
@@ -230,7 +233,7 @@ const STATS = struct("server.AccountStat", {
 const DATA = struct("server.AccountStatz", { server_id: string, account_statz: listOf(STATS) });
 const ANSWER = struct("server.ServerAPIResponse", { data: DATA });
 
-/** Null: no answer of a server. Whoever is in the system account may send some. */
+/** Null if this is not a server's answer. Any user of the system account can send one. */
 function readStats(answer: string): ServerStats | null {
   const read = readStruct(answer, ANSWER);
   if (!read.ok) return null;
@@ -245,7 +248,7 @@ function readStats(answer: string): ServerStats | null {
   return server === "" ? null : { server, accounts };
 }
 
-/** Both directions, without what other servers of the system have counted as well. */
+/** Both directions, without the traffic that other servers have also counted. */
 function own({ sent, received }: ValueOf<typeof STATS>, unit: keyof typeof COUNTS): number {
   let sum = 0;
   for (const traffic of [sent, received]) {

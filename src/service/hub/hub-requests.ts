@@ -1,6 +1,6 @@
 /**
- * Requests to a hub, many at a time, over one subscription. The client's own `request` makes an error for each before
- * anything has gone wrong, which is a good part of what telling a hub costs.
+ * Sends many concurrent requests to a hub over one subscription. The client's own `request` creates
+ * an Error for each call in advance, which would be much of the cost of publishing a token.
  */
 import { createInbox, type Msg, type NatsConnection } from "@nats-io/transport-node";
 import type { Millis } from "../../core/index.ts";
@@ -18,7 +18,7 @@ export class HubRequests {
     });
   }
 
-  /** Null: nobody is there, or nobody answers within this time. */
+  /** Resolves with null if there is no responder, or after the timeout. */
   ask(subject: string, payload: string, within: Millis): Promise<string | null> {
     if (this.#inbox === "") this.#listen();
     return new Promise((resolve) => {
@@ -48,6 +48,6 @@ export class HubRequests {
   }
 }
 
-/** A server says with an empty message that nobody has subscribed. */
+/** An empty message is the server's "no responders" status. */
 const textOf = (message: Msg): string | null =>
   message.data.length === 0 ? null : message.string();

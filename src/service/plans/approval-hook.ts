@@ -1,12 +1,12 @@
-/** Asks the operator's own program, such as one for payments, about changes of plans. */
+/** Asks the operator's hook, such as a payment system, to approve a change of plan. */
 import { fetchWithSystemRoots } from "../../transports/node/index.ts";
 import type { ServiceLog } from "../store/account-store.ts";
 import type { PlanChange } from "./plan-changes.ts";
 
-const PATIENCE = 5000;
+const TIMEOUT = 5000;
 const MAX_REASON = 200;
 
-/** Null: approved. Anything but a 2xx refuses, and so does no answer. */
+/** Resolves with null if approved, else with the reason. Only a 2xx status approves. */
 export async function askHook(
   hook: string | null,
   change: PlanChange,
@@ -26,7 +26,7 @@ export async function askHook(
         ...(login !== ":" && { authorization: `Basic ${Buffer.from(login).toString("base64")}` }),
       },
       body: JSON.stringify(change),
-      signal: AbortSignal.timeout(PATIENCE),
+      signal: AbortSignal.timeout(TIMEOUT),
       redirect: "error",
     });
   } catch (error) {
@@ -41,7 +41,7 @@ export async function askHook(
     : `the change of plan was refused: ${text}`;
 }
 
-/** The rest is not read: unpacked, it may have any size. */
+/** Reads only the start of the body, which can have any size. */
 async function beginningOf({ body }: Response, most: number): Promise<string> {
   const reader = body?.pipeThrough(new TextDecoderStream()).getReader();
   let text = "";
@@ -53,7 +53,7 @@ async function beginningOf({ body }: Response, most: number): Promise<string> {
     }
     await reader?.cancel();
   } catch {
-    // The status has said what matters.
+    // The status alone decides.
   }
   return text.trim().slice(0, most);
 }

@@ -1,6 +1,6 @@
 /**
- * Changes of plans: asked for by an account that proved itself, approved by the hook, and, where the plan wants an
- * address, in force only once the link in the mail was followed.
+ * Changes an account's plan. The hook must approve, and a plan that requires an e-mail address
+ * applies only after the link in a mail has been confirmed.
  */
 import { encodeBase64Url, type Crypto } from "../../auth/index.ts";
 import { utf8Bytes } from "../../core/bytes/ascii.ts";
@@ -13,7 +13,9 @@ import type { Plan } from "./plan.ts";
 import { Refusal } from "../refusal.ts";
 import { KeyedMutex } from "../keyed-mutex.ts";
 
-/** What the hook is told. Both may be refused; only `changing` has an effect right after. */
+/**
+ * The body of a request to the hook. It may refuse either event; `changing` precedes the change.
+ */
 export interface PlanChange {
   readonly event: "asked" | "changing";
   readonly account: string;
@@ -36,7 +38,7 @@ export interface PlanChangeDeps {
 const VERIFY_WITHIN = 24 * 60 * 60;
 const HOUR = 3_600_000;
 const MAILS_AN_HOUR = 10;
-/** The token of a mail is the public key of the account and a secret behind it. */
+/** The token in a mail is the account's public key followed by a secret. */
 const ACCOUNT_LENGTH = 56;
 
 export class PlanChanges {

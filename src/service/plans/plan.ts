@@ -1,7 +1,4 @@
-/**
- * Plans: what an account may do, and what people are told about it. A plan is data; what it puts into an
- * account's token is `limitsOf`.
- */
+/** A plan is a set of limits for an account's token, with the texts that describe it to users. */
 
 /** The numbers of an account token's `limits`, by the names that tokens give them. -1 is unlimited. */
 export const LIMIT_NUMBERS = [
@@ -55,7 +52,7 @@ export function completeLimits(given: Limits): Limits {
 
 const closed = new WeakMap<Limits, Limits>();
 
-/** The same limits with nobody let in: how an account is stopped without being forgotten. */
+/** The same limits with no connections allowed. This closes an account without deleting it. */
 export function closedLimits(limits: Limits): Limits {
   const known = closed.get(limits) ?? { ...limits, conn: 0, leaf: 0 };
   closed.set(limits, known);
@@ -69,7 +66,7 @@ export function monthlyData(plan: Plan): number {
 
 const GIGA = 1_000_000_000;
 
-/** What a service offers that was given no plans. */
+/** The plans of a service that configures none. */
 export const DEFAULT_PLANS: readonly Plan[] = [
   {
     name: "Free",

@@ -1,4 +1,7 @@
-/** Usage on the disk: a file a day. The newest holds all that goes on, so a start reads one. */
+/**
+ * Stores usage in one file per day. The newest file has the whole state, so a start reads only
+ * that.
+ */
 import { mkdir, readdir, readFile, rename, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { ServiceLog } from "../store/account-store.ts";
@@ -19,7 +22,7 @@ export async function readUsage(dir: string, log: ServiceLog): Promise<UsageStat
   return null;
 }
 
-/** Throws if this is no such file. */
+/** Throws if the text is not a usage file. */
 function stateOf(text: string): UsageState {
   const state = JSON.parse(text) as UsageState;
   const { day, today, month, servers, told } = state;

@@ -1,6 +1,6 @@
 /**
- * Asks the servers every few seconds what moved, writes it down a file a day, and acts where an account has used
- * most or all of its month's data.
+ * Polls the servers for usage, stores it, and warns or closes accounts that near their monthly
+ * limit.
  */
 import { messageOf, type Millis } from "../../core/index.ts";
 import type { AccountRow } from "../store/account-row.ts";
@@ -19,7 +19,7 @@ export interface MeterDeps {
   write(state: UsageState): Promise<void>;
   stats(): Promise<readonly ServerStats[]>;
   send(mail: Mail): Promise<void>;
-  /** Tells programs that listen on the system account. */
+  /** Publishes an event in the system account. */
   announce(account: string, body: object): void;
 }
 
@@ -33,7 +33,7 @@ export class UsageMeter {
   readonly #usage: Usage;
   #timer: NodeJS.Timeout | null = null;
   #asking: Promise<void> | null = null;
-  /** The month in which accounts were judged last. */
+  /** The month of the last check of the accounts. */
   #judged = "";
   #round = 0;
   /** By account: the round of the next attempt to mail it, and the pause before that round. */
@@ -54,7 +54,7 @@ export class UsageMeter {
     }, EVERY);
   }
 
-  /** Asks once more, so that nothing of this process's own hub is lost. */
+  /** Polls once more, because the totals of a hub in this process end with it. */
   async stop(): Promise<void> {
     if (this.#timer !== null) clearTimeout(this.#timer);
     this.#timer = null;
@@ -83,7 +83,7 @@ export class UsageMeter {
   async #judgeAll(): Promise<boolean> {
     const month = monthOf(this.#deps.now());
     const { book } = this.#deps;
-    // With a new month, those that the last one closed have used nothing yet.
+    // In a new month, accounts that were closed have no usage yet, and must be opened again.
     const rows = month === this.#judged ? [] : [...book.rows()].filter((row) => row.blocked !== "");
     const accounts = new Set([...rows.map((row) => row.account), ...this.#usage.accounts()]);
     this.#judged = month;

@@ -1,6 +1,6 @@
 /**
- * What accounts use, from the totals that servers count since their start. Only what a total has grown by counts, so
- * nothing is counted twice when this service starts again, and nothing is lost while a server lives on.
+ * Computes usage from the servers' running totals. Only increases count, so a restart of the
+ * service counts nothing twice, and loses nothing while the server keeps running.
  */
 import type { Millis } from "../../core/index.ts";
 import type { ServerStats } from "../hub/hub-link.ts";
@@ -15,7 +15,7 @@ export interface Used {
 
 type ByAccount<T> = Readonly<Record<string, T>>;
 
-/** What is written down: a day, and all that goes on from it. */
+/** The stored state: one day, and everything needed to continue from it. */
 export interface UsageState {
   /** `2026-12-17`, in UTC. */
   readonly day: string;
@@ -24,11 +24,11 @@ export interface UsageState {
   readonly month: ByAccount<Used>;
   /** Totals of messages and bytes that servers gave last. */
   readonly servers: Readonly<Record<string, ByAccount<readonly [number, number]>>>;
-  /** Per cent of the month's data that the account was told of. */
+  /** The highest threshold, in per cent, that each account was warned of. */
   readonly told: ByAccount<number>;
   /** Accounts whose warning mail has not been sent yet. */
   readonly unsent?: readonly string[];
-  /** Days in a row on which servers did not answer; those of whom nothing is said did. */
+  /** Consecutive days on which a server did not answer. Servers that answered are not listed. */
   readonly missed?: Readonly<Record<string, number>>;
 }
 
@@ -55,7 +55,7 @@ export class Usage {
   readonly #missed = new Map<string, number>();
   /** Connections and leaf nodes as of the last answers. */
   #live = new Map<string, Pick<Used, "connections" | "leafnodes">>();
-  /** Accounts that are older than this service: what servers have counted of them is not its business. */
+  /** Accounts that existed before this service. Their earlier traffic is not charged. */
   #older: ReadonlySet<string>;
 
   constructor(state: UsageState | null, now: Millis, older: ReadonlySet<string> = new Set()) {
@@ -72,7 +72,7 @@ export class Usage {
     for (const entry of Object.entries(state.missed ?? {})) this.#missed.set(...entry);
   }
 
-  /** Adds what the servers' totals have grown by; whether anything has. */
+  /** Adds the increases of the servers' totals. Returns whether anything changed. */
   take(stats: readonly ServerStats[], now: Millis): boolean {
     let changed = this.#turnDay(now);
     if (changed && stats.length > 0) this.#forgetGone(new Set(stats.map(({ server }) => server)));
@@ -91,7 +91,7 @@ export class Usage {
         const isKnown = totals.has(account) || messages + bytes === 0;
         if (messages === oldMessages && bytes === oldBytes && isKnown) continue;
         totals.set(account, [messages, bytes]);
-        // A total that has shrunk began anew.
+        // A total that has decreased was reset.
         const grown = (total: number, old: number): number => (total >= old ? total - old : total);
         this.#add(account, grown(messages, oldMessages), grown(bytes, oldBytes));
         changed = true;
@@ -121,8 +121,8 @@ export class Usage {
   }
 
   /**
-   * Whether an account has to be told that it reached this part of its data, 0 for none worth telling. With a larger
-   * plan it is at less again, and told anew.
+   * Records the threshold that an account has reached (0 for none), and returns whether it needs a
+   * warning. A larger plan lowers the threshold, so the account is warned again later.
    */
   tell(account: string, percent: number): boolean {
     const before = this.#told.get(account) ?? 0;
@@ -171,7 +171,7 @@ export class Usage {
     return changed;
   }
 
-  /** Every start of a server has an id of its own: their totals must not pile up. */
+  /** A server has a new id after each start, so the totals of old ids must be dropped. */
   #forgetGone(there: ReadonlySet<string>): void {
     for (const server of this.#servers.keys()) {
       const days = there.has(server) ? 0 : (this.#missed.get(server) ?? 0) + 1;

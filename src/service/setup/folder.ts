@@ -29,7 +29,7 @@ export interface ServiceFolder {
   /** The hub's options. */
   readonly hub: LoadedOptions;
   readonly service: ServiceOptions;
-  /** What users are told; no slash at its end. */
+  /** The URL that users see, without a trailing slash. */
   readonly publicUrl: string;
   readonly operatorJwt: string;
   readonly operator: OperatorClaims;
@@ -101,7 +101,7 @@ export function seedFiles(dir: string, crypto: Crypto): ReadonlyMap<string, stri
   );
 }
 
-/** The newest signing key of the operator whose seed is here; its own key may be anywhere else. */
+/** The operator's newest signing key whose seed is in the folder. */
 function findSigner(dir: string, operator: OperatorClaims, crypto: Crypto): Signer {
   const files = seedFiles(dir, crypto);
   for (const key of operator.signingKeys.toReversed()) {

@@ -1,4 +1,4 @@
-/** The text of a new `service.conf`: the one file that people edit, so it says what its parts are for. */
+/** Writes the text of a new `service.conf`, with comments for the operator who will edit it. */
 import { isAbsolute, resolve } from "node:path";
 import { completeLimits, grantsStorage, type Plan } from "../plans/plan.ts";
 import type { InitOptions } from "./init.ts";

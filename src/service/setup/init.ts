@@ -1,6 +1,6 @@
 /**
- * A new service's folder: an operator with a signing key, a system account with a user, and a configuration to edit.
- * All of it or nothing is there in the end.
+ * Creates a service folder: an operator with a signing key, a system account with a user, and a
+ * configuration. A failure leaves nothing behind.
  */
 import { chmodSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
@@ -89,7 +89,7 @@ function checkCertificate({ cert, key }: NonNullable<InitOptions["tls"]>): void 
   }
 }
 
-/** The topmost folder on the way that is not there yet; null if all are. */
+/** The topmost directory of the path that does not exist; null if the path exists. */
 function firstMissing(path: string): string | null {
   if (existsSync(path)) return null;
   return firstMissing(dirname(path)) ?? path;
@@ -121,7 +121,7 @@ function writeFolder(
   const { name, host, nats, http, publicUrl, tls } = options;
   const secure = tls !== null;
   const base = publicUrl ?? `${secure ? "https" : "http"}://${hostInUrl(host)}:${http}`;
-  // Nobody can connect to "all addresses": then people are sent where the account service is.
+  // A wildcard address cannot be dialled, so users get the host of the account service.
   const toldHost = ["0.0.0.0", "::"].includes(host) ? new URL(base).hostname : host;
   const accountServerUrl = `${base.replace(/\/+$/, "")}/jwt/v1`;
   const iat = Math.floor(crypto.now() / 1000);

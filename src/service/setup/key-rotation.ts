@@ -1,4 +1,4 @@
-/** A new signing key for a service. The operator's own key says so, and is needed for nothing else. */
+/** Adds or retires signing keys. This is the only use of the operator's own key after `init`. */
 import { readFileSync, rmSync } from "node:fs";
 import { join, resolve } from "node:path";
 import {

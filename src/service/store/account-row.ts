@@ -1,6 +1,6 @@
 /**
- * What the service knows of an account beside its token, and the records by which that changes. A record holds
- * the whole row that results, so that reading a journal twice does no harm.
+ * The stored facts about an account, and the journal records that change them. A record holds the
+ * whole resulting row, so replaying a journal twice is harmless.
  */
 import { readStruct, string, struct, uint } from "../../core/bytes/json-struct.ts";
 
@@ -8,7 +8,7 @@ import { readStruct, string, struct, uint } from "../../core/bytes/json-struct.t
 interface PendingPlan {
   readonly plan: string;
   readonly email: string;
-  /** SHA-256 of the token in the mail: the token itself is known to the mail alone. */
+  /** SHA-256 of the secret in the mail. The secret itself is not stored. */
   readonly token: string;
   /** Unix seconds. */
   readonly expires: number;
@@ -24,11 +24,11 @@ export interface AccountRow {
   readonly email: string;
   /** `iat` of the last self-signed token that was taken: older ones are replays. */
   readonly postedAt: number;
-  /** `iat` of our own token that first held what was posted last. */
+  /** `iat` of our first token with the claims that were posted last. */
   readonly takenAt: number;
   /** `iat` of the token that is served. It never goes back. */
   readonly signedAt: number;
-  /** What the served token was made with: signing key and limits. Another one means: sign anew. */
+  /** A hash of the signing key and limits of the served token. A mismatch means: sign it again. */
   readonly mark: string;
   readonly state: (typeof STATES)[number];
   /** `2026-12`: closed until that month ends, because its data is used up. */
@@ -68,7 +68,7 @@ const SAVED = struct("account", {
   reason: string,
 });
 
-/** A row as a backup has it, without what was pending; a text says why it is none. */
+/** Reads a row of a backup, without a pending plan. Returns an error text if it is invalid. */
 export function readSavedRow(json: string): AccountRow | string {
   const read = readStruct(json, SAVED);
   if (!read.ok) return read.error;

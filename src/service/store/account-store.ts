@@ -1,10 +1,8 @@
 /**
- * The accounts on a disk: a journal of all changes, a file with the token of each account, and an index that
- * says which part of the journal the files already hold.
- *
- * A change counts once its record is in the journal and on the disk; only then is it seen, here and by those who
- * asked for it. Files and index follow later, and a start after a crash makes them anew from the journal. Changes
- * that wait for the disk at the same time share one write.
+ * Stores accounts as a journal of all changes, a token file per account, and an index that says how
+ * much of the journal the files reflect. A change becomes visible once its record is synced to the
+ * journal. Files and index follow later, and are rebuilt from the journal after a crash. Concurrent
+ * changes share one write.
  */
 import { messageOf, type Millis } from "../../core/index.ts";
 import type { AccountRow, JournalRecord } from "./account-row.ts";
@@ -17,7 +15,7 @@ export type ServiceLog = (level: "notice" | "warn" | "error" | "debug", text: st
 export interface StoreDeps {
   readonly disk: ServiceDisk;
   readonly log: ServiceLog;
-  /** The journal may grow by so much before a new index is written. */
+  /** A new index is written after the journal has grown by this many bytes. */
   readonly checkpointBytes?: number;
 }
 
@@ -27,15 +25,15 @@ interface Waiting {
   readonly reject: (error: Error) => void;
 }
 
-/** Changes that share one write at most. */
+/** The maximum number of changes in one write. */
 const MAX_BATCH = 256;
 const FILES_AT_ONCE = 8;
 const CHECKPOINT_BYTES = 16 * 1024 * 1024;
-/** Files that an index waits for go to the disk so many at a time, and then others have it for themselves. */
+/** Token files are synced in batches of this size, so that journal writes can run in between. */
 const SYNCS_AT_ONCE = 32;
 const SYNCS_REST: Millis = 40;
 
-/** A change that could not be written: nothing of it counts. */
+/** A change could not be written, and has no effect. */
 export class StoreError extends Error {}
 
 export class AccountStore {
@@ -44,14 +42,14 @@ export class AccountStore {
   readonly #checkpointBytes: number;
   readonly #rows: Map<string, AccountRow>;
   readonly #interned = new Interned();
-  /** Bytes of the journal that count. */
+  /** The length of the valid part of the journal. */
   #length: number;
-  /** Behind them there may be the rest of a write that failed. */
+  /** A failed write may have left bytes after the valid part. */
   #torn = false;
   #indexed: number;
   readonly #waiting: Waiting[] = [];
   #writing: Promise<void> | null = null;
-  /** Tokens whose file is not written yet; null: the file has to go. */
+  /** Tokens whose file is not written yet; null if the file must be removed. */
   readonly #unwritten = new Map<string, string | null>();
   #filing: Promise<boolean> | null = null;
   /** Accounts whose files may still be lost in a crash. */
@@ -68,7 +66,7 @@ export class AccountStore {
     this.#indexed = length;
   }
 
-  /** Reads what is there, and mends what a crash left. */
+  /** Reads the store, and repairs what a crash left. */
   static async open(deps: StoreDeps): Promise<AccountStore> {
     const { disk, log } = deps;
     const index = decodeIndex(await disk.readIndex());
@@ -76,7 +74,7 @@ export class AccountStore {
     const known = index === null || index === "damaged" ? EMPTY_INDEX() : index;
     const { rows } = known;
     const size = await disk.journalLength();
-    // The operator may take away a journal that has grown long: the index knows all that it held.
+    // The operator may remove a long journal, because the index has all of its state.
     const isNew = size < known.offset;
     const offset = isNew ? size : known.offset;
     const tail = await disk.readJournal(offset);
@@ -122,7 +120,7 @@ export class AccountStore {
     return recent === undefined ? this.#disk.readAccount(account) : recent;
   }
 
-  /** Accounts that have a file but no row: somebody copied them here. */
+  /** Accounts that have a file but no row, because the file was copied into the store. */
   async strangers(): Promise<readonly string[]> {
     return (await this.#disk.listAccounts()).filter((account) => !this.#rows.has(account));
   }
@@ -157,7 +155,7 @@ export class AccountStore {
   }
 
   async #write(): Promise<void> {
-    // Those who ask in this turn of the event loop share the first write as well.
+    // Changes from this turn of the event loop join the first write.
     await Promise.resolve();
     while (this.#waiting.length > 0) {
       const batch = this.#waiting.splice(0, MAX_BATCH);
@@ -171,7 +169,8 @@ export class AccountStore {
       }
       this.#checkpointIfLong();
     }
-    // In the same turn as the last look at the queue: whoever comes now starts anew.
+    // Reset in the same turn as the last check of the queue, so that the next change starts a new
+    // run.
     this.#writing = null;
   }
 
@@ -181,7 +180,7 @@ export class AccountStore {
     void this.#tryCheckpoint();
   }
 
-  /** Without it nothing is lost: the next start takes longer, as it reads more of the journal. */
+  /** A missing index loses nothing. The next start only reads more of the journal. */
   async #tryCheckpoint(): Promise<void> {
     try {
       await this.checkpoint();
@@ -242,7 +241,7 @@ export class AccountStore {
 
   async #checkpoint(): Promise<void> {
     const length = this.#length;
-    // Rows never change, they are replaced: a copy of the list is a picture of this moment.
+    // Rows are immutable, so a copy of the list is a snapshot.
     const rows = [...this.#rows.values()];
     if (!(await this.#settleFiles())) throw new Error("some tokens could not be written");
     const unsynced = this.#unsynced;

@@ -1,6 +1,6 @@
 /**
- * Backups of a service while it runs. The journal is copied last and only grows, so whatever the other copies missed
- * stands in it, and the next start on the copy puts it right.
+ * Backs up a running service. The journal only grows and is copied last, so it has every change
+ * that the other copies missed, and the first start on the copy applies them.
  */
 import {
   chmodSync,
@@ -32,7 +32,7 @@ export function copyService(from: string, to: string, crypto: Crypto): void {
   }
   const inStore = (name: string): string => relative(root, join(store, name));
   const first = [FILES.config, FILES.operator, FILES.creds, FILES.keys, inStore("index")];
-  // Mails hold secrets that are in use, and the hub is told of all accounts anyway.
+  // Mails are left out because they contain live secrets. The hub gets its tokens from the service.
   for (const name of [...first, inStore("accounts"), inStore("usage"), inStore("journal")]) {
     copy(join(root, name), join(target, name));
   }

@@ -1,10 +1,10 @@
 /**
- * What the store asks of a disk. Node's is in `node-disk.ts`; tests have one in memory that crashes at every
- * step. Each call may reject; the message goes into the log.
+ * The disk operations that the store needs. `node-disk.ts` implements them, and tests have a memory
+ * version that can crash at every step. The message of a rejection is logged.
  */
 export interface ServiceDisk {
   readIndex(): Promise<Uint8Array | null>;
-  /** The new index or the old one, also after a crash; on the disk when this resolves. */
+  /** Replaces the index atomically, and resolves when it is on the disk. */
   writeIndex(parts: AsyncIterable<Uint8Array>): Promise<void>;
   journalLength(): Promise<number>;
   /** What follows this byte. */

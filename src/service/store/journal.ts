@@ -1,6 +1,6 @@
 /**
- * The form of the journal: a line for each write, `<crc32c> <JSON list of records>`. What one write holds is
- * there as a whole or not at all, so only the last line can be torn.
+ * The journal's format: one line per write, `<crc32c> <JSON list of records>`. A crash can tear
+ * only the last line.
  */
 import { crc32c } from "../../core/bytes/crc32c.ts";
 import type { JournalRecord } from "./account-row.ts";
@@ -20,11 +20,11 @@ export interface JournalPart {
   readonly records: readonly JournalRecord[];
   /** Bytes up to the end of the last whole line. */
   readonly length: number;
-  /** A line that is whole but damaged, with whole ones behind it: no crash does that. */
+  /** A damaged line is followed by valid ones, which a crash cannot cause. */
   readonly damagedAt: number | null;
 }
 
-/** Reads what follows a known good place; the rest after the last good line is what a crash left. */
+/** Reads from a known good offset. Bytes after the last valid line are left from a crash. */
 export function decodeJournal(bytes: Uint8Array): JournalPart {
   const records: JournalRecord[] = [];
   let length = 0;
@@ -48,6 +48,6 @@ function decodeLine(line: Uint8Array): readonly JournalRecord[] | null {
   const text = Buffer.from(line.buffer, line.byteOffset, line.length);
   const json = text.subarray(9);
   if (text.length < 10 || text.toString("latin1", 0, 9) !== `${checksum(json)} `) return null;
-  // What carries its checksum was written by `encodeBatch`.
+  // A line with a valid checksum was written by `encodeBatch`.
   return JSON.parse(json.toString()) as JournalRecord[];
 }

@@ -23,7 +23,7 @@ import { hasCode, syncDirectory } from "./durable-files.ts";
 
 const SUFFIX = ".jwt";
 const MODE = 0o600;
-/** Of the four threads of the pool: whoever waits for the journal must find one free. */
+/** Leaves threads of Node's pool of four free for syncs of the journal. */
 const SYNCS_AT_ONCE = 2;
 
 /** Where a store keeps a token of each account. */

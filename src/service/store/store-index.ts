@@ -1,21 +1,21 @@
 /**
- * The index of a store: all rows as they were when the journal had a certain length. It only saves time: a store
- * whose index is missing or damaged reads its whole journal.
+ * The index has all rows as of a certain journal length. It only speeds up the start: without a
+ * valid index, the store reads its whole journal.
  */
 import { crc32c } from "../../core/bytes/crc32c.ts";
 import type { AccountRow } from "./account-row.ts";
 
 export interface StoreIndex {
   readonly rows: Map<string, AccountRow>;
-  /** Where the journal goes on. */
+  /** The journal offset at which replay continues. */
   readonly offset: number;
 }
 
-/** Rows written in one go, so that nobody who asks is held up. */
+/** Rows per write, small enough not to delay requests. */
 const ROWS_AT_ONCE = 100;
 const NEWLINE = 0x0a;
 
-/** `{"offset":N}`, a row a line, and the checksum of all that: in parts, as the whole is larger than what it tells of. */
+/** Yields `{"offset":N}`, one row per line, and a checksum, in parts to limit memory use. */
 export async function* encodeIndex(
   rows: readonly AccountRow[],
   offset: number,
@@ -39,7 +39,7 @@ export function decodeIndex(bytes: Uint8Array | null): StoreIndex | "damaged" | 
   const sum = textOf(bytes, end, bytes.length - 1);
   if (end === 0 || sum !== String(crc32c(bytes, 0, end, 0) >>> 0)) return "damaged";
   const first = bytes.indexOf(NEWLINE);
-  // What carries its checksum was written by `encodeIndex`.
+  // An index with a valid checksum was written by `encodeIndex`.
   const { offset } = JSON.parse(textOf(bytes, 0, first)) as { offset: number };
   const rows = new Map<string, AccountRow>();
   const interned = new Interned();
@@ -56,7 +56,7 @@ function textOf(bytes: Uint8Array, start: number, end: number): string {
   return Buffer.from(bytes.buffer, bytes.byteOffset + start, end - start).toString();
 }
 
-/** Keeps one copy of texts that a hundred thousand rows have in common. */
+/** Interns the strings that many rows share. */
 export class Interned {
   readonly #texts = new Map<string, string>();
 
