@@ -22,13 +22,15 @@ import { deepEqual, equal, ok } from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { createRequire } from "node:module";
 import { promisify } from "node:util";
-import * as client from "${CLIENT}";
-import * as imported from "frond";
 import { initService, startService } from "frond/service";
 
-for (const { startServer } of [imported, createRequire(import.meta.url)("frond")]) {
+// Since 3.5 the client has one build for import and one for require.
+for (const load of [(name) => import(name), createRequire(import.meta.url)]) {
+  const [{ startServer }, client] = await Promise.all([load("frond"), load("${CLIENT}")]);
   const hub = await startServer({ leafnodes: { port: -1 } });
   const leaf = await startServer({ leafnodes: { remotes: [{ url: hub.leafUrl }] } });
+  // The first time, the program has not made a connection of its own yet.
+  await (await hub.connect()).close();
   const responder = await client.connect({ servers: hub.clientUrl });
   responder.subscribe("q", { callback: (_, message) => message.respond("42") });
   responder.subscribe("silent");

@@ -3,8 +3,6 @@
  *
  * The client comes from `@nats-io/transport-node`, which pins its own `nats-core`: a second
  * dependency on `nats-core` could resolve to another copy, with other types and error classes.
- * The client takes transports from one factory per process, on which the program's other
- * connections depend. The factory therefore stays, and its result is replaced for our connection.
  */
 import {
   NatsConnectionImpl,
@@ -48,30 +46,7 @@ export async function connectInProcess(
   });
   const handler = new ProtocolHandler(connection.options, connection);
   let transport: InProcessTransport | undefined;
-  Object.defineProperty(handler, "transport", {
-    get: () => transport,
-    set() {
-      transport = new InProcessTransport(server);
-    },
-  });
-  // `prepare` is where nats-core asks for a transport; it and `pongs` are private in the types.
-  const hook = handler as unknown as { prepare: () => unknown; readonly pongs: unknown[] };
-  const prepare = hook.prepare.bind(handler);
-  hook.prepare = () => {
-    const { length } = hook.pongs;
-    try {
-      return prepare();
-    } catch {
-      // The program has used no transport yet, and has none afterwards.
-      hook.pongs.splice(0, hook.pongs.length - length);
-      setTransportFactory({ factory: () => new InProcessTransport(server) });
-      try {
-        return prepare();
-      } finally {
-        setTransportFactory({});
-      }
-    }
-  };
+  useTransport(handler, () => (transport = new InProcessTransport(server)));
   // Over a socket the client would keep in memory whatever the program publishes.
   const publish = handler.publish.bind(handler);
   handler.publish = (subject, payload, publishOptions) => {
@@ -83,6 +58,41 @@ export async function connectInProcess(
   await handler.dialLoop();
   connection.protocol = handler;
   return connection as NatsConnection;
+}
+
+/** Makes one connection use `factory`, and leaves the process-wide factory as it is. */
+function useTransport(handler: ProtocolHandler, factory: () => Transport): void {
+  // Since 3.5, each connection has its own copy of the factory.
+  if (Object.hasOwn(handler, "transportFactory")) {
+    Object.assign(handler, { transportFactory: { factory } });
+    return;
+  }
+  // Older clients ask the process-wide factory in `prepare`, so its result is replaced.
+  let transport: Transport | undefined;
+  Object.defineProperty(handler, "transport", {
+    get: () => transport,
+    set() {
+      transport = factory();
+    },
+  });
+  // `prepare` and `pongs` are private in the types.
+  const hook = handler as unknown as { prepare: () => unknown; readonly pongs: unknown[] };
+  const prepare = hook.prepare.bind(handler);
+  hook.prepare = () => {
+    const { length } = hook.pongs;
+    try {
+      return prepare();
+    } catch {
+      // The program has set no factory yet, and has none afterwards.
+      hook.pongs.splice(0, hook.pongs.length - length);
+      setTransportFactory({ factory });
+      try {
+        return prepare();
+      } finally {
+        setTransportFactory({});
+      }
+    }
+  };
 }
 
 /** What the client has not taken yet: beyond this the server keeps it, where `max_pending` bounds it and producers wait. */
