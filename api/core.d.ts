@@ -12,17 +12,25 @@ interface TransformFault {
     readonly fault: string;
 }
 
-/** `orders.$2.{{wildcard(1)}}` -> `orders.*.*`: the subjects a strict transform's result can have. */
+/**
+ * `orders.$2.{{wildcard(1)}}` -> `orders.*.*`: the subjects a strict transform's result can have.
+ */
 declare function destinationPattern(destination: string): string;
 /** `a.*.b.*` -> `a.$1.b.$2`. */
 declare function numberWildcards(subject: string): string;
 
-/** The CRC-32C of `bytes[start, end)`; `seed` is the result for the bytes before. The result is signed. */
+/**
+ * The CRC-32C of `bytes[start, end)`; `seed` is the result for the bytes before. The result is
+ * signed.
+ */
 declare function crc32c(bytes: Uint8Array, start: number, end: number, seed: number): number;
-/** As S2 stores it: rotated and shifted by a constant. Unsigned. */
+/** Masks a CRC as S2 stores it: rotated, plus a constant. The result is unsigned. */
 declare function maskedCrc(crc: number): number;
 
-/** The matchers' tables: used within one call only, so one workspace serves all encoders of a thread. */
+/**
+ * The matchers' tables: used within one call only, so one workspace serves all encoders of a
+ * thread.
+ */
 declare class S2Workspace {
     #private;
     readonly fast: Int32Array;
@@ -35,8 +43,8 @@ declare class S2Encoder {
     mode: CompressionMode;
     constructor(mode: CompressionMode, workspace: S2Workspace);
     /**
-     * Appends to `pieces` what must be sent, in order, for `frames`. Some pieces may be (parts of) the frames
-     * themselves: those must stay as they are until they are sent.
+     * Encodes `frames` and appends the output buffers to `pieces`. Some buffers may be views of the
+     * frames, so the frames must not change until they are sent.
      */
     encode(frames: readonly Uint8Array[], pieces: Uint8Array[]): void;
 }
@@ -82,6 +90,3 @@ declare function utf8ToLatin1(text: string): string;
 declare function latin1ToUtf8(text: string): string;
 
 export { S2Decoder, S2Encoder, S2Workspace, SubjectTransform, collide, compileTransform, crc32c, destinationPattern, goQuote, hasWildcard, isSubset, isValidLiteral, isValidSubject, latin1, latin1Bytes, latin1ToUtf8, maskedCrc, numberWildcards, utf8Bytes, utf8ToLatin1 };
-export type {
-  ,
-};

@@ -63,7 +63,8 @@ function withTypesApart(/** @type {string} */ code, /** @type {string[]} */ valu
   const names = lists.flatMap(([, list = ""]) => list.split(", ")).toSorted();
   const types = names.filter((name) => !values.includes(name));
   const rest = lists.reduce((text, [list]) => text.replace(list, ""), code);
-  return `${rest}export { ${values.join(", ")} };\nexport type {\n  ${types.join(",\n  ")},\n};\n`;
+  const typeList = types.length === 0 ? "" : `export type {\n  ${types.join(",\n  ")},\n};\n`;
+  return `${rest}export { ${values.join(", ")} };\n${typeList}`;
 }
 
 const isCheck = process.argv.includes("--check");
