@@ -68,7 +68,9 @@ export class Log {
     }
     this.#batchAfter = state.lastSeq;
     this.#queue = new WriteQueue({ ...options, beforeSync: () => this.#writeMark() });
-    this.#queue.adopt(this.index.segments, state.lastSeq);
+    // The last sequence may be known only from the mark or a torn frame until it is written again.
+    const writtenSeq = isIncomplete ? this.index.previous(state.lastSeq) : state.lastSeq;
+    this.#queue.adopt(this.index.segments, writtenSeq);
     const active = this.index.segments.at(-1) ?? this.#addSegment(1);
     this.#encoder = new Encoder(active, state.codec, !disk.isVolatile);
     this.#reader = new Reader(this.#readBytes, state.codec, !disk.isVolatile);

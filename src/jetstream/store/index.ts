@@ -1,5 +1,5 @@
 /** Storage for streams and consumers. */
 export type * from "./message-store.ts";
 export { MessageView } from "./message-view.ts";
-export { ROOT, StreamCatalog, streamFolder } from "./stream-catalog.ts";
 export { MAX_SUBJECT_BYTES } from "./message-record.ts";
+export { ROOT, StreamCatalog } from "./stream-catalog.ts";

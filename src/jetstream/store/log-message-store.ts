@@ -158,6 +158,12 @@ export class LogMessageStore extends StoredAsset implements api.MessageStore {
     this.log.skipTo(lastSeq);
   }
 
+  setLastTime({ time, nanos }: api.Timestamp): void {
+    this.#lastTime = time;
+    this.#lastNanos = nanos;
+    this.#saveLastTime();
+  }
+
   atomically(work: () => void): void {
     this.log.atomically(work);
   }

@@ -89,6 +89,10 @@ export interface MessageStore extends Durable {
   store(message: MessageView): number;
   /** Raises `lastSeq` without a message: `first_seq`, gaps in a mirror, no interest. */
   skipTo(lastSeq: number): void;
+  /** Overrides `lastTime`, for a copy of a stream whose last message is gone. */
+  setLastTime(timestamp: Timestamp): void;
+  /** Turns a draft into a stream. Call it after the draft's content is synced. */
+  finishDraft(): void;
   /** After a crash, either all messages stored by `work` exist or none of them does. */
   atomically(work: () => void): void;
   /** Messages up to this sequence may be acknowledged. See `whenCommitted`. */
@@ -184,6 +188,8 @@ export interface StreamStorage {
   recover(account: string): Recovered<MessageStore>[];
   /** Creates an empty stream. Use `whenCommitted` to learn whether it reached the disk. */
   create(account: string, name: string, kind: StorageKind, meta: string): MessageStore;
+  /** Like `create`, but recovery deletes the stream unless `finishDraft` was called. */
+  createDraft(account: string, name: string, kind: StorageKind, meta: string): MessageStore;
   /** Writes and syncs everything, and closes all stores. */
   close(done: () => void): void;
 }

@@ -7,6 +7,7 @@ import type { Durable, Recovered } from "./message-store.ts";
 /** Damage to one frame must not lose a stream's configuration, so two notes hold it. */
 const META_NOTES = ["meta", "meta-copy"] as const;
 const NAME_NOTES = ["name", "name-copy"] as const;
+const DRAFT_NOTE = "draft";
 const TRASH_PREFIX = "deleted.";
 
 /** What all stores of one server share. */
@@ -56,12 +57,17 @@ export abstract class StoredAsset implements Durable {
     return this.meta === "" ? "" : this.#readTwice(NAME_NOTES);
   }
 
-  /** Whether the store has never held a record. */
-  get isBlank(): boolean {
-    return this.log.lastSeq === 0;
+  /** Whether the creation of the store was interrupted. */
+  get isUnfinished(): boolean {
+    return this.log.getNote(DRAFT_NOTE) !== null || (this.log.lastSeq === 0 && this.meta === "");
   }
 
-  initialize(name: string, meta: string): void {
+  finishDraft(): void {
+    this.log.setNote(DRAFT_NOTE, null);
+  }
+
+  initialize(name: string, meta: string, isDraft = false): void {
+    if (isDraft) this.log.setNote(DRAFT_NOTE, "1");
     for (const key of NAME_NOTES) this.log.setNote(key, name);
     this.saveMeta(meta);
   }
@@ -146,8 +152,8 @@ export function recoverAssets<Store extends StoredAsset>(
     };
     try {
       const store = open(folder, name);
-      if (folderName(store.name) === entry) found.push({ name: store.name, store });
-      else if (store.isBlank && store.meta === "") store.destroy();
+      if (store.isUnfinished) store.destroy();
+      else if (folderName(store.name) === entry) found.push({ name: store.name, store });
       else {
         store.retire();
         offline(`the metadata in ${disk.describe(folder)} is damaged or belongs to another name`);

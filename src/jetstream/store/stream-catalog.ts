@@ -20,11 +20,8 @@ export interface CatalogOptions {
   readonly segmentBytes?: number;
 }
 
-export const streamFolder = (account: string, name: string): string =>
-  `${STREAMS}/${folderName(account)}/${folderName(name)}`;
-
 export class StreamCatalog implements StreamStorage {
-  readonly context: StoreContext;
+  readonly #context: StoreContext;
   readonly #options: CatalogOptions;
   readonly #stores = new Map<string, LogMessageStore>();
   #workspace: S2Workspace | null = null;
@@ -34,7 +31,7 @@ export class StreamCatalog implements StreamStorage {
   constructor(options: CatalogOptions) {
     const { host } = options;
     this.#options = options;
-    this.context = {
+    this.#context = {
       host,
       syncInterval: options.syncInterval ?? 120_000,
       hashKey: hashKey(Uint8Array.from({ length: HASH_KEY_BYTES }, () => host.random() * 256)),
@@ -60,26 +57,32 @@ export class StreamCatalog implements StreamStorage {
     const { disk } = this.#options;
     if (!disk) return [];
     const parent = `${STREAMS}/${folderName(account)}`;
-    return recoverAssets(this.context, disk, parent, (folder, name) =>
-      this.open(folder, account, name, "file"),
+    return recoverAssets(this.#context, disk, parent, (folder, name) =>
+      this.#open(folder, account, name, "file"),
     );
   }
 
   create(account: string, name: string, kind: StorageKind, meta: string): LogMessageStore {
-    const store = this.openEmpty(streamFolder(account, name), account, name, kind);
+    const store = this.#openEmpty(account, name, kind);
     store.initialize(name, meta);
     return store;
   }
 
-  /** Deletes what is in the folder, and opens a store there that has no metadata yet. */
-  openEmpty(folder: string, account: string, name: string, kind: StorageKind): LogMessageStore {
-    const { disk } = this.#options;
-    this.#stores.get(folder)?.destroy();
-    if (disk && disk.list(folder).length > 0) discardFolder(this.context, disk, folder);
-    return this.open(folder, account, name, kind);
+  createDraft(account: string, name: string, kind: StorageKind, meta: string): LogMessageStore {
+    const store = this.#openEmpty(account, name, kind);
+    store.initialize(name, meta, true);
+    return store;
   }
 
-  open(folder: string, account: string, name: string, kind: StorageKind): LogMessageStore {
+  #openEmpty(account: string, name: string, kind: StorageKind): LogMessageStore {
+    const { disk } = this.#options;
+    const folder = `${STREAMS}/${folderName(account)}/${folderName(name)}`;
+    this.#stores.get(folder)?.destroy();
+    if (disk && disk.list(folder).length > 0) discardFolder(this.#context, disk, folder);
+    return this.#open(folder, account, name, kind);
+  }
+
+  #open(folder: string, account: string, name: string, kind: StorageKind): LogMessageStore {
     const known = this.#stores.get(folder);
     if (known !== undefined) return known;
     const disk = kind === "file" ? this.#options.disk : null;
@@ -90,13 +93,13 @@ export class StreamCatalog implements StreamStorage {
       label: `stream '${account} > ${name}'`,
       released: () => this.#stores.delete(folder),
     };
-    const store = new LogMessageStore(this.context, place, kind, this.#options.segmentBytes);
+    const store = new LogMessageStore(this.#context, place, kind, this.#options.segmentBytes);
     this.#stores.set(folder, store);
     return store;
   }
 
   close(done: () => void): void {
-    const { host, busy } = this.context;
+    const { host, busy } = this.#context;
     const allStarted = busy();
     this.#whenIdle.push(done);
     for (const store of this.#stores.values()) {

@@ -4,7 +4,7 @@
  */
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
-import type { Latin1 } from "../../../src/core/index.ts";
+import { messageOf, type Latin1 } from "../../../src/core/index.ts";
 import { StreamCatalog } from "../../../src/jetstream/store/index.ts";
 import type { ConsumerStore, MessageStore } from "../../../src/jetstream/store/index.ts";
 import { SimulatedDisk, type Cipher } from "../../../src/storage/index.ts";
@@ -214,7 +214,7 @@ test("crashes, power failures and a full disk lose nothing that was acknowledged
       for (let i = 0; i < 400; i++) history.step();
       history.restart("power");
     } catch (cause) {
-      throw new Error(`the history with seed ${seed} failed`, { cause });
+      throw new Error(`seed ${seed}: ${messageOf(cause)}`, { cause });
     }
   }
 });
