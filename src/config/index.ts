@@ -39,4 +39,3 @@ export { textOfBytes } from "./language/characters.ts";
 export { parseDuration } from "../core/bytes/duration.ts";
 export { describeOptions } from "./tables/describe.ts";
 export { ConfigPlaces, type PlaceStep } from "./places.ts";
-export { friendlyBytes } from "./reload/show.ts";

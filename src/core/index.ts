@@ -156,3 +156,4 @@ export { encodeBase64 } from "./bytes/base64.ts";
 export { parseDuration } from "./bytes/duration.ts";
 export { isJetStreamAction } from "./subject/jetstream.ts";
 export { TRACE_DEST, TRACE_DISABLED } from "./model/message-trace.ts";
+export { friendlyBytes } from "./bytes/size.ts";

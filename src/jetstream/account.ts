@@ -3,7 +3,7 @@ import { formatDuration, messageOf, rfc3339 } from "../core/index.ts";
 import { advise } from "./advisories.ts";
 import { type JsonObject, omitEmpty } from "./api/json-write.ts";
 import { apiError } from "./errors.ts";
-import type { Bus, Host } from "./host.ts";
+import type { Bus, Closable, Host } from "./host.ts";
 import type { JetStream } from "./jetstream.ts";
 import type { AccountLimits, TieredLimits } from "./options.ts";
 import type { MessageStore, StorageKind } from "./store/index.ts";
@@ -26,6 +26,8 @@ export class JetStreamAccount {
   readonly name: string;
   readonly streams = new Map<string, Stream>();
   readonly offline = new Map<string, OfflineStream>();
+  /** Backups and restores in progress. */
+  readonly transfers = new Set<Closable>();
   readonly usage = new UsageByKind();
   readonly apiStats: ApiStats = { total: 0, errors: 0 };
   #tiers: TieredLimits = new Map();
@@ -126,9 +128,10 @@ export class JetStreamAccount {
   }
 
   /** Starts the stream of a store from `createStore`, which a restore may have filled. */
-  startStream(store: MessageStore): Stream {
+  startStream(store: MessageStore, beforeStart?: (stream: Stream) => void): Stream {
     const stream = this.#open(store);
     this.js.attachFeatures(stream);
+    beforeStart?.(stream);
     stream.start();
     stream.advise("create");
     return stream;
@@ -147,6 +150,7 @@ export class JetStreamAccount {
   }
 
   stop(): void {
+    for (const transfer of this.transfers) transfer.close();
     for (const stream of this.streams.values()) stream.stop();
     this.offline.clear();
   }

@@ -3,6 +3,7 @@ import { ACCOUNT_ROUTES, CLUSTER_ROUTES } from "./api/account-routes.ts";
 import type { ApiRoute } from "./api/call.ts";
 import { STREAM_ROUTES } from "./api/stream-routes.ts";
 import { CONSUMER_ROUTES, recoverConsumers } from "./consumer/index.ts";
+import { BACKUP_ROUTES } from "./migration/routes.ts";
 import { attachSourcing } from "./sourcing/index.ts";
 import type { Stream } from "./stream/stream.ts";
 
@@ -18,6 +19,7 @@ export interface Feature {
 export const FEATURES: readonly Feature[] = [
   { routes: ACCOUNT_ROUTES },
   { routes: STREAM_ROUTES },
+  { routes: BACKUP_ROUTES },
   { routes: CLUSTER_ROUTES },
   { routes: CONSUMER_ROUTES, attach: recoverConsumers },
   { attach: attachSourcing },

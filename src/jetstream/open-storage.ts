@@ -2,6 +2,7 @@
 import type { Millis } from "../core/index.ts";
 import { openDataKey, runSteps } from "../storage/index.ts";
 import type { Disk, Encryption, Steps, StorageError, StorageHost } from "../storage/index.ts";
+import { importForeignStreams } from "./migration/import.ts";
 import { ROOT, StreamCatalog, type StreamStorage } from "./store/index.ts";
 
 export interface StorageOptions {
@@ -25,10 +26,15 @@ export function openStorage(
   options: StorageOptions,
   done: (result: StreamStorage | StorageError) => void,
 ): void {
-  let catalog: StreamCatalog;
+  const { disk, host, encryption = null } = options;
+  let storage: StreamStorage = memoryStorage(host);
   function* open(): Steps {
-    const cipher = yield* openDataKey(options.disk, `${ROOT}/key`, options.encryption ?? null);
-    catalog = new StreamCatalog({ ...options, cipher });
+    const cipher = yield* openDataKey(disk, `${ROOT}/key`, encryption);
+    storage = new StreamCatalog({ ...options, cipher });
+    yield* importForeignStreams(disk, host, storage);
   }
-  runSteps(options.host, open(), (error) => done(error ?? catalog));
+  runSteps(host, open(), (error) => {
+    if (error === null) done(storage);
+    else storage.close(() => done(error));
+  });
 }

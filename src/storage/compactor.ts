@@ -192,6 +192,9 @@ class Copy {
     const scanner = new Scanner(this.#state.disk, this.#state.codec);
     const visitor = { frame: (current: ScannedFrame) => this.#copy(current), damage: () => {} };
     encoder.writeSignature();
+    encoder.control(frame.LAST, this.#olderUpTo, NO_BYTES);
+    const notes = this.#state.disk.isVolatile ? [] : this.#state.notes;
+    for (const [key, value] of notes) encoder.note(this.#olderUpTo, key, value);
     for (const source of this.#sources) {
       const scan = scanner.scan(source, visitor);
       while (scan.next().done !== true) {

@@ -15,7 +15,7 @@ import type { LogIndex } from "./log-index.ts";
 import { LogState, type LogOptions } from "./log-state.ts";
 import { encodeMark, MARK_FILE, readMark } from "./mark.ts";
 import { Reader, RecordView } from "./reader.ts";
-import { recover } from "./recovery.ts";
+import { cutAfter, recover } from "./recovery.ts";
 import { Removals } from "./removals.ts";
 import { isSegmentName, OFFSET, segmentName, type Segment } from "./segment.ts";
 import { runSteps, type Steps } from "./steps.ts";
@@ -264,6 +264,18 @@ export class Log {
   close(done: Completion): void {
     if (this.#isClosed) return done(null);
     runSteps(this.#state.host, this.#close(), (error) => this.abandon(() => done(error)));
+  }
+
+  /**
+   * Closes the log and cuts its files back to the point before the first sequence above `seq`.
+   * Returns the notes, for the log that is opened next. Returns null, and does nothing, if the log
+   * has no such sequence or has writes in flight.
+   */
+  rewind(seq: number): ReadonlyMap<string, string> | null {
+    if (seq >= this.lastSeq || this.#queue.pendingBytes > 0) return null;
+    this.abandon(ignore);
+    cutAfter(this.#state, seq);
+    return this.#state.notes;
   }
 
   /** Stops without writing, and calls back once no disk operation is in flight. */

@@ -3,6 +3,7 @@ import { finish } from "../core/index.ts";
 import { ByteReader, MalformedError, textOf } from "./bytes.ts";
 import * as frame from "./frame.ts";
 import type { LogState } from "./log-state.ts";
+import { MARK_FILE } from "./mark.ts";
 import { eachRange } from "./removals.ts";
 import { Scanner, type Damage, type ScannedFrame, type ScanVisitor } from "./scan.ts";
 import type { Segment } from "./segment.ts";
@@ -35,6 +36,30 @@ export function recover(state: LogState, names: readonly string[], mark: number)
   return true;
 }
 
+/** Truncates the files at the first frame, or damage, that follows the sequence `seq`. */
+export function cutAfter(state: LogState, seq: number): void {
+  const { disk } = state;
+  const mark = state.pathOf(MARK_FILE);
+  if (disk.size(mark) > 0) disk.truncate(mark, 0);
+  const later = state.index.segments.filter(
+    (segment, i, all) => segment.last > seq || i === all.length - 1,
+  );
+  for (const segment of later.slice(1).toReversed()) disk.truncate(segment.path, 0);
+  const [segment] = later;
+  if (segment === undefined) return;
+  let cut = (segment.size = segment.written);
+  let damageStart = Infinity;
+  const visitor: ScanVisitor = {
+    damage: ({ offset }) => void (damageStart = Math.min(damageStart, offset)),
+    frame(current) {
+      if (current.seq > seq) cut = Math.min(cut, damageStart, current.offset);
+      damageStart = Infinity;
+    },
+  };
+  finish(new Scanner(disk, state.codec).scan(segment, visitor));
+  disk.truncate(segment.path, Math.min(cut, damageStart));
+}
+
 /** Applies the frames of one segment. */
 class Replay implements ScanVisitor {
   /** The highest sequence that was lost to damage. */
@@ -64,6 +89,7 @@ class Replay implements ScanVisitor {
     const isRecord = kind === frame.RECORD || kind === frame.MEMBER;
     const isNew = isRecord || kind === frame.ERASED;
     if (this.#damage.length > 0) this.#reportDamage(isNew ? seq - 1 : seq, "is damaged");
+    else if (!this.#hasFrames && kind === frame.LAST) this.#checkGap(seq);
     this.#hasFrames = true;
     if ((isRecord || kind === frame.NOTE) && !current.isEncrypted && state.codec.cipher !== null) {
       this.#segment.isStale = true;
@@ -95,6 +121,16 @@ class Replay implements ScanVisitor {
     return tail !== undefined || !this.#hasFrames || this.#notes.size < state.notes.size;
   }
 
+  /** A segment starts with the last sequence of the one before, which may have lost its end. */
+  #checkGap(seq: number): void {
+    const state = this.#state;
+    const previous = state.index.segments.at(-2);
+    if (previous?.id !== this.#segment.id - 1 || seq <= state.lastSeq) return;
+    const cause = `the end of ${state.disk.describe(previous.path)} did not reach the disk`;
+    state.reportLoss(state.lastSeq + 1, seq, 0, cause);
+    this.missingUpTo = seq;
+  }
+
   #record(current: ScannedFrame): void {
     const { index, options } = this.#state;
     const segment = this.#segment;
@@ -109,7 +145,8 @@ class Replay implements ScanVisitor {
 
   #control({ kind, seq, bytes, start, end }: ScannedFrame): void {
     const body = new ByteReader(bytes, start, end);
-    this.#segment.garbageBytes += frame.HEADER_BYTES + end - start;
+    const isPreamble = this.#segment.count === 0 && (kind === frame.LAST || kind === frame.NOTE);
+    if (!isPreamble) this.#segment.garbageBytes += frame.HEADER_BYTES + end - start;
     try {
       if (kind === frame.REMOVE) this.#remove(seq, body);
       else if (kind === frame.COMMIT) this.#commit(body.varint());

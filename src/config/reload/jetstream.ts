@@ -1,8 +1,9 @@
 /** What differs between two `jetstream` blocks. A reload may switch it and raise or change limits. */
+import { friendlyBytes } from "../../core/index.ts";
 import type { JetStreamOptions } from "../jetstream-options.ts";
 import type { Options } from "../options.ts";
 import type { OptionChange, OptionsDiff } from "./leafnodes.ts";
-import { friendlyBytes, showMillis, showOption } from "./show.ts";
+import { showMillis, showOption } from "./show.ts";
 
 const UNSUPPORTED = "config reload not supported for";
 

@@ -50,12 +50,3 @@ export function authorizationDifference(
   }
   return line("Authorization", "", "");
 }
-
-const BYTE_UNITS = ["KB", "MB", "GB", "TB", "PB", "EB"];
-
-/** A size as nats-server logs it: `64.00 MB`. */
-export function friendlyBytes(bytes: number): string {
-  if (bytes < 1024) return `${bytes} B`;
-  const power = Math.min(Math.floor(Math.log2(bytes) / 10), BYTE_UNITS.length);
-  return `${(bytes / 1024 ** power).toFixed(2)} ${BYTE_UNITS[power - 1]}`;
-}

@@ -6,15 +6,16 @@ import {
   folderName,
   Log,
   RecordView,
+  runSteps,
   viewOf,
 } from "../../storage/index.ts";
-import type { Completion, LogIndex, LogOwner } from "../../storage/index.ts";
+import type { Completion, LogIndex, LogOptions, LogOwner, Steps } from "../../storage/index.ts";
 import { ConsumerJournal, volatileConsumer } from "./consumer-journal.ts";
 import { COLUMNS, MessageIndex, SUBJECT } from "./message-index.ts";
 import * as record from "./message-record.ts";
 import type * as api from "./message-store.ts";
 import { MessageView } from "./message-view.ts";
-import { discardFolder, recoverAssets, StoredAsset } from "./stored-asset.ts";
+import { discardFolder, DRAFT_FILE, recoverAssets, StoredAsset } from "./stored-asset.ts";
 import type { Place, StoreContext } from "./stored-asset.ts";
 import { SubjectSet } from "./subject-set.ts";
 import { SubjectTable } from "./subject-table.ts";
@@ -33,10 +34,11 @@ export class LogMessageStore extends StoredAsset implements api.MessageStore {
   listener: api.StoreListener | null = null;
   bytes = 0;
 
-  protected readonly log: Log;
-  readonly #rows: LogIndex;
-  readonly #subjects: SubjectTable;
-  readonly #index: MessageIndex;
+  protected log: Log;
+  readonly #logOptions: LogOptions;
+  #rows: LogIndex;
+  #subjects: SubjectTable;
+  #index: MessageIndex;
   readonly #consumers = new Map<string, ConsumerJournal>();
   readonly #record = new RecordView();
   readonly #scratch = new MessageView();
@@ -45,7 +47,7 @@ export class LogMessageStore extends StoredAsset implements api.MessageStore {
   #firstTime: (api.Timestamp & { seq: number }) | null = null;
   #lastTime = Number.NaN;
   #lastNanos = 0;
-  #isAsync = false;
+  #settings: api.StoreSettings = { compress: false, isAsync: false };
   #isRestored = false;
   #metaSyncs = 0;
 
@@ -54,18 +56,17 @@ export class LogMessageStore extends StoredAsset implements api.MessageStore {
     this.kind = kind;
     this.#subjects = new SubjectTable(context.hashKey);
     const size = segmentBytes ?? (place.disk.isVolatile ? MEMORY_SEGMENT_BYTES : undefined);
-    this.log = new Log({
+    this.#logOptions = {
       ...place,
       ...(size !== undefined && { segmentBytes: size }),
       host: context.host,
       syncInterval: context.syncInterval,
       owner: this.#owner(),
-    });
-    const rows = (this.#rows = this.log.index);
-    this.#index = new MessageIndex(rows, this.#subjects);
-    this.#first = rows.next(0);
-    if (!this.#isRestored) this.#linkRecovered();
-    this.#recoverLastTime();
+    };
+    this.log = new Log(this.#logOptions);
+    this.#rows = this.log.index;
+    this.#index = new MessageIndex(this.#rows, this.#subjects);
+    this.#indexRecovered();
   }
 
   get messages(): number {
@@ -95,7 +96,7 @@ export class LogMessageStore extends StoredAsset implements api.MessageStore {
   }
 
   get committedSeq(): number {
-    return this.#isAsync ? this.lastSeq : this.log.committedSeq;
+    return this.#settings.isAsync ? this.lastSeq : this.log.committedSeq;
   }
 
   get syncedSeq(): number {
@@ -168,13 +169,35 @@ export class LogMessageStore extends StoredAsset implements api.MessageStore {
     this.log.atomically(work);
   }
 
-  sync(done: Completion): void {
-    this.log.sync(done);
+  beginDraft(): void {
+    const { disk, folder } = this.place;
+    disk.write(`${folder}/${DRAFT_FILE}`, 0, new Uint8Array(0), () => {});
+  }
+
+  finishDraft(done: Completion): void {
+    runSteps(this.context.host, this.#finishDraft(), done);
+  }
+
+  rewind(seq: number): void {
+    const notes = this.log.rewind(seq);
+    if (notes === null) return;
+    this.bytes = 0;
+    this.#firstTime = null;
+    this.#lastTime = Number.NaN;
+    this.#isRestored = false;
+    this.#subjects = new SubjectTable(this.context.hashKey);
+    this.log = new Log(this.#logOptions);
+    this.#rows = this.log.index;
+    this.#index = new MessageIndex(this.#rows, this.#subjects);
+    this.#indexRecovered();
+    for (const [key, value] of notes) if (key !== LAST_TIME_NOTE) this.log.setNote(key, value);
+    this.configure(this.#settings);
+    this.log.sync(() => {});
   }
 
   override whenCommitted(done: Completion): void {
     if (this.#metaSyncs > 0) this.log.sync(done);
-    else if (this.#isAsync) this.context.host.defer(() => done(null));
+    else if (this.#settings.isAsync) this.context.host.defer(() => done(null));
     else this.log.whenCommitted(done);
   }
 
@@ -322,9 +345,9 @@ export class LogMessageStore extends StoredAsset implements api.MessageStore {
     this.log.setNote(USER_NOTE_PREFIX + key, value);
   }
 
-  configure({ compress, isAsync }: api.StoreSettings): void {
-    this.#isAsync = isAsync;
-    const isCompressed = compress && !this.place.disk.isVolatile;
+  configure(settings: api.StoreSettings): void {
+    this.#settings = settings;
+    const isCompressed = settings.compress && !this.place.disk.isVolatile;
     this.log.setCompression(isCompressed ? this.context.workspace() : null);
   }
 
@@ -364,6 +387,15 @@ export class LogMessageStore extends StoredAsset implements api.MessageStore {
     super.abandon();
   }
 
+  *#finishDraft(): Steps {
+    const { disk, folder } = this.place;
+    for (const asset of [...this.#consumers.values(), this]) yield (done) => asset.sync(done);
+    // If the draft was destroyed meanwhile, the folder may belong to another one.
+    if (this.failure !== null) throw this.failure;
+    yield (done) => disk.remove(`${folder}/${DRAFT_FILE}`, done);
+    yield (done) => disk.syncFolder(folder, done);
+  }
+
   #openConsumer(folder: string, name: string): ConsumerJournal {
     const consumer =
       this.#consumers.get(folder) ??
@@ -390,7 +422,10 @@ export class LogMessageStore extends StoredAsset implements api.MessageStore {
     return subject;
   }
 
-  #linkRecovered(): void {
+  #indexRecovered(): void {
+    this.#first = this.#rows.next(0);
+    this.#recoverLastTime();
+    if (this.#isRestored) return;
     for (let seq = this.#rows.next(0); seq !== 0; seq = this.#rows.next(seq + 1)) {
       this.bytes += this.#currentSize();
       this.#index.link(seq);

@@ -89,10 +89,16 @@ export interface MessageStore extends Durable {
   store(message: MessageView): number;
   /** Raises `lastSeq` without a message: `first_seq`, gaps in a mirror, no interest. */
   skipTo(lastSeq: number): void;
+  /**
+   * Returns a file store to its state before anything after `seq` was stored, so that a mirror can
+   * fetch lost messages again. Only for use right after recovery. Metadata and notes stay.
+   * `lastSeq` may end up below `seq`.
+   */
+  rewind(seq: number): void;
   /** Overrides `lastTime`, for a copy of a stream whose last message is gone. */
   setLastTime(timestamp: Timestamp): void;
-  /** Turns a draft into a stream. Call it after the draft's content is synced. */
-  finishDraft(): void;
+  /** Syncs a draft and its consumers, and then turns it into a stream. */
+  finishDraft(done: Completion): void;
   /** After a crash, either all messages stored by `work` exist or none of them does. */
   atomically(work: () => void): void;
   /** Messages up to this sequence may be acknowledged. See `whenCommitted`. */

@@ -7,7 +7,8 @@ import type { Durable, Recovered } from "./message-store.ts";
 /** Damage to one frame must not lose a stream's configuration, so two notes hold it. */
 const META_NOTES = ["meta", "meta-copy"] as const;
 const NAME_NOTES = ["name", "name-copy"] as const;
-const DRAFT_NOTE = "draft";
+/** Marks a draft. It is a file and not a note, so that damage cannot bring it back. */
+export const DRAFT_FILE = "draft";
 const TRASH_PREFIX = "deleted.";
 
 /** What all stores of one server share. */
@@ -59,15 +60,13 @@ export abstract class StoredAsset implements Durable {
 
   /** Whether the creation of the store was interrupted. */
   get isUnfinished(): boolean {
-    return this.log.getNote(DRAFT_NOTE) !== null || (this.log.lastSeq === 0 && this.meta === "");
+    const { disk, folder } = this.place;
+    return (
+      disk.size(`${folder}/${DRAFT_FILE}`) >= 0 || (this.log.lastSeq === 0 && this.meta === "")
+    );
   }
 
-  finishDraft(): void {
-    this.log.setNote(DRAFT_NOTE, null);
-  }
-
-  initialize(name: string, meta: string, isDraft = false): void {
-    if (isDraft) this.log.setNote(DRAFT_NOTE, "1");
+  initialize(name: string, meta: string): void {
     for (const key of NAME_NOTES) this.log.setNote(key, name);
     this.saveMeta(meta);
   }
@@ -83,6 +82,10 @@ export abstract class StoredAsset implements Durable {
 
   whenCommitted(done: Completion): void {
     this.log.whenCommitted(done);
+  }
+
+  sync(done: Completion): void {
+    this.log.sync(done);
   }
 
   /** Writes and syncs everything. The store must not be used afterwards. */

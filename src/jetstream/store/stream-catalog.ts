@@ -70,7 +70,8 @@ export class StreamCatalog implements StreamStorage {
 
   createDraft(account: string, name: string, kind: StorageKind, meta: string): LogMessageStore {
     const store = this.#openEmpty(account, name, kind);
-    store.initialize(name, meta, true);
+    store.beginDraft();
+    store.initialize(name, meta);
     return store;
   }
 

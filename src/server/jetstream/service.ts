@@ -1,8 +1,8 @@
 /** JetStream in a running server: its start and stop, and which accounts have it. */
-import { friendlyBytes } from "../../config/index.ts";
 import {
   type Account,
   formatDuration,
+  friendlyBytes,
   JETSTREAM_API,
   type Latin1,
   type Link,

@@ -243,3 +243,39 @@ test("encryption hides everything, can be added later, and its key can be change
   use({ key: "two" }, 4);
   ok(open({ key: "one" }) instanceof StorageError);
 });
+
+test("a mirror can rewind to a loss and store the same sequences again", () => {
+  const it = setUp();
+  const fill = (store: MessageStore): void => {
+    while (store.lastSeq < 40) put(store, "s", `<message ${store.lastSeq + 1}>`.padEnd(100));
+  };
+  const first = it.catalog.create("A", "S", "file", "old config");
+  fill(first);
+  first.saveMeta("new config");
+  const expected = contents(first);
+  const store = it.restart(() => {
+    it.disk.truncate(it.disk.paths().find((path) => path.endsWith("index")) ?? "", 0);
+    const [path = ""] = it.holds("<message 20>");
+    it.disk.truncate(path, Buffer.from(readFile(it.disk, path) ?? []).indexOf("<message 20>"));
+  })[0]?.store as MessageStore;
+  deepEqual([store.lost?.msgs[0], store.lastSeq], [20, 40]);
+  store.rewind(19);
+  deepEqual([store.lost, store.lastSeq, store.messages], [null, 19, 19]);
+  fill(store);
+  const again = it.restart()[0]?.store as MessageStore;
+  deepEqual([contents(again), again.meta, again.lost], [expected, "new config", null]);
+});
+
+test("a draft exists after a restart only if it was finished", () => {
+  const it = setUp();
+  put(it.catalog.createDraft("A", "half", "file", "{}"), "s", "one");
+  const whole = it.catalog.createDraft("A", "whole", "file", "{}");
+  equal(
+    it.host.wait((done) => whole.finishDraft(done)),
+    null,
+  );
+  deepEqual(
+    it.restart().map(({ name }) => name),
+    ["whole"],
+  );
+});

@@ -1,0 +1,147 @@
+/** Checks the entries of an uploaded archive, and stores its messages in a draft stream. */
+import { isValidSubject, latin1ToUtf8, messageOf } from "../../core/index.ts";
+import { MalformedError, textOf } from "../../storage/index.ts";
+import type { JetStreamAccount } from "../account.ts";
+import { decode, int64, optional, record, time, uint64, type Decoded } from "../api/codec.ts";
+import { apiError } from "../errors.ts";
+import type { MessageStore, MessageView } from "../store/index.ts";
+import type { StreamConfig } from "../stream/config.ts";
+import { parseTime, ZERO_TIME } from "../time.ts";
+import { CONSUMER_PREFIX, STATE_ENTRY, type ArchiveSink } from "./archive.ts";
+
+/** The limit for the state and all consumers together, which are held in memory. */
+const MAX_JSON_BYTES = 64 * 1024 * 1024;
+const MAX_CONSUMERS = 100_000;
+/** Leaves room for later messages among the integers that a number holds exactly. */
+const MAX_SEQUENCE = 2 ** 53 - 2 ** 44;
+
+const STATE = record("StreamState", {
+  messages: uint64,
+  bytes: uint64,
+  first_seq: uint64,
+  last_seq: uint64,
+  last_ts: optional(time),
+  consumer_count: int64,
+});
+
+function check(condition: boolean, reason: string): asserts condition {
+  if (!condition) throw new MalformedError(reason);
+}
+
+export class BackupLoader implements ArchiveSink {
+  readonly consumers: { readonly name: string; readonly json: string }[] = [];
+  readonly #account: JetStreamAccount;
+  readonly #config: StreamConfig;
+  readonly #store: MessageStore;
+  #state: Decoded<typeof STATE> | null = null;
+  #jsonBytes = 0;
+  /** What is charged to the account and the server until the stream counts for itself. */
+  #charged = 0;
+
+  constructor(account: JetStreamAccount, config: StreamConfig, store: MessageStore) {
+    this.#account = account;
+    this.#config = config;
+    this.#store = store;
+  }
+
+  checkSize(seq: number, size: number): void {
+    if (seq === 0) return check(this.#jsonBytes + size <= MAX_JSON_BYTES, "metadata is too large");
+    if (size > this.#account.js.options.maxPayload) {
+      throw new MalformedError(`message sequence ${seq} exceeds maximum payload size`);
+    }
+    if (this.#config.max_msg_size > 0 && size > this.#config.max_msg_size) {
+      throw new MalformedError(`message sequence ${seq} exceeds maximum message size`);
+    }
+  }
+
+  entry(entry: MessageView): void {
+    const state = this.#state;
+    if (state !== null && this.consumers.length === state.consumer_count) {
+      return this.#message(entry, state);
+    }
+    const name = latin1ToUtf8(entry.subject());
+    const json = textOf(entry.payload());
+    this.#jsonBytes += entry.payloadEnd - entry.subjectStart;
+    if (state === null) {
+      check(name === STATE_ENTRY && entry.seq === 0, "expected state.json first");
+      return this.#readState(json);
+    }
+    const isConsumer = name.startsWith(CONSUMER_PREFIX) && entry.seq === 0;
+    check(isConsumer, `expected consumer, found ${JSON.stringify(name.slice(0, 256))}`);
+    this.consumers.push({ name: name.slice(CONSUMER_PREFIX.length), json });
+  }
+
+  /** Call this after the archive's end marker. */
+  finish(): void {
+    const state = this.#state;
+    check(state?.consumer_count === this.consumers.length, "backup was truncated");
+    const lastTime = state.last_ts === ZERO_TIME ? null : parseTime(state.last_ts ?? "");
+    if (lastTime !== null && !this.#store.has(state.last_seq)) this.#store.setLastTime(lastTime);
+    this.#store.skipTo(state.last_seq);
+  }
+
+  /** Returns the charged bytes. */
+  release(): void {
+    this.#addUsage(-this.#charged);
+  }
+
+  #readState(json: string): void {
+    let state;
+    try {
+      state = decode(json, STATE);
+    } catch (cause) {
+      throw new MalformedError(`error in state.json: ${messageOf(cause)}`);
+    }
+    const { messages, first_seq: first, last_seq: last, consumer_count: consumers } = state;
+    const invalid = "invalid stream state:";
+    check(consumers >= 0, `${invalid} negative consumer count`);
+    check(consumers <= MAX_CONSUMERS, `${invalid} too many consumers`);
+    check(last <= MAX_SEQUENCE, `${invalid} last sequence is too large`);
+    const isEmptyRange = first === 0 || first > last;
+    const isConsistent = !isEmptyRange || (messages === 0 && last === Math.max(0, first - 1));
+    check(isConsistent, `${invalid} inconsistent message count or sequence range`);
+    check(
+      isEmptyRange || messages <= last - first + 1,
+      `${invalid} message count exceeds sequence range`,
+    );
+    this.#account.checkReservation(this.#config.storage, state.bytes);
+    this.#chargeUpTo(state.bytes);
+    this.#state = state;
+  }
+
+  #message(entry: MessageView, state: Decoded<typeof STATE>): void {
+    const store = this.#store;
+    const { seq } = entry;
+    check(seq !== 0, "expected message sequence");
+    if (seq <= store.lastSeq || seq < state.first_seq || seq > state.last_seq) {
+      throw new MalformedError(`message sequence ${seq} out of order`);
+    }
+    const isKnown =
+      store.findSubject(entry.subjectBytes, entry.subjectStart, entry.subjectEnd) !== 0;
+    // Subjects are written into protocol lines when the messages are delivered.
+    if (!isKnown && !isValidSubject(entry.subject())) {
+      throw new MalformedError(`message sequence ${seq} has an invalid subject`);
+    }
+    store.skipTo(seq - 1);
+    if (store.store(entry) === 0) throw store.failure;
+    this.#chargeUpTo(store.bytes);
+  }
+
+  #chargeUpTo(bytes: number): void {
+    if (bytes <= this.#charged) return;
+    this.#addUsage(bytes - this.#charged);
+    const account = this.#account;
+    const kind = this.#config.storage;
+    const limit = kind === "memory" ? "maxMemory" : "maxStorage";
+    const accountLimit = account.requireLimits()[limit];
+    const fitsAccount = accountLimit < 0 || account.usage[kind].used <= accountLimit;
+    if (fitsAccount && account.js.usage[kind].used <= account.js.options[limit]) return;
+    throw apiError(kind === "memory" ? "memoryResourcesExceeded" : "storageResourcesExceeded");
+  }
+
+  #addUsage(bytes: number): void {
+    this.#charged += bytes;
+    this.#account.usage[this.#config.storage].used += bytes;
+    this.#account.js.usage[this.#config.storage].used += bytes;
+  }
+}

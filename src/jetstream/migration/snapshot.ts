@@ -1,0 +1,208 @@
+/** `STREAM.SNAPSHOT`: sends a stream as a compressed archive, in chunks with flow control. */
+import { formatDuration, friendlyBytes, isValidLiteral, rfc3339 } from "../../core/index.ts";
+import { S2Encoder, S2Workspace, utf8ToLatin1 } from "../../core/index.ts";
+import type { Latin1, Millis } from "../../core/index.ts";
+import { ByteWriter } from "../../storage/index.ts";
+import { newNuid } from "../advisories.ts";
+import type { ApiCall } from "../api/call.ts";
+import { bool, int64, record, text, type Decoded } from "../api/codec.ts";
+import { omitEmpty, writeJson, type JsonObject } from "../api/json-write.ts";
+import { exportConsumers } from "../consumer/index.ts";
+import { apiError } from "../errors.ts";
+import { statusHeader } from "../headers.ts";
+import type { Closable, Timer } from "../host.ts";
+import { send, subjectOf } from "../messaging.ts";
+import { isReservedDestination } from "../names.ts";
+import { MessageView } from "../store/index.ts";
+import { STREAM_CONFIG } from "../stream/config.ts";
+import { streamState } from "../stream/state.ts";
+import type { Stream } from "../stream/stream.ts";
+import * as archive from "./archive.ts";
+
+export const MAX_TRANSFERS = 64;
+export const TOO_MANY_TRANSFERS = `the account has ${MAX_TRANSFERS} backups and restores in progress`;
+
+const KIB = 1024;
+const MIB = 1024 * KIB;
+/** How much of the archive is read and compressed in one turn. */
+const BLOCK_BYTES = 256 * KIB;
+const INTEREST_TIMEOUT: Millis = 2000;
+const ACK_TIMEOUT: Millis = 5000;
+
+const REQUEST = record("JSApiStreamSnapshotRequest", {
+  deliver_subject: text,
+  no_consumers: bool,
+  chunk_size: int64,
+  window_size: int64,
+  // Every message is checked against its checksum when it is read.
+  jsck: bool,
+});
+
+const clamp = (value: number, fallback: number, max: number): number =>
+  Math.min(Math.max(value || fallback, KIB), max);
+
+export function snapshot(call: ApiCall): JsonObject {
+  if (call.isEmpty) throw apiError("badRequest");
+  const stream = call.stream();
+  const request = call.decode(REQUEST);
+  const subject = request.deliver_subject;
+  if (!isValidLiteral(subject) || isReservedDestination(subject)) {
+    throw apiError("snapshotDeliverSubjectInvalid");
+  }
+  const { transfers } = stream.account;
+  if (transfers.size >= MAX_TRANSFERS) throw apiError("streamSnapshot", TOO_MANY_TRANSFERS);
+  const transfer = new Snapshot(call, stream, request);
+  transfers.add(transfer);
+  return { config: STREAM_CONFIG.write(stream.config), state: transfer.state };
+}
+
+/** Messages that are stored after the request are left out, and so are those removed meanwhile. */
+class Snapshot implements Closable {
+  readonly state: JsonObject;
+  readonly #call: ApiCall;
+  readonly #stream: Stream;
+  readonly #subject: Latin1;
+  readonly #ackPrefix: Latin1;
+  readonly #chunkSize: number;
+  readonly #windowSize: number;
+  readonly #lastSeq: number;
+  readonly #began: Millis;
+  readonly #startDate: string;
+  readonly #encoder = new S2Encoder("s2_fast", new S2Workspace());
+  readonly #plain = new ByteWriter();
+  readonly #compressed = new ByteWriter();
+  readonly #turn: Timer;
+  readonly #timeout: Timer;
+  readonly #acks: Closable;
+  #interest: Closable | null = null;
+  /** The reply subjects of the chunks that are not acknowledged yet. */
+  readonly #unacknowledged = new Set<string>();
+  #chunks = 0;
+  #nextSeq = 0;
+  #isRead = false;
+
+  constructor(call: ApiCall, stream: Stream, request: Decoded<typeof REQUEST>) {
+    const { host, bus, store } = stream;
+    this.#call = call;
+    this.#stream = stream;
+    this.#subject = utf8ToLatin1(request.deliver_subject);
+    this.#ackPrefix = utf8ToLatin1(`$JS.SNAPSHOT.ACK.${stream.name}.${newNuid(host)}`);
+    this.#chunkSize = clamp(request.chunk_size, 128 * KIB, MIB);
+    this.#windowSize = clamp(request.window_size, 8 * MIB, 32 * MIB);
+    this.#lastSeq = store.lastSeq;
+    this.#began = host.now();
+    this.#startDate = rfc3339(host.date());
+    host.log("notice", `Starting snapshot for stream '${stream.label}'`);
+
+    const consumers = request.no_consumers ? [] : exportConsumers(stream);
+    this.state = streamState(store, consumers.length);
+    archive.writeMagic(this.#plain);
+    archive.writeTextEntry(this.#plain, archive.STATE_ENTRY, writeJson(this.state), host.date());
+    for (const { name, json } of consumers) {
+      archive.writeTextEntry(this.#plain, archive.CONSUMER_PREFIX + name, json, host.date());
+    }
+    this.#advise("create", { state: this.state });
+
+    this.#turn = host.timer(() => this.#step());
+    this.#timeout = host.timer(() => {
+      this.#fail(this.#interest === null ? "408 No Flow Response" : "408 No Interest");
+    });
+    this.#acks = bus.subscribe(`${this.#ackPrefix}.*.*` as Latin1, (ack) => {
+      if (this.#unacknowledged.delete(subjectOf(ack))) this.#resume();
+    });
+    const target = bus.target(this.#subject);
+    if (target.hasInterest()) this.#resume();
+    else {
+      this.#interest = target.watchInterest(() => this.#resume());
+      this.#timeout.set(INTEREST_TIMEOUT);
+    }
+  }
+
+  close(): void {
+    this.#stream.account.transfers.delete(this);
+    this.#turn.clear();
+    this.#timeout.clear();
+    this.#acks.close();
+    this.#interest?.close();
+  }
+
+  #resume(): void {
+    this.#interest?.close();
+    this.#interest = null;
+    this.#timeout.clear();
+    if (!this.#turn.isSet) this.#turn.set(0);
+  }
+
+  #step(): void {
+    const { bus, isStopped } = this.#stream;
+    if (isStopped) return this.#fail("500 stream closed");
+    if (!bus.hasInterest(this.#subject)) return this.#fail("408 No Interest");
+    if (!this.#isRead && this.#compressed.length < this.#chunkSize && !this.#readBlock()) {
+      return this.#fail(`500 cannot read message ${this.#nextSeq}`);
+    }
+    const output = this.#compressed;
+    let sent = 0;
+    while (output.length - sent >= this.#chunkSize && this.#hasWindow()) {
+      const reply = `${this.#ackPrefix}.${this.#chunkSize}.${++this.#chunks}` as Latin1;
+      this.#unacknowledged.add(reply);
+      send(bus, this.#subject, output.bytes.subarray(sent, (sent += this.#chunkSize)), { reply });
+    }
+    output.bytes.copyWithin(0, sent, output.length);
+    output.length -= sent;
+    if (output.length >= this.#chunkSize) return this.#timeout.set(ACK_TIMEOUT);
+    if (!this.#isRead) return this.#turn.set(0);
+    if (output.length > 0) send(bus, this.#subject, output.written());
+    send(bus, this.#subject, "", { header: this.#chunks > 0 ? statusHeader("204") : "" });
+    this.#finish("");
+  }
+
+  #hasWindow(): boolean {
+    const waiting = this.#unacknowledged.size;
+    return waiting === 0 || (waiting + 1) * this.#chunkSize <= this.#windowSize;
+  }
+
+  /** Compresses the next part of the archive. False if the disk cannot be read. */
+  #readBlock(): boolean {
+    const { store } = this.#stream;
+    const message = new MessageView();
+    while (!this.#isRead && this.#plain.length < BLOCK_BYTES) {
+      const seq = (this.#nextSeq = store.nextSeq(null, this.#nextSeq));
+      this.#isRead = seq === 0 || seq > this.#lastSeq;
+      if (this.#isRead) archive.writeEnd(this.#plain);
+      else if (store.load(seq, message)) archive.writeEntry(this.#plain, message);
+      else if (store.has(seq)) return false;
+      this.#nextSeq++;
+    }
+    const pieces: Uint8Array[] = [];
+    this.#encoder.encode([this.#plain.written()], pieces);
+    for (const piece of pieces) this.#compressed.put(piece);
+    this.#plain.length = 0;
+    return true;
+  }
+
+  #fail(status: string): void {
+    send(this.#stream.bus, this.#subject, "", { header: statusHeader(status) });
+    this.#finish(status.slice("500 ".length));
+  }
+
+  #finish(error: string): void {
+    const { host, label } = this.#stream;
+    this.close();
+    const took = formatDuration(Math.round(host.now() - this.#began));
+    const size = friendlyBytes(Number(this.state["bytes"]));
+    if (error === "")
+      host.log("notice", `Completed snapshot of ${size} for stream '${label}' in ${took}`);
+    else host.log("warn", `Snapshot for stream '${label}' failed after ${took}: ${error}`);
+    const end = rfc3339(host.date());
+    this.#advise("complete", { start: this.#startDate, end, error: omitEmpty(error) });
+  }
+
+  #advise(event: string, members: JsonObject): void {
+    const { account, name } = this.#stream;
+    account.advise(`STREAM.SNAPSHOT_${event.toUpperCase()}.${name}`, `snapshot_${event}`, () => ({
+      stream: name,
+      ...members,
+      client: this.#call.client(),
+    }));
+  }
+}
