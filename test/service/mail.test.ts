@@ -4,6 +4,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
 import { newKey } from "../../src/service/setup/init.ts";
+import { slowTest } from "../support/slow.ts";
 import { accountJwt, crypto } from "./book.ts";
 import { issue, saved } from "../transports/x509.ts";
 import { MailServer } from "./mail-server.ts";
@@ -18,7 +19,7 @@ async function rigWith(t: TestContext, smtp: string, from = "us@example.com"): P
   return rig;
 }
 
-test("the installed command logs in after STARTTLS, and mails a link that works", async (t) => {
+slowTest("the installed command logs in after STARTTLS, and mails a link that works", async (t) => {
   const certificate = issue({ subject: "/CN=mail", altNames: ["IP:127.0.0.1"] });
   const smtp = await MailServer.start(t, certificate);
   const person = new Person();
@@ -90,7 +91,7 @@ test("an address with a control or invisible character is refused", async (t) =>
   }
 });
 
-test("a link stays valid when the mail server does not acknowledge in time", async (t) => {
+slowTest("a link stays valid when the mail server does not acknowledge in time", async (t) => {
   const smtp = await MailServer.start(t);
   smtp.answer = null;
   const rig = await rigWith(t, `smtp://127.0.0.1:${smtp.port}?socketTimeout=1000`);

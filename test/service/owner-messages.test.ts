@@ -4,6 +4,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { newKey } from "../../src/service/setup/init.ts";
+import { slowTest } from "../support/slow.ts";
 import { accountJwt } from "./book.ts";
 import { Person } from "./rig.ts";
 import { Rig } from "./service-rig.ts";
@@ -44,7 +45,7 @@ test("the hub's addresses are those that users can reach", async (t) => {
   deepEqual(await addresses(), ["nats://ngs.example.com:4333", null]);
 });
 
-test("the owner of a suspended or deleted account is told so, with the reason", async (t) => {
+slowTest("the owner of a suspended or deleted account is told so, with the reason", async (t) => {
   const rig = await Rig.start(t);
   const account = await rig.account("shop");
   const person = new Person();
