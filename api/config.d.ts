@@ -453,7 +453,7 @@ interface MappingDefinition {
 declare function formatDuration(duration: Millis): string;
 
 interface JetStreamOptions {
-    /** False keeps the rest: a server without JetStream may still name its domain. */
+    /** The other members apply even when false: a server without JetStream may have a domain. */
     readonly enabled: boolean;
     /** As the block gives it. `Options.storeDir` is the one in force. */
     readonly storeDir: string | null;
@@ -511,34 +511,37 @@ interface AccountJetStreamOptions {
     readonly clusterTraffic: string;
 }
 
-/** Names are case-sensitive, as on the wire; a list stands for a header that is given several times. */
+/** Message headers. Names are case-sensitive, and a list gives a header several values. */
 type HeadersInput = Readonly<Record<string, string | readonly string[]>>;
 type Headers = ReadonlyMap<string, readonly string[]>;
 /** A message that is about to cross a leaf link. */
 interface LinkMessage {
-    /** `out`: to the remote's server; `in`: from it. */
+    /** `out` is towards the remote server, and `in` is from it. */
     readonly direction: "out" | "in";
     readonly subject: string;
-    /** "" without one. */
+    /** The reply subject, or "" if there is none. */
     readonly reply: string;
     readonly headers: Headers;
     readonly data: Uint8Array;
 }
-/** Another subject, other headers; what is absent stays. */
+/** A replacement subject or headers for a message. Omitted members stay unchanged. */
 interface LinkChange {
     readonly subject?: string | undefined;
     readonly headers?: HeadersInput | undefined;
 }
-/** Called for each message in both directions, while it is on its way: be quick. An error drops the message. */
+/**
+ * Called synchronously for each message in both directions, so it must be fast. If it throws, the
+ * message is dropped.
+ */
 type LinkFilter = (message: LinkMessage) => "keep" | "drop" | LinkChange;
 
-/** Everything a server can be told, defaults applied. */
+/** All options of a server, with defaults applied. */
 interface Options extends Readonly<Limits> {
     readonly host: string;
     /** -1 asks for any free port. */
     readonly port: number;
     readonly clientAdvertise: string | null;
-    /** null: the server id is the name. */
+    /** null uses the server ID as the name. */
     readonly serverName: string | null;
     readonly serverTags: readonly string[];
     readonly serverMetadata: Readonly<Record<string, string>>;
@@ -550,7 +553,7 @@ interface Options extends Readonly<Limits> {
     readonly logtime: boolean;
     readonly logtimeUtc: boolean;
     readonly logFile: string | null;
-    /** 0: files are not rotated. */
+    /** 0 disables log rotation. */
     readonly logSizeLimit: number;
     readonly logMaxNum: number;
     readonly syslog: boolean;
@@ -559,7 +562,7 @@ interface Options extends Readonly<Limits> {
     readonly pidFile: string | null;
     readonly portsFileDir: string | null;
     readonly httpHost: string | null;
-    /** 0: no monitoring listener. */
+    /** 0 disables the monitoring listener. */
     readonly httpPort: number;
     readonly httpsPort: number;
     readonly httpBasePath: string;
@@ -607,7 +610,7 @@ interface Options extends Readonly<Limits> {
     readonly reconnectErrorReports: number;
 }
 type WriteTimeoutPolicy = "default" | "close" | "retry";
-/** What happens to a link whose outbox is full: lose messages, hold the producers back, or close it. */
+/** What to do when a link's output buffer is full: drop messages, pause producers, or close. */
 type PendingPolicy = "drop" | "pause" | "close";
 /** A certificate and its key, as file names. */
 interface CertificateFiles {
@@ -619,14 +622,14 @@ interface TlsOptions {
     readonly keyFile: string | null;
     readonly caFile: string | null;
     readonly certs: readonly CertificateFiles[];
-    /** `optional`: a certificate is checked where the client has one. */
+    /** With `optional`, a client certificate is verified but not required. */
     readonly verify: boolean | "optional";
     readonly verifyAndMap: boolean;
     readonly verifyCertAndCheckKnownUrls: boolean;
     readonly insecure: boolean;
-    /** null: 2 s. */
+    /** null means 2 s. */
     readonly timeout: Millis | null;
-    /** IANA names; empty: the platform's choice. */
+    /** IANA names. An empty list uses the platform's defaults. */
     readonly cipherSuites: readonly string[];
     readonly allowInsecureCipherSuites: boolean;
     readonly curvePreferences: readonly string[];
@@ -637,7 +640,7 @@ interface TlsOptions {
     readonly pinnedCerts: readonly string[];
     readonly handshakeFirst: HandshakeFirst;
 }
-/** `fallback`: after this time without a ClientHello the server sends INFO first after all; null = never. */
+/** Whether TLS starts before INFO. After `fallback` without a ClientHello, INFO is sent anyway. */
 interface HandshakeFirst {
     readonly enabled: boolean;
     readonly fallback: Millis | null;
@@ -647,7 +650,7 @@ interface UserOptions {
     readonly password: string;
     readonly account: string;
     readonly permissions: Permissions | null;
-    /** Empty: all types. */
+    /** An empty list allows all types. */
     readonly allowedConnectionTypes: readonly ConnectionType[];
     readonly proxyRequired: boolean;
 }
@@ -665,7 +668,7 @@ interface AuthorizationOptions {
     readonly password: string;
     readonly token: string;
     readonly timeout: Millis | null;
-    /** All belong to `$G`; default permissions are already applied. */
+    /** These users belong to `$G`, and have the default permissions already applied. */
     readonly users: readonly UserOptions[];
     readonly nkeys: readonly NkeyUserOptions[];
     readonly defaultPermissions: Permissions | null;
@@ -713,11 +716,11 @@ type ResolverOptions = {
     readonly dir: string;
     readonly allowDelete: boolean;
     readonly hardDelete: boolean;
-    /** Full only: how often servers compare their stores. */
+    /** How often full resolvers compare their stores. */
     readonly interval: Millis;
     /** -1: unlimited. */
     readonly limit: number;
-    /** Cache only. */
+    /** How long a cache resolver keeps an unused JWT. */
     readonly ttl: Millis;
     readonly timeout: Millis;
 };
@@ -729,12 +732,12 @@ interface ProxiesOptions {
 type CompressionChoice = "not supported" | "off" | "accept" | "s2_auto" | "s2_uncompressed" | "s2_fast" | "s2_better" | "s2_best";
 interface CompressionOptions {
     readonly mode: CompressionChoice;
-    /** Ascending; 0 skips a level. Only for `s2_auto`. */
+    /** The ascending round-trip times at which `s2_auto` changes level. 0 skips a level. */
     readonly rttThresholds: readonly Millis[];
 }
 interface LeafNodesOptions {
     readonly host: string;
-    /** 0: no listener. */
+    /** 0 disables the listener. */
     readonly port: number;
     readonly authorization: LeafAuthorizationOptions | null;
     readonly remotes: readonly LeafRemoteOptions[];
@@ -746,13 +749,13 @@ interface LeafNodesOptions {
     readonly minVersion: string | null;
     readonly compression: CompressionOptions;
     readonly isolateLeafnodeInterest: boolean;
-    /** null: the server's. */
+    /** null uses the top-level value. */
     readonly pingInterval: Millis | null;
     readonly pingMax: number | null;
-    /** null: the server's. */
+    /** null uses the top-level value. */
     readonly writeDeadline: Millis | null;
     readonly writeTimeout: WriteTimeoutPolicy;
-    /** null: the server's. */
+    /** null uses the top-level value. */
     readonly maxPending: number | null;
     readonly pendingPolicy: PendingPolicy;
     readonly maxLag: Millis;
@@ -761,7 +764,7 @@ interface LeafAuthorizationOptions {
     readonly user: string;
     readonly password: string;
     readonly nkey: string | null;
-    /** Where the single user, the nkey or unauthenticated links go. */
+    /** The account for the single user, the nkey, or unauthenticated links. */
     readonly account: string;
     readonly timeout: Millis | null;
     readonly users: readonly LeafUserOptions[];
@@ -783,7 +786,7 @@ interface LeafRemoteOptions {
     readonly hub: boolean;
     readonly denyImports: readonly string[];
     readonly denyExports: readonly string[];
-    /** null: no restriction. */
+    /** null allows all subjects. */
     readonly allowImports: readonly string[] | null;
     readonly allowExports: readonly string[] | null;
     readonly noRandomize: boolean;
@@ -796,20 +799,20 @@ interface LeafRemoteOptions {
     readonly requestIsolation: boolean;
     readonly compression: CompressionOptions;
     readonly firstInfoTimeout: Millis;
-    /** null: that of `leafnodes`. */
+    /** null uses the value in `leafnodes`. */
     readonly dialTimeout: Millis | null;
     readonly disabled: boolean;
     readonly proxy: HttpProxyOptions | null;
     readonly ignoreDiscoveredServers: boolean;
     /** Whether `/healthz?links=1` fails while this link is down. */
     readonly required: boolean;
-    /** Upper bound of the exponential back-off between attempts. */
+    /** The maximum delay of the exponential backoff between attempts. */
     readonly reconnectMax: Millis;
-    /** null: that of `leafnodes`. */
+    /** null uses the value in `leafnodes`. */
     readonly maxPending: number | null;
-    /** null: that of `leafnodes`. */
+    /** null uses the value in `leafnodes`. */
     readonly pendingPolicy: PendingPolicy | null;
-    /** null: that of `leafnodes`. */
+    /** null uses the value in `leafnodes`. */
     readonly maxLag: Millis | null;
     readonly filter: LinkFilter | null;
 }
@@ -820,7 +823,7 @@ interface HttpProxyOptions {
     readonly timeout: Millis;
     readonly tls: TlsOptions | null;
 }
-/** A URL of a server, taken apart; `port` has its default filled in. */
+/** A parsed server URL, with the default port filled in. */
 interface ServerUrl {
     readonly scheme: string;
     readonly host: string;
@@ -833,7 +836,7 @@ interface ServerUrl {
 }
 interface WebSocketOptions {
     readonly host: string;
-    /** 0: no listener. */
+    /** 0 disables the listener. */
     readonly port: number;
     readonly advertise: string | null;
     readonly noTls: boolean;
@@ -849,7 +852,7 @@ interface WebSocketOptions {
     readonly tokenCookie: string | null;
     readonly noAuthUser: string | null;
     readonly headers: Readonly<Record<string, string>>;
-    /** null: the server's. */
+    /** null uses the top-level value. */
     readonly pingInterval: Millis | null;
 }
 interface SimpleAuthorizationOptions {
@@ -859,15 +862,15 @@ interface SimpleAuthorizationOptions {
     readonly timeout: Millis | null;
 }
 interface ClusterOptions {
-    /** null: another server of the cluster says it, or one is made. */
+    /** null adopts another member's cluster name, or generates one. */
     readonly name: string | null;
     readonly host: string;
-    /** 0: no cluster. */
+    /** 0 disables clustering. */
     readonly port: number;
     readonly authorization: AuthorizationOptions | null;
-    /** Still let in while the password is changed on one member after the other; "" else. */
+    /** The old password, still accepted during a rolling password change, or "". */
     readonly previousPassword: string;
-    /** `publish` is what others are told of (`import`), `subscribe` what is taken from them (`export`). */
+    /** `publish` holds the route `import` rules, and `subscribe` the `export` rules. */
     readonly permissions: Permissions | null;
     readonly tls: TlsOptions | null;
     readonly routes: readonly ServerUrl[];
@@ -875,11 +878,11 @@ interface ClusterOptions {
     readonly noAdvertise: boolean;
     readonly connectRetries: number;
     readonly connectBackoff: boolean;
-    /** Negative: one connection for all accounts, as before 2.10. */
+    /** A negative size uses one connection for all accounts, as servers before 2.10 do. */
     readonly poolSize: number;
     readonly accounts: readonly string[];
     readonly compression: CompressionOptions;
-    /** null: the server's. */
+    /** null uses the top-level value. */
     readonly pingInterval: Millis | null;
     readonly pingMax: number | null;
     readonly writeDeadline: Millis | null;
@@ -890,7 +893,7 @@ interface GatewayOptions {
 }
 
 interface ConfigHost$1 {
-    /** The text of a file; throws an error whose message is fit to print (`open x: no such file or directory`). */
+    /** Reads a file, or throws a printable error such as `open x: no such file or directory`. */
     readFile(path: string): string;
     env(name: string): string | undefined;
     /** Joins path elements and cleans the result; `b` stays below `a` even when it is absolute. */
@@ -898,19 +901,19 @@ interface ConfigHost$1 {
     dirname(path: string): string;
     /** Lower-case hex SHA-256 of the UTF-8 text. */
     sha256(text: string): string;
-    /** Everything that is wrong with the files of a TLS block. Of one that is not `isSound`, only those that cannot be read. */
+    /** Checks the files of a TLS block. If the block is not `isSound`, only checks readability. */
     checkTls?(tls: TlsOptions, isSound: boolean): readonly string[];
-    /** What is wrong with an operator JWT, or null. */
+    /** Validates an operator JWT. Returns an error text or null. */
     checkOperatorJwt?(jwt: string): string | null;
     /** Whether an account JWT decodes. */
     checkAccountJwt?(jwt: string): boolean;
-    /** Makes a directory and its parents where they are missing; answers what went wrong, or null. */
+    /** Creates a directory and its parents. Returns an error text or null. */
     makeDirectory?(path: string): string | null;
 }
 
 interface Place {
     readonly file: string;
-    /** 0: not known. */
+    /** The line number, or 0 if it is unknown. */
     readonly line: number;
     readonly column: number;
     /** The option path, for options given by a program. */
@@ -921,14 +924,14 @@ interface ConfigProblem extends Place {
     /** For an unknown option: the option that was probably meant. */
     readonly suggestion?: string;
 }
-/** A configuration that cannot be used. `message` lists everything, warnings first, one a line. */
+/** An invalid configuration. `message` lists all warnings and then all errors, one per line. */
 declare class ConfigError extends Error {
     readonly code = "CONFIG";
     readonly errors: readonly ConfigProblem[];
     readonly warnings: readonly ConfigProblem[];
     constructor(errors: readonly ConfigProblem[], warnings?: readonly ConfigProblem[]);
 }
-/** The line a user reads. */
+/** Formats a problem as one line, with its position. */
 declare function formatProblem(problem: ConfigProblem): string;
 /** `file:line:column`, or the option's path; "" where nothing is known. */
 declare function placeText(place: Place | null): string;
@@ -955,7 +958,7 @@ type ConfigValue = {
     readonly kind: "map";
     readonly entries: ReadonlyMap<string, ConfigNode>;
 }
-/** What only a program can give: `null`, `NaN`, a function. `what` names it in errors. */
+/** A JavaScript value such as `null`, `NaN` or a function. `what` describes it in errors. */
  | {
     readonly kind: "foreign";
     readonly what: string;
@@ -968,7 +971,7 @@ interface ConfigNode {
     readonly column: number;
     /** The option path of a value given by a program (`leafnodes.remotes[0].urls`); null in files. */
     readonly path: string | null;
-    /** Set when a variable refers to this value: its key may then be one that no option has. */
+    /** Set when a variable refers to this value. Its key is then not reported as unknown. */
     usedVariable: boolean;
 }
 
@@ -980,19 +983,19 @@ type PlaceStep = string | number;
 declare class ConfigPlaces {
     #private;
     constructor(root: ConfigNode | null);
-    /** The value at a path; null where it was not given. */
+    /** The node at a path, or null if it was not configured. */
     node(...steps: readonly PlaceStep[]): ConfigNode | null;
-    /** The place of the deepest given part of a path. */
+    /** The position of the deepest configured part of a path. */
     of(...steps: readonly PlaceStep[]): Place | null;
-    /** The place of a subject in a list of subjects; of the list if it does not hold it. */
+    /** The position of a subject in a list, or of the list itself if the subject is not in it. */
     entry(list: ConfigNode | null, subject: string): Place | null;
-    /** The block of the user with this name, token or public key, wherever users may stand. */
+    /** Finds the block of the user with this name, token or nkey. */
     user(name: string): ConfigNode | null;
-    /** A list of a user's permissions, or the nearest part of them that was given. */
+    /** The node of a user's allow or deny list, or of its closest configured ancestor. */
     permission(user: ConfigNode, direction: "publish" | "subscribe", list: "allow" | "deny" | null): ConfigNode | null;
 }
 
-/** Where options came from, besides their values. */
+/** Metadata about the source of loaded options. */
 interface OptionsOrigin {
     /** Dotted option names that were given (`leafnodes.port`), as opposed to defaulted. */
     readonly explicit: ReadonlySet<string>;
@@ -1002,53 +1005,53 @@ interface OptionsOrigin {
     readonly digest: string;
     /** The file the options were read from, or null. */
     readonly file: string | null;
-    /** Where each option stands there. */
+    /** The source position of each option. */
     readonly places: ConfigPlaces;
 }
-/** Options with what is known of where they came from. */
+/** Options together with their origin and warnings. */
 interface LoadedOptions {
     readonly options: Options;
     readonly origin: OptionsOrigin;
-    /** A server starts in spite of these; checking a configuration fails on them. */
+    /** Warnings do not stop a server from starting, but they fail a configuration check. */
     readonly warnings: readonly ConfigProblem[];
 }
-/** What JSON can hold; absent where undefined. */
+/** A JSON value. `undefined` counts as absent. */
 type InputValue = string | number | boolean | null | undefined | readonly InputValue[] | {
     readonly [name: string]: InputValue;
 };
-/** All defaults. */
+/** Returns the default options. */
 declare function defaultOptions(): LoadedOptions;
 /** Whether a configured password is a bcrypt hash. */
 declare const isBcryptHash: (password: string) => boolean;
 
-/** All users of the configuration, wherever they stand. */
+/** The password users of `authorization` and of all accounts. */
 declare function allUsers(options: Options): readonly UserOptions[];
-/** All users given by nkey, wherever they stand. */
+/** The nkey users of `authorization` and of all accounts. */
 declare function allNkeys(options: Options): readonly NkeyUserOptions[];
-/** Everything that keeps a server from starting with these options; the first is what a user should read. */
+/** Returns every reason why a server cannot start with these options, the most relevant first. */
 declare function validateOptions(options: Options): readonly string[];
 
 interface OptionChange {
     /** The member of `Options`, or a dotted name below one. */
     readonly name: string;
-    /** Notices to log once it took effect. */
+    /** The lines to log once the change is applied. */
     readonly log: readonly string[];
 }
 interface OptionsDiff {
     readonly changes: readonly OptionChange[];
-    /** Why this cannot be reloaded; the first is what a user should read. Empty: it can. */
+    /** The reasons why the reload is refused, the most relevant first. Empty if it is allowed. */
     readonly refusals: readonly string[];
 }
-/** Whether a remote's link must be made anew for its new options. */
+/** Whether a remote must reconnect to apply its new options. */
 declare function needsNewLink$1(old: LeafRemoteOptions, next: LeafRemoteOptions): boolean;
 
 /** Compares all options of two configurations. */
 declare function diffOptions$1(old: Options, next: Options): OptionsDiff;
 
-/** What tells remotes apart: URLs with their credentials, account, and who we are there. */
+/** A key that identifies a remote by its URLs, account and credentials. */
 declare function remoteIdentity(remote: LeafRemoteOptions): string;
 
-/** null for what is no URL. `defaultPort` fills in a missing port; those of ws and wss are 80 and 443. */
+/** Returns null for a malformed URL. `defaultPort` fills in a missing port. */
 declare function parseServerUrl(input: string, defaultPort: number): ServerUrl | null;
 
 interface OptionDescription {
@@ -1060,7 +1063,7 @@ interface OptionDescription {
     readonly reload: ReloadClass;
     readonly doc: string;
     readonly unsupported: boolean;
-    /** The name of the block's table, where the option is one, or a list or map of such. */
+    /** The name of the nested table, if the option is a block or a list or map of blocks. */
     readonly block: string | null;
     /** Whether a program may say `null` for "not configured". */
     readonly nullable: boolean;

@@ -93,30 +93,33 @@ interface Explanation {
     readonly notes: readonly string[];
 }
 
-/** Names are case-sensitive, as on the wire; a list stands for a header that is given several times. */
+/** Message headers. Names are case-sensitive, and a list gives a header several values. */
 type HeadersInput = Readonly<Record<string, string | readonly string[]>>;
 type Headers = ReadonlyMap<string, readonly string[]>;
 /** A message that is about to cross a leaf link. */
 interface LinkMessage {
-    /** `out`: to the remote's server; `in`: from it. */
+    /** `out` is towards the remote server, and `in` is from it. */
     readonly direction: "out" | "in";
     readonly subject: string;
-    /** "" without one. */
+    /** The reply subject, or "" if there is none. */
     readonly reply: string;
     readonly headers: Headers;
     readonly data: Uint8Array;
 }
-/** Another subject, other headers; what is absent stays. */
+/** A replacement subject or headers for a message. Omitted members stay unchanged. */
 interface LinkChange {
     readonly subject?: string | undefined;
     readonly headers?: HeadersInput | undefined;
 }
-/** Called for each message in both directions, while it is on its way: be quick. An error drops the message. */
+/**
+ * Called synchronously for each message in both directions, so it must be fast. If it throws, the
+ * message is dropped.
+ */
 type LinkFilter = (message: LinkMessage) => "keep" | "drop" | LinkChange;
 
 interface Place {
     readonly file: string;
-    /** 0: not known. */
+    /** The line number, or 0 if it is unknown. */
     readonly line: number;
     readonly column: number;
     /** The option path, for options given by a program. */
@@ -127,7 +130,7 @@ interface ConfigProblem extends Place {
     /** For an unknown option: the option that was probably meant. */
     readonly suggestion?: string;
 }
-/** A configuration that cannot be used. `message` lists everything, warnings first, one a line. */
+/** An invalid configuration. `message` lists all warnings and then all errors, one per line. */
 declare class ConfigError extends Error {
     readonly code = "CONFIG";
     readonly errors: readonly ConfigProblem[];
@@ -212,7 +215,7 @@ interface ImportSourceInput {
     readonly subject?: string | undefined;
 }
 
-/** What a program may give in place of a URL: a server of the same process, whose URL it is then. */
+/** A server in the same process, which a program may pass in place of its URL. */
 interface ServerAddress {
     /** Where other members of the cluster connect. */
     readonly routeUrl: string;
@@ -221,149 +224,149 @@ interface ServerAddress {
 }
 
 interface AuthorizationInput {
-    /** Users of the account `$G`: by name and password, or by nkey. */
+    /** Users of the global account `$G`, each with a name and password or with an nkey. */
     readonly users?: readonly UserInput[] | undefined;
-    /** The one user. */
+    /** The user name, if there is only a single user. */
     readonly user?: string | undefined;
-    /** The one user's password; plain, or a bcrypt hash. */
+    /** The single user's password, as plain text or a bcrypt hash. */
     readonly password?: string | undefined;
-    /** A shared secret instead of users; plain, or a bcrypt hash. */
+    /** A shared secret that clients send instead of a user name, as plain text or a bcrypt hash. */
     readonly token?: string | undefined;
-    /** How long a client may take to send CONNECT; 2 s when absent, the TLS timeout and 1 s with TLS. */
+    /** Time for a client to authenticate. Defaults to 2 s, or with TLS to the TLS timeout plus 1 s. */
     readonly timeout?: number | string | null | undefined;
-    /** Permissions of users that have none of their own. */
+    /** Permissions for users that have none of their own. */
     readonly defaultPermissions?: PermissionsInput | null | undefined;
-    /** Permissions of users that have none of their own. */
+    /** Permissions for users that have none of their own. */
     readonly defaultPermission?: PermissionsInput | null | undefined;
-    /** Leave the decision to a service. */
+    /** Delegate authentication to a NATS service. */
     readonly authCallout?: AuthCalloutInput | null | undefined;
-    /** Clients may come only by way of a trusted proxy. Default: `false`. */
+    /** Accept only clients that connect through a trusted proxy. Default: `false`. */
     readonly proxyRequired?: boolean | undefined;
 }
 interface AccountInput {
-    /** The users of the account; as in `authorization`. */
+    /** The account's users, in the same format as in `authorization`. */
     readonly users?: readonly UserInput[] | undefined;
     /** The account's public key. */
     readonly nkey?: string | null | undefined;
-    /** Permissions of users that have none of their own. */
+    /** Permissions for users that have none of their own. */
     readonly defaultPermissions?: PermissionsInput | null | undefined;
-    /** Streams and services other accounts may import. */
+    /** Streams and services that other accounts may import. */
     readonly exports?: readonly ExportInput[] | undefined;
-    /** Streams and services taken from other accounts. */
+    /** Streams and services imported from other accounts. */
     readonly imports?: readonly ImportInput[] | undefined;
     /** Subject mappings of the account. */
     readonly mappings?: Readonly<Record<string, string | MappingInput | readonly MappingInput[]>> | undefined;
-    /** How much the account may use. */
+    /** Limits on the account's connections, subscriptions and message size. */
     readonly limits?: LimitsInput | undefined;
-    /** Gives the account JetStream, with limits if it is a block. */
+    /** Enable JetStream for the account. A block also sets its limits. */
     readonly jetstream?: boolean | "enabled" | "disabled" | AccountJetstreamInput | null | undefined;
-    /** Where traces of messages go that have a sampled `traceparent` header. */
+    /** The subject that receives traces of messages with a sampled `traceparent` header. */
     readonly msgTrace?: string | MsgTraceInput | null | undefined;
 }
 interface TlsInput {
-    /** The server's certificate, PEM. */
+    /** The certificate file, in PEM format. */
     readonly certFile?: string | null | undefined;
-    /** The key of the certificate, PEM. */
+    /** The certificate's private key file, in PEM format. */
     readonly keyFile?: string | null | undefined;
-    /** Certificate authorities that peers' certificates are checked against. */
+    /** A PEM file with the certificate authorities that verify peers' certificates. */
     readonly caFile?: string | null | undefined;
-    /** Several certificates, chosen by the name the peer asks for; not together with `cert_file`. */
+    /** Several certificates, selected by the requested server name (SNI). Excludes `cert_file`. */
     readonly certs?: readonly CertificateInput[] | undefined;
-    /** Require and check a certificate of the client; `optional` checks one only where the client has it. Default: `false`. */
+    /** Require a valid client certificate. With `optional`, a client may also send none. Default: `false`. */
     readonly verify?: boolean | "optional" | undefined;
-    /** As `verify`, and take the user from the client's certificate. Default: `false`. */
+    /** Like `verify`, and also identify the user by the client certificate. Default: `false`. */
     readonly verifyAndMap?: boolean | undefined;
-    /** Only between clusters: the peer's certificate must name a configured host. Default: `false`. */
+    /** Require the peer's certificate to name a configured route host. Only valid in `cluster`. Default: `false`. */
     readonly verifyCertAndCheckKnownUrls?: boolean | undefined;
-    /** Do not check the peer's certificate when dialing. Default: `false`. */
+    /** Skip certificate verification on outgoing connections. Default: `false`. */
     readonly insecure?: boolean | undefined;
-    /** How long the handshake may take; 2 s when absent. */
+    /** Timeout for the TLS handshake. Defaults to 2 s. */
     readonly timeout?: number | string | null | undefined;
     /** IANA names of the cipher suites to offer. */
     readonly cipherSuites?: readonly string[] | undefined;
-    /** Accept weak suites in `cipher_suites`. Default: `false`. */
+    /** Allow weak cipher suites in `cipher_suites`. Default: `false`. */
     readonly allowInsecureCipherSuites?: boolean | undefined;
     /** Curves for the key exchange, in order of preference. */
     readonly curvePreferences?: readonly string[] | undefined;
-    /** The oldest version of TLS accepted; 1.2 when absent. */
+    /** Minimum TLS version. Defaults to 1.2. */
     readonly minVersion?: "1.2" | "1.3" | null | undefined;
-    /** Handshakes begun per second; 0 is unlimited. Default: `0`. */
+    /** Maximum new TLS handshakes per second. 0 means no limit. Default: `0`. */
     readonly connectionRateLimit?: number | undefined;
-    /** Accept only peers whose key has one of these SHA-256 sums. */
+    /** Accept only peers whose public key has one of these SHA-256 hashes. */
     readonly pinnedCerts?: readonly string[] | undefined;
-    /** Begin with the handshake, before INFO; with `auto` or a duration INFO comes first after that time. */
+    /** Start the TLS handshake before sending INFO. With a duration (`auto` is 50 ms), send INFO first to a client that has not started it by then. */
     readonly handshakeFirst?: boolean | string | undefined;
 }
 interface ProxiesInput {
-    /** Public keys of the proxies whose signatures are believed. */
+    /** Public keys of the trusted proxies. */
     readonly trusted?: readonly (string | TrustedProxyInput)[] | undefined;
 }
 interface LeafNodesInput {
-    /** Host and port at once. */
+    /** The address to listen on. Sets both `host` and `port`. */
     readonly listen?: number | string | undefined;
-    /** The interface to accept leaves on. Default: `127.0.0.1`. */
+    /** The interface that accepts leaf node connections. Default: `127.0.0.1`. */
     readonly host?: string | undefined;
-    /** The port to accept leaves on, usually 7422; -1 any free one, 0 none. Default: `0`. */
+    /** The port for leaf node connections, usually 7422. -1 picks a free port, and 0 disables it. Default: `0`. */
     readonly port?: number | undefined;
-    /** Who may connect as a leaf; when absent, the users of the server. */
+    /** Credentials for incoming leaf nodes. By default they authenticate like clients. */
     readonly authorization?: LeafnodesAuthorizationInput | null | undefined;
-    /** The servers this one joins as a leaf. */
+    /** The servers to which this server connects as a leaf node. */
     readonly remotes?: readonly RemoteOptionsInput[] | undefined;
-    /** The first pause between attempts to reach a remote. Default: `1s`. */
+    /** The initial delay between attempts to connect to a remote. Default: `1s`. */
     readonly reconnect?: number | string | undefined;
-    /** How long connecting to a remote may take. Default: `1s`. */
+    /** Timeout for connecting to a remote. Default: `1s`. */
     readonly dialTimeout?: number | string | undefined;
-    /** TLS for the leaves that connect here. */
+    /** TLS settings for incoming leaf node connections. */
     readonly tls?: TlsInput | null | undefined;
-    /** The `host[:port]` leaves are told to use. */
+    /** The `host[:port]` advertised to leaf nodes. */
     readonly advertise?: string | null | undefined;
-    /** Do not tell other servers where leaves may connect here. Default: `false`. */
+    /** Do not advertise this server's leaf node address to other servers. Default: `false`. */
     readonly noAdvertise?: boolean | undefined;
-    /** Refuse leaves older than this. */
+    /** Reject leaf nodes older than this version. */
     readonly minVersion?: string | null | undefined;
-    /** Compression of accepted links. Default: `s2_auto`. */
+    /** Compression of incoming leaf links. Default: `s2_auto`. */
     readonly compression?: boolean | string | CompressionInput | undefined;
-    /** Do not tell leaves of each other's interest. Default: `false`. */
+    /** Do not forward one leaf node's subscriptions to other leaf nodes. Default: `false`. */
     readonly isolateLeafnodeInterest?: boolean | undefined;
-    /** How often leaf links are pinged; as the server's clients when absent. */
+    /** Interval between pings on leaf links. Defaults to the top-level value. */
     readonly pingInterval?: number | string | null | undefined;
-    /** Unanswered pings after which a leaf link is stale; the server's when absent. */
+    /** Unanswered pings after which a leaf link is closed. Defaults to the top-level value. */
     readonly pingMax?: number | null | undefined;
-    /** How long a write to a leaf may take; the server's when absent. */
+    /** Timeout for a write to a leaf link. Defaults to the top-level value. */
     readonly writeDeadline?: number | string | null | undefined;
-    /** What a write that takes too long does to a leaf link. Default: `default`. */
+    /** Whether to close a leaf link or retry when a write exceeds `write_deadline`. Default: `default`. */
     readonly writeTimeout?: "default" | "close" | "retry" | undefined;
-    /** Bytes that may wait for one leaf; the server's when absent. Only Frond. */
+    /** Maximum output buffered for one leaf link. Defaults to the top-level value. Only Frond. */
     readonly maxPending?: number | null | undefined;
-    /** What happens when a line is too slow and more waits: lose messages, hold producers back, or close the link. Only Frond. Default: `drop`. */
+    /** What to do when a slow leaf link's buffer is full: drop messages, pause the producers, or close the link. Only Frond. Default: `drop`. */
     readonly pendingPolicy?: "drop" | "pause" | "close" | undefined;
-    /** A line that needs longer for what waits is too slow: producers stop waiting for it, and `pending_policy` applies. Only Frond. Default: `5s`. */
+    /** A link that needs longer than this to send its backlog counts as slow. Producers then stop waiting for it, and `pending_policy` applies. Only Frond. Default: `5s`. */
     readonly maxLag?: number | string | undefined;
 }
 interface WebSocketInput {
-    /** Host and port at once. */
+    /** The address to listen on. Sets both `host` and `port`. */
     readonly listen?: number | string | undefined;
-    /** The interface to accept WebSocket clients on. Default: `127.0.0.1`. */
+    /** The interface that accepts WebSocket connections. Default: `127.0.0.1`. */
     readonly host?: string | undefined;
-    /** The port; -1 any free one, 0 none. Default: `0`. */
+    /** The port for WebSocket connections. -1 picks a free port, and 0 disables it. Default: `0`. */
     readonly port?: number | undefined;
-    /** The `host[:port]` clients are told. */
+    /** The `host[:port]` advertised to WebSocket clients. */
     readonly advertise?: string | null | undefined;
     /** Allow WebSocket without TLS. Default: `false`. */
     readonly noTls?: boolean | undefined;
-    /** TLS for WebSocket clients; required unless `no_tls`. */
+    /** TLS settings for WebSocket connections. Required unless `no_tls` is set. */
     readonly tls?: TlsInput | null | undefined;
-    /** The Origin header must name this server. Default: `false`. */
+    /** Reject requests whose `Origin` header names another server. Default: `false`. */
     readonly sameOrigin?: boolean | undefined;
-    /** The only origins accepted. */
+    /** If set, reject requests whose `Origin` header is not in this list. */
     readonly allowedOrigins?: string | readonly string[] | undefined;
-    /** The only origins accepted. */
+    /** If set, reject requests whose `Origin` header is not in this list. */
     readonly allowedOrigin?: string | readonly string[] | undefined;
-    /** How long the HTTP request may take; 0 stands for 10 seconds. Default: `0s`. */
+    /** Timeout for the HTTP upgrade request. 0 means 10 s. Default: `0s`. */
     readonly handshakeTimeout?: number | string | undefined;
     /** Allow per-message compression. Default: `false`. */
     readonly compression?: boolean | undefined;
-    /** Other credentials for WebSocket clients. */
+    /** Credentials for WebSocket clients, replacing the top-level ones. */
     readonly authorization?: WebSocketAuthorizationInput | null | undefined;
     /** The cookie that holds the user JWT. */
     readonly jwtCookie?: string | null | undefined;
@@ -373,53 +376,53 @@ interface WebSocketInput {
     readonly passCookie?: string | null | undefined;
     /** The cookie that holds the token. */
     readonly tokenCookie?: string | null | undefined;
-    /** The user of WebSocket clients that name none. */
+    /** The user assumed for WebSocket clients that send no credentials. */
     readonly noAuthUser?: string | null | undefined;
-    /** Headers added to the answer to the upgrade request. */
+    /** Extra HTTP headers for the upgrade response. */
     readonly headers?: Readonly<Record<string, string>> | undefined;
-    /** How often WebSocket clients are pinged; as the server's when absent. */
+    /** Interval between pings to WebSocket clients. Defaults to the top-level value. */
     readonly pingInterval?: number | string | null | undefined;
 }
 interface ClusterInput {
-    /** Host and port at once. */
+    /** The address to listen on. Sets both `host` and `port`. */
     readonly listen?: number | string | undefined;
-    /** The name of the cluster this server counts itself to. */
+    /** The name of the cluster. */
     readonly name?: string | null | undefined;
-    /** The interface to accept routes on. Default: `127.0.0.1`. */
+    /** The interface that accepts routes. Default: `127.0.0.1`. */
     readonly host?: string | undefined;
-    /** The port to accept routes on, usually 6222; -1 any free one, 0 no cluster. Default: `0`. */
+    /** The port for routes, usually 6222. -1 picks a free port, and 0 disables clustering. Default: `0`. */
     readonly port?: number | undefined;
-    /** The one user of routes. */
+    /** The user name and password that routes authenticate with. */
     readonly authorization?: AuthorizationInput | null | undefined;
-    /** While the password changes: the old one, which other members may still have. */
+    /** The old route password, which stays valid while the members switch to a new one. */
     readonly previousPassword?: string | undefined;
-    /** What crosses routes: `import` is what the others are told of, `export` what they may ask for. */
+    /** Subjects allowed on routes: `import` limits what this server receives, and `export` what it sends. */
     readonly permissions?: RoutePermissionsInput | null | undefined;
-    /** TLS between the servers, both verified. */
+    /** TLS settings for routes. Both sides verify the other's certificate. */
     readonly tls?: ClusterTlsInput | null | undefined;
-    /** Servers of the cluster to connect to; one is enough, it tells of the others. */
+    /** URLs of cluster members to connect to. One is enough, as the others are discovered. */
     readonly routes?: string | ServerAddress | readonly (string | ServerAddress)[] | undefined;
-    /** The `host[:port]` that other servers are told to connect to. */
+    /** The `host[:port]` advertised to other cluster members. */
     readonly advertise?: string | null | undefined;
-    /** Do not tell clients of the other servers. Default: `false`. */
+    /** Do not advertise the cluster's client URLs to clients. Default: `false`. */
     readonly noAdvertise?: boolean | undefined;
-    /** Extra attempts to reach discovered servers. Default: `0`. */
+    /** Number of retries when connecting to a discovered server. Default: `0`. */
     readonly connectRetries?: number | undefined;
-    /** Double the pause after each attempt, up to 30 s. Default: `false`. */
+    /** Double the delay after each failed connection attempt, up to 30 s. Default: `false`. */
     readonly connectBackoff?: boolean | undefined;
-    /** Connections between two servers, which share the accounts; -1: one without a pool. Default: `3`. */
+    /** Number of route connections between two servers, over which accounts are spread. -1 disables pooling. Default: `3`. */
     readonly poolSize?: number | undefined;
-    /** Accounts with a connection of their own. */
+    /** Accounts that get a dedicated route connection. */
     readonly accounts?: string | readonly string[] | undefined;
-    /** Compression of routes; `accept` leaves it to the other server. Default: `accept`. */
+    /** Compression of routes. `accept` uses the mode that the other server asks for. Default: `accept`. */
     readonly compression?: boolean | string | CompressionInput | undefined;
-    /** How often routes are pinged, at most 30 s apart. */
+    /** Interval between pings on routes, at most 30 s. */
     readonly pingInterval?: number | string | null | undefined;
-    /** Unanswered pings after which a route is stale. */
+    /** Unanswered pings after which a route is closed. */
     readonly pingMax?: number | null | undefined;
-    /** How long a write may take. */
+    /** Timeout for a write to a route. */
     readonly writeDeadline?: number | string | null | undefined;
-    /** What happens when a write misses the deadline. Default: `default`. */
+    /** Whether to close a route or retry when a write exceeds `write_deadline`. Default: `default`. */
     readonly writeTimeout?: "default" | "close" | "retry" | undefined;
 }
 interface JetstreamInput {
@@ -445,13 +448,13 @@ interface JetstreamInput {
     readonly cipher?: "chacha" | "aes" | undefined;
     /** Limits for all streams and consumers. */
     readonly limits?: JetstreamLimitsInput | undefined;
-    /** Messages that may wait for one stream. Default: `100000`. */
+    /** Maximum number of messages queued for one stream. Default: `100000`. */
     readonly maxBufferedMsgs?: number | undefined;
-    /** Bytes that may wait for one stream. Default: `134217728`. */
+    /** Maximum size of the messages queued for one stream. Default: `134217728`. */
     readonly maxBufferedSize?: number | string | undefined;
-    /** API requests that may wait. Default: `10000`. */
+    /** Maximum number of queued API requests. Default: `10000`. */
     readonly requestQueueLimit?: number | undefined;
-    /** The same for INFO, NAMES and LIST requests; `request_queue_limit` by default. */
+    /** Maximum number of queued INFO, NAMES and LIST requests. Defaults to `request_queue_limit`. */
     readonly infoQueueLimit?: number | null | undefined;
     /** `will_extend` is refused; see the JetStream guide. */
     readonly extensionHint?: string | undefined;
@@ -507,41 +510,41 @@ interface BoundsInput {
     readonly endingSubscriptions?: number | undefined;
 }
 interface AuthCalloutInput {
-    /** The account key that signs the answers of the service. Required. */
+    /** The public account key that signs the service's responses. Required. */
     readonly issuer?: string | undefined;
-    /** The account the service listens in. Default: `$G`. */
+    /** The account in which the service runs. Default: `$G`. */
     readonly account?: string | undefined;
-    /** Users the service is not asked about: its own, and administrators. Required. */
+    /** Users that bypass the callout, such as the service's own user and administrators. Required. */
     readonly authUsers?: string | readonly string[] | undefined;
-    /** The service's curve key; with it requests are encrypted. */
+    /** The service's public curve key. If set, requests are encrypted. */
     readonly xkey?: string | null | undefined;
-    /** Ask the service only about users of these accounts and about unknown ones; of all when empty. */
+    /** If set, only users of these accounts and unknown users go through the callout. */
     readonly allowedAccounts?: string | readonly string[] | undefined;
 }
 interface UserInput {
-    /** The name; with `verify_and_map` also an e-mail address, DNS name or subject of a certificate. */
+    /** The user name. With `verify_and_map`, a certificate's e-mail address, DNS name or subject. */
     readonly user?: string | undefined;
-    /** Plain, or a bcrypt hash. */
+    /** The password, as plain text or a bcrypt hash. */
     readonly password?: string | undefined;
-    /** The public key of a user who signs a nonce; instead of user and password. */
+    /** The user's public nkey, instead of a name and password. */
     readonly nkey?: string | undefined;
-    /** What the user may publish and subscribe to. */
+    /** The subjects that the user may publish and subscribe to. */
     readonly permissions?: PermissionsInput | null | undefined;
-    /** What the user may publish and subscribe to. */
+    /** The subjects that the user may publish and subscribe to. */
     readonly permission?: PermissionsInput | null | undefined;
-    /** The ways the user may connect; all when empty. */
+    /** The connection types that the user may use. An empty list allows all. */
     readonly allowedConnectionTypes?: readonly ("STANDARD" | "WEBSOCKET" | "LEAFNODE" | "LEAFNODE_WS" | "MQTT" | "MQTT_WS" | "IN_PROCESS")[] | undefined;
-    /** Only by way of a trusted proxy. Default: `false`. */
+    /** Require the user to connect through a trusted proxy. Default: `false`. */
     readonly proxyRequired?: boolean | undefined;
 }
 interface LimitsInput {
-    /** Clients of the account; -1 is unlimited. Default: `-1`. */
+    /** Maximum client connections of the account. -1 means no limit. Default: `-1`. */
     readonly maxConnections?: number | undefined;
-    /** Subscriptions of the account; -1 is unlimited. Default: `-1`. */
+    /** Maximum subscriptions of the account. -1 means no limit. Default: `-1`. */
     readonly maxSubscriptions?: number | undefined;
-    /** Largest message; -1 is unlimited. Default: `-1`. */
+    /** Maximum message size. -1 means no limit. Default: `-1`. */
     readonly maxPayload?: number | undefined;
-    /** Leaf links of the account; -1 is unlimited. Default: `-1`. */
+    /** Maximum leaf links of the account. -1 means no limit. Default: `-1`. */
     readonly maxLeafnodes?: number | undefined;
 }
 interface AccountJetstreamInput {
@@ -565,131 +568,131 @@ interface AccountJetstreamInput {
     readonly clusterTraffic?: string | undefined;
 }
 interface LeafnodesAuthorizationInput {
-    /** The one user. */
+    /** The user name, if there is only a single user. */
     readonly user?: string | undefined;
-    /** The one user's password; plain, or a bcrypt hash. */
+    /** The single user's password, as plain text or a bcrypt hash. */
     readonly password?: string | undefined;
-    /** The one public user key. */
+    /** The public nkey, if there is only a single user. */
     readonly nkey?: string | null | undefined;
-    /** The account of the one user, of the nkey, or of links that need not authenticate. Default: `$G`. */
+    /** The account for the single user, the nkey, or links that need no authentication. Default: `$G`. */
     readonly account?: string | undefined;
-    /** How long a leaf may take to send CONNECT; 2 s when absent, the TLS timeout and 1 s with TLS. */
+    /** Time for a leaf node to authenticate. Defaults to 2 s, or with TLS to the TLS timeout plus 1 s. */
     readonly timeout?: number | string | null | undefined;
     /** Several users, each bound to an account. */
     readonly users?: readonly LeafnodesUserInput[] | undefined;
-    /** Leaves may come only by way of a trusted proxy. Default: `false`. */
+    /** Accept only leaf nodes that connect through a trusted proxy. Default: `false`. */
     readonly proxyRequired?: boolean | undefined;
 }
 interface RemoteOptionsInput {
-    /** Where to connect: `nats-leaf`, `tls`, `ws` or `wss` URLs, tried in random order. */
+    /** The remote's `nats-leaf`, `tls`, `ws` or `wss` URLs, which are tried in random order. */
     readonly urls?: string | ServerAddress | readonly (string | ServerAddress)[] | undefined;
-    /** Where to connect: `nats-leaf`, `tls`, `ws` or `wss` URLs, tried in random order. */
+    /** The remote's `nats-leaf`, `tls`, `ws` or `wss` URLs, which are tried in random order. */
     readonly url?: string | ServerAddress | readonly (string | ServerAddress)[] | undefined;
-    /** The local account that is joined. Default: `$G`. */
+    /** The local account that the link binds to. Default: `$G`. */
     readonly account?: string | undefined;
-    /** A credentials file; `~` and `$NAME` are expanded. */
+    /** The path of a `.creds` file. `~` and `$NAME` are expanded. */
     readonly credentials?: string | null | undefined;
-    /** The seed of a user key; not together with `credentials`. */
+    /** The seed of a user nkey. Excludes `credentials`. */
     readonly nkey?: string | null | undefined;
-    /** TLS towards the remote. */
+    /** TLS settings for the connection to the remote. */
     readonly tls?: TlsInput | null | undefined;
-    /** Be the hub of this link although it is this server that connects. Default: `false`. */
+    /** Act as the hub of this link, although this server opens the connection. Default: `false`. */
     readonly hub?: boolean | undefined;
-    /** Subjects that may not come in over this link. */
+    /** Subjects that this server does not receive over the link. */
     readonly denyImports?: string | readonly string[] | undefined;
-    /** Subjects that may not come in over this link. */
+    /** Subjects that this server does not receive over the link. */
     readonly denyImport?: string | readonly string[] | undefined;
-    /** Subjects that may not go out over this link. */
+    /** Subjects that this server does not send over the link. */
     readonly denyExports?: string | readonly string[] | undefined;
-    /** Subjects that may not go out over this link. */
+    /** Subjects that this server does not send over the link. */
     readonly denyExport?: string | readonly string[] | undefined;
-    /** The only subjects that may come in. Only Frond. */
+    /** If set, this server receives only these subjects over the link. Only Frond. */
     readonly allowImports?: string | readonly string[] | null | undefined;
-    /** The only subjects that may come in. Only Frond. */
+    /** If set, this server receives only these subjects over the link. Only Frond. */
     readonly allowImport?: string | readonly string[] | null | undefined;
-    /** The only subjects that may go out. Only Frond. */
+    /** If set, this server sends only these subjects over the link. Only Frond. */
     readonly allowExports?: string | readonly string[] | null | undefined;
-    /** The only subjects that may go out. Only Frond. */
+    /** If set, this server sends only these subjects over the link. Only Frond. */
     readonly allowExport?: string | readonly string[] | null | undefined;
-    /** Try the URLs in their order. Default: `false`. */
+    /** Try the URLs in the order listed. Default: `false`. */
     readonly noRandomize?: boolean | undefined;
     /** Offer per-message compression on WebSocket links. Default: `false`. */
     readonly wsCompression?: boolean | undefined;
-    /** Ask for WebSocket frames without masks. Default: `false`. */
+    /** Ask the remote to accept unmasked WebSocket frames. Default: `false`. */
     readonly wsNoMasking?: boolean | undefined;
     /** Has no effect: only JetStream clusters use it. */
     readonly jetstreamClusterMigrate?: boolean | MigrateInput | null | undefined;
-    /** Do not tell this remote of other leaves' interest. Default: `false`. */
+    /** Do not forward other leaf nodes' subscriptions to this remote. Default: `false`. */
     readonly isolateLeafnodeInterest?: boolean | undefined;
-    /** Ask the remote not to tell us of other leaves' interest. Default: `false`. */
+    /** Ask the remote not to forward other leaf nodes' subscriptions to this server. Default: `false`. */
     readonly requestIsolation?: boolean | undefined;
     /** Compression of this link. Default: `s2_auto`. */
     readonly compression?: boolean | string | CompressionInput | undefined;
-    /** How long the remote may take to send its first INFO. Default: `1s`. */
+    /** Timeout for the remote's first INFO. Default: `1s`. */
     readonly firstInfoTimeout?: number | string | undefined;
-    /** How long connecting may take; that of `leafnodes` when absent. */
+    /** Timeout for connecting. Defaults to the value in `leafnodes`. */
     readonly dialTimeout?: number | string | null | undefined;
-    /** Do not connect. Default: `false`. */
+    /** Do not connect to this remote. Default: `false`. */
     readonly disabled?: boolean | undefined;
-    /** An HTTP proxy to reach a WebSocket remote through. */
+    /** An HTTP proxy for connecting to a WebSocket remote. */
     readonly proxy?: ProxyInput | null | undefined;
-    /** Use the configured URLs only, not those the remote tells. Default: `false`. */
+    /** Use only the configured URLs, and ignore those that the remote advertises. Default: `false`. */
     readonly ignoreDiscoveredServers?: boolean | undefined;
     /** `/healthz?links=1` fails while this link is down. Only Frond. Default: `false`. */
     readonly required?: boolean | undefined;
-    /** The longest pause between attempts; pauses double up to it. Only Frond. Default: `30s`. */
+    /** The maximum delay between connection attempts. The delay doubles up to this value. Only Frond. Default: `30s`. */
     readonly reconnectMax?: number | string | undefined;
-    /** Bytes that may wait for this link; that of `leafnodes` when absent. Only Frond. */
+    /** Maximum output buffered for this link. Defaults to the value in `leafnodes`. Only Frond. */
     readonly maxPending?: number | null | undefined;
-    /** What happens when more waits; that of `leafnodes` when absent. Only Frond. */
+    /** What to do when this link's buffer is full. Defaults to the value in `leafnodes`. Only Frond. */
     readonly pendingPolicy?: "drop" | "pause" | "close" | null | undefined;
-    /** When this line counts as too slow; that of `leafnodes` when absent. Only Frond. */
+    /** The backlog time above which this link counts as slow. Defaults to the value in `leafnodes`. Only Frond. */
     readonly maxLag?: number | string | null | undefined;
-    /** Sees each message that crosses the link: keeps, drops or changes it. Only in programs. */
+    /** A function that keeps, drops or changes each message on the link. Not available in configuration files. */
     readonly filter?: LinkFilter | null | undefined;
 }
 interface WebSocketAuthorizationInput {
-    /** The one user. */
+    /** The user name, if there is only a single user. */
     readonly user?: string | undefined;
-    /** The one user's password; plain, or a bcrypt hash. */
+    /** The single user's password, as plain text or a bcrypt hash. */
     readonly password?: string | undefined;
-    /** A shared secret instead of a user. */
+    /** A shared secret that clients send instead of a user name. */
     readonly token?: string | undefined;
-    /** How long a client may take to send CONNECT. */
+    /** Time for a WebSocket client to authenticate. */
     readonly timeout?: number | null | undefined;
 }
 interface ClusterTlsInput {
-    /** The server's certificate, PEM. */
+    /** The certificate file, in PEM format. */
     readonly certFile?: string | null | undefined;
-    /** The key of the certificate, PEM. */
+    /** The certificate's private key file, in PEM format. */
     readonly keyFile?: string | null | undefined;
-    /** Certificate authorities that peers' certificates are checked against. */
+    /** A PEM file with the certificate authorities that verify peers' certificates. */
     readonly caFile?: string | null | undefined;
-    /** Several certificates, chosen by the name the peer asks for; not together with `cert_file`. */
+    /** Several certificates, selected by the requested server name (SNI). Excludes `cert_file`. */
     readonly certs?: readonly CertificateInput[] | undefined;
-    /** Require and check a certificate of the client; `optional` checks one only where the client has it. Default: `false`. */
+    /** Require a valid client certificate. With `optional`, a client may also send none. Default: `false`. */
     readonly verify?: boolean | "optional" | undefined;
-    /** As `verify`, and take the user from the client's certificate. Default: `false`. */
+    /** Like `verify`, and also identify the user by the client certificate. Default: `false`. */
     readonly verifyAndMap?: boolean | undefined;
-    /** Only between clusters: the peer's certificate must name a configured host. Default: `false`. */
+    /** Require the peer's certificate to name a configured route host. Only valid in `cluster`. Default: `false`. */
     readonly verifyCertAndCheckKnownUrls?: boolean | undefined;
-    /** Do not check the peer's certificate when dialing. Default: `false`. */
+    /** Skip certificate verification on outgoing connections. Default: `false`. */
     readonly insecure?: boolean | undefined;
-    /** How long the handshake may take; 2 s when absent. */
+    /** Timeout for the TLS handshake. Defaults to 2 s. */
     readonly timeout?: number | string | null | undefined;
     /** IANA names of the cipher suites to offer. */
     readonly cipherSuites?: readonly string[] | undefined;
-    /** Accept weak suites in `cipher_suites`. Default: `false`. */
+    /** Allow weak cipher suites in `cipher_suites`. Default: `false`. */
     readonly allowInsecureCipherSuites?: boolean | undefined;
     /** Curves for the key exchange, in order of preference. */
     readonly curvePreferences?: readonly string[] | undefined;
-    /** The oldest version of TLS accepted; 1.2 when absent. */
+    /** Minimum TLS version. Defaults to 1.2. */
     readonly minVersion?: "1.2" | "1.3" | null | undefined;
-    /** Handshakes begun per second; 0 is unlimited. Default: `0`. */
+    /** Maximum new TLS handshakes per second. 0 means no limit. Default: `0`. */
     readonly connectionRateLimit?: number | undefined;
-    /** Accept only peers whose key has one of these SHA-256 sums. */
+    /** Accept only peers whose public key has one of these SHA-256 hashes. */
     readonly pinnedCerts?: readonly string[] | undefined;
-    /** Begin with the handshake, before INFO; with `auto` or a duration INFO comes first after that time. */
+    /** Start the TLS handshake before sending INFO. With a duration (`auto` is 50 ms), send INFO first to a client that has not started it by then. */
     readonly handshakeFirst?: boolean | string | undefined;
 }
 interface JetstreamLimitsInput {
@@ -707,25 +710,25 @@ interface JetstreamLimitsInput {
     readonly batch?: JetstreamLimitsBatchInput | undefined;
 }
 interface LeafnodesUserInput {
-    /** The name. */
+    /** The user name. */
     readonly user?: string | undefined;
-    /** Plain, or a bcrypt hash. */
+    /** The password, as plain text or a bcrypt hash. */
     readonly password?: string | undefined;
-    /** The account the link is bound to. Default: `$G`. */
+    /** The account that the link binds to. Default: `$G`. */
     readonly account?: string | undefined;
-    /** Only by way of a trusted proxy. Default: `false`. */
+    /** Require the user to connect through a trusted proxy. Default: `false`. */
     readonly proxyRequired?: boolean | undefined;
 }
 interface ProxyInput {
-    /** `http://` or `https://` URL of the proxy. */
+    /** The proxy's `http://` or `https://` URL. */
     readonly url?: string | undefined;
-    /** For the proxy; with `password`. */
+    /** The user name for the proxy. Requires `password`. */
     readonly username?: string | undefined;
-    /** For the proxy; with `username`. */
+    /** The password for the proxy. Requires `username`. */
     readonly password?: string | undefined;
-    /** How long the proxy may take to connect. Default: `0s`. */
+    /** Timeout for connecting through the proxy. Default: `0s`. */
     readonly timeout?: number | string | undefined;
-    /** TLS towards an `https` proxy. */
+    /** TLS settings for the connection to an `https` proxy. */
     readonly tls?: TlsInput | null | undefined;
 }
 interface JetstreamLimitsBatchInput {
@@ -740,117 +743,117 @@ interface JetstreamLimitsBatchInput {
 }
 
 interface OptionsInput {
-    /** Host and port at once. */
+    /** The address to listen on. Sets both `host` and `port`. */
     readonly listen?: number | string | undefined;
-    /** Host and port of the monitoring server. */
+    /** The address for HTTP monitoring. */
     readonly http?: number | string | undefined;
-    /** Host and port of the monitoring server with TLS. */
+    /** The address for HTTPS monitoring. */
     readonly https?: number | string | undefined;
-    /** The interface to accept clients on. Default: `127.0.0.1`. */
+    /** The interface that accepts client connections. Default: `127.0.0.1`. */
     readonly host?: string | undefined;
-    /** The port to accept clients on; -1 any free one. Default: `4222`. */
+    /** The port for client connections. -1 picks a free port. Default: `4222`. */
     readonly port?: number | undefined;
-    /** The `host[:port]` clients and servers are told. */
+    /** The `host[:port]` advertised for client connections. */
     readonly clientAdvertise?: string | null | undefined;
-    /** The server's name; its id when absent. */
+    /** The server's name. Defaults to its ID. */
     readonly serverName?: string | null | undefined;
-    /** Tags of the server; `key:value` by convention. */
+    /** The server's tags, by convention `key:value`. */
     readonly serverTags?: string | readonly string[] | undefined;
-    /** Names and values shown by monitoring. */
+    /** Key-value pairs that monitoring reports for this server. */
     readonly serverMetadata?: Readonly<Record<string, string>> | undefined;
-    /** Switches of nats-server features; shown at start. */
+    /** Feature flags of nats-server, which are logged at startup. */
     readonly featureFlags?: Readonly<Record<string, boolean>> | undefined;
     /** Log debug messages. Default: `false`. */
     readonly debug?: boolean | undefined;
     /** Log every protocol message. Default: `false`. */
     readonly trace?: boolean | undefined;
-    /** Trace too what the server itself does on the system account; also sets `trace`. Default: `false`. */
+    /** Like `trace`, but also trace the server's own traffic in the system account. Default: `false`. */
     readonly traceVerbose?: boolean | undefined;
-    /** Trace only the headers of messages; also sets `trace`. Default: `false`. */
+    /** Like `trace`, but log only the headers of messages. Default: `false`. */
     readonly traceHeaders?: boolean | undefined;
-    /** Begin log lines with date and time. Default: `true`. */
+    /** Prefix log lines with the date and time. Default: `true`. */
     readonly logtime?: boolean | undefined;
     /** Log times in UTC. Default: `false`. */
     readonly logtimeUtc?: boolean | undefined;
     /** Log to this file instead of stderr. */
     readonly logFile?: string | null | undefined;
-    /** Start a new log file above this size; 0 never. Default: `0`. */
+    /** Rotate the log file at this size. 0 disables rotation. Default: `0`. */
     readonly logSizeLimit?: number | undefined;
-    /** How many log files to keep; 0 all. Default: `0`. */
+    /** Number of log files to keep. 0 keeps all. Default: `0`. */
     readonly logMaxNum?: number | undefined;
     /** Log to the system log. Default: `false`. */
     readonly syslog?: boolean | undefined;
-    /** Log to the system log at this URL. */
+    /** Log to the remote syslog server at this URL. */
     readonly remoteSyslog?: string | null | undefined;
-    /** Cut traced payloads after this many bytes; 0 never. Default: `0`. */
+    /** Truncate traced payloads to this many bytes. 0 means no limit. Default: `0`. */
     readonly maxTracedMsgLen?: number | undefined;
     /** Write the process id to this file. */
     readonly pidFile?: string | null | undefined;
-    /** Write a file with the ports in use to this directory. */
+    /** The directory in which to write a file that lists the ports in use. */
     readonly portsFileDir?: string | null | undefined;
-    /** The port of the monitoring server; 0 none. Default: `0`. */
+    /** The port for HTTP monitoring. 0 disables it. Default: `0`. */
     readonly httpPort?: number | undefined;
-    /** The port of the monitoring server with TLS; 0 none. Default: `0`. */
+    /** The port for HTTPS monitoring. 0 disables it. Default: `0`. */
     readonly httpsPort?: number | undefined;
-    /** What the paths of the monitoring server begin with. */
+    /** A path prefix for the monitoring endpoints. */
     readonly httpBasePath?: string | undefined;
-    /** Who may connect, and what they may do. */
+    /** Users, their credentials and their permissions. */
     readonly authorization?: AuthorizationInput | null | undefined;
-    /** Separate subject spaces, with their users. */
+    /** Accounts, which are isolated subject namespaces with their own users. */
     readonly accounts?: readonly string[] | Readonly<Record<string, AccountInput>> | null | undefined;
     /** Subject mappings of the account `$G`. */
     readonly mappings?: Readonly<Record<string, string | MappingInput | readonly MappingInput[]>> | undefined;
-    /** The user of clients that name none. */
+    /** The user assumed for clients that send no credentials. */
     readonly noAuthUser?: string | null | undefined;
-    /** The account of system messages. */
+    /** The account for system events and requests. */
     readonly systemAccount?: string | null | undefined;
-    /** Have no system account. Default: `false`. */
+    /** Disable the system account. Default: `false`. */
     readonly noSystemAccount?: boolean | undefined;
-    /** Operator JWTs, or files that hold them: accounts and users come from JWTs. */
+    /** Operator JWTs, or files that contain them. Accounts and users then come from JWTs. */
     readonly operator?: string | readonly string[] | undefined;
-    /** Public keys of operators. */
+    /** Public keys of the trusted operators. */
     readonly trustedKeys?: string | readonly string[] | undefined;
-    /** Where account JWTs come from. A reload reads them anew and changes `limit`; other changes need a restart. */
+    /** The source of account JWTs. A reload rereads the JWTs and applies `limit`; other changes need a restart. */
     readonly resolver?: string | ResolverInput | null | undefined;
-    /** TLS towards an HTTPS resolver. */
+    /** TLS settings for the connection to an HTTPS resolver. */
     readonly resolverTls?: TlsInput | null | undefined;
-    /** Account JWTs known from the start. */
+    /** Account JWTs to load at startup, by account key. */
     readonly resolverPreload?: Readonly<Record<string, string>> | null | undefined;
     /** Only users of these accounts may connect. */
     readonly resolverPinnedAccounts?: string | readonly string[] | undefined;
-    /** The user JWT of clients that send none. */
+    /** The user JWT assumed for clients that send none. */
     readonly defaultSentinel?: string | null | undefined;
-    /** Proxies that vouch for their clients. */
+    /** Trusted proxies, which sign the connections that they forward. */
     readonly proxies?: ProxiesInput | null | undefined;
-    /** TLS for clients. */
+    /** TLS settings for client connections. */
     readonly tls?: TlsInput | null | undefined;
     /** Also accept clients without TLS. Default: `false`. */
     readonly allowNonTls?: boolean | undefined;
-    /** Clients come through a PROXY protocol balancer. Default: `false`. */
+    /** Accept PROXY protocol headers from a load balancer on the client port. Default: `false`. */
     readonly proxyProtocol?: boolean | undefined;
-    /** Leaves that connect here, and servers to join as a leaf. */
+    /** The listener for leaf nodes, and the remotes to which this server connects as a leaf node. */
     readonly leafnodes?: LeafNodesInput | undefined;
-    /** Clients and leaves over WebSocket. */
+    /** The WebSocket listener for clients and leaf nodes. */
     readonly websocket?: WebSocketInput | null | undefined;
-    /** The cluster of servers that this one belongs to. */
+    /** Routes to the other servers of a cluster. */
     readonly cluster?: ClusterInput | null | undefined;
-    /** Not supported yet; may be empty. */
+    /** Not supported yet. An empty block is accepted. */
     readonly gateway?: Readonly<Record<string, never>> | null | undefined;
     /** Streams, consumers, key-value and object stores. */
     readonly jetstream?: boolean | "enabled" | "disabled" | JetstreamInput | undefined;
-    /** Not supported yet; may have no port. */
+    /** Not supported yet. A block without a port is accepted. */
     readonly mqtt?: Readonly<Record<string, never>> | null | undefined;
-    /** Not supported yet; may be `false`. Default: `false`. */
+    /** Not supported yet. `false` is accepted. Default: `false`. */
     readonly ocsp?: false | Readonly<Record<string, never>> | undefined;
-    /** Not supported yet; may be `false`. Default: `false`. */
+    /** Not supported yet. `false` is accepted. Default: `false`. */
     readonly ocspCache?: false | Readonly<Record<string, never>> | undefined;
     /** The same as `store_dir` in `jetstream`. */
     readonly storeDir?: string | null | undefined;
-    /** JetStream domains by account: where requests to the JetStream API go. */
+    /** By account, the JetStream domain that receives its API requests. */
     readonly defaultJsDomain?: Readonly<Record<string, string>> | undefined;
-    /** Not supported yet; may be 0. Default: `0`. */
+    /** Not supported yet. 0 is accepted. Default: `0`. */
     readonly profPort?: false | Readonly<Record<string, never>> | undefined;
-    /** Not supported yet; may be 0. Default: `0`. */
+    /** Not supported yet. 0 is accepted. Default: `0`. */
     readonly profBlockRate?: false | Readonly<Record<string, never>> | undefined;
     /** Maximum number of client connections. 0 refuses all clients. Default: `65536`. */
     readonly maxConnections?: number | undefined;
@@ -898,29 +901,29 @@ interface OptionsInput {
     readonly bounds?: BoundsInput | undefined;
     /** Let a reload change the limits that nats-server reads only at startup, such as `max_pending`. Only Frond. Default: `false`. */
     readonly reloadBounds?: boolean | undefined;
-    /** How often idle clients are pinged. Default: `2m0s`. */
+    /** Interval between pings to idle clients. Default: `2m0s`. */
     readonly pingInterval?: number | string | undefined;
-    /** Unanswered pings after which a connection is stale. Default: `2`. */
+    /** Unanswered pings after which a connection is closed. Default: `2`. */
     readonly pingMax?: number | undefined;
     /** How long a write to a connection may take. Default: `10s`. */
     readonly writeDeadline?: number | string | undefined;
-    /** What a write that takes too long does. Default: `default`. */
+    /** Whether to close a connection or retry when a write exceeds `write_deadline`. Default: `default`. */
     readonly writeTimeout?: "default" | "close" | "retry" | undefined;
-    /** Never slow fast producers down. Default: `false`. */
+    /** Never pause fast producers for slow subscribers. Default: `false`. */
     readonly noFastProducerStall?: boolean | undefined;
     /** Total time for which one slow subscriber may pause producers that have other subscribers. 0 allows no such stall. Only Frond. Default: `30s`. */
     readonly maxProducerStall?: number | string | undefined;
-    /** How long closing clients takes before a planned exit; at least 30 s. Default: `2m0s`. */
+    /** The time over which lame duck mode closes all clients, at least 30 s. Default: `2m0s`. */
     readonly lameDuckDuration?: number | string | undefined;
-    /** How long clients have to leave by themselves before. Default: `10s`. */
+    /** The time that lame duck mode waits before it starts closing clients. Default: `10s`. */
     readonly lameDuckGracePeriod?: number | string | undefined;
-    /** No effect: the cache changes no answer, and `max_cache_size` bounds it. Default: `false`. */
+    /** Has no effect. Use `max_cache_size` to limit the cache. Default: `false`. */
     readonly disableSublistCache?: boolean | undefined;
-    /** Refuse messages with headers. Default: `false`. */
+    /** Disable message headers. Default: `false`. */
     readonly noHeaderSupport?: boolean | undefined;
-    /** Log each n-th failed attempt at a first connection. Default: `3600`. */
+    /** Log every n-th failed attempt to make a first connection to another server. Default: `3600`. */
     readonly connectErrorReports?: number | undefined;
-    /** Log each n-th failed attempt to reconnect. Default: `1`. */
+    /** Log every n-th failed attempt to reconnect to another server. Default: `1`. */
     readonly reconnectErrorReports?: number | undefined;
 }
 

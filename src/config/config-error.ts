@@ -1,14 +1,14 @@
 /**
- * What is wrong with a configuration: all problems at once, each with its place.
+ * The error type for an invalid configuration, which lists all problems with their positions.
  *
- * A problem in a file prints as `file:line:column: message`, one in options given by a program as
- * `path: message`, one that concerns the whole as its message alone.
+ * A problem in a file prints as `file:line:column: message`, one in a program's options as `path:
+ * message`, and one without a position as its message alone.
  */
 import { loggableLines } from "../core/index.ts";
 
 export interface Place {
   readonly file: string;
-  /** 0: not known. */
+  /** The line number, or 0 if it is unknown. */
   readonly line: number;
   readonly column: number;
   /** The option path, for options given by a program. */
@@ -21,7 +21,7 @@ export interface ConfigProblem extends Place {
   readonly suggestion?: string;
 }
 
-/** A configuration that cannot be used. `message` lists everything, warnings first, one a line. */
+/** An invalid configuration. `message` lists all warnings and then all errors, one per line. */
 export class ConfigError extends Error {
   readonly code = "CONFIG";
   readonly errors: readonly ConfigProblem[];
@@ -35,7 +35,7 @@ export class ConfigError extends Error {
   }
 }
 
-/** The line a user reads. */
+/** Formats a problem as one line, with its position. */
 export function formatProblem(problem: ConfigProblem): string {
   const { message, suggestion } = problem;
   const text = suggestion === undefined ? message : `${message} (did you mean "${suggestion}"?)`;
@@ -44,7 +44,7 @@ export function formatProblem(problem: ConfigProblem): string {
   return `${problem.file}:${problem.line}:${problem.column}: ${text}`;
 }
 
-/** A problem at the place of a value; at no place without one. The message may quote the value: no secret of it stays. */
+/** Creates a problem at a node's position, if any. Secrets in the message are redacted. */
 export function problemAt(node: Place | null, text: string): ConfigProblem {
   const message = loggableLines(text);
   if (node === null) return { file: "", line: 0, column: 0, path: null, message };

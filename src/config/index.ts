@@ -1,3 +1,5 @@
+/** The exports of the configuration layer. */
+
 export type * from "./options.ts";
 export type * from "./jetstream-options.ts";
 export { UNLIMITED_JETSTREAM } from "./tables/jetstream.ts";
@@ -27,7 +29,7 @@ export type * from "./link-filter.ts";
 export type * from "./server-address.ts";
 export type * from "./options-input.ts";
 export { type Shape, SHAPES } from "./tables/shapes.ts";
-export { type Accepted, serviceCircle } from "./checks/accounts.ts";
+export { type Accepted, serviceCycle } from "./checks/accounts.ts";
 export { patternOf } from "./checks/transform.ts";
 export { allNkeys, allUsers, validateOptions } from "./checks/validate.ts";
 export { keepPorts } from "./reload/effective.ts";

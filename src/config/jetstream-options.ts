@@ -2,7 +2,7 @@
 import type { Millis } from "../core/index.ts";
 
 export interface JetStreamOptions {
-  /** False keeps the rest: a server without JetStream may still name its domain. */
+  /** The other members apply even when false: a server without JetStream may have a domain. */
   readonly enabled: boolean;
   /** As the block gives it. `Options.storeDir` is the one in force. */
   readonly storeDir: string | null;

@@ -1,8 +1,8 @@
 /**
- * From a file, a text or a program's object to checked options.
+ * Loads and checks options from a file, a string or a program's object.
  *
- * All ways lead through the same tables, and end with the checks that concern several blocks. What can only
- * be judged when a server starts is `validate.ts`.
+ * All sources go through the same option tables, followed by the checks across blocks.
+ * `checks/validate.ts` has the checks that run at server startup.
  */
 import { accountFaults } from "./checks/accounts.ts";
 import { ConfigError, type ConfigProblem, problemAt } from "./config-error.ts";
@@ -29,7 +29,7 @@ import { OPTIONS } from "./tables/schema.ts";
 import { type Shape, shapeFault, SHAPES } from "./tables/shapes.ts";
 import { type ConfigNode, nodeFromPlain } from "./language/value.ts";
 
-/** Where options came from, besides their values. */
+/** Metadata about the source of loaded options. */
 export interface OptionsOrigin {
   /** Dotted option names that were given (`leafnodes.port`), as opposed to defaulted. */
   readonly explicit: ReadonlySet<string>;
@@ -39,19 +39,19 @@ export interface OptionsOrigin {
   readonly digest: string;
   /** The file the options were read from, or null. */
   readonly file: string | null;
-  /** Where each option stands there. */
+  /** The source position of each option. */
   readonly places: ConfigPlaces;
 }
 
-/** Options with what is known of where they came from. */
+/** Options together with their origin and warnings. */
 export interface LoadedOptions {
   readonly options: Options;
   readonly origin: OptionsOrigin;
-  /** A server starts in spite of these; checking a configuration fails on them. */
+  /** Warnings do not stop a server from starting, but they fail a configuration check. */
   readonly warnings: readonly ConfigProblem[];
 }
 
-/** What JSON can hold; absent where undefined. */
+/** A JSON value. `undefined` counts as absent. */
 export type InputValue =
   | string
   | number
@@ -61,10 +61,10 @@ export type InputValue =
   | readonly InputValue[]
   | { readonly [name: string]: InputValue };
 
-/** Options whose names and types nobody has checked yet. */
+/** Options whose names and types have not been checked yet. */
 export type PlainOptions = Readonly<Record<string, InputValue>>;
 
-/** A top-level block that is not the server's: whoever asks for it reads it, and its faults join the others. */
+/** An extra top-level block that the caller reads itself. Its errors are reported with the rest. */
 export interface GuestBlock {
   readonly name: string;
   /** `node` is null where the file has no such block. */
@@ -76,7 +76,7 @@ export function loadConfig(host: ConfigHost, file: string, guest?: GuestBlock): 
   return fromEntries(host, file, () => parseFile(host, file), guest);
 }
 
-/** Reads configuration text; `file` is what errors call it, and what includes are relative to. */
+/** Reads configuration text. `file` names it in errors, and includes are relative to it. */
 export function loadConfigText(host: ConfigHost, text: string, file = ""): LoadedOptions {
   return fromEntries(host, file, () => parseText(host, text, file));
 }
@@ -91,7 +91,7 @@ function fromEntries(
   try {
     entries = parse();
   } catch (e) {
-    // A file with a block of ours has nobody who expects the reference's words.
+    // A file with a Frond-only block need not get nats-server's wording, so add the position.
     if (guest !== undefined && e instanceof SyntaxFault && e.at !== null)
       throw new ConfigError([problemAt(e.at, e.problem)]);
     throw new ConfigError([problemAt(null, messageOf(e))]);
@@ -119,14 +119,15 @@ function fromEntries(
   return finish(draft, node, reading, { digest, file, places });
 }
 
-/** All defaults. */
+/** Returns the default options. */
 export function defaultOptions(): LoadedOptions {
   return optionsFromObject({});
 }
 
 /**
- * Checks options given by a program against the same tables as files. Throws a `ConfigError` whose problems
- * name the option's path. `host` is needed only for options that name files or environment variables.
+ * Checks options given by a program against the same tables as files. Throws a `ConfigError` whose
+ * problems name the option's path. `host` is needed only for options that name files or environment
+ * variables.
  */
 export function optionsFromObject(
   input: OptionsInput | PlainOptions,
@@ -139,7 +140,7 @@ export function optionsFromObject(
   return finish(draft, node, reading, { digest: "", file: null, places: new ConfigPlaces(node) });
 }
 
-/** Permissions given by a program, as those of a user in `authorization`. Throws a `ConfigError`. */
+/** Reads a program's permissions, in the format of a user's. Throws a `ConfigError`. */
 export function readPermissions(input: PermissionsInput): Permissions {
   const node = nodeFromPlain(input, "permissions");
   const reading = new Reading(null);
@@ -150,12 +151,13 @@ export function readPermissions(input: PermissionsInput): Permissions {
   return result;
 }
 
-/** Blocks of which overrides replace single members. */
+/** The blocks that overrides are merged into, member by member. */
 const MERGED_BLOCKS = ["authorization", "cluster", "jetstream"] as const;
 
 /**
- * Lays overrides, such as a command line's, over loaded options: members of the `MERGED_BLOCKS`
- * one by one, any other option as a whole. `null` sets an option back to its default (`tls: null` switches TLS off).
+ * Applies overrides, such as command-line flags, to loaded options. The `MERGED_BLOCKS` are merged
+ * by member, and any other option is replaced whole. `null` restores an option's default, so `tls:
+ * null` turns TLS off.
  */
 export function applyOverrides(
   loaded: LoadedOptions,
@@ -179,7 +181,7 @@ export function applyOverrides(
   const depthOf = (member: string): number => (MERGED_BLOCKS.some((one) => one === member) ? 1 : 0);
   const places = new ConfigPlaces(mergedTree(loaded, plainNode(overrides), depthOf));
   for (const name of explicit) reading.given(name);
-  // In nats-server, a file's own `authorization` may hide the command line from this check.
+  // As in nats-server, skip this check if the file has its own `authorization` block.
   for (const account of loaded.options.authorization === null ? (draft.accounts ?? []) : []) {
     const fault = accountFault(account, draft.authorization);
     if (fault !== null) throw new ConfigError([problemAt(null, fault)]);

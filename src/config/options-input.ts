@@ -24,117 +24,117 @@ export type * from "./options-blocks.ts";
 export type * from "./options-parts.ts";
 
 export interface OptionsInput {
-  /** Host and port at once. */
+  /** The address to listen on. Sets both `host` and `port`. */
   readonly listen?: number | string | undefined;
-  /** Host and port of the monitoring server. */
+  /** The address for HTTP monitoring. */
   readonly http?: number | string | undefined;
-  /** Host and port of the monitoring server with TLS. */
+  /** The address for HTTPS monitoring. */
   readonly https?: number | string | undefined;
-  /** The interface to accept clients on. Default: `127.0.0.1`. */
+  /** The interface that accepts client connections. Default: `127.0.0.1`. */
   readonly host?: string | undefined;
-  /** The port to accept clients on; -1 any free one. Default: `4222`. */
+  /** The port for client connections. -1 picks a free port. Default: `4222`. */
   readonly port?: number | undefined;
-  /** The `host[:port]` clients and servers are told. */
+  /** The `host[:port]` advertised for client connections. */
   readonly clientAdvertise?: string | null | undefined;
-  /** The server's name; its id when absent. */
+  /** The server's name. Defaults to its ID. */
   readonly serverName?: string | null | undefined;
-  /** Tags of the server; `key:value` by convention. */
+  /** The server's tags, by convention `key:value`. */
   readonly serverTags?: string | readonly string[] | undefined;
-  /** Names and values shown by monitoring. */
+  /** Key-value pairs that monitoring reports for this server. */
   readonly serverMetadata?: Readonly<Record<string, string>> | undefined;
-  /** Switches of nats-server features; shown at start. */
+  /** Feature flags of nats-server, which are logged at startup. */
   readonly featureFlags?: Readonly<Record<string, boolean>> | undefined;
   /** Log debug messages. Default: `false`. */
   readonly debug?: boolean | undefined;
   /** Log every protocol message. Default: `false`. */
   readonly trace?: boolean | undefined;
-  /** Trace too what the server itself does on the system account; also sets `trace`. Default: `false`. */
+  /** Like `trace`, but also trace the server's own traffic in the system account. Default: `false`. */
   readonly traceVerbose?: boolean | undefined;
-  /** Trace only the headers of messages; also sets `trace`. Default: `false`. */
+  /** Like `trace`, but log only the headers of messages. Default: `false`. */
   readonly traceHeaders?: boolean | undefined;
-  /** Begin log lines with date and time. Default: `true`. */
+  /** Prefix log lines with the date and time. Default: `true`. */
   readonly logtime?: boolean | undefined;
   /** Log times in UTC. Default: `false`. */
   readonly logtimeUtc?: boolean | undefined;
   /** Log to this file instead of stderr. */
   readonly logFile?: string | null | undefined;
-  /** Start a new log file above this size; 0 never. Default: `0`. */
+  /** Rotate the log file at this size. 0 disables rotation. Default: `0`. */
   readonly logSizeLimit?: number | undefined;
-  /** How many log files to keep; 0 all. Default: `0`. */
+  /** Number of log files to keep. 0 keeps all. Default: `0`. */
   readonly logMaxNum?: number | undefined;
   /** Log to the system log. Default: `false`. */
   readonly syslog?: boolean | undefined;
-  /** Log to the system log at this URL. */
+  /** Log to the remote syslog server at this URL. */
   readonly remoteSyslog?: string | null | undefined;
-  /** Cut traced payloads after this many bytes; 0 never. Default: `0`. */
+  /** Truncate traced payloads to this many bytes. 0 means no limit. Default: `0`. */
   readonly maxTracedMsgLen?: number | undefined;
   /** Write the process id to this file. */
   readonly pidFile?: string | null | undefined;
-  /** Write a file with the ports in use to this directory. */
+  /** The directory in which to write a file that lists the ports in use. */
   readonly portsFileDir?: string | null | undefined;
-  /** The port of the monitoring server; 0 none. Default: `0`. */
+  /** The port for HTTP monitoring. 0 disables it. Default: `0`. */
   readonly httpPort?: number | undefined;
-  /** The port of the monitoring server with TLS; 0 none. Default: `0`. */
+  /** The port for HTTPS monitoring. 0 disables it. Default: `0`. */
   readonly httpsPort?: number | undefined;
-  /** What the paths of the monitoring server begin with. */
+  /** A path prefix for the monitoring endpoints. */
   readonly httpBasePath?: string | undefined;
-  /** Who may connect, and what they may do. */
+  /** Users, their credentials and their permissions. */
   readonly authorization?: AuthorizationInput | null | undefined;
-  /** Separate subject spaces, with their users. */
+  /** Accounts, which are isolated subject namespaces with their own users. */
   readonly accounts?: readonly string[] | Readonly<Record<string, AccountInput>> | null | undefined;
   /** Subject mappings of the account `$G`. */
   readonly mappings?: Readonly<Record<string, string | MappingInput | readonly MappingInput[]>> | undefined;
-  /** The user of clients that name none. */
+  /** The user assumed for clients that send no credentials. */
   readonly noAuthUser?: string | null | undefined;
-  /** The account of system messages. */
+  /** The account for system events and requests. */
   readonly systemAccount?: string | null | undefined;
-  /** Have no system account. Default: `false`. */
+  /** Disable the system account. Default: `false`. */
   readonly noSystemAccount?: boolean | undefined;
-  /** Operator JWTs, or files that hold them: accounts and users come from JWTs. */
+  /** Operator JWTs, or files that contain them. Accounts and users then come from JWTs. */
   readonly operator?: string | readonly string[] | undefined;
-  /** Public keys of operators. */
+  /** Public keys of the trusted operators. */
   readonly trustedKeys?: string | readonly string[] | undefined;
-  /** Where account JWTs come from. A reload reads them anew and changes `limit`; other changes need a restart. */
+  /** The source of account JWTs. A reload rereads the JWTs and applies `limit`; other changes need a restart. */
   readonly resolver?: string | ResolverInput | null | undefined;
-  /** TLS towards an HTTPS resolver. */
+  /** TLS settings for the connection to an HTTPS resolver. */
   readonly resolverTls?: TlsInput | null | undefined;
-  /** Account JWTs known from the start. */
+  /** Account JWTs to load at startup, by account key. */
   readonly resolverPreload?: Readonly<Record<string, string>> | null | undefined;
   /** Only users of these accounts may connect. */
   readonly resolverPinnedAccounts?: string | readonly string[] | undefined;
-  /** The user JWT of clients that send none. */
+  /** The user JWT assumed for clients that send none. */
   readonly defaultSentinel?: string | null | undefined;
-  /** Proxies that vouch for their clients. */
+  /** Trusted proxies, which sign the connections that they forward. */
   readonly proxies?: ProxiesInput | null | undefined;
-  /** TLS for clients. */
+  /** TLS settings for client connections. */
   readonly tls?: TlsInput | null | undefined;
   /** Also accept clients without TLS. Default: `false`. */
   readonly allowNonTls?: boolean | undefined;
-  /** Clients come through a PROXY protocol balancer. Default: `false`. */
+  /** Accept PROXY protocol headers from a load balancer on the client port. Default: `false`. */
   readonly proxyProtocol?: boolean | undefined;
-  /** Leaves that connect here, and servers to join as a leaf. */
+  /** The listener for leaf nodes, and the remotes to which this server connects as a leaf node. */
   readonly leafnodes?: LeafNodesInput | undefined;
-  /** Clients and leaves over WebSocket. */
+  /** The WebSocket listener for clients and leaf nodes. */
   readonly websocket?: WebSocketInput | null | undefined;
-  /** The cluster of servers that this one belongs to. */
+  /** Routes to the other servers of a cluster. */
   readonly cluster?: ClusterInput | null | undefined;
-  /** Not supported yet; may be empty. */
+  /** Not supported yet. An empty block is accepted. */
   readonly gateway?: Readonly<Record<string, never>> | null | undefined;
   /** Streams, consumers, key-value and object stores. */
   readonly jetstream?: boolean | "enabled" | "disabled" | JetstreamInput | undefined;
-  /** Not supported yet; may have no port. */
+  /** Not supported yet. A block without a port is accepted. */
   readonly mqtt?: Readonly<Record<string, never>> | null | undefined;
-  /** Not supported yet; may be `false`. Default: `false`. */
+  /** Not supported yet. `false` is accepted. Default: `false`. */
   readonly ocsp?: false | Readonly<Record<string, never>> | undefined;
-  /** Not supported yet; may be `false`. Default: `false`. */
+  /** Not supported yet. `false` is accepted. Default: `false`. */
   readonly ocspCache?: false | Readonly<Record<string, never>> | undefined;
   /** The same as `store_dir` in `jetstream`. */
   readonly storeDir?: string | null | undefined;
-  /** JetStream domains by account: where requests to the JetStream API go. */
+  /** By account, the JetStream domain that receives its API requests. */
   readonly defaultJsDomain?: Readonly<Record<string, string>> | undefined;
-  /** Not supported yet; may be 0. Default: `0`. */
+  /** Not supported yet. 0 is accepted. Default: `0`. */
   readonly profPort?: false | Readonly<Record<string, never>> | undefined;
-  /** Not supported yet; may be 0. Default: `0`. */
+  /** Not supported yet. 0 is accepted. Default: `0`. */
   readonly profBlockRate?: false | Readonly<Record<string, never>> | undefined;
   /** Maximum number of client connections. 0 refuses all clients. Default: `65536`. */
   readonly maxConnections?: number | undefined;
@@ -182,28 +182,28 @@ export interface OptionsInput {
   readonly bounds?: BoundsInput | undefined;
   /** Let a reload change the limits that nats-server reads only at startup, such as `max_pending`. Only Frond. Default: `false`. */
   readonly reloadBounds?: boolean | undefined;
-  /** How often idle clients are pinged. Default: `2m0s`. */
+  /** Interval between pings to idle clients. Default: `2m0s`. */
   readonly pingInterval?: number | string | undefined;
-  /** Unanswered pings after which a connection is stale. Default: `2`. */
+  /** Unanswered pings after which a connection is closed. Default: `2`. */
   readonly pingMax?: number | undefined;
   /** How long a write to a connection may take. Default: `10s`. */
   readonly writeDeadline?: number | string | undefined;
-  /** What a write that takes too long does. Default: `default`. */
+  /** Whether to close a connection or retry when a write exceeds `write_deadline`. Default: `default`. */
   readonly writeTimeout?: "default" | "close" | "retry" | undefined;
-  /** Never slow fast producers down. Default: `false`. */
+  /** Never pause fast producers for slow subscribers. Default: `false`. */
   readonly noFastProducerStall?: boolean | undefined;
   /** Total time for which one slow subscriber may pause producers that have other subscribers. 0 allows no such stall. Only Frond. Default: `30s`. */
   readonly maxProducerStall?: number | string | undefined;
-  /** How long closing clients takes before a planned exit; at least 30 s. Default: `2m0s`. */
+  /** The time over which lame duck mode closes all clients, at least 30 s. Default: `2m0s`. */
   readonly lameDuckDuration?: number | string | undefined;
-  /** How long clients have to leave by themselves before. Default: `10s`. */
+  /** The time that lame duck mode waits before it starts closing clients. Default: `10s`. */
   readonly lameDuckGracePeriod?: number | string | undefined;
-  /** No effect: the cache changes no answer, and `max_cache_size` bounds it. Default: `false`. */
+  /** Has no effect. Use `max_cache_size` to limit the cache. Default: `false`. */
   readonly disableSublistCache?: boolean | undefined;
-  /** Refuse messages with headers. Default: `false`. */
+  /** Disable message headers. Default: `false`. */
   readonly noHeaderSupport?: boolean | undefined;
-  /** Log each n-th failed attempt at a first connection. Default: `3600`. */
+  /** Log every n-th failed attempt to make a first connection to another server. Default: `3600`. */
   readonly connectErrorReports?: number | undefined;
-  /** Log each n-th failed attempt to reconnect. Default: `1`. */
+  /** Log every n-th failed attempt to reconnect to another server. Default: `1`. */
   readonly reconnectErrorReports?: number | undefined;
 }

@@ -1,9 +1,9 @@
 /**
- * The checked, typed, frozen value a configuration becomes.
+ * The types of the checked and frozen options that a configuration is loaded into.
  *
- * Member names are the option names of `nats.conf` in camelCase. Durations are milliseconds, sizes bytes,
- * `null` stands for "not configured". File paths are kept as given: opening them is the server's business.
- * The tables in `schema-*.ts` are typed against these interfaces, so neither can forget a member.
+ * Member names are the option names of `nats.conf` in camelCase. Durations are milliseconds, sizes
+ * are bytes, and `null` means not configured. File paths are kept as given. The tables in `tables/`
+ * are typed against these interfaces, so the compiler keeps the two in step.
  */
 import type {
   ConnectionType,
@@ -17,13 +17,13 @@ import type { Limits } from "../core/contract/limits.ts";
 import type { AccountJetStreamOptions, JetStreamOptions } from "./jetstream-options.ts";
 import type { LinkFilter } from "./link-filter.ts";
 
-/** Everything a server can be told, defaults applied. */
+/** All options of a server, with defaults applied. */
 export interface Options extends Readonly<Limits> {
   readonly host: string;
   /** -1 asks for any free port. */
   readonly port: number;
   readonly clientAdvertise: string | null;
-  /** null: the server id is the name. */
+  /** null uses the server ID as the name. */
   readonly serverName: string | null;
   readonly serverTags: readonly string[];
   readonly serverMetadata: Readonly<Record<string, string>>;
@@ -36,7 +36,7 @@ export interface Options extends Readonly<Limits> {
   readonly logtime: boolean;
   readonly logtimeUtc: boolean;
   readonly logFile: string | null;
-  /** 0: files are not rotated. */
+  /** 0 disables log rotation. */
   readonly logSizeLimit: number;
   readonly logMaxNum: number;
   readonly syslog: boolean;
@@ -46,7 +46,7 @@ export interface Options extends Readonly<Limits> {
   readonly portsFileDir: string | null;
 
   readonly httpHost: string | null;
-  /** 0: no monitoring listener. */
+  /** 0 disables the monitoring listener. */
   readonly httpPort: number;
   readonly httpsPort: number;
   readonly httpBasePath: string;
@@ -99,7 +99,7 @@ export interface Options extends Readonly<Limits> {
 
 export type WriteTimeoutPolicy = "default" | "close" | "retry";
 
-/** What happens to a link whose outbox is full: lose messages, hold the producers back, or close it. */
+/** What to do when a link's output buffer is full: drop messages, pause producers, or close. */
 export type PendingPolicy = "drop" | "pause" | "close";
 
 /** A certificate and its key, as file names. */
@@ -113,14 +113,14 @@ export interface TlsOptions {
   readonly keyFile: string | null;
   readonly caFile: string | null;
   readonly certs: readonly CertificateFiles[];
-  /** `optional`: a certificate is checked where the client has one. */
+  /** With `optional`, a client certificate is verified but not required. */
   readonly verify: boolean | "optional";
   readonly verifyAndMap: boolean;
   readonly verifyCertAndCheckKnownUrls: boolean;
   readonly insecure: boolean;
-  /** null: 2 s. */
+  /** null means 2 s. */
   readonly timeout: Millis | null;
-  /** IANA names; empty: the platform's choice. */
+  /** IANA names. An empty list uses the platform's defaults. */
   readonly cipherSuites: readonly string[];
   readonly allowInsecureCipherSuites: boolean;
   readonly curvePreferences: readonly string[];
@@ -132,7 +132,7 @@ export interface TlsOptions {
   readonly handshakeFirst: HandshakeFirst;
 }
 
-/** `fallback`: after this time without a ClientHello the server sends INFO first after all; null = never. */
+/** Whether TLS starts before INFO. After `fallback` without a ClientHello, INFO is sent anyway. */
 export interface HandshakeFirst {
   readonly enabled: boolean;
   readonly fallback: Millis | null;
@@ -143,7 +143,7 @@ export interface UserOptions {
   readonly password: string;
   readonly account: string;
   readonly permissions: Permissions | null;
-  /** Empty: all types. */
+  /** An empty list allows all types. */
   readonly allowedConnectionTypes: readonly ConnectionType[];
   readonly proxyRequired: boolean;
 }
@@ -163,7 +163,7 @@ export interface AuthorizationOptions {
   readonly password: string;
   readonly token: string;
   readonly timeout: Millis | null;
-  /** All belong to `$G`; default permissions are already applied. */
+  /** These users belong to `$G`, and have the default permissions already applied. */
   readonly users: readonly UserOptions[];
   readonly nkeys: readonly NkeyUserOptions[];
   readonly defaultPermissions: Permissions | null;
@@ -210,11 +210,11 @@ export type ResolverOptions =
       readonly dir: string;
       readonly allowDelete: boolean;
       readonly hardDelete: boolean;
-      /** Full only: how often servers compare their stores. */
+      /** How often full resolvers compare their stores. */
       readonly interval: Millis;
       /** -1: unlimited. */
       readonly limit: number;
-      /** Cache only. */
+      /** How long a cache resolver keeps an unused JWT. */
       readonly ttl: Millis;
       readonly timeout: Millis;
     };
@@ -237,13 +237,13 @@ export type CompressionChoice =
 
 export interface CompressionOptions {
   readonly mode: CompressionChoice;
-  /** Ascending; 0 skips a level. Only for `s2_auto`. */
+  /** The ascending round-trip times at which `s2_auto` changes level. 0 skips a level. */
   readonly rttThresholds: readonly Millis[];
 }
 
 export interface LeafNodesOptions {
   readonly host: string;
-  /** 0: no listener. */
+  /** 0 disables the listener. */
   readonly port: number;
   readonly authorization: LeafAuthorizationOptions | null;
   readonly remotes: readonly LeafRemoteOptions[];
@@ -255,13 +255,13 @@ export interface LeafNodesOptions {
   readonly minVersion: string | null;
   readonly compression: CompressionOptions;
   readonly isolateLeafnodeInterest: boolean;
-  /** null: the server's. */
+  /** null uses the top-level value. */
   readonly pingInterval: Millis | null;
   readonly pingMax: number | null;
-  /** null: the server's. */
+  /** null uses the top-level value. */
   readonly writeDeadline: Millis | null;
   readonly writeTimeout: WriteTimeoutPolicy;
-  /** null: the server's. */
+  /** null uses the top-level value. */
   readonly maxPending: number | null;
   readonly pendingPolicy: PendingPolicy;
   readonly maxLag: Millis;
@@ -271,7 +271,7 @@ export interface LeafAuthorizationOptions {
   readonly user: string;
   readonly password: string;
   readonly nkey: string | null;
-  /** Where the single user, the nkey or unauthenticated links go. */
+  /** The account for the single user, the nkey, or unauthenticated links. */
   readonly account: string;
   readonly timeout: Millis | null;
   readonly users: readonly LeafUserOptions[];
@@ -295,7 +295,7 @@ export interface LeafRemoteOptions {
   readonly hub: boolean;
   readonly denyImports: readonly string[];
   readonly denyExports: readonly string[];
-  /** null: no restriction. */
+  /** null allows all subjects. */
   readonly allowImports: readonly string[] | null;
   readonly allowExports: readonly string[] | null;
   readonly noRandomize: boolean;
@@ -306,20 +306,20 @@ export interface LeafRemoteOptions {
   readonly requestIsolation: boolean;
   readonly compression: CompressionOptions;
   readonly firstInfoTimeout: Millis;
-  /** null: that of `leafnodes`. */
+  /** null uses the value in `leafnodes`. */
   readonly dialTimeout: Millis | null;
   readonly disabled: boolean;
   readonly proxy: HttpProxyOptions | null;
   readonly ignoreDiscoveredServers: boolean;
   /** Whether `/healthz?links=1` fails while this link is down. */
   readonly required: boolean;
-  /** Upper bound of the exponential back-off between attempts. */
+  /** The maximum delay of the exponential backoff between attempts. */
   readonly reconnectMax: Millis;
-  /** null: that of `leafnodes`. */
+  /** null uses the value in `leafnodes`. */
   readonly maxPending: number | null;
-  /** null: that of `leafnodes`. */
+  /** null uses the value in `leafnodes`. */
   readonly pendingPolicy: PendingPolicy | null;
-  /** null: that of `leafnodes`. */
+  /** null uses the value in `leafnodes`. */
   readonly maxLag: Millis | null;
   readonly filter: LinkFilter | null;
 }
@@ -332,7 +332,7 @@ export interface HttpProxyOptions {
   readonly tls: TlsOptions | null;
 }
 
-/** A URL of a server, taken apart; `port` has its default filled in. */
+/** A parsed server URL, with the default port filled in. */
 export interface ServerUrl {
   readonly scheme: string;
   readonly host: string;
@@ -346,7 +346,7 @@ export interface ServerUrl {
 
 export interface WebSocketOptions {
   readonly host: string;
-  /** 0: no listener. */
+  /** 0 disables the listener. */
   readonly port: number;
   readonly advertise: string | null;
   readonly noTls: boolean;
@@ -362,7 +362,7 @@ export interface WebSocketOptions {
   readonly tokenCookie: string | null;
   readonly noAuthUser: string | null;
   readonly headers: Readonly<Record<string, string>>;
-  /** null: the server's. */
+  /** null uses the top-level value. */
   readonly pingInterval: Millis | null;
 }
 
@@ -374,15 +374,15 @@ export interface SimpleAuthorizationOptions {
 }
 
 export interface ClusterOptions {
-  /** null: another server of the cluster says it, or one is made. */
+  /** null adopts another member's cluster name, or generates one. */
   readonly name: string | null;
   readonly host: string;
-  /** 0: no cluster. */
+  /** 0 disables clustering. */
   readonly port: number;
   readonly authorization: AuthorizationOptions | null;
-  /** Still let in while the password is changed on one member after the other; "" else. */
+  /** The old password, still accepted during a rolling password change, or "". */
   readonly previousPassword: string;
-  /** `publish` is what others are told of (`import`), `subscribe` what is taken from them (`export`). */
+  /** `publish` holds the route `import` rules, and `subscribe` the `export` rules. */
   readonly permissions: Permissions | null;
   readonly tls: TlsOptions | null;
   readonly routes: readonly ServerUrl[];
@@ -390,11 +390,11 @@ export interface ClusterOptions {
   readonly noAdvertise: boolean;
   readonly connectRetries: number;
   readonly connectBackoff: boolean;
-  /** Negative: one connection for all accounts, as before 2.10. */
+  /** A negative size uses one connection for all accounts, as servers before 2.10 do. */
   readonly poolSize: number;
   readonly accounts: readonly string[];
   readonly compression: CompressionOptions;
-  /** null: the server's. */
+  /** null uses the top-level value. */
   readonly pingInterval: Millis | null;
   readonly pingMax: number | null;
   readonly writeDeadline: Millis | null;

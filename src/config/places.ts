@@ -1,13 +1,16 @@
 /**
- * Where options stand in the configuration they were read from, for messages after loading: which line holds
- * the rule that stopped a message, or the option that will bite.
+ * Finds the source position of an option after loading, so that a message can point to the line of
+ * the rule or option that it concerns.
  */
 import type { Place } from "./config-error.ts";
 import { type AnySchema, snakeCase } from "./tables/rows.ts";
 import { OPTIONS } from "./tables/schema.ts";
 import type { ConfigNode } from "./language/value.ts";
 
-/** A member's name (`denyExports`), an index of a list, or a name chosen by the user (of an account). */
+/**
+ * A member's name (`denyExports`), an index of a list, or a name chosen by the user (of an
+ * account).
+ */
 export type PlaceStep = string | number;
 
 export class ConfigPlaces {
@@ -17,7 +20,7 @@ export class ConfigPlaces {
     this.#root = root;
   }
 
-  /** The value at a path; null where it was not given. */
+  /** The node at a path, or null if it was not configured. */
   node(...steps: readonly PlaceStep[]): ConfigNode | null {
     let node = this.#root;
     let schema: AnySchema | null = asAny(OPTIONS);
@@ -35,7 +38,7 @@ export class ConfigPlaces {
     return node;
   }
 
-  /** The place of the deepest given part of a path. */
+  /** The position of the deepest configured part of a path. */
   of(...steps: readonly PlaceStep[]): Place | null {
     for (let length = steps.length; length > 0; length--) {
       const node = this.node(...steps.slice(0, length));
@@ -44,7 +47,7 @@ export class ConfigPlaces {
     return null;
   }
 
-  /** The place of a subject in a list of subjects; of the list if it does not hold it. */
+  /** The position of a subject in a list, or of the list itself if the subject is not in it. */
   entry(list: ConfigNode | null, subject: string): Place | null {
     if (list?.value.kind !== "array") return list;
     const found = list.value.items.find(
@@ -53,7 +56,7 @@ export class ConfigPlaces {
     return found ?? list;
   }
 
-  /** The block of the user with this name, token or public key, wherever users may stand. */
+  /** Finds the block of the user with this name, token or nkey. */
   user(name: string): ConfigNode | null {
     const blocks = [
       this.node("authorization"),
@@ -67,7 +70,7 @@ export class ConfigPlaces {
     return null;
   }
 
-  /** A list of a user's permissions, or the nearest part of them that was given. */
+  /** The node of a user's allow or deny list, or of its closest configured ancestor. */
   permission(
     user: ConfigNode,
     direction: "publish" | "subscribe",

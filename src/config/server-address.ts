@@ -1,4 +1,4 @@
-/** What a program may give in place of a URL: a server of the same process, whose URL it is then. */
+/** A server in the same process, which a program may pass in place of its URL. */
 export interface ServerAddress {
   /** Where other members of the cluster connect. */
   readonly routeUrl: string;

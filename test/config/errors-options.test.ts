@@ -310,15 +310,15 @@ testErrors([
 testErrors([
   {
     config: "bounds { json_levels: 1001 }",
-    error: "2:10: json_levels must be above 0, and 1000 at most",
+    error: "2:10: json_levels must be above 0 and at most 1000",
   },
   {
     config: "bounds { http_headers: -1 }",
-    error: "2:10: http_headers must be above 0, and 1048576 at most",
+    error: "2:10: http_headers must be above 0 and at most 1048576",
   },
   {
     config: 'bounds { http_idle_timeout: "6m" }',
-    error: "2:10: http_idle_timeout must be above 0, and 5m0s at most",
+    error: "2:10: http_idle_timeout must be above 0 and at most 5m0s",
   },
 ]);
 

@@ -1,4 +1,4 @@
-/** The functions that stand for accounts, in what accounts share: replaced before anything is compared. */
+/** Expands the account hash functions in exports and imports, before they are compared. */
 import {
   withAccountHashes,
   type HashedAccounts,
@@ -8,7 +8,7 @@ import {
 import type { AccountOptions } from "../options.ts";
 import { quote } from "../language/value.ts";
 
-/** The accounts with literal subjects; `report` is told what cannot be resolved. */
+/** Returns the accounts with hashes expanded. `report` receives each expansion error. */
 export function resolveAccounts(
   accounts: readonly AccountOptions[],
   report: (fault: string) => void,

@@ -1,6 +1,6 @@
 /**
- * Whether the exports and imports of all accounts fit together: who may import what, no circles, transforms
- * that can work. nats-server's texts, in its order; they carry no place but that of the `accounts` key.
+ * Checks the exports and imports of all accounts: authorization, cycles and transforms. The errors
+ * and their order are nats-server's, and are all reported at the `accounts` key.
  */
 import {
   textsCollide,
@@ -19,10 +19,10 @@ import { quote } from "../language/value.ts";
 
 const MAX_DEPTH = 1024;
 
-/** An import that has been accepted: what later ones must not form a circle with. */
+/** An import that passed the checks. Later imports must not form a cycle with it. */
 export interface Accepted {
   readonly account: string;
-  /** What is imported, and what it is locally. */
+  /** The subject in the exporting account. `local` is the one in the importing account. */
   readonly remote: string;
   readonly local: string;
 }
@@ -33,7 +33,7 @@ interface World {
   readonly services: Map<string, Accepted[]>;
 }
 
-/** All faults of the accounts' sharing. */
+/** Returns all errors in the accounts' exports and imports. */
 export function accountFaults(
   options: Pick<Options, "accounts" | "noSystemAccount" | "mappings">,
 ): readonly string[] {
@@ -46,7 +46,7 @@ export function accountFaults(
       for (const fault of check(account)) if (fault !== null) faults.push(fault);
     }
   };
-  // `$G` is an account one can name only when top-level mappings created it by then.
+  // As in nats-server, exports can name `$G` only if top-level mappings have created it.
   const known = (name: string): boolean =>
     accounts.has(name) || (name === GLOBAL_ACCOUNT && options.mappings.length > 0);
   each((account) => account.exports.flatMap((item) => exportFaults(item, known)));
@@ -121,8 +121,8 @@ function streamImportFault(
   let to = item.to === "" ? from : item.to;
   if (item.prefix !== "") to = `${item.prefix.replace(/\.?$/, ".")}${from}`;
   for (const subject of [to, from]) {
-    const circle = streamCircle(world, exporter.name, subject, new Set([importer.name]));
-    if (circle !== null) return fault(circle);
+    const cycle = streamCycle(world, exporter.name, subject, new Set([importer.name]));
+    if (cycle !== null) return fault(cycle);
   }
   if (hasWildcard(from) && to !== from) {
     const problem = transformFault(from, numbered(to), true);
@@ -157,8 +157,8 @@ function serviceImportFault(
   }
   const pattern = hasWildcard(subject) ? patternOf(local) : local;
   const importsOf = (name: string): readonly Accepted[] => acceptedBy(world.services, name);
-  const circle = serviceCircle(importsOf, exporter.name, pattern, new Set([importer.name]));
-  if (circle !== null) return fault(circle);
+  const cycle = serviceCycle(importsOf, exporter.name, pattern, new Set([importer.name]));
+  if (cycle !== null) return fault(cycle);
   if (hasWildcard(subject) && subject !== local) {
     const problem = transformFault(patternOf(subject), numbered(local), true);
     if (problem !== null) {
@@ -166,7 +166,7 @@ function serviceImportFault(
       return fault(`failed to create mapping transform for service import subject ${what}`);
     }
   }
-  // Only now can two be compared that name an account by its hash.
+  // Check for duplicates again, because account hashes have been expanded since parsing.
   const same = importer.imports.find(
     (other) => other.kind === "service" && other.to === local && other.account === item.account,
   );
@@ -191,8 +191,9 @@ function acceptedBy(map: Map<string, Accepted[]>, account: string): Accepted[] {
 }
 
 /**
- * An export of exactly this subject decides; else the first whose pattern covers it. Where one subject is exported several times,
- * a plain one opens nothing: whoever one of the others names may import it.
+ * Whether the importer is authorized. An export of exactly this subject decides, or else the first
+ * that covers it. If a subject is exported several times, the restricted exports override a public
+ * one, and their account lists add up.
  */
 function mayImport(
   exporter: AccountOptions,
@@ -219,10 +220,10 @@ function mayImport(
 const isRestricted = ({ accounts, accountTokenPosition }: ExportDefinition): boolean =>
   accounts !== null || accountTokenPosition > 0;
 
-const CIRCLE = "import forms a cycle";
+const CYCLE = "import forms a cycle";
 const TOO_DEEP = "search cycle depth exhausted";
 
-function streamCircle(
+function streamCycle(
   world: World,
   account: string,
   subject: string,
@@ -235,17 +236,17 @@ function streamCircle(
   if (exported !== true) return null;
   for (const item of world.streams.get(account) ?? []) {
     if (!textsCollide(subject, item.local)) continue;
-    if (visited.has(item.account)) return CIRCLE;
+    if (visited.has(item.account)) return CYCLE;
     visited.add(account);
     const narrowed = isTextSubset(item.local, subject) ? item.local : subject;
-    const found = streamCircle(world, item.account, narrowed, visited);
+    const found = streamCycle(world, item.account, narrowed, visited);
     if (found !== null) return found;
   }
   return null;
 }
 
-/** Why a service of `account` may not be imported as `subject` by those who are `visited`, or null. */
-export function serviceCircle(
+/** Looks for a cycle of service imports back to a `visited` account. Returns an error or null. */
+export function serviceCycle(
   importsOf: (account: string) => readonly Accepted[],
   account: string,
   subject: string,
@@ -254,10 +255,10 @@ export function serviceCircle(
   if (visited.size >= MAX_DEPTH) return TOO_DEEP;
   for (const item of importsOf(account)) {
     if (!textsCollide(subject, item.remote)) continue;
-    if (visited.has(item.account)) return CIRCLE;
+    if (visited.has(item.account)) return CYCLE;
     visited.add(account);
     const narrowed = isTextSubset(item.local, subject) ? item.local : subject;
-    const found = serviceCircle(importsOf, item.account, narrowed, visited);
+    const found = serviceCycle(importsOf, item.account, narrowed, visited);
     if (found !== null) return found;
   }
   return null;

@@ -1,9 +1,9 @@
-/** Checks over several blocks of a configuration: users that clash, callout accounts that do not exist. */
+/** Checks that span several blocks, such as duplicate users and unknown callout accounts. */
 import { type ConfigProblem, problemAt } from "../config-error.ts";
 import type { AccountOptions, AuthorizationOptions, Options } from "../options.ts";
 import { type ConfigNode, quote } from "../language/value.ts";
 
-/** What is wrong between the blocks, with the place of the block that is at fault. */
+/** Returns the errors between blocks, each at the position of the offending block. */
 export function crossFaults(options: Options, root: ConfigNode): readonly ConfigProblem[] {
   const problems: ConfigProblem[] = [];
   const taken = new Set<string>();
@@ -32,7 +32,7 @@ export function crossFaults(options: Options, root: ConfigNode): readonly Config
   return problems;
 }
 
-/** The value of a key, in whatever case. */
+/** Looks up a key of a map node, ignoring letter case. */
 export function childOf(node: ConfigNode | null, name: string): ConfigNode | null {
   if (node?.value.kind !== "map") return null;
   const { entries } = node.value;
@@ -45,7 +45,7 @@ export function childOf(node: ConfigNode | null, name: string): ConfigNode | nul
 function authorizationFault(auth: AuthorizationOptions, node: ConfigNode | null): string | null {
   const single = auth.user !== "" || auth.password !== "";
   if (single && auth.token !== "") return "Cannot have a user/pass and token";
-  // An empty array counts as one.
+  // An empty `users` array also conflicts with a single user or token.
   if (childOf(node, "users") === null) return null;
   if (auth.user !== "") return "Can not have a single user/pass and a users array";
   return auth.token === "" ? null : "Can not have a token and a users array";
@@ -60,7 +60,7 @@ export function accountFault(
   return auth.token === "" ? null : "Can not have a token and accounts";
 }
 
-/** Names are unique over all blocks. */
+/** Adds user names and nkeys to `taken`. Returns an error for the first duplicate. */
 function takeNames(
   { users, nkeys }: Pick<AccountOptions, "users" | "nkeys">,
   taken: Set<string>,

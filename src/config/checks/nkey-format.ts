@@ -1,4 +1,4 @@
-/** Whether a text is a well-formed NKey: base32 of a type, a key and a CRC. Nothing here does cryptography. */
+/** Checks the format of NKeys (base32 of a type, a key and a CRC) without cryptography. */
 import { decodeChecked } from "../../core/bytes/base32.ts";
 
 export type PublicKeyLetter = "A" | "C" | "N" | "O" | "U" | "X";
@@ -10,7 +10,7 @@ export function isPublicNkey(
 ): boolean {
   if (text.length !== 56 || !letters.includes(text.charAt(0))) return false;
   const bytes = decodeChecked(text);
-  // The low bits of the type byte belong to the key of no known type.
+  // The three low bits of the type byte are zero for every known type.
   return bytes?.length === 33 && ((bytes[0] ?? 0) & 7) === 0;
 }
 

@@ -1,9 +1,9 @@
-/** Whether a subject transform can be made of a source and a destination; the texts of what is wrong. */
+/** Validates the subject transforms of mappings and imports. */
 import { compileTransform } from "../../core/index.ts";
 
 export { destinationPattern as patternOf, numberWildcards as numbered } from "../../core/index.ts";
 
-/** null: the transform is fine. An empty destination is no transform at all. */
+/** Returns the error text, or null if the transform is valid or the destination is empty. */
 export function transformFault(
   source: string,
   destination: string,

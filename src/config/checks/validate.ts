@@ -1,6 +1,7 @@
 /**
- * What only the start of a server refuses: options that are well-formed one by one, but cannot work together.
- * The order is nats-server's, whose first text is what it prints. What needs a JWT decoded is left to auth.
+ * The checks at server startup, for options that are valid alone but conflict with each other. They
+ * run in nats-server's order, because only the first error is printed. The auth layer does the
+ * checks that need a decoded JWT.
  */
 import { jetStreamFault } from "./jetstream.ts";
 import { withAccountHashes } from "../../core/index.ts";
@@ -33,19 +34,19 @@ const KNOWN_MODES: readonly string[] = [
   "s2_best",
 ];
 
-/** All users of the configuration, wherever they stand. */
+/** The password users of `authorization` and of all accounts. */
 export function allUsers(options: Options): readonly UserOptions[] {
   const accounts = options.accounts ?? [];
   return [...(options.authorization?.users ?? []), ...accounts.flatMap(({ users }) => users)];
 }
 
-/** All users given by nkey, wherever they stand. */
+/** The nkey users of `authorization` and of all accounts. */
 export function allNkeys(options: Options): readonly NkeyUserOptions[] {
   const accounts = options.accounts ?? [];
   return [...(options.authorization?.nkeys ?? []), ...accounts.flatMap(({ nkeys }) => nkeys)];
 }
 
-/** Everything that keeps a server from starting with these options; the first is what a user should read. */
+/** Returns every reason why a server cannot start with these options, the most relevant first. */
 export function validateOptions(options: Options): readonly string[] {
   return [
     lameDuckFault(options),
@@ -77,7 +78,7 @@ function operatorFault(options: Options): string | null {
     const lone = options.defaultSentinel !== null;
     return lone ? "default sentinel requires operators and accounts" : null;
   }
-  // One operator may name a resolver itself.
+  // A single operator's JWT may provide the resolver URL.
   if (options.resolver === null && options.operator.length > 1) {
     return "operators require an account resolver to be configured";
   }
@@ -114,7 +115,7 @@ function leafNodesFault(options: Options): string | null {
   return null;
 }
 
-/** The hub's account is not known yet, but how its hash is asked for can be wrong. */
+/** Checks the syntax of account hashes in deny lists. The hub's account is not known yet. */
 function denyFault(remote: LeafRemoteOptions): string | null {
   const accounts = { account: remote.account, leafRemote: null };
   for (const member of ["denyImports", "denyExports"] as const) {
@@ -248,7 +249,7 @@ function headerFault(names: readonly string[]): string | null {
   return null;
 }
 
-/** Accounts of operators are in the resolver, and looked for there. */
+/** Checks that the system account exists. In operator mode, the resolver does that later. */
 function systemAccountFault(options: Options): string | null {
   const { operator, trustedKeys, systemAccount, accounts } = options;
   if (operator.length + trustedKeys.length > 0) return null;

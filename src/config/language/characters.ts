@@ -1,6 +1,6 @@
 /**
- * What the grammar asks of single characters. Code 0 stands for the end of input, and so does a NUL in the
- * text. Digits and spaces are Unicode's, as nats-server takes them.
+ * Character classes for the configuration lexer. Code 0, including a NUL in the text, marks the end
+ * of input. As in nats-server, digits and spaces include those of Unicode.
  */
 
 import { decodeUtf8, latin1 } from "../../core/index.ts";
@@ -28,7 +28,7 @@ export const isScale = (c: number): boolean => c !== END && "kKmMgGtTpPeE".inclu
 
 export const glyph = (c: number): string => String.fromCodePoint(c);
 
-/** A character inside an error text. */
+/** Formats a character for an error message. */
 export const shown = (c: number): string => (c === 0x0a ? "\\n" : glyph(c));
 
 /** How many bytes the text takes in UTF-8. */
@@ -41,10 +41,10 @@ export function utf8Length(text: string): number {
   return bytes;
 }
 
-/** Stands for a byte that is not UTF-8: half a character, which no text has. */
+/** Replaces a byte that is not valid UTF-8. It is a lone surrogate, which valid text never has. */
 const BROKEN = "\uDC00";
 
-/** Bytes of UTF-8 as text; `hasBrokenBytes` knows whether they were. */
+/** Decodes UTF-8, marking invalid bytes so that `hasBrokenBytes` can detect them. */
 export function textOfBytes(bytes: Uint8Array): string {
   return decodeUtf8(latin1(bytes, 0, bytes.length), BROKEN);
 }

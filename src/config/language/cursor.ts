@@ -1,9 +1,9 @@
 /**
- * A place in configuration text, with what has been read since the last token: the lexer's hands.
+ * The lexer's position in the configuration text, and the characters of the current token.
  *
- * Line and column are kept the way nats-server keeps them, since its error texts print them: reading or even
- * peeking at a newline moves the line's start there, and a token's column is measured from the line start
- * known when the token before it ended.
+ * Lines and columns are counted as in nats-server, so that error messages match. Reading or even
+ * peeking at a newline moves the line start. A token's column is measured from the line start that
+ * was current when the previous token ended.
  */
 import { END, textOfBytes, hasBrokenBytes, utf8Length } from "./characters.ts";
 
@@ -65,7 +65,7 @@ export class Cursor {
     return c;
   }
 
-  /** Gives the last character back. */
+  /** Unreads the last character. */
   backup(): void {
     this.#at -= this.#width;
     if (this.#text.codePointAt(this.#at) === 0x0a) this.#line -= 1;
@@ -106,7 +106,7 @@ export class Cursor {
     this.#tokenLineStart = this.#lineStart;
   }
 
-  /** Keeps what was read but for the last character, a backslash, as a piece of a string. */
+  /** Saves the pending text, except for the final backslash, as a part of the string. */
   keepPart(): void {
     this.#parts.push(this.#text.slice(this.#start, this.#at - 1));
     this.#start = this.#at;
@@ -125,7 +125,7 @@ export class Cursor {
   emit(kind: TokenKind): void {
     const text = joinParts([...this.#parts, this.pending()]);
     this.#parts = [];
-    // A rule in another encoding would hold for other subjects than the one that is meant.
+    // Reject other encodings: a permission would otherwise apply to the wrong subjects.
     if (hasBrokenBytes(text)) return this.fail("Text is not UTF-8, save the file in that encoding");
     const column = this.#bytes(this.#tokenLineStart, this.#at) - this.#size(text);
     this.tokens.push({ kind, text, line: this.#line, column });

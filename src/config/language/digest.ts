@@ -27,7 +27,7 @@ export function canonicalJson(value: ConfigValue): string {
   return `{${members.join(",")}}`;
 }
 
-/** JavaScript's shortest digits are Go's, but for the sign of zero. */
+/** Formats a float as Go does, which differs from JavaScript only for negative zero. */
 const jsonFloat = (value: number): string => (Object.is(value, -0) ? "-0" : String(value));
 
 function byCodePoints(a: string, b: string): number {

@@ -1,8 +1,9 @@
 /**
- * Scalars of the configuration language: strings, numbers, booleans, timestamps, variables, block strings.
+ * Scalars of the configuration language: strings, numbers, booleans, timestamps, variables, block
+ * strings.
  *
- * Numbers have quirks that files in the wild depend on: an integer is not ended by `]`, a suffixed one before
- * `]` is a string, and digits followed by anything unexpected turn into a bare string.
+ * Numbers have quirks that files in the wild depend on: an integer is not ended by `]`, a suffixed
+ * one before `]` is a string, and digits followed by anything unexpected turn into a bare string.
  */
 import { END, glyph, isBlank, isDigit, isNewline, isScale, shown } from "./characters.ts";
 import type { Cursor, TokenKind } from "./cursor.ts";
@@ -16,7 +17,7 @@ const ESCAPES: Readonly<Record<string, string>> = {
   "\\": "\\",
 };
 
-/** Reads the value that begins with `first`, just read. False after a fault, or at the end of input. */
+/** Lexes the value whose first character was just read. Returns false on error or end of input. */
 export function lexValue(cursor: Cursor, first: number): boolean {
   switch (glyph(first)) {
     case "'":
@@ -113,7 +114,7 @@ function bareWord(cursor: Cursor): true {
   return done(cursor, "variable");
 }
 
-/** After a backslash. */
+/** Lexes an escape sequence whose backslash was just read. */
 function escape(cursor: Cursor): boolean {
   cursor.keepPart();
   const c = cursor.next();
@@ -142,14 +143,17 @@ function hexEscape(cursor: Cursor): boolean {
   return true;
 }
 
-/** `(` … `)`, verbatim: the end is a `)` that begins a line and is followed by LF or the end of input. */
+/**
+ * `(` … `)`, verbatim: the end is a `)` that begins a line and is followed by LF or the end of
+ * input.
+ */
 function blockString(cursor: Cursor): boolean {
   for (;;) {
     const c = cursor.next();
     if (c === END) return fail(cursor, "Unexpected EOF processing block.");
     if (c !== 0x29 || cursor.before() !== 0x0a) continue;
     const after = cursor.peek();
-    // At the end of input nats-server takes the `)` into the value; so files' digests need it here too.
+    // At the end of input, nats-server includes the `)` in the value. The digests must match.
     if (after === END) return done(cursor, "string");
     if (after === 0x0a) return closeQuote(cursor);
   }
@@ -185,7 +189,7 @@ function negativeNumber(cursor: Cursor): boolean {
   }
 }
 
-/** After the scale letter: any run of `b` and `i` belongs to the number; what it means is the parser's. */
+/** Lexes the rest of a size suffix: any run of `b` and `i`. The parser interprets it. */
 function scaledInteger(cursor: Cursor): boolean {
   let c = cursor.next();
   while (c !== END && "bBiI".includes(glyph(c))) c = cursor.next();
@@ -193,7 +197,7 @@ function scaledInteger(cursor: Cursor): boolean {
   return endsNumber(c) ? done(cursor, "integer") : bareString(cursor);
 }
 
-/** After the dot; a second dot makes it an address. */
+/** Lexes the digits after a decimal point. A second dot makes the value an IP address string. */
 function float(cursor: Cursor): boolean {
   let c = cursor.next();
   if (!isDigit(c)) {

@@ -1,10 +1,9 @@
 /**
- * Configuration text -> tokens: the structure of the language. What a single value looks like is
- * `lex-value.ts`.
+ * Splits configuration text into tokens. `lex-value.ts` handles the scalar values.
  *
- * A state machine with a stack of states to return to, so nesting costs no call stack. The first fault ends
- * it with an `error` token. Columns are counted in bytes from the last newline a character was read from:
- * 0 is the first column of line 1 and 1 the first of later lines, as nats-server prints them.
+ * The lexer is a state machine with an explicit stack, so nesting does not use the call stack. It
+ * stops with an `error` token at the first error. Columns count bytes and, as in nats-server, start
+ * at 0 on the first line and at 1 on later lines.
  */
 import { END, glyph, isBlank, isKeySeparator, isNewline, isSpace, shown } from "./characters.ts";
 import { Cursor, type Token } from "./cursor.ts";
@@ -108,8 +107,8 @@ export class Lexer {
   }
 
   /**
-   * Whether `c`, just read, begins a comment; then the comment is consumed. A single slash is read together
-   * with its successor and given back, which the caller must know.
+   * Consumes the comment that `c` starts, if any, and returns whether there was one. After a single
+   * slash, it has read and unread one more character.
    */
   #comment(c: number): boolean {
     const cursor = this.#cursor;
@@ -128,7 +127,7 @@ export class Lexer {
     return true;
   }
 
-  /** Where a key may begin outside of maps: at top level, or inside the braces around the whole file. */
+  /** Expects a key at the top level, or inside optional braces around the whole file. */
   #entryStart(self: "top" | "block", after: State): State {
     const cursor = this.#cursor;
     const c = cursor.next();
@@ -234,7 +233,7 @@ export class Lexer {
     return "done";
   }
 
-  /** A bare key before white space: `include` is a directive there, whose path is read at once. */
+  /** Ends a bare key that white space follows. If the key is `include`, lexes its path. */
   #endOfBareKey(next: State, afterInclude: State | null): State {
     const cursor = this.#cursor;
     if (cursor.pending().toLowerCase() !== "include") {
@@ -295,7 +294,7 @@ export class Lexer {
     return "value";
   }
 
-  /** At the place of a value: opens arrays and maps here, leaves scalars to `lexValue`. */
+  /** Expects a value. Opens an array or map, or passes a scalar to `lexValue`. */
   #value(): State {
     const cursor = this.#cursor;
     const c = cursor.next();

@@ -1,9 +1,9 @@
 /**
- * Tokens -> a tree of values: maps, arrays, units, variables, environment, includes.
+ * Parses configuration tokens into a tree, resolving size suffixes, variables and includes.
  *
- * Keys are kept as written and a repeated one replaces its predecessor. A variable is looked up in the maps
- * around it, innermost first, among what is defined by then; afterwards in the environment, whose text is
- * parsed as a value of its own. The first fault is thrown as a `SyntaxFault`, whose text is complete.
+ * Keys keep their spelling, and a repeated key replaces the earlier one. A variable is looked up
+ * among the keys defined so far, innermost map first, and then in the environment, whose text is
+ * parsed as a value. The first error is thrown as a `SyntaxFault`.
  */
 import { messageOf } from "../../core/index.ts";
 import type { Place } from "../config-error.ts";
@@ -12,9 +12,9 @@ import type { Token } from "./cursor.ts";
 import { Lexer } from "./lexer.ts";
 import type { ConfigNode, ConfigValue } from "./value.ts";
 
-/** A fault of the text; unlike other problems it comes alone. Its message is the reference's, with the place in it. */
+/** A syntax error, which stops parsing. Its message is nats-server's and includes the position. */
 export class SyntaxFault extends Error {
-  /** The fault without its place. */
+  /** The message without the position. */
   readonly problem: string;
   at: Place | null = null;
 
@@ -24,7 +24,7 @@ export class SyntaxFault extends Error {
   }
 }
 
-/** Maps and arrays nested deeper than this mean nothing, and would exhaust the stack of who reads them. */
+/** The nesting limit, which protects the recursive code that reads the tree. */
 const MAX_DEPTH = 1000;
 
 /** Includes nested deeper than this are taken for a cycle. */
@@ -68,7 +68,7 @@ class Parser {
     for (;;) {
       const token = this.#lexer.next();
       if (token.kind === "end") {
-        // A lone `}` reads as a key and is forgiven.
+        // A stray `}` at the end lexes as a key, and is ignored.
         if (previous?.kind === "key" && previous.text !== "}") throw this.#invalid(token);
         return this.#root;
       }
@@ -170,7 +170,7 @@ class Parser {
 
   #variable(token: Token): ConfigValue {
     const name = token.text;
-    // A bare bcrypt hash looks like a reference.
+    // An unquoted bcrypt hash looks like a variable reference.
     if (name.startsWith("2a$")) return { kind: "string", text: `$${name}` };
     for (let i = this.#contexts.length - 1; i >= 0; i--) {
       const context = this.#contexts[i];
@@ -207,13 +207,13 @@ class Parser {
   }
 }
 
-/** A repeated key takes its new place in the order of definition. */
+/** Sets a key. A repeated key moves to the end of the map's order. */
 function put(map: Entries, key: string, node: ConfigNode): void {
   map.delete(key);
   map.set(key, node);
 }
 
-/** null: a number with an unknown suffix, which is dropped without a word. */
+/** Converts a scalar token. Returns null for a number with an unknown suffix, which is ignored. */
 function scalar(token: Token): ConfigValue | null {
   const { kind, text } = token;
   if (kind === "integer") return integer(text);
@@ -238,7 +238,7 @@ function integer(text: string): ConfigValue | null {
   if (!/^.(b|i|ib)?$/.test(suffix)) return null;
   const base = suffix.length === 1 ? 1000n : 1024n;
   const scale = base ** BigInt(EXPONENTS.indexOf(suffix.charAt(0)) + 1);
-  // What does not fit wraps around, as it does in nats-server.
+  // Overflow wraps around, as in nats-server.
   return { kind: "integer", value: BigInt.asIntN(64, number * scale) };
 }
 

@@ -1,8 +1,9 @@
 /**
- * The parsed tree: values with the place they came from. Values inside a map carry the place of their key.
+ * The parsed configuration tree: values with their source positions. A map's values have the
+ * position of their key.
  *
- * The same tree is made of plain JavaScript objects, whose nodes know the path of the option instead.
- * Errors name types as nats-server does.
+ * A program's options become the same kind of tree, with option paths instead of positions. Errors
+ * use Go's type names, as nats-server does.
  */
 import { redactedUrl } from "../../core/index.ts";
 
@@ -14,7 +15,7 @@ export type ConfigValue =
   | { readonly kind: "timestamp"; readonly text: string }
   | { readonly kind: "array"; readonly items: readonly ConfigNode[] }
   | { readonly kind: "map"; readonly entries: ReadonlyMap<string, ConfigNode> }
-  /** What only a program can give: `null`, `NaN`, a function. `what` names it in errors. */
+  /** A JavaScript value such as `null`, `NaN` or a function. `what` describes it in errors. */
   | { readonly kind: "foreign"; readonly what: string; readonly value: unknown };
 
 export interface ConfigNode {
@@ -24,7 +25,7 @@ export interface ConfigNode {
   readonly column: number;
   /** The option path of a value given by a program (`leafnodes.remotes[0].urls`); null in files. */
   readonly path: string | null;
-  /** Set when a variable refers to this value: its key may then be one that no option has. */
+  /** Set when a variable refers to this value. Its key is then not reported as unknown. */
   usedVariable: boolean;
 }
 
@@ -39,10 +40,10 @@ const TYPE_NAMES: Readonly<Record<ConfigValue["kind"], string>> = {
   foreign: "interface {}",
 };
 
-/** The type as error texts spell it. */
+/** The Go type name of a value, for error messages. */
 export const typeName = (node: ConfigNode): string => TYPE_NAMES[node.value.kind];
 
-/** The value as error texts show it. What stands inside lists and maps may be a password: nats-server shows none of it. */
+/** Formats a value for an error message. Lists and maps are elided, as they may hold passwords. */
 export function display(node: ConfigNode): string {
   const { value } = node;
   if (value.kind === "array") return `[${value.items.map(() => "…").join(" ")}]`;
@@ -53,7 +54,7 @@ export function display(node: ConfigNode): string {
   return /:\/\/|@/.test(value.text) ? redactedUrl(value.text) : value.text;
 }
 
-/** What stands in place of a user may be `name:password`: only the name is shown. */
+/** Formats a malformed user entry. It may be `name:password`, so only the name is shown. */
 export const displayUser = (node: ConfigNode): string =>
   "text" in node.value ? display(node).replace(/([:=,;/|\s]).+/s, "$1…") : display(node);
 
@@ -82,10 +83,10 @@ export function quote(text: string): string {
   return `"${quoted.join("")}"`;
 }
 
-/** Deeper than any option; a value that holds itself ends here. */
-const DEEPEST = 16;
+/** A depth that no option reaches. It stops the recursion for cyclic objects. */
+const MAX_DEPTH = 16;
 
-/** The tree of a JavaScript value. Members that are `undefined` were not given. */
+/** Converts a JavaScript value to a tree. Members that are `undefined` are omitted. */
 export function nodeFromPlain(input: unknown, path: string, depth = 0): ConfigNode {
   const value = plainValue(input, path, depth);
   return { value, file: "", line: 0, column: 0, path, usedVariable: false };
@@ -99,7 +100,7 @@ function plainValue(input: unknown, path: string, depth: number): ConfigValue {
     if (Number.isSafeInteger(input)) return { kind: "integer", value: BigInt(input) };
     if (Number.isFinite(input)) return { kind: "float", value: input };
   }
-  if (typeof input !== "object" || input === null || depth > DEEPEST) return foreign(input);
+  if (typeof input !== "object" || input === null || depth > MAX_DEPTH) return foreign(input);
   if (Array.isArray(input)) {
     const items = Array.from(input, (item, i) => nodeFromPlain(item, `${path}[${i}]`, depth + 1));
     return { kind: "array", items };
@@ -113,18 +114,18 @@ function plainValue(input: unknown, path: string, depth: number): ConfigValue {
   return { kind: "map", entries };
 }
 
-/** A server of this process stands for its URL: for routes in `cluster.routes`, for leaf nodes elsewhere. */
+/** Converts a server object to its route URL in `cluster.routes`, or its leaf URL elsewhere. */
 function serverUrl(input: object, path: string): ConfigValue | null {
   const isRoute = /\broutes(?:\[\d+\])?$/.test(path);
   const url: unknown = Reflect.get(input, isRoute ? "routeUrl" : "leafUrl");
   if (typeof url !== "string") return null;
   if (url !== "") return { kind: "string", text: url };
   const block = isRoute ? "cluster" : "leafnodes";
-  const what = `a server that does not listen for that: start it with ${block}: { port: -1 }`;
+  const what = `a server without a listener for it: start it with ${block}: { port: -1 }`;
   return { kind: "foreign", what, value: input };
 }
 
-/** Made by `{}`, in whatever realm: test runners have several. */
+/** Whether the value is a plain object, from any realm (test runners use several). */
 function isPlain(input: object): boolean {
   const prototype: unknown = Object.getPrototypeOf(input);
   return prototype === null || Object.getPrototypeOf(prototype) === null;

@@ -1,4 +1,4 @@
-/** What differs between two `cluster` blocks: all but where the server listens may change. */
+/** Compares two `cluster` blocks for a reload. Everything but the listen address may change. */
 import type { ClusterOptions, Options } from "../options.ts";
 import type { OptionChange, OptionsDiff } from "./leafnodes.ts";
 import { quote } from "../language/value.ts";
@@ -19,7 +19,7 @@ export function diffCluster(before: Options, after: Options): OptionsDiff {
     refusals.push(`${what}: account missing`);
   }
   const changes: OptionChange[] = [];
-  // Certificates may have changed though their names have not.
+  // Always reload TLS, because the certificate files may have new contents.
   if (next?.tls != null || !same(withoutRoutes(old), withoutRoutes(next))) {
     changes.push({ name: "cluster", log: ["Reloaded: cluster"] });
   }
@@ -34,7 +34,7 @@ function place(cluster: ClusterOptions | null, member: "host" | "port"): string 
   return String(cluster[member]);
 }
 
-/** Accounts of operators are looked for when they are needed. */
+/** Whether the account exists. In operator mode any account may, as they are resolved on demand. */
 function isKnown(name: string, { accounts, operator }: Options): boolean {
   const isReserved = name === "$G" || name === "$SYS";
   return isReserved || operator.length > 0 || (accounts ?? []).some((one) => one.name === name);

@@ -1,11 +1,11 @@
 /**
- * What of a configuration a running server goes by. An empty block, or a default that is written out, is no
- * change to it, and a port given as -1 stays what it was bound to.
+ * Normalizes options before a reload compares them. An empty block or an explicit default is not a
+ * change, and a port of -1 keeps the port that was bound.
  */
 import { GLOBAL_ACCOUNT } from "../tables/authorization.ts";
 import type { LeafAuthorizationOptions, Options, SimpleAuthorizationOptions } from "../options.ts";
 
-/** The options that a reload takes over from a file, for a server that listens already. */
+/** Replaces each port of -1 with the port that the running server is bound to. */
 export function keepPorts(options: Options, old: Options): Options {
   const { cluster, leafnodes, websocket } = options;
   return {
@@ -20,13 +20,13 @@ export function keepPorts(options: Options, old: Options): Options {
 
 const kept = (port: number, old = 0): number => (port === -1 && old !== 0 ? old : port);
 
-/** Two configurations that are equal in this form are one to a running server. */
+/** Normalizes options, so that configurations with the same effect compare equal. */
 export function effective(options: Options): Options {
   const { host, httpHost, leafnodes, websocket } = options;
   return {
     ...options,
     httpHost: httpHost ?? host,
-    // Only its empty forms are taken.
+    // Only a gateway block without effect can be loaded.
     gateway: null,
     leafnodes: { ...leafnodes, authorization: unlessEmpty(leafnodes.authorization) },
     websocket:
@@ -39,12 +39,12 @@ export function effective(options: Options): Options {
 function unlessEmpty<T extends LeafAuthorizationOptions | SimpleAuthorizationOptions>(
   block: T | null,
 ): T | null {
-  const says = Object.entries(block ?? {}).some(
+  const isSet = Object.entries(block ?? {}).some(
     ([name, value]) =>
       !(value === null || value === "" || value === false || same(value, [])) &&
       !(name === "account" && value === GLOBAL_ACCOUNT),
   );
-  return says ? block : null;
+  return isSet ? block : null;
 }
 
 const same = (a: unknown, b: unknown): boolean => JSON.stringify(a) === JSON.stringify(b);

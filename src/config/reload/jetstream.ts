@@ -53,7 +53,7 @@ export function diffJetStream(before: Options, after: Options): OptionsDiff {
     changed("Reloaded: JetStream limits");
   }
   for (const member of Object.keys(FIXED) as (keyof typeof FIXED)[]) {
-    // Leaf links have told their peers the domain; the rest is read when JetStream starts.
+    // Leaf links have announced the domain. The other options are read when JetStream starts.
     if (old[member] === next[member] || (!staysOn && member !== "domain")) continue;
     const values = `old=${shown(old, member)}, new=${shown(next, member)}`;
     refusals.push(`${UNSUPPORTED} ${FIXED[member]}: ${values}`);

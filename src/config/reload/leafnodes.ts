@@ -1,6 +1,6 @@
 /**
- * What differs between two `leafnodes` blocks: TLS, compression and the list of remotes may change, and all of a
- * remote, whose link alone is then dialled anew.
+ * Compares two `leafnodes` blocks for a reload. TLS, compression and the remotes may change. A
+ * changed remote reconnects only its own link.
  */
 import { formatDuration } from "../../core/index.ts";
 import type { CompressionOptions, LeafNodesOptions, LeafRemoteOptions } from "../options.ts";
@@ -12,17 +12,17 @@ import { REMOTE, remoteIdentity, remoteName } from "../tables/remotes.ts";
 export interface OptionChange {
   /** The member of `Options`, or a dotted name below one. */
   readonly name: string;
-  /** Notices to log once it took effect. */
+  /** The lines to log once the change is applied. */
   readonly log: readonly string[];
 }
 
 export interface OptionsDiff {
   readonly changes: readonly OptionChange[];
-  /** Why this cannot be reloaded; the first is what a user should read. Empty: it can. */
+  /** The reasons why the reload is refused, the most relevant first. Empty if it is allowed. */
   readonly refusals: readonly string[];
 }
 
-/** Refusals lack the words that come before the block's name. */
+/** The caller prefixes each refusal with "config reload not supported for LeafNode". */
 export function diffLeafNodes(before: LeafNodesOptions, after: LeafNodesOptions): OptionsDiff {
   const changes: OptionChange[] = [];
   const log: string[] = [];
@@ -85,17 +85,17 @@ function remoteLines(old: LeafRemoteOptions, next: LeafRemoteOptions, name: stri
   }
   if (old.disabled !== next.disabled) lines.push(`${prefix} Disabled value is: ${next.disabled}`);
   for (const member of REMOTE.members.keys()) {
-    if (SAID.has(member) || same(old[member], next[member])) continue;
+    if (CUSTOM_LOGGED.has(member) || same(old[member], next[member])) continue;
     lines.push(`${prefix} ${goName(member)} value is: ${showOption(next[member])}`);
   }
   return lines;
 }
 
-/** Members with lines of nats-server's, and one whose passwords are not shown. */
-const SAID = new Set<keyof LeafRemoteOptions>(["tls", "compression", "disabled", "proxy"]);
+/** Members without a generic log line: they have their own, or contain a password (`proxy`). */
+const CUSTOM_LOGGED = new Set<keyof LeafRemoteOptions>(["tls", "compression", "disabled", "proxy"]);
 
-/** What is agreed on when a link is made: another value needs another link. */
-const AGREED: readonly (keyof LeafRemoteOptions)[] = [
+/** The options that are fixed when a link is set up, so changing one needs a reconnect. */
+const NEEDS_RECONNECT: readonly (keyof LeafRemoteOptions)[] = [
   "hub",
   "denyImports",
   "denyExports",
@@ -112,9 +112,11 @@ const AGREED: readonly (keyof LeafRemoteOptions)[] = [
   "maxLag",
 ];
 
-/** Whether a remote's link must be made anew for its new options. */
+/** Whether a remote must reconnect to apply its new options. */
 export function needsNewLink(old: LeafRemoteOptions, next: LeafRemoteOptions): boolean {
-  return old.filter !== next.filter || AGREED.some((member) => !same(old[member], next[member]));
+  return (
+    old.filter !== next.filter || NEEDS_RECONNECT.some((member) => !same(old[member], next[member]))
+  );
 }
 
 /** `denyImports` as nats-server names it: `DenyImports`. */
@@ -124,7 +126,7 @@ const goName = (member: string): string =>
     .map((word) => word.charAt(0).toUpperCase() + word.slice(1))
     .join("");
 
-/** The members that may not change but did. */
+/** Describes each changed member that cannot be reloaded. */
 function frozenDifferences(before: LeafNodesOptions, after: LeafNodesOptions): string[] {
   const found: string[] = [];
   for (const [member, { reload }] of LEAFNODES.members) {
@@ -141,13 +143,13 @@ function frozenDifferences(before: LeafNodesOptions, after: LeafNodesOptions): s
   return found;
 }
 
-/** Fields of nats-server's that have another name. */
+/** The members whose Go field name in nats-server differs from their option name. */
 const FIELDS: Partial<Record<keyof LeafNodesOptions, string>> = { reconnect: "ReconnectInterval" };
 
 function showMember(member: keyof LeafNodesOptions, options: LeafNodesOptions): string {
   switch (member) {
     case "host":
-      // Without a listener there is no address either.
+      // nats-server shows no host if there is no listener.
       return options.port === 0 ? "" : options.host;
     case "reconnect":
     case "dialTimeout":

@@ -1,4 +1,4 @@
-/** The bounds that nats-server refuses to reload. So does Frond, unless the new configuration says `reload_bounds`. */
+/** The limits that nats-server refuses to reload. Frond reloads them if `reload_bounds` is set. */
 import type { Options } from "../options.ts";
 import { BOUNDS } from "../tables/limits.ts";
 import { snakeCase } from "../tables/rows.ts";
@@ -15,15 +15,15 @@ const SHOWN: Readonly<Record<string, (options: Options) => string>> = {
   "websocket authorization timeout": (o) => showMillis(o.websocket?.authorization?.timeout),
 };
 
-/** A line for each of them that changed. */
-export function boundsLog(before: Options, after: Options): string[] {
+/** Returns a log line for each of these limits that changed. */
+export function startupLimitsLog(before: Options, after: Options): string[] {
   return Object.entries(SHOWN)
     .filter(([, show]) => show(before) !== show(after))
     .map(([name, show]) => `Reloaded: ${name} = ${show(after).replace(/^0s?$/, "default")}`);
 }
 
-/** The same for the `bounds` block, which any reload may change. */
-export function fineBoundsLog(after: Options, before: Options): string[] {
+/** Returns a log line for each change in the `bounds` block, which can always be reloaded. */
+export function advancedLimitsLog(after: Options, before: Options): string[] {
   return [...BOUNDS.members]
     .filter(([name]) => after.bounds[name] !== before.bounds[name])
     .map(([name, { kind }]) => {
@@ -32,8 +32,8 @@ export function fineBoundsLog(after: Options, before: Options): string[] {
     });
 }
 
-/** In this form, two configurations do not differ by them. */
-export function withoutBounds(options: Options): Options {
+/** Clears these limits, so that a comparison ignores them. */
+export function withoutStartupLimits(options: Options): Options {
   const { tls, leafnodes, websocket } = options;
   return {
     ...options,

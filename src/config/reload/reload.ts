@@ -1,13 +1,13 @@
 /**
- * What differs between two configurations, for a reload: the changes that can take effect with the lines to
- * log, and the differences that forbid the reload, in nats-server's words.
+ * Compares two configurations for a reload. The result lists the changes to apply with their log
+ * lines, and the differences that forbid the reload, in nats-server's wording.
  *
- * Whether an option may change is said by its row in the table of options.
+ * Each option's table row says whether it can be reloaded.
  */
 import { formatDuration, redactedUrl } from "../../core/index.ts";
 import type { Options, TlsOptions } from "../options.ts";
 import { type OptionChange, type OptionsDiff, diffLeafNodes } from "./leafnodes.ts";
-import { boundsLog, fineBoundsLog, withoutBounds } from "./limits.ts";
+import { startupLimitsLog, advancedLimitsLog, withoutStartupLimits } from "./limits.ts";
 import { diffCluster } from "./cluster.ts";
 import { diffJetStream } from "./jetstream.ts";
 import { effective } from "./effective.ts";
@@ -19,7 +19,7 @@ import { quote } from "../language/value.ts";
 
 type Member = keyof Options;
 
-/** Names in refusals where they are not the member's with capitals. */
+/** nats-server's field names for refusals, where they are not simply the capitalized member. */
 const REFUSAL_NAMES: Partial<Record<Member, string>> = {
   httpPort: "HTTPPort",
   httpHost: "HTTPHost",
@@ -33,16 +33,16 @@ const REFUSAL_NAMES: Partial<Record<Member, string>> = {
   defaultJsDomain: "JsAccDefaultDomain",
 };
 
-/** Values in refusals that are shown in another form than they are kept in. */
+/** Formatters for the values that refusals do not show as they are stored. */
 const SHOWN: Partial<Record<Member, (options: Options) => string>> = {
   lameDuckDuration: (o) => showMillis(o.lameDuckDuration),
   lameDuckGracePeriod: (o) => showMillis(o.lameDuckGracePeriod),
   writeTimeout: (o) => (o.writeTimeout === "default" ? "" : o.writeTimeout),
 };
 
-/** Options whose line is `Reloaded: <text>`; the rest of the hot ones show `<name> = <value>`. */
+/** Custom log lines. Other reloadable options log `Reloaded: <name> = <value>`. */
 const LINES: Partial<Record<Member, (options: Options, before: Options) => readonly string[]>> = {
-  bounds: fineBoundsLog,
+  bounds: advancedLimitsLog,
   clientAdvertise: (o) => [`Reload: client_advertise = ${o.clientAdvertise ?? ""}`],
   remoteSyslog: (o) => [`Reloaded: remote_syslog = ${redactedUrl(o.remoteSyslog ?? "")}`],
   serverTags: () => ["Reloaded: tags"],
@@ -60,7 +60,7 @@ const LINES: Partial<Record<Member, (options: Options, before: Options) => reado
   resolverPinnedAccounts: () => [],
 };
 
-/** Options compared in a way of their own. */
+/** The options that have their own comparison function. */
 const SPECIAL = new Set<Member>([
   "authorization",
   "accounts",
@@ -78,7 +78,7 @@ const SPECIAL = new Set<Member>([
 /** Compares all options of two configurations. */
 export function diffOptions(old: Options, next: Options): OptionsDiff {
   const compared = (options: Options): Options =>
-    effective(next.reloadBounds ? withoutBounds(options) : options);
+    effective(next.reloadBounds ? withoutStartupLimits(options) : options);
   const [before, after] = [compared(old), compared(next)];
   const diff = { changes: new Array<OptionChange>(), refusals: new Array<string>() };
   for (const name of OPTIONS.members.keys()) {
@@ -86,7 +86,7 @@ export function diffOptions(old: Options, next: Options): OptionsDiff {
       diffMember(name, before, after, diff);
     }
   }
-  const log = next.reloadBounds ? boundsLog(old, next) : [];
+  const log = next.reloadBounds ? startupLimitsLog(old, next) : [];
   if (log.length > 0) diff.changes.push({ name: "bounds", log });
   diffTls(before.tls, after.tls, diff);
   diffAuthorization(before, after, diff);
@@ -104,7 +104,7 @@ export function diffOptions(old: Options, next: Options): OptionsDiff {
   const plain = ({ websocket }: Options) => websocket && { ...websocket, tls: null };
   const [was, is] = [plain(before), plain(after)];
   if (!same(was, is)) {
-    // By name alone: some are passwords.
+    // List only the names of the changed options, because some values are passwords.
     const changed = Object.entries(is ?? {}).filter(
       ([name, value]) => was !== null && !same(Reflect.get(was, name), value),
     );
@@ -129,7 +129,7 @@ function refuse(name: string, old: unknown, next: unknown, diff: Draft): void {
 }
 
 function diffMember(name: Member, before: Options, after: Options, diff: Draft): void {
-  // A port that resolves to 0 keeps what it was.
+  // A port of 0 keeps the current port.
   if (name === "port" && after.port === 0) return;
   if (name === "resolver" && (before.resolver === null) !== (after.resolver === null)) {
     diff.refusals.push("config reload not supported for moving to or from an account resolver");
@@ -147,7 +147,7 @@ function diffMember(name: Member, before: Options, after: Options, diff: Draft):
   diff.changes.push({ name, log });
 }
 
-/** Certificates may have changed though their names have not: TLS is always set up anew. */
+/** TLS is always reloaded, because the certificate files may have new contents. */
 function diffTls(before: TlsOptions | null, after: TlsOptions | null, diff: Draft): void {
   if (before === null && after === null) return;
   const refused = [
@@ -173,12 +173,12 @@ function diffTls(before: TlsOptions | null, after: TlsOptions | null, diff: Draf
   diff.changes.push({ name: "tls", log });
 }
 
-/** What of a TLS block the line on TLS itself is about; the rest has lines of its own. */
+/** The TLS options that the `Reloaded: tls` line covers. The others have their own log lines. */
 function handshakeRules(tls: TlsOptions | null): unknown {
   return tls && { ...tls, timeout: null, pinnedCerts: null, handshakeFirst: null };
 }
 
-/** Users and accounts are always set up anew: connections are judged again at every reload. */
+/** Users and accounts are always reloaded, so every reload reauthorizes all connections. */
 function diffAuthorization(before: Options, after: Options, diff: Draft): void {
   const [old, next] = [before.authorization, after.authorization];
   const callouts = [old?.authCallout ?? null, next?.authCallout ?? null] as const;
@@ -206,7 +206,7 @@ function diffAuthorization(before: Options, after: Options, diff: Draft): void {
   diff.changes.push({ name: "accounts", log: ["Reloaded: accounts"] });
 }
 
-/** The time for a login, as it is where nothing is said of it. */
+/** The authentication timeout, with its default applied. */
 function loginTimeout({ authorization, tls }: Options): number {
   return authorization?.timeout ?? (tls === null ? 2000 : (tls.timeout ?? 2000) + 1000);
 }
@@ -224,7 +224,7 @@ function diffProxies(before: Options, after: Options, diff: Draft): void {
   if (log.length > 0) diff.changes.push({ name: "proxies", log });
 }
 
-/** Names of a user and an account that may only be removed, and that not always. */
+/** Compares `no_auth_user` and `system_account`. A reload can at most remove them. */
 function diffNames(before: Options, after: Options, diff: Draft): void {
   const [oldUser, newUser] = [before.noAuthUser ?? "", after.noAuthUser ?? ""];
   if (oldUser !== newUser) {
@@ -242,7 +242,7 @@ function diffNames(before: Options, after: Options, diff: Draft): void {
   }
 }
 
-/** Whether an auth callout could be asked about other clients now, or be told something else of this server. */
+/** Whether a reload changes which clients go to the auth callout, or what its requests contain. */
 export function calloutInputsChanged(before: Options, after: Options): boolean {
   if ((after.authorization?.authCallout ?? null) === null) return false;
   return !same(calloutInputs(before), calloutInputs(after));
@@ -267,7 +267,7 @@ function calloutInputs(options: Options): unknown {
 const withoutPermissions = (member: string, value: unknown): unknown =>
   member === "permissions" ? undefined : value;
 
-/** Options are plain data in one order of members. */
+/** Compares by JSON, which works because options are plain data with a fixed member order. */
 function same(a: unknown, b: unknown): boolean {
   return a === b || JSON.stringify(a) === JSON.stringify(b);
 }

@@ -1,8 +1,8 @@
-/** Values of options as the lines and refusals of a reload show them, which is how Go prints them. */
+/** Formats option values as Go does, for the log lines and refusals of a reload. */
 import { formatDuration } from "../../core/index.ts";
 import type { LeafAuthorizationOptions } from "../options.ts";
 
-/** `[a b]`, `map[k:v]`, nothing for what is not set. */
+/** Formats a list as `[a b]`, a map as `map[k:v]`, and an unset value as "". */
 export function showOption(value: unknown): string {
   if (value === null || value === undefined) return "";
   if (Array.isArray(value)) return `[${value.map(showOption).join(" ")}]`;
@@ -12,12 +12,12 @@ export function showOption(value: unknown): string {
   return `map[${members.map(([name, member]) => `${name}:${showOption(member)}`).join(" ")}]`;
 }
 
-/** A span of time; not set is none. */
+/** Formats a duration. An unset one prints as `0s`. */
 export function showMillis(value: unknown): string {
   return formatDuration(typeof value === "number" ? value : 0);
 }
 
-/** The part of a leafnode authorization that differs first. Passwords are not shown. */
+/** Describes the first difference between two leaf authorizations, with passwords redacted. */
 export function authorizationDifference(
   old: LeafAuthorizationOptions | null,
   next: LeafAuthorizationOptions | null,

@@ -1,4 +1,4 @@
-/** The `exports` and `imports` of an account. Whether they fit together is `account-check.ts`. */
+/** Reads the `exports` and `imports` of an account. `checks/accounts.ts` checks them together. */
 import { parseDuration } from "../../core/bytes/duration.ts";
 import { flag, integer, parseInteger, text } from "./kinds.ts";
 import type {
@@ -24,7 +24,7 @@ const DEFAULT_THRESHOLD_MILLIS = 120_000;
 const nameOf = (key: string, node: ConfigNode): string =>
   node.path === null ? key.toLowerCase() : snakeCase(key);
 
-/** An array whose items are maps; `read` may decline one. */
+/** Reads an array with `read`, skipping the items for which it returns undefined. */
 function listOf<T>(
   title: string,
   read: (item: ConfigNode, reading: Reading) => T | undefined,
@@ -75,7 +75,7 @@ function repeatsImport(
   return true;
 }
 
-/** What an export says, before it is known to be of a stream or of a service. */
+/** The members of an export, collected before it is known to be a stream or a service. */
 interface ExportDraft {
   stream: string | null;
   service: string | null;
@@ -86,7 +86,7 @@ interface ExportDraft {
   threshold: number;
   latency: LatencySpec | null;
   allowTrace: boolean;
-  /** The first value that only services may have, by the word in its error. */
+  /** The first member that only a service may have, with its name for the error message. */
   serviceOnly: { readonly word: string; readonly node: ConfigNode } | null;
 }
 
@@ -270,7 +270,7 @@ function readSampling(node: ConfigNode, reading: Reading): number | "headers" | 
   return reading.error(node, "bad sampling percentage, should be 1-100");
 }
 
-/** What an import says, before it is known to be of a stream or of a service. */
+/** The members of an import, collected before it is known to be a stream or a service. */
 interface ImportDraft {
   kind: "stream" | "service" | null;
   account: string;

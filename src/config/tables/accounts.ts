@@ -1,4 +1,4 @@
-/** The table of one account and the `accounts` block: names alone, or names with blocks. */
+/** The option table of an account, and the `accounts` block (a list of names or a map). */
 import { isValidLiteral } from "../../core/index.ts";
 import { exports, imports } from "./account-sharing.ts";
 import { integer, parseInteger, text } from "./kinds.ts";
@@ -20,10 +20,16 @@ const ACCOUNT_LIMITS = defineSchema<AccountLimits>({
   unknownField: (key) => `Unknown field ${quote(key)} parsing account limits`,
   notMap: (node) => `Expected account limits to be a map/struct, got ${display(node)}`,
   rows: {
-    max_connections: limit("max_conn", "Clients of the account; -1 is unlimited."),
-    max_subscriptions: limit("max_subs", "Subscriptions of the account; -1 is unlimited."),
-    max_payload: limit("max_pay", "Largest message; -1 is unlimited."),
-    max_leafnodes: limit("max_leafs", "Leaf links of the account; -1 is unlimited."),
+    max_connections: limit(
+      "max_conn",
+      "Maximum client connections of the account. -1 means no limit.",
+    ),
+    max_subscriptions: limit(
+      "max_subs",
+      "Maximum subscriptions of the account. -1 means no limit.",
+    ),
+    max_payload: limit("max_pay", "Maximum message size. -1 means no limit."),
+    max_leafnodes: limit("max_leafs", "Maximum leaf links of the account. -1 means no limit."),
   },
 });
 
@@ -89,7 +95,7 @@ function traceSampling(node: ConfigNode, reading: Reading, key: string): number 
     return reading.error(node, `Invalid trace destination sampling value ${quote(word)}`);
   }
   if (sampling >= 1 && sampling <= 100) return sampling;
-  // The first word is nats-server's spelling.
+  // The typo is nats-server's.
   const invalid = `Ttrace destination sampling value ${sampling} is invalid`;
   return reading.error(node, `${invalid}, needs to be [1..100]`);
 }
@@ -103,7 +109,7 @@ const ACCOUNT = defineSchema<AccountOptions, "name" | "users" | "nkeys">({
       label: "list of users",
       schema: USER,
       reload: "hot",
-      doc: "The users of the account; as in `authorization`.",
+      doc: "The account's users, in the same format as in `authorization`.",
       apply(draft, node, reading) {
         const list = readUsers(node, reading, draft.name);
         if (list !== undefined) Object.assign(draft, list);
@@ -123,21 +129,21 @@ const ACCOUNT = defineSchema<AccountOptions, "name" | "users" | "nkeys">({
       kind: permissions,
       fallback: null,
       reload: "hot",
-      doc: "Permissions of users that have none of their own.",
+      doc: "Permissions for users that have none of their own.",
     },
     exports: {
       aliases: [],
       kind: exports,
       fallback: [],
       reload: "hot",
-      doc: "Streams and services other accounts may import.",
+      doc: "Streams and services that other accounts may import.",
     },
     imports: {
       aliases: [],
       kind: imports,
       fallback: [],
       reload: "hot",
-      doc: "Streams and services taken from other accounts.",
+      doc: "Streams and services imported from other accounts.",
     },
     mappings: {
       aliases: ["maps"],
@@ -151,21 +157,21 @@ const ACCOUNT = defineSchema<AccountOptions, "name" | "users" | "nkeys">({
       kind: block(ACCOUNT_LIMITS),
       fallback: defaultsOf(ACCOUNT_LIMITS),
       reload: "hot",
-      doc: "How much the account may use.",
+      doc: "Limits on the account's connections, subscriptions and message size.",
     },
     jetstream: {
       aliases: [],
       kind: accountJetStream,
       fallback: null,
       reload: "hot",
-      doc: "Gives the account JetStream, with limits if it is a block.",
+      doc: "Enable JetStream for the account. A block also sets its limits.",
     },
     msg_trace: {
       aliases: ["trace_dest"],
       kind: msgTrace,
       fallback: null,
       reload: "hot",
-      doc: "Where traces of messages go that have a sampled `traceparent` header.",
+      doc: "The subject that receives traces of messages with a sampled `traceparent` header.",
     },
   },
   finish(draft) {
@@ -181,11 +187,11 @@ export const accounts: Kind<readonly AccountOptions[] | null> = {
   read(node, reading) {
     const { value } = node;
     if (value.kind === "array") return readNames(value.items, reading);
-    // Anything else than a list or map says nothing.
+    // Any other type of value is ignored.
     if (value.kind !== "map") return null;
     const result: AccountOptions[] = [];
     for (const [name, child] of value.entries) {
-      // A definition of a variable is no account.
+      // Skip variable definitions, which are not accounts.
       if (child.usedVariable) continue;
       if (child.value.kind !== "map") reading.error(child, "Expected map entries for accounts");
       else if (name === GLOBAL_ACCOUNT) reservedName(child, reading);

@@ -1,8 +1,7 @@
 /**
- * The tables of `authorization` and of user entries, which `accounts` share.
+ * The option tables of `authorization` and of user entries, which accounts also use.
  *
- * Users of `authorization` belong to `$G`. Whether names are unique over the whole file is looked at when all
- * blocks are read.
+ * Users in `authorization` belong to `$G`. `checks/cross-check.ts` checks that names are unique.
  */
 import { CONNECTION_TYPES, type ConnectionType } from "../../core/index.ts";
 import { flag, strictTextList, text, textList, timeout } from "./kinds.ts";
@@ -41,17 +40,23 @@ const connectionTypes: Kind<readonly ConnectionType[]> = {
 /** `user` and `password` of a block that may name one user instead of a list. */
 export const singleUser = (reload: "hot" | "restart") =>
   ({
-    user: { aliases: ["username"], kind: text, fallback: "", reload, doc: "The one user." },
+    user: {
+      aliases: ["username"],
+      kind: text,
+      fallback: "",
+      reload,
+      doc: "The user name, if there is only a single user.",
+    },
     password: {
       aliases: ["pass"],
       kind: text,
       fallback: "",
       reload,
-      doc: "The one user's password; plain, or a bcrypt hash.",
+      doc: "The single user's password, as plain text or a bcrypt hash.",
     },
   }) as const;
 
-/** A user entry before it is known whether it is one of a name or of a key. */
+/** A user entry, before it is classified as a password user or an nkey user. */
 type UserEntry = Omit<UserOptions, "account"> & { readonly nkey: string };
 
 export const USER = defineSchema<UserEntry>({
@@ -63,57 +68,57 @@ export const USER = defineSchema<UserEntry>({
       kind: text,
       fallback: "",
       reload: "hot",
-      doc: "The name; with `verify_and_map` also an e-mail address, DNS name or subject of a certificate.",
+      doc: "The user name. With `verify_and_map`, a certificate's e-mail address, DNS name or subject.",
     },
     password: {
       aliases: ["pass"],
       kind: text,
       fallback: "",
       reload: "hot",
-      doc: "Plain, or a bcrypt hash.",
+      doc: "The password, as plain text or a bcrypt hash.",
     },
     nkey: {
       aliases: [],
       kind: text,
       fallback: "",
       reload: "hot",
-      doc: "The public key of a user who signs a nonce; instead of user and password.",
+      doc: "The user's public nkey, instead of a name and password.",
     },
     permissions: {
       aliases: ["permission", "authorization"],
       kind: permissions,
       fallback: null,
       reload: "hot",
-      doc: "What the user may publish and subscribe to.",
+      doc: "The subjects that the user may publish and subscribe to.",
     },
     allowed_connection_types: {
       aliases: ["connection_types", "clients"],
       kind: connectionTypes,
       fallback: [],
       reload: "hot",
-      doc: "The ways the user may connect; all when empty.",
+      doc: "The connection types that the user may use. An empty list allows all.",
     },
     proxy_required: {
       aliases: [],
       kind: flag,
       fallback: false,
       reload: "hot",
-      doc: "Only by way of a trusted proxy.",
+      doc: "Require the user to connect through a trusted proxy.",
     },
   },
 });
 
-/** Users by name and by key, as one list of a configuration. */
+/** The password users and the nkey users of one `users` list. */
 export interface Users {
   readonly users: readonly UserOptions[];
   readonly nkeys: readonly NkeyUserOptions[];
 }
 
-/** Reads a `users` array; `account` is where they belong. */
+/** Reads a `users` array, and assigns the users to `account`. */
 export function readUsers(node: ConfigNode, reading: Reading, account: string): Users | undefined {
   if (node.value.kind !== "array") {
     const got = displayUser(node);
-    // An account's list has no place for nats-server.
+    // In an account, nats-server reports this error without a position.
     const place = account === GLOBAL_ACCOUNT || node.path !== null ? node : null;
     return reading.error(place, `Expected users field to be an array, got ${got}`);
   }
@@ -145,7 +150,7 @@ function userFault({ nkey, user, password }: UserEntry): string | null {
   return named ? "Nkey users do not take usernames or passwords" : null;
 }
 
-/** Where a fault of a whole map is reported: at the value read last. */
+/** The last value of a map, which is where errors about the whole map are reported. */
 function lastOf(node: ConfigNode): ConfigNode {
   return node.value.kind === "map" ? ([...node.value.entries.values()].at(-1) ?? node) : node;
 }
@@ -182,35 +187,35 @@ const AUTH_CALLOUT = defineSchema<AuthCalloutOptions>({
       kind: publicKey("A", "Expected callout user to be a valid public account nkey"),
       fallback: "",
       reload: "restart",
-      doc: "The account key that signs the answers of the service. Required.",
+      doc: "The public account key that signs the service's responses. Required.",
     },
     account: {
       aliases: ["acc"],
       kind: text,
       fallback: GLOBAL_ACCOUNT,
       reload: "restart",
-      doc: "The account the service listens in.",
+      doc: "The account in which the service runs.",
     },
     auth_users: {
       aliases: ["users"],
       kind: listOf("auth_users"),
       fallback: [],
       reload: "restart",
-      doc: "Users the service is not asked about: its own, and administrators. Required.",
+      doc: "Users that bypass the callout, such as the service's own user and administrators. Required.",
     },
     xkey: {
       aliases: ["key"],
       kind: publicKey("X", "Expected callout xkey to be a valid public xkey"),
       fallback: null,
       reload: "restart",
-      doc: "The service's curve key; with it requests are encrypted.",
+      doc: "The service's public curve key. If set, requests are encrypted.",
     },
     allowed_accounts: {
       aliases: [],
       kind: listOf("allowed accounts"),
       fallback: [],
       reload: "restart",
-      doc: "Ask the service only about users of these accounts and about unknown ones; of all when empty.",
+      doc: "If set, only users of these accounts and unknown users go through the callout.",
     },
   },
   unknownField: (key) => `Unknown field ${quote(key)} parsing authorization callout`,
@@ -236,35 +241,35 @@ export const AUTHORIZATION = defineSchema<AuthorizationOptions, "users" | "nkeys
       kind: text,
       fallback: "",
       reload: "hot",
-      doc: "A shared secret instead of users; plain, or a bcrypt hash.",
+      doc: "A shared secret that clients send instead of a user name, as plain text or a bcrypt hash.",
     },
     timeout: {
       aliases: [],
       kind: timeout("authorization config", 60_000),
       fallback: null,
       reload: "hot",
-      doc: "How long a client may take to send CONNECT; 2 s when absent, the TLS timeout and 1 s with TLS.",
+      doc: "Time for a client to authenticate. Defaults to 2 s, or with TLS to the TLS timeout plus 1 s.",
     },
     default_permissions: {
       aliases: ["default_permission", "permissions"],
       kind: permissions,
       fallback: null,
       reload: "hot",
-      doc: "Permissions of users that have none of their own.",
+      doc: "Permissions for users that have none of their own.",
     },
     auth_callout: {
       aliases: ["auth_hook"],
       kind: block(AUTH_CALLOUT),
       fallback: null,
       reload: "restart",
-      doc: "Leave the decision to a service.",
+      doc: "Delegate authentication to a NATS service.",
     },
     proxy_required: {
       aliases: [],
       kind: flag,
       fallback: false,
       reload: "restart",
-      doc: "Clients may come only by way of a trusted proxy.",
+      doc: "Accept only clients that connect through a trusted proxy.",
     },
   },
   computed: { users: [], nkeys: [] },
@@ -274,7 +279,7 @@ export const AUTHORIZATION = defineSchema<AuthorizationOptions, "users" | "nkeys
       label: "list of users",
       schema: USER,
       reload: "hot",
-      doc: "Users of the account `$G`: by name and password, or by nkey.",
+      doc: "Users of the global account `$G`, each with a name and password or with an nkey.",
       apply(draft, node, reading) {
         const list = readUsers(node, reading, GLOBAL_ACCOUNT);
         if (list !== undefined) Object.assign(draft, list);

@@ -61,8 +61,8 @@ const pingInterval: Kind<Millis> = {
   read(node, reading, key) {
     const millis = duration("ping_interval").read(node, reading, key);
     if (millis !== undefined && millis > MAX_PING_INTERVAL_MILLIS) {
-      const most = "30s which is the max for routes";
-      reading.plainWarning(node, `Cluster 'ping_interval' will reset to ${most}`);
+      const max = "30s which is the max for routes";
+      reading.plainWarning(node, `Cluster 'ping_interval' will reset to ${max}`);
     }
     return millis;
   },
@@ -88,56 +88,76 @@ const CLUSTER = defineSchema<ClusterOptions>({
     draft.permissions ??= draft.authorization?.defaultPermissions ?? null;
   },
   rows: {
-    name: row(clusterName, null, "The name of the cluster this server counts itself to."),
+    name: row(clusterName, null, "The name of the cluster."),
     host: {
-      ...row(text, ANY_HOST, "The interface to accept routes on.", "net"),
+      ...row(text, ANY_HOST, "The interface that accepts routes.", "net"),
       reload: "restart",
     },
     port: {
-      ...row(port, 0, "The port to accept routes on, usually 6222; -1 any free one, 0 no cluster."),
+      ...row(
+        port,
+        0,
+        "The port for routes, usually 6222. -1 picks a free port, and 0 disables clustering.",
+      ),
       reload: "restart",
     },
-    authorization: row(clusterAuthorization, null, "The one user of routes."),
+    authorization: row(
+      clusterAuthorization,
+      null,
+      "The user name and password that routes authenticate with.",
+    ),
     previous_password: row(
       text,
       "",
-      "While the password changes: the old one, which other members may still have.",
+      "The old route password, which stays valid while the members switch to a new one.",
     ),
     permissions: row(
       clusterPermissions,
       null,
-      "What crosses routes: `import` is what the others are told of, `export` what they may ask for.",
+      "Subjects allowed on routes: `import` limits what this server receives, and `export` what it sends.",
     ),
-    tls: row(tlsBlockOf(TLS_BETWEEN_SERVERS), null, "TLS between the servers, both verified."),
+    tls: row(
+      tlsBlockOf(TLS_BETWEEN_SERVERS),
+      null,
+      "TLS settings for routes. Both sides verify the other's certificate.",
+    ),
     routes: row(
       serverUrls("route", 0, "Expected routes to be an array or string"),
       [],
-      "Servers of the cluster to connect to; one is enough, it tells of the others.",
+      "URLs of cluster members to connect to. One is enough, as the others are discovered.",
     ),
     advertise: row(
       text,
       null,
-      "The `host[:port]` that other servers are told to connect to.",
+      "The `host[:port]` advertised to other cluster members.",
       "cluster_advertise",
     ),
-    no_advertise: row(flag, false, "Do not tell clients of the other servers."),
-    connect_retries: row(integer, 0, "Extra attempts to reach discovered servers."),
-    connect_backoff: row(flag, false, "Double the pause after each attempt, up to 30 s."),
+    no_advertise: row(flag, false, "Do not advertise the cluster's client URLs to clients."),
+    connect_retries: row(integer, 0, "Number of retries when connecting to a discovered server."),
+    connect_backoff: row(
+      flag,
+      false,
+      "Double the delay after each failed connection attempt, up to 30 s.",
+    ),
     pool_size: row(
       integer,
       POOL_SIZE,
-      "Connections between two servers, which share the accounts; -1: one without a pool.",
+      "Number of route connections between two servers, over which accounts are spread. -1 disables pooling.",
     ),
-    accounts: row(textList("accounts"), [], "Accounts with a connection of their own."),
+    accounts: row(textList("accounts"), [], "Accounts that get a dedicated route connection."),
     compression: row(
       compressionOr("s2_fast"),
       { mode: "accept", rttThresholds: [] },
-      "Compression of routes; `accept` leaves it to the other server.",
+      "Compression of routes. `accept` uses the mode that the other server asks for.",
     ),
-    ping_interval: row(pingInterval, null, "How often routes are pinged, at most 30 s apart."),
-    ping_max: row(integer, null, "Unanswered pings after which a route is stale."),
-    write_deadline: row(duration("write_deadline"), null, "How long a write may take."),
-    write_timeout: row(writeTimeout, "default", "What happens when a write misses the deadline."),
+    ping_interval: row(pingInterval, null, "Interval between pings on routes, at most 30 s."),
+    ping_max: row(integer, null, "Unanswered pings after which a route is closed."),
+    write_deadline: row(duration("write_deadline"), null, "Timeout for a write to a route."),
+    write_timeout: row(
+      writeTimeout,
+      "default",
+      "Whether to close a route or retry when a write exceeds `write_deadline`.",
+    ),
   },
 });
 

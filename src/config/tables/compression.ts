@@ -1,8 +1,7 @@
 /**
- * The `compression` option: a word, a boolean, or a mode with round-trip thresholds.
+ * Reads the `compression` option: a mode, a boolean, or a mode with round-trip thresholds.
  *
- * The mode's spelling is checked with the options as a whole, at start, as nats-server does; until then an
- * unknown one passes as itself.
+ * An unknown mode passes through here. As in nats-server, it is rejected at startup.
  */
 import { parseDuration } from "../../core/bytes/duration.ts";
 import { text } from "./kinds.ts";
@@ -30,7 +29,7 @@ const MODES: Readonly<Record<string, CompressionChoice>> = {
   "not supported": "not supported",
 };
 
-/** `on`: the mode that a plain yes stands for. */
+/** A compression option for which `true` or `on` selects the mode `on`. */
 export const compressionOr = (on: CompressionChoice): Kind<CompressionOptions> => ({
   label: "mode, boolean or `{mode, rtt_thresholds}`",
   read(node, reading, key) {

@@ -1,4 +1,4 @@
-/** The tables of options as documentation: each block once, its options in the order of their table. */
+/** Describes the option tables for the documentation generator: each block once, in table order. */
 import { formatDuration } from "../../core/index.ts";
 import { type AnySchema, type ReloadClass, snakeCase } from "./rows.ts";
 import { OPTIONS } from "./schema.ts";
@@ -12,7 +12,7 @@ interface OptionDescription {
   readonly reload: ReloadClass;
   readonly doc: string;
   readonly unsupported: boolean;
-  /** The name of the block's table, where the option is one, or a list or map of such. */
+  /** The name of the nested table, if the option is a block or a list or map of blocks. */
   readonly block: string | null;
   /** Whether a program may say `null` for "not configured". */
   readonly nullable: boolean;

@@ -35,7 +35,7 @@ const rowOf =
 const hot = rowOf("hot");
 const fixed = rowOf("restart");
 
-/** A number of bytes, or a text such as "10G". `name` begins the error. */
+/** A number of bytes, or a text such as "10G". Error messages start with `name`. */
 const storageSize = (name: string): Kind<number> => ({
   label: "size or text with K, M, G or T",
   keepsZero: true,
@@ -196,17 +196,21 @@ const JETSTREAM = defineSchema<JetStreamOptions>({
     ),
     cipher: fixed(cipher, "chacha", "The cipher used with `key`."),
     limits: hot(block(LIMITS), defaultsOf(LIMITS), "Limits for all streams and consumers."),
-    max_buffered_msgs: fixed(positive(count), 100_000, "Messages that may wait for one stream."),
+    max_buffered_msgs: fixed(
+      positive(count),
+      100_000,
+      "Maximum number of messages queued for one stream.",
+    ),
     max_buffered_size: fixed(
       positive(storageSize("max_buffered_size")),
       128 * 1024 * 1024,
-      "Bytes that may wait for one stream.",
+      "Maximum size of the messages queued for one stream.",
     ),
-    request_queue_limit: fixed(positive(count), 10_000, "API requests that may wait."),
+    request_queue_limit: fixed(positive(count), 10_000, "Maximum number of queued API requests."),
     info_queue_limit: fixed<number | null>(
       positive(count),
       null,
-      "The same for INFO, NAMES and LIST requests; `request_queue_limit` by default.",
+      "Maximum number of queued INFO, NAMES and LIST requests. Defaults to `request_queue_limit`.",
     ),
     extension_hint: fixed(lowerCase, "", "`will_extend` is refused; see the JetStream guide."),
     unique_tag: fixed(lowerCase, "", CLUSTERS_ONLY),

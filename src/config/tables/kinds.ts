@@ -1,7 +1,7 @@
 /**
- * The kinds of option values: how each is read, and the exact text when it is not what it should be.
+ * The readers for each type of option value, with nats-server's error texts.
  *
- * Numbers from a program are milliseconds where a file's bare numbers are seconds.
+ * A bare number for a duration is milliseconds in a program, but seconds in a file.
  */
 import type { Millis } from "../../core/index.ts";
 import { parseDuration } from "../../core/bytes/duration.ts";
@@ -26,10 +26,10 @@ export const integer: Kind<number> = {
     node.value.kind === "integer" ? Number(node.value.value) : reading.wrongType(node, "int64"),
 };
 
-/** 0 is none (or the usual one), -1 any free one. */
+/** A port number. 0 means none or the default, and -1 picks a free port. */
 export const port: Kind<number> = { ...integer, label: "port" };
 
-/** In a file 0 stands for the usual value, as if the option were absent. */
+/** Treats a 0 in a file as if the option were absent. */
 export const unlessZero = (kind: Kind<number>): Kind<number> => ({
   ...kind,
   read(node, reading, key) {
@@ -41,7 +41,7 @@ export const unlessZero = (kind: Kind<number>): Kind<number> => ({
 /** An integer, usually written with a unit. */
 export const size: Kind<number> = { ...integer, label: "size" };
 
-/** Milliseconds of a duration text; `explain` words the error. */
+/** Reads a duration string as milliseconds. `explain` formats the error. */
 function fromText(
   node: ConfigNode,
   reading: Reading,
@@ -52,14 +52,14 @@ function fromText(
   return typeof duration === "number" ? duration : reading.error(node, explain(duration.fault));
 }
 
-/** The number of a program's option, which is in milliseconds; undefined in files. */
+/** The value in milliseconds if a program passed a number, and otherwise undefined. */
 function programNumber(node: ConfigNode): number | undefined {
   if (node.path === null) return undefined;
   if (node.value.kind === "integer") return Number(node.value.value);
   return node.value.kind === "float" ? node.value.value : undefined;
 }
 
-/** Texts with units; a bare integer means seconds and earns a warning. `name` is the one in messages. */
+/** A duration with units. A bare integer means seconds and causes a warning about `name`. */
 export function duration(name: string): Kind<Millis> {
   return {
     label: "duration",
@@ -84,7 +84,7 @@ export function strictDuration(explain: (fault: string) => string): Kind<Millis>
   };
 }
 
-/** Seconds as integer or float, or a duration text. `where` begins the error text. */
+/** A timeout as a number of seconds or a duration string. `where` names the block in errors. */
 export function timeout(where: string, warnAbove?: Millis): Kind<Millis> {
   return {
     label: "seconds or duration",
@@ -126,7 +126,7 @@ export function oneOf<T extends string>(words: readonly T[], fault: string): Kin
   };
 }
 
-/** A text or an array of texts; `name` is the one in messages. */
+/** A string or an array of strings. `name` identifies the option in errors. */
 export function textList(name: string): Kind<readonly string[]> {
   return {
     label: "list of text",
@@ -211,7 +211,7 @@ export function parseInteger(digits: string): number | null {
   return /^[+-]?[0-9]{1,15}$/.test(digits) ? Number(digits) : null;
 }
 
-/** Takes `host:port` or `[v6]:port` apart; null if it is neither. */
+/** Splits `host:port` or `[v6]:port`. Returns null for any other format. */
 export function splitHostPort(address: string): { host: string; port: string } | null {
   const bracketed = /^\[([^\][]*)\]:([^:\][]*)$/.exec(address);
   const plain = /^([^:\][]*):([^:\][]*)$/.exec(address);

@@ -1,6 +1,4 @@
-/**
- * The tables of `leafnodes` and its `authorization`. Remotes have a file of their own.
- */
+/** The option tables of `leafnodes` and its `authorization`. `remotes.ts` has the remotes. */
 import { compression } from "./compression.ts";
 import {
   duration,
@@ -40,7 +38,7 @@ export function listenDirective<B extends { host: string; port: number }>(): Dir
     aliases: [],
     label: "`host:port` or port",
     reload: "restart",
-    doc: "Host and port at once.",
+    doc: "The address to listen on. Sets both `host` and `port`.",
     apply(draft, node, reading) {
       const address = readListen(node, reading);
       if (address === undefined) return;
@@ -56,27 +54,33 @@ const LEAF_USER = defineSchema<LeafUserOptions>({
   name: "leafnodes.user",
   computed: {},
   rows: {
-    user: { aliases: ["username"], kind: text, fallback: "", reload: "restart", doc: "The name." },
+    user: {
+      aliases: ["username"],
+      kind: text,
+      fallback: "",
+      reload: "restart",
+      doc: "The user name.",
+    },
     password: {
       aliases: ["pass"],
       kind: text,
       fallback: "",
       reload: "restart",
-      doc: "Plain, or a bcrypt hash.",
+      doc: "The password, as plain text or a bcrypt hash.",
     },
     account: {
       aliases: [],
       kind: text,
       fallback: GLOBAL_ACCOUNT,
       reload: "restart",
-      doc: "The account the link is bound to.",
+      doc: "The account that the link binds to.",
     },
     proxy_required: {
       aliases: [],
       kind: flag,
       fallback: false,
       reload: "restart",
-      doc: "Only by way of a trusted proxy.",
+      doc: "Require the user to connect through a trusted proxy.",
     },
   },
 });
@@ -121,21 +125,21 @@ const LEAF_AUTHORIZATION = defineSchema<LeafAuthorizationOptions>({
       kind: leafNkey,
       fallback: null,
       reload: "restart",
-      doc: "The one public user key.",
+      doc: "The public nkey, if there is only a single user.",
     },
     account: {
       aliases: [],
       kind: text,
       fallback: GLOBAL_ACCOUNT,
       reload: "restart",
-      doc: "The account of the one user, of the nkey, or of links that need not authenticate.",
+      doc: "The account for the single user, the nkey, or links that need no authentication.",
     },
     timeout: {
       aliases: [],
       kind: timeout("leafnode authorization config", 60_000),
       fallback: null,
       reload: "restart",
-      doc: "How long a leaf may take to send CONNECT; 2 s when absent, the TLS timeout and 1 s with TLS.",
+      doc: "Time for a leaf node to authenticate. Defaults to 2 s, or with TLS to the TLS timeout plus 1 s.",
     },
     users: {
       aliases: [],
@@ -149,7 +153,7 @@ const LEAF_AUTHORIZATION = defineSchema<LeafAuthorizationOptions>({
       kind: flag,
       fallback: false,
       reload: "restart",
-      doc: "Leaves may come only by way of a trusted proxy.",
+      doc: "Accept only leaf nodes that connect through a trusted proxy.",
     },
   },
   finish(draft, node, reading) {
@@ -172,7 +176,7 @@ function leafAuthorizationFault(auth: LeafAuthorizationOptions): string | null {
   return null;
 }
 
-/** At least 2.8.0, the first version whose leaves say their version. */
+/** A version of at least 2.8.0, the first in which leaf nodes report their version. */
 const minVersion: Kind<string> = {
   label: "version",
   read(node, reading, key) {
@@ -199,127 +203,127 @@ export const LEAFNODES = defineSchema<LeafNodesOptions>({
       kind: text,
       fallback: ANY_HOST,
       reload: "restart",
-      doc: "The interface to accept leaves on.",
+      doc: "The interface that accepts leaf node connections.",
     },
     port: {
       aliases: [],
       kind: port,
       fallback: 0,
       reload: "restart",
-      doc: "The port to accept leaves on, usually 7422; -1 any free one, 0 none.",
+      doc: "The port for leaf node connections, usually 7422. -1 picks a free port, and 0 disables it.",
     },
     authorization: {
       aliases: [],
       kind: block(LEAF_AUTHORIZATION),
       fallback: null,
       reload: "restart",
-      doc: "Who may connect as a leaf; when absent, the users of the server.",
+      doc: "Credentials for incoming leaf nodes. By default they authenticate like clients.",
     },
     remotes: {
       aliases: [],
       kind: remotes,
       fallback: [],
       reload: "hot",
-      doc: "The servers this one joins as a leaf.",
+      doc: "The servers to which this server connects as a leaf node.",
     },
     reconnect: {
       aliases: ["reconnect_delay", "reconnect_interval"],
       kind: unlessZero(duration("reconnect")),
       fallback: 1000,
       reload: "restart",
-      doc: "The first pause between attempts to reach a remote.",
+      doc: "The initial delay between attempts to connect to a remote.",
     },
     dial_timeout: {
       aliases: [],
       kind: duration("dial_timeout"),
       fallback: 1000,
       reload: "restart",
-      doc: "How long connecting to a remote may take.",
+      doc: "Timeout for connecting to a remote.",
     },
-    tls: tlsRow("TLS for the leaves that connect here."),
+    tls: tlsRow("TLS settings for incoming leaf node connections."),
     advertise: {
       aliases: ["leafnode_advertise"],
       kind: text,
       fallback: null,
       reload: "restart",
-      doc: "The `host[:port]` leaves are told to use.",
+      doc: "The `host[:port]` advertised to leaf nodes.",
     },
     no_advertise: {
       aliases: [],
       kind: flag,
       fallback: false,
       reload: "restart",
-      doc: "Do not tell other servers where leaves may connect here.",
+      doc: "Do not advertise this server's leaf node address to other servers.",
     },
     min_version: {
       aliases: ["minimum_version"],
       kind: minVersion,
       fallback: null,
       reload: "restart",
-      doc: "Refuse leaves older than this.",
+      doc: "Reject leaf nodes older than this version.",
     },
     compression: {
       aliases: [],
       kind: compression,
       fallback: { mode: "s2_auto", rttThresholds: [] },
       reload: "hot",
-      doc: "Compression of accepted links.",
+      doc: "Compression of incoming leaf links.",
     },
     isolate_leafnode_interest: {
       aliases: ["isolate"],
       kind: flag,
       fallback: false,
       reload: "restart",
-      doc: "Do not tell leaves of each other's interest.",
+      doc: "Do not forward one leaf node's subscriptions to other leaf nodes.",
     },
     ping_interval: {
       aliases: [],
       kind: duration("ping_interval"),
       fallback: null,
       reload: "restart",
-      doc: "How often leaf links are pinged; as the server's clients when absent.",
+      doc: "Interval between pings on leaf links. Defaults to the top-level value.",
     },
     ping_max: {
       aliases: [],
       kind: integer,
       fallback: null,
       reload: "restart",
-      doc: "Unanswered pings after which a leaf link is stale; the server's when absent.",
+      doc: "Unanswered pings after which a leaf link is closed. Defaults to the top-level value.",
     },
     write_deadline: {
       aliases: [],
       kind: duration("write_deadline"),
       fallback: null,
       reload: "restart",
-      doc: "How long a write to a leaf may take; the server's when absent.",
+      doc: "Timeout for a write to a leaf link. Defaults to the top-level value.",
     },
     write_timeout: {
       aliases: [],
       kind: writeTimeout,
       fallback: "default",
       reload: "restart",
-      doc: "What a write that takes too long does to a leaf link.",
+      doc: "Whether to close a leaf link or retry when a write exceeds `write_deadline`.",
     },
     max_pending: {
       aliases: [],
       kind: size,
       fallback: null,
       reload: "hot",
-      doc: "Bytes that may wait for one leaf; the server's when absent. Only Frond.",
+      doc: "Maximum output buffered for one leaf link. Defaults to the top-level value. Only Frond.",
     },
     pending_policy: {
       aliases: [],
       kind: pendingPolicy,
       fallback: "drop",
       reload: "hot",
-      doc: "What happens when a line is too slow and more waits: lose messages, hold producers back, or close the link. Only Frond.",
+      doc: "What to do when a slow leaf link's buffer is full: drop messages, pause the producers, or close the link. Only Frond.",
     },
     max_lag: {
       aliases: [],
       kind: duration("max_lag"),
       fallback: 5000,
       reload: "hot",
-      doc: "A line that needs longer for what waits is too slow: producers stop waiting for it, and `pending_policy` applies. Only Frond.",
+      doc: "A link that needs longer than this to send its backlog counts as slow. Producers then stop waiting for it, and `pending_policy` applies. Only Frond.",
     },
   },
 });

@@ -47,7 +47,7 @@ function upTo(kind: Kind<number>, max: number): Kind<number> {
     read(node, reading, key) {
       const value = unlessZero(kind).read(node, reading, key);
       if (value === undefined || (value >= 1 && value <= max)) return value;
-      return reading.error(node, `${key} must be above 0, and ${shown} at most`);
+      return reading.error(node, `${key} must be above 0 and at most ${shown}`);
     },
   };
 }

@@ -44,7 +44,7 @@ function readDestinations(
   const destinations: Destination[] = [];
   for (const item of items) {
     const destination = readDestination(item, reading);
-    // Without a destination an entry does nothing.
+    // Skip an invalid entry, whose error has already been reported.
     if (destination === undefined) continue;
     const subject = resolved(destination.subject, quote(source), item, reading);
     if (subject !== undefined) destinations.push({ ...destination, subject });
@@ -54,7 +54,7 @@ function readDestinations(
   return reading.error(node, `Error adding mapping for ${quote(source)} : ${fault}`);
 }
 
-/** The subject with the account's hash where that is asked for. */
+/** Expands the account hash functions in a subject, or reports an error. */
 function resolved(
   subject: string,
   mapping: string,

@@ -1,8 +1,7 @@
 /**
- * Permissions in their three forms (a subject, a list, allow and deny) -> core's `Permissions`.
+ * Reads permissions, whose rules may be a subject, a list, or `allow` and `deny` lists.
  *
- * An empty allow list means no restriction, except after `allow_responses`: then nothing but tracked replies
- * may be published.
+ * An empty allow list means no restriction. With `allow_responses`, it permits only responses.
  */
 import { type Permissions, type SubjectRules, isValidSubject } from "../../core/index.ts";
 import { parseDuration } from "../../core/bytes/duration.ts";
@@ -62,7 +61,7 @@ function readDirection(
     case "publish_allow_responses":
     case "allow_responses":
     case "responses":
-      // `responses` is the name core gives them, for permissions that come from a program.
+      // Programs may also use `responses`, the name in the core's `Permissions` type.
       if (key.toLowerCase() !== "responses" || node.path !== null) {
         into.responses = readResponses(node, reading);
         return;
@@ -104,7 +103,7 @@ function readRules(node: ConfigNode, reading: Reading, queues: boolean): Subject
 interface SubjectForm {
   /** Whether `subject queue` is allowed. */
   readonly queues: boolean;
-  /** Whether a fault is reported with its place: nats-server has none for a list given directly. */
+  /** Whether errors get a position. nats-server gives none for a list without `allow` or `deny`. */
   readonly placed: boolean;
 }
 

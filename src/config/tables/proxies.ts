@@ -1,4 +1,4 @@
-/** The `proxies` block: whose signature vouches for a connection. */
+/** The option table of `proxies`, which lists the public keys of trusted proxies. */
 import { isPublicNkey } from "../checks/nkey-format.ts";
 import { quote, typeName } from "../language/value.ts";
 import type { ProxiesOptions } from "../options.ts";
@@ -45,7 +45,7 @@ export const PROXIES = defineSchema<ProxiesOptions>({
       kind: trustedProxies,
       fallback: [],
       reload: "hot",
-      doc: "Public keys of the proxies whose signatures are believed.",
+      doc: "Public keys of the trusted proxies.",
     },
   },
 });

@@ -1,5 +1,5 @@
 /**
- * The table of `leafnodes.remotes`: each server, or list of servers, this one joins as a leaf.
+ * The option table of `leafnodes.remotes`, the servers to which this one connects as a leaf node.
  */
 import { redactedUrl, type Millis } from "../../core/index.ts";
 import { compression } from "./compression.ts";
@@ -61,7 +61,7 @@ const clusterMigrate: Kind<{ readonly leaderMigrateDelay: Millis } | null> = {
     if (value.kind === "boolean") return value.value ? { leaderMigrateDelay: 0 } : null;
     if (value.kind !== "map") {
       const expected = "Expected boolean or map for jetstream_cluster_migrate";
-      // Its place is unknown to nats-server.
+      // nats-server reports this error without a position.
       const place = node.path === null ? null : node;
       return reading.error(place, `${expected}, got ${typeName(node)}`);
     }
@@ -94,7 +94,10 @@ const linkFilter: Kind<LinkFilter> = {
   read: (node, reading) =>
     node.value.kind === "foreign" && typeof node.value.value === "function"
       ? (node.value.value as LinkFilter)
-      : reading.error(node, "filter is a function, which only a program can give"),
+      : reading.error(
+          node,
+          "filter must be a function, so it cannot be set in a configuration file",
+        ),
 };
 
 const PROXY = defineSchema<HttpProxyOptions>({
@@ -107,35 +110,35 @@ const PROXY = defineSchema<HttpProxyOptions>({
       kind: text,
       fallback: "",
       reload: "restart",
-      doc: "`http://` or `https://` URL of the proxy.",
+      doc: "The proxy's `http://` or `https://` URL.",
     },
     username: {
       aliases: [],
       kind: text,
       fallback: "",
       reload: "restart",
-      doc: "For the proxy; with `password`.",
+      doc: "The user name for the proxy. Requires `password`.",
     },
     password: {
       aliases: [],
       kind: text,
       fallback: "",
       reload: "restart",
-      doc: "For the proxy; with `username`.",
+      doc: "The password for the proxy. Requires `username`.",
     },
     timeout: {
       aliases: [],
       kind: duration("proxy timeout"),
       fallback: 0,
       reload: "restart",
-      doc: "How long the proxy may take to connect.",
+      doc: "Timeout for connecting through the proxy.",
     },
     tls: {
       aliases: [],
       kind: proxyTls,
       fallback: null,
       reload: "restart",
-      doc: "TLS towards an `https` proxy.",
+      doc: "TLS settings for the connection to an `https` proxy.",
     },
   },
   finish(draft, node, reading) {
@@ -186,71 +189,71 @@ export const REMOTE = defineSchema<LeafRemoteOptions>({
       ),
       fallback: [],
       reload: "hot",
-      doc: "Where to connect: `nats-leaf`, `tls`, `ws` or `wss` URLs, tried in random order.",
+      doc: "The remote's `nats-leaf`, `tls`, `ws` or `wss` URLs, which are tried in random order.",
     },
     account: {
       aliases: ["local"],
       kind: text,
       fallback: GLOBAL_ACCOUNT,
       reload: "hot",
-      doc: "The local account that is joined.",
+      doc: "The local account that the link binds to.",
     },
     credentials: {
       aliases: ["creds"],
       kind: credentials,
       fallback: null,
       reload: "hot",
-      doc: "A credentials file; `~` and `$NAME` are expanded.",
+      doc: "The path of a `.creds` file. `~` and `$NAME` are expanded.",
     },
     nkey: {
       aliases: ["seed"],
       kind: seed,
       fallback: null,
       reload: "hot",
-      doc: "The seed of a user key; not together with `credentials`.",
+      doc: "The seed of a user nkey. Excludes `credentials`.",
     },
-    tls: tlsRow("TLS towards the remote."),
+    tls: tlsRow("TLS settings for the connection to the remote."),
     hub: {
       aliases: [],
       kind: flag,
       fallback: false,
       reload: "hot",
-      doc: "Be the hub of this link although it is this server that connects.",
+      doc: "Act as the hub of this link, although this server opens the connection.",
     },
     deny_imports: {
       aliases: ["deny_import"],
       kind: subjectList,
       fallback: [],
       reload: "hot",
-      doc: "Subjects that may not come in over this link.",
+      doc: "Subjects that this server does not receive over the link.",
     },
     deny_exports: {
       aliases: ["deny_export"],
       kind: subjectList,
       fallback: [],
       reload: "hot",
-      doc: "Subjects that may not go out over this link.",
+      doc: "Subjects that this server does not send over the link.",
     },
     allow_imports: {
       aliases: ["allow_import"],
       kind: subjectList,
       fallback: null,
       reload: "hot",
-      doc: "The only subjects that may come in. Only Frond.",
+      doc: "If set, this server receives only these subjects over the link. Only Frond.",
     },
     allow_exports: {
       aliases: ["allow_export"],
       kind: subjectList,
       fallback: null,
       reload: "hot",
-      doc: "The only subjects that may go out. Only Frond.",
+      doc: "If set, this server sends only these subjects over the link. Only Frond.",
     },
     no_randomize: {
       aliases: ["dont_randomize"],
       kind: flag,
       fallback: false,
       reload: "hot",
-      doc: "Try the URLs in their order.",
+      doc: "Try the URLs in the order listed.",
     },
     ws_compression: {
       aliases: ["ws_compress", "websocket_compress", "websocket_compression"],
@@ -264,7 +267,7 @@ export const REMOTE = defineSchema<LeafRemoteOptions>({
       kind: flag,
       fallback: false,
       reload: "hot",
-      doc: "Ask for WebSocket frames without masks.",
+      doc: "Ask the remote to accept unmasked WebSocket frames.",
     },
     jetstream_cluster_migrate: {
       aliases: ["js_cluster_migrate"],
@@ -278,14 +281,14 @@ export const REMOTE = defineSchema<LeafRemoteOptions>({
       kind: flag,
       fallback: false,
       reload: "hot",
-      doc: "Do not tell this remote of other leaves' interest.",
+      doc: "Do not forward other leaf nodes' subscriptions to this remote.",
     },
     request_isolation: {
       aliases: [],
       kind: flag,
       fallback: false,
       reload: "hot",
-      doc: "Ask the remote not to tell us of other leaves' interest.",
+      doc: "Ask the remote not to forward other leaf nodes' subscriptions to this server.",
     },
     compression: {
       aliases: [],
@@ -299,35 +302,35 @@ export const REMOTE = defineSchema<LeafRemoteOptions>({
       kind: duration("first_info_timeout"),
       fallback: 1000,
       reload: "hot",
-      doc: "How long the remote may take to send its first INFO.",
+      doc: "Timeout for the remote's first INFO.",
     },
     dial_timeout: {
       aliases: [],
       kind: duration("dial_timeout"),
       fallback: null,
       reload: "hot",
-      doc: "How long connecting may take; that of `leafnodes` when absent.",
+      doc: "Timeout for connecting. Defaults to the value in `leafnodes`.",
     },
     disabled: {
       aliases: [],
       kind: flag,
       fallback: false,
       reload: "hot",
-      doc: "Do not connect.",
+      doc: "Do not connect to this remote.",
     },
     proxy: {
       aliases: [],
       kind: block(PROXY),
       fallback: null,
       reload: "hot",
-      doc: "An HTTP proxy to reach a WebSocket remote through.",
+      doc: "An HTTP proxy for connecting to a WebSocket remote.",
     },
     ignore_discovered_servers: {
       aliases: [],
       kind: flag,
       fallback: false,
       reload: "hot",
-      doc: "Use the configured URLs only, not those the remote tells.",
+      doc: "Use only the configured URLs, and ignore those that the remote advertises.",
     },
     required: {
       aliases: [],
@@ -341,35 +344,35 @@ export const REMOTE = defineSchema<LeafRemoteOptions>({
       kind: duration("reconnect_max"),
       fallback: 30_000,
       reload: "hot",
-      doc: "The longest pause between attempts; pauses double up to it. Only Frond.",
+      doc: "The maximum delay between connection attempts. The delay doubles up to this value. Only Frond.",
     },
     max_pending: {
       aliases: [],
       kind: size,
       fallback: null,
       reload: "hot",
-      doc: "Bytes that may wait for this link; that of `leafnodes` when absent. Only Frond.",
+      doc: "Maximum output buffered for this link. Defaults to the value in `leafnodes`. Only Frond.",
     },
     pending_policy: {
       aliases: [],
       kind: pendingPolicy,
       fallback: null,
       reload: "hot",
-      doc: "What happens when more waits; that of `leafnodes` when absent. Only Frond.",
+      doc: "What to do when this link's buffer is full. Defaults to the value in `leafnodes`. Only Frond.",
     },
     max_lag: {
       aliases: [],
       kind: duration("max_lag"),
       fallback: null,
       reload: "hot",
-      doc: "When this line counts as too slow; that of `leafnodes` when absent. Only Frond.",
+      doc: "The backlog time above which this link counts as slow. Defaults to the value in `leafnodes`. Only Frond.",
     },
     filter: {
       aliases: [],
       kind: linkFilter,
       fallback: null,
       reload: "hot",
-      doc: "Sees each message that crosses the link: keeps, drops or changes it. Only in programs.",
+      doc: "A function that keeps, drops or changes each message on the link. Not available in configuration files.",
     },
   },
   finish(draft, node, reading) {
@@ -395,7 +398,7 @@ export const REMOTE = defineSchema<LeafRemoteOptions>({
 
 const SCHEMES = ["nats", "nats-leaf", "leafnode", "tls", "ws", "wss"];
 
-/** A program hears at once of a URL that nothing can ever be reached by; files are read as nats-server reads them. */
+/** Rejects unusable URLs in a program's options. Files accept them, as in nats-server. */
 function programUrlFault(urls: readonly ServerUrl[]): string | null {
   for (const url of urls) {
     const fault = !SCHEMES.includes(url.scheme)
@@ -447,14 +450,14 @@ export const remotes: Kind<readonly LeafRemoteOptions[]> = {
   },
 };
 
-/** The URLs of a remote without the ports that were left out. */
+/** The URLs of a remote as written, without default ports added. */
 function writtenUrls(node: ConfigNode): readonly string[] {
   const { value } = lastNamed(node, ["url", "urls"]);
   const items = value.kind === "array" ? value.items.map((item) => item.value) : [value];
   return items.flatMap((item) => (item.kind === "string" ? [item.text.trim()] : []));
 }
 
-/** What tells remotes apart: URLs with their credentials, account, and who we are there. */
+/** A key that identifies a remote by its URLs, account and credentials. */
 export function remoteIdentity(remote: LeafRemoteOptions): string {
   const urls = remote.urls.map((url) => url.text);
   return JSON.stringify([urls, remote.account, remote.credentials, remote.nkey]);

@@ -1,6 +1,6 @@
 /**
- * The options of operator mode: operators, trusted keys, and the account resolver in its forms (`MEMORY`,
- * `URL(...)`, a directory).
+ * The options of operator mode: operators, trusted keys, and the account resolver in its forms
+ * (`MEMORY`, `URL(...)`, a directory).
  */
 import { messageOf } from "../../core/index.ts";
 import { parseDuration } from "../../core/bytes/duration.ts";
@@ -14,7 +14,7 @@ const DEFAULT_TIMEOUT_MILLIS = 1900;
 const DEFAULT_INTERVAL_MILLIS = 60_000;
 const DEFAULT_CACHE_LIMIT = 1000;
 
-/** A JWT, alone on its line in files that decorate it. */
+/** Matches a JWT on a line of its own, as in an operator file with BEGIN and END lines. */
 const JWT_LINE = /^[A-Za-z0-9_-]+\.[A-Za-z0-9_-]+\.[A-Za-z0-9_-]+$/m;
 
 /** Operator JWTs, given as such or as the names of files that hold one. */
@@ -80,7 +80,7 @@ export const trustedKeys: Kind<readonly string[]> = {
   },
 };
 
-/** A text or list of texts; `name` is the one in messages. */
+/** A key or a list of keys. `name` identifies the option in errors. */
 export const keyList = (name: string): Kind<readonly string[]> => ({
   label: "list of keys",
   read(node, reading) {
@@ -155,7 +155,7 @@ interface Settings {
   timeout: number;
 }
 
-/** Unknown keys are no error here. */
+/** Reads the map form of `resolver`. Unknown keys are ignored. */
 function directory(
   node: ConfigNode,
   entries: ReadonlyMap<string, ConfigNode>,

@@ -1,10 +1,9 @@
 /**
- * What a table of options is, and how a block of configuration is read by one.
+ * Defines option tables (schemas), and reads configuration blocks with them.
  *
- * A `Schema<B>` has one row for each member of the interface `B`, under the member's snake_case name: the
- * compiler refuses a table that lacks one, or whose row yields another type. Nothing outside the tables
- * knows an option's name; the rest reads rows. Problems are gathered, never thrown: a row that yields
- * `undefined` has reported why, and the default stays.
+ * A `Schema<B>` has one row for each member of the interface `B`, under its snake_case name. The
+ * compiler rejects a missing row or a wrong type. Errors are collected, not thrown: a reader that
+ * returns `undefined` leaves the default in place.
  */
 import { nearestName } from "../nearest-name.ts";
 import { camelCase } from "../../core/contract/limits.ts";
@@ -18,7 +17,9 @@ export type ReloadClass = "hot" | "restart";
 
 /** How a value is read, checked and typed. */
 export interface Kind<T> extends Labelled {
-  /** A 0 in a file is a value, although the option has no default. */
+  /**
+   * Keeps a 0 from a file, which would otherwise count as unset for an option without a default.
+   */
   readonly keepsZero?: true;
   read(node: ConfigNode, reading: Reading, key: string): T | undefined;
 }
@@ -27,12 +28,12 @@ interface Described {
   readonly aliases: readonly string[];
   readonly reload: ReloadClass;
   readonly doc: string;
-  /** Known, but not built yet. */
+  /** Marks a nats-server option that Frond recognizes but does not implement. */
   readonly unsupported?: true;
 }
 
 interface Labelled {
-  /** For the documentation: `duration`, `list of text`. */
+  /** The type name in the documentation, such as `duration` or `list of text`. */
   readonly label: string;
   /** The table behind a block, for the documentation. */
   readonly schema?: AnySchema;
@@ -41,11 +42,11 @@ interface Labelled {
 export interface Row<T, B> extends Described {
   readonly kind: Kind<T>;
   readonly fallback: T;
-  /** Sets what else this option decides. */
+  /** Sets the other members that this option affects. */
   readonly also?: (draft: Draft<B>, value: T) => void;
 }
 
-/** A name that stands for no member of its own: `listen` sets host and port. */
+/** An option without a member of its own. For example, `listen` sets `host` and `port`. */
 export interface Directive<B> extends Described, Labelled {
   apply(draft: Draft<B>, node: ConfigNode, reading: Reading, key: string): void;
 }
@@ -70,7 +71,7 @@ interface Common<B> {
   readonly directives?: Readonly<Record<string, Directive<B>>>;
   /** Checks that need several members. */
   readonly finish?: (draft: Draft<B>, node: ConfigNode, reading: Reading) => void;
-  /** Error texts where they differ from the usual. */
+  /** Overrides the default error text for an unknown key, as `notMap` does for a wrong type. */
   readonly unknownField?: (key: string) => string;
   readonly notMap?: (node: ConfigNode) => string;
 }
@@ -87,13 +88,13 @@ type Entry<B> =
 
 export interface Schema<B> extends Common<B> {
   readonly computed: Readonly<Record<string, unknown>>;
-  /** By every lower-case name. */
+  /** The rows and directives by lower-case name, including aliases. */
   readonly byName: ReadonlyMap<string, Entry<B>>;
-  /** In the order of the table. */
+  /** The rows by member name, in table order. */
   readonly members: ReadonlyMap<keyof B & string, Row<unknown, B>>;
 }
 
-/** A schema whose block's type does not matter: what documentation reads. */
+/** A schema without its block type, for code that walks all tables. */
 export interface AnySchema {
   readonly name: string;
   readonly members: ReadonlyMap<
@@ -134,8 +135,8 @@ export const snakeCase = (name: string): string =>
 
 const MAP = "map[string]interface {}";
 
-/** Go's names of types, for people. */
-const WORDS: Readonly<Record<string, string>> = {
+/** Plain descriptions of Go's type names. */
+const PLAIN_TYPE_NAMES: Readonly<Record<string, string>> = {
   string: "text",
   bool: "true or false",
   int64: "a whole number",
@@ -144,7 +145,7 @@ const WORDS: Readonly<Record<string, string>> = {
   [MAP]: "a block in braces",
 };
 
-/** One pass over a configuration: where problems go, and what was given. */
+/** The state of one pass over a configuration: its errors, warnings and explicit options. */
 export class Reading {
   readonly host: ConfigHost | null;
   readonly errors: ConfigProblem[] = [];
@@ -153,7 +154,7 @@ export class Reading {
   readonly explicit = new Set<string>();
   /** The account whose members are being read. */
   account = "$G";
-  /** What is being read is no option of nats-server's, whose words for a wrong type only programmers know. */
+  /** True inside a Frond-only block, where type errors use plain words instead of Go's. */
   isOurs = false;
   readonly #path: string[] = [];
 
@@ -184,7 +185,7 @@ export class Reading {
   wrongType(node: ConfigNode, wanted: string): undefined {
     const is = typeName(node);
     const text = this.isOurs
-      ? `expected ${WORDS[wanted] ?? wanted}, got ${WORDS[is] ?? is}`
+      ? `expected ${PLAIN_TYPE_NAMES[wanted] ?? wanted}, got ${PLAIN_TYPE_NAMES[is] ?? is}`
       : `interface conversion: interface {} is ${is}, not ${wanted}`;
     this.error(node, text);
   }
@@ -208,7 +209,7 @@ export function defaultsOf<B>(schema: Schema<B>): Draft<B> {
   return draft as Draft<B>;
 }
 
-/** Reads a map into a draft; members it does not name keep their values. */
+/** Reads a map into a draft. Members that the map does not set keep their values. */
 export function readInto<B>(
   schema: Schema<B>,
   draft: Draft<B>,
@@ -223,7 +224,8 @@ export function readInto<B>(
   }
   for (const [key, child] of node.value.entries) {
     const entry = find(schema, key, node.path !== null);
-    if (entry !== undefined && child.path !== null && !suits(entry, child, reading)) continue;
+    if (entry !== undefined && child.path !== null && !hasValidShape(entry, child, reading))
+      continue;
     if (entry === undefined) {
       reading.unknown(child, key, [...schema.byName.keys()], schema.unknownField?.(key));
     } else if ("directive" in entry) {
@@ -235,8 +237,8 @@ export function readInto<B>(
   schema.finish?.(draft, node, reading);
 }
 
-/** Whether a program's value can be read. null means "not configured", for options that may be so. */
-function suits<B>(entry: Entry<B>, node: ConfigNode, reading: Reading): boolean {
+/** Checks the shape of a program's value. Returns false for a bad one, or a null meaning unset. */
+function hasValidShape<B>(entry: Entry<B>, node: ConfigNode, reading: Reading): boolean {
   const { label } = "directive" in entry ? entry.directive : entry.row.kind;
   const isNull = node.value.kind === "foreign" && node.value.value === null;
   if (isNull && "row" in entry && entry.row.fallback === null) return false;
@@ -251,8 +253,8 @@ function find<B>(schema: Schema<B>, key: string, fromProgram: boolean): Entry<B>
   return entry ?? (fromProgram ? schema.byName.get(snakeCase(key)) : undefined);
 }
 
-/** As templates leave them. A program that gives a 0 means it. */
-function saysNothing(value: unknown, node: ConfigNode): boolean {
+/** Whether a value counts as unset: "" anywhere, or 0 in a file, as templates often produce. */
+function isUnsetValue(value: unknown, node: ConfigNode): boolean {
   return value === "" || (value === 0 && node.path === null);
 }
 
@@ -273,7 +275,7 @@ function readMember<B>(
   reading.leave();
   if (read === undefined) return;
   const hasDefault = row.fallback === null || typeof row.fallback === "string";
-  const isUnset = hasDefault && row.kind.keepsZero !== true && saysNothing(read, child);
+  const isUnset = hasDefault && row.kind.keepsZero !== true && isUnsetValue(read, child);
   const value = isUnset ? row.fallback : read;
   reading.given(member);
   draft[member] = value as B[keyof B & string];

@@ -1,7 +1,7 @@
-/** URLs of servers (`nats-leaf://user:pass@host:7422`), taken apart. Schemes are not judged here. */
+/** Parses server URLs such as `nats-leaf://user:pass@host:7422`. Callers check the scheme. */
 import type { ServerUrl } from "../options.ts";
 
-/** null for what is no URL. `defaultPort` fills in a missing port; those of ws and wss are 80 and 443. */
+/** Returns null for a malformed URL. `defaultPort` fills in a missing port. */
 export function parseServerUrl(input: string, defaultPort: number): ServerUrl | null {
   const text = input.trim();
   // oxlint-disable-next-line no-control-regex

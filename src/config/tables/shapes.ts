@@ -1,16 +1,16 @@
 /**
- * The shapes that options may have when a program gives them, by the label of their kind. From this table come the
- * types of `startServer`'s options (`npm run docs` writes `options-input.ts`) and the errors for wrong values, so the
- * two cannot disagree.
+ * The allowed shapes of a program's option values, by the label of their kind. This table yields
+ * both the types of `startServer`'s options (`npm run docs` writes `options-input.ts`) and the
+ * runtime errors, so the two cannot disagree.
  */
 import { CONNECTION_TYPES } from "../../core/index.ts";
 import type { ConfigNode, ConfigValue } from "../language/value.ts";
 
 export type Shape =
   | { readonly is: "number" | "boolean" | "block" }
-  /** `type`: what else a program may give, which has become text by then. */
+  /** `type` names another TypeScript type that is accepted and converted to a string. */
   | { readonly is: "text"; readonly type?: string }
-  /** `type` is one of `link-filter.ts`. */
+  /** `type` names a function type in `link-filter.ts`. */
   | { readonly is: "function"; readonly type: string }
   | { readonly is: "integer"; readonly from: number; readonly to: number }
   | { readonly is: "word"; readonly words: readonly string[] }
@@ -19,7 +19,7 @@ export type Shape =
   | {
       readonly is: "fields";
       readonly fields: Readonly<Record<string, Shape>>;
-      /** What its type is called. */
+      /** The name of the generated TypeScript interface. */
       readonly name: string;
     }
   | { readonly is: "either"; readonly shapes: readonly Shape[] };
@@ -164,7 +164,7 @@ export interface ShapeFault {
   readonly message: string;
 }
 
-/** What is wrong with a program's value: where, and what was expected there. null if its shape is right. */
+/** Checks a program's value against a shape. Returns the first mismatch, or null. */
 export function shapeFault(node: ConfigNode, shape: Shape): ShapeFault | null {
   const fitting =
     shape.is === "either"

@@ -1,7 +1,7 @@
 /**
- * The table of `tls` blocks, the same wherever one may stand.
+ * The option table of all `tls` blocks.
  *
- * Names of cipher suites and curves are checked here; certificates are files, which the host checks.
+ * Cipher suite and curve names are checked here. The `ConfigHost` checks the certificate files.
  */
 import { parseDuration } from "../../core/bytes/duration.ts";
 import { timeout } from "./kinds.ts";
@@ -20,7 +20,7 @@ import {
 import { isSwitchedOff, refuse } from "./unsupported.ts";
 import { type ConfigNode, display, quote, typeName } from "../language/value.ts";
 
-/** IANA names, secure ones first. */
+/** The IANA names of the secure cipher suites. */
 export const CIPHER_SUITES = [
   "TLS_AES_128_GCM_SHA256",
   "TLS_AES_256_GCM_SHA384",
@@ -62,7 +62,7 @@ export const CURVES = [
   "CurveP521",
 ] as const;
 
-/** What `auto` waits for a ClientHello. */
+/** How long `handshake_first: auto` waits for a ClientHello. */
 const AUTO_FALLBACK_MILLIS = 50;
 
 const PREFIX = "error parsing tls config";
@@ -219,7 +219,7 @@ const certificates: Kind<readonly CertificateFiles[]> = {
         else if (key === "key_file" || key === "keyFile") files.keyFile = file.value.text;
         else reading.error(file, `error parsing tls certs config, unknown field ${quote(key)}`);
       }
-      // Also half a pair, which is an error: the others keep their numbers.
+      // Keep an incomplete pair too, so that errors about later pairs have the right index.
       pairs.push(files);
       if ((files.certFile === "" || files.keyFile === "") && reading.errors.length === before) {
         reading.error(
@@ -232,7 +232,7 @@ const certificates: Kind<readonly CertificateFiles[]> = {
   },
 };
 
-/** `verify: optional` stays, for `tlsFault` to find. */
+/** Turns `verify` on. It leaves `optional` unchanged, so that `tlsFault` reports the conflict. */
 function requireCertificate(draft: Draft<TlsOptions>, value: boolean): void {
   if (value && draft.verify !== "optional") draft.verify = true;
 }
@@ -243,42 +243,42 @@ const rows: Rows<TlsOptions> = {
     kind: fileName("cert_file"),
     fallback: null,
     reload: "hot",
-    doc: "The server's certificate, PEM.",
+    doc: "The certificate file, in PEM format.",
   },
   key_file: {
     aliases: [],
     kind: fileName("key_file"),
     fallback: null,
     reload: "hot",
-    doc: "The key of the certificate, PEM.",
+    doc: "The certificate's private key file, in PEM format.",
   },
   ca_file: {
     aliases: [],
     kind: fileName("ca_file"),
     fallback: null,
     reload: "hot",
-    doc: "Certificate authorities that peers' certificates are checked against.",
+    doc: "A PEM file with the certificate authorities that verify peers' certificates.",
   },
   certs: {
     aliases: ["certificates"],
     kind: certificates,
     fallback: [],
     reload: "hot",
-    doc: "Several certificates, chosen by the name the peer asks for; not together with `cert_file`.",
+    doc: "Several certificates, selected by the requested server name (SNI). Excludes `cert_file`.",
   },
   verify: {
     aliases: [],
     kind: verify,
     fallback: false,
     reload: "hot",
-    doc: "Require and check a certificate of the client; `optional` checks one only where the client has it.",
+    doc: "Require a valid client certificate. With `optional`, a client may also send none.",
   },
   verify_and_map: {
     aliases: [],
     kind: tlsFlag("verify_and_map"),
     fallback: false,
     reload: "restart",
-    doc: "As `verify`, and take the user from the client's certificate.",
+    doc: "Like `verify`, and also identify the user by the client certificate.",
     also: requireCertificate,
   },
   verify_cert_and_check_known_urls: {
@@ -286,21 +286,21 @@ const rows: Rows<TlsOptions> = {
     kind: checkKnownUrls,
     fallback: false,
     reload: "hot",
-    doc: "Only between clusters: the peer's certificate must name a configured host.",
+    doc: "Require the peer's certificate to name a configured route host. Only valid in `cluster`.",
   },
   insecure: {
     aliases: [],
     kind: tlsFlag("insecure"),
     fallback: false,
     reload: "hot",
-    doc: "Do not check the peer's certificate when dialing.",
+    doc: "Skip certificate verification on outgoing connections.",
   },
   timeout: {
     aliases: [],
     kind: timeout("tls config"),
     fallback: null,
     reload: "hot",
-    doc: "How long the handshake may take; 2 s when absent.",
+    doc: "Timeout for the TLS handshake. Defaults to 2 s.",
   },
   cipher_suites: {
     aliases: [],
@@ -314,7 +314,7 @@ const rows: Rows<TlsOptions> = {
     kind: tlsFlag("allow_insecure_cipher_suites"),
     fallback: false,
     reload: "hot",
-    doc: "Accept weak suites in `cipher_suites`.",
+    doc: "Allow weak cipher suites in `cipher_suites`.",
   },
   curve_preferences: {
     aliases: [],
@@ -328,32 +328,32 @@ const rows: Rows<TlsOptions> = {
     kind: minVersion,
     fallback: null,
     reload: "hot",
-    doc: "The oldest version of TLS accepted; 1.2 when absent.",
+    doc: "Minimum TLS version. Defaults to 1.2.",
   },
   connection_rate_limit: {
     aliases: [],
     kind: rateLimit,
     fallback: 0,
     reload: "restart",
-    doc: "Handshakes begun per second; 0 is unlimited.",
+    doc: "Maximum new TLS handshakes per second. 0 means no limit.",
   },
   pinned_certs: {
     aliases: [],
     kind: pinnedCerts,
     fallback: [],
     reload: "hot",
-    doc: "Accept only peers whose key has one of these SHA-256 sums.",
+    doc: "Accept only peers whose public key has one of these SHA-256 hashes.",
   },
   handshake_first: {
     aliases: ["first", "immediate"],
     kind: handshakeFirst,
     fallback: { enabled: false, fallback: null },
     reload: "hot",
-    doc: "Begin with the handshake, before INFO; with `auto` or a duration INFO comes first after that time.",
+    doc: "Start the TLS handshake before sending INFO. With a duration (`auto` is 50 ms), send INFO first to a client that has not started it by then.",
   },
 };
 
-/** Options that only mean something with Windows' certificate store or OCSP. */
+/** An unsupported option for the Windows certificate store or OCSP. It may only be turned off. */
 const refused = (key: string) => ({
   aliases: [],
   label: "-",
@@ -406,7 +406,7 @@ function tlsFault(tls: TlsOptions): string | null {
     : null;
 }
 
-/** The block between servers: each side checks the other's certificate. */
+/** The `tls` block of routes, where each side verifies the other's certificate. */
 export const TLS_BETWEEN_SERVERS = defineSchema<TlsOptions>({
   ...definition,
   name: "cluster.tls",
@@ -420,7 +420,7 @@ export const TLS_BETWEEN_SERVERS = defineSchema<TlsOptions>({
   },
 });
 
-/** A `tls` block whose files are there and fit together. */
+/** Reads a `tls` block, and checks that its files exist and match. */
 export const tlsBlockOf = (schema: Schema<TlsOptions>): Kind<TlsOptions> => ({
   label: "block",
   schema,

@@ -1,4 +1,4 @@
-/** Listeners that are not built yet. Their blocks are accepted as long as they open no port. */
+/** The listeners that Frond does not implement. Their blocks are accepted if they open no port. */
 import { type ConfigNode, typeName } from "../language/value.ts";
 import type { GatewayOptions } from "../options.ts";
 import { parseInteger, splitHostPort } from "./kinds.ts";
@@ -6,7 +6,7 @@ import type { Kind } from "./rows.ts";
 import { TLS_BETWEEN_SERVERS, tlsBlock, tlsBlockOf } from "./tls.ts";
 import { isOff, refuse } from "./unsupported.ts";
 
-/** A block whose listener is off without a port, whatever else it says. Its certificates must be there all the same. */
+/** Accepts a listener block that has no port. Its TLS files are still checked. */
 function listenerOnly<T>(
   key: string,
   off: T,

@@ -1,4 +1,4 @@
-/** Options that are known but not built yet: refused by name, but for the forms that ask for nothing. */
+/** Rejects the nats-server options that Frond does not implement, unless they are turned off. */
 import type { Kind, Reading } from "./rows.ts";
 import type { ConfigNode } from "../language/value.ts";
 
@@ -7,7 +7,7 @@ export const refuse = (key: string, node: ConfigNode, reading: Reading): undefin
 
 const OFF_WORDS = ["", "false", "off", "disable", "disabled", "none", "never"];
 
-/** Whether a value says no, or nothing: `false`, 0, an empty text, list or block, a block of such. */
+/** Whether a value is off or empty: `false`, 0, "", an empty list, or a block of such values. */
 export function isOff({ value }: ConfigNode): boolean {
   switch (value.kind) {
     case "boolean":
@@ -25,7 +25,7 @@ export function isOff({ value }: ConfigNode): boolean {
   }
 }
 
-/** The members of a block: first its switch, then those that mean nothing while that is off. */
+/** By block: the member that enables it, then the members that have no effect while it is off. */
 const SWITCHED: Readonly<Record<string, readonly string[]>> = {
   ocsp: ["mode", "url", "urls"],
   ocsp_cache: ["type", "local_store", "preserve_revoked", "save_interval"],
@@ -40,19 +40,19 @@ const SWITCHED: Readonly<Record<string, readonly string[]>> = {
   ],
 };
 
-/** The same for the option of this name. A member that is not known may be a mistyped switch. */
+/** Whether the option `key` is off. An unknown member counts as on, as it may be a typo. */
 export function isSwitchedOff(key: string, node: ConfigNode): boolean {
   const { value } = node;
   if (key === "prof_block_rate" && value.kind === "integer") return value.value <= 0n;
   const [first, ...idle] = SWITCHED[key] ?? [];
   if (value.kind !== "map" || isOff(node)) return isOff(node);
   const deciding = [...value.entries].filter(([name]) => !idle.includes(name.toLowerCase()));
-  // Only `ocsp_peer` is off without its switch.
+  // Without its enabling member, only `ocsp_peer` defaults to off.
   if (deciding.length === 0) return key === "ocsp_peer";
   return deciding.every(([name, child]) => name.toLowerCase() === first && isOff(child));
 }
 
-/** May say that it is off. */
+/** An unsupported option that is accepted only when turned off. */
 export const onlyOff = <T>(key: string, off: T): Kind<T> => ({
   label: "`false` or empty",
   read: (node, reading) => (isSwitchedOff(key, node) ? off : refuse(key, node, reading)),

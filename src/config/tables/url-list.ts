@@ -1,11 +1,11 @@
-/** Options that hold URLs of servers: one text, or a list in which none stands twice. */
+/** Reads options that hold one server URL or a list. Duplicates are dropped with a warning. */
 import { redactedUrl } from "../../core/index.ts";
 import type { ServerUrl } from "../options.ts";
 import type { Kind, Reading } from "./rows.ts";
 import { parseServerUrl } from "./server-url.ts";
 import { type ConfigNode, display, quote } from "../language/value.ts";
 
-/** `what` names the URLs in messages; `expected` begins the text for a value of another type. */
+/** `what` names the URLs in errors, and `expected` starts the error for a wrong type. */
 export function serverUrls(
   what: string,
   defaultPort: number,

@@ -22,7 +22,7 @@ const handshakeTimeout: Kind<number> = {
   },
 };
 
-/** Seconds; anything else but a number counts as one second. */
+/** A number of seconds. Any other type of value means one second. */
 const simpleTimeout: Kind<number> = {
   label: "seconds",
   read(node) {
@@ -59,14 +59,14 @@ const WEBSOCKET_AUTHORIZATION = defineSchema<SimpleAuthorizationOptions>({
       kind: text,
       fallback: "",
       reload: "restart",
-      doc: "A shared secret instead of a user.",
+      doc: "A shared secret that clients send instead of a user name.",
     },
     timeout: {
       aliases: [],
       kind: simpleTimeout,
       fallback: null,
       reload: "restart",
-      doc: "How long a client may take to send CONNECT.",
+      doc: "Time for a WebSocket client to authenticate.",
     },
   },
 });
@@ -82,21 +82,21 @@ export const WEBSOCKET = defineSchema<WebSocketOptions>({
       kind: text,
       fallback: ANY_HOST,
       reload: "restart",
-      doc: "The interface to accept WebSocket clients on.",
+      doc: "The interface that accepts WebSocket connections.",
     },
     port: {
       aliases: [],
       kind: port,
       fallback: 0,
       reload: "restart",
-      doc: "The port; -1 any free one, 0 none.",
+      doc: "The port for WebSocket connections. -1 picks a free port, and 0 disables it.",
     },
     advertise: {
       aliases: [],
       kind: text,
       fallback: null,
       reload: "restart",
-      doc: "The `host[:port]` clients are told.",
+      doc: "The `host[:port]` advertised to WebSocket clients.",
     },
     no_tls: {
       aliases: [],
@@ -105,27 +105,27 @@ export const WEBSOCKET = defineSchema<WebSocketOptions>({
       reload: "restart",
       doc: "Allow WebSocket without TLS.",
     },
-    tls: tlsRow("TLS for WebSocket clients; required unless `no_tls`."),
+    tls: tlsRow("TLS settings for WebSocket connections. Required unless `no_tls` is set."),
     same_origin: {
       aliases: [],
       kind: flag,
       fallback: false,
       reload: "restart",
-      doc: "The Origin header must name this server.",
+      doc: "Reject requests whose `Origin` header names another server.",
     },
     allowed_origins: {
       aliases: ["allowed_origin", "allow_origins", "allow_origin", "origins", "origin"],
       kind: textList("allowed origins"),
       fallback: [],
       reload: "restart",
-      doc: "The only origins accepted.",
+      doc: "If set, reject requests whose `Origin` header is not in this list.",
     },
     handshake_timeout: {
       aliases: [],
       kind: handshakeTimeout,
       fallback: 0,
       reload: "restart",
-      doc: "How long the HTTP request may take; 0 stands for 10 seconds.",
+      doc: "Timeout for the HTTP upgrade request. 0 means 10 s.",
     },
     compression: {
       aliases: ["compress"],
@@ -139,7 +139,7 @@ export const WEBSOCKET = defineSchema<WebSocketOptions>({
       kind: block(WEBSOCKET_AUTHORIZATION),
       fallback: null,
       reload: "restart",
-      doc: "Other credentials for WebSocket clients.",
+      doc: "Credentials for WebSocket clients, replacing the top-level ones.",
     },
     jwt_cookie: cookie("user JWT"),
     user_cookie: cookie("user name"),
@@ -150,7 +150,7 @@ export const WEBSOCKET = defineSchema<WebSocketOptions>({
       kind: text,
       fallback: null,
       reload: "restart",
-      doc: "The user of WebSocket clients that name none.",
+      doc: "The user assumed for WebSocket clients that send no credentials.",
     },
     headers: {
       aliases: [],
@@ -160,14 +160,14 @@ export const WEBSOCKET = defineSchema<WebSocketOptions>({
       ),
       fallback: {},
       reload: "restart",
-      doc: "Headers added to the answer to the upgrade request.",
+      doc: "Extra HTTP headers for the upgrade response.",
     },
     ping_interval: {
       aliases: [],
       kind: duration("ping_interval"),
       fallback: null,
       reload: "restart",
-      doc: "How often WebSocket clients are pinged; as the server's when absent.",
+      doc: "Interval between pings to WebSocket clients. Defaults to the top-level value.",
     },
   },
 });

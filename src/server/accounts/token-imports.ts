@@ -8,7 +8,7 @@ import {
   type Crypto,
   type LoadedAccount,
 } from "../../auth/index.ts";
-import { type Accepted, patternOf, serviceCircle } from "../../config/index.ts";
+import { type Accepted, patternOf, serviceCycle } from "../../config/index.ts";
 import { hasWildcard, isTextSubset, type Millis } from "../../core/index.ts";
 
 type ImportView = AccountClaimsView["imports"][number];
@@ -62,7 +62,7 @@ export function heldImports(
     let fault = taken.has(key) ? `${kind} import already exists` : entry.fault;
     // As in nats-server, the import that closes a circle is refused: not one that held before.
     if (kind === "service" && !passed.has(wayOf(entry)))
-      fault ??= serviceCircle(servicesOf, account, local, new Set([view.name]));
+      fault ??= serviceCycle(servicesOf, account, local, new Set([view.name]));
     if (fault !== null) {
       first ??= `Error adding ${kind} import "${subject}" from account ${account} to account ${view.name}: ${fault}`;
       continue;
