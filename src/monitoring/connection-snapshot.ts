@@ -1,6 +1,6 @@
 /**
- * One connection as `/connz` shows it: plain values taken from a live link, or kept of a link that is closed.
- * What a link sent as its user is shown even if it was refused.
+ * The data that `/connz` shows for one connection, copied from a live link or kept after it closed.
+ * It includes the user name of a failed login.
  */
 import {
   KIND_LEAF,
@@ -28,7 +28,7 @@ export interface ConnectionSnapshot {
   readonly port: number;
   readonly start: Millis;
   readonly lastActivity: Millis;
-  /** Null while it is open. */
+  /** When the connection closed, or null while it is open. */
   readonly stop: Millis | null;
   readonly reason: ClosedState | null;
   readonly rtt: Millis;
@@ -39,14 +39,14 @@ export interface ConnectionSnapshot {
   readonly outBytes: number;
   readonly stalls: number;
   readonly subscriptionCount: number;
-  /** Of an open connection those that it has when they are looked at. */
+  /** For an open connection, this iterates over the live subscriptions. */
   readonly subscriptions: Iterable<SubscriptionSnapshot>;
   readonly name: string;
   readonly lang: string;
   readonly version: string;
   readonly tls: Link["tls"];
   readonly authorizedUser: string;
-  /** "" if it never got past authentication. */
+  /** The account's name, or "" if the connection never authenticated. */
   readonly account: string;
   readonly jwt: string;
   readonly issuerKey: string;
@@ -58,14 +58,14 @@ export interface ConnectionSnapshot {
 /** Closed connections, oldest first. */
 export interface ClosedConnections {
   readonly entries: Iterable<ConnectionSnapshot>;
-  /** What closed links had moved. */
+  /** The total traffic of closed links. */
   readonly totals: ClosedTotals;
 }
 
 export interface ClosedTotals {
   readonly clients: Traffic;
   readonly leafs: Traffic;
-  /** By account: all links, and the leaf links among them. */
+  /** An account's totals, for all its links and for its leaf links alone. */
   account(name: string): {
     readonly all: Traffic;
     readonly leafs: Traffic;
@@ -95,13 +95,13 @@ export function addTraffic(a: Traffic, b: Traffic): Traffic {
 export interface ClosedFacts {
   readonly stop: Millis;
   readonly reason: ClosedState;
-  /** The subscriptions it held; the link itself has dropped them by now. */
+  /** The link's subscriptions, copied before closing removed them. */
   readonly subscriptions: readonly SubscriptionSnapshot[];
   /** The user that was refused, or "". */
   readonly refusedUser: string;
 }
 
-/** `closed`: null for a live link. */
+/** Takes a snapshot of a link. Pass `closed` if it has closed. */
 export function snapshotLink(link: Link, closed: ClosedFacts | null = null): ConnectionSnapshot {
   const { user, peer } = link;
   const isLeaf = link.kind === KIND_LEAF;
@@ -143,7 +143,7 @@ export function subscriptionsOf({ subs }: Link): IterableIterator<Subscription> 
   return subs?.values() ?? [].values();
 }
 
-/** A copy that nothing hangs on. */
+/** Copies a subscription without references to its link or account, so they can be collected. */
 export function snapshotSubscription(sub: Subscription): SubscriptionSnapshot {
   const { subject, queue, sid, delivered, max } = sub;
   return { subject, queue, sid, delivered, max };

@@ -1,11 +1,11 @@
-/** JetStream across leaf links: the state of mirrors and sources, and why a domain is out of reach. */
+/** Reports JetStream across leaf links: mirrors, sources, and why a domain is unreachable. */
 import { each, quoteText, rfc3339, type Task, utf8ToLatin1 } from "../core/index.ts";
 import { dated } from "./formats.ts";
 import type { SourcingView } from "./jetstream-view.ts";
 import { type JsonObject, omit } from "./json.ts";
 import type { MonitorState } from "./state.ts";
 
-/** The member `sourcing` of `/linkz`. `only`: the name of one account, or "". */
+/** The `sourcing` member of `/linkz`, for the account `only` or, with "", for all. */
 export function* sourcingEntries(state: MonitorState, only: string): Task<JsonObject[]> {
   const entries: JsonObject[] = [];
   const view = state.jetstream;

@@ -1,6 +1,6 @@
 /**
- * All endpoints in one table, and the answer to a request as plain values: an HTTP server needs to add nothing
- * but the transport.
+ * The table of monitoring endpoints. It turns a request into a status, headers and body, and leaves
+ * the transport to the HTTP server.
  */
 import { atOnce, type Task } from "../core/index.ts";
 import { accountz, accountzOptions, accstatz, accstatzOptions } from "./endpoints/accountz.ts";
@@ -23,21 +23,21 @@ import { varz } from "./endpoints/varz.ts";
 export interface MonitorReply {
   readonly status: number;
   readonly headers: Readonly<Record<string, string>>;
-  /** The body: each piece takes little time, so that others can have their turn in between. */
+  /** The body in chunks that are each quick to produce, so that other work can run in between. */
   readonly body: Iterable<string>;
   /** A line for the log, or null. */
   readonly warning: string | null;
 }
 
 interface Endpoint {
-  /** The key in `http_req_stats`; null: not counted. */
+  /** The endpoint's key in `http_req_stats`, or null if its requests are not counted. */
   readonly counted: string | null;
   answer(state: MonitorState, query: Query): Task<MonitorReply>;
 }
 
 const JSON_HEADERS = { "Access-Control-Allow-Origin": "*", "Content-Type": "application/json" };
 const JSON_REPLY = { status: 200, headers: JSON_HEADERS, warning: null };
-/** Whatever a text repeats of the request is no page. */
+/** Error texts can echo the request, so browsers must not render them as HTML. */
 const ERROR_HEADERS = {
   "Content-Type": "text/plain; charset=utf-8",
   "X-Content-Type-Options": "nosniff",
@@ -45,7 +45,7 @@ const ERROR_HEADERS = {
 
 const SUBSZ = json("/subsz", (state, query) => subsz(state, subszOptions(query)));
 
-/** By path, without the base path. */
+/** The endpoints by path, without the base path. */
 const ENDPOINTS: Readonly<Record<string, Endpoint>> = {
   "/": { counted: "/", answer: (state) => atOnce(() => index(state)) },
   "/varz": json("/varz", (state) => varz(state)),
@@ -89,7 +89,7 @@ const ENDPOINTS: Readonly<Record<string, Endpoint>> = {
 
 export const ENDPOINT_PATHS: readonly string[] = Object.keys(ENDPOINTS);
 
-/** Answers one request. `path` is what follows the base path: `/varz`, or `/` for that path itself. */
+/** Answers one request. `path` follows the base path: `/varz`, or `/` for the index. */
 export function* answer(state: MonitorState, path: string, query: Query): Task<MonitorReply> {
   const endpoint = endpointOf(path);
   if (endpoint === undefined) return refusal(404, "404 page not found\n");
@@ -105,7 +105,7 @@ function refusal(status: number, text: string): MonitorReply {
   return { status, headers: ERROR_HEADERS, body: [text], warning: null };
 }
 
-/** For `http_req_stats`. */
+/** Counts a request for `http_req_stats`. */
 export function countRequest(requests: Map<string, number>, path: string): void {
   const counted = endpointOf(path)?.counted ?? null;
   if (counted !== null) requests.set(counted, (requests.get(counted) ?? 0) + 1);
@@ -115,7 +115,7 @@ function endpointOf(path: string): Endpoint | undefined {
   return Object.hasOwn(ENDPOINTS, path) ? ENDPOINTS[path] : undefined;
 }
 
-/** `nats` -> `/nats`, `/a//b/` -> `/a/b`, `` and `/` -> ``: what stands before every path. */
+/** Normalizes `http_base_path`: `nats` becomes `/nats`, `/a//b/` becomes `/a/b`, `/` becomes "". */
 export function normalBasePath(basePath: string): string {
   const parts: string[] = [];
   for (const part of basePath.split("/")) {
@@ -140,7 +140,7 @@ function json(
 
 function index(state: MonitorState): MonitorReply {
   const { version, serverName } = state.engine.options;
-  // Relative to the page, which has no slash at its end.
+  // Links are relative to the index page, whose URL has no trailing slash.
   const base = normalBasePath(state.http.basePath).split("/").at(-1) ?? "";
   return {
     status: 200,

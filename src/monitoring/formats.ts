@@ -1,10 +1,10 @@
-/** Times and durations in the texts that monitoring prints; all take milliseconds with fractions. */
+/** Formats times and durations for monitoring. All inputs are milliseconds. */
 import { formatDuration, rfc3339, type Millis } from "../core/index.ts";
 import type { MonitorState } from "./state.ts";
 
 const SECOND = 1000;
 
-/** The date of a moment of the server's own clock, by the machine's clock as it is set now. */
+/** Formats a monotonic time as a date, using the system clock's current setting. */
 export function dated(state: Pick<MonitorState, "engine">, at: Millis): string {
   return rfc3339(state.engine.world.date(at));
 }

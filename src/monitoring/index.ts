@@ -1,4 +1,4 @@
-/** What operators see: pure snapshots of an engine's state, and the HTTP answers made of them. */
+/** The exports of the monitoring layer: read-only snapshots of a server, and HTTP responses. */
 export { accountDetail, accountStat, accstatz } from "./endpoints/accountz.ts";
 export {
   addTraffic,

@@ -1,6 +1,6 @@
 /**
- * JSON as operators' tools expect it from a NATS server: members in the order they are given, zero values left
- * out where the contract says so, and the characters `<`, `>`, `&` escaped.
+ * Encodes monitoring JSON as nats-server does: members in the given order, optional zero values
+ * omitted, and `<`, `>` and `&` escaped. Large values are encoded in chunks.
  */
 import { goJson } from "../core/index.ts";
 
@@ -14,7 +14,9 @@ export type Json =
 
 export type JsonObject = { readonly [name: string]: Json | undefined };
 
-/** The value, or undefined (so that the member is left out) where it is a zero value. */
+/**
+ * Go's `omitempty`: returns undefined for a zero or empty value, so that the member is left out.
+ */
 export function omit<T extends Json>(value: T | undefined): T | undefined {
   if (value === undefined || value === null || value === "" || value === 0 || value === false) {
     return undefined;
@@ -25,7 +27,7 @@ export function omit<T extends Json>(value: T | undefined): T | undefined {
 
 /** Written as the largest `uint64`. */
 export const MAX_UINT64 = 2 ** 64;
-/** The largest `uint64` and `int64` as JavaScript rounds them. Go's decoder refuses those digits. */
+/** Matches the largest `uint64` and `int64` as JavaScript rounds them, which overflows in Go. */
 const ROUNDED_LIMIT = /(?:18446744073709552|9223372036854776)000(?<=[^\\]": ?\d+)(?!\d)/g;
 const exactLimit = (rounded: string): string =>
   rounded.startsWith("1") ? "18446744073709551615" : "9223372036854775807";
@@ -36,29 +38,29 @@ export function encodeJson(value: Json, indent: number): string {
   return text.replace(ROUNDED_LIMIT, exactLimit);
 }
 
-/** Items of lists, however deep they stand, that are encoded at once. */
+/** The number of list items, at any depth, that are encoded in one chunk. */
 const ITEMS_AT_ONCE = 128;
 
-/** Whether a value is better encoded piece by piece. */
+/** Whether a value is too large for one chunk. */
 function isLong(value: Json): boolean {
   return itemsOf(value, ITEMS_AT_ONCE) > ITEMS_AT_ONCE;
 }
 
-/** How many items the lists in a value have; counted no further than a bit above `most`. */
-function itemsOf(value: Json | undefined, most: number): number {
-  // A long text takes as long as many short ones.
+/** Counts the list items in a value, stopping soon after `limit`. */
+function itemsOf(value: Json | undefined, limit: number): number {
+  // Count every 128 characters of a string as one item.
   if (typeof value === "string") return value.length >> 7;
   if (typeof value !== "object" || value === null) return 0;
   let count = 0;
   if (isList(value)) {
     count = value.length;
-    for (let at = 0; at < value.length && count <= most; at++)
-      count += itemsOf(value[at], most - count);
-  } else for (const name in value) if (count <= most) count += itemsOf(value[name], most - count);
+    for (let at = 0; at < value.length && count <= limit; at++)
+      count += itemsOf(value[at], limit - count);
+  } else for (const name in value) if (count <= limit) count += itemsOf(value[name], limit - count);
   return count;
 }
 
-/** What `encodeJson` makes, in pieces that each take little time. `depth`: how deep the value stands in another one. */
+/** Yields the output of `encodeJson` in small chunks. `depth` is the value's nesting level. */
 export function* jsonPieces(value: Json, indent: number, depth = 0): Generator<string> {
   if (typeof value === "string" || !isLong(value)) {
     yield encodeAt(value, indent, depth);
@@ -93,7 +95,7 @@ export function* jsonPieces(value: Json, indent: number, depth = 0): Generator<s
   yield `${last}}`;
 }
 
-/** How far a list is encoded at once from here on; not at all where the next item is long itself. */
+/** The end of the chunk that starts at `from`. Equals `from` if that item alone is too large. */
 function endOfPiece(list: readonly Json[], from: number): number {
   let at = from;
   for (let left = ITEMS_AT_ONCE; at < list.length; at++) {
@@ -107,7 +109,7 @@ function isList(value: Json): value is readonly Json[] {
   return Array.isArray(value);
 }
 
-/** Indented as it is inside of `depth` lists. */
+/** Encodes a value with the indentation that it has at nesting level `depth`. */
 function encodeAt(value: Json, indent: number, depth: number): string {
   let nested = value;
   let [before, after] = [0, 0];

@@ -1,22 +1,24 @@
-/** The other members of the cluster, as one sees them: by server, and not by connection as `/routez` has them. */
+/** Reports the other cluster members by server, whereas `/routez` reports by connection. */
 import type { Member, RouteOptions } from "../core/index.ts";
 import { dated, roundTrip, uptime } from "./formats.ts";
 import { type JsonObject, omit } from "./json.ts";
 import type { MonitorState } from "./state.ts";
 
-/** What is missing until the cluster has `wanted` servers, this one included, each with all its connections; null: nothing. */
+/**
+ * Checks that `wanted` servers, including this one, are fully connected. Returns a problem or null.
+ */
 export function membersFault({ engine, routeDials }: MonitorState, wanted: number): string | null {
   const { route } = engine.options;
-  if (route === null) return wanted <= 1 ? null : "this server is in no cluster";
-  const there = [...engine.cluster.members].filter((member) => member.isComplete(route));
-  if (there.length + 1 >= wanted) return null;
-  const names = there.map(({ name }) => name).join(", ");
+  if (route === null) return wanted <= 1 ? null : "this server is not in a cluster";
+  const connected = [...engine.cluster.members].filter((member) => member.isComplete(route));
+  if (connected.length + 1 >= wanted) return null;
+  const names = connected.map(({ name }) => name).join(", ");
   const failing = routeDials
     .filter(({ lastError }) => lastError !== "")
     .map(({ address, lastError }) => `${address} (${lastError})`);
   const others = names === "" ? "" : `, with ${names}`;
   const why = failing.length === 0 ? "" : `; no route to ${[...new Set(failing)].join(", ")}`;
-  return `the cluster has ${there.length + 1} of ${wanted} members${others}${why}`;
+  return `the cluster has ${connected.length + 1} of ${wanted} members${others}${why}`;
 }
 
 export function membersView(state: MonitorState): JsonObject | undefined {

@@ -1,12 +1,12 @@
-/** Query parameters: parsing in the reference's grammar, and its texts for what does not parse. */
+/** Parses query parameters with nats-server's syntax and error texts. */
 import { quoteText } from "../core/index.ts";
 
-/** `URLSearchParams` is one. */
+/** Read access to query parameters, as `URLSearchParams` provides. */
 export interface Query {
   get(name: string): string | null;
 }
 
-/** A request that is answered with plain text instead of JSON. */
+/** A failed request, which is answered with this status and a plain-text message. */
 export class MonitorError extends Error {
   readonly status: number;
 
@@ -33,7 +33,7 @@ export function queryBool(query: Query, name: string): boolean {
   throw malformed("boolean", name, "ParseBool", value, "invalid syntax");
 }
 
-/** `subs` where it may also be `detail`. */
+/** Reads the `subs` parameter, which is a boolean or `detail`. */
 export function querySubs(query: Query): { subscriptions: boolean; detail: boolean } {
   if (queryText(query, "subs").toLowerCase() === "detail")
     return { subscriptions: true, detail: true };
@@ -76,7 +76,7 @@ function malformed(
 
 const PAGE_SIZE = 1024;
 
-/** Paging as given, made usable: a limit of 0 or less is the default, a negative offset 0. */
+/** Applies the paging defaults: a limit of 0 or less is one page, and a negative offset is 0. */
 export function paging(options: { offset?: number; limit?: number }): {
   offset: number;
   limit: number;

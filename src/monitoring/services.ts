@@ -1,6 +1,6 @@
 /**
- * The endpoints as requests over the system account ask for them: the same snapshots, with options as JSON
- * members. Subjects, envelopes and filters are the business of whoever answers the request.
+ * Serves the monitoring endpoints to system account requests, whose options are JSON members. The
+ * caller handles subjects, envelopes and server filters.
  */
 import { atOnce, type Task } from "../core/index.ts";
 import { accountz } from "./endpoints/accountz.ts";
@@ -18,7 +18,7 @@ import type { MonitorState } from "./state.ts";
 import { subsz } from "./endpoints/subsz.ts";
 import { varz } from "./endpoints/varz.ts";
 
-/** The members of a request's body; those of another type than the option's count as absent. */
+/** Typed access to a request's JSON body. A member of the wrong type counts as absent. */
 class ServiceOptions {
   readonly #members: Readonly<Record<string, unknown>>;
 
@@ -109,7 +109,7 @@ const SERVICES = {
 
 export type ServiceName = keyof typeof SERVICES;
 
-/** `$SYS.REQ.SERVER.<id>.<name>`, and `PING` for the id. */
+/** The names in `$SYS.REQ.SERVER.<id>.<name>` and `$SYS.REQ.SERVER.PING.<name>`. */
 export const SERVICE_NAMES = Object.keys(SERVICES) as readonly ServiceName[];
 
 /** The `data` of an answer. Throws `MonitorError` for bad options. */

@@ -1,7 +1,7 @@
 /**
- * What snapshots are taken of: the engine, and the facts around it that only the server layer knows. The
- * server makes one `MonitorState` per request (members may be getters); nothing here is changed by a snapshot
- * but the request counters, which belong to the HTTP listener.
+ * The input of all monitoring endpoints: the engine, plus the facts that only the server layer
+ * knows. The server creates one `MonitorState` per request, and its members may be getters.
+ * Endpoints do not modify it; only the HTTP listener updates the request counters.
  */
 import type {
   DialState,
@@ -20,13 +20,13 @@ export interface MonitorState {
   readonly engine: Engine;
   readonly now: Millis;
   readonly start: Millis;
-  /** Start or the last successful reload. */
+  /** The time of startup or of the last successful reload. */
   readonly configLoadTime: Millis;
   /** `sha256:<hex>`, or "". */
   readonly configDigest: string;
   readonly process: ProcessFacts;
   readonly http: HttpFacts;
-  /** Path -> requests so far. */
+  /** The number of HTTP requests so far, by path. */
   readonly requests: Map<string, number>;
   readonly config: ConfigFacts;
   readonly closed: ClosedConnections;
@@ -36,11 +36,11 @@ export interface MonitorState {
   readonly listeners: readonly ListenerView[];
   /** Every configured remote, up or down, in the configuration's order. */
   readonly remotes: readonly RemoteView[];
-  /** Routes that are dialled, until they take part in the cluster. */
+  /** The outgoing routes that are still connecting. */
   readonly routeDials: readonly RouteDialView[];
   /** Logins so far that named an account outside `resolver_pinned_accounts`. */
   readonly pinnedAccountFails: number;
-  /** What the engine does not know of an account; null = nothing. */
+  /** An account's configuration or JWT details, or null if there are none. */
   account(name: string): AccountFacts | null;
   /** Where a rule stands in the configuration: `file:line:column`, an option's path, or "". */
   place(reason: Reason): string;
@@ -56,7 +56,7 @@ export interface ProcessFacts {
   readonly commandLine: readonly string[];
 }
 
-/** The monitoring listener; a port is 0 where that kind is off. */
+/** The monitoring listener. A port of 0 means that HTTP or HTTPS is off. */
 interface HttpFacts {
   readonly host: string;
   readonly httpPort: number;
@@ -65,14 +65,14 @@ interface HttpFacts {
   readonly basePath: string;
 }
 
-/** From the configuration; the engine's options hold the rest. */
+/** The configuration values that monitoring shows and the engine's options lack. */
 export interface ConfigFacts {
   readonly tlsTimeout: Millis;
   readonly tlsCertNotAfter: WallTime | null;
   readonly writeDeadline: Millis;
   /** "" if not configured. */
   readonly writeTimeout: string;
-  /** Of a leaf node the name alone may be there. */
+  /** On a leaf node, the block may hold only the cluster name. */
   readonly cluster: ClusterFacts | null;
   readonly leaf: LeafFacts | null;
   readonly leafRemotes: readonly LeafRemoteFacts[];
@@ -86,7 +86,7 @@ export interface ConfigFacts {
   readonly trustedProxies: readonly string[];
 }
 
-/** A `cluster` block as configured (its port as bound). */
+/** The `cluster` block, with the port that was actually bound. */
 export interface ClusterFacts {
   readonly name: string;
   readonly host: string;
@@ -102,7 +102,7 @@ export interface ClusterFacts {
   readonly writeTimeout: string;
 }
 
-/** A leaf listener as configured (its port as bound). */
+/** The leaf node listener, with the port that was actually bound. */
 interface LeafFacts {
   readonly host: string;
   readonly port: number;
@@ -151,23 +151,23 @@ export interface ListenerView {
 interface RouteDialView {
   /** `host:port`. */
   readonly address: string;
-  /** Configured, and not found by gossip. */
+  /** True for a configured route, and false for a discovered one. */
   readonly isConfigured: boolean;
-  /** The account that the route is for alone, or "". */
+  /** The account of a dedicated route, or "". */
   readonly account: string;
   readonly attempts: number;
   readonly lastError: string;
 }
 
-/** How a server says who it is at a hub. */
+/** The kind of credentials that a remote presents to its hub. */
 export type CredentialsKind = "creds" | "nkey" | "user" | "token" | "none";
 
-/** One configured remote, as its dialler shows it. */
+/** The connection state of one configured remote. */
 export interface RemoteView {
   readonly id: number;
   /** `host:port` of every URL that is tried, discovered ones included. */
   readonly urls: readonly string[];
-  /** The configured ones as they are written, passwords hidden. */
+  /** The configured URLs as written, with passwords redacted. */
   readonly configuredUrls: readonly string[];
   readonly currentUrl: { readonly scheme: string; readonly host: string; readonly port: number };
   readonly account: string;
@@ -185,18 +185,18 @@ export interface RemoteView {
   readonly link: Link | null;
   /** The latest round-trip times, newest last. */
   readonly rtts: readonly Millis[];
-  /** Messages that were not sent since the link's outbox was full. */
+  /** The number of messages dropped because the link's output buffer was full. */
   readonly dropped: number;
   readonly required: boolean;
   readonly credentials: CredentialsKind;
-  /** What its options let through. */
+  /** The remote's allow and deny lists, and its role. */
   readonly rules: Omit<RemoteLists, "id"> & { readonly hub: boolean };
 }
 
 export interface AccountFacts {
   /** "" if the account has none. */
   readonly nameTag: string;
-  /** On the engine's clock: a date that is kept would stay wrong after the machine's is set. */
+  /** The last update in monotonic time, so that its date stays right if the system clock is set. */
   readonly updateTime: Millis | null;
   readonly expired: boolean;
   /** False while the account's claims refer to something unresolved. */
@@ -206,9 +206,9 @@ export interface AccountFacts {
   readonly tags: readonly string[];
   /** Decoded claims as a JSON value; null = none. */
   readonly decodedJwt: Json;
-  /** User key (or `*`) -> time of revocation. */
+  /** The revocation time by user key or `*`. */
   readonly revokedUsers: ReadonlyMap<string, WallTime>;
-  /** Source -> destinations in the order they are tried, weights summed up. */
+  /** By source subject, the destinations in the order they are tried, with cumulative weights. */
   readonly mappings: ReadonlyMap<string, readonly MappingFacts[]>;
   readonly exports: readonly ExportFacts[];
   readonly imports: readonly ImportFacts[];
@@ -228,7 +228,7 @@ export interface ExportFacts {
   /** `Singleton`, `Streamed`, `Chunked`; "" for a stream and for the default. */
   readonly responseType: string;
   readonly accountTokenPosition: number;
-  /** Where metrics go, and of how many percent of the requests. */
+  /** The subject for latency metrics, and the percentage of requests that are sampled. */
   readonly latency: { readonly subject: string; readonly sampling: number | "headers" } | null;
   readonly approvedAccounts: readonly string[];
 }

@@ -1,6 +1,6 @@
 /**
- * What an engine needs from outside, for tests: options with the reference's defaults, a deterministic world, an
- * authenticator over a plain table. Only what matters to a test needs to be written in it.
+ * Test fixtures for an engine: options with nats-server's defaults, a deterministic `World`, and an
+ * authenticator backed by a table. A test overrides only what it needs.
  */
 import {
   wallTime,
@@ -82,7 +82,7 @@ export function engineOptions(input: EngineOptionsInput = {}): EngineOptions {
   };
 }
 
-/** Of a member of a cluster: one connection to each other, without pools, unless it is told otherwise. */
+/** The route options of a cluster member. By default it uses one connection per peer, no pool. */
 export function routeOptions(input: Partial<RouteOptions> = {}): RouteOptions {
   return {
     host: "127.0.0.1",
@@ -123,14 +123,14 @@ export function testWorld(random: Random, log: (line: LogLine) => void = () => {
   return {
     random: () => random.next(),
     randomBytes: (length) => random.bytes(length),
-    // Dirty memory, so that reading what was never written shows.
+    // Fill new buffers with junk, to expose reads of bytes that were never written.
     allocate: (length) => new Uint8Array(length).fill(0x7f),
     date: wallTime,
     log: (level, label, text) => log({ level, label, text }),
   };
 }
 
-/** An outlet that takes everything and keeps nothing. */
+/** An outlet that discards all output. */
 export function nullOutlet(overrides: Partial<Outlet> = {}): Outlet {
   return {
     write: () => 0,
@@ -154,12 +154,12 @@ export interface TestUser {
   readonly expires?: number;
 }
 
-/** Users by name. "" stands for whoever sends no user name. */
+/** Authenticates against a table of users by name. "" is the user of anonymous clients. */
 export class TableAuthenticator implements Authenticator {
   readonly users: Map<string, TestUser>;
   /** Clients may skip CONNECT. */
   readonly open: boolean;
-  /** Delays verdicts: called with what gives them. Null = at once. */
+  /** If set, receives each verdict's callback, so that a test can delay authentication. */
   delay: ((decide: () => void) => void) | null = null;
 
   constructor(users: Readonly<Record<string, TestUser>> = { "": { account: "$G" } }, open = false) {

@@ -1,4 +1,4 @@
-/** `frond/testing`: whole NATS systems on virtual time, faults on real sockets, and a server to test against. */
+/** The test tools that Frond's own tests use: the simulator, a fault proxy and test servers. */
 export { VirtualClock, type Alarm } from "./simulator/clock.ts";
 export { Random } from "./simulator/random.ts";
 export {
@@ -17,7 +17,7 @@ export {
 } from "./servers/servers.ts";
 export { FaultProxy, type FaultProxyOptions } from "./servers/fault-proxy.ts";
 export { linkPair, type LinkPair, type LinkPairInput } from "./simulator/link-pair.ts";
-export { looksOf, stepsOf } from "./checks/step-counter.ts";
+export { countWork, measureSteps } from "./checks/step-counter.ts";
 export { FAST_LINE, type LineOptions, SimConnection } from "./simulator/network.ts";
 export { type SimServer } from "./simulator/sim-server.ts";
 export { type RemoteInput, type SimRemote } from "./simulator/sim-remote.ts";

@@ -255,7 +255,7 @@ leafnodes { remotes: [
   const json = await explain("-j", "a.b");
   assert.equal((JSON.parse(json.out) as { subject: string }).subject, "a.b");
   const [wild, nobody] = await Promise.all([explain("a.*"), explain("a", "-A", "NONE")]);
-  assert.match(wild.err, /"a\.\*" is no subject that can be published to/);
+  assert.match(wild.err, /"a\.\*" is not a valid publish subject/);
   assert.match(nobody.out, /There is no account NONE/);
   await client.close();
 });

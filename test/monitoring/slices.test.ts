@@ -8,7 +8,7 @@ import { encoded, type Question } from "../../src/server/slices.ts";
 import { SystemBus, type SystemBusHost } from "../../src/server/system/bus.ts";
 import { SystemServices } from "../../src/server/system/services.ts";
 import { CROWDED_SUBJECT, crowded } from "./crowded.ts";
-import { looksOf, stepsOf } from "../../src/testing/index.ts";
+import { countWork, measureSteps } from "../../src/testing/index.ts";
 import { slowTest } from "../support/slow.ts";
 
 /** Of one step: 64 things, or 256 as text, each with what belongs to it. */
@@ -32,10 +32,10 @@ slowTest("no endpoint looks at much between two turns, whatever it is asked", ()
   const f = crowded();
   for (const path of ENDPOINT_PATHS) {
     for (const query of QUERIES) {
-      const { made, most } = stepsOf(f.work(`${path}?${query}`));
-      const text = stepsOf(encoded(made.body));
-      assert.ok(most < MAX, `${path}?${query} looks at ${most} things in one step`);
-      assert.ok(text.most < MAX, `${path}?${query} encodes ${text.most} things in one step`);
+      const { made, maxWork } = measureSteps(f.work(`${path}?${query}`));
+      const text = measureSteps(encoded(made.body));
+      assert.ok(maxWork < MAX, `${path}?${query} looks at ${maxWork} things in one step`);
+      assert.ok(text.maxWork < MAX, `${path}?${query} encodes ${text.maxWork} things in one step`);
     }
   }
 });
@@ -47,9 +47,9 @@ slowTest("no service looks at much between two turns, whatever it is asked", () 
   for (const name of SERVICE_NAMES) {
     const options = [{ ...one }, { ...one, ...detail }, { ...one, filter_subject: "nope.x" }];
     for (const members of [...options, { ...one, filter_subject: "nope.*" }]) {
-      const { most } = stepsOf(serviceData(f.state, name, members));
+      const { maxWork } = measureSteps(serviceData(f.state, name, members));
       const asked = JSON.stringify(members);
-      assert.ok(most < MAX, `${name} ${asked} looks at ${most} things in one step`);
+      assert.ok(maxWork < MAX, `${name} ${asked} looks at ${maxWork} things in one step`);
     }
   }
 });
@@ -84,11 +84,11 @@ slowTest("no request on the system account looks at much at once, whoever asks",
       questions.length = 0;
       const names = { subject: utf8ToLatin1(subject), reply: utf8ToLatin1("inbox") };
       const message = { ...names, header: null, payload: latin1Bytes(body), source, queues: null };
-      const handled = looksOf(() => engine.publish({ account, ...message }, f.now));
+      const handled = countWork(() => engine.publish({ account, ...message }, f.now));
       assert.ok(handled < MAX, `${subject} ${body} looks at ${handled} things when it comes`);
       for (const question of questions) {
-        const { most } = stepsOf(question.work());
-        assert.ok(most < MAX, `${subject} ${body} looks at ${most} things in one step`);
+        const { maxWork } = measureSteps(question.work());
+        assert.ok(maxWork < MAX, `${subject} ${body} looks at ${maxWork} things in one step`);
       }
     }
   }

@@ -1,4 +1,4 @@
-/** What differs between two `jetstream` blocks. A reload may switch it and raise or change limits. */
+/** Compares two `jetstream` blocks for a reload, which may toggle JetStream and adjust limits. */
 import { friendlyBytes } from "../../core/index.ts";
 import type { JetStreamOptions } from "../jetstream-options.ts";
 import type { Options } from "../options.ts";

@@ -1,4 +1,4 @@
-/** Plain JSON in and out. The runtime's parse errors quote the input, so none is passed on. */
+/** Parses and encodes plain JSON. Parse errors are discarded, because they can quote passwords. */
 
 export type Parsed = { readonly ok: true; readonly value: unknown } | { readonly ok: false };
 
@@ -10,7 +10,7 @@ export function parseJson(text: string): Parsed {
   }
 }
 
-/** What logs say of a text that cannot be parsed. */
+/** The log text for input that is not valid JSON. */
 export const INVALID_JSON = "invalid JSON";
 
 /** JSON as Go's encoder writes it, with `<`, `>`, `&` and the Unicode line separators escaped. */

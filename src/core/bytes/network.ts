@@ -10,7 +10,7 @@ export function networkOf(host: string): string {
   return (isV4(address) ? address.subarray(12) : address.subarray(0, 8)).join(".");
 }
 
-/** An address without the port that proxies add, and without the IPv4 prefix of dual-stack sockets. */
+/** Strips the port that proxies add and the `::ffff:` prefix of dual-stack sockets. */
 export function plainAddress(text = ""): string {
   const address = text.replace(/^\[(.*)\](?::\d+)?$/, "$1").replace(/^([\d.]+):\d+$/, "$1");
   return address.replace(/^::ffff:(?=\d+\.)/i, "");

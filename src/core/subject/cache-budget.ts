@@ -1,38 +1,40 @@
 /**
- * What the caches of one server may weigh together, and which of them give way. An account gets at most half of
- * it. No bound is a count: an entry weighs what it keeps in memory, so that neither long subjects nor large
- * results pass it.
+ * The memory budget (`max_cache_size`) that all caches of a server share, and its eviction policy.
+ * One account may use half. The limit is in bytes, so long subjects and large results count fully.
  *
- * What can be worked out again goes first, however it is spread. Open requests cannot, and give way only to each other.
+ * Entries that can be recomputed are evicted first. Pending requests cannot be, so they are evicted
+ * only when they alone fill most of the limit.
  */
 import type { Task } from "../contract/task.ts";
 import { SeenOnce } from "./seen-once.ts";
 import { MemoryBudget } from "../contract/memory-budget.ts";
 
-/** The part of a bound that open requests may fill before they give way. */
+/** The fraction of a limit that pending requests may fill before they are evicted. */
 const OWED_PART = 3 / 4;
-/** The part of all that is to go in one step, so that it is worth looking at all. */
+/** The fraction of memory that one eviction frees, which amortizes the scan of all caches. */
 export const STEP = 1 / 16;
-/** By so many bytes the room sinks in one step: a few hundred open requests. */
+/** The bytes by which a lowered limit takes effect per step, a few hundred pending requests. */
 const SINK_STEP = 128 * 1024;
 
-/** So many bytes that have expired are worth the look at all accounts: no open request need go with them. */
+/** If dropping expired entries frees this many bytes, no live request is evicted in that round. */
 const EXPIRED_STEP = 64 * 1024;
 
-/** A cache that can be made smaller. */
+/** A cache that can evict its oldest entries. Its `weight` is its memory in bytes. */
 export interface Ageing {
   readonly weight: number;
-  /** Of the younger half alone. */
+  /** The bytes in the young generation alone. */
   readonly youngWeight: number;
-  /** It holds open requests: what it drops, somebody misses. */
+  /** Set if the cache holds pending requests, whose eviction loses a response. */
   readonly isOwed?: true;
-  /** Of a cache that leaves what has expired until room is needed: drops some of that. False: there is none. */
+  /**
+   * Drops some expired entries, for caches that expire lazily. Returns false if there were none.
+   */
   dropExpired?(): boolean;
-  /** Drops what is oldest, so that calls enough leave nothing; returns the weight that was dropped. */
+  /** Evicts the oldest entries and returns the bytes freed. Repeated calls empty the cache. */
   age(): number;
 }
 
-/** The weight to which the heaviest must come down for `bytes` to be free. `weights`: the heaviest first. */
+/** The level to which the largest users must shrink to free `bytes`. `weights` is descending. */
 export function ceilingOf(weights: readonly number[], bytes: number): number {
   let above = 0;
   for (const [i, weight] of weights.entries()) {
@@ -43,7 +45,7 @@ export function ceilingOf(weights: readonly number[], bytes: number): number {
   return 0;
 }
 
-/** From this weight on a holder gives way in one step; the heaviest always does. */
+/** The size from which a cache or account is evicted in this round. The largest always is. */
 function heavyFrom(weights: readonly number[]): number {
   const sum = weights.reduce((all, weight) => all + weight, 0);
   return ceilingOf(
@@ -56,12 +58,12 @@ function heavyFrom(weights: readonly number[]): number {
 export class CacheShare {
   readonly account: string;
   used = 0;
-  /** The part of it that is open requests. */
+  /** The part of `used` that is pending requests. */
   owed = 0;
-  /** How often something was forgotten because of the bound. */
+  /** The number of evictions that the limit caused. */
   evictions = 0;
   readonly #budget: CacheBudget;
-  /** Those that hold something. */
+  /** The account's non-empty caches. */
   readonly #caches = new Set<Ageing>();
 
   constructor(account: string, budget: CacheBudget) {
@@ -81,7 +83,7 @@ export class CacheShare {
     return this.#budget.now();
   }
 
-  /** `cache` holds so many bytes more. */
+  /** Accounts for `bytes` added to `cache`, and evicts if a limit is exceeded. */
   grew(cache: Ageing, bytes: number): void {
     const budget = this.#budget;
     this.#caches.add(cache);
@@ -101,7 +103,7 @@ export class CacheShare {
     return false;
   }
 
-  /** Its open requests give way, or the heavier of its other caches. */
+  /** Evicts from the account's largest caches: its pending requests, or its other caches. */
   giveWay(isOwed: boolean): void {
     const all = [...this.#caches];
     const first = all.filter((cache) => (cache.isOwed ?? false) === isOwed);
@@ -110,7 +112,7 @@ export class CacheShare {
     for (const cache of caches) if (cache.weight >= heavy) this.#age(cache);
   }
 
-  /** `cache` dropped so many bytes by itself. */
+  /** Accounts for `bytes` that `cache` freed. */
   shrank(cache: Ageing, bytes: number): void {
     this.#count(cache, -bytes);
     if (cache.weight === 0) this.#caches.delete(cache);
@@ -154,12 +156,14 @@ export class CacheBudget extends MemoryBudget {
     return share;
   }
 
-  /** What may be held now. */
+  /** The limit that applies now, which is above `limit` while stepping down to it. */
   get room(): number {
     return Math.max(this.limit, this.#sinking);
   }
 
-  /** To be called as soon as the limit may be lower: what is held does not give way at once, but with the steps of this work. */
+  /**
+   * Call this when the limit may have been lowered. The returned task evicts the excess in steps.
+   */
   follow(): Task {
     this.#sinking = this.#needed();
     return this.#sink();
@@ -179,14 +183,14 @@ export class CacheBudget extends MemoryBudget {
     }
   }
 
-  /** The least room that holds all, with no account above half of it. */
+  /** The smallest limit that the current contents satisfy, including the half per account. */
   #needed(): number {
     let needed = this.used;
     for (const { used } of this.shares.values()) needed = Math.max(needed, 2 * used);
     return needed;
   }
 
-  /** Returns whether that made much room. */
+  /** Drops expired entries, and returns whether that freed enough memory. */
   #dropExpired(): boolean {
     const enough = this.used - Math.min(EXPIRED_STEP, this.room / 64);
     for (const share of this.shares.values())
@@ -194,7 +198,7 @@ export class CacheBudget extends MemoryBudget {
     return false;
   }
 
-  /** The accounts that hold most give way. */
+  /** Evicts from the largest accounts until the total is within the limit. */
   enforce(): void {
     const { room } = this;
     while (this.used > room) {

@@ -1,4 +1,4 @@
-/** `/accountz` and `/accstatz`: the accounts, one in detail, and what moved in them. */
+/** `/accountz` lists the accounts or describes one, and `/accstatz` reports their traffic. */
 import {
   type Account,
   gather,
@@ -14,9 +14,9 @@ import type { AccountFacts, ExportFacts, ImportFacts, MonitorState } from "../st
 import { sublistStats } from "./subsz.ts";
 import { accountTraffic } from "../traffic.ts";
 
-/** As many as one page of `/connz`. */
-const ANSWERS_SHOWN = 1024;
-/** Imports say it as a text, answers as nats-server's number. */
+/** The most pending responses that are listed, the same as one page of `/connz`. */
+const MAX_LISTED_RESPONSES = 1024;
+/** nats-server's numeric type for a service, which it uses in `responses` but not in `imports`. */
 const SERVICE = 2;
 
 export interface AccountzOptions {
@@ -42,7 +42,7 @@ export function* accountz(state: MonitorState, options: AccountzOptions = {}): T
   return { ...head, account_detail: yield* accountDetail(state, account) };
 }
 
-/** Also the answer of the account information service. */
+/** Describes one account, for `/accountz` and the account INFO request. */
 export function* accountDetail(state: MonitorState, account: Account): Task<JsonObject> {
   const facts = state.account(account.name);
   const revoked = yield* gather(
@@ -67,15 +67,15 @@ export function* accountDetail(state: MonitorState, account: Account): Task<Json
     decoded_jwt: omit(facts?.decodedJwt),
     revoked_user: omit(sortedObject(revoked)),
     sublist_stats: yield* sublistStats(state, [account]),
-    responses: omit(sortedObject(owedAnswers(account))),
+    responses: omit(sortedObject(pendingResponses(account))),
   };
 }
 
-/** Requests from other accounts that nobody has answered yet. */
-function owedAnswers({ responses }: Account): (readonly [string, JsonObject])[] {
+/** The requests from other accounts that still wait for a response. */
+function pendingResponses({ responses }: Account): (readonly [string, JsonObject])[] {
   const shown: (readonly [string, JsonObject])[] = [];
   for (const { subject, importer, bytes } of responses?.owed() ?? []) {
-    if (shown.length === ANSWERS_SHOWN) break;
+    if (shown.length === MAX_LISTED_RESPONSES) break;
     const from = latin1ToUtf8(latin1(subject, 0, subject.length));
     const to = latin1ToUtf8(latin1(bytes, 0, bytes.length));
     const way = { subject: to, account: importer.name, to: from, local_subject: from };
@@ -130,9 +130,9 @@ function imported(one: ImportFacts): JsonObject {
 }
 
 export interface AccstatzOptions {
-  /** Only these; empty or absent = all. */
+  /** The accounts to report. Empty or absent means all. */
   readonly accounts?: readonly string[];
-  /** Accounts without connections too. */
+  /** Also report accounts without connections. */
   readonly includeUnused?: boolean;
 }
 
@@ -161,7 +161,7 @@ export function* accstatz(state: MonitorState, options: AccstatzOptions = {}): T
   };
 }
 
-/** Also the body of account connection advisories. */
+/** One account's statistics, for `/accstatz` and the account connection advisories. */
 export function* accountStat(state: MonitorState, account: Account): Task<JsonObject> {
   const { all, leafs } = yield* accountTraffic(state, account);
   const conns = account.clients.size;

@@ -1,4 +1,4 @@
-/** The orders of `/connz?sort=`; equal connections come by cid, in the same direction. */
+/** The sort orders of `/connz?sort=`. Ties are broken by cid, in the same direction. */
 import type { Millis } from "../../core/index.ts";
 import type { ConnectionSnapshot } from "../connection-snapshot.ts";
 

@@ -38,18 +38,18 @@ import type { MonitorState } from "../state.ts";
 
 export interface ConnzOptions {
   readonly sort?: string;
-  /** With users, accounts and certificates. */
+  /** Include users, accounts and certificates. */
   readonly auth?: boolean;
   readonly subscriptions?: boolean;
   readonly subscriptionsDetail?: boolean;
   readonly offset?: number;
   readonly limit?: number;
-  /** 0 = all. */
+  /** Report only this connection. 0 means all. */
   readonly cid?: number;
   readonly state?: "open" | "closed" | "all";
   readonly user?: string;
   readonly account?: string;
-  /** Only with `account`: connections with a subscription that overlaps this subject. */
+  /** Report only connections with a subscription that overlaps this subject. Requires `account`. */
   readonly filterSubject?: string;
   readonly mqttClient?: string;
 }
@@ -136,7 +136,7 @@ function sortOf(options: ConnzOptions): ConnzSort {
   return sort;
 }
 
-/** By state, account and subject; the other filters come after. */
+/** Selects connections by state, account and subject. The caller applies the other filters. */
 function* candidates(
   state: MonitorState,
   options: ConnzOptions,
@@ -161,7 +161,7 @@ function* candidates(
   return list;
 }
 
-/** Clients from their first byte on, leaf links once they take part in interest. */
+/** The open connections: all clients, and the leaf links that have finished their handshake. */
 function* openLinks(engine: Engine, name: string, filter: Latin1): Task<Link[]> {
   const account = engine.accounts.get(name);
   const all = yield* gather(engine.links, (link) =>
@@ -173,7 +173,7 @@ function* openLinks(engine: Engine, name: string, filter: Latin1): Task<Link[]> 
   if (filter === "" || account === undefined) return all;
   const found: Link[] = [];
   const isWanted = overlapping(filter);
-  // The account knows by itself who has subscribed to a subject without wildcards.
+  // For a literal subject, a sublist lookup is faster than scanning every link.
   if (isValidLiteral(filter)) {
     const subscribers = new Set<Link>();
     yield* account.sublist.eachMatching(filter, ({ link }) => subscribers.add(link));
@@ -190,7 +190,7 @@ function overlapping(filter: Latin1): (sub: { readonly subject: Latin1 }) => boo
   return ({ subject }) => collide(subject, filter);
 }
 
-/** One item; also what gatewayz shows of a connection. */
+/** The JSON for one connection. */
 function* connection(
   one: ConnectionSnapshot,
   state: Pick<MonitorState, "engine" | "now">,

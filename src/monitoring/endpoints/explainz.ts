@@ -1,6 +1,6 @@
 /**
- * `/explainz`, Frond's own: whether a message published here on a subject would cross each leaf link, in each
- * direction, and if not everything that stops it, by name and place in the configuration.
+ * `/explainz` (Frond only) reports whether a message on a subject would cross each leaf link and
+ * route, in each direction. If not, it lists every blocking rule and its configuration line.
  */
 import {
   each,
@@ -33,21 +33,21 @@ export interface ExplainOptions {
 
 /** What one link, up or down, does to a message. */
 export interface ExplainedLink {
-  /** The configured remote's number; null for a link that was accepted. */
+  /** The ID of the configured remote, or null for an incoming link. */
   readonly remoteId: number | null;
   /** `nats://hub:7422` of a remote, the peer's address of an accepted link. */
   readonly url: string;
   readonly state: DialState;
   readonly since: string;
   readonly lastError: string;
-  /** The number of the link, null while there is none. */
+  /** The link's ID, or null while it is down. */
   readonly linkId: number | null;
   readonly role: "hub" | "spoke";
   readonly remoteServer: string;
   readonly remoteAccount: string;
-  /** Published here: does it reach the other end? */
+  /** Whether a message published on this server reaches the other end. */
   readonly out: ExplainedVerdict;
-  /** Published there: does it reach us? */
+  /** Whether a message published at the other end reaches this server. */
   readonly in: ExplainedVerdict;
 }
 
@@ -55,11 +55,11 @@ export interface ExplainedLink {
 export interface ExplainedMember {
   readonly name: string;
   readonly serverId: string;
-  /** The connection that the account uses, null while there is none. */
+  /** The ID of the route that the account uses, or null while there is none. */
   readonly linkId: number | null;
-  /** Published here: does it reach somebody there? */
+  /** Whether a message published on this server reaches a subscriber on the member. */
   readonly out: ExplainedVerdict;
-  /** Published there: does it reach somebody here? */
+  /** Whether a message published on the member reaches a subscriber on this server. */
   readonly in: ExplainedVerdict;
 }
 
@@ -70,12 +70,12 @@ export interface ExplainedVerdict {
 }
 
 export interface ExplainedReason {
-  /** The option, the permission (`export`, `publish`, …) or the cause (`no-interest`, `link-state`, …). */
+  /** The blocking option, permission (such as `export`) or cause (such as `no-interest`). */
   readonly rule: Reason["rule"];
   readonly entry: string;
   readonly list: "allow" | "deny" | null;
   readonly text: string;
-  /** `file:line:column`, an option's path, or "" where the rule is not in this server's configuration. */
+  /** `file:line:column` or an option path, or "" if the rule is not configured on this server. */
   readonly where: string;
 }
 
@@ -83,7 +83,7 @@ export interface Explanation {
   readonly account: string;
   readonly subject: string;
   readonly serverName: string;
-  /** False: no such account is in use here, nor configured for a remote. */
+  /** False if the account neither exists on this server nor is configured for a remote. */
   readonly accountKnown: boolean;
   readonly links: readonly ExplainedLink[];
   readonly members: readonly ExplainedMember[];
@@ -94,14 +94,14 @@ export function explainOptions(query: Query): ExplainOptions {
   return { account: queryText(query, "acc"), subject: queryText(query, "subject") };
 }
 
-/** Throws a `MonitorError` for what nobody can publish to. */
+/** Explains a subject. Throws a `MonitorError` if it is not a valid publish subject. */
 export function* explainSubject(state: MonitorState, options: ExplainOptions): Task<Explanation> {
   const { engine } = state;
   const name = options.account || engine.global.name;
   const subject = utf8ToLatin1(options.subject);
   if (!isValidLiteral(subject)) {
-    const what = options.subject === "" ? "no subject given" : `"${options.subject}" is no subject`;
-    throw new MonitorError(400, `${what} that can be published to`);
+    if (subject === "") throw new MonitorError(400, "a subject is required");
+    throw new MonitorError(400, `"${options.subject}" is not a valid publish subject`);
   }
   const account = engine.accounts.get(name);
   const remotes = state.remotes.filter((remote) => remote.account === name);
@@ -233,7 +233,7 @@ function remoteFacts(state: MonitorState, remote: RemoteView): RemoteFacts {
   };
 }
 
-/** A remote without a link: its state stops everything, and so may its own options once it is up. */
+/** Explains a remote whose link is down, including the rules that would block it once it is up. */
 function downEntry(state: MonitorState, remote: RemoteView, subject: Latin1): ExplainedLink {
   const verdictOf = (direction: "out" | "in"): ExplainedVerdict => {
     const rule = remoteRule({ ...remote.rules, id: String(remote.id) }, direction, subject);
@@ -282,12 +282,12 @@ function notes(state: MonitorState, name: string, links: readonly ExplainedLink[
   const account = state.engine.accounts.get(name);
   if (account !== undefined && account.mappings !== null) {
     found.push(
-      "the account has mappings or service imports: they may change the subject before it is looked up",
+      "the account has mappings or service imports, which may rewrite the subject first",
     );
   }
   if (links.some((link) => link.remoteId === null)) {
     found.push(
-      "a leaf does not tell its hub what its own deny_exports and allow_exports hold back: explain it there",
+      "a hub cannot see a leaf node's deny_exports and allow_exports; run explain on the leaf node too",
     );
   }
   return found;

@@ -1,4 +1,4 @@
-/** `/healthz`: whether this server does its work; with `links=1`, whether its required remotes are up too. */
+/** `/healthz` reports whether the server is ready and, on request, whether its links are up. */
 import { quoteText } from "../../core/index.ts";
 import { type JsonObject, omit } from "../json.ts";
 import {
@@ -13,11 +13,11 @@ import type { MonitorState, RemoteView } from "../state.ts";
 
 export interface HealthzOptions extends JetStreamHealthOptions {
   readonly details?: boolean;
-  /** A remote that is not connected is a failure, unless it is disabled. */
+  /** Fail if any remote that is not disabled is disconnected. */
   readonly leafRemotesConnected?: boolean;
-  /** Frond's own: a required remote that is down is a failure. */
+  /** Fail if a `required` remote is down. Frond only. */
   readonly links?: boolean;
-  /** Frond's own: a cluster of fewer servers is a failure. */
+  /** Fail if the cluster has fewer servers than this. Frond only. */
   readonly members?: number;
 }
 
@@ -26,7 +26,7 @@ export interface Health {
   /** `ok`, `unavailable` or `error`. */
   readonly status: string;
   readonly problems: readonly HealthProblem[];
-  /** Problems are listed under `errors`, not the first one as `error`. */
+  /** Whether to list all problems under `errors`, instead of a single `error` text. */
   readonly details: boolean;
 }
 
@@ -80,9 +80,9 @@ export function healthz(state: MonitorState, options: HealthzOptions = {}): Heal
     const error = `failed to be ready for connections after 1ms: ${names.join(", ")}`;
     return failed(500, details, [{ type: "CONNECTION", account: "", error }]);
   }
-  const apart = options.leafRemotesConnected === true ? state.remotes.filter(isDown) : [];
-  if (apart.length > 0) {
-    const problems = apart
+  const disconnected = options.leafRemotesConnected === true ? state.remotes.filter(isDown) : [];
+  if (disconnected.length > 0) {
+    const problems = disconnected
       .map(notConnected)
       .toSorted((a, b) => (a.error < b.error ? -1 : Number(a.error > b.error)));
     return failed(503, details, details ? problems : problems.slice(0, 1));
@@ -90,9 +90,9 @@ export function healthz(state: MonitorState, options: HealthzOptions = {}): Heal
   const missing =
     options.links === true ? state.remotes.filter((one) => one.required && isDown(one)) : [];
   if (missing.length > 0) return failed(503, details, missing.map(linkProblem));
-  const lonely = membersFault(state, options.members ?? 0);
-  if (lonely !== null) {
-    return failed(503, details, [{ type: "CONNECTION", account: "", error: lonely }]);
+  const missingMembers = membersFault(state, options.members ?? 0);
+  if (missingMembers !== null) {
+    return failed(503, details, [{ type: "CONNECTION", account: "", error: missingMembers }]);
   }
   const stored = jetStreamProblems(state, options);
   const [first] = stored;
@@ -100,7 +100,7 @@ export function healthz(state: MonitorState, options: HealthzOptions = {}): Heal
   return { code: 200, status: "ok", problems: [], details };
 }
 
-/** As the HTTP endpoint and (with `status_code`) the system service answer. */
+/** The response body. The system service also includes `status_code`. */
 export function healthJson(health: Health, withCode: boolean): JsonObject {
   const { problems, details } = health;
   return {
@@ -115,7 +115,7 @@ function problemJson({ type, account, stream, consumer, error }: HealthProblem):
   return { type, account: omit(account), stream, consumer, error };
 }
 
-/** The line for the log, or null. */
+/** The warning to log for a failed check, or null. */
 export function healthWarning(health: Health): string | null {
   const { problems } = health;
   const first = problems[0];

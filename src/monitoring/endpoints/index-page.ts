@@ -16,7 +16,7 @@ const ENTRIES: readonly (readonly [string, string])[] = [
   ["debug/vars", "Process"],
 ];
 
-/** `base` stands before every link. */
+/** Renders the page. `base` is the prefix of every link. */
 export function indexPage(version: string, serverName: string, base: string): string {
   const items = ENTRIES.map(
     ([path, title]) =>

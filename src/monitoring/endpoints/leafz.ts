@@ -1,4 +1,7 @@
-/** `/leafz`: the leaf links that are up, as nats-server shows them. `/linkz` knows the others too. */
+/**
+ * `/leafz` lists the leaf links that are up, as nats-server does. `/linkz` adds those that are
+ * down.
+ */
 import { gather, latin1ToUtf8, type Link, type Task } from "../../core/index.ts";
 import { subscriptionsOf } from "../connection-snapshot.ts";
 import { roundTrip, dated } from "../formats.ts";

@@ -1,7 +1,7 @@
 /**
- * `/linkz`, Frond's own: the truth about every leaf link. Each configured remote has an entry whether it is up
- * or not, with why it is not and what happens next; accepted links follow. Numbers of a link are null while
- * there is none, never a zero that looks measured.
+ * `/linkz` (Frond only) reports the state of every leaf link. Each configured remote is listed,
+ * with its last error and next retry if it is down, followed by the incoming links. The counters of
+ * a link that is down are null, not zero.
  */
 import { gather, type Link, type Millis, type Task } from "../../core/index.ts";
 import { sourcingEntries } from "../domains.ts";
@@ -33,7 +33,7 @@ export function* linkz(state: MonitorState, options: LinkzOptions = {}): Task<Js
       ? { bound: one.bound, account: one.account, times: one.times, last: dated(state, one.last) }
       : undefined,
   );
-  const held = yield* gather(engine.links, (link) => heldBack(state, link));
+  const held = yield* gather(engine.links, (link) => pausedProducer(state, link));
   const accepted = yield* gather(links, (link) =>
     link.leaf?.solicited === true ? undefined : acceptedEntry(state, link),
   );
@@ -70,7 +70,7 @@ function acceptedEntry(state: MonitorState, link: Link): JsonObject {
   };
 }
 
-/** What is kept under `max_cache_size`, and how often an account had to forget because of it. */
+/** The memory used under `max_cache_size`, and each account's evictions. */
 function* cachesEntry({ engine }: MonitorState, account: string): Task<JsonObject> {
   const { caches } = engine.accounts;
   const accounts = yield* gather(caches.shares.values(), (share) =>
@@ -81,8 +81,8 @@ function* cachesEntry({ engine }: MonitorState, account: string): Task<JsonObjec
   return { max_bytes: caches.limit, bytes: caches.used, accounts };
 }
 
-/** Of a producer that waits for slower receivers, or had to within the last minute. */
-function heldBack(state: MonitorState, link: Link): JsonObject | undefined {
+/** Describes a producer that is paused for slow receivers, or was within the last minute. */
+function pausedProducer(state: MonitorState, link: Link): JsonObject | undefined {
   const { waits } = link;
   if (waits === null || (!link.stalled && state.now - waits.last > MINUTE)) return undefined;
   return {
@@ -96,7 +96,7 @@ function heldBack(state: MonitorState, link: Link): JsonObject | undefined {
   };
 }
 
-/** Wanted, and not up. */
+/** Whether a remote is enabled but not connected. */
 export function isDown(remote: RemoteView): boolean {
   return remote.state !== "up" && remote.state !== "disabled";
 }
@@ -155,14 +155,15 @@ function linkEntry(state: MonitorState, link: Link): JsonObject {
       compression: leaf?.compression ?? "not supported",
       tls: tls === null ? null : { version: tls.version, cipher_suite: tls.cipher },
       last_error: omit(leaf?.lastError),
-      // Held by us, and by the transport; and how much of what it took may not have been worked through yet.
+      // Pending bytes wait in this server or its socket. In-flight bytes are sent but not
+      // confirmed.
       pending_bytes: link.queued + (link.paced?.waiting(link) ?? 0),
       in_flight_bytes: link.paced?.window.inFlight ?? 0,
       window_bytes: Math.round(link.paced?.window.bytes ?? 0),
       last_byte: dated(state, link.lastByte),
     },
     interest: { received: link.subs?.size ?? 0, announced: leaf?.announced ?? 0 },
-    // Refused: kept back by permissions.
+    // `refused` counts the messages that permissions blocked.
     in: { msgs: link.inMsgs, bytes: link.inBytes, refused: leaf?.refusedIn ?? 0 },
   };
 }
@@ -173,7 +174,7 @@ function roundTrips(link: Link | null, rtts: readonly Millis[]): JsonObject {
   return { last: text(last), p50: text(p50), p99: text(p99), samples: rtts.length };
 }
 
-/** Of a remote's latest round trips, newest last. */
+/** Summarizes a remote's recent round-trip times. `rtts` has the newest last. */
 export function roundTripStats(
   link: Link | null,
   rtts: readonly Millis[],
@@ -183,7 +184,7 @@ export function roundTripStats(
   return { last: last ?? null, p50: percentile(sorted, 0.5), p99: percentile(sorted, 0.99) };
 }
 
-/** The smallest value that this share of all is not above; null without values. */
+/** The nearest-rank percentile of a sorted list, or null if it is empty. */
 function percentile(sorted: readonly Millis[], share: number): Millis | null {
   return sorted[Math.max(0, Math.ceil(share * sorted.length) - 1)] ?? null;
 }

@@ -38,7 +38,7 @@ export function* routez(state: MonitorState, options: RoutezOptions = {}): Task<
   };
 }
 
-/** Routes that take part in the cluster. */
+/** The routes that have finished their handshake, by ID. */
 export function routeLinks(engine: Engine): Link[] {
   const links = [...engine.cluster.members].flatMap(({ routes }) => routes);
   return links
@@ -46,7 +46,7 @@ export function routeLinks(engine: Engine): Link[] {
     .sort((a, b) => a.id - b.id);
 }
 
-/** What system messages say of each route. */
+/** The per-route statistics in STATSZ messages. */
 export function routeStats(engine: Engine): JsonObject[] {
   return routeLinks(engine).map((link) => ({
     rid: link.id,
@@ -59,7 +59,7 @@ export function routeStats(engine: Engine): JsonObject[] {
 
 function* entry(state: MonitorState, link: Link, options: RoutezOptions): Task<JsonObject> {
   const { route } = link;
-  const told = route?.info?.members ?? {};
+  const remoteInfo = route?.info?.members ?? {};
   const detail = options.detail === true;
   const isListed = options.subscriptions === true && !detail;
   const subjects = yield* gather(isListed ? subscriptionsOf(link) : [], ({ subject }) =>
@@ -86,8 +86,8 @@ function* entry(state: MonitorState, link: Link, options: RoutezOptions): Task<J
     rtt: roundTrip(link.rtt),
     uptime: uptime(state.now - link.opened),
     idle: uptime(state.now - link.lastActivity),
-    import: told["import"] as Json | undefined,
-    export: told["export"] as Json | undefined,
+    import: remoteInfo["import"] as Json | undefined,
+    export: remoteInfo["export"] as Json | undefined,
     pending_size: link.queued + link.out.bytes,
     in_msgs: link.inMsgs,
     out_msgs: link.outMsgs,

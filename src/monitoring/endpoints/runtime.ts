@@ -1,11 +1,11 @@
-/** The endpoints about the process itself; what they show in Go has no counterpart here, so they stay small. */
+/** The endpoints that expose Go's runtime in nats-server. Frond gives minimal equivalents. */
 import type { Task } from "../../core/index.ts";
 import type { JsonObject } from "../json.ts";
 import { MonitorError, type Query, queryBool } from "../query.ts";
 import type { MonitorState } from "../state.ts";
 import { leafLinks } from "../traffic.ts";
 
-/** `/ipqueuesz`: there are no queues between threads; one that stands for all is shown on request. */
+/** `/ipqueuesz`. Frond has no internal queues, so `all` shows one empty placeholder. */
 export function ipqueuesz(query: Query): JsonObject {
   return queryBool(query, "all") ? { SendQ: { pending: 0 } } : {};
 }
@@ -14,7 +14,7 @@ export function raftz(): never {
   throw new MonitorError(404, "No Raft nodes registered");
 }
 
-/** `/stacksz`: any diagnostic text will do. */
+/** `/stacksz` returns a short diagnostic summary instead of Go's stack traces. */
 export function* stacksz(state: MonitorState): Task<string> {
   const { engine, process } = state;
   const leafs = (yield* leafLinks(engine)).length;
@@ -26,7 +26,7 @@ export function* stacksz(state: MonitorState): Task<string> {
   ].join("\n");
 }
 
-/** `/debug/vars`. */
+/** `/debug/vars` reports the command line and memory use under Go's expvar names. */
 export function debugVars({ process }: MonitorState): JsonObject {
   return {
     cmdline: process.commandLine,

@@ -1,4 +1,4 @@
-/** What STATSZ events and answers say of a server, and who the server is in every system message. */
+/** The statistics in STATSZ messages, and the server identity in every system message. */
 import { jetStreamBlock } from "./jsz.ts";
 import { each, type KindCounts, type Task } from "../../core/index.ts";
 import { dated } from "../formats.ts";
@@ -50,7 +50,7 @@ function byKind(count: KindCounts): JsonObject | undefined {
   return { ...count };
 }
 
-/** `seq` counts the messages that carry it. */
+/** The `server` member of a system message. `seq` is the message's sequence number. */
 export function serverInfo(state: MonitorState, seq: number): JsonObject {
   const { engine, config } = state;
   const { options } = engine;

@@ -1,4 +1,4 @@
-/** `/subsz`: the tables of subscriptions, and on request what stands in them. */
+/** `/subsz` reports subscription statistics and, on request, lists the subscriptions. */
 import {
   type Account,
   each,
@@ -22,7 +22,7 @@ export interface SubszOptions {
   readonly offset?: number;
   readonly limit?: number;
   readonly account?: string;
-  /** A literal subject: only subscriptions that match it. */
+  /** List only the subscriptions that match this literal subject. */
   readonly test?: string;
 }
 
@@ -67,7 +67,7 @@ export function* subsz(state: MonitorState, options: SubszOptions = {}): Task<Js
   };
 }
 
-/** The statistics of some accounts' tables together. Each message received is one lookup. */
+/** The combined sublist statistics of these accounts. Each received message counts as a lookup. */
 export function* sublistStats(state: MonitorState, accounts: Iterable<Account>): Task<JsonObject> {
   const stats = { count: 0, cached: 0, inserts: 0, removes: 0, lookups: 0, misses: 0 };
   for (const account of accounts) {
@@ -92,11 +92,11 @@ export function* sublistStats(state: MonitorState, accounts: Iterable<Account>):
   };
 }
 
-/** All, or those that match `test`; in one order for all pages. */
+/** The subscriptions that match `test`, or all, in a stable order for paging. */
 function* subscriptions(accounts: readonly Account[], test: Latin1): Task<Subscription[]> {
   const found: Subscription[] = [];
   const list = (sub: Subscription): void => {
-    // As in nats-server: what other servers announced is counted above, but not listed.
+    // As in nats-server, subscriptions from other servers are counted but not listed.
     if (!sub.link.kind.isServer) found.push(sub);
   };
   for (const { sublist } of accounts) {

@@ -1,4 +1,4 @@
-/** `/varz`: who this server is, how it is configured, and what it has done so far. */
+/** `/varz` reports the server's identity, configuration and counters. */
 import { jetStreamBlock } from "./jsz.ts";
 import { rfc3339, type WallTime, type Task } from "../../core/index.ts";
 import { nanoseconds, seconds, dated, uptime } from "../formats.ts";
@@ -13,7 +13,7 @@ import type {
 } from "../state.ts";
 import { leafLinks, serverTraffic, subscriptionCount, sumOf } from "../traffic.ts";
 
-/** Flags of the reference with their defaults; tools read them though nothing here acts on them. */
+/** nats-server's feature flags with their defaults. Tools read them, but Frond ignores them. */
 export const FEATURE_FLAGS: Readonly<Record<string, boolean>> = {
   js_ack_fc_v2: false,
   js_api_reply_v2: false,
@@ -49,7 +49,7 @@ function configuration(state: MonitorState): JsonObject {
   const { http, config } = state;
   const { options } = state.engine;
   return {
-    // -1: nobody may connect.
+    // -1 means that all clients are refused.
     max_connections: options.maxConnections,
     max_subscriptions: omit(options.maxSubscriptions),
     ping_interval: nanoseconds(options.pingInterval),
@@ -154,7 +154,7 @@ function clusterBlock(cluster: ClusterFacts | null, name: string): JsonObject {
   };
 }
 
-/** nats-server shows those of the cluster for gateways and leaf nodes too. */
+/** The cluster's write settings, which nats-server also shows for gateways and leaf nodes. */
 function writeLimits(cluster: ClusterFacts | null): JsonObject {
   return {
     write_deadline: omit(nanoseconds(cluster?.writeDeadline ?? 0)),

@@ -1,6 +1,6 @@
 /**
- * Canaries: one fault on purpose for each rule of the simulator. Each sits in what surrounds an engine (its way out, its
- * authenticator, whoever tells it that a connection closed), and the rule must find it out: one that does not is blind.
+ * Deliberate faults that prove the simulator's checks work, one per check. Each is injected around
+ * an engine (in its output, its authenticator or its close events), and its check must detect it.
  */
 import {
   type Authenticator,
@@ -13,7 +13,7 @@ import {
 } from "../../core/index.ts";
 import type { SimServer } from "../simulator/sim-server.ts";
 
-/** What the rule says when it finds its canary. */
+/** The failure message that each canary must cause. */
 export const CANARIES = {
   loss: /never reached|is missing at/,
   duplicate: /twice/,
@@ -27,7 +27,7 @@ export const CANARIES = {
 
 export type CanaryName = keyof typeof CANARIES;
 
-/** One in so many chances is taken. */
+/** A canary injects its fault at one in this many opportunities. */
 const EVERY = 5;
 const L = 0x4c;
 const S = 0x53;
@@ -46,7 +46,7 @@ export class Canary {
     return this.name === name && this.#chances++ % EVERY === 0;
   }
 
-  /** The driver does not tell the engine what became of a connection. */
+  /** Whether the simulator withholds this connection event from the engine. */
   forgets(event: "closed" | "drained"): boolean {
     return this.name === (event === "closed" ? "leaked subscription" : "memory");
   }
@@ -56,7 +56,7 @@ export class Canary {
     const write = (id: LinkId, frame: Uint8Array): number => {
       const kind = server.engine.links.get(id)?.kind;
       if (this.name === "memory") {
-        // As if the transport had taken all: the engine sends on.
+        // Report an empty transport queue, so that the engine keeps sending.
         server.write(id, frame.slice());
         return 0;
       }
@@ -74,8 +74,8 @@ export class Canary {
         held.delete(id);
         return server.write(id, late);
       }
-      const tells = kind === KIND_LEAF && frame[0] === L && frame[1] === S && frame[2] === MINUS;
-      if (tells && this.#strikes("stale interest"))
+      const isUnsubscribe = kind === KIND_LEAF && frame[0] === L && frame[1] === S && frame[2] === MINUS;
+      if (isUnsubscribe && this.#strikes("stale interest"))
         return server.write(id, frame.subarray(frame.indexOf(LF) + 1));
       return server.write(id, frame);
     };
@@ -90,27 +90,27 @@ export class Canary {
     };
   }
 
-  /** Now and then a client comes into an account of others. */
-  authenticator(true_: Authenticator): Authenticator {
+  /** Wraps an authenticator so that it sometimes puts a client in the wrong account. */
+  authenticator(real: Authenticator): Authenticator {
     const misled = (verdict: AuthVerdict, kind: string): AuthVerdict =>
       verdict.ok && kind === "client" && this.#strikes("wrong account")
         ? { ...verdict, account: verdict.account === "B" ? "$G" : "B" }
         : verdict;
     return {
-      required: (type) => true_.required(type),
-      advertised: (type) => true_.advertised(type),
-      admitsWithoutConnect: (type) => true_.admitsWithoutConnect(type),
-      needsNonce: () => true_.needsNonce(),
+      required: (type) => real.required(type),
+      advertised: (type) => real.advertised(type),
+      admitsWithoutConnect: (type) => real.admitsWithoutConnect(type),
+      needsNonce: () => real.needsNonce(),
       authenticate: (request, later) => {
         const { kind } = request;
-        const verdict = true_.authenticate(request, (found) => later(misled(found, kind)));
+        const verdict = real.authenticate(request, (found) => later(misled(found, kind)));
         return verdict === null ? null : misled(verdict, kind);
       },
     };
   }
 }
 
-/** Whether a frame is made of whole messages: a large one comes in two frames. */
+/** Whether a write consists of whole messages. A large message is split over two writes. */
 function holdsMessages(frame: Uint8Array): boolean {
   let at = 0;
   while (at < frame.length) {

@@ -1,7 +1,7 @@
 /**
- * Random bursts through systems whose lines and readers all have speeds of their own, but never stop. Then each message
- * reaches each subscription exactly once and in order, each queue group once, each request gets its answer, and nobody's
- * backlog grows beyond `max_pending` and what was read already: a fast publisher costs no one a message.
+ * Checks flow control with random bursts over links and readers that are slow but never stop. Each
+ * message must reach each subscription once and in order, and each queue group once. Every request
+ * must get its response, and no backlog may exceed `max_pending` plus the input already read.
  */
 import type { CanaryName } from "./canaries.ts";
 import type { LineOptions } from "../simulator/network.ts";
@@ -12,9 +12,11 @@ import { Simulation } from "../simulator/simulation.ts";
 
 export interface FlowInput {
   readonly seed: number;
-  /** Messages up to 1 MB, more publishers, long fast lines, and any `max_pending` and policy of links. */
+  /**
+   * Use messages up to 1 MB, more publishers, more latency, and random link limits and policies.
+   */
   readonly large?: boolean;
-  /** Producers are never paused: the run must fail. */
+  /** Never pause producers, which must make the run fail. */
   readonly noStall?: boolean;
   readonly canary?: CanaryName;
   readonly log?: (line: string) => void;
@@ -24,13 +26,13 @@ export interface FlowReport {
   readonly seed: number;
   readonly messages: number;
   readonly stalls: number;
-  /** Virtual milliseconds until all had arrived. */
+  /** The virtual milliseconds until all messages had arrived. */
   readonly time: number;
 }
 
 const KB = 1024;
 const STEP = 100;
-/** Nothing arrived for so long: nothing will. */
+/** The run gives up after this long without a delivery. */
 const STILL_TIME = 60_000;
 const MAX_HICCUP = 1500;
 const FOR_EVER = 1e12;
@@ -42,7 +44,7 @@ interface Burst {
   readonly size: number;
 }
 
-/** What a system is drawn from: sizes in bytes, rates in bytes a second, times in milliseconds. */
+/** The values that a run picks from: sizes in bytes, rates in bytes per second, times in ms. */
 interface Scale {
   readonly maxPending: number;
   readonly leaf: { maxPending: number; pendingPolicy: "drop" | "pause" | "close"; maxLag: number };
@@ -52,11 +54,11 @@ interface Scale {
   readonly buffers: readonly number[];
   readonly publishers: readonly number[];
   readonly sizes: readonly number[];
-  readonly burst: readonly [least: number, most: number];
+  readonly burst: readonly [min: number, max: number];
 }
 
 function small(random: Random): Scale {
-  // A line that is slow itself may drop, unless `max_lag` has no end.
+  // A slow link may drop messages, so it gets an unlimited `max_lag`.
   const isFast = random.chance(0.5);
   return {
     maxPending: 512 * KB,
@@ -73,7 +75,7 @@ function small(random: Random): Scale {
 
 function large(random: Random): Scale {
   return {
-    // Others of its publisher get an 80th of this a second in any case: a reader that is slower is closed in the end.
+    // A publisher always advances by 1/80 of this per second, so a slower reader would be closed.
     maxPending: random.pick([1024, 2048, 3072]) * KB,
     leaf: {
       maxPending: random.pick([64, 256, 1024, 8192]) * KB,
@@ -148,7 +150,7 @@ class Flow {
     const rules = { maxPending, maxProducerStall: FOR_EVER, leaf, noStall };
     for (let i = random.between(1, 4); i > 0; i--)
       this.#servers.push(this.#sim.server(`s${i}`, rules));
-    // A chain, a star, or something between them.
+    // Build a random tree, anything from a chain to a star.
     for (const [i, server] of this.#servers.entries()) {
       const above = this.#servers[random.chance(0.5) ? i - 1 : random.below(Math.max(1, i))];
       if (i > 0 && above !== undefined)
@@ -181,20 +183,20 @@ class Flow {
     return {
       latency: random.pick(this.#scale.latencies),
       bytesPerSecond,
-      // Kernels size their buffers by the rate: a reader takes something several times a second.
+      // Kernels size buffers by throughput, so a reader makes progress several times a second.
       bufferBytes: Math.min(random.pick(this.#scale.buffers), Math.ceil(bytesPerSecond / 3)),
       splitChance: random.pick([0, 0.3]),
     };
   }
 
-  /** A busy machine: now and then a link gets nothing done for a moment. */
+  /** Occasionally stalls a link for a moment, as a busy machine would. */
   #hiccup(): void {
     const { remotes } = this.#sim;
     if (remotes.length === 0 || !this.#random.chance(0.05)) return;
     this.#random.pick(remotes).connection?.stall(this.#random.below(MAX_HICCUP));
   }
 
-  /** A service that answers, and a client that asks while the bursts run. */
+  /** Adds a service, and a client that sends it requests during the bursts. */
   #serve(): void {
     const service = this.#client([]);
     const sub = service.subscribe("service");
@@ -230,7 +232,7 @@ class Flow {
     return before !== received;
   }
 
-  /** What has not arrived, or null. */
+  /** Describes a subscriber that has the wrong number of messages, or returns null. */
   #missing(): string | null {
     const groups = new Map<string, { got: number; want: number }>();
     for (const sub of this.#subs) {

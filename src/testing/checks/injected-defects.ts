@@ -1,16 +1,16 @@
 /**
- * Defects on purpose: the core of a simulated server throws at a step that the seed chooses, before or after that
- * step did its work. What must hold afterwards is what holds after any other fault.
+ * Makes a simulated server's core throw at a random step, before or after the step's work. The
+ * invariants must hold afterwards, as after any other fault.
  */
 import type { Account, Engine } from "../../core/index.ts";
 import type { Random } from "../simulator/random.ts";
 
-/** Begins the message of every error that is thrown here. */
+/** The prefix of every injected error's message. */
 export const DEFECT = "a defect on purpose";
 
 type Output = Engine["output"];
 
-/** The steps that can go wrong, by the object that takes them. */
+/** The methods that can be made to throw, by the object that has them. */
 const OUTPUT_STEPS = [
   "markDirty",
   "openBatch",
@@ -33,7 +33,7 @@ type Step = (...args: readonly unknown[]) => unknown;
 
 export class Defects {
   readonly #random: Random;
-  /** So many steps are still taken before one throws; -1 = none throws. */
+  /** The number of steps until one throws, or -1 when disarmed. */
   #left = -1;
   thrown = 0;
 
@@ -45,7 +45,7 @@ export class Defects {
     return this.#left >= 0;
   }
 
-  /** Some step soon throws. */
+  /** Makes one of the next 60 steps throw. */
   arm(): void {
     this.#left = this.#random.below(60);
   }

@@ -1,8 +1,8 @@
 /**
- * What must hold whenever a simulated system is quiet: interest is equal on both ends of every link and to what
- * a recount from the subscriptions gives, nothing waits, nothing is left of links that are gone.
+ * The invariants of an idle simulated system. Interest is equal at both ends of every link and
+ * matches a recount from the subscriptions, no data is queued, and closed links leak nothing.
  *
- * The recount is written on its own, from the rules of the leaf protocol, and shares no code with the core.
+ * The recount follows the rules of the leaf protocol and shares no code with the core.
  */
 import { Shadow } from "../../core/sharing/stream-import.ts";
 import {
@@ -17,29 +17,29 @@ import {
 import type { SimServer } from "../simulator/sim-server.ts";
 import type { Simulation } from "../simulator/simulation.ts";
 
-/** Key (`subject` or `subject queue`) -> weight. */
+/** The announced weight by key, which is `subject` or `subject queue`. */
 export type Announced = Map<string, number>;
 
-/** What the subscriptions of an account say must be announced to one of its leaf links. */
+/** Computes from an account's subscriptions the interest it must announce to a leaf link. */
 export function recount(account: Account, to: Link): Announced {
   const sums: Announced = new Map();
   const clients: Announced = new Map();
   const add = (key: string, n: number): void => void sums.set(key, (sums.get(key) ?? 0) + n);
   add(account.lds, 1);
-  // What is mapped here is wanted here.
+  // The source of a mapping counts as local interest.
   for (const { source } of account.spec?.mappings ?? []) add(source, 1);
   const target = to.leaf;
   if (target === null) return new Map();
   for (const sub of account.sublist) {
     const key = sub.queue === "" ? sub.subject : `${sub.subject} ${sub.queue}`;
-    // The shadow of a subscription counts as that one does.
+    // The shadow that a stream import creates counts like the subscription it stands for.
     const isShadow = sub.receiver instanceof Shadow;
     const owner = sub.receiver instanceof Shadow ? sub.receiver.target.link : sub.link;
     if (owner.kind === KIND_ROUTE) {
-      // The hub's members are a spoke's business no more than its hub's are theirs.
-      const isHeard =
+      // Interest from routes goes only to links on which this server is the hub.
+      const isForwarded =
         sub.origin === "" || (!target.isolated && sub.origin !== target.remoteCluster);
-      if (!target.isSpoke && isHeard) add(key, sub.weight);
+      if (!target.isSpoke && isForwarded) add(key, sub.weight);
       continue;
     }
     const from = owner.leaf;
@@ -51,7 +51,7 @@ export function recount(account: Account, to: Link): Announced {
     if (sub.link === to || target.isolated) continue;
     const isLds = sub.subject.startsWith("$LDS.");
     if (from.isSpoke && target.isSpoke && !isLds) continue;
-    // Clusters count within one account.
+    // The same-cluster rule does not apply to interest imported from another account.
     if (!isShadow && target.remoteCluster !== "" && from.remoteCluster === target.remoteCluster)
       continue;
     add(key, sub.queue === "" ? 1 : sub.weight);
@@ -59,7 +59,7 @@ export function recount(account: Account, to: Link): Announced {
   for (const [key, n] of sums) {
     const [subject = "", queue] = key.split(" ");
     const isAllowed = mayBeAnnounced(to, subject as Latin1);
-    // Servers find loops with these, whatever is denied.
+    // Servers' loop detection subjects are announced even if they are denied.
     const ofServers = key.startsWith("$LDS.") && queue === undefined;
     const left = isAllowed ? n : ofServers ? n - (clients.get(key) ?? 0) : 0;
     if (left === 0) sums.delete(key);
@@ -101,7 +101,7 @@ export function meet(a: string, b: string): boolean {
   return true;
 }
 
-/** Every link is up and nothing is under way: what must hold of a quiet system holds now. */
+/** Whether every link is up and no data is in flight, so that the idle invariants apply. */
 export function isQuiet(sim: Simulation): boolean {
   const areUp =
     sim.remotes.every(
@@ -120,7 +120,7 @@ export function isQuiet(sim: Simulation): boolean {
   return areUp && busy.length === 0;
 }
 
-/** Faults of a quiet system, each as a sentence. */
+/** Checks the invariants of an idle system, and returns a message for each violation. */
 export function checkConvergence(sim: Simulation): string[] {
   const faults: string[] = [];
   for (const server of sim.servers.values()) {
@@ -155,66 +155,66 @@ export function checkConvergence(sim: Simulation): string[] {
   return faults;
 }
 
-/** What one member tells, and what another knows of it. */
-function checkMembers(teller: SimServer, hearer: SimServer, faults: string[]): void {
-  if (!teller.isRunning || !hearer.isRunning) return;
-  const where = `${hearer.name} of ${teller.name}`;
-  compareMaps(where, knownOf(teller.engine, hearer.engine), toldToMembers(teller.engine), faults);
+/** Compares the interest that one cluster member announced with what another received. */
+function checkMembers(sender: SimServer, receiver: SimServer, faults: string[]): void {
+  if (!sender.isRunning || !receiver.isRunning) return;
+  const where = `${receiver.name} of ${sender.name}`;
+  compareMaps(where, interestKnownOf(sender.engine, receiver.engine), announcedToMembers(sender.engine), faults);
 }
 
-/** All that the other members are told: by account, origin, subject and queue. */
-export function toldToMembers({ accounts }: Engine): Announced {
-  const told: Announced = new Map();
+/** The interest that an engine announced to its cluster, by account, origin, subject and queue. */
+export function announcedToMembers({ accounts }: Engine): Announced {
+  const announced: Announced = new Map();
   for (const { name, interest } of accounts.values())
     for (const { origin, subject, queue, told: weight } of interest.members?.told() ?? [])
-      told.set([name, origin, subject, queue].join("|"), weight);
-  return told;
+      announced.set([name, origin, subject, queue].join("|"), weight);
+  return announced;
 }
 
-/** What `hearer` knows of another member. */
-export function knownOf({ options }: Engine, hearer: Engine): Announced {
+/** The interest that `receiver` holds for the cluster member in the first argument. */
+export function interestKnownOf({ options }: Engine, receiver: Engine): Announced {
   const known: Announced = new Map();
-  for (const { subs } of hearer.cluster.members.get(options.serverId)?.routes ?? [])
+  for (const { subs } of receiver.cluster.members.get(options.serverId)?.routes ?? [])
     for (const { account, origin, subject, queue, weight } of subs?.values() ?? [])
       known.set([account.name, origin, subject, queue].join("|"), weight);
   return known;
 }
 
-/** The engine's table for a link against the recount, and against `wanted`. */
+/** Compares the interest announced on a link with the engine's `wanted` and with the recount. */
 function checkTable(server: SimServer, account: Account, link: Link, faults: string[]): void {
   if (link.leaf === null || !link.isRegistered) return;
   const where = `${server.name}/${account.name} ${link.label}`;
-  const told = announcedTo(account, link);
+  const announced = announcedTo(account, link);
   for (const entry of account.interest.entries()) {
     const wanted = account.interest.wanted(link, entry);
-    const had = told.get(entry.key) ?? 0;
+    const had = announced.get(entry.key) ?? 0;
     if (wanted !== had) faults.push(`${where}: "${entry.key}" announced ${had}, wanted ${wanted}`);
   }
-  compareMaps(`${where}: announced against recount`, told, recount(account, link), faults);
+  compareMaps(`${where}: announced against recount`, announced, recount(account, link), faults);
 }
 
 function announcedTo(account: Account, link: Link): Announced {
   const slot = link.leaf?.slot ?? -1;
-  const told: Announced = new Map();
+  const announced: Announced = new Map();
   for (const entry of account.interest.entries()) {
     const n = entry.announcedTo(slot);
-    if (n > 0) told.set(entry.key, n);
+    if (n > 0) announced.set(entry.key, n);
   }
-  return told;
+  return announced;
 }
 
-/** What `from` announced against what `to` holds. */
+/** Compares the interest that `from` announced with the subscriptions that `to` holds. */
 function compareEnds(where: string, from: Link, to: Link, faults: string[]): void {
   const held: Announced = new Map();
   for (const [key, sub] of to.subs ?? []) held.set(key, sub.weight);
-  const told = announcedTo(from.account, from);
-  // Literal interest in what the receiver may not send is not kept by it.
-  for (const key of told.keys()) {
+  const announced = announcedTo(from.account, from);
+  // The receiver discards literal interest in subjects that it may not send.
+  for (const key of announced.keys()) {
     const [subject = ""] = key.split(" ");
     const refused = to.leaf?.sendFilter?.allows(subject as Latin1) === false;
-    if (refused && !held.has(key)) told.delete(key);
+    if (refused && !held.has(key)) announced.delete(key);
   }
-  compareMaps(`${where}: held against announced`, held, told, faults);
+  compareMaps(`${where}: held against announced`, held, announced, faults);
 }
 
 function compareMaps(where: string, got: Announced, want: Announced, faults: string[]): void {
@@ -226,7 +226,7 @@ function compareMaps(where: string, got: Announced, want: Announced, faults: str
     if (!want.has(key)) faults.push(`${where}: "${key}" is ${n}, must be absent`);
 }
 
-/** Nothing waits anywhere on a server that is quiet. */
+/** Checks that an idle server has no queued data and no paused links. */
 function checkQuiet(server: SimServer, faults: string[]): void {
   for (const link of server.engine.links.values()) {
     const where = `${server.name} ${link.label}`;
@@ -241,10 +241,12 @@ function checkQuiet(server: SimServer, faults: string[]): void {
   }
 }
 
-/** Of each producer one chunk that was read is taken, with the payload that it had begun, whatever waits already. */
+/** A backlog may exceed its limit by one read of this size, plus one payload, per producer. */
 const MAX_READ = 64 * 1024;
 
-/** What waits for a receiver is bounded, in the engine and in the transport; `payload`: bytes of the largest one. */
+/**
+ * Checks that each receiver's backlog is within its limit. `payload` is the largest message size.
+ */
 export function checkMemory(sim: Simulation, payload = 100_000): string[] {
   const faults: string[] = [];
   for (const server of sim.servers.values()) {
@@ -255,15 +257,15 @@ export function checkMemory(sim: Simulation, payload = 100_000): string[] {
       const { leaf } = link;
       const below = server.socketOf(link)?.backlogBytes ?? 0;
       const waiting = below + (link.paced?.waiting(link) ?? link.out.bytes);
-      const most = leaf === null ? options.maxPending : options.leaf.maxPending;
-      if (waiting > (leaf?.remote?.maxPending ?? most) + (MAX_READ + payload) * producers)
+      const limit = leaf === null ? options.maxPending : options.leaf.maxPending;
+      if (waiting > (leaf?.remote?.maxPending ?? limit) + (MAX_READ + payload) * producers)
         faults.push(`${server.name} ${link.label}: ${waiting} bytes wait`);
     }
   }
   return faults;
 }
 
-/** What is left after all clients, or all links, are gone. */
+/** Checks for state that is left after all clients, or all links, have closed. */
 export function checkNothingLeaks(sim: Simulation, stage: "clients gone" | "links gone"): string[] {
   const faults: string[] = [];
   const standing = standingInterest(sim);
@@ -291,7 +293,7 @@ export function checkNothingLeaks(sim: Simulation, stage: "clients gone" | "link
 
 interface Expected {
   readonly stage: "clients gone" | "links gone";
-  /** Interest that lasts as long as the accounts' definitions. */
+  /** The subjects that service imports and mappings keep interest in permanently. */
   readonly standing: ReadonlySet<string>;
 }
 
@@ -315,12 +317,12 @@ function checkAccount(
     ({ subject }) =>
       !standing.has(subject) && (stage === "links gone" || !subject.startsWith("$LDS.")),
   );
-  let weighed = [...account.sublist].reduce((sum, { bytes }) => sum + bytes, 0);
-  for (const { login } of account.leaves) weighed += login.charge?.bytes ?? 0;
+  let expectedBytes = [...account.sublist].reduce((sum, { bytes }) => sum + bytes, 0);
+  for (const { login } of account.leaves) expectedBytes += login.charge?.bytes ?? 0;
   const rules = new Set([...account.leaves].map(({ login }) => login.charge?.rules));
-  for (const one of rules) weighed += one?.bytes ?? 0;
-  if (account.subscriptionBytes !== weighed)
-    faults.push(`${where}: ${account.subscriptionBytes - weighed} bytes of subscriptions are left`);
+  for (const one of rules) expectedBytes += one?.bytes ?? 0;
+  if (account.subscriptionBytes !== expectedBytes)
+    faults.push(`${where}: ${account.subscriptionBytes - expectedBytes} bytes of subscriptions are left`);
   for (const sub of left) faults.push(`${where}: a subscription to "${sub.subject}" is left`);
   for (const entry of account.interest.entries()) {
     if (standing.has(entry.subject)) continue;

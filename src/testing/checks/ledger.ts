@@ -1,25 +1,25 @@
 /**
- * The book of a simulation: what was published and what arrived, held against what must hold at all times.
+ * Records what a simulation publishes and delivers, and checks these delivery rules:
  *
- * - Nobody gets a message twice, nor one that its subscription does not match, nor one that accounts or
- *   permissions keep away; a queue group gets it once at most, a local member first.
- * - Messages of one publisher reach one subscription in order.
- * - A message must arrive if, when it was published, a subscription's interest was in place on the whole path to
- *   it, and no link of that path broke until all was quiet.
- * - On a system that is quiet and whole, exactly the model's receivers get it (`Ideal`).
+ * - No subscription gets a message twice, a non-matching one, or one that accounts or permissions
+ *   forbid. A queue group gets a message at most once, and a local member is preferred.
+ * - Messages from one publisher reach a subscription in order.
+ * - A message must arrive if interest was established along the whole path when it was published,
+ *   and no link on that path broke before the system became idle.
+ * - In an idle, fully connected system, exactly the receivers that `DeliveryModel` predicts get it.
  */
 import type { Received, SimClient, SimSubscription } from "../simulator/sim-client.ts";
 import type { Simulation } from "../simulator/simulation.ts";
-import { clientNode, type Hop, Ideal, matches, mayFlow, Topology } from "./topology.ts";
+import { clientNode, type Hop, DeliveryModel, matches, mayFlow, Topology } from "./topology.ts";
 
-interface Must {
+interface RequiredDelivery {
   readonly sub: SimSubscription;
   readonly clientEpoch: number;
-  readonly path: readonly Passed[];
+  readonly path: readonly PathLink[];
 }
 
-/** A link on the way, as it was. */
-interface Passed {
+/** A link on a message's path, with its state at the time of publishing. */
+interface PathLink {
   readonly hop: Hop;
   readonly epoch: number;
   readonly dropped: number;
@@ -34,8 +34,8 @@ interface Published {
   readonly reply: string;
   /** The publisher had no right to send it. */
   readonly isForbidden: boolean;
-  readonly musts: readonly Must[];
-  /** Names of groups whose local member must get it. */
+  readonly required: readonly RequiredDelivery[];
+  /** The subscriptions that have received the message. */
   readonly receivers: Set<SimSubscription>;
   readonly groups: Map<string, SimSubscription>;
   isExact: boolean;
@@ -43,10 +43,10 @@ interface Published {
 
 export interface PublishOptions {
   readonly size?: number;
-  /** The system is quiet and whole. */
+  /** The system is idle and fully connected, so the exact receivers can be checked. */
   readonly exact?: boolean;
   readonly reply?: string;
-  /** What the publisher writes, where a mapping makes `subject` of it. */
+  /** The subject to publish on, if a mapping rewrites it to `subject`. */
   readonly sentAs?: string;
   readonly isForbidden?: boolean;
 }
@@ -57,9 +57,9 @@ export class Ledger {
   readonly #messages: Published[] = [];
   readonly #last = new Map<SimSubscription, Map<SimClient, number>>();
   delivered = 0;
-  /** Deliveries that were certain to come. */
+  /** The number of guaranteed deliveries that were checked. */
   certain = 0;
-  /** Told of every delivery that asks for an answer. */
+  /** Called for every delivered message that has a reply subject. */
   onRequest: ((to: SimClient, reply: string, exact: boolean) => void) | null = null;
 
   constructor(sim: Simulation) {
@@ -72,7 +72,7 @@ export class Ledger {
     return this.#messages.length;
   }
 
-  /** Publishes a message with an identity. */
+  /** Publishes a message whose body carries a unique ID, and records it. */
   publish(publisher: SimClient, subject: string, options: PublishOptions = {}): void {
     if (!publisher.isConnected) return;
     const { size = 0, exact = false, reply = "", sentAs = subject, isForbidden = false } = options;
@@ -86,7 +86,7 @@ export class Ledger {
       subject,
       reply,
       isForbidden,
-      musts: exact || isForbidden ? [] : this.#certain(node, subject),
+      required: exact || isForbidden ? [] : this.#certain(node, subject),
       receivers: new Set(),
       groups: new Map(),
       isExact: exact && !isForbidden,
@@ -94,9 +94,9 @@ export class Ledger {
     publisher.publish(sentAs, `${id};${"x".repeat(size)}`, reply);
   }
 
-  /** The plain subscriptions to which interest is in place all along the path. */
-  #certain(node: string, subject: string): Must[] {
-    const musts: Must[] = [];
+  /** The non-queue subscriptions whose interest is established along the whole path. */
+  #certain(node: string, subject: string): RequiredDelivery[] {
+    const required: RequiredDelivery[] = [];
     for (const client of this.sim.clients) {
       if (!client.isConnected) continue;
       for (const sub of client.subs.values()) {
@@ -105,7 +105,7 @@ export class Ledger {
         const path = this.topology.path(node, clientNode(client));
         if (path === null || !this.topology.carriesInterest(path)) continue;
         if (!path.every((hop) => isInPlace(hop, sub.subject, subject))) continue;
-        musts.push({
+        required.push({
           sub,
           clientEpoch: client.epoch,
           path: path.map((hop) => ({
@@ -116,7 +116,7 @@ export class Ledger {
         });
       }
     }
-    return musts;
+    return required;
   }
 
   #delivered(sub: SimSubscription, message: Received): void {
@@ -163,25 +163,27 @@ export class Ledger {
     last.set(publisher, Math.max(before, id));
   }
 
-  /** Call when all is quiet: what was certain to arrive must be there. Forgets the messages. */
-  settleAccounts(): void {
-    const ideal = new Ideal(this.topology);
+  /**
+   * Checks that all guaranteed deliveries so far have happened. Call it when the system is idle.
+   */
+  checkDeliveries(): void {
+    const model = new DeliveryModel(this.topology);
     for (const message of this.#messages) {
       if (message.epoch !== message.publisher.epoch) continue;
-      if (message.isExact) this.#checkExact(message, ideal);
-      for (const must of message.musts) this.#checkMust(message, must);
+      if (message.isExact) this.#checkExact(message, model);
+      for (const delivery of message.required) this.#checkRequired(message, delivery);
     }
     for (const message of this.#messages) {
       message.isExact = false;
-      (message.musts as Must[]).length = 0;
+      (message.required as RequiredDelivery[]).length = 0;
     }
   }
 
-  #checkMust(message: Published, must: Must): void {
-    const { sub, clientEpoch, path } = must;
+  #checkRequired(message: Published, delivery: RequiredDelivery): void {
+    const { sub, clientEpoch, path } = delivery;
     if (sub.ended || sub.client.epoch !== clientEpoch) return;
     if (path.some(({ hop, epoch }) => hop.remote.epoch !== epoch)) return;
-    // A policy of dropping is told of by a counter.
+    // Messages may be missing if a link on the path counted drops.
     if (path.some(({ hop, dropped }) => droppedBy(hop) !== dropped)) return;
     this.certain++;
     if (message.receivers.has(sub)) return;
@@ -191,13 +193,13 @@ export class Ledger {
     );
   }
 
-  #checkExact(message: Published, ideal: Ideal): void {
+  #checkExact(message: Published, model: DeliveryModel): void {
     const { node, subject } = message;
     const what = `message ${message.id} on "${subject}" from ${node}`;
     const plain = (nodes: readonly string[]): Set<SimSubscription> =>
-      new Set(nodes.flatMap((at) => ideal.local(at, subject).filter((sub) => sub.queue === "")));
-    const want = plain(ideal.reached(node, subject));
-    const may = plain(ideal.reached(node, subject, true));
+      new Set(nodes.flatMap((at) => model.local(at, subject).filter((sub) => sub.queue === "")));
+    const want = plain(model.reached(node, subject));
+    const may = plain(model.reached(node, subject, true));
     this.certain += want.size;
     for (const sub of want) {
       if (message.receivers.has(sub)) continue;
@@ -207,16 +209,16 @@ export class Ledger {
       if (sub.queue !== "" || may.has(sub)) continue;
       this.sim.fault(`${what} was not to reach ${sub.client.name} on ${sub.client.server.name}`);
     }
-    this.#checkGroups(message, ideal, what);
+    this.#checkGroups(message, model, what);
   }
 
-  #checkGroups(message: Published, ideal: Ideal, what: string): void {
+  #checkGroups(message: Published, model: DeliveryModel, what: string): void {
     const { node, subject } = message;
-    const local = ideal.local(node, subject).filter((sub) => sub.queue !== "");
+    const local = model.local(node, subject).filter((sub) => sub.queue !== "");
     const names = new Set(local.map((sub) => sub.queue));
     for (const hop of this.topology.hopsFrom(node)) {
       if (!mayFlow(hop, subject)) continue;
-      for (const { subject: pattern, queue } of ideal.announced(hop)) {
+      for (const { subject: pattern, queue } of model.announced(hop)) {
         if (queue !== "" && matches(pattern, subject)) names.add(queue);
       }
     }
@@ -224,7 +226,7 @@ export class Ledger {
       const got = message.groups.get(name);
       const mustBeLocal = local.some((sub) => sub.queue === name);
       if (got === undefined) {
-        // Behind the first link, permissions unknown to the chooser may still hold it back.
+        // Permissions on a later link, which the first server does not know, may block it.
         if (mustBeLocal || !this.#isRestricted())
           this.sim.fault(`${what} reached nobody of group ${name}`);
         else continue;
@@ -251,14 +253,14 @@ export class Ledger {
   }
 }
 
-/** Messages that the sender of a hop gave up since its link was full. */
+/** The number of messages that the hop's sender dropped because its link was full. */
 function droppedBy({ remote, up }: Hop): number {
   return (up ? remote.link : remote.hubLink)?.paced?.droppedMsgs ?? 0;
 }
 
 /**
- * Whether the sender of a hop knows of this very interest, and the receiver keeps it up with nothing under way
- * that could take it back for a while (an LS- followed by an LS+).
+ * Whether the hop's sender holds this interest, and no data from the receiver is in flight that
+ * could withdraw it briefly (an LS- followed by an LS+).
  */
 function isInPlace(hop: Hop, key: string, subject: string): boolean {
   const { remote } = hop;

@@ -1,8 +1,8 @@
 /**
- * Accounts that share with each other while both have links to hubs: the part of a random run in which a message could
- * go round for ever. Who gets how many copies of a message is bounded by a model of the ways it may take.
+ * The part of a random run in which two accounts import from each other and both have leaf links,
+ * so that a message could loop forever. A model of its possible paths limits the number of copies.
  *
- * Every account of a server dials one hub at most, so that no loop is one account's own.
+ * Each account of a server connects to at most one hub, so no loop lies within a single account.
  */
 import type { AccountSpec } from "../../core/index.ts";
 import type { TestUser } from "../fixtures.ts";
@@ -24,15 +24,15 @@ export const CROSSING_USERS: Readonly<Record<string, TestUser>> = {
 /** Each level of such links can double the copies of a message. */
 const MAX_REMOTES = 8;
 
-/** Subjects that are shared as a stream, and as a service. */
+/** The subject prefixes of the shared stream and the shared service. */
 const STREAM = "i.";
 const SERVICE = "r.";
 
-/** One of two accounts takes the other's stream, and one the other's service. */
+/** Picks one account to import the other's stream, and one to import the other's service. */
 export function drawSharing(random: Random): readonly AccountSpec[] {
   const nothing = { mappings: [], msgTrace: null };
   const limits = { maxConnections: -1, maxLeafNodes: -1, maxSubscriptions: -1, maxPayload: -1 };
-  const [taker, asker] = [random.pick(ACCOUNTS), random.pick(ACCOUNTS)];
+  const [streamImporter, serviceImporter] = [random.pick(ACCOUNTS), random.pick(ACCOUNTS)];
   return ACCOUNTS.map((name) => {
     const account = other(name);
     const stream = { kind: "stream", account, subject: `${STREAM}>`, to: `${STREAM}>` } as const;
@@ -43,8 +43,8 @@ export function drawSharing(random: Random): readonly AccountSpec[] {
       to: `${SERVICE}>`,
     } as const;
     const imports = [
-      ...(name === taker ? [{ ...stream, allowTrace: false }] : []),
-      ...(name === asker ? [{ ...service, share: false }] : []),
+      ...(name === streamImporter ? [{ ...stream, allowTrace: false }] : []),
+      ...(name === serviceImporter ? [{ ...service, share: false }] : []),
     ];
     return { name, label: name, limits, ...nothing, exports: [], imports };
   });
@@ -56,8 +56,8 @@ const NO_RULES = { denyImports: [], denyExports: [], allowImports: null, allowEx
 
 interface Sent {
   readonly subject: string;
-  /** How often the message may come to a node. */
-  readonly ways: ReadonlyMap<string, number>;
+  /** The number of paths by which the message can reach each node. */
+  readonly paths: ReadonlyMap<string, number>;
   readonly copies: Map<SimSubscription, number>;
 }
 
@@ -71,7 +71,9 @@ export class Crossings {
     this.#sim = sim;
   }
 
-  /** Links of both accounts to accounts of the hub, one each at most. */
+  /**
+   * Links each of the two accounts to a random account of the hub, unless it has a link already.
+   */
   join(leaf: SimServer, hub: SimServer, input: RemoteInput, random: Random): void {
     if (this.#remotes.length >= MAX_REMOTES) return;
     for (const account of ACCOUNTS) {
@@ -100,43 +102,45 @@ export class Crossings {
     }
   }
 
-  /** Says what was sent. */
+  /** Publishes on a shared subject, and returns a description for the run's history. */
   publish(random: Random): string {
     if (this.#clients.length === 0) return "nobody shares";
     const client = random.pick(this.#clients);
     if (!client.isConnected) return `${client.name} is away`;
     const subject = `${random.pick([STREAM, SERVICE])}1`;
-    const ways = new Map<string, number>();
+    const paths = new Map<string, number>();
     const account = accountOf(client);
     this.#walk(
       { server: client.server, account, over: null, fromHub: false },
       subject,
-      ways,
+      paths,
       false,
     );
-    this.#sent.push({ subject, ways, copies: new Map() });
+    this.#sent.push({ subject, paths, copies: new Map() });
     client.publish(subject, String(this.#sent.length - 1));
     return `${client.name} of ${account} publishes on "${subject}", which is shared`;
   }
 
-  /** Takes a delivery if it is one of these messages. */
+  /** Checks a delivery on a shared subject. Returns false for any other subject. */
   delivered(sub: SimSubscription, { subject, body }: Received): boolean {
     if (!subject.startsWith(STREAM) && !subject.startsWith(SERVICE)) return false;
     const sent = this.#sent[Number(body)];
-    const most = sent?.ways.get(clientNode(sub.client)) ?? 0;
+    const max = sent?.paths.get(clientNode(sub.client)) ?? 0;
     const copies = (sent?.copies.get(sub) ?? 0) + 1;
     sent?.copies.set(sub, copies);
-    if (copies > most) {
+    if (copies > max) {
       const who = `${sub.client.name} on ${clientNode(sub.client)}`;
-      this.#sim.fault(`${who}: copy ${copies} of "${subject}" ${body}, at most ${most} may come`);
+      this.#sim.fault(`${who}: copy ${copies} of "${subject}" ${body}, at most ${max} may come`);
     }
     return true;
   }
 
-  /** Counts the ways from a place on, by the rules alone: interest may make them fewer. */
-  #walk(at: Place, subject: string, ways: Map<string, number>, isImported: boolean): void {
+  /**
+   * Counts the paths from `at` to each node. It ignores interest, so the counts are upper limits.
+   */
+  #walk(at: Place, subject: string, paths: Map<string, number>, isImported: boolean): void {
     const node = nodeOf(at.server, at.account);
-    ways.set(node, (ways.get(node) ?? 0) + 1);
+    paths.set(node, (paths.get(node) ?? 0) + 1);
     for (const remote of this.#remotes) {
       if (remote === at.over) continue;
       const { server, hub, spec, user } = remote;
@@ -144,25 +148,25 @@ export class Crossings {
       const down = { server, account: spec.account, over: remote, fromHub: true };
       const isUp = server === at.server && spec.account === at.account;
       const isDown = hub === at.server && user === at.account;
-      if (isUp && !(isImported && at.fromHub)) this.#walk(up, subject, ways, false);
-      if (isDown) this.#walk(down, subject, ways, false);
+      if (isUp && !(isImported && at.fromHub)) this.#walk(up, subject, paths, false);
+      if (isDown) this.#walk(down, subject, paths, false);
     }
     if (isImported) return;
     const account = at.account === "X" ? "Y" : "X";
-    // A stream goes to those who import it, a request to those whose service is imported.
+    // Stream messages flow to the importer, and service requests to the exporter.
     const isStream = subject.startsWith(STREAM);
     const importer = at.server.accounts.find(
       (one) => one.name === (isStream ? account : at.account),
     );
     const isShared = importer?.imports.some((item) => (item.kind === "stream") === isStream);
-    if (isShared === true) this.#walk({ ...at, account }, subject, ways, true);
+    if (isShared === true) this.#walk({ ...at, account }, subject, paths, true);
   }
 }
 
 interface Place {
   readonly server: SimServer;
   readonly account: string;
-  /** The link that the message came over, and whether from its upper end. */
+  /** The link that the message arrived on. `fromHub` is true if its hub sent the message. */
   readonly over: SimRemote | null;
   readonly fromHub: boolean;
 }

@@ -1,6 +1,6 @@
 /**
- * Counts work without a clock: everything that a loop, a copy or a list's own method looks at. What takes long since there
- * is much of it looks at much.
+ * Measures work without a clock, by counting the elements that iterators, array methods and
+ * `JSON.stringify` visit.
  */
 type Method = (this: unknown, ...args: unknown[]) => unknown;
 type Methods = Record<string, Method>;
@@ -12,19 +12,19 @@ const generators = Object.getPrototypeOf(
 const NEXT = [generators, ...iterators.map((one) => Object.getPrototypeOf(one) as object)];
 const LISTS = ["map", "filter", "some", "every", "find", "flatMap", "forEach", "reduce"] as const;
 const MORE_LISTS = ["sort", "toSorted", "includes", "indexOf"] as const;
-/** So much text is one thing. */
+/** This many characters of JSON count as one element. */
 const TEXT = 64;
 
-/** How many things `run` looks at. */
-export function looksOf(run: () => void): number {
-  let looks = 0;
+/** Counts the elements that `run` visits. */
+export function countWork(run: () => void): number {
+  let work = 0;
   const undo: (() => void)[] = [];
   const replace = (on: object, name: string, count: (self: unknown, made: unknown) => number) => {
     const methods = on as Methods;
     const original = methods[name] as Method;
     methods[name] = function (this: unknown, ...args) {
       const made = original.apply(this, args);
-      looks += count(this, made);
+      work += count(this, made);
       return made;
     };
     undo.push(() => (methods[name] = original));
@@ -38,19 +38,19 @@ export function looksOf(run: () => void): number {
   } finally {
     for (const one of undo) one();
   }
-  return looks;
+  return work;
 }
 
-/** Does all of the work; `most`: how many things its longest step looked at. */
-export function stepsOf<T>(work: Generator<void, T, void>): { readonly made: T; most: number } {
-  let most = 0;
+/** Runs a task to its end. `maxWork` is the largest number of elements that one step visited. */
+export function measureSteps<T>(task: Generator<void, T, void>): { readonly made: T; maxWork: number } {
+  let maxWork = 0;
   for (;;) {
     let step: IteratorResult<void, T> | null = null;
-    most = Math.max(
-      most,
-      looksOf(() => (step = work.next())),
+    maxWork = Math.max(
+      maxWork,
+      countWork(() => (step = task.next())),
     );
     const { done, value } = step as unknown as IteratorResult<void, T>;
-    if (done === true) return { made: value, most };
+    if (done === true) return { made: value, maxWork };
   }
 }

@@ -1,9 +1,9 @@
 /**
- * Who can reach whom in a simulated system, and what should reach whom: a model of interest and permissions on
- * leaf links, written from the rules alone and independent of the core. Expects links that form no loops.
+ * A model of interest and permissions on leaf links, independent of the core, that predicts which
+ * subscribers a message reaches. The links must not form loops.
  *
- * A node is one account on one server; an edge is a remote, which joins an account of the leaf's server to one
- * of the hub's.
+ * A node is one account on one server. An edge is a remote, which joins a leaf's account to a
+ * hub's.
  */
 import type { SubjectRules } from "../../core/index.ts";
 import { covers, meet } from "./invariants.ts";
@@ -14,7 +14,7 @@ import type { Simulation } from "../simulator/simulation.ts";
 
 export interface Hop {
   readonly remote: SimRemote;
-  /** From the side that dialled to the side that accepted. */
+  /** True for the direction from the connecting side to the accepting side. */
   readonly up: boolean;
   readonly from: string;
   readonly to: string;
@@ -76,7 +76,7 @@ export class Topology {
     return path;
   }
 
-  /** Depth is bounded by the number of nodes, as there are no loops. */
+  /** Searches depth-first. It terminates because the links form no loops. */
   #search(from: string, to: string, came: SimRemote | null): readonly Hop[] | null {
     if (from === to) return [];
     for (const hop of this.hopsFrom(from)) {
@@ -87,7 +87,9 @@ export class Topology {
     return null;
   }
 
-  /** Whether interest travels back along a path: no server on it is the spoke of both neighbours. */
+  /**
+   * Whether interest propagates along a path. It stops at a server that is a spoke on both links.
+   */
   carriesInterest(path: readonly Hop[]): boolean {
     return path.every((hop, i) => {
       const next = path[i + 1];
@@ -104,7 +106,7 @@ export class Topology {
 
 const NO_RULES: SubjectRules = { allow: null, deny: [] };
 
-/** The rules for what crosses a link in one direction: each list must agree. */
+/** The rule sets for one direction of a link. A subject must pass all of them. */
 function rulesOf(hop: Hop): readonly SubjectRules[] {
   const { spec, hub, user } = hop.remote;
   const permissions = hub.authenticator.users.get(user)?.permissions ?? null;
@@ -123,10 +125,10 @@ export function mayFlow(hop: Hop, subject: string): boolean {
   });
 }
 
-/** Whether interest in messages along `hop` is announced by its receiver. */
+/** Whether the hop's receiver may announce interest in this subject. */
 function mayAnnounce(hop: Hop, subject: string): boolean {
   const [given = NO_RULES, own = NO_RULES] = rulesOf(hop);
-  // The side that accepted knows nothing of the other's own lists for what it sends.
+  // The accepting side does not know the connecting side's export lists.
   return (hop.up ? [given] : [given, own]).every(({ allow, deny }) => {
     if (deny.some((entry) => covers(entry, subject))) return false;
     if (allow === null) return true;
@@ -135,8 +137,8 @@ function mayAnnounce(hop: Hop, subject: string): boolean {
   });
 }
 
-/** What a quiet system's links hold, and who gets what, worked out from its live subscriptions. */
-export class Ideal {
+/** Computes the interest and receivers of an idle system from its live subscriptions. */
+export class DeliveryModel {
   readonly #topology: Topology;
   readonly #local = new Map<string, SimSubscription[]>();
   readonly #announced = new Map<Hop, readonly Interest[]>();
@@ -184,8 +186,8 @@ export class Ideal {
   }
 
   /**
-   * The nodes that a message on `subject` from `node` reaches along plain interest; with `any` also along the
-   * interest of queue groups, whose messages bring plain subscribers a copy on their way.
+   * The nodes that a message reaches through non-queue interest. With `any`, it also follows queue
+   * interest, since such messages are delivered to plain subscribers along the way.
    */
   reached(node: string, subject: string, any = false): readonly string[] {
     const nodes = [node];

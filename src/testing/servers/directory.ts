@@ -1,6 +1,6 @@
 /**
- * Directories of tests. They go when the process ends, not when a test does: servers that write there may end after
- * it, and a hook that fails because of that would keep Node from calling the hooks that end them.
+ * Temporary directories for tests. They are removed at process exit, not after each test: a server
+ * may still be writing there, and a failed hook would stop Node from running the remaining hooks.
  */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -13,12 +13,12 @@ process.on("exit", () => {
     try {
       rmSync(path, { recursive: true, force: true, maxRetries: 5 });
     } catch {
-      // Somebody who was killed just now still writes there: the system clears such places.
+      // A process that was just killed may still be writing. The OS cleans up temp files later.
     }
   }
 });
 
-/** A new directory, gone once the tests of this process are over. */
+/** Creates a temporary directory that is removed when this process exits. */
 export function directory(): string {
   const path = mkdtempSync(join(tmpdir(), "frond-test-"));
   made.push(path);

@@ -1,20 +1,22 @@
 /**
- * A TCP proxy whose line can be slow, stalled or cut, to put between two real processes. Each direction forwards
- * at most so many bytes a second and reads no further ahead than a little: what is too fast for the line piles
- * up in the sender's kernel, as on a real one.
+ * A TCP proxy that can throttle, delay, stall or cut real connections. It reads only a little
+ * ahead, so excess data backs up in the sender's kernel, as on a slow network.
  */
 import { connect, createServer, type AddressInfo, type Server, type Socket } from "node:net";
 import { clearInterval, setInterval, setTimeout } from "../../transports/timers.ts";
 import { GossipFilter } from "./gossip-filter.ts";
 
 export interface FaultProxyOptions {
-  /** Where connections go. */
+  /** The port of the target server. */
   readonly port: number;
   readonly host?: string;
-  /** Bytes a second towards the target and back; without, as fast as it goes. */
+  /**
+   * The bandwidth towards the target, in bytes per second. `down` is the reverse. Default: no
+   * limit.
+   */
   readonly up?: number;
   readonly down?: number;
-  /** Milliseconds that everything takes longer, each way. */
+  /** The added latency in each direction, in milliseconds. */
   readonly delay?: number;
   /**
    * By default, the addresses that the server announces to clients and leaf nodes are replaced with
@@ -26,8 +28,8 @@ export interface FaultProxyOptions {
 }
 
 const TICK_MS = 20;
-/** What a direction holds of its own. */
-const AHEAD_BYTES = 16 * 1024;
+/** The number of bytes that one direction buffers before it stops reading. */
+const MAX_READ_AHEAD = 16 * 1024;
 
 interface LaneOptions {
   readonly bytesPerSecond: number;
@@ -59,7 +61,7 @@ class Lane {
     from.on("data", (received: Buffer) => {
       const chunk = gossip?.filter(received) ?? received;
       if (chunk.length === 0) return;
-      // Timers of one delay keep their order.
+      // Timers with equal delays fire in order, so the chunks stay in order.
       if (delay > 0) setTimeout(() => this.#read(chunk), delay);
       else this.#read(chunk);
     });
@@ -69,12 +71,12 @@ class Lane {
     this.#held.push(chunk);
     this.#heldBytes += chunk.length;
     this.#forward();
-    if (this.#heldBytes > AHEAD_BYTES) this.#from.pause();
+    if (this.#heldBytes > MAX_READ_AHEAD) this.#from.pause();
   }
 
   tick(): void {
-    const most = Math.max(this.bytesPerSecond / 5, 1);
-    this.#credit = Math.min(this.#credit + (this.bytesPerSecond * TICK_MS) / 1000, most);
+    const maxCredit = Math.max(this.bytesPerSecond / 5, 1);
+    this.#credit = Math.min(this.#credit + (this.bytesPerSecond * TICK_MS) / 1000, maxCredit);
     this.#forward();
   }
 
@@ -93,7 +95,7 @@ class Lane {
       this.#count(part.length);
       this.#to.write(part);
     }
-    if (this.#heldBytes <= AHEAD_BYTES && this.#to.writableLength <= AHEAD_BYTES) {
+    if (this.#heldBytes <= MAX_READ_AHEAD && this.#to.writableLength <= MAX_READ_AHEAD) {
       this.#from.resume();
     } else this.#from.pause();
   }
@@ -107,7 +109,7 @@ interface Pair {
 }
 
 export class FaultProxy {
-  /** Connections accepted in all. */
+  /** The total number of accepted connections. */
   connections = 0;
   /** Bytes forwarded towards the target, and back. */
   bytesUp = 0;
@@ -147,7 +149,7 @@ export class FaultProxy {
     return this.#pairs.size;
   }
 
-  /** Changes the line under open connections, in bytes a second. */
+  /** Changes the bandwidth of open and future connections, in bytes per second. */
   throttle(up: number, down: number): void {
     this.#up = up;
     this.#down = down;
@@ -157,14 +159,14 @@ export class FaultProxy {
     }
   }
 
-  /** Nothing is forwarded any more, and nobody is told; or again. */
+  /** Silently stops forwarding on the open connections. `stall(false)` resumes it. */
   stall(isStalled = true): void {
     for (const pair of this.#pairs) {
       pair.up.isStalled = pair.down.isStalled = isStalled;
     }
   }
 
-  /** New connections are reset; or accepted again. */
+  /** Resets new connections while `isRefusing` is true. */
   refuse(isRefusing: boolean): void {
     this.#isRefusing = isRefusing;
   }
@@ -227,7 +229,7 @@ export class FaultProxy {
       far.destroy();
     };
     for (const socket of [near, far]) {
-      // What broke a connection is the other end's business; here it is over.
+      // An error or close on either socket ends both.
       socket.on("error", end);
       socket.on("close", end);
     }

@@ -1,22 +1,22 @@
 /**
- * Servers for the tests of a program: started on free ports of this machine, stopped when the tests are over. `after` is
- * the hook of your runner: `after` of `node:test`, `afterAll` of Vitest and Jest.
+ * Starts servers for a program's tests on free local ports, and stops them afterwards. `after` is
+ * your test runner's hook: `after` in `node:test`, or `afterAll` in Vitest and Jest.
  */
 import { startServer, type Server, type StartOptions } from "../../server/index.ts";
 import { setTimeout } from "../../transports/timers.ts";
 import { FaultProxy } from "./fault-proxy.ts";
 
-/** Milliseconds: no test is to fail because its machine is busy. */
-const PATIENCE = 120_000;
+/** A generous timeout in milliseconds, so that tests do not fail on a busy machine. */
+const READY_TIMEOUT = 120_000;
 
-/** Calls a function when the tests are over. */
+/** A test runner's hook that registers a function to run after the tests. */
 export type After = (done: () => Promise<void>) => unknown;
 
-/** The line between a hub and its leaf node. */
+/** Controls the connection between a hub and its leaf node. */
 export interface TestLink {
-  /** Breaks the line: resolves when the leaf node knows. Attempts to reconnect fail until `mend`. */
+  /** Cuts the link, and resolves once the leaf node notices. Reconnecting fails until `mend`. */
   break(): Promise<void>;
-  /** Resolves when the link is up again. */
+  /** Allows reconnecting, and resolves when the link is up again. */
   mend(): Promise<void>;
 }
 
@@ -26,73 +26,73 @@ export interface TestLeafOptions {
 }
 
 /**
- * `const server = await testServer(after)`: a server for the tests of a file. Where a file cannot `await`, as in CommonJS,
- * its tests do.
+ * Starts a server for a test file: `const server = await testServer(after)`. Without top-level
+ * `await`, as in CommonJS, await the promise in each test.
  */
 export function testServer(after: After, options: StartOptions = {}): Promise<Server> {
-  return lasting(after, (ends) => started(ends, options));
+  return withCleanup(after, (cleanups) => started(cleanups, options));
 }
 
-/** `const [one, two, three] = await testCluster(after)`: the members of a cluster, complete. */
+/** Starts a fully connected cluster: `const [one, two, three] = await testCluster(after)`. */
 export function testCluster(
   after: After,
   { size = 3, ...options }: StartOptions & { readonly size?: number } = {},
 ): Promise<Server[]> {
-  return lasting(after, async (ends) => {
+  return withCleanup(after, async (cleanups) => {
     const servers: Server[] = [];
     for (let at = 1; at <= size; at++) {
       const cluster = { name: "test", port: -1, ...options.cluster, routes: servers.slice(0, 1) };
-      servers.push(await started(ends, { serverName: `n${at}`, ...options, cluster }));
+      servers.push(await started(cleanups, { serverName: `n${at}`, ...options, cluster }));
     }
-    await Promise.all(servers.map((server) => server.ready({ members: size, timeout: PATIENCE })));
+    await Promise.all(servers.map((server) => server.ready({ members: size, timeout: READY_TIMEOUT })));
     return servers;
   });
 }
 
-/** A hub, a leaf node of it whose link is up, and the line between them. */
+/** Starts a hub and a connected leaf node, with a link that the test can break. */
 export function testLeaf(
   after: After,
   options: TestLeafOptions = {},
 ): Promise<{ readonly hub: Server; readonly leaf: Server; readonly link: TestLink }> {
-  return lasting(after, async (ends) => {
+  return withCleanup(after, async (cleanups) => {
     const { leafnodes, ...rest } = options.leaf ?? {};
-    const hub = await started(ends, { leafnodes: { port: -1 }, ...options.hub });
+    const hub = await started(cleanups, { leafnodes: { port: -1 }, ...options.hub });
     const proxy = await FaultProxy.start({ port: Number(new URL(hub.leafUrl).port) });
-    ends.push(() => proxy.close());
+    cleanups.push(() => proxy.close());
     const remote = {
       url: `nats-leaf://127.0.0.1:${proxy.port}`,
-      // The hub's own address would lead round the line that can be broken.
+      // Reconnecting to the hub's advertised address would bypass the proxy.
       ignoreDiscoveredServers: true,
       reconnectMax: 100,
     };
-    const leaf = await started(ends, {
+    const leaf = await started(cleanups, {
       ...rest,
       leafnodes: { reconnect: 20, remotes: [remote], ...leafnodes },
     });
-    await leaf.ready({ links: true, timeout: PATIENCE });
+    await leaf.ready({ links: true, timeout: READY_TIMEOUT });
     return { hub, leaf, link: new BreakableLink(leaf, proxy) };
   });
 }
 
-type Ends = (() => Promise<void>)[];
+type Cleanups = (() => Promise<void>)[];
 
-/** Sets one hook, at once: runners take none later, and where one refuses, nothing was started. */
-async function lasting<T>(after: After, start: (ends: Ends) => Promise<T>): Promise<T> {
-  const ends: Ends = [];
+/** Registers the cleanup hook before starting anything, because runners reject late hooks. */
+async function withCleanup<T>(after: After, start: (cleanups: Cleanups) => Promise<T>): Promise<T> {
+  const cleanups: Cleanups = [];
   let starting: Promise<unknown> | null = null;
   after(async () => {
-    // No test may have waited for it.
+    // Startup may still be running if no test awaited it.
     await starting?.catch(() => {});
-    for (const end of ends.toReversed()) await end();
+    for (const end of cleanups.toReversed()) await end();
   });
-  const result = start(ends);
+  const result = start(cleanups);
   starting = result;
   return result;
 }
 
-async function started(ends: Ends, options: StartOptions): Promise<Server> {
+async function started(cleanups: Cleanups, options: StartOptions): Promise<Server> {
   const server = await startServer(options);
-  ends.push(() => server.stop());
+  cleanups.push(() => server.stop());
   return server;
 }
 
@@ -115,6 +115,6 @@ class BreakableLink implements TestLink {
 
   async mend(): Promise<void> {
     this.#proxy.refuse(false);
-    await this.#leaf.ready({ links: true, timeout: PATIENCE });
+    await this.#leaf.ready({ links: true, timeout: READY_TIMEOUT });
   }
 }

@@ -1,6 +1,6 @@
 /**
- * Virtual time: callbacks in the order of their time, and among equal times in the order they were asked for.
- * Nothing happens but inside `run`, so a simulation is a plain loop without promises.
+ * A virtual clock. Callbacks run in order of time, and in order of scheduling for equal times. They
+ * run only inside `run`, so a simulation is a plain loop without promises.
  */
 import type { Clock } from "../../server/clock.ts";
 
@@ -12,7 +12,7 @@ export interface Alarm {
 
 export class VirtualClock {
   now: number;
-  /** How far the machines' clocks are ahead of `now`: what `Simulation.setClock` changes. */
+  /** The offset of the simulated wall clock from `now`, changed by `Simulation.setClock`. */
   ahead = 0;
   readonly #heap: Alarm[] = [];
   #order = 0;
@@ -54,7 +54,7 @@ export class VirtualClock {
     return { now: () => this.now, at, soon: (fire) => at(this.now, fire) };
   }
 
-  /** Nothing happens any more: a run that went wrong need not be seen to its end. */
+  /** Stops all further callbacks, which ends a failed run early. */
   stop(): void {
     this.#isStopped = true;
   }

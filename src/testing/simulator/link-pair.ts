@@ -1,4 +1,4 @@
-/** Two servers and the leaf link between them, up and quiet: where most tests of leaf links begin. */
+/** Sets up two simulated servers with an established leaf link, where most leaf tests start. */
 import type { RemoteInput, SimRemote } from "./sim-remote.ts";
 import type { SimServer } from "./sim-server.ts";
 import { type ServerInput, Simulation, type SimulationInput } from "./simulation.ts";

@@ -1,9 +1,10 @@
 /**
- * Simulated TCP connections on virtual time. Each direction is a pipe with latency, bandwidth and a bounded
- * buffer; bytes arrive in order, cut at any place. A connection can be cut, stalled or half-opened.
+ * Simulated TCP connections on virtual time. Each direction has a latency, a bandwidth and a
+ * limited buffer. Bytes arrive in order, split anywhere. A connection can be cut, stalled or left
+ * half-open.
  *
- * Invariants: a handler is never called from inside `write`, `end`, `pause` or `resume`; a chunk is overwritten
- * after the receiver's call unless it was handed over as owned; a frame that does not fit is kept, not copied.
+ * Handlers are never called from inside `write`, `end`, `pause` or `resume`. A received chunk is
+ * overwritten after the call unless it is `owned`. A write that does not fit is kept, not copied.
  */
 import type { Alarm, VirtualClock } from "./clock.ts";
 import type { Random } from "./random.ts";
@@ -12,9 +13,9 @@ export interface LineOptions {
   /** One way, in milliseconds. */
   readonly latency: number;
   readonly bytesPerSecond: number;
-  /** What both kernels together hold of one direction. */
+  /** The combined size of both kernels' socket buffers for one direction. */
   readonly bufferBytes: number;
-  /** How likely a piece arrives in two. */
+  /** The probability that a read is split at a random point. */
   readonly splitChance: number;
 }
 
@@ -39,8 +40,8 @@ interface Piece {
   readonly at: number;
 }
 
-const READ_MAX = 64 * 1024;
-/** A line carries so much at once, or as much as it can in such a time. */
+const MAX_READ = 64 * 1024;
+/** Data travels in segments of this size, or of `SEGMENT_TIME` ms of bandwidth if that is more. */
 const SEGMENT = 1500;
 const SEGMENT_TIME = 50;
 const FULL_PART = 2 / 3;
@@ -98,7 +99,7 @@ class Pipe {
     const { bufferBytes, bytesPerSecond, latency } = this.line;
     const taken = Math.min(frame.length, bufferBytes - this.#used);
     if (taken <= 0) return 0;
-    // Bytes arrive as the line carries them, not all at the end.
+    // Deliver the data segment by segment, not all at once at the end.
     const step = Math.ceil(Math.max(SEGMENT, (bytesPerSecond * SEGMENT_TIME) / 1000));
     for (let from = 0; from < taken; from += step) {
       const bytes = frame.slice(from, Math.min(taken, from + step));
@@ -119,7 +120,7 @@ class Pipe {
     this.#arm();
   }
 
-  /** Nothing arrives any more, in this direction; whoever writes does not notice. */
+  /** Stops delivery in this direction until `time`, without notifying the writer. */
   stallUntil(time: number): void {
     this.#stalledUntil = Math.max(this.#stalledUntil, time);
     this.clock.cancel(this.#alarm);
@@ -132,7 +133,7 @@ class Pipe {
     if (!paused) this.#arm();
   }
 
-  /** Forgets everything under way; no more callbacks. */
+  /** Discards all data in flight, and stops all callbacks. */
   destroy(): void {
     this.#over = true;
     this.#pieces.length = 0;
@@ -172,15 +173,15 @@ class Pipe {
     this.#arm();
   }
 
-  /** The bytes of one read: what is due, cut somewhere by chance. */
+  /** Returns the bytes of one read: those that have arrived, possibly split at random. */
   #read(): Uint8Array {
     const now = this.clock.now;
     let due = 0;
     for (const piece of this.#pieces) {
-      if (piece.at > now || due >= READ_MAX) break;
+      if (piece.at > now || due >= MAX_READ) break;
       due += piece.bytes.length - piece.from;
     }
-    let length = Math.min(due, READ_MAX);
+    let length = Math.min(due, MAX_READ);
     if (length > 1 && this.random.chance(this.line.splitChance))
       length = this.random.between(1, length);
     const chunk = new Uint8Array(length);
@@ -196,7 +197,10 @@ class Pipe {
     return chunk;
   }
 
-  /** As kernels do, once a good part of the buffer is free: else pieces would get ever smaller. */
+  /**
+   * Takes more of the backlog once a third of the buffer is free, as kernels do to avoid tiny
+   * writes.
+   */
   #refill(): void {
     if (this.#backlogBytes === 0 || this.#used > this.line.bufferBytes * FULL_PART) return;
     while (this.#backlog.length > 0) {
@@ -219,7 +223,7 @@ class Pipe {
 /** One end of a simulated connection. */
 export class SimSocket {
   handler: SocketHandler | null = null;
-  /** Told once when this end is closed, by whomever. */
+  /** Called once when this end closes, for any reason. */
   onBreak: (() => void) | null = null;
   isOpen = true;
   readonly #out: Pipe;
@@ -232,12 +236,12 @@ export class SimSocket {
     incoming.reader = this;
   }
 
-  /** Bytes of ours that have not arrived. */
+  /** The bytes written that the peer has not received yet. */
   get unreadBytes(): number {
     return this.#out.heldBytes;
   }
 
-  /** Bytes of ours that our kernel did not take yet. */
+  /** The bytes written that did not fit in the socket buffer yet. */
   get backlogBytes(): number {
     return this.#out.backlogBytes;
   }
@@ -263,20 +267,20 @@ export class SimSocket {
     this.#in.pause(false);
   }
 
-  /** This end is gone without a word: the machine lost its power. */
+  /** Closes this end without notifying the peer, as in a power loss. */
   vanish(): void {
     if (!this.isOpen) return;
     this.shut();
     this.#in.stallUntil(Number.POSITIVE_INFINITY);
   }
 
-  /** Marks this end closed; what is under way is the caller's care. */
+  /** Marks this end as closed. The caller deals with the data in flight. */
   shut(): void {
     this.isOpen = false;
     this.handler = null;
-    const told = this.onBreak;
+    const notify = this.onBreak;
     this.onBreak = null;
-    told?.();
+    notify?.();
   }
 
   pause(): void {
@@ -303,7 +307,7 @@ export class SimSocket {
   }
 }
 
-/** A connection seen from outside, where its faults are made. */
+/** Both ends of a simulated connection, with methods to inject faults. */
 export class SimConnection {
   readonly a: SimSocket;
   readonly b: SimSocket;
@@ -327,7 +331,7 @@ export class SimConnection {
     return this.a.heldBytes;
   }
 
-  /** Resets the connection: what is under way is lost, both ends hear of it. */
+  /** Resets the connection. Data in flight is lost, and both ends are notified. */
   cut(): void {
     this.#ab.destroy();
     this.#ba.destroy();
@@ -339,7 +343,7 @@ export class SimConnection {
     }
   }
 
-  /** Nothing arrives for a while (or ever: half-open); nothing is lost. */
+  /** Delays all delivery for `duration` without losing data. `Infinity` makes it half-open. */
   stall(duration: number, direction: "both" | "ab" | "ba" = "both"): void {
     const until = this.#clock.now + duration;
     if (direction !== "ba") this.#ab.stallUntil(until);

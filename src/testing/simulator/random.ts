@@ -1,6 +1,6 @@
 /**
- * A seeded generator of random values (mulberry32). The same seed gives the same run on every machine, which
- * is what makes a failing simulation or fuzz run replayable.
+ * A seeded generator of random values (mulberry32). The same seed gives the same run on every
+ * machine, which is what makes a failing simulation or fuzz run replayable.
  */
 export class Random {
   readonly seed: number;
@@ -56,7 +56,7 @@ export class Random {
     return out;
   }
 
-  /** The generator of the n-th part of a run: the same whatever became of the other parts. */
+  /** The generator for part `n` of a run, which does not depend on how the other parts ran. */
   part(n: number): Random {
     return new Random(this.seed ^ Math.imul(n + 1, 0x9e3779b1)).fork();
   }

@@ -1,6 +1,6 @@
 /**
- * A simulated client: speaks the client protocol's bytes over a simulated connection, keeps what each of its
- * subscriptions received, and if told to connects and subscribes again after its connection broke.
+ * A simulated client. It speaks the client protocol over a simulated connection, records what each
+ * subscription receives, and can reconnect and resubscribe.
  */
 import { latin1, type Latin1, latin1ToUtf8, type Link, utf8ToLatin1 } from "../../core/index.ts";
 import type { LineOptions, SimConnection } from "./network.ts";
@@ -10,7 +10,7 @@ export interface ClientInput {
   readonly user?: string;
   readonly echo?: boolean;
   readonly line?: LineOptions;
-  /** Milliseconds until it dials again after a break; null = never. */
+  /** The delay in milliseconds before reconnecting, or null to stay disconnected. */
   readonly reconnect?: number | null;
   readonly headers?: boolean;
   readonly noResponders?: boolean;
@@ -53,7 +53,7 @@ export class SimClient {
   /** The server's end. */
   link: Link | null = null;
   isConnected = false;
-  /** Grows whenever the connection breaks. */
+  /** Incremented whenever the connection breaks. */
   epoch = 0;
   pongs = 0;
   #isClosed = false;
@@ -88,7 +88,7 @@ export class SimClient {
     this.send("PING\r\n");
   }
 
-  /** Raw latin1 text. */
+  /** Sends raw protocol text, one byte per character. */
   send(text: string): void {
     const bytes = new Uint8Array(text.length);
     for (let i = 0; i < text.length; i++) bytes[i] = text.charCodeAt(i);
@@ -162,7 +162,7 @@ export class SimClient {
     this.#buffer = joined.subarray(at);
   }
 
-  /** Applies the unit at `at`; the index behind it, or `at` if it is not whole. */
+  /** Handles the operation at `at`. Returns the offset after it, or `at` if it is incomplete. */
   #unit(bytes: Uint8Array, at: number): number {
     const lf = bytes.indexOf(LF, at);
     if (lf < 0) return at;

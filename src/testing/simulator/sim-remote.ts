@@ -29,20 +29,20 @@ export const LEAF_PORT = 7422;
 export class SimRemote {
   readonly server: SimServer;
   readonly spec: RemoteSpec;
-  /** What its latest link was opened with. */
+  /** The spec that the latest link was opened with. */
   opened: RemoteSpec | null = null;
   user: string;
   pass = "";
   line: LineOptions;
-  /** Nobody can be reached over this remote, while true. */
+  /** While true, all connection attempts fail. */
   isPartitioned = false;
   connection: SimConnection | null = null;
   /** Our end and the hub's end of the link. */
   link: Link | null = null;
   hubLink: Link | null = null;
-  /** The handshake is over on our end, and nothing is known to be lost. */
+  /** True from the end of the local handshake until the connection is known to be broken. */
   isUp = false;
-  /** Grows whenever the path over this remote breaks; what is sent across such a change may be lost. */
+  /** Incremented whenever the link breaks. Messages sent in an earlier epoch may be lost. */
   epoch = 0;
   #loop: DialLoop<DialUrl>;
   readonly #urls: readonly [DialUrl, ...DialUrl[]];
@@ -75,7 +75,7 @@ export class SimRemote {
     return this.#loop.dialler;
   }
 
-  /** What the engine is told for the next link. */
+  /** Creates the spec that the engine gets for the next link. */
   newSpec(): RemoteSpec {
     this.opened = { ...this.spec, tls: this.spec.tls || this.dialler.needsTls };
     return this.opened;
@@ -98,7 +98,7 @@ export class SimRemote {
     this.#loop.start();
   }
 
-  /** No more attempts; a link that is up stays. */
+  /** Stops connection attempts. It does not close an open link. */
   stop(): void {
     this.#loop.end();
     this.#attempt?.cancel();
@@ -107,7 +107,7 @@ export class SimRemote {
     this.link = this.hubLink = null;
   }
 
-  /** Something under way may be lost from here on. */
+  /** Marks the link as broken, so the checks allow messages in flight to be lost. */
   broke(): void {
     this.epoch++;
     this.isUp = false;

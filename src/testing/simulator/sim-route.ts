@@ -1,6 +1,6 @@
 /**
- * One member of a simulated cluster dials another, until all connections between the two stand, and again whenever one
- * has ended. Members do not find each other here, as they do by gossip: `Simulation.cluster` joins every two.
+ * A simulated route. One member dials another until all their connections are up, and redials when
+ * one ends. There is no gossip: `Simulation.cluster` creates a route for every pair.
  */
 import {
   type DialPolicy,
@@ -27,7 +27,7 @@ export class SimRoute {
   readonly from: SimServer;
   readonly to: SimServer;
   line: LineOptions = FAST_LINE;
-  /** Nobody is reached over this route, while true. */
+  /** While true, all connection attempts fail. */
   isPartitioned = false;
   readonly connections = new Map<Link, SimConnection>();
 
@@ -36,7 +36,7 @@ export class SimRoute {
     this.to = to;
   }
 
-  /** Both sides have every connection that they are to have. */
+  /** Whether both sides have all their route connections. */
   get isUp(): boolean {
     return this.#isComplete(this.from, this.to) && this.#isComplete(this.to, this.from);
   }
@@ -72,7 +72,7 @@ export class SimRoute {
     loop.start(delay);
   }
 
-  /** A connection has ended: another takes its place, unless it was one too many. */
+  /** Redials after a connection closed, unless it was closed as a duplicate. */
   closed(link: Link): void {
     if (this.connections.delete(link) && link.route?.redial !== null) this.dial(RETRY_DELAY);
   }

@@ -1,6 +1,6 @@
 /**
- * A simulated server: one engine, its sockets on the simulated network, its remotes. It can crash (its peers see
- * a reset, or nothing at all) and start again with a new engine, as a process would.
+ * A simulated server: one engine, its sockets on the simulated network, its remotes. It can crash
+ * (its peers see a reset, or nothing at all) and start again with a new engine, as a process would.
  */
 import {
   isOpen,
@@ -44,18 +44,18 @@ export class SimServer implements Outlet {
   readonly accounts: readonly AccountSpec[];
   engine: Engine;
   isRunning = true;
-  /** Counts starts, so that what belonged to an earlier life can be told apart. */
+  /** The number of starts, used to ignore callbacks from before a restart. */
   life = 0;
   readonly remotes: SimRemote[] = [];
-  /** To the members of its cluster that it dials. */
+  /** The routes that this server dials. */
   readonly routes: SimRoute[] = [];
-  /** Makes the engine throw; null on a server that has none. */
+  /** The exception injector, or null until `mayThrow` is called. */
   defects: Defects | null = null;
   /** The last lines of the log. */
   readonly lines: LogLine[] = [];
   readonly #wires = new Map<LinkId, SimWire>();
   #opening: SimWire | null = null;
-  /** Virtual time and seeded chance, for the timers and dial loops that real servers use too. */
+  /** Virtual time and seeded randomness, for the timers and dial loops shared with real servers. */
   readonly runtime: Runtime;
   #timer: EngineTimer;
 
@@ -91,9 +91,9 @@ export class SimServer implements Outlet {
     const { canary } = this.sim;
     const outlet = canary?.outlet(this) ?? this;
     const authenticator = canary?.authenticator(this.authenticator) ?? this.authenticator;
-    // Input is taken in turns that end anywhere.
-    let looks = 0;
-    const isTurnOver = (): boolean => ++looks % 3 > 0;
+    // End time slices often, so that input is deferred at arbitrary points.
+    let checks = 0;
+    const isTurnOver = (): boolean => ++checks % 3 > 0;
     const engine = new Engine(options, { ...world, date, isTurnOver }, outlet, authenticator, {
       ready: (link) => this.#remoteOf(link)?.ready(),
       closed: (link) => {
@@ -111,7 +111,7 @@ export class SimServer implements Outlet {
     return engine;
   }
 
-  /** From now on the engine, and those of later lives, can be made to throw. */
+  /** Enables exception injection for this engine and for those after a restart. */
   mayThrow(): Defects {
     if (this.defects === null) {
       this.defects = new Defects(this.sim.random.fork());
@@ -205,12 +205,12 @@ export class SimServer implements Outlet {
     return link;
   }
 
-  /** Looks at the engine's next deadline after it was called. */
+  /** Reschedules the timer for the engine's next deadline. Call it after every engine call. */
   rearm(): void {
     this.#timer.update();
   }
 
-  /** Ends the process. `silent`: the machine is gone, and no peer hears of it. */
+  /** Kills the server. With `silent`, peers get no reset, as in a power loss. */
   crash(silent = false): void {
     if (!this.isRunning) return;
     this.isRunning = false;
@@ -233,7 +233,7 @@ export class SimServer implements Outlet {
     for (const route of this.routes) route.dial();
   }
 
-  /** An orderly end: every link is closed by the engine. */
+  /** Shuts down gracefully, with the engine closing every link. */
   shutdown(): void {
     for (const remote of this.remotes) remote.stop();
     for (const route of this.routes.splice(0)) route.connections.clear();
@@ -242,7 +242,7 @@ export class SimServer implements Outlet {
     this.rearm();
   }
 
-  /** Loads its configuration anew, which has not changed. */
+  /** Simulates a reload of an unchanged configuration. */
   reload(): void {
     const { engine } = this;
     engine.at(this.sim.clock.now, () => {
@@ -304,7 +304,7 @@ export class SimServer implements Outlet {
     this.#wire(id)?.compress(direction, mode);
   }
 
-  /** A link's transport, for the rules. */
+  /** A link's socket, for the invariant checks. */
   socketOf(link: Link): SimSocket | null {
     return this.#wires.get(link.id)?.socket ?? null;
   }

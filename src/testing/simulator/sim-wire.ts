@@ -1,7 +1,7 @@
 /**
- * What is between a link and its simulated socket: TLS and S2, each switched on in the middle of the stream. S2 is the
- * real codec. TLS is a greeting from each side and bytes that make no sense to who does not expect them, so that a byte
- * on the wrong side of a switch-over shows.
+ * The transport between a link and its simulated socket, with TLS and S2 that start mid-stream. S2
+ * is the real codec. TLS is a greeting from each side followed by XOR scrambling, which exposes any
+ * byte sent on the wrong side of the switch.
  */
 import { type CompressionMode, S2Decoder, S2Encoder, S2Workspace } from "../../core/index.ts";
 import type { SimSocket } from "./network.ts";
@@ -15,7 +15,7 @@ export interface WireHost {
   closed(): void;
   drained(queued: number): void;
   tlsEstablished(): void;
-  /** The peer sent what cannot be. */
+  /** Reports invalid TLS or S2 data from the peer. */
   fault(text: string): void;
 }
 
@@ -37,7 +37,7 @@ export class SimWire {
     };
   }
 
-  /** Returns what the socket still holds. */
+  /** Writes a frame, and returns the number of bytes still queued in the socket. */
   write(frame: Uint8Array): number {
     if (this.#encoder === null) return this.#seal(frame);
     const pieces: Uint8Array[] = [];
@@ -77,7 +77,7 @@ export class SimWire {
       );
   }
 
-  /** Takes the peer's greeting; what follows it. */
+  /** Consumes the peer's TLS greeting, and returns the bytes after it. */
   #greet(chunk: Uint8Array): Uint8Array {
     let at = 0;
     while (at < chunk.length && this.#greeted < GREETING.length) {

@@ -1,9 +1,8 @@
 /**
- * A whole NATS system in one process on a virtual clock and one seed: servers, the leaf links between them, and
- * clients. Everything that happens is decided by the seed and by the calls made, so a run is replayed by
- * making it again.
+ * Simulates servers, links and clients in one process on a virtual clock. The seed and the calls
+ * made determine everything, so repeating them replays a run.
  *
- * Faults found while running (an "Internal error", a malformed frame) are kept and thrown by `check`.
+ * Failures found while running (an "Internal error", a malformed frame) are thrown by `check`.
  */
 import type { AccountSpec } from "../../core/index.ts";
 import { Canary, type CanaryName } from "../checks/canaries.ts";
@@ -24,21 +23,21 @@ import { SimServer } from "./sim-server.ts";
 
 export interface SimulationInput {
   readonly seed?: number;
-  /** Every line of every server's log, for a failing run. */
+  /** Receives every server's log lines, for debugging a failing run. */
   readonly log?: (line: string) => void;
-  /** A fault on purpose, which a rule must find. */
+  /** A deliberate fault that the checks must detect. */
   readonly canary?: CanaryName | undefined;
 }
 
 export interface ServerInput extends EngineOptionsInput {
   /** Clients and leaf nodes by user name; by default everyone without a name is in `$G`. */
   readonly users?: Readonly<Record<string, TestUser>>;
-  /** What accounts share, defined anew at each start. */
+  /** The accounts with their exports, imports and mappings. */
   readonly accounts?: readonly AccountSpec[];
 }
 
-/** A run with so many faults is given up. */
-const FAULTS_MAX = 50;
+/** A run stops after this many failures. */
+const MAX_FAULTS = 50;
 
 export class Simulation {
   readonly seed: number;
@@ -50,7 +49,7 @@ export class Simulation {
   readonly clients: SimClient[] = [];
   readonly log: ((line: string) => void) | null;
   readonly canary: Canary | null;
-  /** Told of every message that reaches a client. */
+  /** Called for every message that reaches a client. */
   onDelivery: ((sub: SimSubscription, message: Received) => void) | null = null;
   readonly #faults: string[] = [];
   #port = 20_000;
@@ -70,7 +69,7 @@ export class Simulation {
     return server;
   }
 
-  /** Members of one cluster, every two with a route; `settle` waits until all are there. */
+  /** Creates a cluster with a route between every two members. `settle` waits until it is up. */
   cluster(names: readonly string[], input: ServerInput = {}): SimServer[] {
     const route = routeOptions({ poolSize: 3 });
     const members = names.map((name) => this.server(name, { clusterName: "C", route, ...input }));
@@ -107,7 +106,7 @@ export class Simulation {
     return this.#port++;
   }
 
-  /** Sets the clocks of all machines forward (or, negative, back), as the network does after a start. */
+  /** Moves all wall clocks forward or back by `by` ms, as time synchronization does after boot. */
   setClock(by: number): void {
     this.clock.ahead += by;
     for (const server of this.servers.values()) {
@@ -120,10 +119,10 @@ export class Simulation {
   /** Lets `duration` milliseconds of virtual time pass. */
   run(duration: number): void {
     this.clock.run(duration);
-    if (this.#faults.length >= FAULTS_MAX) this.check();
+    if (this.#faults.length >= MAX_FAULTS) this.check();
   }
 
-  /** Runs until every remote and every route is up, at most `limit` milliseconds, and then a little longer. */
+  /** Runs until all remotes and routes are up, for at most `limit` ms, and then 500 ms more. */
   settle(limit = 60_000): void {
     const end = this.clock.now + limit;
     const links = [...this.remotes, ...this.routes];
@@ -136,41 +135,41 @@ export class Simulation {
     this.run(500);
   }
 
-  /** A fault of the system under test; `check` throws them. */
+  /** Records a failure of the system under test, which `check` throws. */
   fault(text: string): void {
-    if (this.#faults.length < FAULTS_MAX)
+    if (this.#faults.length < MAX_FAULTS)
       this.#faults.push(`${this.clock.now.toFixed(1)}: ${text}`);
-    if (this.#faults.length >= FAULTS_MAX) this.clock.stop();
+    if (this.#faults.length >= MAX_FAULTS) this.clock.stop();
   }
 
   delivered(sub: SimSubscription, message: Received): void {
     this.onDelivery?.(sub, message);
   }
 
-  /** Throws if a fault was seen, with the seed that shows it again. */
+  /** Throws if any failure was recorded. The error names the seed that reproduces it. */
   check(): void {
     const faults = this.#faults;
     if (faults.length === 0) return;
     throw new SimulationError(this.seed, faults);
   }
 
-  /** No receiver's backlog is larger than it may be. Call at any time. */
+  /** Checks that every receiver's backlog is within its limit. It can be called at any time. */
   checkMemory(payload?: number): void {
     for (const fault of checkMemory(this, payload)) this.fault(fault);
   }
 
-  /** Interest is the same on both ends of every link, and what a fresh link would be told. Call when quiet. */
+  /** Checks that both ends of every link agree on the correct interest. The system must be idle. */
   checkConverged(): void {
     for (const fault of checkConvergence(this)) this.fault(fault);
     this.check();
   }
 
-  /** The same, if nothing happens to be under way. */
+  /** Checks convergence if the system happens to be idle. */
   checkIfQuiet(): void {
     if (isQuiet(this)) for (const fault of checkConvergence(this)) this.fault(fault);
   }
 
-  /** Closes all clients and then all links, and checks after each that what they held is given back. */
+  /** Closes all clients and then all links, and checks for leaks after each stage. */
   checkTeardown(): void {
     for (const client of this.clients) client.close();
     this.run(2000);
@@ -184,7 +183,7 @@ export class Simulation {
   }
 }
 
-/** A run that broke a rule; its message names the seed. */
+/** The error of a failed simulation. Its message names the seed. */
 export class SimulationError extends Error {
   readonly seed: number;
   readonly faults: readonly string[];

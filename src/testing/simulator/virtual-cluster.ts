@@ -1,6 +1,6 @@
 /**
- * Public: a cluster with leaf nodes on virtual time. An hour of outages takes a moment, and a seed gives the same run each
- * time. A small face of the simulator that Frond's own tests use.
+ * The public interface to the simulator: a cluster with leaf nodes on virtual time. An hour of
+ * outages runs in moments, and the same seed always gives the same run.
  */
 import { latin1ToUtf8, type Latin1, utf8ToLatin1 } from "../../core/index.ts";
 import type { SimClient, SimSubscription } from "./sim-client.ts";
@@ -8,34 +8,36 @@ import type { SimServer } from "./sim-server.ts";
 import { Simulation } from "./simulation.ts";
 
 export interface VirtualClusterOptions {
-  /** Members of the cluster: 3. */
+  /** The number of cluster members. Default: 3. */
   readonly size?: number;
-  /** Leaf nodes, each with the members as its hubs: none. */
+  /** The number of leaf nodes, each of which can connect to any member. Default: 0. */
   readonly leaves?: number;
-  /** Chance, in everything that is left to it: which member of a queue group, how long until the next attempt. */
+  /** The seed for all random choices, such as queue group members and reconnect delays. */
   readonly seed?: number;
 }
 
 export interface VirtualCluster {
   readonly members: readonly VirtualServer[];
   readonly leaves: readonly VirtualServer[];
-  /** Lets this many milliseconds pass. Nothing happens but in here: no message moves, and no handler is called. */
+  /** Advances virtual time. Messages move and handlers run only during this call. */
   readonly run: (milliseconds: number) => void;
 }
 
 export interface VirtualServer {
   readonly name: string;
-  /** A client that comes back to this server when the connection breaks, with its subscriptions. */
+  /** Connects a client, which reconnects to this server and resubscribes after a disconnect. */
   connect(): VirtualClient;
-  /** Ends it as a crash does. Its leaf nodes go to other members. */
+  /** Crashes the server. Its leaf nodes fail over to other members. */
   kill(): void;
-  /** Starts it again. */
+  /** Restarts a killed server. */
   restart(): void;
 }
 
 export interface VirtualClient {
   publish(subject: string, text?: string, reply?: string): void;
-  /** `queue`: the name of a group, of which one subscriber gets a message. */
+  /**
+   * Subscribes to a subject. `queue` names a queue group, in which one member gets each message.
+   */
   subscribe(subject: string, handler: (message: VirtualMessage) => void, queue?: string): void;
   close(): void;
 }
@@ -43,7 +45,7 @@ export interface VirtualClient {
 export interface VirtualMessage {
   readonly subject: string;
   readonly text: string;
-  /** Where an answer is to go, or "". */
+  /** The reply subject, or "". */
   readonly reply: string;
 }
 
@@ -52,7 +54,7 @@ type Handlers = Map<SimSubscription, (message: VirtualMessage) => void>;
 /** How long a client or a leaf node waits before it dials again. */
 const RECONNECT = 1000;
 
-/** `const { members, leaves, run } = virtualCluster({ leaves: 2 })`: all of it is connected. */
+/** Creates a connected system: `const { members, leaves, run } = virtualCluster({ leaves: 2 })`. */
 export function virtualCluster(options: VirtualClusterOptions = {}): VirtualCluster {
   const { size = 3, leaves = 0, seed = 1 } = options;
   const sim = new Simulation({ seed });

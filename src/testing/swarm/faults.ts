@@ -1,4 +1,4 @@
-/** What goes wrong, or is changed, while a random system works. Each says what it did. */
+/** The faults and changes that a random run injects. Each returns a description for the history. */
 import type { Random } from "../simulator/random.ts";
 import type { SimRemote } from "../simulator/sim-remote.ts";
 import type { Simulation } from "../simulator/simulation.ts";
@@ -47,7 +47,7 @@ export const FAULTS = {
     return `reloads ${server.name}`;
   },
   rotation: (sim, random) => {
-    // Others have clients, too.
+    // Rotate only the leaf users, because clients share the other users.
     const own = sim.remotes.filter((remote) => remote.user.startsWith("leaf"));
     const { hub, user } = random.pick(own);
     const known = hub.authenticator.users.get(user);
@@ -82,7 +82,7 @@ function crash(sim: Simulation, random: Random, isSilent: boolean): string {
   const duration = random.below(3000);
   if (!server.isRunning) return `finds ${server.name} down`;
   server.crash(isSilent);
-  // Clients have no pings of their own: they hear of it some other way.
+  // Simulated clients send no pings, so cut their connections to make them notice.
   if (isSilent)
     for (const client of sim.clients) if (client.server === server) client.connection?.cut();
   sim.clock.after(duration, () => server.restart());

@@ -1,17 +1,17 @@
 /**
- * Makes a failing run short enough to read: leaves out features, faults, servers and steps as long as it fails in the
+ * Shrinks a failing run by removing features, faults, servers and steps while it still fails in the
  * same way.
  */
 import { SimulationError } from "../simulator/simulation.ts";
 import type { SwarmInput, SwarmOutcome } from "./swarm.ts";
 
-/** Runs that are made in search of a shorter one. */
+/** The maximum number of replays spent on shrinking. */
 const MAX_RUNS = 150;
 const MAX_LINES = 40;
 
 type Play = (input: SwarmInput) => SwarmOutcome;
 
-/** The error of the shortest run that was found, with its history and how to see it again. */
+/** Returns the error of the shortest failing run found, with its history and replay command. */
 export function shrink(failed: SwarmOutcome, play: Play): SimulationError {
   return new Shrinker(failed, play).run();
 }
@@ -49,7 +49,7 @@ class Shrinker {
     return true;
   }
 
-  /** Leaves out runs of steps: halves first, single ones last. */
+  /** Tries removing ranges of steps, halving the range size down to single steps. */
   #cutSteps(): void {
     for (let size = this.#best.steps.length; size >= 1; size = Math.floor(size / 2)) {
       for (let at = 0; at < this.#best.steps.length;) {

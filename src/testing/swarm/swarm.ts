@@ -1,10 +1,9 @@
 /**
- * Random runs: a system, clients that come, go, subscribe and publish, and faults, all drawn from one seed. A run has
- * three parts: unrest (faults and traffic at once), a quiet part in which every delivery is known exactly, and the end,
- * after which nothing may be left.
+ * Randomized simulation: one seed generates a system, client activity and faults. A run has three
+ * phases: faults with traffic, a quiet phase that checks every delivery exactly, and a teardown
+ * that checks for leaks.
  *
- * Each step is drawn from a generator of its own. So a run that fails can be played again without most of its steps, and
- * is, until what is left is short enough to read.
+ * Each step has its own random generator, so a failing run can be shrunk by omitting steps.
  */
 import type { CanaryName } from "../checks/canaries.ts";
 import { Ledger } from "../checks/ledger.ts";
@@ -21,15 +20,15 @@ type SwarmPart = Feature | FaultKind;
 export interface SwarmInput {
   readonly seed: number;
   readonly shape?: Shape;
-  /** How many servers, instead of the number that is drawn. */
+  /** Overrides the randomly chosen number of servers. */
   readonly servers?: number;
-  /** Virtual milliseconds of unrest. */
+  /** The length of the fault phase, in virtual milliseconds. */
   readonly unrest?: number;
-  /** Whether the core throws at random places, too; drawn by default. */
+  /** Whether to inject exceptions into the core. By default the seed decides. */
   readonly defects?: boolean;
   readonly canary?: CanaryName;
   readonly without?: readonly SwarmPart[];
-  /** The steps that are taken; all by default. */
+  /** The numbers of the steps to run. Default: all. */
   readonly steps?: readonly number[];
   readonly log?: (line: string) => void;
 }
@@ -43,7 +42,7 @@ export interface SwarmReport {
   readonly faults: Readonly<Record<string, number>>;
 }
 
-/** A run to its end, good or bad. */
+/** The result of a run, whether it passed or failed. */
 export interface SwarmOutcome {
   readonly input: SwarmInput;
   readonly report: SwarmReport;
@@ -54,7 +53,7 @@ export interface SwarmOutcome {
   readonly history: readonly string[];
 }
 
-/** Throws for a run that broke a rule, with the shortest history that still does. */
+/** Runs one seed. If it fails, throws an error with the shortest history that still fails. */
 export function runSwarm(input: SwarmInput): SwarmReport {
   const outcome = playSwarm(input);
   if (outcome.error === null) return outcome.report;
@@ -68,7 +67,7 @@ export function playSwarm(input: SwarmInput): SwarmOutcome {
 /** The numbers of steps in the quiet part begin here. */
 const QUIET = 100_000;
 const QUIET_STEPS = 60;
-/** Half of what passes between two steps at most. */
+/** The mean time between two steps, in milliseconds. */
 const STEP = 30;
 
 class Swarm {
@@ -96,7 +95,7 @@ class Swarm {
     this.#kinds = chosen(kinds, (kind) => (kind === "defect" ? Number(throws) : 0.5));
     const features = new Set(chosen(Object.keys(FEATURES) as Feature[], (one) => FEATURES[one]));
     if (throws) {
-      // What a link had been told of before it ended is not known then.
+      // An exception can close a link with unknown interest, which these features' checks need.
       features.delete("sharing");
       features.delete("requests");
     }
@@ -136,15 +135,15 @@ class Swarm {
     const sim = this.#sim;
     this.#unrest(this.#input.unrest ?? 20_000);
     this.#heal();
-    this.#ledger.settleAccounts();
+    this.#ledger.checkDeliveries();
     sim.checkConverged();
     this.#quiet();
-    this.#ledger.settleAccounts();
+    this.#ledger.checkDeliveries();
     sim.checkConverged();
     sim.checkTeardown();
   }
 
-  /** Notes a step that is taken; false for one that is left out. */
+  /** Records that a step runs. Returns false if this replay omits it. */
   #takes(step: number): boolean {
     if (this.#kept?.has(step) === false) return false;
     this.#steps.push(step);
@@ -174,7 +173,7 @@ class Swarm {
     }
   }
 
-  /** One thing that a client does. */
+  /** Performs one random client action. */
   #act(random: Random): void {
     if (random.chance(0.1)) this.#share(random);
     const client = random.pick(this.#sim.clients);
@@ -208,7 +207,7 @@ class Swarm {
     if (features.has("requests") && random.chance(0.2)) {
       reply = `_INBOX.${this.#inboxes++}`;
       const old = [...client.subs.values()].find((sub) => sub.subject.startsWith("_INBOX"));
-      // On a quiet system nothing may end while its messages are counted.
+      // In the quiet phase, keep subscriptions so that their deliveries can be checked exactly.
       if (old !== undefined && !exact) client.unsubscribe(old);
       client.subscribe(reply);
     }
@@ -216,7 +215,7 @@ class Swarm {
     this.#ledger.publish(client, subject, { size, exact, reply, sentAs });
   }
 
-  /** A service answers; what it may not send besides must reach nobody. */
+  /** Makes a service respond, and sometimes publish forbidden messages that must reach nobody. */
   #answer(to: SimClient, reply: string, exact: boolean): void {
     if (!isService(to)) return;
     this.#ledger.publish(to, reply, { exact });
@@ -225,7 +224,7 @@ class Swarm {
     this.#ledger.publish(to, "a", { isForbidden: true });
   }
 
-  /** The last fault is over: every link comes back, every stale one is noticed. */
+  /** Ends the faults, and waits until stale links are detected and all links are up again. */
   #heal(): void {
     for (const server of this.#sim.servers.values()) server.defects?.disarm();
     this.#sim.run(90_000);

@@ -1,4 +1,4 @@
-/** Draws a system for a random run: servers and the links between them, accounts, users, rules, lines, clients. */
+/** Generates the system for a random run: servers, links, accounts, users, rules and clients. */
 import type { AccountSpec, LeafOptions, Permissions, SubjectRules } from "../../core/index.ts";
 import { Crossings, CROSSING_USERS, drawSharing } from "../checks/shared-accounts.ts";
 import type { TestUser } from "../fixtures.ts";
@@ -9,17 +9,17 @@ import type { RemoteInput } from "../simulator/sim-remote.ts";
 import type { SimServer } from "../simulator/sim-server.ts";
 import type { Simulation } from "../simulator/simulation.ts";
 
-/** What a run may use, and how likely it does: without some features the others get further. */
+/** Each feature with its probability. Runs without some features test the others more deeply. */
 export const FEATURES = {
   queues: 0.7,
   permissions: 0.4,
   accounts: 0.4,
-  /** Accounts that share with each other, with links of their own. */
+  /** Accounts that import from each other and have their own leaf links. */
   sharing: 0.5,
   /** Requests, and services that may only answer (`allow_responses`). */
   requests: 0.5,
   mappings: 0.4,
-  /** What is done with links that are full. */
+  /** Random `pending_policy` and buffer limits for leaf links. */
   policies: 0.4,
   tls: 0.3,
   compression: 0.4,
@@ -55,7 +55,7 @@ const MAPPED: AccountSpec = {
 };
 
 const EVERYTHING: SubjectRules = { allow: null, deny: [] };
-/** Sends nothing but one answer to each request. */
+/** A user that may only send one response to each request. */
 const SERVICE: TestUser = {
   account: "$G",
   permissions: {
@@ -71,11 +71,11 @@ export function isService(client: SimClient): boolean {
 
 export class System {
   readonly features: ReadonlySet<Feature>;
-  /** Null where nothing is shared. */
+  /** The shared accounts, or null if the run does not use that feature. */
   readonly crossings: Crossings | null;
   readonly #sim: Simulation;
 
-  /** Each server's part is drawn from a generator of its own: with fewer of them the others stay as they were. */
+  /** Each server has its own generator, so removing servers leaves the others unchanged. */
   constructor(
     sim: Simulation,
     random: Random,
@@ -161,7 +161,7 @@ export class System {
     const usesPermissions = this.features.has("permissions");
     const denies = usesPermissions && random.chance(0.4);
     return {
-      // What permissions mean on a link whose roles are swapped is tested on its own.
+      // Permissions on links with swapped roles have their own tests.
       hub: !usesPermissions && random.chance(0.15),
       line: drawLine(random),
       denyImports: denies && random.chance(0.5) ? [random.pick(DENIES)] : [],
@@ -205,7 +205,7 @@ function drawLine(random: Random): LineOptions {
   return {
     latency,
     bytesPerSecond: random.pick([Infinity, 10_000_000, 200_000]),
-    // A small buffer on a long line moves next to nothing.
+    // A small buffer with high latency would have almost no throughput.
     bufferBytes: random.pick(latency > 1 ? [32_768, 262_144] : [512, 4096, 262_144]),
     splitChance: random.pick([0, 0.3, 0.9]),
   };

@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { utf8ToLatin1 } from "../../../src/core/bytes/ascii.ts";
 import { PermissionsOfUsers, SubjectFilter } from "../../../src/core/model/link/permissions.ts";
 import { isTextSubset, textsCollide } from "../../../src/core/subject/subject.ts";
-import { looksOf, Random } from "../../../src/testing/index.ts";
+import { countWork, Random } from "../../../src/testing/index.ts";
 
 test("interest is announced if an allow entry shares a subject with it, and no deny entry covers it", () => {
   const random = new Random(1);
@@ -28,7 +28,7 @@ test("entries that have nothing to do with it are not looked at", () => {
   const filter = new SubjectFilter({ allow: list, deny: list });
   const ask = (): boolean => filter.allowsAnnouncement(utf8ToLatin1("_INBOX.mine.*"));
   assert.equal(ask(), false);
-  assert.ok(looksOf(ask) < 100);
+  assert.ok(countWork(ask) < 100);
 });
 
 test("only equal permissions share their filters", () => {

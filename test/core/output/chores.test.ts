@@ -9,7 +9,7 @@ import {
   type Link,
   type Task,
 } from "../../../src/core/index.ts";
-import { looksOf } from "../../../src/testing/index.ts";
+import { countWork } from "../../../src/testing/index.ts";
 import { type Member, Mesh } from "../links/route/mesh.ts";
 import { Rig } from "../rig.ts";
 import { slowTest } from "../../support/slow.ts";
@@ -40,7 +40,7 @@ class Crowd {
       const call = engine[name].bind(engine) as (...args: unknown[]) => unknown;
       const counted = (...args: unknown[]): unknown => {
         let made: unknown;
-        const looks = looksOf(() => (made = call(...args)));
+        const looks = countWork(() => (made = call(...args)));
         this.#most = Math.max(this.#most, looks);
         return made;
       };

@@ -15,7 +15,7 @@ import { type RequesterId, Requesters } from "../../../src/core/model/requests/r
 import { awaitedOf } from "../../../src/core/sharing/responses.ts";
 import { PLACE, Rig } from "../rig.ts";
 import { Random } from "../../../src/testing/simulator/random.ts";
-import { looksOf } from "../../../src/testing/index.ts";
+import { countWork } from "../../../src/testing/index.ts";
 import { slowTest } from "../../support/slow.ts";
 
 /** Links of one user. */
@@ -255,7 +255,7 @@ slowTest(
   "a reply that many requests share is given up once, however often its listener goes",
   () => {
     const { rig, link } = unanswered(() => "PUB ask box 0\r\n\r\n");
-    const looks = looksOf(() => {
+    const looks = countWork(() => {
       rig.send(link, "SUB box 1\r\nUNSUB 1\r\n".repeat(100));
       rig.takeTurns();
     });

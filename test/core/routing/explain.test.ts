@@ -4,7 +4,7 @@ import { explain, finish, utf8ToLatin1, type Verdict } from "../../../src/core/i
 import {
   linkPair,
   Simulation,
-  stepsOf,
+  measureSteps,
   type LinkPair,
   type SimServer,
 } from "../../../src/testing/index.ts";
@@ -193,8 +193,8 @@ test("thousands of queue groups are explained in short steps, and a few of them 
     Array.from({ length: 4000 }, (_, i) => line.replaceAll("#", String(i))).join("");
   rig.send(leaf, `CONNECT {}\r\n${lines("LS+ a q# 1\r\n")}`);
   rig.client(lines("SUB a q# #\r\n"));
-  const { made, most } = stepsOf(explain(rig.engine.global, utf8ToLatin1("a")));
-  assert.ok(most < 2000, `${most} things in one step`);
+  const { made, maxWork } = measureSteps(explain(rig.engine.global, utf8ToLatin1("a")));
+  assert.ok(maxWork < 2000, `${maxWork} things in one step`);
   assert.match(
     made[0]?.out.reasons[0]?.text ?? "",
     /^only queue group "q0", .*"q7" and 3992 more is/,

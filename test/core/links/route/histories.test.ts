@@ -12,7 +12,7 @@
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
 import type { Link } from "../../../../src/core/index.ts";
-import { knownOf, toldToMembers } from "../../../../src/testing/checks/invariants.ts";
+import { interestKnownOf, announcedToMembers } from "../../../../src/testing/checks/invariants.ts";
 import { Random } from "../../../../src/testing/simulator/random.ts";
 import { type Member, Mesh } from "./mesh.ts";
 
@@ -187,11 +187,11 @@ class History {
 
   #checkInterest(): void {
     const engines = this.#mesh.members.map(({ engine }) => engine);
-    for (const teller of engines) {
-      for (const hearer of engines) {
-        if (hearer === teller) continue;
-        ok(hearer.cluster.members.get(teller.options.serverId) !== undefined, "the mesh is whole");
-        deepEqual(knownOf(teller, hearer), toldToMembers(teller));
+    for (const sender of engines) {
+      for (const receiver of engines) {
+        if (receiver === sender) continue;
+        ok(receiver.cluster.members.get(sender.options.serverId) !== undefined, "the mesh is whole");
+        deepEqual(interestKnownOf(sender, receiver), announcedToMembers(sender));
       }
     }
   }
