@@ -1,10 +1,11 @@
-/** Sums over links, open and closed. */
+/** Sums traffic and subscriptions over open and closed links. */
 import {
   type Account,
   each,
   type Engine,
   gather,
   KIND_CLIENT,
+  KIND_LEAF,
   type KindCounts,
   type Link,
   type Task,
@@ -43,7 +44,11 @@ export function* accountTraffic(
 /** Leaf links that are past their handshake, of one account or, with "", of all. */
 export function leafLinks(engine: Engine, account = ""): Task<Link[]> {
   return gather(engine.links, (link) =>
-    link.isRegistered && (account === "" || link.account.name === account) ? link : undefined,
+    link.kind === KIND_LEAF &&
+    link.isRegistered &&
+    (account === "" || link.account.name === account)
+      ? link
+      : undefined,
   );
 }
 

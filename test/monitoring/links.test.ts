@@ -2,6 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { finish } from "../../src/core/index.ts";
 import { serviceData } from "../../src/monitoring/index.ts";
+import { leafLinks } from "../../src/monitoring/traffic.ts";
+import { Simulation } from "../../src/testing/index.ts";
 import { asReply, Fixture, list, member, remote, START } from "./fixtures.ts";
 
 test("leafz shows the links that are up, by account, their interest on request", () => {
@@ -153,4 +155,17 @@ test("healthz fails for every remote that is not connected where that is asked f
   const state = { ...f.state, remotes: f.remotes };
   const service = finish(serviceData(state, "HEALTHZ", { "leaf-remotes-connected": true }));
   assert.deepEqual(asReply(service)["status_code"], 503);
+});
+
+test("routes do not count as leaf links", () => {
+  const sim = new Simulation();
+  const [hub] = sim.cluster(["one", "two"]);
+  assert.ok(hub !== undefined);
+  sim.remote(sim.server("edge"), hub);
+  sim.settle();
+  sim.check();
+  assert.deepEqual(
+    finish(leafLinks(hub.engine)).map(({ name }) => name),
+    ["edge"],
+  );
 });

@@ -281,9 +281,7 @@ function notes(state: MonitorState, name: string, links: readonly ExplainedLink[
   const found: string[] = [];
   const account = state.engine.accounts.get(name);
   if (account !== undefined && account.mappings !== null) {
-    found.push(
-      "the account has mappings or service imports, which may rewrite the subject first",
-    );
+    found.push("the account has mappings or service imports, which may rewrite the subject first");
   }
   if (links.some((link) => link.remoteId === null)) {
     found.push(

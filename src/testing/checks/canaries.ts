@@ -74,7 +74,8 @@ export class Canary {
         held.delete(id);
         return server.write(id, late);
       }
-      const isUnsubscribe = kind === KIND_LEAF && frame[0] === L && frame[1] === S && frame[2] === MINUS;
+      const isUnsubscribe =
+        kind === KIND_LEAF && frame[0] === L && frame[1] === S && frame[2] === MINUS;
       if (isUnsubscribe && this.#strikes("stale interest"))
         return server.write(id, frame.subarray(frame.indexOf(LF) + 1));
       return server.write(id, frame);

@@ -159,7 +159,12 @@ export function checkConvergence(sim: Simulation): string[] {
 function checkMembers(sender: SimServer, receiver: SimServer, faults: string[]): void {
   if (!sender.isRunning || !receiver.isRunning) return;
   const where = `${receiver.name} of ${sender.name}`;
-  compareMaps(where, interestKnownOf(sender.engine, receiver.engine), announcedToMembers(sender.engine), faults);
+  compareMaps(
+    where,
+    interestKnownOf(sender.engine, receiver.engine),
+    announcedToMembers(sender.engine),
+    faults,
+  );
 }
 
 /** The interest that an engine announced to its cluster, by account, origin, subject and queue. */
@@ -322,7 +327,9 @@ function checkAccount(
   const rules = new Set([...account.leaves].map(({ login }) => login.charge?.rules));
   for (const one of rules) expectedBytes += one?.bytes ?? 0;
   if (account.subscriptionBytes !== expectedBytes)
-    faults.push(`${where}: ${account.subscriptionBytes - expectedBytes} bytes of subscriptions are left`);
+    faults.push(
+      `${where}: ${account.subscriptionBytes - expectedBytes} bytes of subscriptions are left`,
+    );
   for (const sub of left) faults.push(`${where}: a subscription to "${sub.subject}" is left`);
   for (const entry of account.interest.entries()) {
     if (standing.has(entry.subject)) continue;

@@ -42,7 +42,10 @@ export function countWork(run: () => void): number {
 }
 
 /** Runs a task to its end. `maxWork` is the largest number of elements that one step visited. */
-export function measureSteps<T>(task: Generator<void, T, void>): { readonly made: T; maxWork: number } {
+export function measureSteps<T>(task: Generator<void, T, void>): {
+  readonly made: T;
+  maxWork: number;
+} {
   let maxWork = 0;
   for (;;) {
     let step: IteratorResult<void, T> | null = null;

@@ -44,7 +44,9 @@ export function testCluster(
       const cluster = { name: "test", port: -1, ...options.cluster, routes: servers.slice(0, 1) };
       servers.push(await started(cleanups, { serverName: `n${at}`, ...options, cluster }));
     }
-    await Promise.all(servers.map((server) => server.ready({ members: size, timeout: READY_TIMEOUT })));
+    await Promise.all(
+      servers.map((server) => server.ready({ members: size, timeout: READY_TIMEOUT })),
+    );
     return servers;
   });
 }

@@ -190,7 +190,10 @@ class History {
     for (const sender of engines) {
       for (const receiver of engines) {
         if (receiver === sender) continue;
-        ok(receiver.cluster.members.get(sender.options.serverId) !== undefined, "the mesh is whole");
+        ok(
+          receiver.cluster.members.get(sender.options.serverId) !== undefined,
+          "the mesh is whole",
+        );
         deepEqual(interestKnownOf(sender, receiver), announcedToMembers(sender));
       }
     }
