@@ -1,7 +1,7 @@
 /**
  * The kinds of link, one row each, with the rules that the core applies without knowing the
  * protocol. A kind also needs its `LinkProtocol` in `links/protocols.ts` and, if its peer is a
- * server, its `Forwarder` in `routing/forward/forward.ts`. The compiler checks all three tables.
+ * server, its `Forwarder` in `routing/forward/forward.ts`. The compiler asks for both.
  */
 import type { Millis } from "../../contract/contract.ts";
 import type { EngineOptions, WriteTimeout } from "../../contract/options.ts";

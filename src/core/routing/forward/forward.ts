@@ -16,10 +16,14 @@ import { hasLongLine, USUAL_LINE } from "./server-frame.ts";
 import { canShareLeafFrame, TO_LEAF, writeLmsg } from "./to-leaf.ts";
 import { TO_ROUTE } from "./to-route.ts";
 
-const FORWARDERS: Readonly<Record<ServerKind, Forwarder>> = { leaf: TO_LEAF, route: TO_ROUTE };
-
+/** A switch, because a lookup by name is slower once a message goes to links of two kinds. */
 function forwarderOf({ kind }: Link): Forwarder {
-  return FORWARDERS[kind.name as ServerKind];
+  switch (kind.name as ServerKind) {
+    case "leaf":
+      return TO_LEAF;
+    case "route":
+      return TO_ROUTE;
+  }
 }
 
 /** Sends `m` to each server with plain interest. Returns how many got it. */
