@@ -66,3 +66,12 @@ test("plain text on a TLS route port is logged as an error", async (t) => {
   dialPlain(t, one.server.inner.listeners.port("routes")).send("CONNECT {}\r\n");
   await logged(one.log, /^error .*TLS route handshake error/);
 });
+
+test("monitoring does not count routes as leaf links", async (t) => {
+  const one = await member(t, "one", [], { http: "127.0.0.1:-1" });
+  await isMesh(one, await member(t, "two", [one]));
+  for (const path of ["leafz", "varz"]) {
+    const answer = await fetch(`${one.server.monitoringUrl}/${path}`);
+    assert.equal(((await answer.json()) as { leafnodes: number }).leafnodes, 0);
+  }
+});
