@@ -46,6 +46,8 @@ export interface Bus {
   publish(message: Outbound): void;
   /** Whether any subscription, import or leaf link would receive a message on this subject. */
   hasInterest(subject: Latin1): boolean;
+  /** As `hasInterest`, but wildcard subscriptions do not count. */
+  hasExactInterest(subject: Latin1): boolean;
   /** Whether the account has a leaf link in either role. */
   hasLeafLinks(): boolean;
   /** Makes a reusable destination for deliveries. It holds no resources until it is watched. */

@@ -102,6 +102,10 @@ export class MemoryBus implements Bus {
     return this.isLeafLinked;
   }
 
+  hasExactInterest(subject: Latin1): boolean {
+    return this.#matches(subject).some((sub) => sub.subject === subject);
+  }
+
   target(subject: Latin1, queue = ""): Target {
     const hasInterest = (): boolean => this.#matches(subject).some((sub) => sub.queue === queue);
     return {

@@ -74,7 +74,7 @@ class Snapshot implements Closable {
   readonly #turn: Timer;
   readonly #timeout: Timer;
   readonly #acks: Closable;
-  #interest: Closable | null = null;
+  #hasStarted = false;
   /** The reply subjects of the chunks that are not acknowledged yet. */
   readonly #unacknowledged = new Set<string>();
   #chunks = 0;
@@ -104,18 +104,11 @@ class Snapshot implements Closable {
     this.#advise("create", { state: this.state });
 
     this.#turn = host.timer(() => this.#step());
-    this.#timeout = host.timer(() => {
-      this.#fail(this.#interest === null ? "408 No Flow Response" : "408 No Interest");
-    });
+    this.#timeout = host.timer(() => this.#fail("408 No Flow Response"));
     this.#acks = bus.subscribe(`${this.#ackPrefix}.*.*` as Latin1, (ack) => {
       if (this.#unacknowledged.delete(subjectOf(ack))) this.#resume();
     });
-    const target = bus.target(this.#subject);
-    if (target.hasInterest()) this.#resume();
-    else {
-      this.#interest = target.watchInterest(() => this.#resume());
-      this.#timeout.set(INTEREST_TIMEOUT);
-    }
+    this.#resume();
   }
 
   close(): void {
@@ -123,19 +116,22 @@ class Snapshot implements Closable {
     this.#turn.clear();
     this.#timeout.clear();
     this.#acks.close();
-    this.#interest?.close();
   }
 
   #resume(): void {
-    this.#interest?.close();
-    this.#interest = null;
     this.#timeout.clear();
     if (!this.#turn.isSet) this.#turn.set(0);
   }
 
   #step(): void {
-    const { bus, isStopped } = this.#stream;
+    const { bus, host, isStopped } = this.#stream;
     if (isStopped) return this.#fail("500 stream closed");
+    // The nats tool subscribes only after the response, and until then its wildcard subscription
+    // for responses would swallow the first chunks.
+    const waited = host.now() - this.#began;
+    this.#hasStarted ||= waited >= INTEREST_TIMEOUT || bus.hasExactInterest(this.#subject);
+    if (!this.#hasStarted)
+      return this.#turn.set(Math.min(1 + waited / 4, INTEREST_TIMEOUT - waited));
     if (!bus.hasInterest(this.#subject)) return this.#fail("408 No Interest");
     if (!this.#isRead && this.#compressed.length < this.#chunkSize && !this.#readBlock()) {
       return this.#fail(`500 cannot read message ${this.#nextSeq}`);

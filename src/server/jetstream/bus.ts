@@ -83,6 +83,13 @@ export class AccountBus implements Bus {
     return this.account.sublist.buckets(subject).length > 0;
   }
 
+  hasExactInterest(subject: Latin1): boolean {
+    return this.account.sublist.buckets(subject).some(({ values }) => {
+      const [first] = values;
+      return first?.subject === subject;
+    });
+  }
+
   hasLeafLinks(): boolean {
     return this.account.leaves.size > 0;
   }
