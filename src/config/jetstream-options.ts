@@ -4,7 +4,7 @@ import type { Millis } from "../core/index.ts";
 export interface JetStreamOptions {
   /** The other members apply even when false: a server without JetStream may have a domain. */
   readonly enabled: boolean;
-  /** As the block gives it. `Options.storeDir` is the one in force. */
+  /** The directory as set in this block. `Options.storeDir` is the effective one. */
   readonly storeDir: string | null;
   /** Null: derived from the machine. */
   readonly maxMemoryStore: number | null;

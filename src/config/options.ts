@@ -340,7 +340,7 @@ export interface ServerUrl {
   readonly user: string | null;
   readonly password: string | null;
   readonly path: string;
-  /** As configured, with the default port added. */
+  /** The URL as configured, with the default port added. */
   readonly text: string;
 }
 

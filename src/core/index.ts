@@ -133,7 +133,7 @@ export {
   SubjectTransform,
 } from "./subject/transform.ts";
 export { accountHash, withAccountHashes, type HashedAccounts } from "./subject/account-hash.ts";
-export type { Ageing, CacheBudget, CacheShare } from "./subject/cache-budget.ts";
+export type { EvictableCache, CacheBudget, CacheShare } from "./subject/cache-budget.ts";
 export { Sublist } from "./subject/sublist.ts";
 export { crc32c, maskedCrc } from "./bytes/crc32c.ts";
 export { S2Decoder } from "./bytes/s2-decode.ts";

@@ -59,7 +59,7 @@ function unreachableDomain(state: MonitorState, account: string, domain: string)
   return `no link leads to the domain ${wanted}; the other ends are in ${others}`;
 }
 
-/** What someone who sends to this subject should know about domains; null if there is nothing. */
+/** A hint about JetStream domains for a publisher of this subject, or null. */
 export function domainAdvice(state: MonitorState, account: string, subject: string): string | null {
   const { options, accounts } = state.engine;
   const peers = peerDomains(state, account);

@@ -4,7 +4,7 @@
  */
 import { atOnce, type Task } from "../core/index.ts";
 import { accountz, accountzOptions, accstatz, accstatzOptions } from "./endpoints/accountz.ts";
-import { checkGatewayzQuery, gatewayz } from "./endpoints/clusters.ts";
+import { checkGatewayzQuery, gatewayz } from "./endpoints/gatewayz.ts";
 import { jsz, jszOptions } from "./endpoints/jsz.ts";
 import { connz, connzOptions } from "./endpoints/connz.ts";
 import { explainOptions, explainz } from "./endpoints/explainz.ts";

@@ -33,7 +33,7 @@ export interface StreamView {
   readonly consumerCount: number;
   /** Why writes fail at the moment; "" if they work. */
   readonly writeError: string;
-  /** As the API lists it. */
+  /** The stream's info, in the format of the JetStream API. */
   info(): JsonObject;
   consumers(): Iterable<ConsumerView>;
   sourcing(): readonly SourcingView[];

@@ -4,7 +4,7 @@
  */
 import { atOnce, type Task } from "../core/index.ts";
 import { accountz } from "./endpoints/accountz.ts";
-import { gatewayz } from "./endpoints/clusters.ts";
+import { gatewayz } from "./endpoints/gatewayz.ts";
 import { accountJsz, jsz, type JszOptions } from "./endpoints/jsz.ts";
 import { routez } from "./endpoints/routez.ts";
 import { connz } from "./endpoints/connz.ts";

@@ -61,7 +61,7 @@ interface HttpFacts {
   readonly host: string;
   readonly httpPort: number;
   readonly httpsPort: number;
-  /** As configured, "" if not. */
+  /** The configured `http_base_path`, or "". */
   readonly basePath: string;
 }
 

@@ -17,7 +17,7 @@ export {
 } from "./servers/servers.ts";
 export { FaultProxy, type FaultProxyOptions } from "./servers/fault-proxy.ts";
 export { linkPair, type LinkPair, type LinkPairInput } from "./simulator/link-pair.ts";
-export { countWork, measureSteps } from "./checks/step-counter.ts";
+export { countWork, measureSteps } from "./checks/work-counter.ts";
 export { FAST_LINE, type LineOptions, SimConnection } from "./simulator/network.ts";
 export { type SimServer } from "./simulator/sim-server.ts";
 export { type RemoteInput, type SimRemote } from "./simulator/sim-remote.ts";

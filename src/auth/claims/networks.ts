@@ -11,7 +11,7 @@ export interface Network {
 
 const V4_PREFIX_BITS = 96;
 
-/** The network of a CIDR text, or null. */
+/** Parses CIDR notation. Returns null if it is malformed. */
 export function parseNetwork(text: string): Network | null {
   const slash = text.indexOf("/");
   const address = parseAddress(text.slice(0, Math.max(slash, 0)));

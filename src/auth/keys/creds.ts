@@ -47,7 +47,7 @@ export function decoratedJwt(text: string): string {
   return sections(text)[0] ?? text.replaceAll(ENCODING_MARKS, "").trim();
 }
 
-/** The signature of a nonce's text, base64url; null if the seed is malformed. */
+/** Signs a nonce, and returns base64url text, or null if the seed is malformed. */
 export function signNonce(crypto: Crypto, seed: string, nonce: string): string | null {
   const key = decodeSeed(seed);
   if (key === null || key.kind === "curve") return null;

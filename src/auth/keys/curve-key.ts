@@ -21,7 +21,7 @@ export class CurveKey {
   readonly #seed: string;
   readonly #crypto: Crypto;
 
-  /** A fresh key, or the one of a seed text (`SX…`). */
+  /** Creates the key pair from a seed (`SX…`), or from a random one. */
   constructor(crypto: Crypto, seed: string = encodeSeed("curve", crypto.randomBytes(32))) {
     const decoded = decodeSeed(seed);
     if (decoded?.kind !== "curve") throw new Error("not a curve seed");

@@ -60,7 +60,7 @@ export class ClaimsService {
     this.#log = log;
   }
 
-  /** What to subscribe to, by the kind of resolver. */
+  /** The subjects that the server must subscribe to for its kind of resolver. */
   subscriptions(): readonly ClaimsSubscription[] {
     const subjects = [...NAMED_UPDATES];
     const { kind } = this.#accounts.resolver;

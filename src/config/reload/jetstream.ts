@@ -3,7 +3,7 @@ import { friendlyBytes } from "../../core/index.ts";
 import type { JetStreamOptions } from "../jetstream-options.ts";
 import type { Options } from "../options.ts";
 import type { OptionChange, OptionsDiff } from "./leafnodes.ts";
-import { showMillis, showOption } from "./show.ts";
+import { showMillis, showOption } from "./format.ts";
 
 const UNSUPPORTED = "config reload not supported for";
 

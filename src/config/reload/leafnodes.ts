@@ -4,7 +4,7 @@
  */
 import { formatDuration } from "../../core/index.ts";
 import type { CompressionOptions, LeafNodesOptions, LeafRemoteOptions } from "../options.ts";
-import { authorizationDifference, showMillis, showOption } from "./show.ts";
+import { authorizationDifference, showMillis, showOption } from "./format.ts";
 import { snakeCase } from "../tables/rows.ts";
 import { LEAFNODES } from "../tables/leafnodes.ts";
 import { REMOTE, remoteIdentity, remoteName } from "../tables/remotes.ts";
@@ -162,7 +162,7 @@ function showMember(member: keyof LeafNodesOptions, options: LeafNodesOptions): 
   }
 }
 
-/** As nats-server prints its pair of mode and thresholds. */
+/** Formats a compression mode and its thresholds as nats-server logs them. */
 function showCompression({ mode, rttThresholds }: CompressionOptions): string {
   const defaults = mode === "s2_auto" && rttThresholds.length === 0 ? [10, 50, 100] : rttThresholds;
   return `{${mode} [${defaults.map(formatDuration).join(" ")}]}`;

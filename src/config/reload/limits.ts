@@ -2,7 +2,7 @@
 import type { Options } from "../options.ts";
 import { BOUNDS } from "../tables/limits.ts";
 import { snakeCase } from "../tables/rows.ts";
-import { showMillis, showOption } from "./show.ts";
+import { showMillis, showOption } from "./format.ts";
 
 const SHOWN: Readonly<Record<string, (options: Options) => string>> = {
   max_pending: (o) => showOption(o.maxPending),

@@ -11,7 +11,7 @@ import { startupLimitsLog, advancedLimitsLog, withoutStartupLimits } from "./lim
 import { diffCluster } from "./cluster.ts";
 import { diffJetStream } from "./jetstream.ts";
 import { effective } from "./effective.ts";
-import { showMillis, showOption } from "./show.ts";
+import { showMillis, showOption } from "./format.ts";
 import { snakeCase } from "../tables/rows.ts";
 import { OPTIONS } from "../tables/schema.ts";
 import { allNkeys } from "../checks/validate.ts";

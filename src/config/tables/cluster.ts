@@ -75,7 +75,7 @@ const row = <T>(
   ...aliases: readonly string[]
 ): Row<T, ClusterOptions> => ({ aliases, kind, fallback, reload: "hot", doc });
 
-/** What `pool_size: 0` stands for. */
+/** The default pool size, which `pool_size: 0` also selects. */
 const POOL_SIZE = 3;
 
 const CLUSTER = defineSchema<ClusterOptions>({

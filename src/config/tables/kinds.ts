@@ -114,7 +114,7 @@ function timeoutFromFile(node: ConfigNode, reading: Reading, where: string): Mil
   return fromText(node, reading, (fault) => `error parsing ${where}, 'timeout' ${fault}`);
 }
 
-/** One of a few words, exactly as written. */
+/** A string that must be one of `words`, in the same letter case. */
 export function oneOf<T extends string>(words: readonly T[], fault: string): Kind<T> {
   return {
     label: words.map((word) => `\`${word}\``).join(" or "),

@@ -286,10 +286,10 @@ function startsWith(bytes: Uint8Array, at: number, end: number, verb: Uint8Array
   return true;
 }
 
-/** Waits for the rest of a control line. Up to `unseen` bytes, only an LF triggers a new parse. */
-function needMore(link: Peer, unseen: number): number {
+/** Waits for the rest of a control line. Up to `reparseAbove` bytes, only an LF wakes it. */
+function needMore(link: Peer, reparseAbove: number): number {
   link.parse.need = 0;
-  link.parse.reparseAbove = unseen;
+  link.parse.reparseAbove = reparseAbove;
   return NEEDS_MORE;
 }
 

@@ -49,9 +49,9 @@ class Mapped implements Sized {
     if (mapping !== null) for (const _ of mapping.shares) this.results.push(null);
   }
 
-  weigh(): number {
+  sizeIn(): number {
     let weight = MAPPED_BYTES + this.subject.length;
-    for (const result of this.results) weight += 8 + (result?.weigh() ?? 0);
+    for (const result of this.results) weight += 8 + (result?.sizeIn() ?? 0);
     return weight;
   }
 }
@@ -143,7 +143,7 @@ export class AccountMappings implements Mappings {
     const made = new RewrittenSubject(text, accounts.hashKey);
     if (transform.isConstant) {
       results[chosen] = made;
-      this.#cache.grow(made.weigh());
+      this.#cache.grow(made.sizeIn());
     }
     return made;
   }

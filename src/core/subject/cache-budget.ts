@@ -10,22 +10,22 @@ import { SeenOnce } from "./seen-once.ts";
 import { MemoryBudget } from "../contract/memory-budget.ts";
 
 /** The fraction of a limit that pending requests may fill before they are evicted. */
-const OWED_PART = 3 / 4;
+const REQUEST_FRACTION = 3 / 4;
 /** The fraction of memory that one eviction frees, which amortizes the scan of all caches. */
 export const STEP = 1 / 16;
 /** The bytes by which a lowered limit takes effect per step, a few hundred pending requests. */
-const SINK_STEP = 128 * 1024;
+const STEP_DOWN_BYTES = 128 * 1024;
 
 /** If dropping expired entries frees this many bytes, no live request is evicted in that round. */
 const EXPIRED_STEP = 64 * 1024;
 
 /** A cache that can evict its oldest entries. Its `weight` is its memory in bytes. */
-export interface Ageing {
+export interface EvictableCache {
   readonly weight: number;
   /** The bytes in the young generation alone. */
   readonly youngWeight: number;
   /** Set if the cache holds pending requests, whose eviction loses a response. */
-  readonly isOwed?: true;
+  readonly holdsRequests?: true;
   /**
    * Drops some expired entries, for caches that expire lazily. Returns false if there were none.
    */
@@ -46,7 +46,7 @@ export function ceilingOf(weights: readonly number[], bytes: number): number {
 }
 
 /** The size from which a cache or account is evicted in this round. The largest always is. */
-function heavyFrom(weights: readonly number[]): number {
+function evictionThreshold(weights: readonly number[]): number {
   const sum = weights.reduce((all, weight) => all + weight, 0);
   return ceilingOf(
     weights.toSorted((a, b) => b - a),
@@ -59,12 +59,12 @@ export class CacheShare {
   readonly account: string;
   used = 0;
   /** The part of `used` that is pending requests. */
-  owed = 0;
+  requestBytes = 0;
   /** The number of evictions that the limit caused. */
   evictions = 0;
   readonly #budget: CacheBudget;
   /** The account's non-empty caches. */
-  readonly #caches = new Set<Ageing>();
+  readonly #caches = new Set<EvictableCache>();
 
   constructor(account: string, budget: CacheBudget) {
     this.account = account;
@@ -75,8 +75,8 @@ export class CacheShare {
     return this.#budget.seen;
   }
 
-  get owesLittle(): boolean {
-    return this.owed < this.#budget.room / 16;
+  get hasFewRequests(): boolean {
+    return this.requestBytes < this.#budget.room / 16;
   }
 
   get now(): number {
@@ -84,7 +84,7 @@ export class CacheShare {
   }
 
   /** Accounts for `bytes` added to `cache`, and evicts if a limit is exceeded. */
-  grew(cache: Ageing, bytes: number): void {
+  grew(cache: EvictableCache, bytes: number): void {
     const budget = this.#budget;
     this.#caches.add(cache);
     this.#count(cache, bytes);
@@ -94,8 +94,9 @@ export class CacheShare {
     if (budget.used > room) budget.enforce();
   }
 
-  fit(most: number): void {
-    while (this.used > most && this.#caches.size > 0) this.giveWay(this.owed > most * OWED_PART);
+  fit(limit: number): void {
+    while (this.used > limit && this.#caches.size > 0)
+      this.evict(this.requestBytes > limit * REQUEST_FRACTION);
   }
 
   dropExpired(): boolean {
@@ -104,29 +105,29 @@ export class CacheShare {
   }
 
   /** Evicts from the account's largest caches: its pending requests, or its other caches. */
-  giveWay(isOwed: boolean): void {
+  evict(holdsRequests: boolean): void {
     const all = [...this.#caches];
-    const first = all.filter((cache) => (cache.isOwed ?? false) === isOwed);
+    const first = all.filter((cache) => (cache.holdsRequests ?? false) === holdsRequests);
     const caches = first.length > 0 ? first : all;
-    const heavy = heavyFrom(caches.map(({ weight }) => weight));
-    for (const cache of caches) if (cache.weight >= heavy) this.#age(cache);
+    const threshold = evictionThreshold(caches.map(({ weight }) => weight));
+    for (const cache of caches) if (cache.weight >= threshold) this.#age(cache);
   }
 
   /** Accounts for `bytes` that `cache` freed. */
-  shrank(cache: Ageing, bytes: number): void {
+  shrank(cache: EvictableCache, bytes: number): void {
     this.#count(cache, -bytes);
     if (cache.weight === 0) this.#caches.delete(cache);
   }
 
-  #count(cache: Ageing, bytes: number): void {
+  #count(cache: EvictableCache, bytes: number): void {
     this.used += bytes;
     this.#budget.charge(bytes);
-    if (cache.isOwed !== true) return;
-    this.owed += bytes;
-    this.#budget.owed += bytes;
+    if (cache.holdsRequests !== true) return;
+    this.requestBytes += bytes;
+    this.#budget.requestBytes += bytes;
   }
 
-  #age(cache: Ageing): void {
+  #age(cache: EvictableCache): void {
     const dropped = cache.age();
     this.shrank(cache, dropped);
     if (dropped === 0) return;
@@ -138,12 +139,12 @@ export class CacheShare {
 export class CacheBudget extends MemoryBudget {
   readonly seen = new SeenOnce();
   /** The part of `used` that is pending requests. */
-  owed = 0;
+  requestBytes = 0;
   readonly shares = new Map<string, CacheShare>();
   /** The engine's time, for caches whose entries expire. */
   readonly now: () => number;
   /** The effective limit while it is stepping down to a lowered `limit`; otherwise 0. */
-  #sinking = 0;
+  #steppedLimit = 0;
 
   constructor(limit: () => number, report: (account: string) => void, now = (): number => 0) {
     super(limit, report);
@@ -158,28 +159,28 @@ export class CacheBudget extends MemoryBudget {
 
   /** The limit that applies now, which is above `limit` while stepping down to it. */
   get room(): number {
-    return Math.max(this.limit, this.#sinking);
+    return Math.max(this.limit, this.#steppedLimit);
   }
 
   /**
    * Call this when the limit may have been lowered. The returned task evicts the excess in steps.
    */
   follow(): Task {
-    this.#sinking = this.#needed();
-    return this.#sink();
+    this.#steppedLimit = this.#needed();
+    return this.#stepDown();
   }
 
-  *#sink(): Task {
+  *#stepDown(): Task {
     try {
-      while (this.#sinking > this.limit) {
-        this.#sinking = Math.min(this.#sinking, this.#needed()) - SINK_STEP;
-        const most = this.room / 2;
-        for (const share of this.shares.values()) share.fit(most);
+      while (this.#steppedLimit > this.limit) {
+        this.#steppedLimit = Math.min(this.#steppedLimit, this.#needed()) - STEP_DOWN_BYTES;
+        const limit = this.room / 2;
+        for (const share of this.shares.values()) share.fit(limit);
         this.enforce();
         yield;
       }
     } finally {
-      this.#sinking = 0;
+      this.#steppedLimit = 0;
     }
   }
 
@@ -202,12 +203,13 @@ export class CacheBudget extends MemoryBudget {
   enforce(): void {
     const { room } = this;
     while (this.used > room) {
-      const isOwed = this.owed > room * OWED_PART;
-      if (isOwed && this.#dropExpired()) continue;
-      const weightOf = ({ used, owed }: CacheShare): number => (isOwed ? owed : used - owed);
+      const holdsRequests = this.requestBytes > room * REQUEST_FRACTION;
+      if (holdsRequests && this.#dropExpired()) continue;
+      const weightOf = ({ used, requestBytes }: CacheShare): number =>
+        holdsRequests ? requestBytes : used - requestBytes;
       const holding = [...this.shares.values()].filter((share) => weightOf(share) > 0);
-      const heavy = heavyFrom(holding.map(weightOf));
-      for (const share of holding) if (weightOf(share) >= heavy) share.giveWay(isOwed);
+      const threshold = evictionThreshold(holding.map(weightOf));
+      for (const share of holding) if (weightOf(share) >= threshold) share.evict(holdsRequests);
     }
   }
 }

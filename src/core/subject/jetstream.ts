@@ -3,7 +3,7 @@
  * stay inside a domain, and how an acknowledgement subject carries the stored subject.
  */
 
-/** What every subject of JetStream begins with. A client may name none of them as a reply. */
+/** The prefix of all JetStream subjects. Clients may not use such a subject as a reply. */
 export const JETSTREAM_PREFIX = "$JS.";
 
 /** A request to JetStream's API, of this domain or a named one. */

@@ -13,14 +13,14 @@
  * wildcard pattern goes into a short change log, which is checked at a subject's next lookup.
  */
 import { type Latin1, latin1Bytes } from "../bytes/ascii.ts";
-import type { Ageing, CacheShare } from "./cache-budget.ts";
+import type { EvictableCache, CacheShare } from "./cache-budget.ts";
 import { hashBytes, type HashKey } from "./hash.ts";
 import { hasWildcard, matchesBytes } from "./subject.ts";
 
 /** A cached value that can report its memory use. */
 export interface Sized {
   /** The bytes that the value adds to a generation. Parts shared with other values count once. */
-  weigh(generation: object): number;
+  sizeIn(generation: object): number;
 }
 
 /** A subject in `bytes[subjectStart, subjectEnd)`, with its hash from `hashBytes`. */
@@ -159,7 +159,7 @@ function place(slots: Int32Array, mask: number, hash: number, record: number): b
   return isFree;
 }
 
-export class MatchCache<V extends Sized> implements Ageing {
+export class MatchCache<V extends Sized> implements EvictableCache {
   /**
    * A token that is replaced at the first change after `keepState`, to invalidate saved lookups.
    */
@@ -231,7 +231,7 @@ export class MatchCache<V extends Sized> implements Ageing {
       weight = RECORD_BYTES + subject.subjectEnd - subject.subjectStart;
     }
     young.put(record, value, this.#version);
-    this.grow(weight + value.weigh(young.id));
+    this.grow(weight + value.sizeIn(young.id));
     return true;
   }
 
@@ -289,7 +289,7 @@ export class MatchCache<V extends Sized> implements Ageing {
     const young = this.#young;
     young.put(young.add(subject), value, this.#version);
     const length = subject.subjectEnd - subject.subjectStart;
-    this.grow(RECORD_BYTES + length + value.weigh(young.id));
+    this.grow(RECORD_BYTES + length + value.sizeIn(young.id));
     return value;
   }
 

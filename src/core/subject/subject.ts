@@ -15,7 +15,7 @@ export function isValidSubject(subject: string): boolean {
   return isValidInterest(subject);
 }
 
-/** As `isValidSubject` without the test for white space, which a control line cannot hold. */
+/** `isValidSubject` for subjects from a control line, which cannot contain white space. */
 export function isValidInterest(subject: string): boolean {
   let start = 0;
   let sawFull = false;

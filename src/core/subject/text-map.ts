@@ -102,7 +102,7 @@ export class TextMap<V> implements Iterable<[string, V]> {
     for (const text of this.keys()) yield [text, this.get(text) as V];
   }
 
-  /** The row of a text that is there, or -1. */
+  /** The row of a key, or -1 if it is absent. */
   #row(text: string): number {
     const texts = this.#texts;
     const values = this.#values;

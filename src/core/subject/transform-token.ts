@@ -5,7 +5,7 @@
 
 import { type Latin1, utf8ToLatin1 } from "../bytes/ascii.ts";
 
-/** What a destination token does. `at` counts the source's `*`, from 1. */
+/** A parsed destination token. `at` is the 1-based number of a `*` in the source. */
 export type TransformToken =
   | { readonly kind: "literal"; readonly text: Latin1 }
   | { readonly kind: "wildcard"; readonly at: number }

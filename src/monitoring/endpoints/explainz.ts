@@ -31,7 +31,7 @@ export interface ExplainOptions {
   readonly subject: string;
 }
 
-/** What one link, up or down, does to a message. */
+/** Whether a message would cross one leaf link, which may be down. */
 export interface ExplainedLink {
   /** The ID of the configured remote, or null for an incoming link. */
   readonly remoteId: number | null;
@@ -51,7 +51,7 @@ export interface ExplainedLink {
   readonly in: ExplainedVerdict;
 }
 
-/** What happens to a message on the way to another member of the cluster. */
+/** Whether a message would cross the route to another cluster member. */
 export interface ExplainedMember {
   readonly name: string;
   readonly serverId: string;

@@ -11,7 +11,7 @@ import {
   KIND_CLIENT,
   IdMap,
   type Account,
-  type Ageing,
+  type EvictableCache,
   type ClosedState,
   type Link,
   type Millis,
@@ -50,7 +50,7 @@ interface Kept {
 }
 
 /** The connections of one account, oldest first. */
-class ClosedOfAccount implements Ageing {
+class ClosedOfAccount implements EvictableCache {
   weight = 0;
   readonly account: Account;
   readonly #kept: Kept[] = [];

@@ -75,7 +75,7 @@ class Shrinker {
   }
 }
 
-/** What went wrong, without the names and numbers that differ from run to run. */
+/** The failure messages, without the names and numbers that differ between runs. */
 function kindsOf(error: Error | null): readonly string[] {
   if (error === null) return [];
   const texts = error instanceof SimulationError ? error.faults : [error.message];

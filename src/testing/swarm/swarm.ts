@@ -14,7 +14,7 @@ import { FAULTS, type FaultKind } from "./faults.ts";
 import { shrink } from "./shrink.ts";
 import { type Feature, FEATURES, isService, type Shape, SUBJECTS, System } from "./system.ts";
 
-/** What can be left out of a run. */
+/** A feature or a kind of fault, which shrinking can remove from a run. */
 type SwarmPart = Feature | FaultKind;
 
 export interface SwarmInput {

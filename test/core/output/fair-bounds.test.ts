@@ -8,7 +8,7 @@ import {
   type Link,
   utf8ToLatin1,
 } from "../../../src/core/index.ts";
-import { type Ageing, CacheBudget } from "../../../src/core/subject/cache-budget.ts";
+import { type EvictableCache, CacheBudget } from "../../../src/core/subject/cache-budget.ts";
 import { askerOf } from "../../../src/core/model/link/link.ts";
 import { TrackedReplies } from "../../../src/core/model/requests/tracked-replies.ts";
 import { type RequesterId, Requesters } from "../../../src/core/model/requests/requesters.ts";
@@ -260,7 +260,7 @@ slowTest(
       rig.takeTurns();
     });
     assert.ok(looks < 10 * 5000, `${looks} looks`);
-    assert.equal(rig.engine.global.caches.owed, 0);
+    assert.equal(rig.engine.global.caches.requestBytes, 0);
   },
 );
 
@@ -436,7 +436,7 @@ slowTest(
     }
     assert.ok(share.evictions > 0 && share.used <= 500_000);
     // No request has come since the last ones expired.
-    while (share.used > slow.weight) share.giveWay(true);
+    while (share.used > slow.weight) share.evict(true);
     assert.equal(slow.size, 1);
   },
 );
@@ -616,7 +616,7 @@ for (const spread of ["its account", "other accounts"])
           cache.weight = 0;
           return weight;
         },
-      } satisfies Ageing;
+      } satisfies EvictableCache;
       return { cache, share: budget.share(spread === "its account" ? "A" : `${i}`) };
     });
     for (let round = 0; round < 300; round++)
@@ -625,5 +625,5 @@ for (const spread of ["its account", "other accounts"])
         share.grew(cache, 1000);
       }
     assert.ok(budget.used <= budget.limit);
-    assert.deepEqual([replies.size, budget.owed], [2000, replies.weight]);
+    assert.deepEqual([replies.size, budget.requestBytes], [2000, replies.weight]);
   });

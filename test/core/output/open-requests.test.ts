@@ -49,9 +49,9 @@ test("a responder that leaves gives up its open requests in turns", () => {
   for (let i = 0; i < 20_000; i++) rig.send(asking, `PUB s box.${i} 0\r\n\r\n`);
   const { caches } = service.account;
   rig.engine.closed(service.id, "Client Closed", rig.now);
-  assert.ok(caches.owed > 0);
+  assert.ok(caches.requestBytes > 0);
   rig.takeTurns();
-  assert.equal(caches.owed, 0);
+  assert.equal(caches.requestBytes, 0);
 });
 
 test("permissions to answer many importers do not crowd out those to answer one", () => {
@@ -111,7 +111,8 @@ for (const account of ["X", "E"])
     engine.subscribeInternal(engine.account("S"), utf8ToLatin1("s"), "", () => {});
     for (let i = 0; i < 50; i++) login(rig, "silent", "SUB news 1\r\n");
     login(rig, "talker", asks(1, "news"));
-    if (account === "E") assert.ok(engine.account("X").caches.owed < 1000, "one copy counts in X");
+    if (account === "E")
+      assert.ok(engine.account("X").caches.requestBytes < 1000, "one copy counts in X");
     for (const name of askers) login(rig, name, asks(100));
     login(rig, "talker", asks(300, "news"));
     assert.ok(rig.log.some((line) => line.includes("reached max_cache_size")));
@@ -128,9 +129,9 @@ test("permissions to answer expire also in a sender's account that holds too man
   const share = budget.share("X");
   const [replies, from] = [new TrackedReplies(budget.share("S")), { user: "", share }];
   for (let i = 0; i < 500; i++) replies.add(utf8ToLatin1(`burst.${i}`), from, now, 1000);
-  assert.ok(!share.owesLittle);
+  assert.ok(!share.hasFewRequests);
   for (let i = 0; i < 500; i++) replies.add(utf8ToLatin1(`later.${i}`), from, (now += 2000), 1500);
-  assert.ok(share.owed < 1000, `${share.owed} bytes`);
+  assert.ok(share.requestBytes < 1000, `${share.requestBytes} bytes`);
 });
 
 test("a user counts by its open requests of both kinds together", () => {
@@ -320,16 +321,22 @@ test("a lower max_cache_size ends open requests in steps, also while new ones co
   const ask = (): void => rig.send(requester, `PUB s box.${sent++} 0\r\n\r\n`);
   for (let i = 0; i < 20_000; i++) ask();
   const { caches } = engine.accounts;
-  const [held, limit] = [caches.owed, 1024 * 1024];
+  const [held, limit] = [caches.requestBytes, 1024 * 1024];
   assert.ok(held > 8 * limit, `${held} bytes`);
   engine.options.maxCacheSize = limit;
   const sinking = caches.follow();
   for (let isDone = false; !isDone;) {
-    const before = caches.owed;
+    const before = caches.requestBytes;
     ask();
     isDone = sinking.next().done === true;
-    assert.ok(before - caches.owed < held / 16, `${before - caches.owed} bytes in one step`);
+    assert.ok(
+      before - caches.requestBytes < held / 16,
+      `${before - caches.requestBytes} bytes in one step`,
+    );
   }
   assert.equal(caches.room, limit);
-  assert.ok(caches.owed > 0 && caches.owed <= limit / 2, `${caches.owed} bytes`);
+  assert.ok(
+    caches.requestBytes > 0 && caches.requestBytes <= limit / 2,
+    `${caches.requestBytes} bytes`,
+  );
 });

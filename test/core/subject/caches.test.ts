@@ -27,7 +27,7 @@ class Answer {
     this.subject = subject;
   }
 
-  weigh(): number {
+  sizeIn(): number {
     return this.subject.length;
   }
 }

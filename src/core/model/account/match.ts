@@ -150,7 +150,7 @@ export class Match implements Sized {
     return this.#cache === null;
   }
 
-  weigh(generation: object): number {
+  sizeIn(generation: object): number {
     const { result } = this;
     let weight = this.isShared ? 0 : MATCH_BYTES + ANSWER_BYTES * (this.#answers?.size ?? 0);
     if (result.countedBy !== generation) {

@@ -1,14 +1,14 @@
 /** Results by the subscriptions they hold, so that many subjects with the same receivers share one. */
 import type { BufferPool } from "../../bytes/buffer-pool.ts";
 import type { Subscription } from "../link/link.ts";
-import type { Ageing, CacheShare } from "../../subject/cache-budget.ts";
+import type { EvictableCache, CacheShare } from "../../subject/cache-budget.ts";
 import type { Bucket } from "../../subject/sublist.ts";
 import { buildResult, type MatchPart, type MatchResult, partOf } from "./match.ts";
 
 /** Fewer subscriptions are sorted anew as soon as they are looked up. */
 const MANY = 16;
 
-export class SharedResults implements Ageing {
+export class SharedResults implements EvictableCache {
   youngWeight = 0;
   readonly #pool: BufferPool;
   readonly #share: CacheShare;

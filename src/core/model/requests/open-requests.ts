@@ -4,7 +4,7 @@
  */
 import type { Latin1 } from "../../bytes/ascii.ts";
 import type { Millis } from "../../contract/contract.ts";
-import type { Ageing, CacheShare } from "../../subject/cache-budget.ts";
+import type { EvictableCache, CacheShare } from "../../subject/cache-budget.ts";
 import { type Place, LinkedQueue } from "../../contract/linked-queue.ts";
 import { type RequesterId, type Claim, Requesters } from "./requesters.ts";
 
@@ -24,8 +24,8 @@ export interface Expiring extends OpenRequest {
   place: Place<Expiring> | null;
 }
 
-export class OpenRequests implements Ageing {
-  readonly isOwed = true;
+export class OpenRequests implements EvictableCache {
+  readonly holdsRequests = true;
   /** The reply of this account's last request to another one. */
   lastAsked: Latin1 = "";
   #isAgeing = false;

@@ -130,7 +130,7 @@ export class TrackedReplies {
     theirs.expireSome();
     const isFirst = theirs.lastAsked !== reply;
     theirs.lastAsked = reply;
-    return isFirst && share.owesLittle ? theirs : openRequestsOf(own);
+    return isFirst && share.hasFewRequests ? theirs : openRequestsOf(own);
   }
 
   /** The reply is named again, and `from` is about to get a new claim. Returns where several are kept. */

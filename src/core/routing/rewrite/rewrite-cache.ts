@@ -22,7 +22,7 @@ export class RewrittenSubject implements SubjectBytes, Sized {
     this.hash = hashBytes(key, this.bytes, 0, this.subjectEnd);
   }
 
-  weigh(): number {
+  sizeIn(): number {
     return REWRITTEN_BYTES + 2 * this.bytes.length;
   }
 }
