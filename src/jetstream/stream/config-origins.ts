@@ -84,9 +84,12 @@ function checkSources(account: JetStreamAccount, config: StreamConfig): void {
   for (const source of config.sources) {
     if (!isValidName(source.name)) throw apiError("sourceInvalidStreamName");
     const origin = JSON.stringify([source.name, source.external?.api, source.consumer?.name]);
-    const filters = JSON.stringify([source.filter_subject || ">", source.subject_transforms]);
-    if (identities.has(origin + filters)) throw apiError("sourceDuplicateDetected");
-    identities.add(origin + filters);
+    const transforms = source.subject_transforms;
+    const from = transforms.map(({ src }) => src || ">").join(" ") || source.filter_subject || ">";
+    const to = transforms.map(({ dest }) => dest || ">").join(" ") || ">";
+    const identity = JSON.stringify([origin, from, to]);
+    if (identities.has(identity)) throw apiError("sourceDuplicateDetected");
+    identities.add(identity);
     if (hasTwoFilters(source)) throw apiError("sourceMultipleFiltersNotAllowed");
     checkTransforms(source, "sourceInvalidSubjectFilter", "sourceInvalidTransformDestination");
     if (hasOverlap(source, isTextSubset)) throw apiError("sourceOverlappingSubjectFilters");

@@ -13,6 +13,7 @@ const MIN_DELAY: Millis = 50;
 /** The timer also fires this often, because the wall clock may have been set. */
 const MAX_DELAY: Millis = 60_000;
 const MAX_REMOVALS_PER_TURN = 4096;
+const MAX_REMOVALS_PER_UPDATE = 65_536;
 
 export class Expiry {
   readonly #stream: Stream;
@@ -40,12 +41,13 @@ export class Expiry {
         if (ttl > 0) this.#ttls.push(view.time + ttl * 1000, view.seq);
       }
     }
-    this.configure();
+    this.configure(Infinity);
   }
 
-  configure(): void {
+  /** Applies a changed `max_age`. Removals beyond the budget follow in later turns. */
+  configure(budget = MAX_REMOVALS_PER_UPDATE): void {
     this.#maxAge = this.#stream.config.max_age / NANOS_PER_MILLI;
-    this.#expire(Infinity);
+    this.#expire(budget);
   }
 
   stop(): void {

@@ -106,7 +106,7 @@ export class Stream {
     this.writer.start();
     enforceAllLimits(this);
     this.expiry.start();
-    if (this.#config.retention === "interest") this.removeUnneeded();
+    if (this.#config.retention !== "limits") this.#removeAcknowledged();
     this.#ingest.configure();
     this.direct.configure();
   }
@@ -248,6 +248,19 @@ export class Stream {
   advise(action: keyof typeof ADVISORY_SUBJECTS): void {
     const subject = `STREAM.${ADVISORY_SUBJECTS[action]}.${this.name}`;
     this.account.advise(subject, "stream_action", () => ({ stream: this.name, action }));
+  }
+
+  /**
+   * Repeats the removals that a crash may have undone. A message that no consumer matches stays,
+   * because its consumer may have been in memory or left out of a backup.
+   */
+  #removeAcknowledged(): void {
+    const { store } = this;
+    if (this.#consumers.length === 0 || this.offlineConsumers.size > 0) return;
+    for (let seq = store.nextSeq(null, 0); seq !== 0; seq = store.nextSeq(null, seq + 1)) {
+      if (this.#isNeeded(seq) || !this.hasConsumerFor(store.subjectAt(seq) ?? "")) continue;
+      this.remove(seq, "ack");
+    }
   }
 
   #isNeeded(seq: number): boolean {

@@ -79,13 +79,15 @@ function lineEnd(bytes: Uint8Array, from: number, end: number): number {
 }
 
 function indexOfName(bytes: Uint8Array, start: number, end: number): number {
-  return KNOWN.findIndex(({ name }) => {
-    let at = name.length - 1;
-    if (start + at >= end) return false;
+  for (let index = 0; index < KNOWN.length; index++) {
+    const { name } = KNOWN[index] as (typeof KNOWN)[number];
+    if (start + name.length > end) continue;
     // The names differ at their ends.
+    let at = name.length - 1;
     while (at >= 0 && bytes[start + at] === name[at]) at--;
-    return at < 0;
-  });
+    if (at < 0) return index;
+  }
+  return -1;
 }
 
 export function headerText(view: MessageView): Latin1 {
