@@ -114,7 +114,11 @@ export function forwardUnlessEcho(
   link: Link,
   groups: ChosenGroups,
 ): number {
-  if (link.state !== "active" || forwarderOf(link).isEcho(source, m, link)) return 0;
+  const forwarder = forwarderOf(link);
+  if (link.state !== "active" || forwarder.isEcho(source, m, link)) return 0;
+  // A short line without queue groups always fits.
+  if (groups === null && !hasLongLine(m))
+    return forwarder.send(engine, source, m, match, link, null);
   return forwardIfLineFits(engine, source, m, match, link, groups);
 }
 
