@@ -6,7 +6,7 @@ import { spawn, spawnSync } from "node:child_process";
 import type { Writable } from "node:stream";
 
 /** Runs `logger`. Tests supply their own. */
-export interface LoggerProgram {
+interface LoggerProgram {
   /** What `logger --version` prints, errors included; null if there is no such program. */
   version(): string | null;
   /** Starts `logger` and returns its standard input. */
