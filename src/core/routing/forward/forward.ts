@@ -114,11 +114,11 @@ export function forwardUnlessEcho(
   link: Link,
   groups: ChosenGroups,
 ): number {
-  const forwarder = forwarderOf(link);
-  if (link.state !== "active" || forwarder.isEcho(source, m, link)) return 0;
-  // A short line without queue groups always fits.
-  if (groups === null && !hasLongLine(m))
-    return forwarder.send(engine, source, m, match, link, null);
+  if (link.state !== "active") return 0;
+  // The usual case, whose line always fits, has call sites of its own so that V8 can inline them.
+  if (link.leaf !== null && groups === null && !hasLongLine(m))
+    return TO_LEAF.isEcho(source, m, link) ? 0 : TO_LEAF.send(engine, source, m, match, link, null);
+  if (forwarderOf(link).isEcho(source, m, link)) return 0;
   return forwardIfLineFits(engine, source, m, match, link, groups);
 }
 
