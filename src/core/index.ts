@@ -146,6 +146,7 @@ export {
   domainSubjects,
   isAckSubject,
   JETSTREAM_API,
+  SERVED_IN_ACCOUNT,
   storedSubjectAt,
 } from "./subject/jetstream.ts";
 export { sha256 } from "./bytes/sha256.ts";

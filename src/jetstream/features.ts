@@ -21,6 +21,7 @@ export const FEATURES: readonly Feature[] = [
   { routes: STREAM_ROUTES },
   { routes: BACKUP_ROUTES },
   { routes: CLUSTER_ROUTES },
-  { routes: CONSUMER_ROUTES, attach: recoverConsumers },
+  // Before the consumers, because recovery may shorten a mirror.
   { attach: attachSourcing },
+  { routes: CONSUMER_ROUTES, attach: recoverConsumers },
 ];

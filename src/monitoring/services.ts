@@ -41,7 +41,7 @@ class ServiceOptions {
   }
 }
 
-type Service = (state: MonitorState, options: ServiceOptions) => Task<Json>;
+type Service = (state: MonitorState, options: ServiceOptions) => Task<Json | undefined>;
 
 const CONNZ_STATES = ["open", "closed", "all"] as const;
 
@@ -81,7 +81,11 @@ const SERVICES = {
       test: options.text("test"),
     }),
   ACCOUNTZ: (state, options) => accountz(state, { account: options.text("account") }),
-  JSZ: (state, options) => jsz(state, jszRequest(options)),
+  // Only the leader answers such a request, and a server without JetStream is none.
+  JSZ: (state, options) =>
+    options.flag("leader_only") && state.jetstream === null
+      ? atOnce(() => undefined)
+      : jsz(state, jszRequest(options)),
   HEALTHZ: (state, options) =>
     atOnce(() =>
       healthJson(
@@ -112,12 +116,12 @@ export type ServiceName = keyof typeof SERVICES;
 /** The names in `$SYS.REQ.SERVER.<id>.<name>` and `$SYS.REQ.SERVER.PING.<name>`. */
 export const SERVICE_NAMES = Object.keys(SERVICES) as readonly ServiceName[];
 
-/** The `data` of an answer. Throws `MonitorError` for bad options. */
+/** The `data` of an answer; undefined for none. Throws `MonitorError` for bad options. */
 export function serviceData(
   state: MonitorState,
   name: ServiceName,
   members: Readonly<Record<string, unknown>>,
-): Task<Json> {
+): Task<Json | undefined> {
   return SERVICES[name](state, new ServiceOptions(members));
 }
 

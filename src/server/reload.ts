@@ -40,6 +40,7 @@ export async function applyReload(
   await server.routes.askToPin(options);
   server.checkRunning();
   server.useOptions(options, origin, check);
+  if (before.jetstream.enabled !== options.jetstream.enabled) redefineLoadedAccounts(server);
   const lines = diff.changes.flatMap((change) => change.log);
   const renewed = "Reloaded: tls = enabled";
   const isRenewed =
@@ -66,6 +67,11 @@ async function waitForTokens(server: FrondServer): Promise<void> {
   await server.slices.caughtUp();
   await server.slices.caughtUp();
   server.checkRunning();
+}
+
+/** An operator's accounts have other mappings and imports when JetStream is switched. */
+function redefineLoadedAccounts(server: FrondServer): void {
+  server.drive(() => server.authentication.operator?.applyAll());
 }
 
 /** The certificates that clients are shown. */

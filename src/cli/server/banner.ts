@@ -1,6 +1,6 @@
 /** The first lines of a log: what starts here, and what its operator should know before anything else. */
 import type { Options, OptionsOrigin } from "../../config/index.ts";
-import type { EngineOptions, LogLevel } from "../../core/index.ts";
+import { accountHash, type EngineOptions, type LogLevel } from "../../core/index.ts";
 import { decodeOperator } from "../../server/node/host.ts";
 import { FROND_VERSION, NATS_VERSION, RUNTIME_VERSION } from "../../server/version.ts";
 
@@ -25,6 +25,9 @@ export function bannerLines(
     { level: "debug", text: `  Runtime:  ${RUNTIME_VERSION}` } as const,
     ...(clusterName === "" ? [] : [notice(`  Cluster:  ${clusterName}`)]),
     notice(`  Name:     ${options.serverName ?? serverId}`),
+    ...(options.jetstream.enabled
+      ? [notice(`  Node:     ${accountHash(options.serverName ?? serverId)}`)]
+      : []),
     notice(`  ID:       ${serverId}`),
     ...featureLines(options.featureFlags).map(notice),
   ];

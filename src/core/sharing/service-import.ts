@@ -10,7 +10,7 @@ import { deliverFromPeer } from "../routing/rewrite/stored-subject.ts";
 import { IMPORTED_NOT, type Message } from "../model/message.ts";
 import type { MessageTrace } from "../model/message-trace.ts";
 import { KEEP_REPLY } from "../routing/rewrite/rewrite.ts";
-import { isJetStreamAction, JETSTREAM_PREFIX } from "../subject/jetstream.ts";
+import { isJetStreamAction, isServedInAccount, JETSTREAM_PREFIX } from "../subject/jetstream.ts";
 import { RewriteCache, RewrittenSubject } from "../routing/rewrite/rewrite-cache.ts";
 import { hasWildcard } from "../subject/subject.ts";
 import {
@@ -97,6 +97,7 @@ export class ServiceImport implements Receiver {
     let subject = this.#target ?? (this.#targets as RewriteCache).of(m);
     subject = mappingsOf(exporter)?.choose(subject) ?? subject;
     if (isJetStreamAction(subject.text) && isInAnothersName(engine, source, m)) return 0;
+    if (this.#isSystem && isServedInAccount(subject.text)) return 0;
     const { latency } = this.#offer;
     const traced = latency === null || m.isMetric ? null : sampled(engine, latency, m);
     const measurement =

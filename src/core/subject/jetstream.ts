@@ -24,6 +24,12 @@ export function isJetStreamAction(subject: string): boolean {
 /** Every request to the JetStream of the server that a client is connected to. */
 export const JETSTREAM_API = "$JS.API.>";
 
+/** Consumers and streams subscribe to these API subjects themselves, inside their account. */
+export const SERVED_IN_ACCOUNT = ["$JS.API.CONSUMER.MSG.NEXT.", "$JS.API.DIRECT.GET."] as const;
+
+export const isServedInAccount = (subject: string): boolean =>
+  subject.startsWith(SERVED_IN_ACCOUNT[0]) || subject.startsWith(SERVED_IN_ACCOUNT[1]);
+
 /** These never cross a leaf link between domains. */
 export const DOMAIN_LOCAL: readonly string[] = [JETSTREAM_API, "$KV.>", "$OBJ.>"];
 

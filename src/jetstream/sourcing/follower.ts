@@ -38,6 +38,7 @@ const MIN_REQUEST_GAP: Millis = 500;
 /** The timeout doubles, because the response may wait behind much data on a slow link. */
 const FIRST_RESPONSE_TIMEOUT: Millis = 1500;
 const MAX_RESPONSE_TIMEOUT: Millis = 30_000;
+const MAX_RESET_TIMEOUT: Millis = 5000;
 /** The origin sends a heartbeat every second. */
 const MAX_SILENCE: Millis = 10_000;
 const MAX_SILENCE_AFTER_RECONNECT: Millis = 1300;
@@ -142,7 +143,8 @@ export class Follower {
     this.#reply = bus.subscribe(request.reply, (message) => this.#respond(message, attempt));
     if (this.#subscribesEarly) this.#session = this.#open(request.deliverSubject);
     this.#requestedAt = host.now();
-    this.#timer.set(Math.min(FIRST_RESPONSE_TIMEOUT * 2 ** this.#failures, MAX_RESPONSE_TIMEOUT));
+    const longest = this.origin.config.consumer ? MAX_RESET_TIMEOUT : MAX_RESPONSE_TIMEOUT;
+    this.#timer.set(Math.min(FIRST_RESPONSE_TIMEOUT * 2 ** this.#failures, longest));
     send(bus, request.subject, request.body, request);
   }
 

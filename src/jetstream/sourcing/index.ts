@@ -18,6 +18,10 @@ export function attachSourcing(stream: Stream): void {
     storeSourced: (message) => writer.storeSourced(message),
     storeMirrored: (message) => writer.storeMirrored(message),
     remove: (seq) => void stream.remove(seq, "delete"),
+    rewind(seq) {
+      store.rewind(seq);
+      stream.countUsage();
+    },
     mirrorCaughtUp: () => stream.direct.enableMirrorDirect(),
   });
 }

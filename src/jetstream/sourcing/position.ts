@@ -4,7 +4,7 @@
  * position in their `Nats-Stream-Source` header, so a crash between the writes repeats nothing.
  *
  * A power failure can lose copies although later writes survive. The note therefore also has the
- * last position that was synced, and a source goes back to the first loss after it.
+ * last position that was synced, and copying goes back to the first loss after it.
  */
 import { latin1, latin1ToUtf8 } from "../../core/index.ts";
 import { int, readStruct, string, struct, uint64 } from "../../core/bytes/json-struct.ts";
@@ -102,7 +102,7 @@ export function saveImportedPosition(
 export function loadPosition(target: SourcingTarget, origin: Origin): Position | null {
   const { store } = target;
   const note = readNote(store.getNote(noteKey(origin.key)));
-  if (origin.kind === "mirror") return note?.position ?? null;
+  if (origin.kind === "mirror") return note && mirrorPosition(target, note.position);
   const writtenAt = note?.writtenAt ?? 0;
   const [newest] = copiesOf(store, origin, writtenAt);
   if (note === null && newest === undefined) return null;
@@ -113,6 +113,13 @@ export function loadPosition(target: SourcingTarget, origin: Origin): Position |
   if (lostAt <= (newest?.at ?? writtenAt)) goBack(store, origin, position, lostAt);
   if (position.synced.settled < position.synced.at) findSuperseded(target, origin, position);
   return position;
+}
+
+/** A mirror has its origin's sequences, so it gives up what follows a loss and fetches it again. */
+function mirrorPosition(target: SourcingTarget, position: Position): Position {
+  const lostAt = firstLoss(target.store, position);
+  if (lostAt !== Infinity) target.rewind(lostAt - 1);
+  return { ...position, seq: target.store.lastSeq };
 }
 
 /** The first sequence after the synced checkpoint that the store has lost, or Infinity. */

@@ -19,6 +19,8 @@ export interface SourcingTarget {
   /** The same for a mirror, which keeps the message's sequence and time. */
   storeMirrored(message: MessageView): ApiError | null;
   remove(seq: number): void;
+  /** Drops everything after this sequence. Only possible right after recovery. */
+  rewind(seq: number): void;
   /** A mirror is close enough to its origin to answer direct gets for it. */
   mirrorCaughtUp(): void;
 }

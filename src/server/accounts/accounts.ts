@@ -16,7 +16,7 @@ import {
   type MappingDefinition,
   type ServiceExportDefinition,
 } from "../../core/index.ts";
-import { switchedDomains, withDomains } from "../jetstream/domains.ts";
+import { remoteApiImports, withDomains } from "../jetstream/domains.ts";
 import { closeExcess } from "./update.ts";
 import { now } from "../clock.ts";
 
@@ -28,6 +28,8 @@ const UNLIMITED = { maxConnections: -1, maxLeafnodes: -1, maxSubscriptions: -1, 
 /** What an account's definition is made of: from the configuration, or from claims. */
 export interface SharedAccount {
   readonly name: string;
+  /** Its settings for JetStream, or whether it has any. */
+  readonly jetstream?: object | boolean | null;
   readonly nameTag?: string;
   readonly exports: readonly (ServiceOffer | { readonly kind: "stream" })[];
   readonly imports: AccountOptions["imports"];
@@ -48,8 +50,7 @@ export function applyAccounts(engine: Engine, options: Options, before: Options 
   const names = new Set(specs.map((spec) => spec.name));
   const gone = byToken || before === null ? [] : accountSpecs(before);
   const lost = gone.filter((spec) => !names.has(spec.name)).map((spec) => emptySpec(spec.name));
-  const remapped = byToken && before !== null ? switchedDomains(engine, options, before) : [];
-  const all = [...specs, ...lost, ...remapped];
+  const all = [...specs, ...lost];
   engine.at(now(), () => {
     const limits = new Map(all.map(({ name }) => [name, engine.accounts.get(name)?.limits]));
     defineAccounts(engine, all);
@@ -69,7 +70,7 @@ function enforceLimits(engine: Engine, { name }: AccountSpec): void {
 
 /** Defines one account whose claims were loaded or replaced. */
 export function applyAccount(engine: Engine, account: SharedAccount, options: Options): void {
-  defineAccounts(engine, [withDomains(accountSpec(account, systemAccountOf(options)), options)]);
+  defineAccounts(engine, [withDomains(accountSpec(account, options), options)]);
 }
 
 /** The name of the system account; "" if there is none. */
@@ -89,11 +90,12 @@ function accountSpecs(options: Options): readonly AccountSpec[] {
     }
   }
   return [...accounts.values()].map((account) =>
-    withDomains(accountSpec(account, system), options),
+    withDomains(accountSpec(account, options), options),
   );
 }
 
-function accountSpec(account: SharedAccount, system: string): AccountSpec {
+function accountSpec(account: SharedAccount, options: Options): AccountSpec {
+  const system = systemAccountOf(options);
   const { name, nameTag = "" } = account;
   const exports = account.exports.flatMap((item) =>
     item.kind === "service" ? exportSpec(item) : [],
@@ -104,7 +106,11 @@ function accountSpec(account: SharedAccount, system: string): AccountSpec {
     limits: limitsOf(account),
     mappings: account.mappings.map(mappingSpec),
     exports: name === system ? [...exports, ...systemExports()] : exports,
-    imports: [...account.imports.map(importSpec), ...systemImports(name, system)],
+    imports: [
+      ...account.imports.map(importSpec),
+      ...systemImports(name, system),
+      ...remoteApiImports(account, system, options),
+    ],
     msgTrace: traceDestination(account),
   };
 }

@@ -235,6 +235,11 @@ export class OperatorMode {
     }
   }
 
+  /** Applies the claims of all loaded accounts again, under the current options. */
+  applyAll(): void {
+    for (const { view } of this.accounts.all()) this.#apply(view);
+  }
+
   /** Why a leaf remote cannot be bound to this account now; null if it can. */
   async accountFault(key: string): Promise<string | null> {
     const lookup = await this.lookup(key);

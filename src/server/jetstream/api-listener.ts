@@ -1,5 +1,5 @@
 /** The subscription of one account to `$JS.API.>`, which hands requests to the dispatcher. */
-import { clientInfoJson, latin1Bytes, type Link } from "../../core/index.ts";
+import { clientInfoJson, latin1Bytes, type Link, SERVED_IN_ACCOUNT } from "../../core/index.ts";
 import type { Message } from "../../core/model/message.ts";
 import {
   type ApiRequest,
@@ -11,8 +11,8 @@ import {
 } from "../../jetstream/index.ts";
 import { type AccountBus, Listener } from "./bus.ts";
 
-/** Consumers and streams subscribe to these themselves, so that a missing one yields a 503. */
-const SERVED_ELSEWHERE = ["$JS.API.CONSUMER.MSG.NEXT.", "$JS.API.DIRECT.GET."].map(latin1Bytes);
+/** These are not counted as received, so that a missing consumer or stream yields a 503. */
+const SERVED_ELSEWHERE = SERVED_IN_ACCOUNT.map(latin1Bytes);
 /** The reply subject of a mirror's or source's request, as sent or as an import replaces it. */
 const SOURCING_REPLY = /^(\$JSC\.R|_R_)\./;
 

@@ -1,11 +1,14 @@
-/** The subject mappings that JetStream domains add to accounts. */
+/** The mappings and imports by which an account's requests find their JetStream. */
 import type { Options } from "../../config/index.ts";
 import {
   type AccountSpec,
   domainSubjects,
-  type Engine,
+  type ImportSpec,
+  JETSTREAM_API,
   type MappingSpec,
 } from "../../core/index.ts";
+
+const GLOBAL = "$G";
 
 const mapping = (source: string, subject: string): MappingSpec => ({
   source,
@@ -13,8 +16,9 @@ const mapping = (source: string, subject: string): MappingSpec => ({
 });
 
 /** Requests that name this server's domain become requests to its own API. */
-function ownDomain({ jetstream }: Options): MappingSpec[] {
-  if (!jetstream.enabled || jetstream.domain === "") return [];
+function ownDomain({ jetstream }: Options, { imports }: AccountSpec): MappingSpec[] {
+  const hasApi = jetstream.enabled || imports.some(({ to }) => to === JETSTREAM_API);
+  if (!hasApi || jetstream.domain === "") return [];
   return domainSubjects(jetstream.domain).map(({ remote, local }) => mapping(remote, local));
 }
 
@@ -27,19 +31,29 @@ function defaultDomain({ defaultJsDomain }: Options, account: string): MappingSp
 
 /** Adds the domain mappings behind the account's own, which take precedence. */
 export function withDomains(spec: AccountSpec, options: Options): AccountSpec {
-  const added = [...defaultDomain(options, spec.name), ...ownDomain(options)].filter(
+  const added = [...defaultDomain(options, spec.name), ...ownDomain(options, spec)].filter(
     ({ source }) => !spec.mappings.some((own) => own.source === source),
   );
   return added.length === 0 ? spec : { ...spec, mappings: [...spec.mappings, ...added] };
 }
 
-/** New definitions for the loaded accounts of an operator, if a reload switched JetStream. */
-export function switchedDomains(engine: Engine, options: Options, before: Options): AccountSpec[] {
-  if (options.jetstream.enabled === before.jetstream.enabled) return [];
-  const old = new Set(ownDomain(before).map((one) => JSON.stringify(one)));
-  return [...engine.accounts.values()].flatMap(({ spec }) => {
-    if (spec === null) return [];
-    const mappings = spec.mappings.filter((one) => !old.has(JSON.stringify(one)));
-    return withDomains({ ...spec, mappings }, options);
-  });
+/**
+ * A server without JetStream passes requests to the system account, where the nats-server members
+ * of its cluster, or a hub of the same domain, answer them.
+ */
+export function remoteApiImports(
+  { name, jetstream }: { readonly name: string; readonly jetstream?: object | boolean | null },
+  system: string,
+  options: Options,
+): ImportSpec[] {
+  if (options.jetstream.enabled || system === "" || name === system) return [];
+  const isOnlyAccount =
+    name === GLOBAL &&
+    options.operator.length === 0 &&
+    (options.accounts ?? []).every((other) => other.name === system || other.name === GLOBAL);
+  const isInCluster = (options.cluster?.port ?? 0) !== 0;
+  if (!jetstream && !(isOnlyAccount && isInCluster)) return [];
+  return [
+    { kind: "service", account: system, subject: JETSTREAM_API, to: JETSTREAM_API, share: true },
+  ];
 }

@@ -1,11 +1,11 @@
-/** Seeded histories: a source between two servers, over a line that loses messages, with power failures. */
+/** Seeded histories: a mirror or source between two servers, over a line that loses messages, with power failures. */
 import { equal } from "node:assert/strict";
 import { Random } from "../../../src/testing/simulator/random.ts";
 import { slowTest } from "../../support/slow.ts";
 import { Harness } from "../harness.ts";
 import type { Routed } from "../memory-bus.ts";
 
-const HISTORIES = Number(process.env["FROND_SOURCING_HISTORIES"] ?? 20);
+const HISTORIES = Number(process.env["FROND_SOURCING_HISTORIES"] ?? 10);
 
 /** Carries what a leaf link would. Returns the function that cuts it. */
 function connect(origin: Harness, target: Harness, isLost: () => boolean): () => void {
@@ -30,15 +30,20 @@ function connect(origin: Harness, target: Harness, isLost: () => boolean): () =>
   return () => [...fixed, deliveries].forEach((subscription) => subscription.close());
 }
 
-for (const retention of ["limits", "workqueue"]) {
-  slowTest(`every message of a ${retention} stream is copied once and in order`, () => {
+const CASES = ["limits", "workqueue"].flatMap((retention) =>
+  ["source", "mirror"].map((kind) => [retention, kind]),
+);
+
+for (const [retention, kind] of CASES) {
+  slowTest(`a ${kind} copies every message of a ${retention} stream once and in order`, () => {
     for (let seed = 1; seed <= HISTORIES; seed++) {
       const random = new Random(seed);
       const [origin, target] = [new Harness({ syncInterval: "always" }), new Harness()];
       origin.addStream({ retention });
+      const from = { name: "S", external: { api: "$JS.far.API" } };
       target.addStream({
         subjects: undefined,
-        sources: [{ name: "S", external: { api: "$JS.far.API" } }],
+        ...(kind === "mirror" ? { mirror: from } : { sources: [from] }),
       });
       target.restart();
       let lossRate = 0.1;

@@ -79,8 +79,9 @@ export class Client {
   }
 
   /** Waits until somebody answers, as after a link has come up. */
-  async reachable(): Promise<Answer> {
-    return eventually(this.#prefix, () => this.call("INFO").catch(() => false as const));
+  async reachable(): Promise<void> {
+    const info = (): Promise<Msg> => this.nc.request(`${this.#prefix}.INFO`);
+    await eventually(this.#prefix, () => info().catch(() => false));
   }
 
   stream(name: string, config: object = {}): Promise<Answer> {

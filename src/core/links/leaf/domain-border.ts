@@ -6,13 +6,14 @@ import { SubjectFilter } from "../../model/link/permissions.ts";
 import { DOMAIN_LOCAL, domainApi, SYSTEM_LOCAL } from "../../subject/jetstream.ts";
 import type { LinksHost } from "../host.ts";
 
-/** Installs the link's synthetic deny lists, once the peer's domain is known. */
+/** Installs the link's synthetic deny lists. A solicitor calls it again when it learns the peer's domain. */
 export function setDomainBorder({ options }: LinksHost, { leaf, account }: Link): void {
   if (leaf === null) return;
   const isSystem = account.name === options.systemAccount;
   const isOpen = isSystem
     ? isExtended(options, leaf)
     : options.defaultJsDomain.get(account.name) === "";
+  leaf.quietSend = leaf.quietReceive = null;
   if (isOpen) return;
   const deny = isSystem ? [...DOMAIN_LOCAL, ...SYSTEM_LOCAL] : DOMAIN_LOCAL;
   leaf.quietSend = leaf.quietReceive = new SubjectFilter({ allow: null, deny });
