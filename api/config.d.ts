@@ -455,7 +455,7 @@ declare function formatDuration(duration: Millis): string;
 interface JetStreamOptions {
     /** The other members apply even when false: a server without JetStream may have a domain. */
     readonly enabled: boolean;
-    /** As the block gives it. `Options.storeDir` is the one in force. */
+    /** The directory as set in this block. `Options.storeDir` is the effective one. */
     readonly storeDir: string | null;
     /** Null: derived from the machine. */
     readonly maxMemoryStore: number | null;
@@ -831,7 +831,7 @@ interface ServerUrl {
     readonly user: string | null;
     readonly password: string | null;
     readonly path: string;
-    /** As configured, with the default port added. */
+    /** The URL as configured, with the default port added. */
     readonly text: string;
 }
 interface WebSocketOptions {
@@ -978,7 +978,10 @@ interface ConfigNode {
 /** Whether a changed option takes effect in a running server. */
 type ReloadClass = "hot" | "restart";
 
-/** A member's name (`denyExports`), an index of a list, or a name chosen by the user (of an account). */
+/**
+ * A member's name (`denyExports`), an index of a list, or a name chosen by the user (of an
+ * account).
+ */
 type PlaceStep = string | number;
 declare class ConfigPlaces {
     #private;

@@ -35,37 +35,37 @@ interface Reason {
 
 type DialState = "disabled" | "waiting" | "connecting" | "handshake" | "up" | "stopped";
 
-/** How a server says who it is at a hub. */
+/** The kind of credentials that a remote presents to its hub. */
 type CredentialsKind = "creds" | "nkey" | "user" | "token" | "none";
 
-/** What one link, up or down, does to a message. */
+/** Whether a message would cross one leaf link, which may be down. */
 interface ExplainedLink {
-    /** The configured remote's number; null for a link that was accepted. */
+    /** The ID of the configured remote, or null for an incoming link. */
     readonly remoteId: number | null;
     /** `nats://hub:7422` of a remote, the peer's address of an accepted link. */
     readonly url: string;
     readonly state: DialState;
     readonly since: string;
     readonly lastError: string;
-    /** The number of the link, null while there is none. */
+    /** The link's ID, or null while it is down. */
     readonly linkId: number | null;
     readonly role: "hub" | "spoke";
     readonly remoteServer: string;
     readonly remoteAccount: string;
-    /** Published here: does it reach the other end? */
+    /** Whether a message published on this server reaches the other end. */
     readonly out: ExplainedVerdict;
-    /** Published there: does it reach us? */
+    /** Whether a message published at the other end reaches this server. */
     readonly in: ExplainedVerdict;
 }
-/** What happens to a message on the way to another member of the cluster. */
+/** Whether a message would cross the route to another cluster member. */
 interface ExplainedMember {
     readonly name: string;
     readonly serverId: string;
-    /** The connection that the account uses, null while there is none. */
+    /** The ID of the route that the account uses, or null while there is none. */
     readonly linkId: number | null;
-    /** Published here: does it reach somebody there? */
+    /** Whether a message published on this server reaches a subscriber on the member. */
     readonly out: ExplainedVerdict;
-    /** Published there: does it reach somebody here? */
+    /** Whether a message published on the member reaches a subscriber on this server. */
     readonly in: ExplainedVerdict;
 }
 interface ExplainedVerdict {
@@ -74,19 +74,19 @@ interface ExplainedVerdict {
     readonly note: string;
 }
 interface ExplainedReason {
-    /** The option, the permission (`export`, `publish`, …) or the cause (`no-interest`, `link-state`, …). */
+    /** The blocking option, permission (such as `export`) or cause (such as `no-interest`). */
     readonly rule: Reason["rule"];
     readonly entry: string;
     readonly list: "allow" | "deny" | null;
     readonly text: string;
-    /** `file:line:column`, an option's path, or "" where the rule is not in this server's configuration. */
+    /** `file:line:column` or an option path, or "" if the rule is not configured on this server. */
     readonly where: string;
 }
 interface Explanation {
     readonly account: string;
     readonly subject: string;
     readonly serverName: string;
-    /** False: no such account is in use here, nor configured for a remote. */
+    /** False if the account neither exists on this server nor is configured for a remote. */
     readonly accountKnown: boolean;
     readonly links: readonly ExplainedLink[];
     readonly members: readonly ExplainedMember[];
@@ -136,6 +136,112 @@ declare class ConfigError extends Error {
     readonly errors: readonly ConfigProblem[];
     readonly warnings: readonly ConfigProblem[];
     constructor(errors: readonly ConfigProblem[], warnings?: readonly ConfigProblem[]);
+}
+
+interface JetstreamInput {
+    /** `false` turns JetStream off and keeps the domain. Default: `true`. */
+    readonly enabled?: boolean | undefined;
+    /**
+     * Streams are stored in the folder `jetstream` below this one. Without it, a command uses the
+     * temporary folder and a program's server writes no files.
+     */
+    readonly storeDir?: string | null | undefined;
+    /**
+     * Total size of memory streams; 75 % of the machine's memory by default. A reload may raise it.
+     */
+    readonly maxMemoryStore?: number | string | null | undefined;
+    /**
+     * Total size of file streams; 75 % of the available disk space by default. A reload may raise it.
+     */
+    readonly maxFileStore?: number | string | null | undefined;
+    /** The name by which other servers reach this JetStream. */
+    readonly domain?: string | undefined;
+    /**
+     * How often files are synced to disk; `always` syncs before each acknowledgement. Default:
+     * `2m0s`.
+     */
+    readonly syncInterval?: number | string | undefined;
+    /** Refuse API requests with unknown JSON members. Default: `true`. */
+    readonly strict?: boolean | undefined;
+    /** Encrypts stored data with this secret. */
+    readonly key?: string | undefined;
+    /** The previous `key`, while it is being replaced. */
+    readonly prevKey?: string | undefined;
+    /** The cipher used with `key`. Default: `chacha`. */
+    readonly cipher?: "chacha" | "aes" | undefined;
+    /** Limits for all streams and consumers. */
+    readonly limits?: JetstreamLimitsInput | undefined;
+    /** Maximum number of messages queued for one stream. Default: `100000`. */
+    readonly maxBufferedMsgs?: number | undefined;
+    /** Maximum size of the messages queued for one stream. Default: `134217728`. */
+    readonly maxBufferedSize?: number | string | undefined;
+    /** Maximum number of queued API requests. Default: `10000`. */
+    readonly requestQueueLimit?: number | undefined;
+    /** Maximum number of queued INFO, NAMES and LIST requests. Defaults to `request_queue_limit`. */
+    readonly infoQueueLimit?: number | null | undefined;
+    /** `will_extend` is refused; see the JetStream guide. */
+    readonly extensionHint?: string | undefined;
+    /** Has no effect: only JetStream clusters use it. */
+    readonly uniqueTag?: string | undefined;
+    /** Has no effect: only JetStream clusters use it. */
+    readonly maxOutstandingCatchup?: number | string | null | undefined;
+    /** Has no effect: Node's thread pool limits concurrent disk operations. Default: `4096`. */
+    readonly maxConcurrentIo?: number | undefined;
+    /** Has no effect: only JetStream clusters use it. Default: `0`. */
+    readonly metaCompact?: number | undefined;
+    /** Has no effect: only JetStream clusters use it. Default: `0`. */
+    readonly metaCompactSize?: number | string | undefined;
+    /** Has no effect: only JetStream clusters use it. Default: `false`. */
+    readonly metaCompactSync?: boolean | undefined;
+    /** Not supported; use `key`. */
+    readonly tpm?: false | Readonly<Record<string, never>> | null | undefined;
+}
+interface AccountJetstreamInput {
+    /** Total size of memory streams; -1 is unlimited. Default: `-1`. */
+    readonly maxMemory?: number | undefined;
+    /** Total size of file streams; -1 is unlimited. Default: `-1`. */
+    readonly maxStore?: number | undefined;
+    /** Streams; -1 is unlimited. Default: `-1`. */
+    readonly maxStreams?: number | undefined;
+    /** Consumers per stream; -1 is unlimited. Default: `-1`. */
+    readonly maxConsumers?: number | undefined;
+    /** Largest `max_ack_pending` of a consumer; -1 is unlimited. Default: `-1`. */
+    readonly maxAckPending?: number | undefined;
+    /** Largest `max_bytes` of a memory stream; -1 is unlimited. Default: `-1`. */
+    readonly memoryMaxStreamBytes?: number | undefined;
+    /** Largest `max_bytes` of a file stream; -1 is unlimited. Default: `-1`. */
+    readonly storeMaxStreamBytes?: number | undefined;
+    /** Every stream must set `max_bytes`. Default: `false`. */
+    readonly maxBytesRequired?: boolean | undefined;
+    /** Has no effect: only JetStream clusters use it. */
+    readonly clusterTraffic?: string | undefined;
+}
+interface JetstreamLimitsInput {
+    /** Largest `max_ack_pending` of a consumer; 0 is unlimited. Default: `0`. */
+    readonly maxAckPending?: number | undefined;
+    /** Has no effect: only JetStream clusters use it. Default: `0`. */
+    readonly maxHaAssets?: number | undefined;
+    /** Largest batch of a pull request; 0 is unlimited. Default: `0`. */
+    readonly maxRequestBatch?: number | undefined;
+    /** Longest `duplicate_window`; 0 is unlimited. Default: `0s`. */
+    readonly duplicateWindow?: number | string | undefined;
+    /**
+     * Consumers per stream when neither stream nor account sets a limit; -1 is unlimited. Default:
+     * `1000`.
+     */
+    readonly defaultMaxConsumers?: number | undefined;
+    /** Limits of atomic batches. */
+    readonly batch?: JetstreamLimitsBatchInput | undefined;
+}
+interface JetstreamLimitsBatchInput {
+    /** Open atomic batches per stream; 0 means 50. Default: `0`. */
+    readonly maxInflightPerStream?: number | undefined;
+    /** Open atomic batches per server; 0 means 1000. Default: `0`. */
+    readonly maxInflightTotal?: number | undefined;
+    /** Messages per atomic batch; 0 means 1000. Default: `0`. */
+    readonly maxMsgs?: number | undefined;
+    /** Idle time after which a batch is abandoned; 0 means 10s. Default: `0s`. */
+    readonly timeout?: number | string | undefined;
 }
 
 interface MappingInput {
@@ -232,7 +338,9 @@ interface AuthorizationInput {
     readonly password?: string | undefined;
     /** A shared secret that clients send instead of a user name, as plain text or a bcrypt hash. */
     readonly token?: string | undefined;
-    /** Time for a client to authenticate. Defaults to 2 s, or with TLS to the TLS timeout plus 1 s. */
+    /**
+     * Time for a client to authenticate. Defaults to 2 s, or with TLS to the TLS timeout plus 1 s.
+     */
     readonly timeout?: number | string | null | undefined;
     /** Permissions for users that have none of their own. */
     readonly defaultPermissions?: PermissionsInput | null | undefined;
@@ -272,11 +380,17 @@ interface TlsInput {
     readonly caFile?: string | null | undefined;
     /** Several certificates, selected by the requested server name (SNI). Excludes `cert_file`. */
     readonly certs?: readonly CertificateInput[] | undefined;
-    /** Require a valid client certificate. With `optional`, a client may also send none. Default: `false`. */
+    /**
+     * Require a valid client certificate. With `optional`, a client may also send none. Default:
+     * `false`.
+     */
     readonly verify?: boolean | "optional" | undefined;
     /** Like `verify`, and also identify the user by the client certificate. Default: `false`. */
     readonly verifyAndMap?: boolean | undefined;
-    /** Require the peer's certificate to name a configured route host. Only valid in `cluster`. Default: `false`. */
+    /**
+     * Require the peer's certificate to name a configured route host. Only valid in `cluster`.
+     * Default: `false`.
+     */
     readonly verifyCertAndCheckKnownUrls?: boolean | undefined;
     /** Skip certificate verification on outgoing connections. Default: `false`. */
     readonly insecure?: boolean | undefined;
@@ -294,7 +408,10 @@ interface TlsInput {
     readonly connectionRateLimit?: number | undefined;
     /** Accept only peers whose public key has one of these SHA-256 hashes. */
     readonly pinnedCerts?: readonly string[] | undefined;
-    /** Start the TLS handshake before sending INFO. With a duration (`auto` is 50 ms), send INFO first to a client that has not started it by then. */
+    /**
+     * Start the TLS handshake before sending INFO. With a duration (`auto` is 50 ms), send INFO first
+     * to a client that has not started it by then.
+     */
     readonly handshakeFirst?: boolean | string | undefined;
 }
 interface ProxiesInput {
@@ -306,7 +423,10 @@ interface LeafNodesInput {
     readonly listen?: number | string | undefined;
     /** The interface that accepts leaf node connections. Default: `127.0.0.1`. */
     readonly host?: string | undefined;
-    /** The port for leaf node connections, usually 7422. -1 picks a free port, and 0 disables it. Default: `0`. */
+    /**
+     * The port for leaf node connections, usually 7422. -1 picks a free port, and 0 disables it.
+     * Default: `0`.
+     */
     readonly port?: number | undefined;
     /** Credentials for incoming leaf nodes. By default they authenticate like clients. */
     readonly authorization?: LeafnodesAuthorizationInput | null | undefined;
@@ -334,13 +454,22 @@ interface LeafNodesInput {
     readonly pingMax?: number | null | undefined;
     /** Timeout for a write to a leaf link. Defaults to the top-level value. */
     readonly writeDeadline?: number | string | null | undefined;
-    /** Whether to close a leaf link or retry when a write exceeds `write_deadline`. Default: `default`. */
+    /**
+     * Whether to close a leaf link or retry when a write exceeds `write_deadline`. Default:
+     * `default`.
+     */
     readonly writeTimeout?: "default" | "close" | "retry" | undefined;
     /** Maximum output buffered for one leaf link. Defaults to the top-level value. Only Frond. */
     readonly maxPending?: number | null | undefined;
-    /** What to do when a slow leaf link's buffer is full: drop messages, pause the producers, or close the link. Only Frond. Default: `drop`. */
+    /**
+     * What to do when a slow leaf link's buffer is full: drop messages, pause the producers, or close
+     * the link. Only Frond. Default: `drop`.
+     */
     readonly pendingPolicy?: "drop" | "pause" | "close" | undefined;
-    /** A link that needs longer than this to send its backlog counts as slow. Producers then stop waiting for it, and `pending_policy` applies. Only Frond. Default: `5s`. */
+    /**
+     * A link that needs longer than this to send its backlog counts as slow. Producers then stop
+     * waiting for it, and `pending_policy` applies. Only Frond. Default: `5s`.
+     */
     readonly maxLag?: number | string | undefined;
 }
 interface WebSocketInput {
@@ -390,13 +519,19 @@ interface ClusterInput {
     readonly name?: string | null | undefined;
     /** The interface that accepts routes. Default: `127.0.0.1`. */
     readonly host?: string | undefined;
-    /** The port for routes, usually 6222. -1 picks a free port, and 0 disables clustering. Default: `0`. */
+    /**
+     * The port for routes, usually 6222. -1 picks a free port, and 0 disables clustering. Default:
+     * `0`.
+     */
     readonly port?: number | undefined;
     /** The user name and password that routes authenticate with. */
     readonly authorization?: AuthorizationInput | null | undefined;
     /** The old route password, which stays valid while the members switch to a new one. */
     readonly previousPassword?: string | undefined;
-    /** Subjects allowed on routes: `import` limits what this server receives, and `export` what it sends. */
+    /**
+     * Subjects allowed on routes: `import` limits what this server receives, and `export` what it
+     * sends.
+     */
     readonly permissions?: RoutePermissionsInput | null | undefined;
     /** TLS settings for routes. Both sides verify the other's certificate. */
     readonly tls?: ClusterTlsInput | null | undefined;
@@ -410,11 +545,17 @@ interface ClusterInput {
     readonly connectRetries?: number | undefined;
     /** Double the delay after each failed connection attempt, up to 30 s. Default: `false`. */
     readonly connectBackoff?: boolean | undefined;
-    /** Number of route connections between two servers, over which accounts are spread. -1 disables pooling. Default: `3`. */
+    /**
+     * Number of route connections between two servers, over which accounts are spread. -1 disables
+     * pooling. Default: `3`.
+     */
     readonly poolSize?: number | undefined;
     /** Accounts that get a dedicated route connection. */
     readonly accounts?: string | readonly string[] | undefined;
-    /** Compression of routes. `accept` uses the mode that the other server asks for. Default: `accept`. */
+    /**
+     * Compression of routes. `accept` uses the mode that the other server asks for. Default:
+     * `accept`.
+     */
     readonly compression?: boolean | string | CompressionInput | undefined;
     /** Interval between pings on routes, at most 30 s. */
     readonly pingInterval?: number | string | null | undefined;
@@ -422,56 +563,10 @@ interface ClusterInput {
     readonly pingMax?: number | null | undefined;
     /** Timeout for a write to a route. */
     readonly writeDeadline?: number | string | null | undefined;
-    /** Whether to close a route or retry when a write exceeds `write_deadline`. Default: `default`. */
+    /**
+     * Whether to close a route or retry when a write exceeds `write_deadline`. Default: `default`.
+     */
     readonly writeTimeout?: "default" | "close" | "retry" | undefined;
-}
-interface JetstreamInput {
-    /** `false` turns JetStream off and keeps the domain. Default: `true`. */
-    readonly enabled?: boolean | undefined;
-    /** Streams are stored in the folder `jetstream` below this one. Without it, a command uses the temporary folder and a program's server writes no files. */
-    readonly storeDir?: string | null | undefined;
-    /** Total size of memory streams; 75 % of the machine's memory by default. A reload may raise it. */
-    readonly maxMemoryStore?: number | string | null | undefined;
-    /** Total size of file streams; 75 % of the available disk space by default. A reload may raise it. */
-    readonly maxFileStore?: number | string | null | undefined;
-    /** The name by which other servers reach this JetStream. */
-    readonly domain?: string | undefined;
-    /** How often files are synced to disk; `always` syncs before each acknowledgement. Default: `2m0s`. */
-    readonly syncInterval?: number | string | undefined;
-    /** Refuse API requests with unknown JSON members. Default: `true`. */
-    readonly strict?: boolean | undefined;
-    /** Encrypts stored data with this secret. */
-    readonly key?: string | undefined;
-    /** The previous `key`, while it is being replaced. */
-    readonly prevKey?: string | undefined;
-    /** The cipher used with `key`. Default: `chacha`. */
-    readonly cipher?: "chacha" | "aes" | undefined;
-    /** Limits for all streams and consumers. */
-    readonly limits?: JetstreamLimitsInput | undefined;
-    /** Maximum number of messages queued for one stream. Default: `100000`. */
-    readonly maxBufferedMsgs?: number | undefined;
-    /** Maximum size of the messages queued for one stream. Default: `134217728`. */
-    readonly maxBufferedSize?: number | string | undefined;
-    /** Maximum number of queued API requests. Default: `10000`. */
-    readonly requestQueueLimit?: number | undefined;
-    /** Maximum number of queued INFO, NAMES and LIST requests. Defaults to `request_queue_limit`. */
-    readonly infoQueueLimit?: number | null | undefined;
-    /** `will_extend` is refused; see the JetStream guide. */
-    readonly extensionHint?: string | undefined;
-    /** Has no effect: only JetStream clusters use it. */
-    readonly uniqueTag?: string | undefined;
-    /** Has no effect: only JetStream clusters use it. */
-    readonly maxOutstandingCatchup?: number | string | null | undefined;
-    /** Has no effect: Node's thread pool limits concurrent disk operations. Default: `4096`. */
-    readonly maxConcurrentIo?: number | undefined;
-    /** Has no effect: only JetStream clusters use it. Default: `0`. */
-    readonly metaCompact?: number | undefined;
-    /** Has no effect: only JetStream clusters use it. Default: `0`. */
-    readonly metaCompactSize?: number | string | undefined;
-    /** Has no effect: only JetStream clusters use it. Default: `false`. */
-    readonly metaCompactSync?: boolean | undefined;
-    /** Not supported; use `key`. */
-    readonly tpm?: false | Readonly<Record<string, never>> | null | undefined;
 }
 interface BoundsInput {
     /** Maximum header size of a monitoring request or a WebSocket upgrade. Default: `65536`. */
@@ -480,7 +575,10 @@ interface BoundsInput {
     readonly httpOpenRequests?: number | undefined;
     /** Pipelined requests on one monitoring connection. Default: `64`. */
     readonly httpRequestsAhead?: number | undefined;
-    /** Time for the TLS handshake, and for each request's headers, on the monitoring port. Default: `5s`. */
+    /**
+     * Time for the TLS handshake, and for each request's headers, on the monitoring port. Default:
+     * `5s`.
+     */
     readonly httpHeaderTimeout?: number | string | undefined;
     /** How long a monitoring connection may stay open without a request. Default: `20s`. */
     readonly httpIdleTimeout?: number | string | undefined;
@@ -492,21 +590,35 @@ interface BoundsInput {
     readonly tlsRecords?: number | undefined;
     /** Imports and mappings that a message may pass in a row. Default: `32`. */
     readonly importDepth?: number | undefined;
-    /** Maximum subject length after a mapping or import. A longer subject may still grow by a quarter of this. A reload does not affect cached results. Default: `16384`. */
+    /**
+     * Maximum subject length after a mapping or import. A longer subject may still grow by a quarter
+     * of this. A reload does not affect cached results. Default: `16384`.
+     */
     readonly renamedSubject?: number | undefined;
-    /** Finished requests through service imports that are remembered, in all accounts. Default: `16384`. */
+    /**
+     * Finished requests through service imports that are remembered, in all accounts. Default:
+     * `16384`.
+     */
     readonly endedRequests?: number | undefined;
     /** Responses to a finished request that still reach the exporting account. Default: `16`. */
     readonly lateAnswers?: number | undefined;
     /** Subjects logged per hour as blocked by the rules of one leaf link. Default: `64`. */
     readonly loggedRefusals?: number | undefined;
-    /** Maximum JSON nesting in CONNECT, INFO and system requests. It can only be lowered. Default: `1000`. */
+    /**
+     * Maximum JSON nesting in CONNECT, INFO and system requests. It can only be lowered. Default:
+     * `1000`.
+     */
     readonly jsonLevels?: number | undefined;
-    /** Maximum length of a queue group name or a subscription id, in bytes. It can only be lowered. Default: `16383`. */
+    /**
+     * Maximum length of a queue group name or a subscription id, in bytes. It can only be lowered.
+     * Default: `16383`.
+     */
     readonly queueNameLength?: number | undefined;
     /** Maximum number of headers in a traced message. Default: `1024`. */
     readonly tracedHeaders?: number | undefined;
-    /** Memory for the subscriptions that monitoring keeps of closing connections. Default: `8388608`. */
+    /**
+     * Memory for the subscriptions that monitoring keeps of closing connections. Default: `8388608`.
+     */
     readonly endingSubscriptions?: number | undefined;
 }
 interface AuthCalloutInput {
@@ -547,26 +659,6 @@ interface LimitsInput {
     /** Maximum leaf links of the account. -1 means no limit. Default: `-1`. */
     readonly maxLeafnodes?: number | undefined;
 }
-interface AccountJetstreamInput {
-    /** Total size of memory streams; -1 is unlimited. Default: `-1`. */
-    readonly maxMemory?: number | undefined;
-    /** Total size of file streams; -1 is unlimited. Default: `-1`. */
-    readonly maxStore?: number | undefined;
-    /** Streams; -1 is unlimited. Default: `-1`. */
-    readonly maxStreams?: number | undefined;
-    /** Consumers per stream; -1 is unlimited. Default: `-1`. */
-    readonly maxConsumers?: number | undefined;
-    /** Largest `max_ack_pending` of a consumer; -1 is unlimited. Default: `-1`. */
-    readonly maxAckPending?: number | undefined;
-    /** Largest `max_bytes` of a memory stream; -1 is unlimited. Default: `-1`. */
-    readonly memoryMaxStreamBytes?: number | undefined;
-    /** Largest `max_bytes` of a file stream; -1 is unlimited. Default: `-1`. */
-    readonly storeMaxStreamBytes?: number | undefined;
-    /** Every stream must set `max_bytes`. Default: `false`. */
-    readonly maxBytesRequired?: boolean | undefined;
-    /** Has no effect: only JetStream clusters use it. */
-    readonly clusterTraffic?: string | undefined;
-}
 interface LeafnodesAuthorizationInput {
     /** The user name, if there is only a single user. */
     readonly user?: string | undefined;
@@ -574,9 +666,13 @@ interface LeafnodesAuthorizationInput {
     readonly password?: string | undefined;
     /** The public nkey, if there is only a single user. */
     readonly nkey?: string | null | undefined;
-    /** The account for the single user, the nkey, or links that need no authentication. Default: `$G`. */
+    /**
+     * The account for the single user, the nkey, or links that need no authentication. Default: `$G`.
+     */
     readonly account?: string | undefined;
-    /** Time for a leaf node to authenticate. Defaults to 2 s, or with TLS to the TLS timeout plus 1 s. */
+    /**
+     * Time for a leaf node to authenticate. Defaults to 2 s, or with TLS to the TLS timeout plus 1 s.
+     */
     readonly timeout?: number | string | null | undefined;
     /** Several users, each bound to an account. */
     readonly users?: readonly LeafnodesUserInput[] | undefined;
@@ -624,7 +720,9 @@ interface RemoteOptionsInput {
     readonly jetstreamClusterMigrate?: boolean | MigrateInput | null | undefined;
     /** Do not forward other leaf nodes' subscriptions to this remote. Default: `false`. */
     readonly isolateLeafnodeInterest?: boolean | undefined;
-    /** Ask the remote not to forward other leaf nodes' subscriptions to this server. Default: `false`. */
+    /**
+     * Ask the remote not to forward other leaf nodes' subscriptions to this server. Default: `false`.
+     */
     readonly requestIsolation?: boolean | undefined;
     /** Compression of this link. Default: `s2_auto`. */
     readonly compression?: boolean | string | CompressionInput | undefined;
@@ -636,19 +734,32 @@ interface RemoteOptionsInput {
     readonly disabled?: boolean | undefined;
     /** An HTTP proxy for connecting to a WebSocket remote. */
     readonly proxy?: ProxyInput | null | undefined;
-    /** Use only the configured URLs, and ignore those that the remote advertises. Default: `false`. */
+    /**
+     * Use only the configured URLs, and ignore those that the remote advertises. Default: `false`.
+     */
     readonly ignoreDiscoveredServers?: boolean | undefined;
     /** `/healthz?links=1` fails while this link is down. Only Frond. Default: `false`. */
     readonly required?: boolean | undefined;
-    /** The maximum delay between connection attempts. The delay doubles up to this value. Only Frond. Default: `30s`. */
+    /**
+     * The maximum delay between connection attempts. The delay doubles up to this value. Only Frond.
+     * Default: `30s`.
+     */
     readonly reconnectMax?: number | string | undefined;
     /** Maximum output buffered for this link. Defaults to the value in `leafnodes`. Only Frond. */
     readonly maxPending?: number | null | undefined;
-    /** What to do when this link's buffer is full. Defaults to the value in `leafnodes`. Only Frond. */
+    /**
+     * What to do when this link's buffer is full. Defaults to the value in `leafnodes`. Only Frond.
+     */
     readonly pendingPolicy?: "drop" | "pause" | "close" | null | undefined;
-    /** The backlog time above which this link counts as slow. Defaults to the value in `leafnodes`. Only Frond. */
+    /**
+     * The backlog time above which this link counts as slow. Defaults to the value in `leafnodes`.
+     * Only Frond.
+     */
     readonly maxLag?: number | string | null | undefined;
-    /** A function that keeps, drops or changes each message on the link. Not available in configuration files. */
+    /**
+     * A function that keeps, drops or changes each message on the link. Not available in
+     * configuration files.
+     */
     readonly filter?: LinkFilter | null | undefined;
 }
 interface WebSocketAuthorizationInput {
@@ -670,11 +781,17 @@ interface ClusterTlsInput {
     readonly caFile?: string | null | undefined;
     /** Several certificates, selected by the requested server name (SNI). Excludes `cert_file`. */
     readonly certs?: readonly CertificateInput[] | undefined;
-    /** Require a valid client certificate. With `optional`, a client may also send none. Default: `false`. */
+    /**
+     * Require a valid client certificate. With `optional`, a client may also send none. Default:
+     * `false`.
+     */
     readonly verify?: boolean | "optional" | undefined;
     /** Like `verify`, and also identify the user by the client certificate. Default: `false`. */
     readonly verifyAndMap?: boolean | undefined;
-    /** Require the peer's certificate to name a configured route host. Only valid in `cluster`. Default: `false`. */
+    /**
+     * Require the peer's certificate to name a configured route host. Only valid in `cluster`.
+     * Default: `false`.
+     */
     readonly verifyCertAndCheckKnownUrls?: boolean | undefined;
     /** Skip certificate verification on outgoing connections. Default: `false`. */
     readonly insecure?: boolean | undefined;
@@ -692,22 +809,11 @@ interface ClusterTlsInput {
     readonly connectionRateLimit?: number | undefined;
     /** Accept only peers whose public key has one of these SHA-256 hashes. */
     readonly pinnedCerts?: readonly string[] | undefined;
-    /** Start the TLS handshake before sending INFO. With a duration (`auto` is 50 ms), send INFO first to a client that has not started it by then. */
+    /**
+     * Start the TLS handshake before sending INFO. With a duration (`auto` is 50 ms), send INFO first
+     * to a client that has not started it by then.
+     */
     readonly handshakeFirst?: boolean | string | undefined;
-}
-interface JetstreamLimitsInput {
-    /** Largest `max_ack_pending` of a consumer; 0 is unlimited. Default: `0`. */
-    readonly maxAckPending?: number | undefined;
-    /** Has no effect: only JetStream clusters use it. Default: `0`. */
-    readonly maxHaAssets?: number | undefined;
-    /** Largest batch of a pull request; 0 is unlimited. Default: `0`. */
-    readonly maxRequestBatch?: number | undefined;
-    /** Longest `duplicate_window`; 0 is unlimited. Default: `0s`. */
-    readonly duplicateWindow?: number | string | undefined;
-    /** Consumers per stream when neither stream nor account sets a limit; -1 is unlimited. Default: `1000`. */
-    readonly defaultMaxConsumers?: number | undefined;
-    /** Limits of atomic batches. */
-    readonly batch?: JetstreamLimitsBatchInput | undefined;
 }
 interface LeafnodesUserInput {
     /** The user name. */
@@ -730,16 +836,6 @@ interface ProxyInput {
     readonly timeout?: number | string | undefined;
     /** TLS settings for the connection to an `https` proxy. */
     readonly tls?: TlsInput | null | undefined;
-}
-interface JetstreamLimitsBatchInput {
-    /** Open atomic batches per stream; 0 means 50. Default: `0`. */
-    readonly maxInflightPerStream?: number | undefined;
-    /** Open atomic batches per server; 0 means 1000. Default: `0`. */
-    readonly maxInflightTotal?: number | undefined;
-    /** Messages per atomic batch; 0 means 1000. Default: `0`. */
-    readonly maxMsgs?: number | undefined;
-    /** Idle time after which a batch is abandoned; 0 means 10s. Default: `0s`. */
-    readonly timeout?: number | string | undefined;
 }
 
 interface OptionsInput {
@@ -767,7 +863,9 @@ interface OptionsInput {
     readonly debug?: boolean | undefined;
     /** Log every protocol message. Default: `false`. */
     readonly trace?: boolean | undefined;
-    /** Like `trace`, but also trace the server's own traffic in the system account. Default: `false`. */
+    /**
+     * Like `trace`, but also trace the server's own traffic in the system account. Default: `false`.
+     */
     readonly traceVerbose?: boolean | undefined;
     /** Like `trace`, but log only the headers of messages. Default: `false`. */
     readonly traceHeaders?: boolean | undefined;
@@ -813,7 +911,10 @@ interface OptionsInput {
     readonly operator?: string | readonly string[] | undefined;
     /** Public keys of the trusted operators. */
     readonly trustedKeys?: string | readonly string[] | undefined;
-    /** The source of account JWTs. A reload rereads the JWTs and applies `limit`; other changes need a restart. */
+    /**
+     * The source of account JWTs. A reload rereads the JWTs and applies `limit`; other changes need a
+     * restart.
+     */
     readonly resolver?: string | ResolverInput | null | undefined;
     /** TLS settings for the connection to an HTTPS resolver. */
     readonly resolverTls?: TlsInput | null | undefined;
@@ -867,39 +968,79 @@ interface OptionsInput {
     readonly maxPayload?: number | undefined;
     /** Maximum output buffered for one client. Default: `67108864`. */
     readonly maxPending?: number | undefined;
-    /** Memory for all caches, such as subject matches and closed connections. One account may use half. 0 leaves no room for caches. Only Frond. Default: `67108864`. */
+    /**
+     * Memory for all caches, such as subject matches and closed connections. One account may use
+     * half. 0 leaves no room for caches. Only Frond. Default: `67108864`.
+     */
     readonly maxCacheSize?: number | undefined;
-    /** Memory for all authenticated clients and leaf nodes. One account may use eight ninths. 0 means a third of the JavaScript heap. Only Frond. Default: `0`. */
+    /**
+     * Memory for all authenticated clients and leaf nodes. One account may use eight ninths. 0 means
+     * a third of the JavaScript heap. Only Frond. Default: `0`.
+     */
     readonly maxConnectionMemory?: number | undefined;
-    /** Memory for all subscriptions. 0 means a third of the JavaScript heap. Only Frond. Default: `0`. */
+    /**
+     * Memory for all subscriptions. 0 means a third of the JavaScript heap. Only Frond. Default: `0`.
+     */
     readonly maxSubscriptionMemory?: number | undefined;
     /** Number of closed connections that monitoring keeps. Default: `10000`. */
     readonly maxClosedClients?: number | undefined;
-    /** Maximum number of connections that have not authenticated yet. 0 means no limit. Only Frond. Default: `8192`. */
+    /**
+     * Maximum number of connections that have not authenticated yet. 0 means no limit. Only Frond.
+     * Default: `8192`.
+     */
     readonly maxUnauthenticated?: number | undefined;
-    /** Input buffered for all clients while authentication is pending. One client may use 1/64. 0 allows no buffering. Only Frond. Default: `67108864`. */
+    /**
+     * Input buffered for all clients while authentication is pending. One client may use 1/64. 0
+     * allows no buffering. Only Frond. Default: `67108864`.
+     */
     readonly maxUnauthenticatedPending?: number | undefined;
-    /** Logins queued for a bcrypt check. One address may use a quarter. 0 allows no queue. Only Frond. Default: `4096`. */
+    /**
+     * Logins queued for a bcrypt check. One address may use a quarter. 0 allows no queue. Only Frond.
+     * Default: `4096`.
+     */
     readonly maxWaitingLogins?: number | undefined;
-    /** Memory for one account's queued monitoring and system requests. Each counts 1 KiB extra. Only Frond. Default: `1048576`. */
+    /**
+     * Memory for one account's queued monitoring and system requests. Each counts 1 KiB extra. Only
+     * Frond. Default: `1048576`.
+     */
     readonly maxWaitingRequests?: number | undefined;
-    /** Maximum body size of a system request. The system account may send eight times as much. Only Frond. Default: `8192`. */
+    /**
+     * Maximum body size of a system request. The system account may send eight times as much. Only
+     * Frond. Default: `8192`.
+     */
     readonly maxRequestOptions?: number | undefined;
-    /** Unprocessed input kept for all connections that were reset. Only Frond. Default: `67108864`. */
+    /**
+     * Unprocessed input kept for all connections that were reset. Only Frond. Default: `67108864`.
+     */
     readonly maxClosingPending?: number | undefined;
-    /** Memory for messages queued for thousands of receivers. Their receiver lists may use as much again. 0 means a quarter of `max_subscription_memory`. Only Frond. Default: `0`. */
+    /**
+     * Memory for messages queued for thousands of receivers. Their receiver lists may use as much
+     * again. 0 means a quarter of `max_subscription_memory`. Only Frond. Default: `0`.
+     */
     readonly maxWaitingMessages?: number | undefined;
-    /** Size of the permissions that a scoped signing key's template gives one user. Only Frond. Default: `4194304`. */
+    /**
+     * Size of the permissions that a scoped signing key's template gives one user. Only Frond.
+     * Default: `4194304`.
+     */
     readonly maxTemplateSize?: number | undefined;
-    /** Service imports that one message may pass, summed over all its paths. Only Frond. Default: `1024`. */
+    /**
+     * Service imports that one message may pass, summed over all its paths. Only Frond. Default:
+     * `1024`.
+     */
     readonly maxImportCrossings?: number | undefined;
     /** Log lines per minute about one connection. Only Frond. Default: `128`. */
     readonly maxLogLines?: number | undefined;
-    /** Maximum size of a message trace or a system response, before compression. Only Frond. Default: `67108864`. */
+    /**
+     * Maximum size of a message trace or a system response, before compression. Only Frond. Default:
+     * `67108864`.
+     */
     readonly maxAnswer?: number | undefined;
     /** Advanced limits that rarely need changing. Only Frond. */
     readonly bounds?: BoundsInput | undefined;
-    /** Let a reload change the limits that nats-server reads only at startup, such as `max_pending`. Only Frond. Default: `false`. */
+    /**
+     * Let a reload change the limits that nats-server reads only at startup, such as `max_pending`.
+     * Only Frond. Default: `false`.
+     */
     readonly reloadBounds?: boolean | undefined;
     /** Interval between pings to idle clients. Default: `2m0s`. */
     readonly pingInterval?: number | string | undefined;
@@ -907,11 +1048,17 @@ interface OptionsInput {
     readonly pingMax?: number | undefined;
     /** How long a write to a connection may take. Default: `10s`. */
     readonly writeDeadline?: number | string | undefined;
-    /** Whether to close a connection or retry when a write exceeds `write_deadline`. Default: `default`. */
+    /**
+     * Whether to close a connection or retry when a write exceeds `write_deadline`. Default:
+     * `default`.
+     */
     readonly writeTimeout?: "default" | "close" | "retry" | undefined;
     /** Never pause fast producers for slow subscribers. Default: `false`. */
     readonly noFastProducerStall?: boolean | undefined;
-    /** Total time for which one slow subscriber may pause producers that have other subscribers. 0 allows no such stall. Only Frond. Default: `30s`. */
+    /**
+     * Total time for which one slow subscriber may pause producers that have other subscribers. 0
+     * allows no such stall. Only Frond. Default: `30s`.
+     */
     readonly maxProducerStall?: number | string | undefined;
     /** The time over which lame duck mode closes all clients, at least 30 s. Default: `2m0s`. */
     readonly lameDuckDuration?: number | string | undefined;
@@ -921,7 +1068,9 @@ interface OptionsInput {
     readonly disableSublistCache?: boolean | undefined;
     /** Disable message headers. Default: `false`. */
     readonly noHeaderSupport?: boolean | undefined;
-    /** Log every n-th failed attempt to make a first connection to another server. Default: `3600`. */
+    /**
+     * Log every n-th failed attempt to make a first connection to another server. Default: `3600`.
+     */
     readonly connectErrorReports?: number | undefined;
     /** Log every n-th failed attempt to reconnect to another server. Default: `1`. */
     readonly reconnectErrorReports?: number | undefined;

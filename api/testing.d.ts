@@ -730,7 +730,7 @@ interface Alarm {
 declare class VirtualClock {
     #private;
     now: number;
-    /** How far the machines' clocks are ahead of `now`: what `Simulation.setClock` changes. */
+    /** The offset of the simulated wall clock from `now`, changed by `Simulation.setClock`. */
     ahead: number;
     constructor(start?: number);
     /** Alarms that are set and not cancelled. */
@@ -740,7 +740,7 @@ declare class VirtualClock {
     cancel(alarm: Alarm | null): void;
     /** This clock in the form that the server layer's timers take. */
     asClock(): Clock;
-    /** Nothing happens any more: a run that went wrong need not be seen to its end. */
+    /** Stops all further callbacks, which ends a failed run early. */
     stop(): void;
     /** Lets `duration` milliseconds pass. */
     run(duration: number): void;
@@ -748,8 +748,8 @@ declare class VirtualClock {
 }
 
 /**
- * A seeded generator of random values (mulberry32). The same seed gives the same run on every machine, which
- * is what makes a failing simulation or fuzz run replayable.
+ * A seeded generator of random values (mulberry32). The same seed gives the same run on every
+ * machine, which is what makes a failing simulation or fuzz run replayable.
  */
 declare class Random {
     #private;
@@ -765,7 +765,7 @@ declare class Random {
     pick<T>(list: readonly T[]): T;
     bytes(length: number): Uint8Array;
     shuffle<T>(list: readonly T[]): T[];
-    /** The generator of the n-th part of a run: the same whatever became of the other parts. */
+    /** The generator for part `n` of a run, which does not depend on how the other parts ran. */
     part(n: number): Random;
     /** A generator of its own, so that one part of a run can change without shifting the others. */
     fork(): Random;
@@ -800,9 +800,9 @@ interface LineOptions {
     /** One way, in milliseconds. */
     readonly latency: number;
     readonly bytesPerSecond: number;
-    /** What both kernels together hold of one direction. */
+    /** The combined size of both kernels' socket buffers for one direction. */
     readonly bufferBytes: number;
-    /** How likely a piece arrives in two. */
+    /** The probability that a read is split at a random point. */
     readonly splitChance: number;
 }
 declare const FAST_LINE: LineOptions;
@@ -826,23 +826,23 @@ declare class Pipe {
     get isPaused(): boolean;
     write(frame: Uint8Array): number;
     end(flush: boolean): void;
-    /** Nothing arrives any more, in this direction; whoever writes does not notice. */
+    /** Stops delivery in this direction until `time`, without notifying the writer. */
     stallUntil(time: number): void;
     pause(paused: boolean): void;
-    /** Forgets everything under way; no more callbacks. */
+    /** Discards all data in flight, and stops all callbacks. */
     destroy(): void;
 }
 /** One end of a simulated connection. */
 declare class SimSocket {
     #private;
     handler: SocketHandler | null;
-    /** Told once when this end is closed, by whomever. */
+    /** Called once when this end closes, for any reason. */
     onBreak: (() => void) | null;
     isOpen: boolean;
     constructor(outgoing: Pipe, incoming: Pipe);
-    /** Bytes of ours that have not arrived. */
+    /** The bytes written that the peer has not received yet. */
     get unreadBytes(): number;
-    /** Bytes of ours that our kernel did not take yet. */
+    /** The bytes written that did not fit in the socket buffer yet. */
     get backlogBytes(): number;
     get isPaused(): boolean;
     /** Bytes under way in both directions. */
@@ -850,9 +850,9 @@ declare class SimSocket {
     write(frame: Uint8Array): number;
     /** Closes this end; the other one sees the end of the stream after what was sent. */
     end(flush: boolean): void;
-    /** This end is gone without a word: the machine lost its power. */
+    /** Closes this end without notifying the peer, as in a power loss. */
     vanish(): void;
-    /** Marks this end closed; what is under way is the caller's care. */
+    /** Marks this end as closed. The caller deals with the data in flight. */
     shut(): void;
     pause(): void;
     resume(): void;
@@ -860,7 +860,7 @@ declare class SimSocket {
     gotEnd(): void;
     gotDrain(queued: number): void;
 }
-/** A connection seen from outside, where its faults are made. */
+/** Both ends of a simulated connection, with methods to inject faults. */
 declare class SimConnection {
     #private;
     readonly a: SimSocket;
@@ -868,9 +868,9 @@ declare class SimConnection {
     constructor(clock: VirtualClock, random: Random, line: LineOptions);
     get isOpen(): boolean;
     get heldBytes(): number;
-    /** Resets the connection: what is under way is lost, both ends hear of it. */
+    /** Resets the connection. Data in flight is lost, and both ends are notified. */
     cut(): void;
-    /** Nothing arrives for a while (or ever: half-open); nothing is lost. */
+    /** Delays all delivery for `duration` without losing data. `Infinity` makes it half-open. */
     stall(duration: number, direction?: "both" | "ab" | "ba"): void;
     setLine(line: LineOptions, direction?: "both" | "ab" | "ba"): void;
 }
@@ -888,28 +888,28 @@ declare class SimRemote {
     #private;
     readonly server: SimServer;
     readonly spec: RemoteSpec;
-    /** What its latest link was opened with. */
+    /** The spec that the latest link was opened with. */
     opened: RemoteSpec | null;
     user: string;
     pass: string;
     line: LineOptions;
-    /** Nobody can be reached over this remote, while true. */
+    /** While true, all connection attempts fail. */
     isPartitioned: boolean;
     connection: SimConnection | null;
-    /** The handshake is over on our end, and nothing is known to be lost. */
+    /** True from the end of the local handshake until the connection is known to be broken. */
     isUp: boolean;
-    /** Grows whenever the path over this remote breaks; what is sent across such a change may be lost. */
+    /** Incremented whenever the link breaks. Messages sent in an earlier epoch may be lost. */
     epoch: number;
     constructor(server: SimServer, hub: SimServer, input?: RemoteInput);
-    /** What the engine is told for the next link. */
+    /** Creates the spec that the engine gets for the next link. */
     newSpec(): RemoteSpec;
     needsTls(): void;
     /** The server that is dialled now, or was last. */
     get hub(): SimServer;
     start(): void;
-    /** No more attempts; a link that is up stays. */
+    /** Stops connection attempts. It does not close an open link. */
     stop(): void;
-    /** Something under way may be lost from here on. */
+    /** Marks the link as broken, so the checks allow messages in flight to be lost. */
     broke(): void;
     /** Ends the link, or the pause between attempts, and dials at once. */
     redial(): void;
@@ -921,10 +921,10 @@ declare class SimRoute {
     readonly from: SimServer;
     readonly to: SimServer;
     line: LineOptions;
-    /** Nobody is reached over this route, while true. */
+    /** While true, all connection attempts fail. */
     isPartitioned: boolean;
     constructor(from: SimServer, to: SimServer);
-    /** Both sides have every connection that they are to have. */
+    /** Whether both sides have all their route connections. */
     get isUp(): boolean;
     /** Ends all connections; they are made again. */
     cut(): void;
@@ -938,26 +938,26 @@ declare class SimServer implements Outlet {
     readonly name: string;
     readonly accounts: readonly AccountSpec[];
     isRunning: boolean;
-    /** Counts starts, so that what belonged to an earlier life can be told apart. */
+    /** The number of starts, used to ignore callbacks from before a restart. */
     life: number;
     readonly remotes: SimRemote[];
-    /** To the members of its cluster that it dials. */
+    /** The routes that this server dials. */
     readonly routes: SimRoute[];
     /** The last lines of the log. */
     readonly lines: LogLine[];
-    /** Virtual time and seeded chance, for the timers and dial loops that real servers use too. */
+    /** Virtual time and seeded randomness, for the timers and dial loops shared with real servers. */
     readonly runtime: Runtime;
     /** Whether some line of the log holds `part`. */
     logged(part: string): boolean;
     addRemote(remote: SimRemote): void;
-    /** Looks at the engine's next deadline after it was called. */
+    /** Reschedules the timer for the engine's next deadline. Call it after every engine call. */
     rearm(): void;
-    /** Ends the process. `silent`: the machine is gone, and no peer hears of it. */
+    /** Kills the server. With `silent`, peers get no reset, as in a power loss. */
     crash(silent?: boolean): void;
     restart(): void;
-    /** An orderly end: every link is closed by the engine. */
+    /** Shuts down gracefully, with the engine closing every link. */
     shutdown(): void;
-    /** Loads its configuration anew, which has not changed. */
+    /** Simulates a reload of an unchanged configuration. */
     reload(): void;
     /** Bytes that the network holds for or from this server. */
     get heldBytes(): number;
@@ -971,7 +971,7 @@ declare class SimServer implements Outlet {
     compress(id: LinkId, direction: "write" | "read", mode: CompressionMode): void;
 }
 
-/** What the rule says when it finds its canary. */
+/** The failure message that each canary must cause. */
 declare const CANARIES: {
     readonly loss: RegExp;
     readonly duplicate: RegExp;
@@ -988,7 +988,7 @@ interface ClientInput {
     readonly user?: string;
     readonly echo?: boolean;
     readonly line?: LineOptions;
-    /** Milliseconds until it dials again after a break; null = never. */
+    /** The delay in milliseconds before reconnecting, or null to stay disconnected. */
     readonly reconnect?: number | null;
     readonly headers?: boolean;
     readonly noResponders?: boolean;
@@ -1019,7 +1019,7 @@ declare class SimClient {
     readonly errors: string[];
     connection: SimConnection | null;
     isConnected: boolean;
-    /** Grows whenever the connection breaks. */
+    /** Incremented whenever the connection breaks. */
     epoch: number;
     pongs: number;
     constructor(server: SimServer, name: string, input: ClientInput);
@@ -1027,7 +1027,7 @@ declare class SimClient {
     unsubscribe(sub: SimSubscription): void;
     publish(subject: string, body: string, reply?: string): void;
     ping(): void;
-    /** Raw latin1 text. */
+    /** Sends raw protocol text, one byte per character. */
     send(text: string): void;
     close(): void;
     /** Everything received by all subscriptions. */
@@ -1036,15 +1036,15 @@ declare class SimClient {
 
 interface SimulationInput {
     readonly seed?: number;
-    /** Every line of every server's log, for a failing run. */
+    /** Receives every server's log lines, for debugging a failing run. */
     readonly log?: (line: string) => void;
-    /** A fault on purpose, which a rule must find. */
+    /** A deliberate fault that the checks must detect. */
     readonly canary?: CanaryName | undefined;
 }
 interface ServerInput extends EngineOptionsInput {
     /** Clients and leaf nodes by user name; by default everyone without a name is in `$G`. */
     readonly users?: Readonly<Record<string, TestUser>>;
-    /** What accounts share, defined anew at each start. */
+    /** The accounts with their exports, imports and mappings. */
     readonly accounts?: readonly AccountSpec[];
 }
 declare class Simulation$1 {
@@ -1057,51 +1057,51 @@ declare class Simulation$1 {
     readonly routes: SimRoute[];
     readonly clients: SimClient[];
     readonly log: ((line: string) => void) | null;
-    /** Told of every message that reaches a client. */
+    /** Called for every message that reaches a client. */
     onDelivery: ((sub: SimSubscription, message: Received) => void) | null;
     constructor(input?: SimulationInput);
     server(name: string, input?: ServerInput): SimServer;
-    /** Members of one cluster, every two with a route; `settle` waits until all are there. */
+    /** Creates a cluster with a route between every two members. `settle` waits until it is up. */
     cluster(names: readonly string[], input?: ServerInput): SimServer[];
     /** A leaf link that `leaf` dials to `hub`. */
     remote(leaf: SimServer, hub: SimServer, input?: RemoteInput): SimRemote;
     client(server: SimServer, input?: ClientInput): SimClient;
     connect(line?: LineOptions): SimConnection;
     nextPort(): number;
-    /** Sets the clocks of all machines forward (or, negative, back), as the network does after a start. */
+    /** Moves all wall clocks forward or back by `by` ms, as time synchronization does after boot. */
     setClock(by: number): void;
     /** Lets `duration` milliseconds of virtual time pass. */
     run(duration: number): void;
-    /** Runs until every remote and every route is up, at most `limit` milliseconds, and then a little longer. */
+    /** Runs until all remotes and routes are up, for at most `limit` ms, and then 500 ms more. */
     settle(limit?: number): void;
-    /** A fault of the system under test; `check` throws them. */
+    /** Records a failure of the system under test, which `check` throws. */
     fault(text: string): void;
     delivered(sub: SimSubscription, message: Received): void;
-    /** Throws if a fault was seen, with the seed that shows it again. */
+    /** Throws if any failure was recorded. The error names the seed that reproduces it. */
     check(): void;
-    /** No receiver's backlog is larger than it may be. Call at any time. */
+    /** Checks that every receiver's backlog is within its limit. It can be called at any time. */
     checkMemory(payload?: number): void;
-    /** Interest is the same on both ends of every link, and what a fresh link would be told. Call when quiet. */
+    /** Checks that both ends of every link agree on the correct interest. The system must be idle. */
     checkConverged(): void;
-    /** The same, if nothing happens to be under way. */
+    /** Checks convergence if the system happens to be idle. */
     checkIfQuiet(): void;
-    /** Closes all clients and then all links, and checks after each that what they held is given back. */
+    /** Closes all clients and then all links, and checks for leaks after each stage. */
     checkTeardown(): void;
 }
-/** A run that broke a rule; its message names the seed. */
+/** The error of a failed simulation. Its message names the seed. */
 declare class SimulationError extends Error {
     readonly seed: number;
     readonly faults: readonly string[];
     constructor(seed: number, faults: readonly string[], history?: readonly string[]);
 }
 
-/** Calls a function when the tests are over. */
+/** A test runner's hook that registers a function to run after the tests. */
 type After = (done: () => Promise<void>) => unknown;
-/** The line between a hub and its leaf node. */
+/** Controls the connection between a hub and its leaf node. */
 interface TestLink {
-    /** Breaks the line: resolves when the leaf node knows. Attempts to reconnect fail until `mend`. */
+    /** Cuts the link, and resolves once the leaf node notices. Reconnecting fails until `mend`. */
     break(): Promise<void>;
-    /** Resolves when the link is up again. */
+    /** Allows reconnecting, and resolves when the link is up again. */
     mend(): Promise<void>;
 }
 interface TestLeafOptions {
@@ -1109,15 +1109,15 @@ interface TestLeafOptions {
     readonly leaf?: StartOptions | undefined;
 }
 /**
- * `const server = await testServer(after)`: a server for the tests of a file. Where a file cannot `await`, as in CommonJS,
- * its tests do.
+ * Starts a server for a test file: `const server = await testServer(after)`. Without top-level
+ * `await`, as in CommonJS, await the promise in each test.
  */
 declare function testServer(after: After, options?: StartOptions): Promise<Server>;
-/** `const [one, two, three] = await testCluster(after)`: the members of a cluster, complete. */
+/** Starts a fully connected cluster: `const [one, two, three] = await testCluster(after)`. */
 declare function testCluster(after: After, { size, ...options }?: StartOptions & {
     readonly size?: number;
 }): Promise<Server[]>;
-/** A hub, a leaf node of it whose link is up, and the line between them. */
+/** Starts a hub and a connected leaf node, with a link that the test can break. */
 declare function testLeaf(after: After, options?: TestLeafOptions): Promise<{
     readonly hub: Server;
     readonly leaf: Server;
@@ -1125,13 +1125,16 @@ declare function testLeaf(after: After, options?: TestLeafOptions): Promise<{
 }>;
 
 interface FaultProxyOptions {
-    /** Where connections go. */
+    /** The port of the target server. */
     readonly port: number;
     readonly host?: string;
-    /** Bytes a second towards the target and back; without, as fast as it goes. */
+    /**
+     * The bandwidth towards the target, in bytes per second. `down` is the reverse. Default: no
+     * limit.
+     */
     readonly up?: number;
     readonly down?: number;
-    /** Milliseconds that everything takes longer, each way. */
+    /** The added latency in each direction, in milliseconds. */
     readonly delay?: number;
     /**
      * By default, the addresses that the server announces to clients and leaf nodes are replaced with
@@ -1143,7 +1146,7 @@ interface FaultProxyOptions {
 }
 declare class FaultProxy {
     #private;
-    /** Connections accepted in all. */
+    /** The total number of accepted connections. */
     connections: number;
     /** Bytes forwarded towards the target, and back. */
     bytesUp: number;
@@ -1154,11 +1157,11 @@ declare class FaultProxy {
     get port(): number;
     /** Connections that are open now. */
     get open(): number;
-    /** Changes the line under open connections, in bytes a second. */
+    /** Changes the bandwidth of open and future connections, in bytes per second. */
     throttle(up: number, down: number): void;
-    /** Nothing is forwarded any more, and nobody is told; or again. */
+    /** Silently stops forwarding on the open connections. `stall(false)` resumes it. */
     stall(isStalled?: boolean): void;
-    /** New connections are reset; or accepted again. */
+    /** Resets new connections while `isRefusing` is true. */
     refuse(isRefusing: boolean): void;
     /** Resets all connections; new ones are accepted, unless `refuse` says otherwise. */
     cut(): void;
@@ -1193,17 +1196,17 @@ declare const FAULTS: {
 };
 type FaultKind = keyof typeof FAULTS;
 
-/** What a run may use, and how likely it does: without some features the others get further. */
+/** Each feature with its probability. Runs without some features test the others more deeply. */
 declare const FEATURES: {
     readonly queues: 0.7;
     readonly permissions: 0.4;
     readonly accounts: 0.4;
-    /** Accounts that share with each other, with links of their own. */
+    /** Accounts that import from each other and have their own leaf links. */
     readonly sharing: 0.5;
     /** Requests, and services that may only answer (`allow_responses`). */
     readonly requests: 0.5;
     readonly mappings: 0.4;
-    /** What is done with links that are full. */
+    /** Random `pending_policy` and buffer limits for leaf links. */
     readonly policies: 0.4;
     readonly tls: 0.3;
     readonly compression: 0.4;
@@ -1212,20 +1215,20 @@ declare const FEATURES: {
 type Feature = keyof typeof FEATURES;
 type Shape = "star" | "chain" | "twoHubs" | "tree";
 
-/** What can be left out of a run. */
+/** A feature or a kind of fault, which shrinking can remove from a run. */
 type SwarmPart = Feature | FaultKind;
 interface SwarmInput$1 {
     readonly seed: number;
     readonly shape?: Shape;
-    /** How many servers, instead of the number that is drawn. */
+    /** Overrides the randomly chosen number of servers. */
     readonly servers?: number;
-    /** Virtual milliseconds of unrest. */
+    /** The length of the fault phase, in virtual milliseconds. */
     readonly unrest?: number;
-    /** Whether the core throws at random places, too; drawn by default. */
+    /** Whether to inject exceptions into the core. By default the seed decides. */
     readonly defects?: boolean;
     readonly canary?: CanaryName;
     readonly without?: readonly SwarmPart[];
-    /** The steps that are taken; all by default. */
+    /** The numbers of the steps to run. Default: all. */
     readonly steps?: readonly number[];
     readonly log?: (line: string) => void;
 }
@@ -1239,41 +1242,43 @@ interface SwarmReport {
 }
 
 interface VirtualClusterOptions {
-    /** Members of the cluster: 3. */
+    /** The number of cluster members. Default: 3. */
     readonly size?: number;
-    /** Leaf nodes, each with the members as its hubs: none. */
+    /** The number of leaf nodes, each of which can connect to any member. Default: 0. */
     readonly leaves?: number;
-    /** Chance, in everything that is left to it: which member of a queue group, how long until the next attempt. */
+    /** The seed for all random choices, such as queue group members and reconnect delays. */
     readonly seed?: number;
 }
 interface VirtualCluster {
     readonly members: readonly VirtualServer[];
     readonly leaves: readonly VirtualServer[];
-    /** Lets this many milliseconds pass. Nothing happens but in here: no message moves, and no handler is called. */
+    /** Advances virtual time. Messages move and handlers run only during this call. */
     readonly run: (milliseconds: number) => void;
 }
 interface VirtualServer {
     readonly name: string;
-    /** A client that comes back to this server when the connection breaks, with its subscriptions. */
+    /** Connects a client, which reconnects to this server and resubscribes after a disconnect. */
     connect(): VirtualClient;
-    /** Ends it as a crash does. Its leaf nodes go to other members. */
+    /** Crashes the server. Its leaf nodes fail over to other members. */
     kill(): void;
-    /** Starts it again. */
+    /** Restarts a killed server. */
     restart(): void;
 }
 interface VirtualClient {
     publish(subject: string, text?: string, reply?: string): void;
-    /** `queue`: the name of a group, of which one subscriber gets a message. */
+    /**
+     * Subscribes to a subject. `queue` names a queue group, in which one member gets each message.
+     */
     subscribe(subject: string, handler: (message: VirtualMessage) => void, queue?: string): void;
     close(): void;
 }
 interface VirtualMessage {
     readonly subject: string;
     readonly text: string;
-    /** Where an answer is to go, or "". */
+    /** The reply subject, or "". */
     readonly reply: string;
 }
-/** `const { members, leaves, run } = virtualCluster({ leaves: 2 })`: all of it is connected. */
+/** Creates a connected system: `const { members, leaves, run } = virtualCluster({ leaves: 2 })`. */
 declare function virtualCluster(options?: VirtualClusterOptions): VirtualCluster;
 
 /** @deprecated Import it from `frond`, or use `testServer`. */

@@ -49,6 +49,17 @@ function typeOf(shape, block) {
   return shape.name;
 }
 
+/**
+ * A member's doc comment, wrapped at 100 columns.
+ * @param {string} text
+ */
+function docComment(text) {
+  const oneLine = `  /** ${text} */`;
+  if (oneLine.length <= 100) return oneLine;
+  const lines = text.match(/\S.{0,94}(?= |$)/g) ?? [];
+  return ["  /**", ...lines.map((line) => `   * ${line}`), "   */"].join("\n");
+}
+
 /** @param {ReturnType<typeof describeOptions>[number]} block */
 function interfaceOf({ name, options }) {
   const members = options.flatMap((option) => {
@@ -63,11 +74,14 @@ function interfaceOf({ name, options }) {
     // The singular of a list's name stands for it where there is one value.
     const names = [option.name, ...option.aliases.filter((alias) => `${alias}s` === option.name)];
     return names.map(
-      (one) => `  /** ${option.doc}${fallback} */\n  readonly ${camelCase(one)}?: ${type};`,
+      (one) => `${docComment(option.doc + fallback)}\n  readonly ${camelCase(one)}?: ${type};`,
     );
   });
   return `export interface ${typeName(name)} {\n${members.join("\n")}\n}\n`;
 }
+
+/** @param {string} block */
+const isJetStream = (block) => /^export interface \w*Jetstream/.test(block);
 
 const OWN = {
   LinkFilter: "link-filter.ts",
@@ -90,7 +104,8 @@ export function optionsInput() {
   }
   const bodies = {
     "options-input.ts": first,
-    "options-blocks.ts": blocks.join("\n"),
+    "options-blocks.ts": blocks.filter((block) => !isJetStream(block)).join("\n"),
+    "options-blocks-jetstream.ts": blocks.filter(isJetStream).join("\n"),
     "options-parts.ts": parts.join("\n"),
   };
   /** @type {Record<string, string>} */
@@ -106,19 +121,20 @@ export function optionsInput() {
 }
 
 const HEAD = `/**
- * The options that a program gives, by the names of configuration files in camelCase. Durations are milliseconds, or
- * texts such as "2s".
+ * The options that a program passes to a server: the names of the configuration file, in camelCase.
+ * Durations are milliseconds or strings such as "2s".
  *
- * Written from the tables of options by \`npm run docs\`; do not edit.
+ * Generated from the option tables by \`npm run docs\`; do not edit.
  */
 `;
 
-/** No documentation of the type that comes first. */
-const SHORT_HEAD = "// Written from the tables of options by `npm run docs`; do not edit.\n";
+/** A line comment, so that it does not become the documentation of the first type. */
+const SHORT_HEAD =
+  "// Types of nested options, generated from the option tables by `npm run docs`; do not edit.\n";
 
 /** @param {string} file @param {string} body @param {Record<string, string>} homes */
 function importsOf(file, body, homes) {
-  const code = body.replaceAll(/\/\*\*.*?\*\//g, "");
+  const code = body.replaceAll(/\/\*\*.*?\*\//gs, "");
   /** @type {Map<string, string[]>} */
   const wanted = new Map();
   for (const name of Object.keys(homes).toSorted()) {
@@ -132,7 +148,9 @@ function importsOf(file, body, homes) {
   );
   if (file === "options-input.ts")
     lines.push(
-      '\nexport type * from "./options-blocks.ts";\nexport type * from "./options-parts.ts";\n',
+      '\nexport type * from "./options-blocks.ts";\n',
+      'export type * from "./options-blocks-jetstream.ts";\n',
+      'export type * from "./options-parts.ts";\n',
     );
   return lines.length === 0 ? "\n" : `${lines.join("")}\n`;
 }

@@ -1,4 +1,7 @@
-// Written from the tables of options by `npm run docs`; do not edit.
+// Types of nested options, generated from the option tables by `npm run docs`; do not edit.
+import type {
+  AccountJetstreamInput,
+} from "./options-blocks-jetstream.ts";
 import type {
   CertificateInput,
   CompressionInput,
@@ -27,7 +30,9 @@ export interface AuthorizationInput {
   readonly password?: string | undefined;
   /** A shared secret that clients send instead of a user name, as plain text or a bcrypt hash. */
   readonly token?: string | undefined;
-  /** Time for a client to authenticate. Defaults to 2 s, or with TLS to the TLS timeout plus 1 s. */
+  /**
+   * Time for a client to authenticate. Defaults to 2 s, or with TLS to the TLS timeout plus 1 s.
+   */
   readonly timeout?: number | string | null | undefined;
   /** Permissions for users that have none of their own. */
   readonly defaultPermissions?: PermissionsInput | null | undefined;
@@ -69,11 +74,17 @@ export interface TlsInput {
   readonly caFile?: string | null | undefined;
   /** Several certificates, selected by the requested server name (SNI). Excludes `cert_file`. */
   readonly certs?: readonly CertificateInput[] | undefined;
-  /** Require a valid client certificate. With `optional`, a client may also send none. Default: `false`. */
+  /**
+   * Require a valid client certificate. With `optional`, a client may also send none. Default:
+   * `false`.
+   */
   readonly verify?: boolean | "optional" | undefined;
   /** Like `verify`, and also identify the user by the client certificate. Default: `false`. */
   readonly verifyAndMap?: boolean | undefined;
-  /** Require the peer's certificate to name a configured route host. Only valid in `cluster`. Default: `false`. */
+  /**
+   * Require the peer's certificate to name a configured route host. Only valid in `cluster`.
+   * Default: `false`.
+   */
   readonly verifyCertAndCheckKnownUrls?: boolean | undefined;
   /** Skip certificate verification on outgoing connections. Default: `false`. */
   readonly insecure?: boolean | undefined;
@@ -91,7 +102,10 @@ export interface TlsInput {
   readonly connectionRateLimit?: number | undefined;
   /** Accept only peers whose public key has one of these SHA-256 hashes. */
   readonly pinnedCerts?: readonly string[] | undefined;
-  /** Start the TLS handshake before sending INFO. With a duration (`auto` is 50 ms), send INFO first to a client that has not started it by then. */
+  /**
+   * Start the TLS handshake before sending INFO. With a duration (`auto` is 50 ms), send INFO first
+   * to a client that has not started it by then.
+   */
   readonly handshakeFirst?: boolean | string | undefined;
 }
 
@@ -105,7 +119,10 @@ export interface LeafNodesInput {
   readonly listen?: number | string | undefined;
   /** The interface that accepts leaf node connections. Default: `127.0.0.1`. */
   readonly host?: string | undefined;
-  /** The port for leaf node connections, usually 7422. -1 picks a free port, and 0 disables it. Default: `0`. */
+  /**
+   * The port for leaf node connections, usually 7422. -1 picks a free port, and 0 disables it.
+   * Default: `0`.
+   */
   readonly port?: number | undefined;
   /** Credentials for incoming leaf nodes. By default they authenticate like clients. */
   readonly authorization?: LeafnodesAuthorizationInput | null | undefined;
@@ -133,13 +150,22 @@ export interface LeafNodesInput {
   readonly pingMax?: number | null | undefined;
   /** Timeout for a write to a leaf link. Defaults to the top-level value. */
   readonly writeDeadline?: number | string | null | undefined;
-  /** Whether to close a leaf link or retry when a write exceeds `write_deadline`. Default: `default`. */
+  /**
+   * Whether to close a leaf link or retry when a write exceeds `write_deadline`. Default:
+   * `default`.
+   */
   readonly writeTimeout?: "default" | "close" | "retry" | undefined;
   /** Maximum output buffered for one leaf link. Defaults to the top-level value. Only Frond. */
   readonly maxPending?: number | null | undefined;
-  /** What to do when a slow leaf link's buffer is full: drop messages, pause the producers, or close the link. Only Frond. Default: `drop`. */
+  /**
+   * What to do when a slow leaf link's buffer is full: drop messages, pause the producers, or close
+   * the link. Only Frond. Default: `drop`.
+   */
   readonly pendingPolicy?: "drop" | "pause" | "close" | undefined;
-  /** A link that needs longer than this to send its backlog counts as slow. Producers then stop waiting for it, and `pending_policy` applies. Only Frond. Default: `5s`. */
+  /**
+   * A link that needs longer than this to send its backlog counts as slow. Producers then stop
+   * waiting for it, and `pending_policy` applies. Only Frond. Default: `5s`.
+   */
   readonly maxLag?: number | string | undefined;
 }
 
@@ -191,13 +217,19 @@ export interface ClusterInput {
   readonly name?: string | null | undefined;
   /** The interface that accepts routes. Default: `127.0.0.1`. */
   readonly host?: string | undefined;
-  /** The port for routes, usually 6222. -1 picks a free port, and 0 disables clustering. Default: `0`. */
+  /**
+   * The port for routes, usually 6222. -1 picks a free port, and 0 disables clustering. Default:
+   * `0`.
+   */
   readonly port?: number | undefined;
   /** The user name and password that routes authenticate with. */
   readonly authorization?: AuthorizationInput | null | undefined;
   /** The old route password, which stays valid while the members switch to a new one. */
   readonly previousPassword?: string | undefined;
-  /** Subjects allowed on routes: `import` limits what this server receives, and `export` what it sends. */
+  /**
+   * Subjects allowed on routes: `import` limits what this server receives, and `export` what it
+   * sends.
+   */
   readonly permissions?: RoutePermissionsInput | null | undefined;
   /** TLS settings for routes. Both sides verify the other's certificate. */
   readonly tls?: ClusterTlsInput | null | undefined;
@@ -211,11 +243,17 @@ export interface ClusterInput {
   readonly connectRetries?: number | undefined;
   /** Double the delay after each failed connection attempt, up to 30 s. Default: `false`. */
   readonly connectBackoff?: boolean | undefined;
-  /** Number of route connections between two servers, over which accounts are spread. -1 disables pooling. Default: `3`. */
+  /**
+   * Number of route connections between two servers, over which accounts are spread. -1 disables
+   * pooling. Default: `3`.
+   */
   readonly poolSize?: number | undefined;
   /** Accounts that get a dedicated route connection. */
   readonly accounts?: string | readonly string[] | undefined;
-  /** Compression of routes. `accept` uses the mode that the other server asks for. Default: `accept`. */
+  /**
+   * Compression of routes. `accept` uses the mode that the other server asks for. Default:
+   * `accept`.
+   */
   readonly compression?: boolean | string | CompressionInput | undefined;
   /** Interval between pings on routes, at most 30 s. */
   readonly pingInterval?: number | string | null | undefined;
@@ -223,57 +261,10 @@ export interface ClusterInput {
   readonly pingMax?: number | null | undefined;
   /** Timeout for a write to a route. */
   readonly writeDeadline?: number | string | null | undefined;
-  /** Whether to close a route or retry when a write exceeds `write_deadline`. Default: `default`. */
+  /**
+   * Whether to close a route or retry when a write exceeds `write_deadline`. Default: `default`.
+   */
   readonly writeTimeout?: "default" | "close" | "retry" | undefined;
-}
-
-export interface JetstreamInput {
-  /** `false` turns JetStream off and keeps the domain. Default: `true`. */
-  readonly enabled?: boolean | undefined;
-  /** Streams are stored in the folder `jetstream` below this one. Without it, a command uses the temporary folder and a program's server writes no files. */
-  readonly storeDir?: string | null | undefined;
-  /** Total size of memory streams; 75 % of the machine's memory by default. A reload may raise it. */
-  readonly maxMemoryStore?: number | string | null | undefined;
-  /** Total size of file streams; 75 % of the available disk space by default. A reload may raise it. */
-  readonly maxFileStore?: number | string | null | undefined;
-  /** The name by which other servers reach this JetStream. */
-  readonly domain?: string | undefined;
-  /** How often files are synced to disk; `always` syncs before each acknowledgement. Default: `2m0s`. */
-  readonly syncInterval?: number | string | undefined;
-  /** Refuse API requests with unknown JSON members. Default: `true`. */
-  readonly strict?: boolean | undefined;
-  /** Encrypts stored data with this secret. */
-  readonly key?: string | undefined;
-  /** The previous `key`, while it is being replaced. */
-  readonly prevKey?: string | undefined;
-  /** The cipher used with `key`. Default: `chacha`. */
-  readonly cipher?: "chacha" | "aes" | undefined;
-  /** Limits for all streams and consumers. */
-  readonly limits?: JetstreamLimitsInput | undefined;
-  /** Maximum number of messages queued for one stream. Default: `100000`. */
-  readonly maxBufferedMsgs?: number | undefined;
-  /** Maximum size of the messages queued for one stream. Default: `134217728`. */
-  readonly maxBufferedSize?: number | string | undefined;
-  /** Maximum number of queued API requests. Default: `10000`. */
-  readonly requestQueueLimit?: number | undefined;
-  /** Maximum number of queued INFO, NAMES and LIST requests. Defaults to `request_queue_limit`. */
-  readonly infoQueueLimit?: number | null | undefined;
-  /** `will_extend` is refused; see the JetStream guide. */
-  readonly extensionHint?: string | undefined;
-  /** Has no effect: only JetStream clusters use it. */
-  readonly uniqueTag?: string | undefined;
-  /** Has no effect: only JetStream clusters use it. */
-  readonly maxOutstandingCatchup?: number | string | null | undefined;
-  /** Has no effect: Node's thread pool limits concurrent disk operations. Default: `4096`. */
-  readonly maxConcurrentIo?: number | undefined;
-  /** Has no effect: only JetStream clusters use it. Default: `0`. */
-  readonly metaCompact?: number | undefined;
-  /** Has no effect: only JetStream clusters use it. Default: `0`. */
-  readonly metaCompactSize?: number | string | undefined;
-  /** Has no effect: only JetStream clusters use it. Default: `false`. */
-  readonly metaCompactSync?: boolean | undefined;
-  /** Not supported; use `key`. */
-  readonly tpm?: false | Readonly<Record<string, never>> | null | undefined;
 }
 
 export interface BoundsInput {
@@ -283,7 +274,10 @@ export interface BoundsInput {
   readonly httpOpenRequests?: number | undefined;
   /** Pipelined requests on one monitoring connection. Default: `64`. */
   readonly httpRequestsAhead?: number | undefined;
-  /** Time for the TLS handshake, and for each request's headers, on the monitoring port. Default: `5s`. */
+  /**
+   * Time for the TLS handshake, and for each request's headers, on the monitoring port. Default:
+   * `5s`.
+   */
   readonly httpHeaderTimeout?: number | string | undefined;
   /** How long a monitoring connection may stay open without a request. Default: `20s`. */
   readonly httpIdleTimeout?: number | string | undefined;
@@ -295,21 +289,35 @@ export interface BoundsInput {
   readonly tlsRecords?: number | undefined;
   /** Imports and mappings that a message may pass in a row. Default: `32`. */
   readonly importDepth?: number | undefined;
-  /** Maximum subject length after a mapping or import. A longer subject may still grow by a quarter of this. A reload does not affect cached results. Default: `16384`. */
+  /**
+   * Maximum subject length after a mapping or import. A longer subject may still grow by a quarter
+   * of this. A reload does not affect cached results. Default: `16384`.
+   */
   readonly renamedSubject?: number | undefined;
-  /** Finished requests through service imports that are remembered, in all accounts. Default: `16384`. */
+  /**
+   * Finished requests through service imports that are remembered, in all accounts. Default:
+   * `16384`.
+   */
   readonly endedRequests?: number | undefined;
   /** Responses to a finished request that still reach the exporting account. Default: `16`. */
   readonly lateAnswers?: number | undefined;
   /** Subjects logged per hour as blocked by the rules of one leaf link. Default: `64`. */
   readonly loggedRefusals?: number | undefined;
-  /** Maximum JSON nesting in CONNECT, INFO and system requests. It can only be lowered. Default: `1000`. */
+  /**
+   * Maximum JSON nesting in CONNECT, INFO and system requests. It can only be lowered. Default:
+   * `1000`.
+   */
   readonly jsonLevels?: number | undefined;
-  /** Maximum length of a queue group name or a subscription id, in bytes. It can only be lowered. Default: `16383`. */
+  /**
+   * Maximum length of a queue group name or a subscription id, in bytes. It can only be lowered.
+   * Default: `16383`.
+   */
   readonly queueNameLength?: number | undefined;
   /** Maximum number of headers in a traced message. Default: `1024`. */
   readonly tracedHeaders?: number | undefined;
-  /** Memory for the subscriptions that monitoring keeps of closing connections. Default: `8388608`. */
+  /**
+   * Memory for the subscriptions that monitoring keeps of closing connections. Default: `8388608`.
+   */
   readonly endingSubscriptions?: number | undefined;
 }
 
@@ -354,27 +362,6 @@ export interface LimitsInput {
   readonly maxLeafnodes?: number | undefined;
 }
 
-export interface AccountJetstreamInput {
-  /** Total size of memory streams; -1 is unlimited. Default: `-1`. */
-  readonly maxMemory?: number | undefined;
-  /** Total size of file streams; -1 is unlimited. Default: `-1`. */
-  readonly maxStore?: number | undefined;
-  /** Streams; -1 is unlimited. Default: `-1`. */
-  readonly maxStreams?: number | undefined;
-  /** Consumers per stream; -1 is unlimited. Default: `-1`. */
-  readonly maxConsumers?: number | undefined;
-  /** Largest `max_ack_pending` of a consumer; -1 is unlimited. Default: `-1`. */
-  readonly maxAckPending?: number | undefined;
-  /** Largest `max_bytes` of a memory stream; -1 is unlimited. Default: `-1`. */
-  readonly memoryMaxStreamBytes?: number | undefined;
-  /** Largest `max_bytes` of a file stream; -1 is unlimited. Default: `-1`. */
-  readonly storeMaxStreamBytes?: number | undefined;
-  /** Every stream must set `max_bytes`. Default: `false`. */
-  readonly maxBytesRequired?: boolean | undefined;
-  /** Has no effect: only JetStream clusters use it. */
-  readonly clusterTraffic?: string | undefined;
-}
-
 export interface LeafnodesAuthorizationInput {
   /** The user name, if there is only a single user. */
   readonly user?: string | undefined;
@@ -382,9 +369,13 @@ export interface LeafnodesAuthorizationInput {
   readonly password?: string | undefined;
   /** The public nkey, if there is only a single user. */
   readonly nkey?: string | null | undefined;
-  /** The account for the single user, the nkey, or links that need no authentication. Default: `$G`. */
+  /**
+   * The account for the single user, the nkey, or links that need no authentication. Default: `$G`.
+   */
   readonly account?: string | undefined;
-  /** Time for a leaf node to authenticate. Defaults to 2 s, or with TLS to the TLS timeout plus 1 s. */
+  /**
+   * Time for a leaf node to authenticate. Defaults to 2 s, or with TLS to the TLS timeout plus 1 s.
+   */
   readonly timeout?: number | string | null | undefined;
   /** Several users, each bound to an account. */
   readonly users?: readonly LeafnodesUserInput[] | undefined;
@@ -433,7 +424,9 @@ export interface RemoteOptionsInput {
   readonly jetstreamClusterMigrate?: boolean | MigrateInput | null | undefined;
   /** Do not forward other leaf nodes' subscriptions to this remote. Default: `false`. */
   readonly isolateLeafnodeInterest?: boolean | undefined;
-  /** Ask the remote not to forward other leaf nodes' subscriptions to this server. Default: `false`. */
+  /**
+   * Ask the remote not to forward other leaf nodes' subscriptions to this server. Default: `false`.
+   */
   readonly requestIsolation?: boolean | undefined;
   /** Compression of this link. Default: `s2_auto`. */
   readonly compression?: boolean | string | CompressionInput | undefined;
@@ -445,19 +438,32 @@ export interface RemoteOptionsInput {
   readonly disabled?: boolean | undefined;
   /** An HTTP proxy for connecting to a WebSocket remote. */
   readonly proxy?: ProxyInput | null | undefined;
-  /** Use only the configured URLs, and ignore those that the remote advertises. Default: `false`. */
+  /**
+   * Use only the configured URLs, and ignore those that the remote advertises. Default: `false`.
+   */
   readonly ignoreDiscoveredServers?: boolean | undefined;
   /** `/healthz?links=1` fails while this link is down. Only Frond. Default: `false`. */
   readonly required?: boolean | undefined;
-  /** The maximum delay between connection attempts. The delay doubles up to this value. Only Frond. Default: `30s`. */
+  /**
+   * The maximum delay between connection attempts. The delay doubles up to this value. Only Frond.
+   * Default: `30s`.
+   */
   readonly reconnectMax?: number | string | undefined;
   /** Maximum output buffered for this link. Defaults to the value in `leafnodes`. Only Frond. */
   readonly maxPending?: number | null | undefined;
-  /** What to do when this link's buffer is full. Defaults to the value in `leafnodes`. Only Frond. */
+  /**
+   * What to do when this link's buffer is full. Defaults to the value in `leafnodes`. Only Frond.
+   */
   readonly pendingPolicy?: "drop" | "pause" | "close" | null | undefined;
-  /** The backlog time above which this link counts as slow. Defaults to the value in `leafnodes`. Only Frond. */
+  /**
+   * The backlog time above which this link counts as slow. Defaults to the value in `leafnodes`.
+   * Only Frond.
+   */
   readonly maxLag?: number | string | null | undefined;
-  /** A function that keeps, drops or changes each message on the link. Not available in configuration files. */
+  /**
+   * A function that keeps, drops or changes each message on the link. Not available in
+   * configuration files.
+   */
   readonly filter?: LinkFilter | null | undefined;
 }
 
@@ -481,11 +487,17 @@ export interface ClusterTlsInput {
   readonly caFile?: string | null | undefined;
   /** Several certificates, selected by the requested server name (SNI). Excludes `cert_file`. */
   readonly certs?: readonly CertificateInput[] | undefined;
-  /** Require a valid client certificate. With `optional`, a client may also send none. Default: `false`. */
+  /**
+   * Require a valid client certificate. With `optional`, a client may also send none. Default:
+   * `false`.
+   */
   readonly verify?: boolean | "optional" | undefined;
   /** Like `verify`, and also identify the user by the client certificate. Default: `false`. */
   readonly verifyAndMap?: boolean | undefined;
-  /** Require the peer's certificate to name a configured route host. Only valid in `cluster`. Default: `false`. */
+  /**
+   * Require the peer's certificate to name a configured route host. Only valid in `cluster`.
+   * Default: `false`.
+   */
   readonly verifyCertAndCheckKnownUrls?: boolean | undefined;
   /** Skip certificate verification on outgoing connections. Default: `false`. */
   readonly insecure?: boolean | undefined;
@@ -503,23 +515,11 @@ export interface ClusterTlsInput {
   readonly connectionRateLimit?: number | undefined;
   /** Accept only peers whose public key has one of these SHA-256 hashes. */
   readonly pinnedCerts?: readonly string[] | undefined;
-  /** Start the TLS handshake before sending INFO. With a duration (`auto` is 50 ms), send INFO first to a client that has not started it by then. */
+  /**
+   * Start the TLS handshake before sending INFO. With a duration (`auto` is 50 ms), send INFO first
+   * to a client that has not started it by then.
+   */
   readonly handshakeFirst?: boolean | string | undefined;
-}
-
-export interface JetstreamLimitsInput {
-  /** Largest `max_ack_pending` of a consumer; 0 is unlimited. Default: `0`. */
-  readonly maxAckPending?: number | undefined;
-  /** Has no effect: only JetStream clusters use it. Default: `0`. */
-  readonly maxHaAssets?: number | undefined;
-  /** Largest batch of a pull request; 0 is unlimited. Default: `0`. */
-  readonly maxRequestBatch?: number | undefined;
-  /** Longest `duplicate_window`; 0 is unlimited. Default: `0s`. */
-  readonly duplicateWindow?: number | string | undefined;
-  /** Consumers per stream when neither stream nor account sets a limit; -1 is unlimited. Default: `1000`. */
-  readonly defaultMaxConsumers?: number | undefined;
-  /** Limits of atomic batches. */
-  readonly batch?: JetstreamLimitsBatchInput | undefined;
 }
 
 export interface LeafnodesUserInput {
@@ -544,15 +544,4 @@ export interface ProxyInput {
   readonly timeout?: number | string | undefined;
   /** TLS settings for the connection to an `https` proxy. */
   readonly tls?: TlsInput | null | undefined;
-}
-
-export interface JetstreamLimitsBatchInput {
-  /** Open atomic batches per stream; 0 means 50. Default: `0`. */
-  readonly maxInflightPerStream?: number | undefined;
-  /** Open atomic batches per server; 0 means 1000. Default: `0`. */
-  readonly maxInflightTotal?: number | undefined;
-  /** Messages per atomic batch; 0 means 1000. Default: `0`. */
-  readonly maxMsgs?: number | undefined;
-  /** Idle time after which a batch is abandoned; 0 means 10s. Default: `0s`. */
-  readonly timeout?: number | string | undefined;
 }

@@ -1,26 +1,29 @@
 /**
- * The options that a program gives, by the names of configuration files in camelCase. Durations are milliseconds, or
- * texts such as "2s".
+ * The options that a program passes to a server: the names of the configuration file, in camelCase.
+ * Durations are milliseconds or strings such as "2s".
  *
- * Written from the tables of options by `npm run docs`; do not edit.
+ * Generated from the option tables by `npm run docs`; do not edit.
  */
 import type {
   AccountInput,
   AuthorizationInput,
   BoundsInput,
   ClusterInput,
-  JetstreamInput,
   LeafNodesInput,
   ProxiesInput,
   TlsInput,
   WebSocketInput,
 } from "./options-blocks.ts";
 import type {
+  JetstreamInput,
+} from "./options-blocks-jetstream.ts";
+import type {
   MappingInput,
   ResolverInput,
 } from "./options-parts.ts";
 
 export type * from "./options-blocks.ts";
+export type * from "./options-blocks-jetstream.ts";
 export type * from "./options-parts.ts";
 
 export interface OptionsInput {
@@ -48,7 +51,9 @@ export interface OptionsInput {
   readonly debug?: boolean | undefined;
   /** Log every protocol message. Default: `false`. */
   readonly trace?: boolean | undefined;
-  /** Like `trace`, but also trace the server's own traffic in the system account. Default: `false`. */
+  /**
+   * Like `trace`, but also trace the server's own traffic in the system account. Default: `false`.
+   */
   readonly traceVerbose?: boolean | undefined;
   /** Like `trace`, but log only the headers of messages. Default: `false`. */
   readonly traceHeaders?: boolean | undefined;
@@ -94,7 +99,10 @@ export interface OptionsInput {
   readonly operator?: string | readonly string[] | undefined;
   /** Public keys of the trusted operators. */
   readonly trustedKeys?: string | readonly string[] | undefined;
-  /** The source of account JWTs. A reload rereads the JWTs and applies `limit`; other changes need a restart. */
+  /**
+   * The source of account JWTs. A reload rereads the JWTs and applies `limit`; other changes need a
+   * restart.
+   */
   readonly resolver?: string | ResolverInput | null | undefined;
   /** TLS settings for the connection to an HTTPS resolver. */
   readonly resolverTls?: TlsInput | null | undefined;
@@ -148,39 +156,79 @@ export interface OptionsInput {
   readonly maxPayload?: number | undefined;
   /** Maximum output buffered for one client. Default: `67108864`. */
   readonly maxPending?: number | undefined;
-  /** Memory for all caches, such as subject matches and closed connections. One account may use half. 0 leaves no room for caches. Only Frond. Default: `67108864`. */
+  /**
+   * Memory for all caches, such as subject matches and closed connections. One account may use
+   * half. 0 leaves no room for caches. Only Frond. Default: `67108864`.
+   */
   readonly maxCacheSize?: number | undefined;
-  /** Memory for all authenticated clients and leaf nodes. One account may use eight ninths. 0 means a third of the JavaScript heap. Only Frond. Default: `0`. */
+  /**
+   * Memory for all authenticated clients and leaf nodes. One account may use eight ninths. 0 means
+   * a third of the JavaScript heap. Only Frond. Default: `0`.
+   */
   readonly maxConnectionMemory?: number | undefined;
-  /** Memory for all subscriptions. 0 means a third of the JavaScript heap. Only Frond. Default: `0`. */
+  /**
+   * Memory for all subscriptions. 0 means a third of the JavaScript heap. Only Frond. Default: `0`.
+   */
   readonly maxSubscriptionMemory?: number | undefined;
   /** Number of closed connections that monitoring keeps. Default: `10000`. */
   readonly maxClosedClients?: number | undefined;
-  /** Maximum number of connections that have not authenticated yet. 0 means no limit. Only Frond. Default: `8192`. */
+  /**
+   * Maximum number of connections that have not authenticated yet. 0 means no limit. Only Frond.
+   * Default: `8192`.
+   */
   readonly maxUnauthenticated?: number | undefined;
-  /** Input buffered for all clients while authentication is pending. One client may use 1/64. 0 allows no buffering. Only Frond. Default: `67108864`. */
+  /**
+   * Input buffered for all clients while authentication is pending. One client may use 1/64. 0
+   * allows no buffering. Only Frond. Default: `67108864`.
+   */
   readonly maxUnauthenticatedPending?: number | undefined;
-  /** Logins queued for a bcrypt check. One address may use a quarter. 0 allows no queue. Only Frond. Default: `4096`. */
+  /**
+   * Logins queued for a bcrypt check. One address may use a quarter. 0 allows no queue. Only Frond.
+   * Default: `4096`.
+   */
   readonly maxWaitingLogins?: number | undefined;
-  /** Memory for one account's queued monitoring and system requests. Each counts 1 KiB extra. Only Frond. Default: `1048576`. */
+  /**
+   * Memory for one account's queued monitoring and system requests. Each counts 1 KiB extra. Only
+   * Frond. Default: `1048576`.
+   */
   readonly maxWaitingRequests?: number | undefined;
-  /** Maximum body size of a system request. The system account may send eight times as much. Only Frond. Default: `8192`. */
+  /**
+   * Maximum body size of a system request. The system account may send eight times as much. Only
+   * Frond. Default: `8192`.
+   */
   readonly maxRequestOptions?: number | undefined;
-  /** Unprocessed input kept for all connections that were reset. Only Frond. Default: `67108864`. */
+  /**
+   * Unprocessed input kept for all connections that were reset. Only Frond. Default: `67108864`.
+   */
   readonly maxClosingPending?: number | undefined;
-  /** Memory for messages queued for thousands of receivers. Their receiver lists may use as much again. 0 means a quarter of `max_subscription_memory`. Only Frond. Default: `0`. */
+  /**
+   * Memory for messages queued for thousands of receivers. Their receiver lists may use as much
+   * again. 0 means a quarter of `max_subscription_memory`. Only Frond. Default: `0`.
+   */
   readonly maxWaitingMessages?: number | undefined;
-  /** Size of the permissions that a scoped signing key's template gives one user. Only Frond. Default: `4194304`. */
+  /**
+   * Size of the permissions that a scoped signing key's template gives one user. Only Frond.
+   * Default: `4194304`.
+   */
   readonly maxTemplateSize?: number | undefined;
-  /** Service imports that one message may pass, summed over all its paths. Only Frond. Default: `1024`. */
+  /**
+   * Service imports that one message may pass, summed over all its paths. Only Frond. Default:
+   * `1024`.
+   */
   readonly maxImportCrossings?: number | undefined;
   /** Log lines per minute about one connection. Only Frond. Default: `128`. */
   readonly maxLogLines?: number | undefined;
-  /** Maximum size of a message trace or a system response, before compression. Only Frond. Default: `67108864`. */
+  /**
+   * Maximum size of a message trace or a system response, before compression. Only Frond. Default:
+   * `67108864`.
+   */
   readonly maxAnswer?: number | undefined;
   /** Advanced limits that rarely need changing. Only Frond. */
   readonly bounds?: BoundsInput | undefined;
-  /** Let a reload change the limits that nats-server reads only at startup, such as `max_pending`. Only Frond. Default: `false`. */
+  /**
+   * Let a reload change the limits that nats-server reads only at startup, such as `max_pending`.
+   * Only Frond. Default: `false`.
+   */
   readonly reloadBounds?: boolean | undefined;
   /** Interval between pings to idle clients. Default: `2m0s`. */
   readonly pingInterval?: number | string | undefined;
@@ -188,11 +236,17 @@ export interface OptionsInput {
   readonly pingMax?: number | undefined;
   /** How long a write to a connection may take. Default: `10s`. */
   readonly writeDeadline?: number | string | undefined;
-  /** Whether to close a connection or retry when a write exceeds `write_deadline`. Default: `default`. */
+  /**
+   * Whether to close a connection or retry when a write exceeds `write_deadline`. Default:
+   * `default`.
+   */
   readonly writeTimeout?: "default" | "close" | "retry" | undefined;
   /** Never pause fast producers for slow subscribers. Default: `false`. */
   readonly noFastProducerStall?: boolean | undefined;
-  /** Total time for which one slow subscriber may pause producers that have other subscribers. 0 allows no such stall. Only Frond. Default: `30s`. */
+  /**
+   * Total time for which one slow subscriber may pause producers that have other subscribers. 0
+   * allows no such stall. Only Frond. Default: `30s`.
+   */
   readonly maxProducerStall?: number | string | undefined;
   /** The time over which lame duck mode closes all clients, at least 30 s. Default: `2m0s`. */
   readonly lameDuckDuration?: number | string | undefined;
@@ -202,7 +256,9 @@ export interface OptionsInput {
   readonly disableSublistCache?: boolean | undefined;
   /** Disable message headers. Default: `false`. */
   readonly noHeaderSupport?: boolean | undefined;
-  /** Log every n-th failed attempt to make a first connection to another server. Default: `3600`. */
+  /**
+   * Log every n-th failed attempt to make a first connection to another server. Default: `3600`.
+   */
   readonly connectErrorReports?: number | undefined;
   /** Log every n-th failed attempt to reconnect to another server. Default: `1`. */
   readonly reconnectErrorReports?: number | undefined;

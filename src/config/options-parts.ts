@@ -1,4 +1,4 @@
-// Written from the tables of options by `npm run docs`; do not edit.
+// Types of nested options, generated from the option tables by `npm run docs`; do not edit.
 
 export interface MappingInput {
   readonly destination?: string | undefined;
