@@ -1,0 +1,191 @@
+/** `STREAM.SNAPSHOT` and `STREAM.RESTORE`. */
+import { deepEqual, equal, match, ok } from "node:assert/strict";
+import { test } from "node:test";
+import { S2Decoder, S2Encoder, S2Workspace } from "../../../src/core/index.ts";
+import { Random, seedsOf } from "../../storage/virtual-host.ts";
+import { Harness, type Loose } from "../harness.ts";
+import type { Routed } from "../memory-bus.ts";
+import { checkStream, RECORDED } from "./recorded.ts";
+
+const BACKUP = Buffer.from(RECORDED.backup, "base64");
+const CONFIG = RECORDED.streams.LOG.config;
+
+function unpack(backup: Uint8Array): Buffer {
+  const pieces: Buffer[] = [];
+  new S2Decoder().read(backup, {
+    room: () => Infinity,
+    data: (piece) => pieces.push(Buffer.from(piece)),
+  });
+  return Buffer.concat(pieces);
+}
+
+function pack(archive: Uint8Array): Buffer {
+  const pieces: Uint8Array[] = [];
+  new S2Encoder("s2_fast", new S2Workspace()).encode([archive], pieces);
+  return Buffer.concat(pieces);
+}
+
+/** Sends one chunk and returns the answer. */
+function sendChunk(h: Harness, subject: string, chunk: Buffer): string {
+  const answers = h.subscribe("answer");
+  h.bus().route({ subject, reply: "answer", header: "", body: chunk.toString("latin1") });
+  for (let waited = 0; answers.length === 0 && waited < 100; waited++) h.advance(1);
+  answers.close();
+  ok(answers[0], "the chunk is answered");
+  return answers[0].body;
+}
+
+/** Returns the response that ends the restore. */
+function restore(h: Harness, backup: Buffer, config = CONFIG, chunkSize = 1000): Loose {
+  const response = h.api(`STREAM.RESTORE.${config.name}`, {
+    config,
+    state: RECORDED.streams.LOG.state,
+  });
+  if (response.error !== undefined) return response;
+  for (let at = 0; ; at += chunkSize) {
+    const answer = sendChunk(h, response.deliver_subject, backup.subarray(at, at + chunkSize));
+    if (answer !== "") return JSON.parse(answer);
+  }
+}
+
+function receive(h: Harness, subject = "backup"): Routed[] {
+  const chunks: Routed[] = [];
+  h.bus().listen(subject, (chunk) => chunks.push(chunk));
+  return chunks;
+}
+
+const joined = (chunks: Routed[]): Buffer =>
+  Buffer.from(chunks.map(({ body }) => body).join(""), "latin1");
+
+test("a backup of nats-server is restored with its holes, times, consumers and message ids", () => {
+  const h = new Harness();
+  const events = h.subscribe("$JS.EVENT.ADVISORY.STREAM.*.LOG");
+  const config = { ...CONFIG, duplicate_window: 1e18 };
+  equal(restore(h, BACKUP, config).state.messages, 67);
+  deepEqual(
+    events.map(({ subject }) => subject.split(".")[4]),
+    ["RESTORE_CREATE", "CREATED", "RESTORE_COMPLETE"],
+  );
+  equal(h.publish("log.x", "", { "Nats-Msg-Id": "id3" }).duplicate, true);
+  h.updateStream({ duplicate_window: CONFIG.duplicate_window }, "LOG");
+  h.restart({ kill: true });
+  checkStream(h, "LOG");
+  equal(restore(h, BACKUP).error.err_code, 10130);
+});
+
+test("a snapshot holds the same message entries as that of nats-server, and restores", () => {
+  const h = new Harness();
+  restore(h, BACKUP);
+  const chunks = receive(h);
+  h.api("STREAM.SNAPSHOT.LOG", { deliver_subject: "backup" });
+  h.advance(10);
+  const messagesOf = (archive: Buffer): Buffer =>
+    archive.subarray(archive.indexOf("log.2line 2") - 13);
+  deepEqual(messagesOf(unpack(joined(chunks))), messagesOf(unpack(BACKUP)));
+  const other = new Harness();
+  restore(other, joined(chunks), CONFIG, 7);
+  checkStream(other, "LOG");
+});
+
+test("a snapshot waits for its own subscription, and then for acknowledgements", () => {
+  const h = new Harness();
+  restore(h, BACKUP);
+  h.publish("log.large", Buffer.from(new Random(1).bytes(9000)).toString("hex"));
+  const swallowed = receive(h, "*");
+  h.api("STREAM.SNAPSHOT.LOG", { deliver_subject: "backup", chunk_size: 1024, window_size: 1024 });
+  h.advance(500);
+  equal(swallowed.length, 0);
+  const chunks = receive(h);
+  h.advance(500);
+  deepEqual(
+    chunks.map(({ body }) => body.length),
+    [1024],
+  );
+  h.send(chunks[0]?.reply ?? "");
+  h.advance(4000);
+  equal(chunks.length, 2);
+  h.advance(2000);
+  deepEqual(
+    [chunks.at(-1)?.header, h.js.accounts.get("A")?.transfers.size],
+    ["NATS/1.0 408 No Flow Response\r\n\r\n", 0],
+  );
+});
+
+test("a snapshot is not sent to a reserved or invalid subject", () => {
+  const h = new Harness();
+  h.addStream();
+  for (const subject of ["", "a.*", "a b", "$JS.API.STREAM.DELETE.S"]) {
+    equal(h.api("STREAM.SNAPSHOT.S", { deliver_subject: subject }).error.err_code, 10015, subject);
+  }
+});
+
+test("a failed restore names the cause and leaves nothing behind", () => {
+  const archive = unpack(BACKUP);
+  const replaced = (from: string, to: string) =>
+    pack(Buffer.from(archive.toString("latin1").replace(from, to), "latin1"));
+  const cases: [Buffer, RegExp, object?][] = [
+    [BACKUP.subarray(0, -10), /backup was truncated/],
+    [pack(archive.subarray(0, -5)), /backup was truncated/],
+    [Buffer.from("plain text"), /s2: corrupt input/],
+    [pack(Buffer.from("meta.inf".padEnd(512, "\0"))), /format of nats-server before 2\.15/],
+    [replaced("state.json", "other.json"), /expected state\.json first/],
+    [replaced('"last_seq":70', '"last_seq":68'), /sequence 69 out of order/],
+    [replaced("log.2line 2", "l\r\n 2line 2"), /sequence 2 has an invalid subject/],
+    [replaced('"durable_name":"READER"', '"durable_name":"RE.DER"'), /failed to add consumer/],
+    [BACKUP, /exceeds maximum message size/, { max_msg_size: 100 }],
+  ];
+  for (const [backup, reason, config] of cases) {
+    const h = new Harness();
+    const { error } = restore(h, backup, { ...CONFIG, ...config });
+    match(error.description, reason);
+    h.advance(100);
+    deepEqual(
+      [error.err_code, h.api("INFO").streams, h.api("INFO").storage, h.disk.paths()],
+      [10062, 0, 0, []],
+    );
+  }
+});
+
+test("account limits hold even if the backup understates its size", () => {
+  const small = pack(
+    Buffer.from(
+      unpack(BACKUP)
+        .toString("latin1")
+        .replace(/"bytes":\d{5}/, '"bytes":1    '),
+      "latin1",
+    ),
+  );
+  for (const backup of [BACKUP, small]) {
+    const h = new Harness({ accounts: { A: { maxStorage: 10_000 } } });
+    equal(restore(h, backup, { ...CONFIG, max_bytes: -1 }).error.err_code, 10047);
+    equal(h.api("INFO").storage, 0);
+  }
+});
+
+test("a restore that stalls or is killed leaves no stream", () => {
+  for (const end of [(h: Harness) => h.advance(6000), (h: Harness) => h.restart({ kill: true })]) {
+    const h = new Harness();
+    const subject = h.api("STREAM.RESTORE.LOG", { config: CONFIG }).deliver_subject;
+    equal(sendChunk(h, subject, pack(unpack(BACKUP).subarray(0, 9000))), "");
+    end(h);
+    h.advance(100);
+    deepEqual([h.api("INFO").streams, h.disk.paths()], [0, []]);
+  }
+});
+
+test("fuzz: a mangled archive is restored or refused, and never throws", () => {
+  for (const seed of seedsOf("FROND_STORAGE_FUZZ", 15)) {
+    const random = new Random(seed);
+    const archive = unpack(BACKUP);
+    for (let i = random.between(1, 4); i > 0; i--) {
+      archive.set(
+        random.bytes(random.between(1, 10)),
+        random.below(random.pick([1500, archive.length - 10])),
+      );
+    }
+    const h = new Harness();
+    const { error } = restore(h, pack(archive), CONFIG, 5000);
+    ok([undefined, 10062, 10047].includes(error?.err_code), `seed ${seed}: ${error?.description}`);
+    equal(h.api("INFO").streams, error === undefined ? 1 : 0, `seed ${seed}`);
+  }
+});

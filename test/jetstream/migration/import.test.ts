@@ -1,0 +1,122 @@
+/** Starting on the store directory of a nats-server. */
+import { deepEqual, equal, match, ok } from "node:assert/strict";
+import { test } from "node:test";
+import { openStorage } from "../../../src/jetstream/index.ts";
+import { readFile, StorageError } from "../../../src/storage/index.ts";
+import type { StreamStorage } from "../../../src/jetstream/store/index.ts";
+import { Random, seedsOf } from "../../storage/virtual-host.ts";
+import { Harness } from "../harness.ts";
+import { checkStream, RECORDED } from "./recorded.ts";
+
+const NAMES = Object.keys(RECORDED.streams);
+const STREAMS = "$G/streams";
+
+/** The account is renamed to that of the harness. */
+function withFolder(change: (files: Map<string, Buffer>) => void = () => {}) {
+  const files = new Map(
+    Object.entries(RECORDED.files).map(([path, data]) => [path, Buffer.from(data, "base64")]),
+  );
+  change(files);
+  const h = new Harness();
+  const own = (path: string): string => path.replace("$G", "A");
+  for (const [path, bytes] of files) h.disk.write(own(path), 0, bytes, () => {});
+  return {
+    h,
+    isUntouched: () =>
+      [...files].every(([path, bytes]) =>
+        bytes.equals(readFile(h.disk, own(path)) ?? Buffer.alloc(0)),
+      ),
+    /** Returns the log, or the reason for not starting. */
+    start(): string {
+      const { clock: host, disk } = h;
+      host.wait((done) => h.js.stop(done));
+      const result = host.wait<StreamStorage | StorageError>((done) =>
+        openStorage({ host, disk, syncInterval: 1000 }, done),
+      );
+      if (!(result instanceof StorageError)) host.wait((done) => result.close(done));
+      h.restart({ kill: true });
+      return result instanceof StorageError ? `refused: ${result.message}` : host.lines.join("\n");
+    },
+  };
+}
+
+test("streams keep their identity, messages and consumers, and the originals stay untouched", () => {
+  const { h, start, isUntouched } = withFolder();
+  const log = start();
+  match(log, /Imported 67 messages and 1 consumers for stream 'A > LOG'/);
+  ok(!/warn|error/.test(log), log);
+  for (const name of NAMES) {
+    checkStream(h, name);
+    equal(h.api(`STREAM.INFO.${name}`).created, RECORDED.streams[name].created);
+  }
+  equal(h.publish("emptied", "new").seq, 6);
+  ok(isUntouched());
+});
+
+test("without the index of nats-server, tombstones and limits give the same messages", () => {
+  const { h, start } = withFolder((files) =>
+    NAMES.forEach((name) => files.delete(`${STREAMS}/${name}/msgs/index.db`)),
+  );
+  start();
+  for (const name of ["KEYS", "EMPTIED", "COPY"]) checkStream(h, name);
+  // The time of its erased last message was only in the index.
+  deepEqual({ ...h.state("LOG"), last_ts: "" }, { ...RECORDED.streams.LOG.state, last_ts: "" });
+});
+
+test("a stream is imported once, even if it is deleted afterwards", () => {
+  const { h, start } = withFolder();
+  start();
+  h.api("STREAM.DELETE.LOG");
+  h.publish("key.new", "kept");
+  ok(!start().includes("Import"));
+  deepEqual([h.api("STREAM.INFO.LOG").error.err_code, h.state("KEYS").last_seq], [10059, 21]);
+  h.disk.write("A/streams/KEYS/msgs/9.blk", 0, new Uint8Array(1), () => {});
+  match(start(), /KEYS has changed since its import/);
+});
+
+test("a damaged record is skipped and logged, and the others are imported", () => {
+  const { h, start } = withFolder((files) => {
+    const block = files.get(`${STREAMS}/KEYS/msgs/1.blk`);
+    block?.write("V", block.indexOf("value 19"));
+  });
+  match(start(), /error: +Import of stream 'A > KEYS' skips \d+ damaged bytes/);
+  deepEqual(h.seqs("KEYS"), [2, 18, 20]);
+});
+
+test("the server does not start over data that it cannot import", () => {
+  const encrypted = withFolder((files) => files.set(`${STREAMS}/LOG/meta.key`, Buffer.alloc(72)));
+  match(encrypted.start(), /^refused: .* in A\/streams\/LOG: it is encrypted.*nats backup/);
+  const damaged = withFolder((files) => files.set(`${STREAMS}/LOG/meta.inf`, Buffer.alloc(0)));
+  match(damaged.start(), /^refused: .*LOG\/meta.inf is damaged/);
+});
+
+test("an import that runs out of space leaves no partial stream, and succeeds with more room", () => {
+  const { h, start, isUntouched } = withFolder();
+  h.disk.capacity = h.disk.usedBytes + 7000;
+  match(start(), /^refused: .*LOG: no space left on device/);
+  equal(h.api("STREAM.INFO.LOG").error.err_code, 10059);
+  h.disk.capacity = Infinity;
+  start();
+  checkStream(h, "LOG");
+  ok(isUntouched());
+});
+
+test("fuzz: mangled files are refused, or give only messages that were stored", () => {
+  for (const seed of seedsOf("FROND_STORAGE_FUZZ", 6)) {
+    const random = new Random(seed);
+    const { h, start } = withFolder((files) => {
+      const binary = [...files].filter(([path]) => !path.includes("meta."));
+      for (let i = 0; i < 6; i++) {
+        const [path, bytes] = random.pick(binary);
+        const at = random.below(bytes.length);
+        if (random.chance(0.2)) files.set(path, bytes.subarray(0, at));
+        else bytes.set(random.bytes(Math.min(random.between(1, 12), bytes.length - at)), at);
+      }
+    });
+    if (start().startsWith("refused")) continue;
+    for (const { seq, body } of h.messages("KEYS")) equal(body, `value ${seq}`, `seed ${seed}`);
+    const { message } = h.api("STREAM.MSG.GET.LOG", { seq: 2, next_by_subj: ">" });
+    if (message !== undefined)
+      ok(atob(message.data).startsWith(`line ${message.seq} `), `seed ${seed}`);
+  }
+});

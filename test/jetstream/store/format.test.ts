@@ -1,0 +1,42 @@
+/** Files of format version 1 must always open. Never change the fixture; add one for a new version. */
+import { deepEqual } from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { test } from "node:test";
+import { gunzipSync } from "node:zlib";
+import { openStorage } from "../../../src/jetstream/index.ts";
+import type { StreamStorage } from "../../../src/jetstream/store/index.ts";
+import { SimulatedDisk } from "../../../src/storage/index.ts";
+import { nodeEncryption } from "../../../src/storage/node/index.ts";
+import { VirtualHost } from "../../storage/virtual-host.ts";
+import { contents } from "./messages.ts";
+
+const PATH = new URL("../../../../test/jetstream/store/format-1.json.gz", import.meta.url);
+
+/** Each store has several segments, with every kind of frame, and a consumer. */
+const STORES: Record<string, { key?: string; files: Record<string, string>; expected: unknown }> =
+  JSON.parse(gunzipSync(readFileSync(PATH)).toString());
+
+for (const [name, { key, files, expected }] of Object.entries(STORES)) {
+  for (const hasIndex of [true, false]) {
+    test(`a store of version 1 opens: ${name}, ${hasIndex ? "with" : "without"} its index`, () => {
+      const host = new VirtualHost();
+      const disk = new SimulatedDisk(host);
+      for (const [path, data] of Object.entries(files)) {
+        if (hasIndex || !path.endsWith("/index"))
+          disk.write(path, 0, Buffer.from(data, "base64"), () => {});
+      }
+      const encryption = key === undefined ? null : nodeEncryption({ key });
+      const storage = host.wait<unknown>((done) =>
+        openStorage({ host, disk, syncInterval: 1000, encryption }, done),
+      ) as StreamStorage;
+      const store = storage.recover("Account")[0]?.store;
+      const consumer = store?.recoverConsumers()[0]?.store;
+      const found = {
+        state: [store?.meta, store?.firstSeq, store?.lastSeq, store?.bytes, store?.getNote("note")],
+        messages: store && [...contents(store)],
+        consumer: [consumer?.meta, consumer?.read().map((entry) => [...entry])],
+      };
+      deepEqual([found, host.lines], [expected, []]);
+    });
+  }
+}
