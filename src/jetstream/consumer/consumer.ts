@@ -1,6 +1,7 @@
 /** One consumer: its configuration, the parts that serve it, and what its stream asks of it. */
 import {
   accountHash,
+  collide,
   isSubset,
   type Latin1,
   rfc3339,
@@ -128,9 +129,11 @@ export class Consumer implements StreamConsumer {
     const start = first === 0 ? store.lastSeq + 1 : first;
     cursor.recount(start);
     this.#dropMissing();
-    if (!isCovered && own.length > 0) return;
+    const isTouched = isCovered || own.length === 0 || own.some((one) => collide(one, filter));
+    if (!isTouched) return;
     state.deliveredStream = Math.max(state.deliveredStream, start - 1);
     if (state.pending.size === 0) state.raiseFloor();
+    else state.floorStream = Math.max(state.floorStream, start - 1);
     this.journal.touch();
   }
 

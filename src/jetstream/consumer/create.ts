@@ -45,7 +45,7 @@ export function findConsumer(stream: Stream, name: string): Consumer | undefined
 export function putConsumer(stream: Stream, request: CreateRequest, saved: Completion): Consumer {
   const existing = findConsumer(stream, request.config.durable_name || request.config.name);
   const given = existing === undefined ? request.config : withKept(request.config, existing.config);
-  const config = complete(stream, given, request.pedantic);
+  const config = complete(stream, given, request.pedantic, existing?.config);
   if (existing === undefined) {
     if (request.action === "update") throw apiError("consumerDoesNotExist");
     checkRoom(stream, config);
@@ -112,15 +112,23 @@ function withKept(given: ConsumerConfig, existing: ConsumerConfig): ConsumerConf
   return { ...given, pause_until, deliver_policy, opt_start_seq, opt_start_time };
 }
 
-function complete(stream: Stream, given: ConsumerConfig, pedantic: boolean): ConsumerConfig {
+function complete(
+  stream: Stream,
+  given: ConsumerConfig,
+  pedantic: boolean,
+  existing?: ConsumerConfig,
+): ConsumerConfig {
   const account = stream.account.requireLimits();
   const context = { stream: stream.config, server: stream.js.options.limits, account };
   const config = withRequiredLevel(withDefaults(given, context, pedantic));
   checkConfig(config, context);
-  if (config.durable_name !== "") return config;
-  config.inactive_threshold =
-    config.inactive_threshold > 0 ? config.inactive_threshold : DEFAULT_INACTIVE_THRESHOLD;
-  config.name ||= unusedName(stream);
+  // An update that leaves out the durable name must not make the consumer expire.
+  const expires =
+    (existing ?? config).durable_name === "" && (existing?.inactive_threshold ?? 1) > 0;
+  if (expires && config.inactive_threshold <= 0) {
+    config.inactive_threshold = DEFAULT_INACTIVE_THRESHOLD;
+  }
+  if (config.durable_name === "") config.name ||= unusedName(stream);
   return config;
 }
 

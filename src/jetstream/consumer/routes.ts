@@ -45,7 +45,7 @@ export const CONSUMER_ROUTES: readonly ApiRoute[] = [
     subject: "CONSUMER.NAMES.*",
     type: "consumer_names_response",
     isInfo: true,
-    errorMembers: { ...EMPTY_PAGE, consumers: null },
+    errorMembers: { ...EMPTY_PAGE, consumers: [] },
     handle: names,
   },
   {
@@ -79,7 +79,7 @@ export const CONSUMER_ROUTES: readonly ApiRoute[] = [
 ];
 
 function create(call: ApiCall, form: CreateForm): null {
-  const request = call.decode(CREATE_REQUEST);
+  const request = call.text === "" ? CREATE_REQUEST.zero() : call.decode(CREATE_REQUEST);
   call.checkLevel();
   call.account();
   if (request.stream_name !== call.arg(0)) throw apiError("streamMismatch");
