@@ -24,6 +24,8 @@ import { summaryOf } from "../model/account/shared-results.ts";
 const UNDERSCORE = 95;
 const DOLLAR = 36;
 const UPPER_I = 73;
+const UPPER_J = 74;
+const UPPER_K = 75;
 
 /** The account's mappings may give `m` another subject, about which permissions are asked then. */
 export function map(engine: RoutingHost, link: Link, m: Message): void {
@@ -131,6 +133,9 @@ function refuse(engine: RoutingHost, link: Link, text: string, trace: MessageTra
 }
 
 function reservedSubject(engine: RoutingHost, link: Link, m: Message): boolean {
+  // No subject of `$JS` or `$KV` is reserved, and they are too frequent to make a string of each.
+  const second = m.bytes[m.subjectStart + 1];
+  if (second === UPPER_J || second === UPPER_K) return false;
   const subject = subjectText(m);
   if (!isReserved(engine, link, subject)) return false;
   refusePublish(engine, link, subject, m.trace);

@@ -17,6 +17,7 @@ import { MatchCache, type SubjectBytes, type Sized } from "../subject/match-cach
 import { RewrittenSubject } from "../routing/rewrite/rewrite-cache.ts";
 import { isSubset } from "../subject/subject.ts";
 import { Sublist } from "../subject/sublist.ts";
+import { AckCache } from "../subject/ack-cache.ts";
 import { compileTransform, type SubjectTransform } from "../subject/transform.ts";
 import type { Account, Mappings } from "../model/account/account.ts";
 import type { MappingSpec } from "../model/account/account-spec.ts";
@@ -63,6 +64,8 @@ export class AccountMappings implements Mappings {
   /** Their places by source. */
   readonly #places = new Sublist<number>();
   readonly #cache: MatchCache<Mapped>;
+  /** Acknowledgements that no mapping applies to. */
+  readonly #acks = new AckCache<Mapped>();
   readonly #dropped: RewrittenSubject;
 
   constructor(engine: SharingHost, { name, caches }: Account, specs: readonly MappingSpec[]) {
@@ -153,6 +156,8 @@ export class AccountMappings implements Mappings {
   }
 
   #find(at: SubjectBytes): Mapped {
+    const known = this.#acks.get(at);
+    if (known !== null) return known;
     const subject = latin1(at.bytes, at.subjectStart, at.subjectEnd);
     const first = this.#places
       .match(subject, [])
@@ -162,6 +167,7 @@ export class AccountMappings implements Mappings {
       .find((mapping) => mapping !== undefined && isSubset(subject, mapping.source));
     const mapped = new Mapped(first ?? null, subject);
     this.#cache.set(at, mapped);
+    if (first === undefined) this.#acks.offer(at, subject, this.#places, mapped);
     return mapped;
   }
 }

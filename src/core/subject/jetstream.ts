@@ -51,7 +51,9 @@ export function domainSubjects(domain: string): { remote: string; local: string 
   }));
 }
 
-const ACK_PREFIX = "$JS.ACK.";
+export const ACK_PREFIX = "$JS.ACK.";
+/** The tokens at the end of an acknowledgement subject that differ from message to message. */
+export const ACK_NUMBERS = 5;
 const DOT = 46;
 const AT = 64;
 /** `$JS.ACK.<stream>.<consumer>.<delivered>.<sseq>.<cseq>.<time>.` */

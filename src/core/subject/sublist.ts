@@ -15,6 +15,7 @@
 import { latin1, type Latin1, latin1Bytes } from "../bytes/ascii.ts";
 import { effort } from "../contract/effort.ts";
 import { each, type Task } from "../contract/task.ts";
+import { ACK_NUMBERS, ACK_PREFIX } from "./jetstream.ts";
 import { hasEmptyToken, hasWildcard } from "./subject.ts";
 import { TextMap } from "./text-map.ts";
 
@@ -183,6 +184,8 @@ export class Sublist<T> {
   #root = new TrieNode<T>();
   #count = 0;
   #lastStamp = 0;
+  /** The number of values whose literal subject is that of a JetStream acknowledgement. */
+  #ackLiterals = 0;
   inserts = 0;
   removes = 0;
   /** Walks of the trie, i.e. misses of the cache above. */
@@ -216,6 +219,7 @@ export class Sublist<T> {
       node.changed(++this.#lastStamp);
       return;
     }
+    if (subject.startsWith(ACK_PREFIX)) this.#ackLiterals++;
     const known = this.#literals.get(subject);
     if (known === undefined) this.#literals.add(subject, value);
     else {
@@ -257,6 +261,7 @@ export class Sublist<T> {
       for (let depth = tokens.length; depth > 0 && path[depth]?.isEmpty === true; depth--)
         path[depth - 1]?.prune(tokens[depth - 1] ?? "");
     }
+    if (literal !== undefined && subject.startsWith(ACK_PREFIX)) this.#ackLiterals--;
     this.#count--;
     this.removes++;
     return true;
@@ -296,7 +301,7 @@ export class Sublist<T> {
     const old = [...this.#entries()];
     this.#literals.clear();
     this.#root = new TrieNode();
-    this.#count = 0;
+    this.#count = this.#ackLiterals = 0;
     for (const [subject, value] of old) if (!isGone(value)) this.insert(subject as Latin1, value);
   }
 
@@ -379,6 +384,20 @@ export class Sublist<T> {
       if (partial !== null && child !== null) (branches ??= []).push([child, at]);
       node = partial ?? child;
     }
+  }
+
+  /** Whether this acknowledgement subject would match the same values with any other numbers. */
+  ignoresAckNumbers(subject: Latin1): boolean {
+    if (this.#ackLiterals > 0) return false;
+    const tokens = subject.split(".");
+    let nodes = [this.#root];
+    for (const [depth, token] of tokens.entries()) {
+      const isNumber = depth >= tokens.length - ACK_NUMBERS;
+      if (isNumber && nodes.some((node) => node.hasLiterals)) return false;
+      nodes = nodes.flatMap((node) => [node.partial ?? [], node.literal(token) ?? []].flat());
+      effort.steps += nodes.length;
+    }
+    return true;
   }
 
   /** Whether any stored wildcard pattern overlaps `pattern`. Literal subjects are ignored. */

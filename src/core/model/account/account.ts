@@ -8,6 +8,7 @@ import type { InterestTable } from "../interest/interest.ts";
 import type { Link, Subscription } from "../link/link.ts";
 import type { BufferPool } from "../../bytes/buffer-pool.ts";
 import type { Message } from "../message.ts";
+import { AckCache } from "../../subject/ack-cache.ts";
 import type { CacheShare } from "../../subject/cache-budget.ts";
 import type { HashKey } from "../../subject/hash.ts";
 import { LongTextMap } from "../../subject/long-text-map.ts";
@@ -95,6 +96,7 @@ export class Account {
   /** Called with the subject of each subscription that enters or leaves the sublist. */
   onInterestChange: ((subject: Latin1) => void) | null = null;
   readonly #cache: MatchCache<Match>;
+  readonly #acks = new AckCache<MatchResult>();
   readonly #results: SharedResults;
   #gone = 0;
 
@@ -133,6 +135,7 @@ export class Account {
   insert(sub: Subscription): void {
     this.sublist.insert(sub.subject, sub);
     this.onInterestChange?.(sub.subject);
+    this.#acks.clear();
     this.#cache.forget(sub.subject);
   }
 
@@ -140,6 +143,7 @@ export class Account {
     if (!this.sublist.remove(sub.subject, sub)) return;
     this.onInterestChange?.(sub.subject);
     this.#results.clear();
+    this.#acks.clear();
     this.#cache.forget(sub.subject);
     // Results for a pattern are put right when they are looked up next. Until then they hold what has gone.
     if (this.#cache.count === 0 || !hasWildcard(sub.subject)) return;
@@ -162,12 +166,14 @@ export class Account {
   /** Call when something else that results are built from changed: `max`, a link's permissions. */
   touch(sub: Subscription): void {
     this.#results.clear();
+    this.#acks.clear();
     this.#cache.forget(sub.subject);
   }
 
   /** Forgets all results, after a change that is not bound to a subject. */
   forgetResults(): void {
     this.#results.clear();
+    this.#acks.clear();
     this.#cache.clear();
   }
 
@@ -190,6 +196,8 @@ export class Account {
   }
 
   #match(m: Message): Match {
+    const ofAck = this.#acks.get(m);
+    if (ofAck !== null && !ofAck.isFiltered) return ofAck.shared;
     const result = this.#resultOf(m);
     if (result.isFiltered || m.bytes[m.subjectStart] === DOLLAR) return this.#own(m, result);
     this.#cache.set(m, result.shared);
@@ -203,7 +211,12 @@ export class Account {
   }
 
   #resultOf(m: Message): MatchResult {
-    return this.#results.of(this.sublist.buckets(latin1(m.bytes, m.subjectStart, m.subjectEnd)));
+    const known = this.#acks.get(m);
+    if (known !== null) return known;
+    const subject = latin1(m.bytes, m.subjectStart, m.subjectEnd);
+    const result = this.#results.of(this.sublist.buckets(subject));
+    this.#acks.offer(m, subject, this.sublist, result);
+    return result;
   }
 }
 
