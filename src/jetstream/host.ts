@@ -73,7 +73,10 @@ export interface Target {
    * anyone received the message.
    */
   deliver(message: Outbound): boolean;
-  /** With a queue, only members of that group count. Without one, only plain subscriptions do. */
+  /**
+   * As `Bus.hasInterest`, unless the target was made with a queue, which may be empty. Then only
+   * subscriptions to exactly this subject in that group count, so `>` does not drain a consumer.
+   */
   hasInterest(): boolean;
   /** Calls `changed` whenever `hasInterest()` changes. */
   watchInterest(changed: (hasInterest: boolean) => void): Closable;

@@ -106,8 +106,8 @@ export class MemoryBus implements Bus {
     return this.#matches(subject).some((sub) => sub.subject === subject);
   }
 
-  target(subject: Latin1, queue = ""): Target {
-    const hasInterest = (): boolean => this.#matches(subject).some((sub) => sub.queue === queue);
+  target(subject: Latin1, queue?: string): Target {
+    const hasInterest = (): boolean => this.#matches(subject).some((sub) => queue === undefined || (sub.subject === subject && sub.queue === queue));
     return {
       subject,
       hasInterest,

@@ -80,7 +80,15 @@ export class AccountBus implements Bus {
   }
 
   hasInterest(subject: Latin1): boolean {
-    return this.account.sublist.buckets(subject).length > 0;
+    const { sublist, responses } = this.account;
+    for (const { values } of sublist.buckets(subject)) {
+      for (const { receiver } of values) {
+        // One subscription takes the answers to all imported requests, also to abandoned ones.
+        const isResponse = responses !== null && Object.is(receiver, responses);
+        if (!isResponse || responses.awaits(subject)) return true;
+      }
+    }
+    return false;
   }
 
   hasExactInterest(subject: Latin1): boolean {
@@ -94,8 +102,8 @@ export class AccountBus implements Bus {
     return this.account.leaves.size > 0;
   }
 
-  target(subject: Latin1, queue: Latin1 = ""): Target {
-    return new BusTarget(this, subject, queue);
+  target(subject: Latin1, queue?: Latin1): Target {
+    return new BusTarget(this, subject, queue ?? null);
   }
 
   /** Only clients are paused: a leaf link also carries the traffic of others. */
@@ -189,9 +197,9 @@ class BusTarget implements Target, Route {
   match: Match | null = null;
   matchedIn: object | null = null;
   readonly #bus: AccountBus;
-  readonly #queue: Latin1;
+  readonly #queue: Latin1 | null;
 
-  constructor(bus: AccountBus, subject: Latin1, queue: Latin1) {
+  constructor(bus: AccountBus, subject: Latin1, queue: Latin1 | null) {
     this.#bus = bus;
     this.#queue = queue;
     this.subject = subject;
@@ -206,15 +214,9 @@ class BusTarget implements Target, Route {
   }
 
   hasInterest(): boolean {
-    const { account, context } = this.#bus;
-    const { singles, fans, servers, queues } = context.sender.resolve(account, this).result;
-    if (this.#queue !== "") return queues.some(({ name }) => name === this.#queue);
-    if (fans.length > 0 || servers.length > 0) return true;
-    const { responses } = account;
-    for (const { receiver } of singles) {
-      // One subscription takes the answers to all imported requests, also to abandoned ones.
-      const isResponse = responses !== null && Object.is(receiver, responses);
-      if (!isResponse || responses.awaits(this.subject)) return true;
+    if (this.#queue === null) return this.#bus.hasInterest(this.subject);
+    for (const { queue } of this.#bus.account.sublist.bucket(this.subject)?.values ?? []) {
+      if (queue === this.#queue) return true;
     }
     return false;
   }

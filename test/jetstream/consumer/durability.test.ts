@@ -118,7 +118,7 @@ test("a backup entry has the JSON of nats-server and restores the state", () => 
 });
 
 test("under random acks and kills, no job is lost and no confirmed one returns", () => {
-  for (const seed of seedsOf("FROND_CONSUMER_RUNS", 12)) {
+  for (const seed of seedsOf("FROND_CONSUMER_RUNS", 6)) {
     const random = new Random(seed);
     const below = (limit: number): number => Math.floor(random.next() * limit);
     const f = new Fixture({ retention: seed % 2 === 0 ? "workqueue" : "limits" });

@@ -29,7 +29,7 @@ export class Pin {
     this.#group = group;
     this.#since = rfc3339(host.date());
     this.renew();
-    this.#consumer.advise("PINNED", "consumer_group_pinned", () => ({ group, pinned_id: this.id }));
+    this.#advise("PINNED", "consumer_group_pinned", { group, pinned_id: this.id });
   }
 
   /** The pinned client has sent a request. */
@@ -39,7 +39,7 @@ export class Pin {
 
   release(reason: "timeout" | "admin", group = this.#group): void {
     this.clear();
-    this.#consumer.advise("UNPINNED", "consumer_group_unpinned", () => ({ group, reason }));
+    this.#advise("UNPINNED", "consumer_group_unpinned", { group, reason });
     this.#consumer.delivery.wake();
   }
 
@@ -58,5 +58,10 @@ export class Pin {
 
   info(): JsonObject {
     return { pinned_client_id: omitEmpty(this.id), pinned_ts: this.#since };
+  }
+
+  #advise(event: string, type: string, members: JsonObject): void {
+    const account = this.#consumer.stream.account.name;
+    this.#consumer.advise(event, type, () => ({ account, ...members }));
   }
 }

@@ -285,10 +285,8 @@ export class PullOutlet implements Outlet {
     return waiter.isImported ? this.#end(waiter, "408 Interest Expired") : "ended";
   }
 
-  /** The target counts plain subscriptions and imports, and the bus also counts queue groups. */
-  #hasInterest({ target, isImported }: Waiter): boolean {
-    if (target.hasInterest()) return true;
-    return !isImported && this.#consumer.stream.bus.hasInterest(target.subject);
+  #hasInterest({ target }: Waiter): boolean {
+    return this.#consumer.stream.bus.hasInterest(target.subject);
   }
 
   #mayGainInterest(waiter: Waiter, now: Millis): boolean {

@@ -113,7 +113,6 @@ export class PushOutlet implements Outlet {
   #makeTarget(): Target {
     const { config, stream } = this.#consumer;
     const subject = utf8ToLatin1(config.deliver_subject);
-    if (config.deliver_group === "") return stream.bus.target(subject);
     return stream.bus.target(subject, utf8ToLatin1(config.deliver_group));
   }
 
