@@ -107,7 +107,10 @@ export class MemoryBus implements Bus {
   }
 
   target(subject: Latin1, queue?: string): Target {
-    const hasInterest = (): boolean => this.#matches(subject).some((sub) => queue === undefined || (sub.subject === subject && sub.queue === queue));
+    const hasInterest = (): boolean =>
+      this.#matches(subject).some(
+        (sub) => queue === undefined || (sub.subject === subject && sub.queue === queue),
+      );
     return {
       subject,
       hasInterest,

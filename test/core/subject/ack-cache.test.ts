@@ -25,7 +25,14 @@ test("one value serves all acknowledgements of a consumer, and nothing else", ()
   }
   const cache = offered(sublist);
   equal(cache.get(bytesOf("$JS.ACK.S.C.10.200.3000.40000.0")), "kept");
-  for (const rest of ["S.D.1.2.3.4.5", "S.C.1.2.3.4", "S.C.1.2.3.4.5.6", "S.C.1..3.4.5", "S.C.1.x.3.4.5", "1"]) {
+  for (const rest of [
+    "S.D.1.2.3.4.5",
+    "S.C.1.2.3.4",
+    "S.C.1.2.3.4.5.6",
+    "S.C.1..3.4.5",
+    "S.C.1.x.3.4.5",
+    "1",
+  ]) {
     equal(cache.get(bytesOf(`$JS.ACK.${rest}`)), null, rest);
   }
   cache.clear();

@@ -33,7 +33,7 @@ slowTest("a client that stops reading is waited for and gets every message", asy
   for (let i = 0; i < count; i++) await client.put("s", new Uint8Array(size));
   await client.consumer("S", "C", { ack_policy: "none" });
 
-  const socket = connect(server.port, "127.0.0.1");
+  const socket = connect(Number(new URL(server.clientUrl).port), "127.0.0.1");
   t.after(() => socket.destroy());
   await once(socket, "readable");
   socket.write('CONNECT {"verbose":false,"headers":true}\r\nSUB in 1\r\n');
