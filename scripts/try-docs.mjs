@@ -4,6 +4,7 @@
  *
  * - A block whose first line is `# name.conf` is saved under that name.
  * - A `js` block is run as a program, and an `sh` block by bash. Both must exit with 0.
+ * - An `sh fails` block must exit with 1.
  * - An `sh background` block keeps running until the page ends.
  * - A `text` block lists lines that the block before it must print.
  */
@@ -85,7 +86,7 @@ async function run({ kind, text }, expected, user, groups) {
       });
     }
     child.on("close", (code) => {
-      if (code !== 0) resolve(`exited with ${code}`);
+      if (code !== (kind === "sh fails" ? 1 : 0)) resolve(`exited with ${code}`);
       else resolve(missing().length === 0 ? null : `did not print ${missing().join(", ")}`);
     });
   });
@@ -108,7 +109,7 @@ async function follow(page, wanted) {
     for (const [i, block] of blocks.entries()) {
       const file = /^# (\S+\.conf)\n/.exec(block.text)?.[1];
       if (file !== undefined) writeFileSync(join(user.cwd, file), block.text);
-      if (!["js", "sh", "sh background"].includes(block.kind)) continue;
+      if (!["js", "sh", "sh fails", "sh background"].includes(block.kind)) continue;
       const next = blocks[i + 1];
       await run(block, next?.kind === "text" ? next.text.trim().split("\n") : [], user, groups);
     }
