@@ -107,7 +107,7 @@ export class JetStreamAccount {
     const wanted = new SubjectSet(subjects);
     for (const other of this.streams.values()) {
       if (other.name === name) continue;
-      if (other.config.subjects.some((used) => wanted.findCollision(used) !== undefined)) {
+      if (other.config.subjects.some((used) => wanted.collisions(used).length > 0)) {
         throw apiError("streamSubjectOverlap");
       }
     }

@@ -192,6 +192,10 @@ function readLimits(limits: Limits, absent: number): AccountLimitClaims {
   };
 }
 
+function limitOrNone(limit = 0): number {
+  return limit > 0 ? limit : -1;
+}
+
 /** With limits for tiers, the plain ones do not count. */
 function readJetStream(limits: Limits): AccountClaims["jetStream"] {
   const tiered = limits.tiered_limits ?? {};
@@ -206,9 +210,9 @@ function readJetStream(limits: Limits): AccountClaims["jetStream"] {
       maxStorage: tier.disk_storage ?? 0,
       maxStreams: tier.streams ?? 0,
       maxConsumers: tier.consumer ?? 0,
-      maxAckPending: tier.max_ack_pending ?? 0,
-      memoryMaxStreamBytes: tier.mem_max_stream_bytes ?? 0,
-      storageMaxStreamBytes: tier.disk_max_stream_bytes ?? 0,
+      maxAckPending: limitOrNone(tier.max_ack_pending),
+      memoryMaxStreamBytes: limitOrNone(tier.mem_max_stream_bytes),
+      storageMaxStreamBytes: limitOrNone(tier.disk_max_stream_bytes),
       maxBytesRequired: tier.max_bytes_required ?? false,
     },
   ]);

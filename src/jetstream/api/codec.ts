@@ -138,7 +138,8 @@ export function mapOf<T>(item: Codec<T>): Codec<ReadonlyMap<string, T>> {
     zero: () => new Map(),
     read(json, before, unknown) {
       expect(json, "object", "map");
-      const map = new Map(before);
+      // The map is from `zero`, so nobody else has it yet.
+      const map = before as Map<string, T>;
       for (json.open(); json.more(); ) {
         map.set(json.name(), readValue(item, json, item.zero(), unknown));
       }

@@ -187,7 +187,8 @@ function checkSubjects(config: StreamConfig): void {
       subject === ">" && config.num_replicas > 1,
       "capturing all subjects requires replicas of 1",
     );
-    const other = overlaps.findCollision(subject, index);
+    const later = overlaps.collisions(subject).find((position) => position > index);
+    const other = config.subjects[later ?? -1];
     if (other !== undefined) {
       throw apiError(
         "streamInvalidConfig",

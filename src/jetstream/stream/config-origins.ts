@@ -13,8 +13,6 @@ import { refuseIf, type StreamConfig, type StreamSource } from "./config.ts";
 import { SubjectSet } from "./subject-set.ts";
 import { transformFault } from "./transform.ts";
 
-const MAX_TRANSFORMS = 1024;
-
 const NOT_ON_MIRRORS: readonly (readonly [(config: StreamConfig) => boolean, ApiErrorName])[] = [
   [(config) => config.first_seq > 0, "mirrorWithFirstSeq"],
   [(config) => config.subjects.length > 0, "mirrorWithSubjects"],
@@ -118,10 +116,6 @@ function checkTransforms(
   badSource: ApiErrorName,
   badDest: ApiErrorName,
 ): void {
-  refuseIf(
-    source.subject_transforms.length > MAX_TRANSFORMS,
-    `too many subject transforms, maximum allowed is ${MAX_TRANSFORMS}`,
-  );
   for (const transform of source.subject_transforms) {
     if (transform.src !== "" && !isValidSubject(transform.src)) {
       throw apiError(badSource, `invalid subject ${transform.src}`);
@@ -132,8 +126,11 @@ function checkTransforms(
 }
 
 function hasOverlap(source: StreamSource, overlaps: (a: string, b: string) => boolean): boolean {
-  const all = source.subject_transforms;
-  return all.some((a, i) => all.some((b, k) => i !== k && overlaps(a.src, b.src)));
+  const filters = source.subject_transforms.map(({ src }) => src);
+  const set = new SubjectSet(filters);
+  return filters.some((filter, i) =>
+    set.collisions(filter).some((k) => i !== k && overlaps(filter, filters[k] ?? "")),
+  );
 }
 
 function takesSmallerMessages({ max_msg_size }: StreamConfig, origin: StreamConfig): boolean {
@@ -174,7 +171,7 @@ function checkCycles(account: JetStreamAccount, start: StreamConfig): void {
       if (source.external !== undefined) continue;
       if (visited.has(source.name)) {
         const filter = config.mirror === undefined ? source.filter_subject : "";
-        refuseIf(filter === "" || subjects.findCollision(filter) !== undefined, "detected cycle");
+        refuseIf(filter === "" || subjects.collisions(filter).length > 0, "detected cycle");
         continue;
       }
       const origin = localOrigin(account, source);

@@ -1,4 +1,10 @@
 /** Finds colliding subjects in a list without comparing every pair. */
+import { refuseIf } from "./config.ts";
+
+/** These bound the memory and the time that one request can take. */
+const MAX_NODES = 100_000;
+const MAX_VISITS = 500_000;
+const TOO_COMPLEX = "too many subjects or wildcards to check for overlaps";
 
 class Node {
   readonly children = new Map<string, Node>();
@@ -6,45 +12,58 @@ class Node {
   readonly ends: number[] = [];
 }
 
+/** Throws the error for an invalid config if the list is too large to check. */
 export class SubjectSet {
-  readonly #subjects: readonly string[];
   readonly #root = new Node();
+  #visits = 0;
 
   constructor(subjects: readonly string[]) {
-    this.#subjects = subjects;
+    let nodes = 0;
     for (const [position, subject] of subjects.entries()) {
       let node = this.#root;
       for (const token of subject.split(".")) {
-        const child = node.children.get(token) ?? new Node();
-        node.children.set(token, child);
+        let child = node.children.get(token);
+        if (child === undefined) {
+          refuseIf(++nodes > MAX_NODES, TOO_COMPLEX);
+          node.children.set(token, (child = new Node()));
+        }
         node = child;
       }
       node.ends.push(position);
     }
   }
 
-  /** The first subject behind position `after` that shares a literal subject with this one. */
-  findCollision(subject: string, after = -1): string | undefined {
+  /** The positions, in ascending order, of the subjects that share a literal subject with this. */
+  collisions(subject: string): number[] {
     const tokens = subject.split(".");
-    let first = Infinity;
-    const take = (node: Node | undefined): void => {
-      first = Math.min(first, node?.ends.find((position) => position > after) ?? Infinity);
-    };
+    const found = new Set<Node | undefined>();
     let nodes = [this.#root];
     for (const token of tokens) {
-      for (const node of nodes) take(node.children.get(">"));
-      nodes = nodes.flatMap((node) => childrenMatching(node, token));
+      for (const node of nodes) found.add(node.children.get(">"));
+      nodes = this.#descend(nodes, token);
     }
-    // A final `>` also matches everything further down.
     while (nodes.length > 0) {
-      nodes.forEach(take);
-      nodes = tokens.at(-1) === ">" ? nodes.flatMap((node) => childrenMatching(node, ">")) : [];
+      for (const node of nodes) found.add(node);
+      // A final `>` also matches everything further down.
+      nodes = tokens.at(-1) === ">" ? this.#descend(nodes, ">") : [];
     }
-    return first === Infinity ? undefined : this.#subjects[first];
+    const positions = [...found].flatMap((node) => node?.ends ?? []);
+    this.#count(positions.length);
+    return positions.sort((a, b) => a - b);
   }
-}
 
-function childrenMatching({ children }: Node, token: string): Node[] {
-  if (token === "*" || token === ">") return [...children.values()];
-  return [children.get(token), children.get("*")].filter((child) => child !== undefined);
+  #descend(nodes: readonly Node[], token: string): Node[] {
+    const next = nodes.flatMap(({ children }) =>
+      token === "*" || token === ">"
+        ? [...children.values()]
+        : [children.get(token), children.get("*")].filter((child) => child !== undefined),
+    );
+    this.#count(next.length);
+    return next;
+  }
+
+  #count(visits: number): void {
+    this.#visits += visits;
+    refuseIf(this.#visits > MAX_VISITS, TOO_COMPLEX);
+  }
 }

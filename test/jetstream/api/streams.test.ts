@@ -52,6 +52,12 @@ test("an invalid config gets the error of nats-server and creates nothing", () =
   deepEqual(h.api("STREAM.NAMES").streams, ["O"]);
 });
 
+test("subjects that would take long to compare are refused", () => {
+  const subjects = Array.from({ length: 1500 }, (_, i) => [`a.*.x${i}`, `a.k${i}.y`]).flat();
+  const h = new Harness();
+  match(h.api("STREAM.CREATE.S", { name: "S", subjects }).error.description, /too many subjects/);
+});
+
 test("any valid name stays inside the store and comes back after a restart", () => {
   const h = new Harness();
   const names = ["CON", "a:b", "con", "é".repeat(127), "\0"].sort();

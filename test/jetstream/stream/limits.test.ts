@@ -95,6 +95,15 @@ test("an interest stream without consumers keeps nothing but uses sequences", ()
   deepEqual([h.state().first_seq, h.state().last_seq], [3, 2]);
 });
 
+test("an interest stream keeps the backlog of a consumer that a restart has lost", () => {
+  const h = filled({ retention: "interest" }, []);
+  const config = { name: "C", ack_policy: "explicit", mem_storage: true };
+  h.api("CONSUMER.CREATE.S.C", { stream_name: "S", config });
+  h.publish("s.a");
+  h.restart();
+  deepEqual([h.state().consumer_count, h.seqs()], [0, [1]]);
+});
+
 test("an account's limits bound its streams, reservations and usage", () => {
   const h = new Harness({ accounts: { A: { maxStreams: 2, maxStorage: 100, maxMemory: 0 } } });
   const create = (name: string, config = {}) =>

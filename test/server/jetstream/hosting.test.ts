@@ -119,6 +119,8 @@ test("an account's token grants, changes and ends its JetStream", async (t) => {
   assert.deepEqual([await create("S"), await create("M", "memory")], [undefined, 10_028]);
   await grant({ tiered_limits: { R1: { disk_storage: -1, streams: 1 } } });
   assert.equal(await create("T"), 10_027);
+  const info = JSON.parse(await request(peer, "$JS.API.INFO", ""));
+  assert.equal(info.tiers.R1.limits.max_ack_pending, -1);
   await grant({ tiered_limits: { R3: { disk_storage: -1 } } });
   assert.equal(await create("T"), 10_120);
   await grant({});
