@@ -57,6 +57,8 @@ export interface Bus {
    * that resumes it. Returns null outside a handler, or if the sender cannot be paused.
    */
   pauseSender(): (() => void) | null;
+  /** Whether the message that is being handled came over a leaf link. */
+  isSenderLeaf(): boolean;
 }
 
 export type Handler = (message: Inbound) => void;

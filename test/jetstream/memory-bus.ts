@@ -134,6 +134,10 @@ export class MemoryBus implements Bus {
     return () => void this.paused--;
   }
 
+  isSenderLeaf(): boolean {
+    return this.isLeafLinked;
+  }
+
   #matches(subject: string): Subscription[] {
     return [...this.#subscriptions].filter((sub) => isSubset(subject as Latin1, sub.subject));
   }

@@ -101,6 +101,11 @@ export class Stream {
     return this.#consumers.reduce((count, consumer) => count + (consumer.isHidden ? 0 : 1), 0);
   }
 
+  /** Whether a mirror or source copies from this stream. */
+  get isCopied(): boolean {
+    return this.#consumers.some((consumer) => consumer.isHidden);
+  }
+
   /** Applies the limits to what is stored, and subscribes. Consumers are attached by now. */
   start(): void {
     this.writer.start();

@@ -6,6 +6,7 @@ import {
   isOpen,
   isSubset,
   KIND_CLIENT,
+  KIND_LEAF,
   type Latin1,
   latin1Bytes,
   type Link,
@@ -117,6 +118,10 @@ export class AccountBus implements Bus {
       engine.scheduler.deferredInput.release(link, holder);
       scheduler.needsFlush();
     };
+  }
+
+  isSenderLeaf(): boolean {
+    return this.context.scheduler.sender?.kind === KIND_LEAF;
   }
 
   watch(target: Target, changed: (hasInterest: boolean) => void): Closable {

@@ -129,6 +129,19 @@ test("one fsync acknowledges many publishes, in order and only after it has fini
   equal(h.disk.counts.syncs, syncs + 1);
 });
 
+test("a write over a leaf link is in the mirror when it is acknowledged", () => {
+  const h = new Harness();
+  h.addStream({ allow_direct: true });
+  h.addStream({ name: "M", subjects: [], mirror: { name: "S" } });
+  h.advance(3000);
+  h.bus().isLeafLinked = true;
+  h.disk.syncDelay = 20;
+  for (let seq = 1; seq <= 5; seq++) {
+    h.publish("s.a");
+    equal(h.state("M").last_seq, seq);
+  }
+});
+
 test("a slow disk pauses publishers, and refuses those that cannot be paused", () => {
   const h = new Harness({ syncInterval: "always", maxBufferedMsgs: 2 });
   h.addStream();

@@ -71,6 +71,8 @@ export class Ingest {
     if (traced?.isOnly === true) return this.#report(traced, checkSingle(this.#stream, pub));
     if (traced !== undefined) pub.editHeader(withoutTracing);
     responses.schedule();
+    if (this.#stream.config.allow_direct && this.#stream.bus.isSenderLeaf())
+      responses.followCopies();
     if (fastReply !== "") return this.#fast.receive(message, fastReply, pub);
     if (pub.headers.batchId !== "") return this.#atomic.receive(message, pub);
     const error = writer.write(pub);

@@ -4,6 +4,7 @@
  */
 import { adviseOutOfSpace } from "../../advisories.ts";
 import { utf8Bytes, utf8ToLatin1 } from "../../../core/index.ts";
+import type { Completion } from "../../../storage/index.ts";
 import { type JsonObject, omitEmpty, writeJson } from "../../api/json-write.ts";
 import { ByteWriter } from "../../byte-writer.ts";
 import type { ApiError } from "../../errors.ts";
@@ -18,6 +19,7 @@ class Batch {
   readonly paused: (() => void)[] = [];
   /** Entries of `ends` in use. The list is not shortened, which would free its memory. */
   length = 0;
+  followsCopies = false;
 }
 
 export class Responses {
@@ -74,6 +76,14 @@ export class Responses {
     this.schedule();
   }
 
+  /**
+   * Lets the open batch wait for the sync that mirrors wait for. A client that writes a key across
+   * a leaf link then finds it in its local mirror, as it does with nats-server.
+   */
+  followCopies(): void {
+    this.#open.followsCopies = true;
+  }
+
   /** HOT PATH. Arranges the commit. A call before storing puts it ahead of consumers' deliveries. */
   schedule(): void {
     if (this.#isScheduled) return;
@@ -90,12 +100,14 @@ export class Responses {
     this.#spare = null;
     const { store } = this.#stream;
     // After a failure the outcome is unknown, so the publishers get no response and retry.
-    store.whenCommitted((error) => {
+    const committed: Completion = (error) => {
       const wasFull = this.#isDiskFull;
       this.#isDiskFull = error?.code === "full";
       if (this.#isDiskFull && !wasFull) adviseOutOfSpace(this.#stream);
       this.#release(batch, error === null);
-    });
+    };
+    if (batch.followsCopies && this.#stream.isCopied) store.sync(committed);
+    else store.whenCommitted(committed);
     store.flush();
   };
 
@@ -132,6 +144,7 @@ export class Responses {
     }
     this.#waiting -= batch.length / 2;
     batch.length = 0;
+    batch.followsCopies = false;
     buffer.reset();
     while (paused.length > 0) paused.pop()?.();
     this.#spare = batch;
