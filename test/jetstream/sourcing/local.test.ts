@@ -1,6 +1,8 @@
 /** Mirrors and sources whose origin is a real stream of the same server, on virtual time. */
 import { deepEqual, equal, match } from "node:assert/strict";
 import { test } from "node:test";
+import { utf8Bytes } from "../../../src/core/index.ts";
+import { MessageView } from "../../../src/jetstream/store/index.ts";
 import { Harness, type Loose, SECOND } from "../harness.ts";
 
 function withOrigin(config: Loose = {}): Harness {
@@ -195,4 +197,32 @@ test("a full disk is reported once, and a source continues when there is room", 
   h.disk.capacity = Infinity;
   h.advance(10_000);
   deepEqual(bodies(h).slice(-2), ["a", "b"]);
+});
+
+test("a position in the stored format of version 1 is continued", () => {
+  const h = withOrigin();
+  put(h, "a", "b", "c");
+  target(h, { subjects: ["t"] });
+  const note = `{"version":1,"seq":2,"identity":"","since":"","consumer":"JS_SRC_kept","written_at":0,
+    "synced":{"seq":2,"at":0,"settled":0}}`;
+  h.js.accounts.get("A")?.streams.get("T")?.store.setNote("source O > >", note);
+  h.restart();
+  const requests = h.subscribe("$JS.API.CONSUMER.CREATE.>");
+  h.updateStream({ sources: [{ name: "O" }] }, "T");
+  h.advance(100);
+  deepEqual([bodies(h), requests[0]?.json.config.name], [["c"], "JS_SRC_kept"]);
+});
+
+test("without a note, the position comes from the headers that any nats-server wrote", () => {
+  for (const header of ["O 2 > > o.b", "O 2 > >", "O 2", "$JS.ACK.O.C.1.2.2.1600000000.0"]) {
+    const h = withOrigin();
+    put(h, "a", "b", "c");
+    target(h, { subjects: ["t"] });
+    const block = utf8Bytes(`NATS/1.0\r\nNats-Stream-Source: ${header}\r\n\r\n`);
+    const copy = new MessageView().set(utf8Bytes("o.b"), block, utf8Bytes("b"));
+    h.js.accounts.get("A")?.streams.get("T")?.writer.storeSourced(copy);
+    h.updateStream({ sources: [{ name: "O" }] }, "T");
+    h.advance(100);
+    deepEqual(bodies(h), ["b", "c"], header);
+  }
 });
