@@ -126,7 +126,7 @@ function info(call: ApiCall): JsonObject {
   const counts = request.subjects_filter === "" ? [] : subjectCounts(stream, request.subjects_filter);
   const { items, ...paging } = page(counts, request.offset, SUBJECTS_PAGE_SIZE);
   return {
-    ...(counts.length === 0 ? EMPTY_PAGE : paging),
+    ...(counts.length === 0 ? EMPTY_PAGE : { ...paging, offset: Math.max(request.offset, 0) }),
     ...stream.info({
       subjects: new Map(items.map(([subject, count]) => [latin1ToUtf8(subject), count])),
       deleted: request.deleted_details ? stream.store.deleted(MAX_DELETED_DETAILS) : undefined,

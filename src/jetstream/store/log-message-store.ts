@@ -155,7 +155,11 @@ export class LogMessageStore extends StoredAsset implements api.MessageStore {
     return log.end();
   }
 
-  skipTo(lastSeq: number): void {
+  skipTo(lastSeq: number, lastTime?: api.Timestamp): void {
+    if (lastTime !== undefined) {
+      this.#lastTime = lastTime.time;
+      this.#lastNanos = lastTime.nanos;
+    }
     this.log.skipTo(lastSeq);
   }
 

@@ -88,7 +88,7 @@ export interface MessageStore extends Durable {
    */
   store(message: MessageView): number;
   /** Raises `lastSeq` without a message: `first_seq`, gaps in a mirror, no interest. */
-  skipTo(lastSeq: number): void;
+  skipTo(lastSeq: number, lastTime?: Timestamp): void;
   /**
    * Returns a file store to its state before anything after `seq` was stored, so that a mirror can
    * fetch lost messages again. Only for use right after recovery. Metadata and notes stay.

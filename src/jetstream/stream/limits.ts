@@ -10,6 +10,8 @@ function exceeds(value: number, limit: number): boolean {
 /** HOT PATH. Removes the oldest messages until `max_msgs` and `max_bytes` hold. */
 export function enforceTotals(stream: Stream): void {
   const { store, config } = stream;
+  // Such a stream refuses new messages instead, also after its limits were lowered.
+  if (config.discard === "new") return;
   while (exceeds(store.messages, config.max_msgs) || exceeds(store.bytes, config.max_bytes)) {
     if (!stream.remove(store.firstSeq, "limits")) return;
   }

@@ -59,6 +59,7 @@ export class Stream {
   #config: StreamConfig;
   #removalReason: RemovalReason = "limits";
   #countedBytes = 0;
+  #wasPurged = false;
   #isStopped = false;
 
   constructor(account: JetStreamAccount, store: MessageStore, { config, created }: StreamMeta) {
@@ -208,6 +209,7 @@ export class Stream {
       ...(below > 0 && { below }),
       ...(keep > 0 && { keep }),
     });
+    this.#wasPurged ||= filter === "" && below === 0 && keep === 0;
     this.countUsage();
     for (const consumer of this.#consumers) consumer.purged(filter);
     return purged;
@@ -232,7 +234,11 @@ export class Stream {
   }
 
   state(details?: StateDetails): JsonObject {
-    return streamState(this.store, this.consumerCount, details);
+    const state = streamState(this.store, this.consumerCount, details);
+    // An unused store says 0, but nats-server says 1 after a purge or with `first_seq: 1`.
+    const startsAtOne =
+      this.store.lastSeq === 0 && (this.#wasPurged || this.#config.first_seq === 1);
+    return startsAtOne ? { ...state, first_seq: 1 } : state;
   }
 
   /** The members of `StreamInfo`. */

@@ -37,10 +37,9 @@ export class Transform {
 export function transformFault({ src, dest }: TransformConfig): string | null {
   if (dest === "") return null;
   const tokens = dest.split(".");
-  const misplaced = tokens.find((token, i) => token === "" || tokens[i - 1] === ">");
-  if (misplaced !== undefined)
-    return `invalid mapping destination: invalid transform in ${misplaced}`;
-  if (tokens.some((token) => !token.startsWith("{{") && /[\t\n\f\r ]/.test(token))) {
+  const afterRest = tokens.find((_, i) => tokens[i - 1] === ">") ?? "";
+  if (afterRest !== "") return `invalid mapping destination: invalid transform in ${afterRest}`;
+  if (tokens.some((token) => !token.startsWith("{{") && /^$|[\t\n\f\r ]/.test(token))) {
     return "invalid mapping destination: invalid transform";
   }
   const compiled = compileTransform(src, dest, false);

@@ -47,6 +47,13 @@ test("lowered limits apply at once", () => {
   equal(h.updateStream({ max_age: SECOND, duplicate_window: 0 }).state.messages, 0);
 });
 
+test("a lowered limit deletes nothing from a stream that discards new messages", () => {
+  const h = filled({ discard: "new" }, ["a", "b", "c"]);
+  h.updateStream({ max_msgs: 1, max_bytes: 50 });
+  h.restart();
+  deepEqual([h.seqs(), h.publish("s.d").error.err_code], [[1, 2, 3], 10077]);
+});
+
 test("max_age removes messages in time, also across a restart", () => {
   const h = filled({ max_age: 10 * SECOND }, ["a"]);
   h.advance(4000);
@@ -93,6 +100,9 @@ test("an interest stream without consumers keeps nothing but uses sequences", ()
   equal(h.publish("s.a", "", { "Nats-Msg-Id": "id" }).seq, 2);
   equal(h.publish("s.a", "", { "Nats-Msg-Id": "id" }).duplicate, true);
   deepEqual([h.state().first_seq, h.state().last_seq], [3, 2]);
+  h.advance(5000);
+  h.publish("s.a");
+  equal(Date.parse(h.state().last_ts), h.date);
 });
 
 test("an interest stream keeps the backlog of a consumer that a restart has lost", () => {

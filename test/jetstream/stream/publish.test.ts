@@ -225,6 +225,13 @@ test("a republished message cannot become an API request", () => {
   equal(h.state().messages, 1);
 });
 
+test("a republish rule without a destination republishes nothing", () => {
+  const h = new Harness();
+  h.addStream({ republish: { src: "s.>", dest: "" } });
+  h.publish("s.a");
+  equal(h.state().messages, 1);
+});
+
 test("a counter adds increments of any size", () => {
   const h = new Harness();
   h.addStream({ allow_msg_counter: true });

@@ -66,6 +66,7 @@ const BATCH_CHECKS: readonly Check[] = [
   checkSchedule,
   checkRollup,
   checkBatchFits,
+  checkExpectedMsgId,
 ];
 
 /** HOT PATH. The checks of a message outside a batch, up to those of the storage limits. */

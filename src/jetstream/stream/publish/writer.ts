@@ -50,7 +50,8 @@ export class Writer {
     const stream = this.#stream;
     const { subject_transform, republish } = stream.config;
     this.#transform = subject_transform ? new Transform(subject_transform, stream.host) : null;
-    this.#republisher = republish ? new Republisher(stream, republish) : null;
+    this.#republisher =
+      republish && republish.dest !== "" ? new Republisher(stream, republish) : null;
     this.dedupe.sweep();
   }
 
@@ -114,8 +115,9 @@ export class Writer {
     if (stream.config.retention !== "interest" || stream.hasConsumerFor(view.subject()))
       return false;
     view.seq = stream.store.lastSeq + 1;
-    stream.store.skipTo(view.seq);
-    this.dedupe.add(pub.headers.msgId, view.seq, stream.host.date());
+    if (pub.origin !== "mirror") this.#stamp(view);
+    stream.store.skipTo(view.seq, view);
+    this.dedupe.add(pub.headers.msgId, view.seq, view.time);
     this.#rollUp(pub, 0);
     return true;
   }

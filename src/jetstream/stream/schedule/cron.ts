@@ -108,7 +108,10 @@ export function findZone(name: string): Zone | null {
   if (!/^[A-Z][\w/+-]{0,63}$/.test(name)) return null;
   let format: Intl.DateTimeFormat;
   try {
-    format = new Intl.DateTimeFormat("en-US", { timeZone: name, timeZoneName: "longOffset" });
+    format = new Intl.DateTimeFormat("en-US", {
+      timeZone: name === "Local" ? undefined : name,
+      timeZoneName: "longOffset",
+    });
   } catch {
     return null;
   }
