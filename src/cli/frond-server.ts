@@ -1,17 +1,17 @@
 #!/usr/bin/env node
 /**
- * `frond-server`: the server as a process, started with nats-server's command line. This file decides what is
- * asked for; only what that needs is loaded.
+ * The `frond-server` command, which takes nats-server's command line. This file selects the action
+ * and loads only the code that it needs.
  */
 import { complain, say } from "./server/complain.ts";
 import { type CommandLine, FlagError, parseFlags } from "./server/parse-flags.ts";
 import { UsageError, overridesOf, redactedArgs } from "./server/overrides.ts";
 
 const args = process.argv.slice(2);
-// What process lists show: the name that signals go by, and no passwords.
+// Set the title for process lists: `--signal` finds servers by this name. Passwords are removed.
 process.title = ["frond-server", ...redactedArgs(args)].join(" ");
 
-// The bundled command is CommonJS, which has no await out here.
+// The bundled command is CommonJS, which has no top-level await.
 void main().then((code) => {
   if (code !== null) process.exit(code);
 });
@@ -33,7 +33,10 @@ async function main(): Promise<number | null> {
   }
 }
 
-/** Does what the command line asks for; resolves with the exit code, or null if the process goes on. */
+/**
+ * Runs the requested action. Resolves with the exit code, or with null if the process keeps
+ * running.
+ */
 async function obey(line: CommandLine): Promise<number | null> {
   const { flags, words } = line;
   const word = words[0]?.toLowerCase();
@@ -68,7 +71,7 @@ async function printVersion(): Promise<number> {
   return print(versionText());
 }
 
-/** nats-server ends with 0 even where it was asked for something it does not know. */
+/** Returns exit code 0 even after an unknown flag, as nats-server does. */
 async function printUsage(): Promise<number> {
   const { usageText } = await import("./server/usage.ts");
   return print(usageText());
@@ -80,7 +83,7 @@ async function printTlsHelp(): Promise<number> {
   return print(tlsHelpText(CIPHER_SUITES, CURVES));
 }
 
-/** Resolves when a reader at the other end of a pipe has all of it. */
+/** Prints a text and resolves with exit code 0 once it is flushed. */
 function print(text: string): Promise<number> {
   return new Promise((resolve) => {
     process.stdout.once("error", () => resolve(0));

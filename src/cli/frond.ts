@@ -1,13 +1,13 @@
 #!/usr/bin/env node
 /**
- * `frond`, the command line for people, in the manner of the `nats` command: same verbs, flags,
- * output facts and exit codes where both have them. The verbs are in `frond/`, one a file.
+ * The `frond` command, modelled on `nats`. Commands that both have take the same flags, print the
+ * same facts and use the same exit codes. They are implemented in `frond/commands/`.
  */
 import { runFrond } from "./frond/program.ts";
 
-// The reader of a pipe went away: end quietly, as a program killed by SIGPIPE would.
+// If the reader of a pipe exits, exit quietly as if killed by SIGPIPE.
 process.stdout.on("error", (error: NodeJS.ErrnoException) => {
   process.exit(error.code === "EPIPE" ? 141 : 1);
 });
-// The bundled command is CommonJS, which has no await out here.
+// The bundled command is CommonJS, which has no top-level await.
 void runFrond(process.argv.slice(2)).then((code) => process.exit(code));

@@ -1,4 +1,7 @@
-/** INFO in the middle of a connection: servers came or went, or this one is about to. Old clients do not take it. */
+/**
+ * Sends clients a new INFO when the cluster changes or this server enters lame duck mode. Clients
+ * of protocol 0 cannot handle it and are skipped.
+ */
 import { asyncInfo, type Engine, KIND_CLIENT } from "../core/index.ts";
 
 export function tellClients(engine: Engine, isLameDuck: boolean): void {

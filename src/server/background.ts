@@ -1,6 +1,6 @@
 /**
- * Work of the server that nobody waits for: timers, and the promises of accepting and dialling. What it throws costs
- * what it was for, is logged with its place, and never ends the process.
+ * Guards work that nobody awaits: timer callbacks and the promises of accepting and dialling. An
+ * exception fails only that piece of work. It is logged and never ends the process.
  */
 import { type Engine, type LogLevel, stackOf } from "../core/index.ts";
 import { now } from "./clock.ts";
@@ -12,7 +12,7 @@ export function logInternal(log: Log, place: string, error: unknown): void {
   log("error", "", `Internal error in ${place}: ${text}`);
 }
 
-/** `failed` gives back what the work held. */
+/** Logs a rejection of `work`, then calls `failed` to release its resources. */
 export function inBackground(
   log: Log,
   place: string,
@@ -25,7 +25,10 @@ export function inBackground(
   });
 }
 
-/** A callback of a timer or a microtask that works on an engine: guarded, at its own time, with what it sends flushed. */
+/**
+ * Wraps a timer or microtask callback that uses the engine. The wrapper updates the engine's time,
+ * catches exceptions and flushes the output.
+ */
 export function onEngine<A extends readonly unknown[]>(
   host: { readonly engine: Engine; afterCall(): void },
   work: (...args: A) => void,

@@ -1,6 +1,6 @@
 /**
- * The two clocks of a server. `now` drives engines: it never runs backwards, nobody sets it, and it stands still while
- * the machine sleeps. Dates come from the machine's clock, which is asked anew each time.
+ * The server's two clocks. `now` is monotonic and drives the engine; it stands still while the
+ * machine sleeps. `date` follows the system clock and reads it on every call.
  */
 import type { Millis, WallTime } from "../core/index.ts";
 import {
@@ -47,49 +47,57 @@ export const systemClock: Clock = {
   },
 };
 
-/** Only so that the numbers are as large as dates: what they have in common ends when the clock is set. */
+/**
+ * An offset that gives `now` the magnitude of a date. The two diverge when the system clock is set.
+ */
 const origin = Date.now() - performanceNow();
-/** `Date.now` has whole milliseconds: what is less than this apart is the same. */
+/** `Date.now` has whole milliseconds, so a smaller change in the offset is treated as noise. */
 const STEP_LEAST = 5;
 let ahead = 0;
-/** How often the machine's clock is looked at, and what counts as set. */
+/** How often the system clock is checked. A jump below the next constant is ignored. */
 const WATCH_EVERY = 1000;
 const SET_LEAST = 100;
-/** The machine's uptime may have whole seconds. */
+/** The shortest sleep that is detected, because the uptime may have only whole seconds. */
 const SLEEP_LEAST = 2000;
 const MAX_SLEEPS = 256;
-/** The last times that the machine slept: between which moments, and how long. */
+/** The machine's recent sleeps: the interval of `now` in which each happened, and its length. */
 const sleeps: { readonly after: Millis; readonly until: Millis; readonly length: Millis }[] = [];
 
 export function now(): Millis {
   return origin + performanceNow();
 }
 
-/** The date of a moment of `now`, by the machine's clock as it is set at this time. Setting it corrects the past; sleep does not. */
+/**
+ * Converts a time from `now` into a date by the current system clock. Setting the clock also shifts
+ * the dates of past times; a sleep does not.
+ */
 export function date(at: Millis = now()): WallTime {
   let since = 0;
   for (const { after, length } of sleeps) if (at <= after) since += length;
   return (at + aheadOfNow() - since) as WallTime;
 }
 
-/** How far the machine's clock is ahead of `now`: changes when it was set, or the machine slept. */
+/**
+ * How far the system clock is ahead of `now`. It changes when the clock is set or the machine
+ * sleeps.
+ */
 function aheadOfNow(): Millis {
   const apart = Date.now() - now();
   if (Math.abs(apart - ahead) >= STEP_LEAST) ahead = apart;
   return ahead;
 }
 
-/** Each server of a process notices the same sleep. */
+/** Records a sleep once, although every server in the process reports it. */
 function noteSleep(after: Millis, until: Millis, length: Millis): void {
   if (length < SLEEP_LEAST || (sleeps.at(-1)?.until ?? -Infinity) > after) return;
   if (sleeps.push({ after, until, length }) > MAX_SLEEPS) sleeps.shift();
 }
 
-/** Calls `changed` after the machine's clock was set, or the machine slept; returns what ends that. */
+/** Calls `changed` after the system clock was set or the machine slept. Returns a stop function. */
 export function watchClock(changed: () => void, uptime: () => Millis): () => void {
   let known = aheadOfNow();
   let looked = now();
-  // Uptime goes on while the machine sleeps.
+  // The uptime keeps counting while the machine sleeps.
   let asleep = uptime() - looked;
   const timer = unref(
     setInterval(() => {

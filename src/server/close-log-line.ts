@@ -1,4 +1,4 @@
-/** What the log says of a link that has closed. */
+/** Builds the log line for a closed link. */
 import { type ClosedState, KIND_CLIENT, type Link, type LogLevel } from "../core/index.ts";
 
 export function closingLine(

@@ -1,6 +1,6 @@
 /**
- * Joins one transport (`Wire`) to one link of an engine, and is the engine's way out to all of them.
- * HOT PATH: `data` and `write` run once per read chunk.
+ * Connects each transport (`Wire`) to its link in the engine, and carries the engine's output to
+ * the transports. HOT PATH: `data` and `write` run once per chunk.
  */
 import {
   IdMap,
@@ -23,16 +23,18 @@ import { now } from "./clock.ts";
 
 /** How long a closing connection may take to send what is queued. */
 const FLUSH_MS = 2000;
-/** So much of `max_closing_pending` is read at one moment of sockets whose peers have left. */
+/**
+ * The fraction of `max_closing_pending` that may be read at once from sockets closed by the peer.
+ */
 const LAST_PART = 1 / 8;
 
 export class Connection implements WireHandler {
-  /** Replaced by the WebSocket that is made of it. */
+  /** Replaced by the WebSocket wire after an upgrade. */
   wire: Wire;
   link: Link | null = null;
-  /** Which one it is of those that came. */
+  /** The sequence number among accepted connections. */
   arrival = 0;
-  /** The handshake of a listener is still running: the engine's pauses are remembered, not applied. */
+  /** Starts the TLS handshake of an outgoing connection when the engine asks for it. */
   startTls: (() => void) | null = null;
   onGone: ((error: Error | null) => void) | null = null;
   readonly #hub: ConnectionHub;
@@ -51,7 +53,10 @@ export class Connection implements WireHandler {
     return this.link === null ? 0 : roomFor(this.#hub.engine, this.link, unpacked);
   }
 
-  /** Strangers are one account, and their addresses its users. */
+  /**
+   * The account and user for fair queueing. All unauthenticated connections count as one account,
+   * with their addresses as its users.
+   */
   party(): Party {
     const { link } = this;
     return link?.state === "active"
@@ -100,15 +105,17 @@ function reasonOf(error: Error | null): ClosedState {
   return error === null ? "Client Closed" : "Read Error";
 }
 
-/** All connections of a server by link, as the engine's outlet. */
+/** All connections of a server, by link ID. The engine writes its output through this class. */
 export class ConnectionHub implements Outlet {
   engine!: Engine;
-  /** Called after the engine did something, so that the driver can look at its deadlines. */
+  /** Called after each call into the engine, so that the server can update the engine's timer. */
   afterCall: () => void = () => {};
   readonly #connections = new IdMap<Connection>();
-  /** The connection whose link is being opened: the engine writes INFO before its id is known here. */
+  /**
+   * The connection whose link is being opened. The engine writes INFO before it returns the link.
+   */
   #opening: Connection | null = null;
-  /** How many were told to close and are not gone yet. */
+  /** The number of connections that are still closing. */
   #leaving = 0;
   #allLeft: (() => void) | null = null;
 
@@ -191,7 +198,7 @@ export class ConnectionHub implements Outlet {
     });
   }
 
-  /** Resolves when nothing is left of the connections that were told to close. */
+  /** Resolves when all closing connections have closed. */
   async allLeft(): Promise<void> {
     if (this.#leaving === 0) return;
     await new Promise<void>((resolve) => (this.#allLeft = resolve));

@@ -1,4 +1,4 @@
-/** The configuration as the engine wants it, and how it changes on reload. */
+/** Converts the server's options into the engine's options, at the start and on each reload. */
 import type { Options } from "../config/index.ts";
 import { limitsOf } from "../core/contract/limits.ts";
 import type { EngineOptions } from "../core/index.ts";
@@ -7,7 +7,7 @@ import { isWildcard, joinHostPort } from "../transports/address.ts";
 import { type Advertised, parseAdvertise } from "./listen/advertise.ts";
 import { NATS_VERSION, RUNTIME_VERSION } from "./version.ts";
 
-/** What is known only once listeners are up. */
+/** The ports and address that are known only after the listeners have opened. */
 export interface BoundPorts {
   readonly clientPort: number;
   readonly leafPort: number;
@@ -37,7 +37,7 @@ export function engineOptions(
     headers: !options.noHeaderSupport,
     ...limitsOf(options),
     writeTimeout: options.writeTimeout,
-    // As in nats-server, 0 is no interval but stands for the default.
+    // As in nats-server, 0 selects the default interval.
     pingInterval: options.pingInterval > 0 ? options.pingInterval : DEFAULT_PING_INTERVAL,
     pingMax: options.pingMax,
     authTimeout: authTimeout(
@@ -74,7 +74,9 @@ function authTimeout(
   return hasTls ? (tls ?? TLS_TIMEOUT) + 1000 : AUTH_TIMEOUT;
 }
 
-/** A server with remotes but no cluster lends its configured name to the links, as nats-server does. */
+/**
+ * As in nats-server, a server with remotes but no cluster uses its own name as the cluster name.
+ */
 function clusterName(options: Options): string {
   const own = options.cluster?.name ?? "";
   if (own !== "") return own;

@@ -17,8 +17,8 @@ export class EngineTimer {
   }
 
   /**
-   * Call this after every call into the engine. The timer only moves forward: firing too early is
-   * cheaper than setting it for each chunk of input.
+   * Call this after every call into the engine. The timer is only ever set to an earlier time:
+   * firing too early is cheaper than resetting it for each chunk of input.
    */
   update(): void {
     const deadline = this.#engine.nextDeadline();

@@ -1,6 +1,6 @@
 /**
- * The library: `startServer` and what it returns. What this file exports is what `import … from "frond"` gives, and is kept
- * by semver; `api/` has its declarations.
+ * The library's entry point: `startServer` and the `Server` that it returns. These exports are the
+ * public API of `frond` and follow semver. `api/` holds their declarations.
  */
 import type { ConnectionOptions, NatsConnection } from "@nats-io/transport-node";
 import { finish } from "../core/index.ts";
@@ -49,7 +49,7 @@ export type {
 export type { RemoteCredentials, RemoteLink, Remotes, RemoteSnapshot } from "./remotes/remotes.ts";
 
 export interface InAccount {
-  /** `$G` by default. */
+  /** The account to use; `$G` by default. */
   readonly account?: string | undefined;
 }
 
@@ -58,19 +58,19 @@ export interface ReadyOptions {
   readonly links?: boolean | undefined;
   /** Wait until the cluster has this many servers, this one included, with all their connections up. */
   readonly members?: number | undefined;
-  /** Wait until somebody behind a leaf link, or at another member of the cluster, subscribes to this subject. */
+  /** Wait until this subject has a subscriber behind a leaf link or on another cluster member. */
   readonly interest?: string | undefined;
-  /** The account that `interest` is about; `$G` by default. */
+  /** The account in which `interest` is checked; `$G` by default. */
   readonly account?: string | undefined;
-  /** Milliseconds to wait before it rejects; 10,000 by default. */
+  /** The timeout in milliseconds; 10,000 by default. */
   readonly timeout?: number | undefined;
 }
 
 /** A running server inside this process. */
 export class Server {
-  /** @internal The engine room. */
+  /** @internal The implementation behind this facade. */
   readonly inner: FrondServer;
-  /** The servers this one joins as a leaf: each link's truth, and changes to one of them. */
+  /** This server's outgoing leaf links: read their state, or add, remove and change them. */
   readonly remotes: Remotes;
 
   readonly #reconfiguration: Reconfiguration;
@@ -85,27 +85,27 @@ export class Server {
     this.remotes = new Remotes(inner);
   }
 
-  /** Where clients connect, `nats://127.0.0.1:4222`; "" without a client listener. */
+  /** The URL for clients, such as `nats://127.0.0.1:4222`; "" without a client listener. */
   get clientUrl(): string {
     return this.inner.ports().nats[0] ?? "";
   }
 
-  /** Where leaf nodes connect; "" without a leaf listener. */
+  /** The URL for leaf nodes; "" without a leaf node listener. */
   get leafUrl(): string {
     return this.inner.ports().leafnodes[0] ?? "";
   }
 
-  /** Where other members of its cluster connect; "" without a listener for routes. */
+  /** The URL for other cluster members; "" without a cluster listener. */
   get routeUrl(): string {
     return this.inner.ports().cluster[0] ?? "";
   }
 
-  /** Where WebSocket clients connect; "" without such a listener. */
+  /** The URL for WebSocket clients; "" without a WebSocket listener. */
   get websocketUrl(): string {
     return this.inner.ports().websocket[0] ?? "";
   }
 
-  /** Where `/varz`, `/healthz` and the others are; "" without a monitoring port. */
+  /** The base URL of `/varz`, `/healthz` and the other endpoints; "" without a monitoring port. */
   get monitoringUrl(): string {
     return this.inner.ports().monitoring[0] ?? "";
   }
@@ -114,7 +114,7 @@ export class Server {
     return this.inner.serverId;
   }
 
-  /** Resolves once the server takes connections and, where asked for, its links are up or interest has come. */
+  /** Resolves when the server accepts connections and all conditions in `options` are met. */
   async ready(options: ReadyOptions = {}): Promise<void> {
     this.inner.checkRunning();
     const { links = false, members = 1, interest, account = "$G", timeout = 10_000 } = options;
@@ -126,9 +126,9 @@ export class Server {
   }
 
   /**
-   * Puts NATS on the port of your HTTP server (of `node:http` or `node:https`, so of Express, Fastify, Hono, Next):
-   * WebSocket clients at `path`, leaf nodes at `leafnode` below it. Other upgrade handlers keep working. Returns a
-   * function that takes it off again.
+   * Serves NATS on the port of your `node:http` or `node:https` server, including those of Express,
+   * Fastify, Hono and Next. WebSocket clients connect at `path`, and leaf nodes at `path/leafnode`.
+   * Other upgrade handlers keep working. Returns a function that detaches NATS again.
    *
    * Closing the HTTP server (or Fastify) also closes the NATS connections that came through it. The
    * NATS server keeps running until `stop()`.
@@ -144,7 +144,7 @@ export class Server {
     return detach;
   }
 
-  /** Closes everything; nothing of this server keeps the process alive afterwards. */
+  /** Closes all listeners and connections. The server then no longer keeps the process alive. */
   stop(): Promise<void> {
     for (const detach of this.#detach.splice(0)) detach();
     return this.inner.stop();
@@ -182,8 +182,9 @@ export class Server {
   }
 
   /**
-   * Whether a message published here on `subject` would cross each leaf link of an account (`$G` by default) and reach
-   * each other member of the cluster, in each direction, and if not everything that stops it.
+   * Explains whether a message on `subject` would cross each leaf link of an account (`$G` by
+   * default) and reach each other cluster member, in both directions. Lists every rule that blocks
+   * it.
    */
   explain(subject: string, options: { readonly account?: string } = {}): Explanation {
     this.inner.checkRunning();
@@ -196,14 +197,14 @@ export class Server {
   }
 
   /**
-   * Publishes without a client connection. Returns false while receivers are behind; `await flush()` then waits for
-   * them. Text is sent as UTF-8.
+   * Publishes a message without a client connection. A string is sent as UTF-8. Returns false under
+   * backpressure from slow subscribers; `await flush()` then waits for them to catch up.
    */
   publish(subject: string, data?: Data, options: PublishOptions & InAccount = {}): boolean {
     return this.#clients.of(options.account).publish(subject, data, options);
   }
 
-  /** Calls `handler` for each message on `subject`; with `queue`, for its share of them. */
+  /** Calls `handler` for each message on `subject`. With `queue`, it joins that queue group. */
   subscribe(
     subject: string,
     handler: MessageHandler,
@@ -212,7 +213,10 @@ export class Server {
     return this.#clients.of(options.account).subscribe(subject, handler, options.queue);
   }
 
-  /** Resolves with the first answer. Rejects with `NO_RESPONDERS`, or with `TIMEOUT` after a second. */
+  /**
+   * Sends a request and resolves with the first reply. Rejects with `NO_RESPONDERS`, or with
+   * `TIMEOUT` (after one second by default).
+   */
   async request(
     subject: string,
     data?: Data,
@@ -222,22 +226,25 @@ export class Server {
   }
 
   /**
-   * Resolves when everything this program published has been routed, and the servers behind leaf links know of its
-   * subscriptions.
+   * Resolves when everything this program published has been routed, and the servers behind leaf
+   * links have received its subscriptions.
    */
   async flush(options: InAccount = {}): Promise<void> {
     await this.#clients.of(options.account).flush();
   }
 
-  /** What happens from now on: `for await (const event of server.events())`. Ends when the server stops. */
+  /**
+   * Yields the server's events from now until it stops: `for await (const event of
+   * server.events())`.
+   */
   events(): AsyncIterableIterator<ServerEvent> {
     this.inner.checkRunning();
     return this.inner.events.read();
   }
 
   /**
-   * An official client connection to this server without a socket. Who publishes much waits with `await
-   * connection.flush()` now and then: it resolves when receivers have caught up.
+   * Connects an official NATS client to this server without a socket. If you publish many messages,
+   * call `await connection.flush()` regularly: it resolves when subscribers have caught up.
    */
   async connect(options: ConnectionOptions = {}): Promise<NatsConnection> {
     this.inner.checkRunning();
@@ -247,10 +254,11 @@ export class Server {
 }
 
 /**
- * Starts a NATS server inside this program. Options are those of `nats-server`'s configuration files in camelCase;
- * durations are milliseconds. It listens on 127.0.0.1, at any free port, unless told otherwise.
+ * Starts a NATS server inside this program. The options are those of a `nats-server` configuration
+ * file in camelCase, with durations in milliseconds. By default the server listens on a free port
+ * of 127.0.0.1.
  *
- * Rejects with a `ConfigError` for options that are wrong, with a `StartError` for what went wrong later.
+ * Rejects with a `ConfigError` for invalid options, and with a `StartError` if the start fails.
  */
 export async function startServer(options: StartOptions = {}): Promise<Server> {
   const { loaded, log: sink, takesClients, authenticate } = checkStart(options, nodeHost());

@@ -1,6 +1,6 @@
 /**
- * Lame duck mode: listeners close, clients are told to leave, and after the grace period connections are
- * closed one by one over the rest of the duration; then the server stops.
+ * Lame duck mode: closes the listeners and tells clients to move. After the grace period it closes
+ * the connections one by one over the remaining duration, and then stops the server.
  */
 import { KIND_CLIENT, KIND_LEAF, type Link } from "../core/index.ts";
 import { tellClients } from "./announce-info.ts";

@@ -1,35 +1,37 @@
 /**
- * The server's log. Whoever logs says how much the line matters, which link it is about, and what happened; a
- * logger decides what is written, and how.
+ * The server's loggers. A caller passes a level, a link's label and a text. The logger filters by
+ * level and formats the line.
  *
- * `StreamLogger` writes nats-server's lines to anything that takes text; `SinkLogger` hands whole entries to a
- * function of a program. Lines are written at once, so that a process that ends has lost none.
+ * `StreamLogger` writes lines in nats-server's format. `SinkLogger` passes entries to a function.
+ * Lines are written synchronously, so none are lost when the process exits.
  */
 import { loggable, type LogLevel } from "../core/index.ts";
 import { date } from "./clock.ts";
 
 export interface Logger {
-  /** One line; `label` is the link's prefix (`127.0.0.1:4222 - cid:5`), or "" for the server's own lines. */
+  /**
+   * Logs one line. `label` is the link's prefix (`127.0.0.1:4222 - cid:5`), or "" for the server.
+   */
   log(level: LogLevel, label: string, text: string): void;
-  /** Whether debug lines are wanted; asked before costly texts are made. */
+  /** Whether debug lines are logged. Check it before building an expensive text. */
   readonly debugEnabled: boolean;
   readonly traceEnabled: boolean;
 }
 
-/** One line of the log, not yet text. */
+/** One log line before formatting. */
 export interface LogEntry {
   readonly level: LogLevel;
   readonly label: string;
   readonly text: string;
 }
 
-/** Which of the two noisy levels are written; the others always are. */
+/** Whether debug and trace lines are written. The other levels always are. */
 export interface LogLevels {
   readonly debug: boolean;
   readonly trace: boolean;
 }
 
-/** The text of an entry: its label, if it has one, and what happened. */
+/** Joins the label, if there is one, and the text. */
 export function entryText(label: string, text: string): string {
   return label === "" ? text : `${label} - ${text}`;
 }
@@ -57,8 +59,8 @@ export class SinkLogger implements Logger {
 }
 
 /**
- * What all lines of a server go through, whoever they are for. Peers write parts of them: none may forge another
- * line, speak to the terminal that shows it, or have a password written down.
+ * Sanitizes every log line. Lines contain text from peers, which must not be able to forge a line,
+ * send terminal escapes or put a password in the log.
  */
 export class PrintableLogger implements Logger {
   readonly #inner: Logger;
@@ -80,15 +82,15 @@ export class PrintableLogger implements Logger {
   }
 }
 
-/** How lines look. */
+/** The format of log lines. */
 export interface LineFormat {
   readonly pid: number;
   readonly time: "local" | "utc" | "none";
-  /** Levels in colour, for a terminal. */
+  /** Whether to colour the level tags, for a terminal. */
   readonly colours: boolean;
 }
 
-/** Takes one whole line, its end included. */
+/** Receives one whole line, including its line ending. */
 export interface LineWriter {
   write(line: string): void;
 }
@@ -123,7 +125,7 @@ const TAGS: Readonly<Record<LogLevel, { readonly tag: string; readonly colour: s
   trace: { tag: "TRC", colour: "33" },
 };
 
-/** What stands before the text of a line, the blank included. */
+/** The process ID, time and level that precede the text of a line, with a trailing space. */
 export function linePrefix(level: LogLevel, format: LineFormat): string {
   const { tag, colour } = TAGS[level];
   const shown = format.colours ? `\u001b[${colour}m${tag}\u001b[0m` : tag;

@@ -9,7 +9,7 @@ import type { LogLevel, Millis, TlsState, World } from "../core/index.ts";
 import type { Wire } from "../transports/wire.ts";
 import type { Clock } from "./clock.ts";
 
-/** Time and chance: all that timers and dial loops depend on. */
+/** A clock and a random source, which is all that timers and dial loops depend on. */
 export interface Runtime {
   readonly clock: Clock;
   /** A uniform number in [0, 1), not for secrets. */

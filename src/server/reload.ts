@@ -1,6 +1,7 @@
 /**
- * Reload: another configuration for a running server, whole or not at all. What may change, and the lines and
- * refusals, come from the table of options; here is what the change does to live links and remotes.
+ * Applies a new configuration to a running server, completely or not at all. The option table
+ * decides what may change and provides the log lines. This file updates the open links and the
+ * remotes.
  */
 import { grantOf } from "../auth/index.ts";
 import {
@@ -35,7 +36,7 @@ export async function applyReload(
   const refusal = diff.refusals[0];
   if (refusal !== undefined) throw new StartError("NEEDS_RESTART", refusal);
   checkReloadedAdvertise(options);
-  // Certificates are read before anything changes: a bad file must change nothing.
+  // `useOptions` reads the certificates first, so that a bad file changes nothing.
   const certificates = fingerprints(server);
   await server.routes.askToPin(options);
   server.checkRunning();
@@ -60,8 +61,9 @@ export async function applyReload(
 }
 
 /**
- * Tokens are read anew in turns, and what they change for live links comes behind that. Both come before anybody is asked
- * again: a user who is revoked hears that, not that the login is wrong.
+ * Waits for two rounds of sliced work: re-reading the JWTs, then applying them to open links. Both
+ * must precede re-authentication, so that a revoked user gets the revocation error, not a login
+ * failure.
  */
 async function waitForTokens(server: FrondServer): Promise<void> {
   await server.slices.caughtUp();
@@ -74,7 +76,7 @@ function redefineLoadedAccounts(server: FrondServer): void {
   server.drive(() => server.authentication.operator?.applyAll());
 }
 
-/** The certificates that clients are shown. */
+/** The fingerprints of the client listener's certificates. */
 function fingerprints({ listeners }: FrondServer): string {
   const identities = listeners.tls("clients")?.identities ?? [];
   return identities.map(({ certificate }) => certificate.fingerprint256).join();
@@ -104,7 +106,9 @@ function reloadRemotes(server: FrondServer, options: Options): void {
   for (const remote of wanted.values()) server.remotes.add(remote);
 }
 
-/** Every client is asked again who it is; those that are no longer welcome go, others get their new rules. */
+/**
+ * Authenticates every client again, closing the rejected ones and updating the others' permissions.
+ */
 function reauthorize(server: FrondServer, askAgain: boolean): void {
   const { engine } = server;
   engine.at(now(), () => {
@@ -122,13 +126,13 @@ function reauthorize(server: FrondServer, askAgain: boolean): void {
   });
 }
 
-/** Whom the service let in is not among the configured users. */
+/** Whether an auth callout admitted this user, who is then not among the configured users. */
 function isCalloutUser(server: FrondServer, { user }: Link): boolean {
   const isConfigured = server.authentication.operator === null;
   return isConfigured && user !== null && grantOf(user)?.byCallout === true;
 }
 
-/** Such a client stays as the service decided, or connects anew where it could decide otherwise now. */
+/** Keeps a callout user's session, or closes it if the callout might now decide differently. */
 function keepCalloutUser({ engine, options }: FrondServer, link: Link, askAgain: boolean): void {
   const { user } = link;
   if (user === null) return;

@@ -1,6 +1,6 @@
 /**
- * The composition root: options in, a running server out. It owns the engine and its clock, the listeners, the
- * remotes and the monitor, and their order of starting and stopping.
+ * The composition root of a server. It creates the engine, its timer, the listeners, the remotes
+ * and the monitor from the options, and starts and stops them in order.
  */
 import { encodePublicKey, encodeSeed, exceedsTimeWindow } from "../auth/index.ts";
 import { type Options, type OptionsOrigin } from "../config/index.ts";
@@ -56,15 +56,20 @@ import { Routes } from "./routes/routes.ts";
 import type { IncomingHttpHeaders } from "node:http";
 
 export interface ServerDeps {
-  /** Node's by default. */
+  /** The Node platform by default. */
   readonly platform?: ServerPlatform;
   readonly logger: Logger;
   readonly origin: OptionsOrigin | null;
-  /** As monitoring shows it. The arguments of a program around the server are its own: they are not shown. */
+  /**
+   * The command line that monitoring shows. By default it omits the embedding program's arguments.
+   */
   readonly commandLine?: readonly string[];
-  /** False: no port for clients; they come by other ways. */
+  /** False opens no client port. Clients can still connect in-process or over WebSockets. */
   readonly takesClients?: boolean;
-  /** A folder of account tokens that somebody else in this process keeps: the resolver does not store them again. */
+  /**
+   * A folder of account JWTs that other code in this process maintains. The resolver reads them
+   * from there and does not store copies.
+   */
   readonly sharedTokens?: string;
   /** Where file streams go without a `store_dir`; the temporary folder by default. */
   readonly defaultStore?: DefaultStore;
@@ -77,7 +82,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
   readonly takesClients: boolean;
   readonly sharedTokens: string | null;
   readonly hub = new ConnectionHub();
-  /** All long work of this server. */
+  /** Runs the server's long tasks in time slices. */
   readonly slices: Slices = new Slices(
     () => this.engine.options.maxWaitingRequests,
     (error) => logInternal(this.log.bind(this), "long work", error),
@@ -88,7 +93,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
   readonly engine: Engine;
   readonly remotes = new LeafRemotes(this);
   readonly started: number = now();
-  /** Start, or the last reload that took effect. */
+  /** The time of the start, or of the last successful reload. */
   loaded = this.started;
   origin: OptionsOrigin | null;
   readonly authentication: Authentication;
@@ -97,9 +102,11 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
   readonly routes: Routes;
   readonly system: System;
   readonly jetstream: JetStreamSlot;
-  /** What a program hears. */
+  /** The source of `server.events()`. */
   readonly events = new Events();
-  /** What a request to reload does; set by who knows where the configuration comes from. */
+  /**
+   * Handles a reload request from the system account. Set by the code that loads the configuration.
+   */
   onReloadRequest: (() => Promise<void>) | null = null;
   readonly #timer: EngineTimer;
   #unwatchClock = (): void => {};
@@ -173,15 +180,18 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
   }
 
   /**
-   * Looks for what must be there before a server starts (an operator's accounts). `start` does it where it was
-   * not done. Rejects with a StartError.
+   * Loads what the start needs, such as an operator's system account. `start` calls this if the
+   * caller has not. Rejects with a StartError.
    */
   prepare(): Promise<void> {
     this.#prepared ??= this.authentication.prepare();
     return this.#prepared;
   }
 
-  /** Opens the listeners, then starts the remotes. Rejects with a StartError and leaves nothing open. */
+  /**
+   * Opens the listeners, then starts the remotes. On failure it closes them and rejects with a
+   * StartError.
+   */
   start(): Promise<void> {
     this.#starting ??= this.#start();
     return this.#starting;
@@ -224,8 +234,8 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
   }
 
   /**
-   * Applies another configuration, once the start and earlier reloads are complete; rejects with what cannot be
-   * changed, applying nothing.
+   * Applies a new configuration after the start and all earlier reloads have finished. If an option
+   * cannot change at run time, it rejects and applies nothing.
    */
   reload(
     options: Options,
@@ -250,12 +260,17 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
     this.events.reloaded();
   }
 
-  /** Throws a StartError once it stops. To be asked after each wait: what is started on a stopped server, nothing ends. */
+  /**
+   * Throws a StartError if the server is stopping. Call it after each `await`, because nothing
+   * would clean up what is started on a stopped server.
+   */
   checkRunning(): void {
     if (this.isStopping) throw new StartError("STOPPED", "the server was stopped");
   }
 
-  /** Stops accepting, tells clients, closes them little by little, then stops. */
+  /**
+   * Enters lame duck mode: stops accepting, notifies clients, closes them gradually, then stops.
+   */
   lameDuck(): Promise<void> {
     this.#lameDuck ??= new LameDuck(this);
     return this.#lameDuck.run();
@@ -294,7 +309,10 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
     return this.#stopping !== null;
   }
 
-  /** A client of this process: `wire` is our end of its memory pair. With `user` it need not say who it is. */
+  /**
+   * Opens a link for an in-process client. `wire` is the server's end of its memory pair. With
+   * `user`, the client needs no credentials.
+   */
   openInProcess(wire: Wire, user: AcceptedUser | null = null): Link {
     const connection = new Connection(wire, this.hub);
     wire.handler = connection;
@@ -309,7 +327,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
     return link;
   }
 
-  // What listeners and remotes call.
+  // Methods that listeners and remotes call.
 
   accountFault(account: string): Promise<string | null> {
     return this.authentication.operator?.accountFault(account) ?? Promise.resolve(null);
@@ -317,9 +335,9 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
 
   openLink(kind: WireKind, connection: Connection, place: LinkPlace): Link {
     const link = this.hub.open(connection, () => this.engine.open(kind, place, now()));
-    // Accepted before the listeners closed, or from within the process.
+    // The connection was accepted before the listeners closed, or is in-process.
     if (this.isLameDuck) this.closeLink(link, "Server Shutdown");
-    // Nobody has to authenticate here.
+    // The link is active at once if it needs no authentication.
     if (link.state === "active") this.unauthenticated.settle(connection);
     return link;
   }
@@ -389,13 +407,13 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
     this.drive(() => this.engine.close(link, reason));
   }
 
-  // Inner workings, shared with reload and lame duck mode.
+  // Internal methods, shared with reload and lame duck mode.
 
   async closeAcceptors(): Promise<void> {
     await this.listeners.close();
   }
 
-  /** Work on the engine at this moment; its deadlines are looked at afterwards. */
+  /** Runs `work` inside an engine call at the current time, then updates the engine's timer. */
   drive(work: () => void): void {
     this.engine.at(now(), work);
     this.#timer.update();
@@ -410,10 +428,11 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
     if (!this.logger.traceEnabled) this.engine.options.trace = false;
   }
 
-  /** For a reload: new options take effect for everything that reads them anew. */
+  /** Installs the options of a reload. `reload.ts` then updates the open links. */
   useOptions(options: Options, origin: OptionsOrigin | null, check: Authenticate | null): void {
     this.listeners.loadTls(options);
-    // Without a function the old one stays: a reload that forgets it must not let everybody in.
+    // Keep the old hook if none is given, so that forgetting it in a reload does not open the
+    // server.
     if (check !== null) this.authentication.program.check = check;
     const before = this.options;
     this.options = options;
@@ -442,7 +461,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
     const connection = this.hub.get(link.id);
     if (connection !== undefined) {
       this.unauthenticated.settle(connection);
-      // From now on the link says what it takes.
+      // From now on the link enforces its own payload limit.
       if (connection.wire instanceof WebSocketWire) connection.wire.setMaxPayload(-1);
     }
     if (link.kind === KIND_LEAF) {
@@ -466,7 +485,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
     this.remotes.closed(link);
   }
 
-  /** What ends at a date ends at another moment now. */
+  /** Re-evaluates everything that expires at a date, after the system clock has changed. */
   #clockSet(): void {
     this.engine.clockSet(now());
     for (const link of this.engine.links.values())

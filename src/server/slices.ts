@@ -17,7 +17,7 @@ import { performanceNow, setImmediate } from "../transports/timers.ts";
 
 const ENCODER = new TextEncoder();
 
-/** Encodes text piece by piece. The result is empty if it would exceed `most` bytes. */
+/** Encodes text piece by piece. The result is empty if it would exceed `maxBytes`. */
 export function* encoded(pieces: Iterable<string>, most = Infinity): Task<Uint8Array> {
   const parts: Uint8Array[] = [];
   let length = 0;
@@ -44,11 +44,11 @@ const TURN_MS = 1;
 const AT_ONCE = 32;
 
 export interface Question<A> {
-  /** The requester whose queue and memory limit the question uses. */
+  /** The requester whose queue and memory limit the request uses. */
   readonly who: object;
-  /** Questions with equal texts have equal answers. Null if the answer cannot be shared. */
+  /** Requests with equal texts can share an answer. Null if the answer cannot be shared. */
   readonly text: string | null;
-  /** The memory that it holds while it waits. A question of 0 bytes is never refused. */
+  /** The memory that the request holds while it waits. A request of 0 bytes is never rejected. */
   readonly bytes: number;
   work(): Task<A>;
   answer(answer: A): void;
@@ -60,7 +60,7 @@ interface Backlog {
   readonly latest: Latest;
 }
 
-/** The last answer. It also serves equal questions that arrived before work on it began. */
+/** The last answer. It also serves equal requests that arrived before work on it began. */
 export class Latest {
   #text: string | null = null;
   #begun = 0;
@@ -72,7 +72,7 @@ export class Latest {
     this.#answer = answer;
   }
 
-  /** `came` is when the question arrived, by `performanceNow`. */
+  /** `receivedAt` is the request's arrival time, from `performanceNow`. */
   has(text: string | null, came: number): boolean {
     return text !== null && text === this.#text && came <= this.#begun;
   }
@@ -83,7 +83,7 @@ export class Latest {
 }
 
 export class Slices {
-  /** The bytes that the waiting questions of one requester may hold. */
+  /** The memory limit for the queued requests of one requester. */
   readonly maxWaiting: () => number;
   readonly #runner = new JobRunner<object>("sequential");
   readonly #backlogs = new Map<object, Backlog>();
@@ -112,7 +112,7 @@ export class Slices {
 
   /**
    * Answers at once if that takes few steps and the requester has no backlog, otherwise in slices.
-   * Returns false, and never answers, if the requester's waiting questions hold too much memory.
+   * Returns false, and never answers, if the requester's queue is over its memory limit.
    */
   ask<A>(question: Question<A>): boolean {
     const { who, bytes } = question;

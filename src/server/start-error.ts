@@ -1,4 +1,6 @@
-/** What `startServer` and a `Server` reject with: one clear line, and a code for programs (docs/errors.md). */
+/**
+ * The error that `startServer` and `Server` methods reject with. docs/errors.md lists the codes.
+ */
 export type StartErrorCode =
   | "PORT_IN_USE"
   | "LISTEN_FAILED"

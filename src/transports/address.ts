@@ -1,6 +1,6 @@
-/** Hosts and ports as texts. */
+/** Formats and classifies host addresses. */
 
-/** A host as it stands in URLs: an IPv6 address has brackets around it. */
+/** Puts brackets around an IPv6 address, as URLs require. */
 function hostInUrl(host: string): string {
   return host.includes(":") ? `[${host}]` : host;
 }
@@ -9,7 +9,7 @@ export function joinHostPort(host: string, port: number): string {
   return `${hostInUrl(host)}:${port}`;
 }
 
-/** Whether a listener at this host answers on all addresses of the machine. */
+/** Whether a listener on this host accepts connections on all of the machine's addresses. */
 export function isWildcard(host: string): boolean {
   if (!/^[\da-f.]*:[\da-f:.]*$/i.test(host)) return host === "" || host === "0.0.0.0";
   const url = `http://[${host}]`;

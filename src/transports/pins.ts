@@ -1,4 +1,4 @@
-/** `pinned_certs`: the only certificates that peers may show. */
+/** Checks a peer's certificate against `pinned_certs`. */
 import type { TlsState } from "../core/index.ts";
 
 /** Whether the peer's certificate is among the pinned ones; an empty set admits all. */

@@ -1,6 +1,6 @@
 /**
- * The process' own timers and clocks, taken when this is loaded: a test that replaces the global ones
- * (`vi.useFakeTimers()`) stops its own time, not that of servers. Browsers lack some of them.
+ * The real timers and clocks, captured at load time so that a test's fake timers
+ * (`vi.useFakeTimers()`) do not stop embedded servers. It also fills in those that browsers lack.
  */
 export const { setTimeout, clearTimeout, setInterval, clearInterval, queueMicrotask } = globalThis;
 
@@ -8,20 +8,20 @@ export type Timer = ReturnType<typeof globalThis.setTimeout>;
 
 type Later = <A extends unknown[]>(work: (...args: A) => void, ...args: A) => unknown;
 
-/** After input that has come in the meantime. */
+/** Runs work after pending I/O. */
 export const setImmediate: Later =
   globalThis.setImmediate ?? ((work, ...args) => setTimeout(work, 0, ...args));
 
-/** Before any input. */
+/** Runs work before any I/O. */
 export const nextTick: Later =
   globalThis.process?.nextTick.bind(process) ??
   ((work, ...args) => queueMicrotask(() => work(...args)));
 
-/** For dates alone: the clock may be set at any time. */
+/** Use this only for dates, because the system clock can be set at any time. */
 export const dateNow = Date.now;
 export const performanceNow = performance.now.bind(performance);
 
-/** The process may end while this timer waits. */
+/** Lets the process exit while this timer is pending. */
 export function unref(timer: Timer): Timer {
   if (typeof timer === "object") timer.unref();
   return timer;

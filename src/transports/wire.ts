@@ -1,48 +1,48 @@
 /**
- * What every transport looks like from above: one open byte stream. TCP, TLS, WebSocket and the in-process
- * pair all implement `Wire`; the server layer joins it to an engine's link.
+ * The interface of every transport: one open byte stream. TCP, TLS, WebSocket and the in-process
+ * pair all implement `Wire`, and the server layer connects it to a link of the engine.
  *
- * A wire is born silent: nothing is delivered before the first `resume()`, so its owner can open the link,
- * write INFO and run a TLS or WebSocket handshake first. `closed` is reported in any case, exactly once.
+ * A new wire delivers nothing before the first `resume()`, so its owner can open the link, write
+ * INFO and run a TLS or WebSocket handshake first. `closed` is always reported, exactly once.
  */
 import type { ClosedState, CompressionMode, TlsState } from "../core/index.ts";
 
 export interface Wire {
   readonly remoteHost: string;
   readonly remotePort: number;
-  /** Who hears of this wire; may be replaced between events (a layer on top, a link that opened). */
+  /** Receives the wire's events. It may be replaced between events, for example by an upgrade. */
   handler: WireHandler;
-  /** Sends a frame; returns the bytes still held here (0: all taken by the kernel, the buffer is free again). */
+  /** Sends a frame and returns the bytes still queued. At 0, the caller may reuse its buffer. */
   write(frame: Uint8Array): number;
   writev(frames: readonly Uint8Array[]): number;
   pause(): void;
   resume(): void;
   /**
-   * Sends what is held, then closes; gives up and destroys after `timeoutMs`. A WebSocket tells its peer
-   * `reason` in a Close frame.
+   * Flushes the queued output and closes, or destroys the wire after `timeoutMs`. A WebSocket sends
+   * `reason` in its Close frame.
    */
   end(timeoutMs: number, reason?: ClosedState): void;
-  /** Closes at once, dropping what is held. */
+  /** Closes at once and drops the queued output. */
   destroy(): void;
-  /** After `end` or `destroy`: calls `then` when the stream is gone, whoever its handler is by then. */
+  /** Calls `then` when the stream has closed after `end` or `destroy`, whatever its handler is. */
   whenClosed(then: () => void): void;
   /** From the next written (or received) chunk on, this direction is S2-framed. */
   compress(direction: "write" | "read", mode: CompressionMode): void;
-  /** Bytes held here and not yet taken by the kernel. */
+  /** The bytes that are queued here and that the kernel has not accepted yet. */
   readonly queued: number;
-  /** Changes whenever the kernel takes bytes, be it a part of what was written. */
+  /** A counter that changes whenever output makes progress, even within one write. */
   readonly progress: number;
   readonly tls: TlsState | null;
 }
 
-/** How a wire reports. */
+/** The account and user that a connection's work is charged to, for fair queueing. */
 export type Party = readonly [account: object, user: string];
 
-/** The bound on what is still read of sockets whose peers have left. */
+/** The limit on input that is still read from sockets after their peers have disconnected. */
 export interface LastInput {
-  /** Bytes, of all such sockets at one moment. */
+  /** The total bytes for all such sockets in one event loop iteration. */
   readonly most: number;
-  /** There was more, and it is lost. */
+  /** Called when input was dropped because of the limit. */
   reached(): void;
 }
 
@@ -54,31 +54,36 @@ export const isTlsRecordsError = (error: Error | null): boolean =>
 export const NO_HANDLER: WireHandler = { data: () => {}, drained: () => {}, closed: () => {} };
 
 export interface WireHandler {
-  /** The chunk is borrowed for the call: its memory is read into again afterwards. */
+  /** The chunk is valid only during the call, because its buffer is reused. */
   data(chunk: Uint8Array): void;
   /**
-   * The most that a compressed block or message may unpack to now, after `unpacked` bytes so far. 0: nothing is unpacked
-   * before the next `resume`, which is also what holds where this is missing.
+   * The size limit for the next decompressed block or message, after `decompressed` bytes so far.
+   * With 0, or without this method, nothing is decompressed before the next `resume`.
    */
   room?(unpacked: number): number;
-  /** Whose share long work on its input counts towards. */
+  /** Who is charged for long work on this wire's input. */
   party?(): Party;
-  /** A block or message was refused for its size; the wire closes. */
+  /** Called when a block or message exceeds its size limit. The wire then closes. */
   tooLarge?(): void;
-  /** A write has failed, and what the peer sent before is read. Where this is missing, one buffer is. */
+  /** The limit for recovering unread input after a failed write. Without it, one buffer is read. */
   lastInput?(): LastInput | undefined;
-  /** The socket has gone: whether so many bytes that were read of it may wait for their turns, and `closed` behind them. */
+  /**
+   * Called when the socket closes with `bytes` of input still buffered. Return true to have that
+   * input delivered before `closed`.
+   */
   mayKeep?(bytes: number, error: Error | null): boolean;
   /**
-   * `queued` bytes are held here: a write was taken late, or the wire answered its peer by itself. Called at least when
-   * it reaches 0.
+   * Reports the bytes still queued, after a delayed write or one that the wire made itself. It is
+   * called at least when the number reaches 0.
    */
   drained(queued: number): void;
   /**
-   * The peer sends no more, but may still read: whoever hears of it calls `end`. Where this is missing, the stream is
-   * closed at once.
+   * The peer has closed its sending side but may still read. The handler must call `end`. Without
+   * this method, the wire closes by itself.
    */
   ended?(): void;
-  /** The stream is gone: null = the peer or we ended it, else the error. Called exactly once. */
+  /**
+   * The stream has closed; `error` is null for a normal close by either side. Called exactly once.
+   */
   closed(error: Error | null): void;
 }

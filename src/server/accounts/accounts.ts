@@ -1,6 +1,6 @@
 /**
- * The configured accounts as the core wants them: limits, mappings, exports and imports, and what every
- * account gets from the system account without asking.
+ * Converts configured accounts into the core's account specs: limits, mappings, exports and
+ * imports, plus the imports from the system account that every account gets by default.
  */
 import type { AccountOptions, Options } from "../../config/index.ts";
 import {
@@ -25,10 +25,10 @@ const DEFAULT_SYSTEM = "$SYS";
 const SERVICE_THRESHOLD = 120_000;
 const UNLIMITED = { maxConnections: -1, maxLeafnodes: -1, maxSubscriptions: -1, maxPayload: -1 };
 
-/** What an account's definition is made of: from the configuration, or from claims. */
+/** An account definition, taken from the configuration or from JWT claims. */
 export interface SharedAccount {
   readonly name: string;
-  /** Its settings for JetStream, or whether it has any. */
+  /** The account's JetStream settings, or a boolean that only says whether it is enabled. */
   readonly jetstream?: object | boolean | null;
   readonly nameTag?: string;
   readonly exports: readonly (ServiceOffer | { readonly kind: "stream" })[];
@@ -40,9 +40,12 @@ export interface SharedAccount {
 
 type ServiceOffer = Omit<ServiceExportDefinition, "accounts" | "accountTokenPosition">;
 
-/** Defines all accounts of the configuration in the engine; at a reload those of `before` that are gone lose all. */
+/**
+ * Defines all configured accounts in the engine. On a reload, an account that was only in `before`
+ * gets an empty definition.
+ */
 export function applyAccounts(engine: Engine, options: Options, before: Options | null): void {
-  // Accounts by token define themselves.
+  // In operator mode, a loaded account is defined by its JWT.
   const byToken = options.operator.length > 0 || options.trustedKeys.length > 0;
   const specs = accountSpecs(options).filter(
     ({ name }) => !byToken || (engine.accounts.get(name)?.spec ?? null) === null,
@@ -63,7 +66,7 @@ export function applyAccounts(engine: Engine, options: Options, before: Options 
 
 function enforceLimits(engine: Engine, { name }: AccountSpec): void {
   const account = engine.account(name);
-  // Nobody else has a turn in between, so all steps at once.
+  // Run the task to completion, because nothing else may run in the middle of a reload.
   for (const _ of closeExcess(engine, account));
   for (const link of [...account.clients, ...account.leaves]) engine.refreshLimits(link);
 }
@@ -115,7 +118,7 @@ function accountSpec(account: SharedAccount, options: Options): AccountSpec {
   };
 }
 
-/** What the system account offers to all others. */
+/** The services that the system account exports to all other accounts. */
 export function systemExports(): readonly ServiceExportSpec[] {
   const offer = (
     subject: string,
@@ -135,7 +138,10 @@ export function systemExports(): readonly ServiceExportSpec[] {
   ];
 }
 
-/** What every account imports from the system account; of itself it takes only the user's own info. */
+/**
+ * The default imports from the system account. The system account itself imports only the user info
+ * service.
+ */
 function systemImports(name: string, system: string): readonly ImportSpec[] {
   if (system === "") return [];
   const service = (to: string, subject: string, share: boolean): ImportSpec => ({

@@ -1,7 +1,7 @@
 /**
- * The services about account tokens on the system account of a running server: requests to `ClaimsService` and
- * its replies, the look-up of accounts at other servers, and the exchange of packs by which FULL resolvers
- * come to hold the same tokens.
+ * Serves the account JWT requests on the system account. It passes requests to `ClaimsService`,
+ * looks up accounts on other servers, and exchanges packs of JWTs so that FULL resolvers stay in
+ * sync.
  */
 import {
   ClaimsService,
@@ -33,12 +33,11 @@ export interface ClaimsHost {
   readonly engine: Engine;
   readonly log: AuthLog;
   readonly systemAccount: string;
-  /** Other servers of the system that are known. */
-  /** After messages were published from outside the engine's own calls. */
+  /** Must be called after publishing from outside an engine call, to update the engine's timer. */
   afterCall(): void;
 }
 
-/** How often a store looks for tokens that have gone out of date. */
+/** How often the store is checked for expired JWTs. */
 const EXPIRE_EVERY: Millis = 1000;
 
 export class ClaimsResponder {
@@ -59,7 +58,9 @@ export class ClaimsResponder {
     this.#inbox = inbox;
   }
 
-  /** Subscribes; with an `interval`, the stores of other servers are compared that often. */
+  /**
+   * Subscribes to the requests. With an `interval`, it also syncs with other servers that often.
+   */
   start(interval: Millis | null): void {
     const { engine, systemAccount } = this.#host;
     const link = engine.internal.quiet(engine.account(systemAccount));
@@ -88,7 +89,10 @@ export class ClaimsResponder {
     for (const answer of this.#lookups.values()) answer(null);
   }
 
-  /** Servers that may answer: how many are behind leaf links is not known, and the first of them speaks for all. */
+  /**
+   * The number of servers that may answer a lookup. All servers behind leaf links count as one,
+   * because their number is unknown.
+   */
   get others(): number {
     const behindLeaves = (this.#link?.account.leaves.size ?? 0) > 0 ? 1 : 0;
     return this.#host.engine.cluster.members.size + behindLeaves;
@@ -123,7 +127,7 @@ export class ClaimsResponder {
     queueMicrotask(onEngine(this.#host, ask));
   }
 
-  /** Handlers run when the engine is done with the message that brings them. */
+  /** Subscribes a handler that runs in a microtask, after the engine has routed the message. */
   #listen(
     link: Link,
     subject: string,

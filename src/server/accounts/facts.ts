@@ -1,4 +1,4 @@
-/** What `/accountz` shows of a configured account besides its connections: how it shares and maps. */
+/** Builds the exports, imports and mappings that `/accountz` shows for a configured account. */
 import type { Options } from "../../config/index.ts";
 import {
   hasWildcard,
@@ -17,7 +17,7 @@ import { systemAccountOf, systemExports } from "./accounts.ts";
 const RESPONSES = { singleton: "Singleton", stream: "Streamed", chunked: "Chunked" } as const;
 const WHOLE = 100;
 
-/** Null for an account that has no definition in force. */
+/** Returns null if the account is not defined. */
 export function configuredFacts(options: Options, spec: AccountSpec | null): AccountFacts | null {
   if (spec === null) return null;
   const configured = options.accounts?.find((account) => account.name === spec.name);
@@ -42,7 +42,7 @@ export function configuredFacts(options: Options, spec: AccountSpec | null): Acc
   };
 }
 
-/** What an account takes from others, and how it maps: as it is in force. */
+/** The imports and mappings that are in effect for an account. */
 export function takenFacts(spec: AccountSpec): Pick<AccountFacts, "mappings" | "imports"> {
   return {
     mappings: new Map(spec.mappings.map((mapping) => [mapping.source, mappingFacts(mapping)])),
@@ -89,7 +89,9 @@ function importFacts(item: AccountSpec["imports"][number]): ImportFacts {
   };
 }
 
-/** Weights summed up as they are drawn; what is left over keeps the source's subject. */
+/**
+ * Lists the destinations with cumulative weights. Any remaining weight keeps the source subject.
+ */
 function mappingFacts({ source, destinations }: MappingSpec): readonly MappingFacts[] {
   const clusters = new Set(destinations.map((one) => one.cluster));
   return [...clusters].flatMap((cluster) => {

@@ -1,4 +1,4 @@
-/** What monitoring shows of accounts by token and of the operators that sign them. */
+/** Builds the monitoring data of JWT accounts and their operators. */
 import {
   decodeBase64Url,
   exporterSubject,
@@ -13,7 +13,7 @@ import { takenFacts } from "./facts.ts";
 type Exports = LoadedAccount["view"]["exports"];
 type Imports = LoadedAccount["view"]["imports"];
 
-/** `imports`: those of its token that hold. `spec`: the account as the server knows it. */
+/** `imports` are the valid imports of the account's JWT. `spec` is the definition in effect. */
 export function accountFacts(
   loaded: LoadedAccount,
   accounts: OperatorAccounts,
@@ -69,7 +69,7 @@ function exportFacts(entry: Exports[number]): AccountFacts["exports"][number] {
   };
 }
 
-/** The claims inside a token that was checked before; null without one. */
+/** Decodes the claims of an already verified JWT. Returns null if there are none. */
 export function claimsOf(jwt: string): Json {
   const payload = decodeBase64Url(jwt.split(".")[1] ?? "");
   if (payload === null || payload.length === 0) return null;

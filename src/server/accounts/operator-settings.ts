@@ -1,6 +1,6 @@
 /**
- * Operator mode as configured: whom to trust, where accounts come from, which account is the system's. What
- * contradicts itself is refused here with nats-server's texts; nothing is opened or fetched.
+ * Derives the operator mode settings from the options: trusted keys, resolver and system account.
+ * Conflicting settings are rejected with nats-server's texts. This file opens and fetches nothing.
  */
 import {
   decodeAs,
@@ -22,11 +22,11 @@ export interface OperatorSettings {
   readonly operators: readonly OperatorClaims[];
   readonly trust: OperatorTrust;
   readonly resolver: ResolverOptions;
-  /** "" = none. */
+  /** "" if there is no system account. */
   readonly systemAccount: string;
 }
 
-/** Null without operators or trusted keys. Throws a StartError. */
+/** Returns null without operators or trusted keys. Throws a StartError for invalid settings. */
 export function operatorSettings(options: Options, crypto: Crypto): OperatorSettings | null {
   const operators = options.operator.map((jwt) => {
     const decoded = decodeAs(crypto, jwt, readOperator);
@@ -53,7 +53,9 @@ function refusal(text: string): StartError {
   return new StartError("BAD_OPTIONS", text);
 }
 
-/** The only operator may name a server of its accounts; `nsc push` uploads to the same place. */
+/**
+ * The default resolver: the account server named by the only operator, which `nsc push` also uses.
+ */
 function ofOperator(operator: OperatorClaims | undefined): ResolverOptions {
   if (operator === undefined) return { type: "memory" };
   return { type: "url", url: `${operator.accountServerUrl}/accounts` };
@@ -70,7 +72,7 @@ function settingsFault(
     return "system_account in config and operator JWT must be identical";
   }
   const shared = resolver.type === "full" || resolver.type === "cache";
-  // Without an operator such a resolver does not start anyway.
+  // Without an operator, a FULL or CACHE resolver fails to start with a different error.
   if (shared && operators.length > 0 && systemAccount === "") {
     return (
       "using nats based account resolver - the system account needs to be specified in " +
@@ -82,7 +84,7 @@ function settingsFault(
   );
 }
 
-/** The options with what operators say about the server put in its place. */
+/** Returns the options with the system account that operator mode has determined. */
 export function withOperator(options: Options, settings: OperatorSettings | null): Options {
   const systemAccount = settings?.systemAccount ?? "";
   return systemAccount === "" ? options : { ...options, systemAccount };

@@ -1,6 +1,6 @@
 /**
- * Operator mode in a running server: accounts come through a resolver when somebody first needs them, and what
- * their claims say is applied to the engine's accounts and to live links, also when they change.
+ * Runs operator mode. Accounts are loaded through a resolver on first use. Their claims are applied
+ * to the engine's accounts and to open links, and applied again when they change.
  */
 import {
   ClaimsService,
@@ -36,33 +36,36 @@ import type { Slices } from "../slices.ts";
 import { StartError } from "../start-error.ts";
 import { Timer } from "../timer.ts";
 
-/** Where a FULL or CACHE resolver keeps its tokens. */
+/** The directory in which a FULL or CACHE resolver stores its JWTs. */
 interface JwtFolder extends JwtFiles {
-  /** Absolute, for logs. */
+  /** The absolute path, for logs. */
   readonly path: string;
 }
 
 export interface OperatorHost {
   readonly engine: Engine;
   readonly crypto: Crypto;
-  /** Whoever is concerned by new claims is told in turns. */
+  /** Applies new claims to the affected links in time slices. */
   readonly slices: Slices;
   readonly log: AuthLog;
   readonly options: Options;
-  /** Fetches accounts for a URL resolver, by the `resolver_tls` block. */
+  /** The HTTP client of a URL resolver, configured by the `resolver_tls` block. */
   accountGet(): HttpGet;
   /** Throws an error that says why the directory cannot be used. */
   openDirectory(path: string): JwtFolder;
-  /** The `server` member of replies, as of now. */
+  /** The current value of the `server` field in replies. */
   serverInfo(): object;
-  /** Brings exports, imports, mappings and limits of an account into force. */
+  /** Applies the exports, imports, mappings and limits of an account. */
   applyAccount(account: SharedAccount): void;
   accountDeleted?(key: string): void;
-  /** After the engine was called from outside its own calls. */
+  /** Must be called after each outside call into the engine, to update the engine's timer. */
   afterCall(): void;
 }
 
-/** So many accounts whose tokens found no room have a counter of their own; further ones count under the system account. */
+/**
+ * How many accounts get their own counter when the resolver is too full for their JWT. Further
+ * accounts are counted under the system account.
+ */
 const MAX_NAMED = 256;
 const BOOTSTRAP_EVERY: Millis = 1000;
 
@@ -73,11 +76,13 @@ export class OperatorMode {
   readonly #resolver: AccountResolver;
   readonly #store: JwtStore | null;
   readonly #claims: ClaimsResponder;
-  /** Timers of accounts: the end of their claims, and of activations that their imports rest on. */
+  /**
+   * One timer per account, for the expiry of its claims or of an activation that an import needs.
+   */
   readonly #timers = new Map<string, Timer>();
-  /** Accounts that have a counter for the resolver's `limit`. */
+  /** Accounts that have their own counter for the resolver's `limit`. */
   readonly #withoutRoom = new Set<string>();
-  /** Accounts by those that they import from. */
+  /** The valid imports of each account. */
   readonly #held = new Map<string, HeldImports>();
   readonly #importers = new Map<string, Set<string>>();
   #bootstrap: Timer | null = null;
@@ -88,7 +93,7 @@ export class OperatorMode {
     this.settings = settings;
     this.#host = host;
     const { crypto } = host;
-    // What is looked up while the server is made is not news yet.
+    // Do not log the lookups that happen before the server has started.
     const log: AuthLog = (level, link, text) => {
       if (this.#started) host.log(level, link, text);
     };
@@ -126,7 +131,7 @@ export class OperatorMode {
     this.#built = true;
   }
 
-  /** Accounts are fetched when they are needed, not all there from the start. */
+  /** Whether accounts are fetched on demand, as opposed to being preloaded. */
   get accountsComeLater(): boolean {
     return this.#resolver.kind !== "memory";
   }
@@ -135,7 +140,7 @@ export class OperatorMode {
     return new OperatorAuthenticator(options, this.accounts, this.#host.crypto, this.#host.log);
   }
 
-  /** Looks whether the resolver answers, and for the system account. Rejects with a StartError. */
+  /** Checks that the resolver responds, and loads the system account. Rejects with a StartError. */
   async prepare(): Promise<void> {
     if (this.#resolver instanceof UrlResolver) {
       const resolver = this.#resolver;
@@ -159,7 +164,7 @@ export class OperatorMode {
     }
   }
 
-  /** Answers requests from now on. Throws a StartError. */
+  /** Starts answering requests. Throws a StartError. */
   start(): void {
     const { systemAccount, resolver, operators } = this.settings;
     this.#started = true;
@@ -183,7 +188,7 @@ export class OperatorMode {
     this.#bootstrap?.cancel();
   }
 
-  /** An account, fetched where it is not known yet. */
+  /** Returns an account, fetching it first if it is not loaded. */
   lookup(key: string): Promise<AccountLookup> {
     return new Promise((resolve) => {
       const lookup = this.accounts.lookup(key, resolve);
@@ -192,8 +197,9 @@ export class OperatorMode {
   }
 
   /**
-   * Takes a token that another thread of this process has signed, and so checked: requests cost many times as much.
-   * False: requests have to tell it, as there are other servers, or no store.
+   * Stores a JWT that another thread of this process signed. It needs no verification, so this is
+   * much cheaper than an update request. Returns false if the caller must send a request instead,
+   * because there are other servers or there is no store.
    */
   takeSigned(account: string, jwt: string, expires: number): boolean {
     const store = this.#store;
@@ -214,8 +220,8 @@ export class OperatorMode {
   }
 
   /**
-   * After a reload: a directory, or the preload of a resolver in memory, is read anew. Accounts that left the preload lose their users
-   * when these are asked again who they are.
+   * Re-reads the resolver's directory, or a memory resolver's preload, after a reload. Users of
+   * accounts that left the preload are disconnected when the reload authenticates them again.
    */
   reloaded(): void {
     const failed = (account: string, fault: string): void =>
@@ -272,7 +278,10 @@ export class OperatorMode {
     );
   }
 
-  /** Not one that is dated ahead: deleting its file must make way for the right one. */
+  /**
+   * The JWT in use for an account. A JWT issued in the future does not count, so that deleting its
+   * file lets a correct one replace it.
+   */
   #inUse(account: string): string | null {
     const loaded = this.#built ? this.accounts.loaded(account) : null;
     if (loaded === null || loaded.jwt === "") return null;
@@ -293,7 +302,7 @@ export class OperatorMode {
   }
 
   #limitReached(account: string): void {
-    // The preload comes before there is an engine, and says itself what found no room.
+    // The preload is stored before the engine exists, and logs its own failures.
     if (!this.#started) return;
     const named = this.#withoutRoom;
     if (named.size < MAX_NAMED) named.add(account);
@@ -315,7 +324,7 @@ export class OperatorMode {
     }
     const store = this.#store;
     if (store === null) throw new Error("a resolver of this type has a store");
-    // Where not all find room, the system account is the one that others can be brought by.
+    // Store the system account first: if the store fills up, it is needed to fetch the others.
     const system = ([account]: readonly [string, string]): number =>
       account === this.settings.systemAccount ? 0 : 1;
     for (const entry of preload.toSorted((a, b) => system(a) - system(b))) {
@@ -334,7 +343,9 @@ export class OperatorMode {
     });
   }
 
-  /** Users of the placeholder may push the real system account; until then it is asked for. */
+  /**
+   * Polls for the system account's JWT. Meanwhile, users of the placeholder account may push it.
+   */
   #awaitSystemAccount(key: string): void {
     this.#log("notice", "Using bootstrapping system account");
     const retry = (): void => {
@@ -352,9 +363,9 @@ export class OperatorMode {
     this.#log("notice", "System account fetched and updated");
   }
 
-  /** A token came into the store. */
+  /** Called when a JWT was saved in the store. */
   #stored(account: string): void {
-    // Tokens of the preload come before anybody could have asked for an account.
+    // Preloaded JWTs are saved during construction, before any account is loaded.
     const loaded = this.#built ? this.accounts.loaded(account) : null;
     const jwt = loaded === null ? null : this.#store?.load(account);
     if (typeof jwt !== "string") return;
@@ -375,7 +386,7 @@ export class OperatorMode {
     this.#host.slices.add(expireLinks(this.#host.engine, account));
   }
 
-  /** Claims were loaded or replaced: they hold at once for what comes, and for live links right after. */
+  /** Applies new or replaced claims: at once for new connections, and in slices for open links. */
   #changed(view: AccountClaimsView, before: AccountClaimsView | null): void {
     const { engine } = this.#host;
     this.#apply(view);
@@ -408,7 +419,9 @@ export class OperatorMode {
     this.#schedule(view, held.until);
   }
 
-  /** An exporter that comes later applies its importers anew. */
+  /**
+   * Loads an exporter, and registers the importer to be applied again when the exporter changes.
+   */
   #needExporter(view: AccountClaimsView, key: string): void {
     const importers = this.#importers.get(key) ?? new Set();
     importers.add(view.name);
@@ -438,7 +451,7 @@ export class OperatorMode {
     this.#timers.set(view.name, timer.after(at - this.#host.crypto.now()));
   }
 
-  /** The machine's clock was set: claims and activations end sooner or later than thought. */
+  /** Reschedules the expiry of claims and activations after the system clock has changed. */
   clockSet(): void {
     this.#host.slices.add(this.#recheck());
   }

@@ -1,6 +1,7 @@
 /**
- * Which imports of an account by token hold: the exporter must be known, export the subject, and (where an
- * export is private) have signed an activation that still counts. None holds twice, and no service that leads back to its importer.
+ * Decides which imports of a JWT account are valid. The exporter must be loaded and export the
+ * subject. A private export also needs an unexpired activation. Duplicate imports and service
+ * imports that form a cycle are invalid.
  */
 import {
   activatedUntil,
@@ -13,22 +14,25 @@ import { hasWildcard, isTextSubset, type Millis } from "../../core/index.ts";
 
 type ImportView = AccountClaimsView["imports"][number];
 
-/** So many imports of others are looked at for one token. A circle that is not found meets the core's bound. */
+/**
+ * The most imports of other accounts that the cycle check visits for one JWT. A cycle that it
+ * misses is stopped by the core's own limit.
+ */
 const MAX_LOOKS = 20_000;
 
 export interface HeldImports {
   readonly imports: readonly ImportView[];
-  /** The services among them, and among `passed`. */
+  /** The service imports among `imports` and `passed`, for the cycle check. */
   readonly services: readonly Accepted[];
-  /** Those of the token that held at some time, also if their export is gone for now. */
+  /** The imports of the JWT that were valid at some time, even if their export is gone now. */
   readonly passed: ReadonlySet<string>;
-  /** For the log: the first that does not hold though its exporter allows it. */
+  /** The log text for the first import that is invalid although its exporter allows it. */
   readonly fault: string | null;
-  /** When the first activation among them ends; null = never. */
+  /** When the first activation of these imports expires; null if none does. */
   readonly until: Millis | null;
 }
 
-/** `inForce`: what held of an account when it was last applied. */
+/** `inForce` returns the result for an account from the last time it was applied. */
 export function heldImports(
   view: AccountClaimsView,
   exporter: (key: string) => LoadedAccount | null,
@@ -54,13 +58,13 @@ export function heldImports(
     const local = hasWildcard(subject) ? patternOf(to) : to;
     const service = kind === "service" ? [{ account, remote: subject, local }] : [];
     if (ends === null) {
-      // It may come back unchecked, so nobody may close a circle with it meanwhile.
+      // This import may return without a new check, so it must still count in cycle checks.
       if (passed.has(wayOf(entry))) services.push(...service);
       continue;
     }
     const key = keyOf(entry);
     let fault = taken.has(key) ? `${kind} import already exists` : entry.fault;
-    // As in nats-server, the import that closes a circle is refused: not one that held before.
+    // As in nats-server, reject the new import that closes a cycle, never an earlier one.
     if (kind === "service" && !passed.has(wayOf(entry)))
       fault ??= serviceCycle(servicesOf, account, local, new Set([view.name]));
     if (fault !== null) {
@@ -79,7 +83,7 @@ export function heldImports(
 const wayOf = ({ kind, account, subject, to }: ImportView): string =>
   `${kind} ${account} ${subject} ${to}`;
 
-/** What may be imported only once. */
+/** Two imports with the same key are duplicates. */
 const keyOf = ({ kind, account, subject, to }: ImportView): string =>
   `${kind} ${account} ${kind === "service" ? to : subject}`;
 
@@ -89,13 +93,13 @@ function heldUntil(
   from: LoadedAccount,
   crypto: Crypto,
 ): Millis | "always" | null {
-  // Of several exports that hold the subject, the one named by it counts, as in nats-server's exact look-up.
+  // If several exports cover the subject, an exact match wins, as in nats-server.
   const candidates = from.view.exports.filter(
     (each) => each.kind === kind && isTextSubset(subject, each.subject),
   );
   const named = candidates.find((each) => each.subject === subject) ?? candidates[0];
   if (named === undefined) return null;
-  // Hashes can make two exports of one subject: a public one opens nothing then.
+  // Hashed subjects can give two exports the same subject. The private one then wins.
   const exported =
     candidates.find(
       (each) =>

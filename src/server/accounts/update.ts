@@ -1,6 +1,6 @@
 /**
- * What new claims of an account mean for its live links: some must go, others get other limits or permissions.
- * The order of the questions is nats-server's.
+ * Applies an account's new claims to its open links: closes some, and updates the limits or
+ * permissions of others. The checks run in the same order as in nats-server.
  */
 import {
   evictionBy,
@@ -21,7 +21,7 @@ import {
   type IdMap,
 } from "../../core/index.ts";
 
-/** Walks over the links that an account has now; each step is one link's. */
+/** Updates the account's current links, one link per step. */
 export function* updateLinks(
   engine: Engine,
   accounts: OperatorAccounts,
@@ -39,8 +39,8 @@ export function* updateLinks(
 }
 
 /**
- * Clients and leaf nodes count together, and the youngest go first. Leaf nodes above a limit of their own stay, as in
- * nats-server.
+ * Closes the newest links above `maxConnections`, counting clients and leaf nodes together. As in
+ * nats-server, leaf nodes that exceed only the leaf node limit stay connected.
  */
 export function* closeExcess(
   engine: Engine,
@@ -91,14 +91,17 @@ function judgement(
   };
 }
 
-/** Whoever was there before an auth callout began, or is its service no more, must not read the passwords in its questions. */
+/**
+ * Keeps a user from reading auth callout requests, which contain passwords, if it connected before
+ * the callout was enabled or is no longer the callout service.
+ */
 function keepFromCallout(engine: Engine, link: Link, authUsers: readonly string[]): void {
   const { user } = link;
   const grant = user === null ? null : grantOf(user);
   if (user === null || grant === null || authUsers.length === 0 || !isOpen(link)) return;
   const isService = !grant.byCallout && authUsers.includes(grant.publicKey);
   if (isService !== (grant.withheld === "user")) return;
-  // A service gets its rights back by a new login, and a leaf link keeps those that it came with.
+  // A new service must reconnect to get access. A leaf link's permissions cannot be updated.
   if (isService) engine.close(link, "Client Closed");
   else if (link.leaf === null) engine.updateUser(link, withCalloutDenied(user, "user"));
   else evict(engine, link, "authorization");
@@ -109,7 +112,7 @@ function evict(engine: Engine, link: Link, error: WireErrorName): void {
   engine.refuse(link, error);
 }
 
-/** The account has come to its end: so have its links. */
+/** Closes all links of an expired or deleted account. */
 export function* expireLinks(engine: Engine, account: Account): Generator<void> {
   for (const link of [...account.clients, ...account.leaves]) {
     if (isOpen(link) && link.account === account) {

@@ -1,6 +1,6 @@
 /**
- * What happens between a TCP connection and an open link, for the listeners of clients, leaves and routes: PROXY
- * protocol, TLS before, after or instead of INFO, and the limits that hold before anyone is authenticated.
+ * Turns an accepted TCP connection into a client, leaf or route link. It handles the PROXY
+ * protocol, TLS before or after INFO, and the limits that apply before authentication.
  */
 import type { IncomingHttpHeaders } from "node:http";
 import {
@@ -33,7 +33,7 @@ export interface AcceptRules {
   readonly kind: WireKind;
   readonly tls: ServerTls | null;
   readonly tlsTimeout: number;
-  /** Plain peers are welcome on a TLS listener. */
+  /** Whether a TLS listener also accepts connections without TLS. */
   readonly allowNonTls: boolean;
   readonly handshakeFirst: { readonly enabled: boolean; readonly fallback: number | null };
   /** A PROXY header may come first. */
@@ -49,16 +49,16 @@ export interface AcceptHost {
   tlsEstablished(link: Link, tls: TlsState): void;
   /** A handshake failed; `link` is null if none was opened yet. */
   tlsFailed(kind: WireKind, link: Link | null, where: string, error: unknown): void;
-  /** Connections ran into a bound before they had an account. */
+  /** Reports that connections hit a limit before they had an account. */
   reached(bound: LimitName, times?: number): void;
-  /** A PROXY header told whom a client's connection comes from. */
+  /** Sets a link's address to the one in its PROXY header. */
   readdress(link: Link, host: string, port: number): void;
   transportFailed(link: Link, reason: ClosedState): void;
   /** Whether `upgraded` keeps the headers that it is given. */
   readonly keepsHeaders: boolean;
-  /** The link came as a WebSocket, with these headers. */
+  /** Reports that the link is a WebSocket, with the headers of its upgrade request. */
   upgraded(link: Link, headers: IncomingHttpHeaders): void;
-  /** Too many TLS handshakes. */
+  /** Rejects a link because the TLS handshake rate limit is exceeded. */
   throttle(link: Link): void;
 }
 
@@ -75,7 +75,7 @@ export function accept(host: AcceptHost, wire: SocketWire, rules: AcceptRules): 
   inBackground(host.log.bind(host), "accept", accepted, () => wire.destroy());
 }
 
-/** The address of a wire, as it begins log lines while there is no link. */
+/** A wire's `host:port`, which labels log lines until the connection has a link. */
 export function addressOf(wire: SocketWire): string {
   const host = wire.remoteHost.includes(":") ? `[${wire.remoteHost}]` : wire.remoteHost;
   return `${host}:${wire.remotePort}`;
@@ -129,7 +129,7 @@ async function wantsTls(wire: SocketWire, rules: AcceptRules): Promise<boolean> 
   return !rules.allowNonTls || (await peekForTls(wire, rules.tlsTimeout)) === "tls";
 }
 
-/** Returns whether the connection goes on. */
+/** Returns false if the connection was closed. */
 async function readProxyHeader(
   host: AcceptHost,
   wire: SocketWire,
@@ -177,7 +177,9 @@ function open(
   });
 }
 
-/** Such a connection is worth no line of its own, but operators hear of the bound. */
+/**
+ * Reports the limit behind a failed handshake, if there is one. Reports are aggregated in the log.
+ */
 export function noteBound(host: AcceptHost, error: unknown): void {
   if (error instanceof TlsHandshakeError && error.timedOut) host.reached("handshake_timeout");
   if (error instanceof WebSocketHandshakeError && error.bound !== null) host.reached(error.bound);

@@ -1,4 +1,7 @@
-/** What a server tells others to dial instead of where it listens: `host[:port]`. */
+/**
+ * Parses and checks the `advertise` options: a `host[:port]` that peers dial instead of the listen
+ * address.
+ */
 import type { Options } from "../../config/index.ts";
 import { redactedUrl } from "../../core/index.ts";
 import { StartError } from "../start-error.ts";
@@ -8,7 +11,9 @@ export interface Advertised {
   readonly port: number;
 }
 
-/** A port that is left out, 0 or -1 is the one listened on. Returns what is wrong as a text, as Go would. */
+/**
+ * A missing port, 0 or -1 selects `defaultPort`. Returns Go's error text for an invalid address.
+ */
 export function parseAdvertise(text: string, defaultPort: number): Advertised | string {
   const bracketed = /^\[([^\]]*)\](?::(.*))?$/.exec(text);
   const plain = /^([^:[\]]*)(?::([^:[\]]*))?$/.exec(text);
@@ -27,7 +32,7 @@ export function parseAdvertise(text: string, defaultPort: number): Advertised | 
   return { host, port: port === 0 || port === -1 ? defaultPort : port };
 }
 
-/** Throws a StartError where one of the advertised addresses is none. */
+/** Throws a StartError if an advertised address is invalid. */
 export function checkAdvertised({ clientAdvertise, leafnodes, websocket, cluster }: Options): void {
   const fault = (text: string | null, inUse: boolean): string => {
     return text === null || text === "" || !inUse ? "" : faultOf(text);
@@ -51,7 +56,7 @@ export function checkAdvertised({ clientAdvertise, leafnodes, websocket, cluster
   }
 }
 
-/** The same for a reload, where only the clients' may change. */
+/** Checks the advertised client address, which is the only one that a reload may change. */
 export function checkReloadedAdvertise({ clientAdvertise }: Options): void {
   if (clientAdvertise === null || clientAdvertise === "") return;
   const fault = faultOf(clientAdvertise);
@@ -59,14 +64,14 @@ export function checkReloadedAdvertise({ clientAdvertise }: Options): void {
   throw bad(`invalid ClientAdvertise value of ${shown(clientAdvertise)}, err=${fault}`);
 }
 
-/** What is wrong with an address; "" = nothing. */
+/** Why an address is invalid; "" if it is valid. */
 function faultOf(address: string): string {
   const parsed = parseAdvertise(address, 0);
   if (typeof parsed !== "string") return "";
   return address.includes("@") ? `address ${shown(address)}: not a host and a port` : parsed;
 }
 
-/** Somebody may have written a whole URL there. */
+/** Redacts the address, because the user may have written a URL with a password. */
 function shown(address: string | null): string {
   return redactedUrl(address ?? "");
 }

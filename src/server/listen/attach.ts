@@ -1,7 +1,7 @@
 /**
- * NATS on the port of a program's own HTTP server: its upgrade requests for one path become WebSocket clients, those for
- * `leafnode` below it leaf links. Whoever else listens for upgrades sees all others and none of these: `ws` and Socket.IO
- * end what is not theirs.
+ * Implements `server.attach`: serves NATS on a program's own HTTP server. Upgrade requests for one
+ * path become WebSocket clients, and those for `leafnode` below it become leaf links. Other upgrade
+ * listeners never see these requests, because `ws` and Socket.IO close upgrades they do not know.
  */
 import type { IncomingMessage, Server as HttpServer } from "node:http";
 import type { Socket } from "node:net";
@@ -24,7 +24,7 @@ import { type HttpHeaders, type Identity, type ProgramUsers } from "../program/a
 import { nextTick } from "../../transports/timers.ts";
 import { Timer } from "../timer.ts";
 
-/** A server of `node:http` or `node:https`, or what has its upgrade events. */
+/** A `node:http` or `node:https` server, or any object that emits the same upgrade events. */
 export interface UpgradeSource {
   on(event: "upgrade", listener: (...upgrade: unknown[]) => void): unknown;
   off(event: "upgrade", listener: (...upgrade: unknown[]) => void): unknown;
@@ -32,24 +32,25 @@ export interface UpgradeSource {
   listeners(event: "upgrade"): readonly unknown[];
 }
 
-/** What a check may read of an upgrade request; Node's `IncomingMessage` in full. */
+/** The request passed to `authenticate`. At run time it is Node's full `IncomingMessage`. */
 export interface UpgradeRequest {
   readonly url?: string | undefined;
   readonly headers: HttpHeaders;
 }
 
-/** A method's type, so that a function of Node's `IncomingMessage` is one too. */
+/** Declared as a method, so that a function that takes Node's `IncomingMessage` is assignable. */
 type UpgradeCheck = {
   check(request: UpgradeRequest): UpgradeDecision | Promise<UpgradeDecision>;
 }["check"];
 
 export interface AttachOptions {
-  /** Where NATS is, as the requests name it: behind a proxy that keeps its prefix, with that. `/nats` by default. */
+  /** The request path of NATS; `/nats` by default. Include any prefix that a proxy passes on. */
   readonly path?: string | undefined;
   /**
-   * Your own check of the upgrade request, by its cookies or headers. `true` lets it pass to the users of the NATS
-   * server, an identity makes it that user without further questions, anything else is answered with 401. Browsers send
-   * cookies from any page: with them, set `websocket: { sameOrigin: true }` or `allowedOrigins` too.
+   * Checks the upgrade request, for example by its cookies or headers. Return `true` to continue
+   * with the NATS server's own authentication, or an identity to log the connection in as that
+   * user. Any other result is answered with 401. Browsers send cookies from any page, so if you use
+   * cookies, also set `websocket: { sameOrigin: true }` or `allowedOrigins`.
    */
   readonly authenticate?: UpgradeCheck | undefined;
 }
@@ -58,10 +59,10 @@ export type UpgradeDecision = Identity | boolean | null | undefined;
 
 type Emit = (event: string | symbol, ...details: unknown[]) => boolean;
 
-/** Listeners of ours; what they serve never comes to them. */
+/** Marks Frond's placeholder upgrade listeners. NATS requests are intercepted before they run. */
 const OURS = Symbol("frond");
 
-/** For a peer that takes no answer. */
+/** How long to wait for a peer that does not read the rejection. */
 const REFUSAL_MS = 2000;
 const NO_COOKIES = { jwtCookie: null, userCookie: null, passCookie: null, tokenCookie: null };
 const SETTINGS: WebSocketSettings = {
@@ -81,13 +82,13 @@ export function attach(
   from: UpgradeSource,
   { path = "/nats", authenticate }: AttachOptions,
 ): () => void {
-  // What it is; the types of the library need none of Node's.
+  // The public type avoids a dependency on Node's types.
   const source = from as HttpServer;
   const base = `/${path.replace(/^\/+|\/+$/g, "")}`;
   const root = base === "/" ? "" : base;
   const paths = [base, `${root}/`, `${root}/leafnode`];
   if (authenticate !== undefined) server.authentication.program.knowsUpgrades = true;
-  // Node asks for a listener; with one the answer is left to it.
+  // Node emits upgrades only if there is a listener. If there is no other, this one sends 404.
   const others = (_request: IncomingMessage, socket: Socket): void => {
     const all = source.listeners("upgrade");
     if (all[0] === others && all.every((one) => OURS in one)) refuse(socket, "404 Not Found");
@@ -109,14 +110,17 @@ export function attach(
   };
 }
 
-/** Takes an upgrade that is for it; false: it is for somebody else. */
+/** Handles an upgrade request for its own path. Returns false for any other path. */
 type Taker = (asked: Upgrade) => boolean;
 type Emitter = UpgradeSource & { emit: Emit };
 
-/** By HTTP server. */
+/** The upgrade handlers of each HTTP server. */
 const takers = new WeakMap<Emitter, Set<Taker>>();
 
-/** Who is asked before the listeners of `source`: one `emit` in place of its own serves all, however often they come and go. */
+/**
+ * The handlers that run before the listeners of `source`. Its `emit` is wrapped only once, however
+ * often servers attach and detach.
+ */
 function takersOf(source: Emitter): Set<Taker> {
   const known = takers.get(source);
   if (known !== undefined) return known;
@@ -153,12 +157,12 @@ async function upgrade(
     if (opened === null) socket.destroy();
     else server.closeLink(opened, "Server Shutdown");
   });
-  // For a request with a body newer versions of Node give a stream that is no socket.
+  // For a request with a body, newer versions of Node pass a stream that is not a socket.
   const { "content-length": length, "transfer-encoding": coding } = request.headers;
   if (Number(length) > 0 || coding !== undefined) return refuse(socket, "400 Bad Request");
   const onError = (): void => void socket.destroy();
   socket.on("error", onError);
-  // Sockets of Bun's HTTP server say `encrypted` too, and are no TLS sockets.
+  // Bun's plain HTTP sockets also have `encrypted`, so test for a TLS method instead.
   if ("getProtocol" in socket) guardTls(socket as TLSSocket, server.options.bounds.tlsRecords);
   socket.setTimeout(0);
   socket.setNoDelay(true);
@@ -199,7 +203,7 @@ async function decide(
   socket: Socket,
   check: UpgradeCheck,
 ): Promise<UpgradeDecision> {
-  // Node reads nothing of an upgraded socket: that its peer has left would go unnoticed.
+  // Node does not read an upgraded socket, so a disconnect would go unnoticed without this.
   const look = (): void => void (socket.readableLength === 0 && socket.read());
   const leave = (): void => void socket.destroy();
   socket.on("readable", look).once("end", leave);
@@ -208,12 +212,14 @@ async function decide(
     return await program.limited(socket, () => check(request));
   } finally {
     socket.off("readable", look).off("end", leave);
-    // Until then the stream believes that somebody waits to read.
+    // The stream needs one tick to notice that its `readable` listener is gone.
     await new Promise<void>((resolve) => void nextTick(resolve));
   }
 }
 
-/** Nobody reads from the socket, so its peer's leaving would never close it. */
+/**
+ * Sends an HTTP error and closes the socket. Nothing reads it, so it would never close by itself.
+ */
 function refuse(socket: Socket, status: string): undefined {
   socket.on("error", () => {});
   const close = (): void => void socket.destroy();

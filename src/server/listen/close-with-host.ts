@@ -5,7 +5,7 @@
 import type { Socket } from "node:net";
 import { nextTick } from "../../transports/timers.ts";
 
-/** How to end each open connection, by HTTP server. */
+/** The functions that end each open connection, by HTTP server. */
 const connections = new WeakMap<object, Set<() => void>>();
 
 /** Calls `end` if `host.close()` is called while `socket` is open. */

@@ -40,7 +40,7 @@ export interface ListenerKind {
   /** Its name in /healthz, and its position in the list there. */
   readonly health: { readonly name: ListenerView["name"]; readonly rank: number };
   listenError(endpoint: Endpoint, reason: string): string;
-  /** Logs the lines of a start; `address` is `host:port`. */
+  /** Writes the startup log lines; `address` is `host:port`. */
   announce?(host: ListenersHost, address: string): void;
   acceptor(host: ListenersHost): Acceptor;
 }

@@ -1,18 +1,20 @@
-/** `pinned_certs` at a reload: connections whose certificate is no longer listed are closed. */
+/** Closes the connections whose certificate a reload removed from `pinned_certs`. */
 import type { Options } from "../../config/index.ts";
 import { KIND_CLIENT, KIND_LEAF, type Engine, type Link } from "../../core/index.ts";
 import { isPinned } from "../../transports/pins.ts";
 
 type Pins = ReadonlySet<string>;
 
-/** Where lists have changed; null = unchanged. */
+/** The new list of each listener; null if it is unchanged. */
 interface ChangedPins {
   readonly clients: Pins | null;
   readonly websocket: Pins | null;
   readonly leaves: Pins | null;
 }
 
-/** Closes what the new lists refuse; `notice` is told how many there are, before. The caller flushes. */
+/**
+ * Logs the number of rejected connections through `notice`, then closes them. The caller flushes.
+ */
 export function recheckPinnedCerts(
   engine: Engine,
   before: Options,

@@ -1,4 +1,4 @@
-/** `connection_rate_limit`: how many TLS handshakes may begin in a second. */
+/** Implements `connection_rate_limit`: the number of TLS handshakes that may start per second. */
 import type { Millis } from "../../core/index.ts";
 import { Timer } from "../timer.ts";
 
@@ -11,7 +11,9 @@ export class RateLimit {
   #rejected = 0;
   readonly #timer: Timer;
 
-  /** `report` is called at most once a second, with the number of refusals since. */
+  /**
+   * `report` is called at most once a second, with the number of rejections since the last call.
+   */
   constructor(limit: number, report: (rejected: number) => void) {
     this.limit = limit;
     const fire = (): void => {

@@ -1,7 +1,7 @@
 /**
- * Connections that have not proved yet who they are. What each may hold is bounded elsewhere (a control line, a
- * chunk, a request's head, the authentication timeout); here is the bound on how many there are. Beyond it the
- * oldest goes: one that was just made has had no time to authenticate.
+ * Limits the number of unauthenticated connections. Their memory is limited elsewhere: by the
+ * control line, the chunk size, the HTTP head and the authentication timeout. At the limit the
+ * oldest is evicted, because a new connection has had no time to authenticate.
  */
 import { IdMap } from "../../core/index.ts";
 import type { Connection } from "../connection.ts";
@@ -13,12 +13,12 @@ export interface UnauthenticatedHost {
   readonly maxUnauthenticated: number;
   /** Closes a connection, whatever stage it is in. */
   evict(connection: Connection): void;
-  /** Told at most once a second, how many connections were evicted. */
+  /** Called at most once a second, with the number of evicted connections. */
   evicted(count: number): void;
 }
 
 export class Unauthenticated {
-  /** In the order of their age. */
+  /** Oldest first. */
   readonly #connections = new IdMap<Connection>();
   #arrivals = 0;
   readonly #host: UnauthenticatedHost;
@@ -41,12 +41,12 @@ export class Unauthenticated {
     if (maxUnauthenticated > 0 && this.size > maxUnauthenticated) this.#evictOldest();
   }
 
-  /** It has authenticated, or is gone. */
+  /** Stops tracking a connection that has authenticated or closed. */
   settle(connection: Connection): void {
     this.#connections.delete(connection.arrival);
   }
 
-  /** The server stops: what has no link yet is closed here, the rest with its link. */
+  /** Closes the connections that have no link yet. The stopping server closes the others. */
   close(): void {
     for (const connection of this.#connections) {
       this.settle(connection);
@@ -69,7 +69,9 @@ export class Unauthenticated {
     this.#evicted = 0;
   }
 
-  /** A peer that waits for our verdict has done its part: others go first. */
+  /**
+   * Picks the connection to evict, sparing those that only wait for the server's login decision.
+   */
   #choose(): Connection | null {
     let looked = 0;
     for (const connection of this.#connections) {

@@ -1,4 +1,7 @@
-/** The URLs by which a listener can be reached from this machine, and those of a wildcard by all its addresses. */
+/**
+ * Lists the URLs at which a listener can be reached. A wildcard host expands to all of the
+ * machine's addresses.
+ */
 import { readFileSync } from "node:fs";
 import { SocketAddress } from "node:net";
 import os, { type NetworkInterfaceInfo } from "node:os";
@@ -13,7 +16,7 @@ const LOOPBACK: Readonly<Record<string, Interface[] | undefined>> = {
   lo: [{ address: "127.0.0.1", family: "IPv4", internal: true }],
 };
 
-/** 127.0.0.1 comes first: it answers wherever a wildcard listens. */
+/** For a wildcard host, 127.0.0.1 comes first because it always works. */
 export function urlsOf(scheme: string, listener: BoundAddress | null): string[] {
   if (listener === null) return [];
   const { host, port } = listener;
@@ -37,17 +40,22 @@ export function addressesToSelf(port: number): ReadonlySet<string> {
   return new Set(interfaces(true).map((one) => joinHostPort(one.address, port)));
 }
 
-/** An address of the link alone needs a zone, which a URL does not carry. */
+/** Skips link-local IPv6 addresses: they need a zone, which a URL does not carry. */
 function interfaces(withIpv6: boolean): Interface[] {
   return Object.values(querySystem(() => os.networkInterfaces(), LOOPBACK))
     .flatMap((list) => list ?? [])
     .filter((one) => one.family === "IPv4" || (withIpv6 && !/^fe[89ab].:/.test(one.address)));
 }
 
-/** Linux's `IFA_F_TENTATIVE` and `IFA_F_DADFAILED`; with `IFA_F_OPTIMISTIC` a tentative address answers. */
+/**
+ * Linux's `IFA_F_TENTATIVE`, `IFA_F_DADFAILED` and `IFA_F_OPTIMISTIC`. An optimistic address works
+ * while it is still tentative.
+ */
 const [TENTATIVE, FAILED, OPTIMISTIC] = [0x40, 0x08, 0x04];
 
-/** IPv6 addresses that do not answer: Linux still asks whether a neighbour has them, or one has. */
+/**
+ * IPv6 addresses that are unusable because duplicate address detection is running or has failed.
+ */
 export function unreadyAddresses(table = addressTable()): string[] {
   return [...table.matchAll(/^([\da-f]{32})(?: +\w+){3} +(\w+)/gm)].flatMap(
     ([, hex = "", word = ""]) => {

@@ -1,6 +1,6 @@
 /**
- * What happens between a TCP connection and an open link on the `websocket {}` listener: TLS, the HTTP upgrade,
- * and who is behind it: a client, or a leaf node by the path it asked for.
+ * Turns a TCP connection on the `websocket {}` listener into a link: TLS, then the HTTP upgrade.
+ * The request path decides whether the peer is a client or a leaf node.
  */
 import type { WebSocketOptions } from "../../config/index.ts";
 import { type Cookies, detached, type Link, messageOf } from "../../core/index.ts";
@@ -21,12 +21,12 @@ export interface WebSocketRules {
   readonly tls: ServerTls | null;
   readonly tlsTimeout: number;
   readonly maxPayload: number;
-  /** The names of the cookies that may stand in for members of CONNECT. */
+  /** The names of the cookies that may replace fields of CONNECT. */
   readonly cookies: Pick<
     WebSocketOptions,
     "jwtCookie" | "userCookie" | "passCookie" | "tokenCookie"
   >;
-  /** The server has a leaf listener too, so leaf nodes may come over WebSockets. */
+  /** Leaf nodes may connect over WebSockets only if the server also has a leaf listener. */
   readonly acceptsLeaves: boolean;
 }
 
@@ -62,7 +62,7 @@ export async function acceptWebSocket(
   openWebSocket(host, connection, accepted, rules);
 }
 
-/** Opens the link behind a WebSocket; null if nobody is let in there. */
+/** Opens the link for an upgraded WebSocket. Returns null for a leaf node that is not accepted. */
 export function openWebSocket(
   host: AcceptHost,
   connection: Connection,

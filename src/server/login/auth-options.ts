@@ -1,4 +1,4 @@
-/** The configuration as authentication wants it: users and credentials of all blocks. */
+/** Collects the users and credentials of all configuration blocks for the authenticator. */
 import type { ConfigAuthOptions, UserEntry } from "../../auth/index.ts";
 import type { NkeyUserOptions, Options, UserOptions } from "../../config/index.ts";
 

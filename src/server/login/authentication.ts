@@ -1,4 +1,7 @@
-/** Who decides about logins: the configured users or an operator's tokens, and auth callout after either. */
+/**
+ * Builds the server's authenticator from the configured users or from operator mode, with an
+ * optional auth callout on top.
+ */
 import {
   ConfigAuthenticator,
   CurveKey,
@@ -26,24 +29,24 @@ export interface AuthenticationHost {
   readonly engine: Engine;
   readonly crypto: Crypto;
   readonly log: AuthLog;
-  /** As they are now; a reload replaces them. */
+  /** The current options; a reload replaces them. */
   readonly options: Options;
   afterCall(): void;
 }
 
-/** The authentication of one server, through reloads. */
+/** The authentication state of one server, which survives reloads. */
 export class Authentication {
   /** Null outside operator mode. */
   readonly operator: OperatorMode | null;
   readonly curve: CurveKey;
-  /** What the program that runs this server says of its connections. */
+  /** The embedding program's `authenticate` hook. */
   readonly program: ProgramUsers;
   readonly #host: OperatorHost;
   readonly #seed: string;
   #inventedUser = "";
   #callout: Callout | null = null;
 
-  /** `seed`: of the server's nkey, as text. */
+  /** `seed` is the encoded seed of the server's nkey. */
   constructor(host: OperatorHost, settings: OperatorSettings | null, seed: string) {
     this.#host = host;
     this.#seed = seed;
@@ -58,13 +61,15 @@ export class Authentication {
     });
   }
 
-  /** What must be there before the first login. An auth callout is not added by a reload. */
+  /**
+   * Loads what the first login needs. This runs once, because a reload cannot add an auth callout.
+   */
   async prepare(): Promise<void> {
     if (this.#callout !== null) await loadSealing();
     await this.operator?.prepare();
   }
 
-  /** Decides by the options as they are now. */
+  /** Creates an authenticator for the current options. */
   make(): Authenticator {
     return new OnTime(this.program.around(this.#inner()), this.#host);
   }
@@ -72,7 +77,7 @@ export class Authentication {
   #inner(): Authenticator {
     const base = this.#base();
     if (base === null) return this.#configured();
-    // A reload keeps the callout that questions are waiting in: its configuration cannot change.
+    // A reload keeps the callout and its pending requests. Its configuration cannot change.
     this.#callout ??= new Callout(base, this.#host, { seed: this.#seed, curve: this.curve });
     this.#callout.authenticator.rebase(base);
     return this.#callout.authenticator;
@@ -120,7 +125,9 @@ export class Authentication {
   }
 }
 
-/** Verdicts that come later find the engine at the time of their coming, and its deadlines are looked at. */
+/**
+ * Delivers asynchronous verdicts inside an engine call, which updates the engine's time and timer.
+ */
 class OnTime implements Authenticator {
   readonly #inner: Authenticator;
   readonly #host: AuthenticationHost;
@@ -149,7 +156,7 @@ class OnTime implements Authenticator {
   authenticate(request: AuthRequest, later: (verdict: AuthVerdict) => void): AuthVerdict | null {
     const came = (verdict: AuthVerdict): void => {
       const { authenticator } = this.#host.engine;
-      // A reload came in between.
+      // If a reload happened meanwhile, check the accepted login against the new options.
       const isStale = authenticator !== this && verdict.ok;
       const fresh = isStale ? authenticator.authenticate(request, later) : verdict;
       if (fresh !== null) later(fresh);

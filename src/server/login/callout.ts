@@ -1,6 +1,6 @@
 /**
- * Auth callout in a running server: questions go out on the callout account's subject space, answers come back
- * on a reply subject of this server's own.
+ * Connects auth callout to a running server. It publishes requests in the callout account and
+ * receives the responses on this server's own inbox.
  */
 import {
   CALLOUT_SUBJECT,
@@ -20,9 +20,9 @@ import { now } from "../clock.ts";
 import { queueMicrotask } from "../../transports/timers.ts";
 import { Timer } from "../timer.ts";
 
-/** The keys by which this server signs and seals. */
+/** The keys with which this server signs and encrypts callout requests. */
 export interface ServerKeys {
-  /** `SN…`. */
+  /** The server's nkey seed (`SN…`). */
   readonly seed: string;
   readonly curve: CurveKey;
 }
@@ -42,7 +42,7 @@ export class Callout implements CalloutWorld {
   readonly curve: CurveKey;
   readonly #host: AuthenticationHost;
   readonly #inbox: string;
-  /** Callout accounts in which the reply subjects are subscribed to. */
+  /** The callout accounts in which the inbox is already subscribed. */
   readonly #listening = new Set<string>();
 
   constructor(base: CalloutBase, host: AuthenticationHost, keys: ServerKeys) {
@@ -80,12 +80,15 @@ export class Callout implements CalloutWorld {
     return hasAccount(this.#host.options, this.#host.engine.options.systemAccount, name);
   }
 
-  /** The first reply counts, and monitoring shows the inbox: whoever could guess the rest could spoil every login. */
+  /**
+   * A random reply subject. The first reply wins and monitoring shows the inbox prefix, so a
+   * guessable suffix would let an attacker fail every login.
+   */
   newReply(): string {
     return `${this.#inbox}.${encodeBase64Url(this.crypto.randomBytes(12))}`;
   }
 
-  /** Goes out when the engine is done with the CONNECT that asks. */
+  /** Publishes in a microtask, after the engine has finished processing the CONNECT. */
   publishRequest(request: CalloutRequest): void {
     queueMicrotask(onEngine(this.#host, () => this.#publish(request)));
   }

@@ -1,6 +1,7 @@
 /**
- * Leaf nodes whose user a reload took away, or gave another password or account. Clients are asked again who they are; the
- * logins of leaf nodes are not kept, so what the configuration says of their users is compared.
+ * Closes leaf links whose user a reload removed, or whose password or account it changed. Unlike
+ * clients, leaf nodes cannot be authenticated again because their credentials are not kept, so the
+ * old and new configurations are compared.
  */
 import { grantOf } from "../../auth/index.ts";
 import type { Options } from "../../config/index.ts";
@@ -8,14 +9,14 @@ import type { Engine } from "../../core/index.ts";
 
 const GLOBAL = "$G";
 
-/** What lets a user in, and where to. */
+/** A user's secret and account. */
 interface Login {
   readonly account: string;
   readonly secret: string;
 }
 
 export function endRevokedLeaves(engine: Engine, before: Options, after: Options): void {
-  // A leaf listener's own users are the same after every reload.
+  // A reload cannot change the leaf listener's own users.
   const own = after.leafnodes.authorization;
   if (own !== null && (own.user !== "" || Boolean(own.nkey) || own.users.length > 0)) return;
   const was = loginsOf(before);
@@ -30,13 +31,13 @@ export function endRevokedLeaves(engine: Engine, before: Options, after: Options
 }
 
 function isStillGood(known: Login, logins: ReadonlyMap<string, Login>, identity: string): boolean {
-  // Nobody is asked any more.
+  // Authentication is now off, which puts every connection in the global account.
   if (logins.size === 0) return known.account === GLOBAL;
   const login = logins.get(identity);
   return login?.account === known.account && login.secret === known.secret;
 }
 
-/** By the identity that a user has once it is in. */
+/** The configured logins, keyed by the identity of an authenticated user. */
 function loginsOf({ authorization, accounts }: Options): Map<string, Login> {
   const logins = new Map<string, Login>();
   const { user = null, password = null, token = null } = authorization ?? {};

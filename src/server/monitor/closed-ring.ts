@@ -1,7 +1,7 @@
 /**
- * The last `max_closed_clients` connections that are gone, and what all closed ones had moved. Fed by the
- * engine's observer; `/connz?state=closed` and the totals of varz and accstatz read it. What is kept of an account's
- * connections counts into its caches, so that long names and lists of subscriptions have a bound too.
+ * Keeps the last `max_closed_clients` closed connections for `/connz?state=closed`, and the traffic
+ * totals of all closed connections for varz and accstatz. The records count towards their account's
+ * cache limit, which also limits long names and subscription lists.
  */
 import { DEFAULT_ADVANCED_LIMITS } from "../../core/contract/limits.ts";
 import {
@@ -39,10 +39,10 @@ interface AccountTotals {
 }
 
 const NO_TOTALS = { all: NO_TRAFFIC, leafs: NO_TRAFFIC, slowConsumers: 0 };
-/** A subscription without its texts. */
+/** The estimated size of a subscription record, without its strings. */
 const SUBSCRIPTION_BYTES = 100;
 
-/** A connection that is remembered, unless its account had to forget it. */
+/** A record in the ring. `snapshot` is null after its account's cache has evicted it. */
 interface Kept {
   snapshot: ConnectionSnapshot | null;
   readonly weight: number;
@@ -77,7 +77,7 @@ class ClosedOfAccount implements EvictableCache {
     return dropped;
   }
 
-  /** `kept`, the oldest of all accounts, makes room. */
+  /** Drops `kept`, which is the oldest record in the ring and therefore also in this account. */
   drop(kept: Kept): void {
     if (kept.snapshot !== null) this.account.caches.shrank(this, this.#dropOldest());
   }
@@ -108,7 +108,9 @@ export class ClosedRing implements ClosedConnections, ClosedTotals {
   #ring: Kept[] = [];
   readonly #accounts = new Map<string, AccountTotals>();
   readonly #byAccount = new WeakMap<Account, ClosedOfAccount>();
-  /** Users that were refused, and subscriptions of links that are closing, until these have closed. */
+  /**
+   * The names of rejected users and the subscriptions of closing links, until those links close.
+   */
   readonly #refused = new IdMap<{ readonly user: string }>();
   readonly #held = new IdMap<{
     readonly subs: readonly SubscriptionSnapshot[];
@@ -117,7 +119,7 @@ export class ClosedRing implements ClosedConnections, ClosedTotals {
   #heldBytes = 0;
   #next = 0;
 
-  /** `max` of 0 or less keeps no connections, only totals. `later` does long work. */
+  /** With `max` of 0 or less, only totals are kept. `later` runs long tasks in slices. */
   constructor(max: number, later: (work: Task) => void = finish) {
     this.#max = max;
     this.#later = later;
@@ -127,7 +129,7 @@ export class ClosedRing implements ClosedConnections, ClosedTotals {
     return this.#max;
   }
 
-  /** Another bound: the oldest beyond it are forgotten. */
+  /** Changes the capacity and drops the oldest records that no longer fit. */
   set max(max: number) {
     if (max === this.#max) return;
     const kept = this.#inOrder();
@@ -151,15 +153,16 @@ export class ClosedRing implements ClosedConnections, ClosedTotals {
     return this.#accounts.get(name) ?? NO_TOTALS;
   }
 
-  /** From the observer's `refused`. */
+  /** Remembers the user name of a failed login. */
   refused(link: Link, verdict: RefusedUser): void {
     const user = refusedUser(verdict.who);
     if (user !== "") this.#refused.set(link.id, { user });
   }
 
   /**
-   * Before a link drops its subscriptions, which are shown of it afterwards. A link that has ended may take long to close:
-   * while such links had more than `bytesMost` of subscriptions, none are kept of others, and the answer is false.
+   * Saves a link's subscriptions before it drops them. Links can take long to close, so the saved
+   * subscriptions are limited to about `maxBytes` in total. Returns false if that limit prevented
+   * saving them.
    */
   closing(link: Link, bytesMost = DEFAULT_ADVANCED_LIMITS.endingSubscriptions): boolean {
     if (this.#max <= 0 || link.kind.carriesManyAccounts || (link.subs?.size ?? 0) === 0)
@@ -171,7 +174,9 @@ export class ClosedRing implements ClosedConnections, ClosedTotals {
     return true;
   }
 
-  /** Many subscriptions become copies little by little; until then they are what they were. */
+  /**
+   * Replaces the subscriptions with snapshots in slices. Until then the list holds the originals.
+   */
   #copyOf(link: Link): readonly SubscriptionSnapshot[] {
     const subs = [...subscriptionsOf(link)];
     const copies: SubscriptionSnapshot[] = subs;
@@ -183,7 +188,7 @@ export class ClosedRing implements ClosedConnections, ClosedTotals {
     return copies;
   }
 
-  /** From the observer's `closed`. */
+  /** Records a closed link. */
   closed(link: Link, reason: ClosedState, now: Millis): void {
     this.#count(link, reason);
     const { subs: subscriptions = [], bytes = 0 } = this.#held.get(link.id) ?? {};
@@ -226,7 +231,10 @@ function* snapshots(kept: readonly Kept[]): Generator<ConnectionSnapshot> {
   for (const { snapshot } of kept) if (snapshot !== null) yield snapshot;
 }
 
-/** ` - User "bob"` and its kind name the user in Go's quotes; only the plain escapes occur in names. */
+/**
+ * Extracts the name from a text like ` - User "bob"`. It has Go's quoting, with only simple
+ * escapes.
+ */
 function refusedUser(who: string): string {
   const quoted = /"((?:[^"\\]|\\.)*)"$/.exec(who)?.[1] ?? "";
   return quoted.replace(/\\(["\\])/g, "$1");

@@ -1,8 +1,8 @@
 /**
- * The monitoring listener: HTTP(S) around the endpoints of `monitoring/`. It owns its sockets and nothing else;
- * every request takes a fresh state from the server.
+ * The HTTP(S) listener for the endpoints in `monitoring/`. It owns only its sockets: every request
+ * reads a fresh state from the server.
  *
- * A client certificate is never asked for, whatever the client listener demands.
+ * It never asks for a client certificate, even if the client listener does.
  */
 import { joinHostPort } from "../../transports/address.ts";
 import { type IncomingMessage, type OutgoingHttpHeaders, type ServerResponse } from "node:http";
@@ -23,19 +23,19 @@ import type { LimitName, AdvancedLimits } from "../../core/contract/limits.ts";
 import { AnswerDeadline } from "../../transports/node/http/response-deadline.ts";
 import { HardenedHttpServer } from "../../transports/node/http/hardened-server.ts";
 
-/** What a request holds while it waits, besides its URL. */
+/** The estimated memory of a queued request, excluding its URL. */
 const REQUEST_BYTES = 1024;
 
 export interface MonitorOptions {
   readonly host: string;
   /** -1 or 0: any free port. */
   readonly port: number;
-  /** Asked for at each connection, so that a reload's certificates are used; null: plain HTTP. */
+  /** Called for each connection, so that reloaded certificates are used. Null for plain HTTP. */
   readonly tls: (() => ServerTls) | null;
-  /** As configured. */
+  /** The base path as configured, not yet normalized. */
   readonly basePath: string;
   readonly slices: Slices;
-  /** Path -> requests so far. */
+  /** The number of requests so far, by path. */
   readonly requests: Map<string, number>;
   /** Beyond this many connections the oldest is closed; 0 means no limit. */
   maxConnections(): number;
@@ -49,7 +49,7 @@ export interface Monitor extends BoundAddress {
   close(): Promise<void>;
 }
 
-/** Listens, or rejects with a `StartError` whose text is the reference's. */
+/** Starts listening, or rejects with a `StartError` that has nats-server's text. */
 export async function startMonitor(options: MonitorOptions): Promise<Monitor> {
   const { tls } = options;
   const server = new HardenedHttpServer({
@@ -116,7 +116,7 @@ class Pipeline {
   readonly latest = new Latest();
 }
 
-/** `came`: when the request did, by `performanceNow`. */
+/** `receivedAt` is the request's arrival time, from `performanceNow`. */
 type Handler = (
   request: IncomingMessage,
   response: ServerResponse,
@@ -177,7 +177,7 @@ interface Page {
   readonly status: number;
   readonly headers: OutgoingHttpHeaders;
   readonly body: Uint8Array;
-  /** When what it tells was looked up. */
+  /** When the page's data was read. */
   readonly madeAt: Millis;
 }
 
@@ -188,7 +188,7 @@ function handle(
   came: Millis,
   { latest, waiting }: Pipeline,
 ): void {
-  // A client that takes this for a proxy names the host as well.
+  // A client that treats this server as a proxy sends an absolute URL.
   const url = (request.url ?? "/").replace(/^https?:\/\/[^/?]*/i, "");
   const [rawPath, search] = splitOnce(url, "?");
   const path = decode(rawPath);
@@ -236,21 +236,21 @@ function* pageOf(options: MonitorOptions, path: string, search: string): Task<Pa
   }
 }
 
-/** Pairs with a `;` or half an escape count for nothing, as in nats-server. */
+/** As in nats-server, ignores pairs that contain a `;` or an incomplete escape. */
 function queryOf(search: string): URLSearchParams {
   const pairs = search.split("&").filter((pair) => !/;|%(?![\da-f]{2})/i.test(pair));
   return new URLSearchParams(pairs.join("&"));
 }
 
-/** The path behind the base path; "" (which no endpoint has) for one that is not under it. */
+/** Strips the base path. Returns "", which matches no endpoint, for a path outside it. */
 function withoutBase(path: string, base: string): string {
   if (base === "") return path;
-  // The index page is at the base path itself, as in nats-server; nothing is at the base path with a slash.
+  // As in nats-server, the index page is at the base path, and only without a trailing slash.
   if (path === base) return "/";
   return path.startsWith(`${base}/`) && path !== `${base}/` ? path.slice(base.length) : "";
 }
 
-/** Without empty, `.` and `..` parts; a slash at the end stays. */
+/** Removes empty, `.` and `..` segments, and keeps a trailing slash. */
 function cleanPath(path: string): string {
   const normal = normalBasePath(path);
   return path.endsWith("/") ? `${normal}/` : normal;

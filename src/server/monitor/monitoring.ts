@@ -1,4 +1,4 @@
-/** The monitoring of one server: its listener, and the state that every answer is made from. */
+/** Owns a server's monitoring listener and builds the state that all endpoints read. */
 import type { Link, Reason } from "../../core/index.ts";
 import { remoteIdentity, placeText, type OptionsOrigin, type Place } from "../../config/index.ts";
 import type { MonitorState } from "../../monitoring/index.ts";
@@ -74,7 +74,7 @@ export class Monitoring {
       start: this.#server.started,
       configLoadTime: this.#server.loaded,
       configDigest: origin?.digest ?? "",
-      // Most answers do not say it.
+      // A getter, because most responses do not need it.
       get process() {
         return meter.read();
       },
@@ -117,7 +117,7 @@ export class Monitoring {
   }
 }
 
-/** The member of a remote's options behind a rule. */
+/** The remote option that configures each rule. */
 const MEMBERS: Partial<Record<Reason["rule"], string>> = {
   deny_exports: "denyExports",
   deny_imports: "denyImports",
@@ -143,7 +143,7 @@ function rulePlace(reason: Reason, { origin, identities, remotes }: RulePlaces):
     const member = MEMBERS[reason.rule];
     if (index < 0) return member === undefined ? "" : `remotes.add: ${member}`;
     if (places === undefined) return "";
-    // A block in a list has the place of its end: its URLs are easier to find.
+    // A block in a list is located at its closing brace, so point at its URLs instead.
     const path = ["leafnodes", "remotes", index, member ?? "urls"];
     const list = places.node(...path);
     return placeText(reason.entry === "" ? places.of(...path) : places.entry(list, reason.entry));

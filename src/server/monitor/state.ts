@@ -1,4 +1,4 @@
-/** The server's side of monitoring: what snapshots are taken of, made from the options and the live parts. */
+/** Converts the options and the state of the listeners into the configuration data of `/varz`. */
 import type {
   ClusterOptions,
   LeafRemoteOptions,
@@ -17,7 +17,7 @@ import type { ServerTls } from "../../transports/node/index.ts";
 import { claimsOf } from "../accounts/operator-facts.ts";
 import { TLS_TIMEOUT } from "../engine-options.ts";
 
-/** What the listeners that are up add to the configuration. */
+/** The values that are known only after the listeners have opened. */
 export interface BoundFacts {
   readonly leafPort: number;
   readonly leafAuthTimeout: Millis;
@@ -57,7 +57,7 @@ export function configFacts(options: Options, bound: BoundFacts): ConfigFacts {
     metadata: options.serverMetadata,
     featureFlags: options.featureFlags,
     trustedOperatorsJwt: options.operator,
-    // Few answers say it, and each operator's token is decoded for it.
+    // A getter, because it decodes every operator JWT and few responses need it.
     get trustedOperatorsClaim() {
       return options.operator.map(claimsOf);
     },

@@ -1,4 +1,4 @@
-/** What authentication asks of the server that it belongs to. */
+/** Adapts a server to the `OperatorHost` interface that authentication uses. */
 import type { Options } from "../../config/index.ts";
 import type { Engine, LogLevel } from "../../core/index.ts";
 import { buildClientTls } from "../../transports/node/index.ts";
@@ -12,7 +12,9 @@ import type { NodeCrypto } from "./crypto.ts";
 import { JwtDirectory } from "./resolver-files.ts";
 import { accountGet } from "./resolver-http.ts";
 
-/** The parts of a server that are read; its engine may be made later than this. */
+/**
+ * The parts of the server that are used. They are read lazily, because the engine is created later.
+ */
 interface Served {
   readonly engine: Engine;
   readonly options: Options;

@@ -1,4 +1,4 @@
-/** One comparison with a bcrypt hash; in the main thread it lets others work in between. */
+/** Compares a password with a bcrypt hash. On the main thread it yields to the event loop. */
 
 export async function compareHash(plain: string, hash: string): Promise<boolean> {
   const { compare } = await import("bcryptjs");

@@ -24,9 +24,12 @@ import { sweeper } from "../../auth/index.ts";
 
 export interface BcryptPoolOptions {
   readonly workersMax: number;
-  /** Beyond this the address with most logins loses one; no address may have more than a quarter of it. */
+  /**
+   * The limit on queued logins. When it is reached, the address with the most logins loses one. One
+   * address may use at most a quarter of it.
+   */
   waitingMax: number;
-  /** Makes a worker; throws where there can be none. */
+  /** Starts a worker; throws if that is not possible. */
   readonly hire?: () => Worker;
   readonly later?: (work: () => void, ms: number) => unknown;
 }
@@ -37,7 +40,7 @@ interface Waiting extends BcryptJob {
   readonly isWaiting: () => boolean;
 }
 
-/** Logins by their address. */
+/** Queued logins, by address. */
 type Round = FairQueue<string, Waiting>;
 
 interface BusyWorker {
@@ -45,35 +48,43 @@ interface BusyWorker {
   job: Waiting | null;
 }
 
-/** Who goes first, turn after turn: an attacker may be in any round, and keeps none of the others waiting for ever. */
+/**
+ * The order in which the queues are served. An attacker in any one of them cannot starve the
+ * others.
+ */
 const TURNS = ["known", "fresh", "known", "tried"] as const;
 const MAX_KNOWN = 4096;
 /** After a failure the main thread hashes for this long, before another worker is tried. */
 const WITHOUT_WORKERS = 60_000;
-/** Node accepts one connection in each round of its loop. Between two hashes in the main thread it rests while logins come. */
+/**
+ * The pause between two hashes on the main thread, in ms. Node accepts only one connection per
+ * event loop iteration, so new logins need this time to arrive.
+ */
 const REST = 10;
 
 export class BcryptPool {
-  /** Told once a failure why the main thread hashes. */
+  /** Called once per worker failure, with the reason why the main thread now hashes. */
   warn: (text: string) => void = () => {};
-  /** Told of each login that is refused since too many wait. */
+  /** Called for each login that is rejected because the queue is full. */
   full: () => void = () => {};
   readonly options: BcryptPoolOptions;
   readonly #workers: BusyWorker[] = [];
-  /** By address; the first one is next, of those that are new also the last. */
+  /** Logins from addresses that sent a correct password before, new addresses, and the rest. */
   readonly #rounds = {
     known: new FairQueue<string, Waiting>(),
     fresh: new FairQueue<string, Waiting>(),
     tried: new FairQueue<string, Waiting>(),
   };
-  /** Connected clients that wait for the same comparison, by what it is about. */
+  /**
+   * The callbacks of connected clients that share a recheck, by the digest of password and hash.
+   */
   readonly #again = new Map<string, ((ok: boolean) => void)[]>();
   readonly #againQueue: Waiting[] = [];
   #isAgainDue = false;
   readonly #known = new Set<string>();
   /** Addresses that have had their first turn. */
   readonly #tried = new Set<string>();
-  /** Right passwords with their hashes, in a form that tells nothing without the key. */
+  /** Keyed digests of passwords that matched their hash. They reveal nothing without the key. */
   readonly #right = new Set<string>();
   readonly #key = randomBytes(32);
   readonly #asked = sweeper(() => this.#sweep());
@@ -114,7 +125,7 @@ export class BcryptPool {
     this.#dispatch();
   }
 
-  /** The same for a client that is connected. */
+  /** Like `compare`, for a connected client that is checked again after a reload. */
   compareAgain(plain: string, hash: string, address: string, done: (ok: boolean) => void): void {
     const sealed = this.#sealed(plain, hash);
     if (this.#isClosed || this.#right.has(sealed)) {
@@ -196,7 +207,7 @@ export class BcryptPool {
     if (round === fresh) this.#isLatestFirst = !this.#isLatestFirst;
     const from = round === fresh && this.#isLatestFirst ? round.lastKey : round.firstKey;
     if (from === undefined) return null;
-    // After its turn, the address may belong to another round.
+    // After its turn, the address may belong to another queue.
     remember(this.#tried, from);
     const later = this.#roundOf(from);
     if (later === round) return round.shift() ?? null;
@@ -210,7 +221,7 @@ export class BcryptPool {
     for (;;) {
       const job = this.#next();
       if (job === null) return null;
-      // A fleet that comes back at once sends one password.
+      // A fleet that reconnects at once sends the same password, so check the cache again.
       const isRight = this.#right.has(this.#sealed(job.plain, job.hash));
       if (job.isWaiting() && !isRight) return job;
       queueMicrotask(() => job.done(isRight));
@@ -249,7 +260,7 @@ export class BcryptPool {
     worker.on("message", (answer: BcryptAnswer) => this.#finish(slot, answer.ok));
     worker.on("error", (error) => this.#fail(error));
     worker.on("exit", () => this.#lost(slot));
-    // After the listeners: adding one would hold the process again.
+    // This must follow the listeners, because adding one would keep the process alive again.
     worker.unref();
     return slot;
   }
@@ -260,7 +271,9 @@ export class BcryptPool {
     this.warn(`Passwords are hashed in the main thread, since a worker thread failed: ${why}`);
   }
 
-  /** Its job is done again here, so that what kills workers cannot go round. */
+  /**
+   * Handles a worker's exit. The main thread redoes its job, so one job cannot kill every worker.
+   */
   #lost(slot: BusyWorker): void {
     this.#workers.splice(this.#workers.indexOf(slot), 1);
     const { job } = slot;
@@ -286,7 +299,7 @@ export class BcryptPool {
     });
   }
 
-  /** For no longer than the last hash took. */
+  /** Pauses hashing while new logins keep arriving, for at most as long as the last hash took. */
   #rest(until: number): void {
     const seen = this.#lastId;
     const { later = setTimeout } = this.options;
@@ -313,7 +326,7 @@ export class BcryptPool {
   }
 }
 
-/** The round and the address with the most logins, if they are more than `least`. */
+/** The queue and address with the most logins, if it has more than `least`. */
 function longest(rounds: readonly Round[], least: number): [Round, string] | null {
   let found: [Round, string] | null = null;
   let size = least;

@@ -1,6 +1,6 @@
 /**
- * The worker thread that compares passwords with bcrypt hashes, so that a login never holds up the messages.
- * One message in (`BcryptJob`), one message out (`BcryptAnswer`).
+ * The worker thread that compares passwords with bcrypt hashes, so that logins never delay
+ * messages. It answers each `BcryptJob` with one `BcryptAnswer`.
  */
 import { parentPort } from "node:worker_threads";
 import { compareHash } from "./bcrypt-compare.ts";

@@ -1,6 +1,4 @@
-/**
- * The `Crypto` that authentication uses, on Node: Ed25519 of `node:crypto`, bcrypt in worker threads.
- */
+/** Implements `Crypto` on Node, with Ed25519 from `node:crypto` and bcrypt in worker threads. */
 import {
   createHash,
   createPrivateKey,
@@ -18,10 +16,10 @@ import { date, now } from "../clock.ts";
 import { BcryptPool } from "./bcrypt-pool.ts";
 import { queueMicrotask } from "../../transports/timers.ts";
 
-/** DER headers of an Ed25519 public key (SubjectPublicKeyInfo), as it is exported, and private key (PKCS #8). */
+/** The DER headers of an Ed25519 public key (SubjectPublicKeyInfo) and private key (PKCS #8). */
 const SPKI_HEADER = Buffer.from("302a300506032b6570032100", "hex");
 const PKCS8_HEADER = Buffer.from("302e020100300506032b657004220420", "hex");
-/** The same of an X25519 private key. */
+/** The DER header of an X25519 private key. */
 const CURVE_HEADER = Buffer.from("302e020100300506032b656e04220420", "hex");
 
 /** Ed25519, SHA-256 and bcrypt of this process; `close` ends the workers. */
@@ -37,7 +35,9 @@ export class NodeCrypto implements Crypto {
     }
   }
 
-  /** In a thread of libuv's pool; an attempt at a time for each connection that is not yet let in. */
+  /**
+   * Verifies in libuv's thread pool. Each unauthenticated connection has at most one check pending.
+   */
   verifyEd25519Later(
     publicKey: Uint8Array,
     signature: Uint8Array,
@@ -103,7 +103,7 @@ export class NodeCrypto implements Crypto {
   }
 }
 
-/** Keys seen lately: whoever logs in once mostly comes again. */
+/** A cache of recent public keys, because a user who logs in usually returns. */
 const publicKeys = new Map<string, KeyObject>();
 const MAX_PUBLIC_KEYS = 1024;
 
@@ -118,7 +118,7 @@ function publicKeyObject(key: Uint8Array): KeyObject {
   return made;
 }
 
-/** The few keys that this process signs with: reading one costs many times a signature. */
+/** A cache of this process's few signing keys. Parsing one costs much more than a signature. */
 const privateKeys = new Map<string, KeyObject>();
 const MAX_PRIVATE_KEYS = 16;
 

@@ -1,18 +1,23 @@
 /**
- * Ports that are written down now and listened on later, or again after a restart. Port 0 does not do for that: it gives
- * one of those that the system hands out, and the next outgoing connection of any program may take it.
+ * Finds free ports to write into a configuration for later use. Port 0 is unsuitable: it gives an
+ * ephemeral port, which any program's next outgoing connection may take.
  */
 import { randomInt } from "node:crypto";
 import { createServer, type Server } from "node:net";
 import { bind } from "../../transports/node/tcp/listen.ts";
 
-/** Above the ports that browsers refuse; below those that Kubernetes (30000), Linux (32768) and others (49152) hand out. */
+/**
+ * Above the ports that browsers block, and below the ranges of Kubernetes (30000), Linux (32768)
+ * and other systems (49152).
+ */
 const FIRST = 11_000;
 const END = 30_000;
-/** So many may be in use before the search ends. */
+/** The search gives up after this many ports that are in use. */
 const MAX_MISSES = 100;
 
-/** `count` different ports that nobody has now. Rejects with node's error if `host` cannot be listened on. */
+/**
+ * Returns `count` distinct free ports. Rejects with Node's error if `host` cannot be listened on.
+ */
 export async function freePorts(count: number, host = "127.0.0.1"): Promise<number[]> {
   const held = new Map<number, Server>();
   try {
@@ -32,7 +37,7 @@ export async function freePorts(count: number, host = "127.0.0.1"): Promise<numb
   }
 }
 
-/** Windows denies access to ports that it has set aside. */
+/** Windows reports reserved ports as `EACCES`. */
 function isTaken(error: unknown): boolean {
   const code = error instanceof Error && "code" in error ? error.code : "";
   return code === "EADDRINUSE" || code === "EACCES";

@@ -1,9 +1,9 @@
-/** gzip in small steps: blocks that are compressed one by one make one stream, which any reader takes. */
+/** Compresses to gzip as a task, one block per step. The blocks form a single standard stream. */
 import { constants, deflateRawSync } from "node:zlib";
 import type { Task } from "../../core/index.ts";
 
 const BLOCK = 32 * 1024;
-/** Deflate, no name, no time, an unknown system. */
+/** The gzip header: deflate, no file name, no time, unknown operating system. */
 const HEAD = Uint8Array.from([0x1f, 0x8b, 8, 0, 0, 0, 0, 0, 0, 255]);
 const TAIL_BYTES = 8;
 const POLYNOMIAL = 0xedb88320;

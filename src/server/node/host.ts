@@ -1,6 +1,6 @@
 /**
- * What configurations ask of their surroundings, on Node: files, the environment, hashes, certificates. Paths
- * are relative to the working directory, as everywhere on Node.
+ * Implements `ConfigHost` on Node: files, environment variables, hashes and certificates. Relative
+ * paths start at the working directory.
  */
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
@@ -31,7 +31,7 @@ const HOST: ConfigHost = {
     try {
       const bytes = readFileSync(path);
       const text = bytes.toString("utf8");
-      // This character may stand there itself.
+      // U+FFFD may mean invalid UTF-8 or be in the file itself, so decode the bytes exactly.
       return text.includes("\uFFFD") ? textOfBytes(bytes) : text;
     } catch (error) {
       const operation = error instanceof Error && "syscall" in error ? error.syscall : "open";
@@ -50,17 +50,17 @@ const HOST: ConfigHost = {
   checkAccountJwt: (jwt) => decodeAs(CRYPTO, jwt, readAccount).ok,
 };
 
-/** One serves all: it has no state. */
+/** Returns a shared instance, because the host has no state. */
 export function nodeHost(): ConfigHost {
   return HOST;
 }
 
-/** What an operator's token says. */
+/** Decodes and verifies an operator JWT. */
 export function decodeOperator(jwt: string): Decoded<OperatorClaims> {
   return decodeAs(CRYPTO, jwt, readOperator);
 }
 
-/** Loads the files as a listener, or a remote without a certificate of its own, would. */
+/** Returns the errors from loading the TLS files, as a client if no certificate is configured. */
 function tlsFaults(tls: TlsOptions, isSound: boolean): readonly string[] {
   const unreadable = unreadableFiles(tls);
   if (unreadable.length > 0 || !isSound) return unreadable;

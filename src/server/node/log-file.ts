@@ -1,7 +1,7 @@
 /**
- * A log file: lines are appended; above a size the file is put aside under a name with its time and a new one
- * begun, and of the files put aside only so many are kept. Another program may move the file away and ask for
- * it to be opened again.
+ * A log file with rotation. Above a size limit the file is renamed with a timestamp and a new one
+ * is started; only the newest backups are kept. It can also be reopened after another program moved
+ * it.
  */
 import { closeSync, fstatSync, openSync, readdirSync, renameSync, unlinkSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
@@ -11,11 +11,11 @@ import { STDERR, writeFully } from "./standard-error.ts";
 import { fileErrorText, osErrorText } from "./os-error.ts";
 
 export interface LogFileSettings {
-  /** Bytes above which a new file is begun; 0: never. */
+  /** The size in bytes above which the file is rotated; 0 disables rotation. */
   readonly sizeLimit: number;
   /** How many files are kept, the current one included; 0: all. */
   readonly maxFiles: number;
-  /** For the lines that this file writes about itself. */
+  /** The format of the log lines about rotation. */
   readonly format: LineFormat;
 }
 
@@ -76,11 +76,14 @@ export class LogFile implements LineWriter {
       writeFully(this.#fd, line);
       this.#size += Buffer.byteLength(line);
     } catch {
-      // A full disk: the line is lost, the server is not.
+      // If the disk is full, drop the line and keep serving.
     }
   }
 
-  /** About the file itself; ends as nats-server's such lines do, and never begins another file. */
+  /**
+   * Logs a line about rotation. It ends with CRLF, as in nats-server, and never triggers a
+   * rotation.
+   */
   #say(level: LogLevel, text: string): void {
     this.#append(`${linePrefix(level, this.#settings.format)}${text}\r\n`);
   }
@@ -136,7 +139,7 @@ export class LogFile implements LineWriter {
     }
   }
 
-  /** Names of the files put aside, the oldest first. */
+  /** The names of the backup files, oldest first. */
   #backups(): readonly string[] {
     const start = `${basename(this.path)}.`;
     try {
@@ -153,7 +156,7 @@ const STAMP = /^\d{4}(?:\.\d{2}){5}\.\d{9}$/;
 
 let lastStamp = "";
 
-/** `yyyy.mm.dd.hh.mm.ss.nanos`; never the same twice. */
+/** A unique timestamp in the form `yyyy.mm.dd.hh.mm.ss.nanos`. */
 function backupStamp(utc: boolean): string {
   const now = new Date();
   const at = utc ? now : new Date(now.getTime() - now.getTimezoneOffset() * 60_000);

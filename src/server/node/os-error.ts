@@ -1,8 +1,10 @@
-/** What went wrong with a file, in the words that nats-server prints: Go's, without Node's codes and quotes. */
+/**
+ * Formats system errors as nats-server prints them: in Go's words, without Node's codes and quotes.
+ */
 import { messageOf } from "../../core/index.ts";
 import { joinHostPort } from "../../transports/address.ts";
 
-/** Where libuv's text differs from the system's. */
+/** The errors for which libuv's text differs from the system's. */
 const TEXTS: Readonly<Record<string, string>> = {
   EISDIR: "is a directory",
   EADDRINUSE: "address already in use",
@@ -26,12 +28,12 @@ export function osErrorText(error: unknown): string {
   return TEXTS[code] ?? said ?? error.message;
 }
 
-/** The reason with what was tried: `open x: no such file or directory`. */
+/** The reason with its operation: `open x: no such file or directory`. */
 export function fileErrorText(operation: string, path: string, error: unknown): string {
   return `${operation} ${path}: ${osErrorText(error)}`;
 }
 
-/** Why nothing listens there. Newer versions of node bind first, and call that `bind`. */
+/** The text for a failed listen. Newer versions of Node report the system call as `bind`. */
 export function listenErrorText(host: string, port: number, error: unknown): string {
   if (port > 65_535) return `listen tcp: address ${port}: invalid port`;
   const { syscall } = error as NodeJS.ErrnoException;

@@ -1,4 +1,4 @@
-/** What monitoring shows of this process. */
+/** Measures the memory and CPU use of this process for monitoring. */
 import { availableParallelism } from "node:os";
 import type { ProcessFacts } from "../../monitoring/index.ts";
 import { performanceNow } from "../../transports/timers.ts";
@@ -6,7 +6,7 @@ import { querySystem } from "./system-query.ts";
 
 const FRESH_MS = 100;
 
-/** Memory and processor time of this process; `cpuPercent` is since the last call. */
+/** `cpuPercent` covers the time since the previous sample, which is at least one second. */
 export class ProcessMeter {
   #cpu = querySystem(() => process.cpuUsage(), { user: 0, system: 0 });
   #at = performanceNow();
@@ -18,7 +18,7 @@ export class ProcessMeter {
     this.#commandLine = commandLine;
   }
 
-  /** Asking the system costs more than an answer of a service: many answers share one look. */
+  /** Caches the measurement briefly, because it costs more than the rest of a response. */
   read(): ProcessFacts {
     const at = performanceNow();
     if (this.#last === null || at - this.#last.at >= FRESH_MS) {

@@ -1,4 +1,4 @@
-/** The directory of a FULL or CACHE resolver: one `<account>.jwt` per account, readable by its owner only. */
+/** The directory of a FULL or CACHE resolver: one `<account>.jwt` per account, with mode 0600. */
 import {
   existsSync,
   mkdirSync,
@@ -19,12 +19,12 @@ const DELETED = ".deleted";
 const PARTIAL = ".part";
 
 export class JwtDirectory implements JwtFiles {
-  /** Absolute, for logs. */
+  /** The absolute path, for logs. */
   readonly path: string;
-  /** Another directory of the same layout, which somebody else keeps: what it holds is not written here again. */
+  /** A read-only directory of the same layout. JWTs that it already holds are not written here. */
   readonly #shared: string | null;
 
-  /** Makes the directories where they are missing. */
+  /** Creates the directories if they are missing. */
   constructor(path: string, shared: string | null = null) {
     this.path = resolve(path);
     for (const each of [this.path, ...(shared === null ? [] : [shared])]) {
@@ -45,7 +45,7 @@ export class JwtDirectory implements JwtFiles {
     return textOf(this.#file(account)) ?? this.#sharedText(account);
   }
 
-  /** Readers find the old text or the new one, never a part of it. */
+  /** Writes atomically: readers see either the old JWT or the new one. */
   write(account: string, jwt: string): void {
     if (this.#sharedText(account) === jwt) {
       this.remove(account);
@@ -56,7 +56,7 @@ export class JwtDirectory implements JwtFiles {
     renameSync(file + PARTIAL, file);
   }
 
-  /** What another directory holds stays there. */
+  /** Never removes a file from the shared directory. */
   remove(account: string): void {
     const file = this.#file(account);
     if (existsSync(file)) rmSync(file, { force: true });
@@ -82,7 +82,10 @@ function accountsIn(directory: string): readonly string[] {
     .map((name) => name.slice(0, -SUFFIX.length));
 }
 
-/** Null without the file, which is asked first: an exception costs more than all the rest. */
+/**
+ * Returns null if the file is missing. It checks first, because an exception costs more than the
+ * read.
+ */
 function textOf(file: string): string | null {
   if (!existsSync(file)) return null;
   try {
@@ -94,8 +97,8 @@ function textOf(file: string): string | null {
 }
 
 /**
- * Makes a directory that its owner alone can read, and its parents; answers what went wrong, or null. (Node's
- * own recursion never returns below directories that refuse, as `/proc` does.)
+ * Creates a directory and its parents with mode 0700. Returns an error text, or null. Node's
+ * `recursive` option is not used because it never returns below a directory such as `/proc`.
  */
 export function makeDirectory(path: string): string | null {
   const existing = statSync(path, { throwIfNoEntry: false });

@@ -1,4 +1,4 @@
-/** `GET` of account tokens from an HTTP server, for the URL resolver. Reasons are in nats-server's words. */
+/** Fetches account JWTs over HTTP for the URL resolver. Error texts match nats-server's. */
 import { get as httpGet, type IncomingMessage } from "node:http";
 import { Agent, get as httpsGet } from "node:https";
 import type { ConnectionOptions } from "node:tls";
@@ -9,7 +9,7 @@ import { osErrorText } from "./os-error.ts";
 import { setImmediate } from "../../transports/timers.ts";
 import { Timer } from "../timer.ts";
 
-/** For the whole request, redirects included. */
+/** The timeout of the whole request, including redirects. */
 const TIMEOUT_MS = 1900;
 const IDLE_MS = 5000;
 const BODY_MAX = 1024 * 1024;
@@ -66,7 +66,7 @@ export function accountGet(tls: ClientTls): HttpGet {
   };
 }
 
-/** The global agent would reuse connections that were verified with other roots and certificates. */
+/** Uses its own agent: the global one would reuse connections verified with other TLS settings. */
 function agentOf(tls: ClientTls): Agent {
   return Object.assign(new Agent({ keepAlive: true, timeout: IDLE_MS }), {
     createConnection: (to: ConnectionOptions) => clientSocket(tls, to),
@@ -80,7 +80,7 @@ function collect(
 ): void {
   const { statusCode = 0, statusMessage = "" } = response;
   if (statusCode !== 200) {
-    // Its body may never end.
+    // Do not read the body, which may never end.
     response.destroy();
     finish({ reason: `${statusCode} ${statusMessage}` });
     return;

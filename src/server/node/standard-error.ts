@@ -1,8 +1,8 @@
-/** Lines written at once, so that a process that ends has lost none. */
+/** Writes log lines synchronously, so that none are lost when the process exits. */
 import { writeSync } from "node:fs";
 import type { LineWriter } from "../logger.ts";
 
-/** Writes all of a text to an open file; a pipe that is full is waited for. */
+/** Writes the whole text to a file descriptor, blocking while a pipe is full. */
 export function writeFully(fd: number, text: string): void {
   const bytes = Buffer.from(text);
   let done = 0;
@@ -17,13 +17,15 @@ export function writeFully(fd: number, text: string): void {
   }
 }
 
-/** Lines for standard error. A reader that went away is no reason to stop serving. */
+/**
+ * Writes lines to standard error. Errors are ignored, so a closed pipe does not stop the server.
+ */
 export const STDERR: LineWriter = {
   write(line) {
     try {
       writeFully(2, line);
     } catch {
-      // There is nowhere left to say so.
+      // There is nowhere left to report the error.
     }
   },
 };

@@ -1,7 +1,7 @@
 /**
- * The log of the system: the local one, or one reached by `udp://host:port`, `tcp://host:port` or
- * `unix:///path`. Lines carry a severity instead of the time and the tag that files have.
- * A receiver that is slower than the log loses lines.
+ * Logs to syslog: the local one, or one at `udp://host:port`, `tcp://host:port` or `unix:///path`.
+ * Lines carry a severity instead of the time and level tag of log files. Lines are dropped if the
+ * receiver is too slow.
  */
 import { statSync } from "node:fs";
 import { connect } from "node:net";
@@ -15,10 +15,10 @@ import { osErrorText } from "./os-error.ts";
 import { querySystem } from "./system-query.ts";
 import { Timer } from "../timer.ts";
 
-/** An open way to a system log. */
+/** An open connection to a system log. */
 export interface Syslog {
   readonly logger: Logger;
-  /** Resolves when what was logged is on its way, or after a second. */
+  /** Resolves when the pending lines are sent, or after one second. */
   close(): Promise<void>;
 }
 
@@ -30,7 +30,7 @@ export interface SyslogSettings extends LogLevels {
   readonly pid: number;
 }
 
-/** Opens it; rejects with an error whose message is fit to print. */
+/** Opens the system log. Rejects with an error whose message is fit to print. */
 export async function openSyslog(settings: SyslogSettings): Promise<Syslog> {
   const { remote, tag, pid } = settings;
   const channel = remote === null ? await openLocal(tag, pid) : await openRemote(remote, tag, pid);
@@ -88,7 +88,7 @@ const remoteHeader: Header = (priority, tag, pid) => {
 };
 
 async function openRemote(url: string, tag: string, pid: number): Promise<Destination> {
-  // As in nats-server, a user says nothing. It goes first, so that no error can show its password.
+  // As in nats-server, ignore the URL's user. Strip it first, so that no error shows a password.
   const [, written = "", rest = ""] =
     /^([a-z][a-z0-9+.-]*):\/\/(?:[^/].*@)?(.*)$/is.exec(url) ?? [];
   const scheme = written.toLowerCase();
@@ -125,7 +125,7 @@ async function openLocal(tag: string, pid: number): Promise<Destination> {
     try {
       return formatted(await openStream({ path }, `unix ${path}`), localHeader, tag, pid);
     } catch {
-      // A datagram socket, most likely.
+      // It is probably a datagram socket, which only the `logger` command can write to.
     }
     const command = openLoggerCommand(tag, pid);
     if (command !== null) {
@@ -145,7 +145,7 @@ async function openUdp(target: { readonly host: string; readonly port: number })
   const { address = "", family } = addresses.find((one) => one.family === 4) ?? addresses[0] ?? {};
   const { createSocket } = await import("node:dgram");
   const socket = createSocket(family === 6 ? "udp6" : "udp4");
-  // A log that nobody receives is no reason to stop serving.
+  // An unreachable log receiver must not stop the server.
   socket.on("error", () => {});
   let pending = 0;
   let done = (): void => {};
@@ -192,7 +192,7 @@ async function openStream(
       });
     });
   let stream = await open();
-  /** What is logged while the stream is opened again. */
+  /** Lines buffered while the stream reconnects. */
   let held: string | null = null;
   return {
     send(message) {

@@ -1,6 +1,6 @@
 /**
- * In-process clients of another thread: each has a port, over which the bytes of its connection go. The engine's thread
- * opens the ports that it is handed; the client's thread has a door that looks like the server itself.
+ * Connects an in-process client on another thread to the server, through one `MessagePort` per
+ * connection. The server's thread calls `openPort`, and the client's thread uses `portConnector`.
  */
 import type { MessagePort } from "node:worker_threads";
 import { memoryPair, type MemoryWire } from "../../transports/memory/index.ts";
@@ -8,14 +8,14 @@ import { queueMicrotask } from "../../transports/timers.ts";
 import type { InProcessConnector } from "../program/in-process.ts";
 import { NO_HANDLER } from "../../transports/wire.ts";
 
-/** Lets the client at the other end of the port in. */
+/** Accepts the client at the other end of the port. */
 export function openPort(server: InProcessConnector, port: MessagePort): void {
   const pair = memoryPair({ schedule: queueMicrotask, host: "in-process" }, NO_HANDLER, NO_HANDLER);
   joinPort(pair.a, port);
   server.openInProcess(pair.b);
 }
 
-/** The server of another thread, for one connection. */
+/** A stand-in for a server on another thread, good for one connection. */
 export function doorThrough(port: MessagePort, maxPending: number): InProcessConnector {
   return {
     openInProcess: (wire) => joinPort(wire, port),
@@ -23,10 +23,10 @@ export function doorThrough(port: MessagePort, maxPending: number): InProcessCon
   };
 }
 
-/** What comes out of the wire goes into the port, and the other way round; they end together. */
+/** Pipes the wire and the port into each other. Closing either one closes both. */
 function joinPort(wire: MemoryWire, port: MessagePort): void {
   wire.handler = {
-    // The wire's chunks are copies of their own, and the port copies them once more.
+    // The chunk can be posted as it is, because `postMessage` copies it.
     data: (chunk) => port.postMessage(chunk),
     drained: () => {},
     closed: () => port.close(),

@@ -8,16 +8,18 @@ import { querySystem } from "./system-query.ts";
 
 /** How long one connection's input may keep the others waiting. */
 const TURN_MS = 5;
-/** Once it did, others that send much get no more than this until everybody's input was looked at. */
+/**
+ * After one long turn, other connections get only this long until the next event loop iteration.
+ */
 const REST_MS = 0.2;
 
-/** Read at once: a nonce for each connection would be a system call each. */
+/** Random bytes are read in bulk, to avoid one system call for each connection's nonce. */
 const RANDOM_POOL_BYTES = 4096;
 const MAX_RANDOM = 64;
 const randomPool = new Uint8Array(RANDOM_POOL_BYTES);
 let randomUsed = RANDOM_POOL_BYTES;
 
-/** With the time that the machine slept; 0 where a sandbox does not tell. */
+/** The machine's uptime, including sleep; 0 if a sandbox blocks the query. */
 export function machineUptime(): Millis {
   return querySystem(uptime, 0) * 1000;
 }
@@ -29,18 +31,20 @@ export function nodeWorld(
   return {
     random: () => Math.random(),
     randomBytes: unpredictable,
-    // Not from Node's shared slab: a kept slice must not keep strangers' memory.
+    // Avoid Node's shared pool: a retained slice would keep unrelated buffers alive.
     allocate: (length) => Buffer.allocUnsafeSlow(length),
     date,
     isTurnOver: turns(now),
-    // Loading the module takes 5 ms, which a start is spared.
+    // Loaded lazily, because the module would add 5 ms to the start.
     heapLimit: () => process.getBuiltinModule("node:v8").getHeapStatistics().heap_size_limit,
     log,
     wantsDebug,
   };
 }
 
-/** Turns of input that came in one round of the event loop: one of them may be long. */
+/**
+ * Creates the check for whether an input turn has run out. One turn per loop iteration may be long.
+ */
 export function turns(
   clock: () => Millis,
   later: (work: () => void) => unknown = setImmediate,
@@ -55,7 +59,7 @@ export function turns(
   };
 }
 
-/** Every byte is given out once and then forgotten. */
+/** Returns secure random bytes, and erases them from the pool. */
 function unpredictable(length: number): Uint8Array {
   if (length > MAX_RANDOM) return new Uint8Array(randomBytes(length));
   if (randomUsed + length > RANDOM_POOL_BYTES) {

@@ -1,6 +1,7 @@
 /**
- * `startServer({ authenticate })`: the program decides who may connect, beside the configured users. It is asked when
- * these do not let somebody in. Keys are proven before it hears of them, so few questions at a time reach it.
+ * Implements `startServer({ authenticate })`, the program's hook for logins that match no
+ * configured user. Signatures are verified before the hook runs, and the number of concurrent calls
+ * is limited.
  */
 import { checkSignature, decodeAs, readUser, type Crypto } from "../../auth/index.ts";
 import { readPermissions, type PermissionsInput } from "../../config/index.ts";
@@ -20,69 +21,71 @@ import {
 } from "../../core/index.ts";
 import { Timer } from "../timer.ts";
 
-/** Who wants to connect. Members that were not sent are "". */
+/** A login attempt. Fields that the peer did not send are "". */
 export interface ConnectRequest {
   readonly kind: "client" | "leaf";
   readonly user: string;
   readonly pass: string;
   readonly token: string;
-  /** A user's token. Its bearer has proven to own its key; who issued it is yours to check. */
+  /**
+   * A user JWT. The peer has proven that it owns the JWT's key. You must check the issuer yourself.
+   */
   readonly jwt: string;
-  /** A public user key whose owner has proven to be one. */
+  /** A public user nkey. The peer has proven that it owns this key. */
   readonly nkey: string;
   /** The name that the client gave itself. */
   readonly name: string;
   /** The peer's IP address. */
   readonly address: string;
-  /** Of the upgrade request, in lower case; null where the connection is no WebSocket. */
+  /** The headers of the WebSocket upgrade request, with lower-case names; otherwise null. */
   readonly headers: HttpHeaders | null;
 }
 
 export type HttpHeaders = Readonly<Record<string, string | readonly string[] | undefined>>;
 
-/** Who somebody is, and what they may do. */
+/** The user that a connection logs in as, and its permissions. */
 export interface Identity {
-  /** `$G` by default. */
+  /** The user's account; `$G` by default. */
   readonly account?: string | undefined;
-  /** As monitoring and logs show the user. */
+  /** The user name for monitoring and logs. */
   readonly name?: string | undefined;
-  /** Everything by default. */
+  /** What the user may publish and subscribe to; everything by default. */
   readonly permissions?: PermissionsInput | null | undefined;
-  /** When the connection ends: a date, or milliseconds since the epoch. */
+  /** When the server closes the connection: a date, or milliseconds since the epoch. */
   readonly expires?: Date | number | undefined;
 }
 
 type Decision = Identity | boolean | null | undefined;
 
 /**
- * Returns who somebody is, or true for nobody in particular. Null, undefined or false refuses them, and so does an
- * error, which is logged.
+ * Decides a login. Return an identity, or true for an anonymous user. Return null, undefined or
+ * false to reject the login. A thrown error is logged and also rejects it.
  */
 export type Authenticate = (request: ConnectRequest) => Decision | Promise<Decision>;
 
 export interface AuthenticateHost {
   readonly crypto: Crypto;
   timeout(): Millis;
-  /** Whether there are users for leaf nodes alone. */
+  /** Whether the `leafnodes` block has its own authorization. */
   hasLeafUsers(): boolean;
-  /** What is wrong with an account that the program names, or null. */
+  /** Why the account of an identity cannot be used; null if it can. */
   accountFault(account: string): Promise<string | null>;
   log(text: string, link: LinkId): void;
 }
 
-/** Questions that the program works on at a time; others wait. */
+/** The limit on concurrent calls of the hook. Further logins are queued. */
 const AT_ONCE = 64;
 
-/** What a program says of the connections to its server, through reloads. */
+/** Runs the program's `authenticate` hook. Its state survives reloads. */
 export class ProgramUsers {
   check: Authenticate | null = null;
-  /** Links whose user the program has named already. */
+  /** Links whose user was already identified at the WebSocket upgrade. */
   readonly identities = new Map<LinkId, AcceptedUser>();
   readonly #headers = new Map<LinkId, HttpHeaders>();
-  /** The program may name the user of a WebSocket when it is opened. */
+  /** Whether `attach` has a hook that may identify users at the WebSocket upgrade. */
   knowsUpgrades = false;
   readonly #host: AuthenticateHost;
-  /** Questions that wait for their turn, by who asks: whoever has gone takes theirs along. */
+  /** Queued calls, keyed by link or socket so that a closed connection's call can be removed. */
   readonly #waiting = new Map<LinkId | object, () => void>();
   #asked = 0;
 
@@ -90,7 +93,7 @@ export class ProgramUsers {
     this.#host = host;
   }
 
-  /** `inner` decides about the configured users. */
+  /** Adds the hook to `inner`, which checks the configured users. */
   around(inner: Authenticator): Authenticator {
     return new ProgramAuthenticator(this, inner, this.#host);
   }
@@ -101,7 +104,7 @@ export class ProgramUsers {
     this.#headers.delete(link);
   }
 
-  /** Headers are kept for the question, where there will be one. */
+  /** Keeps the upgrade headers for the hook, if there is one. */
   upgraded(link: LinkId, headers: HttpHeaders): void {
     if (this.check !== null) this.#headers.set(link, headers);
   }
@@ -122,10 +125,10 @@ export class ProgramUsers {
     }
   }
 
-  /** Asks the program, a bounded number of questions at a time, and waits a bounded time for the answer. */
+  /** Calls a hook, with a limit on concurrent calls and with the authentication timeout. */
   async limited<T>(from: LinkId | object, ask: () => T | Promise<T>): Promise<T> {
     if (this.#asked < AT_ONCE) this.#asked++;
-    // Whoever is done hands over its place.
+    // A call that finishes passes its slot to the next one in the queue.
     else await new Promise<void>((resolve) => this.#waiting.set(from, resolve));
     let timer: Timer | undefined;
     const timeout = this.#host.timeout();
@@ -146,12 +149,12 @@ export class ProgramUsers {
     }
   }
 
-  /** A question that has not been asked yet never will be. */
+  /** Removes a connection's queued call. */
   withdraw(from: LinkId | object): void {
     this.#waiting.delete(from);
   }
 
-  /** The user that an identity stands for. Rejects with what is wrong with it. */
+  /** Converts an identity into a user. Rejects if the identity is invalid. */
   async accept(identity: Identity): Promise<AcceptedUser> {
     if (typeof identity !== "object") {
       throw new TypeError(`expected who it is, got a ${typeof identity}`);
@@ -176,7 +179,7 @@ export class ProgramUsers {
     return check({ kind, user, pass, token, jwt, nkey, name, address, headers });
   }
 
-  /** Whoever names a key, or a token that names one, must have signed the nonce with it. */
+  /** Whether a peer that sent an nkey or a JWT has signed the nonce with that key. */
   async #isProven({ credentials, nonce, link }: AuthRequest): Promise<boolean> {
     const { jwt, nkey, sig } = credentials;
     if (jwt === "" && nkey === "") return true;
@@ -236,7 +239,7 @@ class ProgramAuthenticator implements Authenticator {
       ask();
       return null;
     };
-    // Where no user is configured, the configuration lets everybody in.
+    // With no configured users, `inner` would accept everybody, so only the hook decides.
     const isClosed =
       kind === "client"
         ? this.#inner.required(connectionType)
@@ -252,7 +255,10 @@ class ProgramAuthenticator implements Authenticator {
     return verdict === null ? null : orAsk(verdict);
   }
 
-  /** Connections of this process may be the program's own, and of WebSockets its identity may be known. */
+  /**
+   * Whether the program may identify this type of connection: through its hook, as its own
+   * in-process client, or at a WebSocket upgrade.
+   */
   #decides(type: ConnectionType): boolean {
     return (
       this.#users.check !== null ||

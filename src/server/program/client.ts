@@ -1,10 +1,12 @@
 /**
- * HOT PATH (bench rows "in the program"). The program as a client of one account of its server, without a socket or a
- * client library: what it publishes is laid out as a client's bytes and read by the engine in large pieces, so that
- * routing, imports, traces and flow control are those of any client.
+ * The client behind `server.publish`, `subscribe` and `request`, for one account. It needs no
+ * socket or client library: it encodes protocol bytes and passes them to the engine in large
+ * chunks, so routing, imports, traces and flow control work as for any client. HOT PATH (bench rows
+ * "in the program").
  *
- * Output goes out in a microtask, and at once where much has gathered. Handlers run in microtasks, never inside the
- * engine; a program that publishes without a pause runs them from `publish` when much is waiting for them.
+ * Output is sent in a microtask, or at once when a chunk is full. Handlers run in microtasks, never
+ * inside the engine. If the program publishes without yielding, `publish` runs them when their
+ * backlog is large.
  */
 import type { HeadersInput } from "../../config/index.ts";
 import {
@@ -24,13 +26,13 @@ import { type Data, headerBlock, Message } from "./message.ts";
 import { type Frame, Reader } from "./reader.ts";
 import { Requests } from "./requests.ts";
 
-/** Output of so many bytes goes to the engine at once. */
+/** Output goes to the engine at once when this many bytes are buffered. */
 const CHUNK = 64 * 1024;
-/** Handlers run from `publish` when so many bytes wait for them. */
+/** `publish` runs the handlers when this many bytes are waiting for them. */
 const BEHIND = 1024 * 1024;
-/** After so many microtasks in a row the event loop gets its turn. */
+/** After this many microtasks in a row, yield to the event loop. */
 const TURNS = 256;
-/** What a control line holds besides its two names: blanks and numbers. */
+/** The bytes of a control line other than its two names: spaces and numbers. */
 const BESIDE_NAMES = 24;
 const EMPTY = new Uint8Array(0);
 
@@ -50,20 +52,20 @@ export interface ProgramSubscription extends Disposable {
 
 /** What a client needs of its server. */
 export interface ClientHost {
-  /** Joins the wire to a link of the account. */
+  /** Opens a link in the account for this wire. */
   open(wire: Wire): Link;
-  /** The engine is at work: nothing may be given to it now. */
+  /** Whether the engine is running a call, and so cannot take input now. */
   readonly isBusy: boolean;
   readonly isStopping: boolean;
   readonly maxPending: number;
   readonly maxControlLine: number;
-  /** A subject that nobody else knows, for answers. */
+  /** Returns a unique, unguessable subject for replies. */
   newInbox(): string;
 }
 
 interface Sub {
   readonly handler: MessageHandler;
-  /** Set where the subject has no wildcard: every message has this one. */
+  /** The subject, if it has no wildcard. It saves decoding the subject of each message. */
   readonly literal: string | null;
 }
 
@@ -83,10 +85,10 @@ export class ProgramClient implements Wire {
   });
   #incoming: Uint8Array[] = [];
   #incomingBytes = 0;
-  /** `flush()`es that wait for their PONG. */
+  /** The `flush()` calls that wait for their PONG. */
   #flushes: (() => void)[] = [];
   #lastSid = 0;
-  /** Known to be in order. */
+  /** The last subject that passed validation. */
   #lastSubject: string | null = null;
   #isPaused = true;
   #isClosed = false;
@@ -105,13 +107,13 @@ export class ProgramClient implements Wire {
     this.#soon();
   }
 
-  /** False when receivers are behind: `flush()` waits until they have caught up. */
+  /** Returns false under backpressure. `flush()` then waits until subscribers have caught up. */
   publish(subject: string, data: Data = EMPTY, options: PublishOptions = {}): boolean {
     const { reply = "", headers } = options;
     this.#check(subject, reply);
     const block = headers === undefined ? null : headerBlock(headers);
     const size = (typeof data === "string" ? sizeOf(data) : data.length) + (block?.length ?? 0);
-    // Of what is neither text nor bytes.
+    // The size is NaN if `data` is neither a string nor bytes.
     if (Number.isNaN(size)) {
       const text =
         "data: expected a string or a Uint8Array; JSON.stringify() makes text of objects";
@@ -143,7 +145,7 @@ export class ProgramClient implements Wire {
     const sid = ++this.#lastSid;
     this.#subs.set(sid, { handler, literal: /[*>]/.test(subject) ? null : subject });
     this.#out.line(`SUB ${subject}${queue === "" ? "" : ` ${queue}`} ${sid}`);
-    // At once where it can be: what is published next finds it, whoever publishes.
+    // Send at once if possible, so that the next message from any publisher finds the subscription.
     this.#send();
     const unsubscribe = (): void => {
       if (!this.#subs.delete(sid) || this.#isClosed) return;
@@ -153,7 +155,10 @@ export class ProgramClient implements Wire {
     return { subject, queue, unsubscribe, [Symbol.dispose]: unsubscribe };
   }
 
-  /** Resolves when the server has worked through everything before, and leaf links know of new subscriptions. */
+  /**
+   * Resolves when the server has processed all earlier output, and leaf links have the
+   * subscriptions.
+   */
   flush(): Promise<void> {
     this.#checkOpen();
     return new Promise((resolve) => {
@@ -163,7 +168,7 @@ export class ProgramClient implements Wire {
     });
   }
 
-  // What the engine does with a client's transport.
+  // The `Wire` interface, which the engine calls.
 
   get queued(): number {
     return this.#incomingBytes;
@@ -252,7 +257,10 @@ export class ProgramClient implements Wire {
     this.#checkLength(subject, reply);
   }
 
-  /** A line that is too long would end the link, and with it all subscriptions of the program. */
+  /**
+   * Rejects an overlong line, which would close the link and end all of the program's
+   * subscriptions.
+   */
   #checkLength(subject: string, other: string): void {
     const most = this.#host.maxControlLine - BESIDE_NAMES;
     if (3 * (subject.length + other.length) <= most) return;
@@ -275,7 +283,7 @@ export class ProgramClient implements Wire {
     this.#isScheduled = false;
     this.#send();
     this.#read();
-    // Handlers have published.
+    // Send what the handlers have published.
     this.#send();
   };
 
@@ -314,7 +322,7 @@ export class ProgramClient implements Wire {
     try {
       sub.handler(new Message(subject, reply, { bytes, start, dataStart, end }, this));
     } catch (error) {
-      // As an event listener's: the program hears of it, and the other messages arrive.
+      // As with an event listener, rethrow as an uncaught error and deliver the other messages.
       nextTick(() => {
         throw error;
       });
@@ -330,7 +338,7 @@ export class ProgramClient implements Wire {
   }
 }
 
-/** Programs without types may pass anything. */
+/** Takes `unknown`, because JavaScript callers may pass anything. */
 const isSubject = (subject: unknown): boolean =>
   typeof subject === "string" && isValidSubject(subject);
 

@@ -1,4 +1,4 @@
-/** The program's own clients, one for each account that it uses. */
+/** Holds the program's own clients, one for each account that it uses. */
 import { nuidOf, anyone } from "../../core/index.ts";
 import { hasAccount } from "../login/callout.ts";
 import type { FrondServer } from "../server.ts";
@@ -13,7 +13,7 @@ export class ProgramClients {
     this.#server = server;
   }
 
-  /** Made when it is first asked for. */
+  /** Returns the account's client, creating it on first use. */
   of(account = "$G"): ProgramClient {
     const server = this.#server;
     let client = this.#clients.get(account);

@@ -1,16 +1,16 @@
 /**
- * HOT PATH (bench rows "in the program"). What a program publishes, as the bytes a client would send, in one buffer
- * that is used again. A subject that repeats is copied from the line before.
+ * Encodes the program's messages as client protocol bytes into a reused buffer. HOT PATH (bench
+ * rows "in the program").
  */
 import type { Data } from "./message.ts";
 
 const FIRST_SIZE = 64 * 1024;
-/** `HPUB `, blanks, two lengths and two CRLF. */
+/** Space for `HPUB `, the separators, two lengths and two CRLFs. */
 const LINE_ROOM = 40;
 const PUB = [80, 85, 66, 32];
 const HPUB = [72, 80, 85, 66, 32];
 const text = new TextEncoder();
-/** Node's is many times faster than to encode. */
+/** Node's `Buffer.byteLength` is many times faster than encoding the string. */
 const byteLength = (value: string): number =>
   globalThis.Buffer === undefined ? text.encode(value).length : globalThis.Buffer.byteLength(value);
 
@@ -38,7 +38,7 @@ export class Encoder {
       this.#text(reply);
       this.bytes[this.length++] = 32;
     }
-    // The length of a text is known only when it is encoded, so it is written behind the place of its number.
+    // The size precedes the payload, so a string must be measured before it is encoded.
     const size = isText ? sizeOf(data) : data.length;
     if (headers !== null) {
       this.#number(headers.length);
@@ -52,7 +52,9 @@ export class Encoder {
     this.#end();
   }
 
-  /** What was written. It stays as it is until the next call: what comes in the meantime goes to another buffer. */
+  /**
+   * Returns the buffered bytes. They stay valid until the next call, because two buffers alternate.
+   */
   take(): Uint8Array {
     const { bytes, length } = this;
     this.bytes = this.#spare;
@@ -116,7 +118,7 @@ export class Encoder {
   }
 }
 
-/** Bytes of a text in UTF-8. */
+/** The UTF-8 length of a string. */
 export function sizeOf(value: string): number {
   if (value.length > 64) return byteLength(value);
   let size = value.length;

@@ -1,4 +1,4 @@
-/** Why a program's message could not go out, or a request got no answer. Codes are listed in docs/errors.md. */
+/** The errors of `publish`, `subscribe` and `request`. The codes are listed in docs/errors.md. */
 export type MessageErrorCode =
   | "BAD_SUBJECT"
   | "BAD_ARGUMENT"

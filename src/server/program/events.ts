@@ -1,4 +1,4 @@
-/** What happens in a server, told to a program that asks. Nothing is made while nobody does. */
+/** Implements `server.events()`. No event objects are created while there is no reader. */
 import {
   KIND_CLIENT,
   KIND_LEAF,
@@ -9,15 +9,15 @@ import {
 } from "../../core/index.ts";
 import { dateNow } from "../../transports/timers.ts";
 
-/** A client or a leaf link, as events name it. */
+/** The client or leaf link that an event is about. */
 export interface EventConnection {
   readonly kind: "client" | "leaf";
-  /** `cid` or `lid` of logs and monitoring. */
+  /** The `cid` or `lid` in logs and monitoring. */
   readonly id: number;
   readonly account: string;
-  /** As monitoring shows it; "" without one. */
+  /** The user name as monitoring shows it; "" if there is none. */
   readonly user: string;
-  /** The client's name, or that of the server behind the link. */
+  /** The name of the client, or of the server at the other end of the link. */
   readonly name: string;
   readonly address: string;
 }
@@ -38,29 +38,29 @@ export type ServerEvent = At &
     | { readonly type: "link.up"; readonly connection: EventConnection }
     | { readonly type: "link.down"; readonly connection: EventConnection; readonly reason: string }
     | {
-        /** Permissions stopped a message from the connection, one to it, or a subscription. */
+        /** Permissions blocked a publish, a delivery or a subscription. */
         readonly type: "denied";
         readonly connection: EventConnection;
         readonly operation: "publish" | "deliver" | "subscribe";
         readonly subject: string;
       }
-    /** The connection does not take in time what it is sent. */
+    /** The connection is a slow consumer. */
     | { readonly type: "slow"; readonly connection: EventConnection }
     | { readonly type: "reloaded" }
-    /** You read too slowly: so many events are missing here. */
+    /** `count` events were dropped here, because you read them too slowly. */
     | { readonly type: "missed"; readonly count: number }
   );
 
 /** An event without its time. */
 type News = ServerEvent extends infer E ? (E extends At ? Omit<E, "at"> : never) : never;
 
-/** Events that wait for one reader. */
+/** The limit on queued events for one reader. */
 const MAX_WAITING = 4096;
 
 export class Events {
   readonly #readers = new Set<Reader>();
 
-  /** From now on; ends with the server. */
+  /** Yields all events from now until the server stops. */
   read(): AsyncIterableIterator<ServerEvent> {
     const reader = new Reader(() => this.#readers.delete(reader));
     this.#readers.add(reader);

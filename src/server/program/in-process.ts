@@ -23,7 +23,7 @@ import { queueMicrotask } from "../../transports/timers.ts";
 import { MessageError } from "./errors.ts";
 import { NO_HANDLER } from "../../transports/wire.ts";
 
-/** What a client needs of a server: the server itself, or what leads to it from another thread. */
+/** What a client needs of a server: the server itself, or a stand-in for one on another thread. */
 export interface InProcessConnector {
   openInProcess(wire: MemoryWire): unknown;
   readonly engine: { readonly options: { readonly maxPending: number } };
@@ -47,7 +47,7 @@ export async function connectInProcess(
   const handler = new ProtocolHandler(connection.options, connection);
   let transport: InProcessTransport | undefined;
   useTransport(handler, () => (transport = new InProcessTransport(server)));
-  // Over a socket the client would keep in memory whatever the program publishes.
+  // The client buffers without limit, so `publish` throws above `max_pending` instead.
   const publish = handler.publish.bind(handler);
   handler.publish = (subject, payload, publishOptions) => {
     if (transport !== undefined && transport.unsent > server.engine.options.maxPending) {
@@ -83,7 +83,7 @@ function useTransport(handler: ProtocolHandler, factory: () => Transport): void 
     try {
       return prepare();
     } catch {
-      // The program has set no factory yet, and has none afterwards.
+      // The program has set no factory. Set one for this call only.
       hook.pongs.splice(0, hook.pongs.length - length);
       setTransportFactory({ factory });
       try {
@@ -95,7 +95,10 @@ function useTransport(handler: ProtocolHandler, factory: () => Transport): void 
   };
 }
 
-/** What the client has not taken yet: beyond this the server keeps it, where `max_pending` bounds it and producers wait. */
+/**
+ * The limit on bytes that the client has not read. Further output stays in the server, where
+ * `max_pending` and backpressure apply.
+ */
 const MAX_UNREAD = 1024 * 1024;
 
 class InProcessTransport implements Transport, MemoryWireHandler {
@@ -121,7 +124,7 @@ class InProcessTransport implements Transport, MemoryWireHandler {
     return this.#ended;
   }
 
-  /** Bytes of the client that the server leaves, as receivers are behind. */
+  /** The client's bytes that the server is not reading because of backpressure. */
   get unsent(): number {
     return this.#wire?.isHeldBack === true ? this.#wire.queued : 0;
   }

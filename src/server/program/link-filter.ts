@@ -1,4 +1,4 @@
-/** A program's filter in the words of the core. */
+/** Adapts a program's link filter to the core's `CrossingFilter`. */
 import type { LinkFilter } from "../../config/index.ts";
 import { latin1ToUtf8, utf8ToLatin1, type CrossingFilter } from "../../core/index.ts";
 import { headerBlock, parseHeaders } from "./message.ts";

@@ -1,4 +1,4 @@
-/** The log of a server in a program: its lines go to a function of the program, which may fail. */
+/** Passes an embedded server's log lines to the program's `log` function, which may throw. */
 import type { Options } from "../../config/index.ts";
 import { errorOf, type LogLevel, messageOf } from "../../core/index.ts";
 import { entryText, type Logger } from "../logger.ts";
@@ -9,12 +9,12 @@ export class ProgramLog implements Logger {
   traceEnabled: boolean;
   /** What the program's function threw. It is not called again after that. */
   failure: Error | null = null;
-  /** Nobody looks at `failure` any more. */
+  /** Set once the server has started. From then on a failure is reported through `warn`. */
   isRunning = false;
   #sink: LogSink | null;
   readonly #warn: (text: string) => void;
 
-  /** `warn` is told of a function that throws later. */
+  /** `warn` is called if the log function throws after the start. */
   constructor(options: Options, sink: LogSink | null, warn: (text: string) => void) {
     this.#warn = warn;
     this.debugEnabled = options.debug;
@@ -22,7 +22,7 @@ export class ProgramLog implements Logger {
     this.#sink = sink;
   }
 
-  /** After a reload; without a new function the old one stays. */
+  /** Applies a reload. A null `sink` keeps the current function. */
   use(options: Options, sink: LogSink | null): void {
     this.debugEnabled = options.debug;
     this.traceEnabled = options.trace;

@@ -1,17 +1,17 @@
-/** Messages as a program sees them: read in place, decoded when asked. */
+/** The messages that a program receives. Their data and headers are decoded on demand. */
 import type { Headers, HeadersInput } from "../../config/index.ts";
 import { latin1, parseJson, utf8Bytes } from "../../core/index.ts";
 import { MessageError } from "./errors.ts";
 
-/** What a message carries: text is sent as UTF-8. */
+/** A message payload. A string is sent as UTF-8. */
 export type Data = string | Uint8Array;
 
-/** Sends answers: what a message came to. */
+/** The client that received a message, through which replies are published. */
 export interface Answerer {
   publish(subject: string, data?: Data, options?: { readonly headers?: HeadersInput }): unknown;
 }
 
-/** Where a message stands in the bytes that it came in: its header block, if any, and its data. */
+/** The offsets of a message's header block and payload in the received bytes. */
 export interface MessageBytes {
   readonly bytes: Uint8Array;
   readonly start: number;
@@ -19,10 +19,10 @@ export interface MessageBytes {
   readonly end: number;
 }
 
-/** A message that a subscription or a request got. */
+/** A message received by a subscription, or the reply to a request. */
 export class Message {
   readonly subject: string;
-  /** Where an answer is expected; "" if nowhere. */
+  /** The reply subject; "" if there is none. */
   readonly reply: string;
   readonly #at: MessageBytes;
   readonly #answerer: Answerer;
@@ -45,19 +45,19 @@ export class Message {
     return parseHeaders(bytes.subarray(start, dataStart));
   }
 
-  /** The number behind `NATS/1.0`, such as 503 where nobody answers a request; 0 without one. */
+  /** The status code in the header block, such as 503 for no responders; 0 if there is none. */
   get status(): number {
     const { bytes, start, dataStart } = this.#at;
     if (dataStart === start) return 0;
     return Number(/^NATS\/1\.0 (\d{3})/.exec(latin1(bytes, start, start + 12))?.[1] ?? 0);
   }
 
-  /** The data as text. */
+  /** The payload decoded as UTF-8. */
   string(): string {
     return decoder.decode(this.data);
   }
 
-  /** The data as the value that its JSON stands for. */
+  /** The payload parsed as JSON. Throws a `SyntaxError` if it is not valid JSON. */
   // oxlint-disable-next-line typescript/no-unnecessary-type-parameters -- as in the official client
   json<T = unknown>(): T {
     const parsed = parseJson(this.string());
@@ -66,8 +66,9 @@ export class Message {
   }
 
   /**
-   * Answers a request. False: no answer was sent, as none is expected, the reply subject is not valid, the answer is larger than
-   * `maxPayload`, or receivers are too far behind. A requester can cause these, so they do not throw.
+   * Replies to a request. Returns false if nothing was sent: the reply subject is missing or
+   * invalid, the reply exceeds `maxPayload`, or too much output is pending. A requester can cause
+   * these cases, so they do not throw.
    */
   respond(data?: Data, options: { readonly headers?: HeadersInput } = {}): boolean {
     if (this.reply === "") return false;
@@ -87,7 +88,7 @@ const decoder = new TextDecoder();
 const isHeader = (name: string, value: string): boolean =>
   /^[!-9;-~]+$/.test(name) && !/[\r\n]/.test(value);
 
-/** `NATS/1.0`, a line for each header, an empty line. */
+/** Encodes a header block: `NATS/1.0`, one line per header, and an empty line. */
 export function headerBlock(headers: HeadersInput): Uint8Array {
   let text = "NATS/1.0\r\n";
   for (const [name, values] of Object.entries(headers)) {
@@ -101,7 +102,7 @@ export function headerBlock(headers: HeadersInput): Uint8Array {
   return utf8Bytes(`${text}\r\n`);
 }
 
-/** Lines that are no headers are passed over. */
+/** Parses a header block and skips invalid lines. */
 export function parseHeaders(block: Uint8Array): Headers {
   const headers = new Map<string, string[]>();
   for (const line of decoder.decode(block).split("\r\n").slice(1)) {

@@ -12,7 +12,7 @@ interface Protection {
   readonly paths: readonly Path[];
 }
 
-/** Members of a block that say who may connect. */
+/** The keys of a block that configure who may connect. */
 const CREDENTIALS = /^(?:users?|username|pass(?:word)?|token|nkey|auth_?callout)$/i;
 
 function hasCredentials(block: object | null | undefined): boolean {
@@ -90,7 +90,7 @@ export function omittedProtections(
   const isOmitted = (path: Path): boolean => {
     const source = before.origin.places.node(...path);
     if (source === null || isDeliberate(input, path)) return false;
-    // Whoever removes it from the configuration file means it, as with nats-server.
+    // Removing it from the configuration file counts as deliberate, as with nats-server.
     const [block = ""] = path;
     const isReplaced = block !== "cluster" && Reflect.get(input, block) !== undefined;
     return source.path !== null || input.configFile === undefined || isReplaced;

@@ -1,16 +1,17 @@
 /**
- * HOT PATH (bench rows "in the program"). Reads what a server sends to a client: MSG and HMSG are told with offsets
- * into the chunk, everything else as a line. A frame that is cut is put together with the next chunk.
+ * Parses the server's output for the program's own client. MSG and HMSG are reported as offsets
+ * into the chunk, and everything else as a line. A partial frame is joined with the next chunk. HOT
+ * PATH (bench rows "in the program").
  */
 import { latin1 } from "../../core/index.ts";
 
 export interface ReaderHandler {
-  /** `subject` and `reply` stand at `[from, to)` of `bytes`; `reply` is empty without one. */
+  /** `replyStart` and `replyEnd` are both 0 if the message has no reply subject. */
   message(frame: Frame): void;
   line(text: string): void;
 }
 
-/** One message; reused, so only for the length of the call. */
+/** The offsets of one message. The object is reused, so it is valid only during the call. */
 export class Frame {
   bytes: Uint8Array = new Uint8Array(0);
   sid = 0;
@@ -35,7 +36,7 @@ export class Reader {
     this.#handler = handler;
   }
 
-  /** `chunk` is the reader's from now on. */
+  /** Takes ownership of `chunk`. */
   read(chunk: Uint8Array): void {
     const bytes = this.#rest === null ? chunk : joined(this.#rest, chunk);
     this.#rest = null;
@@ -50,7 +51,7 @@ export class Reader {
     }
   }
 
-  /** The index after what begins at `at`; -1 if it has not come whole. */
+  /** Parses the frame at `at`. Returns the index after it, or -1 if it is incomplete. */
   #one(bytes: Uint8Array, at: number): number {
     const first = bytes[at];
     if (first === UPPER_M) return this.#message(bytes, at + 4, false);
@@ -72,7 +73,7 @@ export class Reader {
     let sid = 0;
     while (at < bytes.length && (c = bytes[at++] as number) !== 32) sid = sid * 10 + c - 48;
     frame.sid = sid;
-    // What follows is numbers, and before them perhaps a reply: the tokens before the last ones.
+    // The rest of the line is an optional reply subject, followed by one or two sizes.
     let replyStart = 0;
     let replyEnd = 0;
     let tokenStart = at;

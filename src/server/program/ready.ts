@@ -1,4 +1,4 @@
-/** What a program may wait for: leaf links that are up, and interest that came over one. */
+/** Implements the conditions of `server.ready`: leaf links, cluster members and remote interest. */
 import { utf8ToLatin1 } from "../../core/index.ts";
 import { membersFault } from "../../monitoring/index.ts";
 import { now } from "../clock.ts";
@@ -8,7 +8,7 @@ import { Timer } from "../timer.ts";
 
 const POLL_INTERVAL = 10;
 
-/** Resolves when every remote that is not disabled is up; rejects after `timeout` ms, naming the others. */
+/** Resolves when every enabled remote is up. After `timeout` ms it rejects and names the others. */
 export function linksReady(server: FrondServer, timeout: number): Promise<void> {
   return until(server, timeout, "LINKS_DOWN", () => {
     const down = server.remotes.all.filter(
@@ -29,7 +29,7 @@ export function membersReady(server: FrondServer, wanted: number, timeout: numbe
   );
 }
 
-/** Resolves when somebody behind a leaf link or at another member of the cluster subscribes to what `subject` matches. */
+/** Resolves when `subject` has a subscriber behind a leaf link or on another cluster member. */
 export function interestReady(
   server: FrondServer,
   { account, subject }: { readonly account: string; readonly subject: string },
@@ -43,7 +43,7 @@ export function interestReady(
   });
 }
 
-/** `fault` says what is missing, or null when there is nothing to wait for any more. */
+/** Polls `fault`, which returns what is still missing, until it returns null. */
 async function until(
   server: FrondServer,
   timeout: number,

@@ -1,4 +1,4 @@
-/** `reload` and `update` of a server inside a program. Calls take effect in the order they are made. */
+/** Implements `server.reload` and `server.update`. Calls take effect in the order they are made. */
 import { diffOptions, keepPorts, type LoadedOptions } from "../../config/index.ts";
 import type { FrondServer } from "../server.ts";
 import { StartError } from "../start-error.ts";

@@ -1,4 +1,4 @@
-/** Requests of a program that wait for their answers: one subscription for all of them. */
+/** Tracks a program's pending requests. One wildcard subscription receives all their replies. */
 import { Timer } from "../timer.ts";
 import type { ProgramClient, PublishOptions } from "./client.ts";
 import { MessageError } from "./errors.ts";

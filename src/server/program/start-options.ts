@@ -1,4 +1,6 @@
-/** What a program gives `startServer` and `reload`, and how it becomes the options of a server. */
+/**
+ * Validates the input of `startServer`, `reload` and `update`, and converts it into server options.
+ */
 import {
   applyChanges,
   applyOverrides,
@@ -19,16 +21,16 @@ import { StartError } from "../start-error.ts";
 export type LogSink = (level: LogLevel, text: string) => void;
 
 export interface StartOptions extends Omit<OptionsInput, "port"> {
-  /** The port for clients; any free one when absent, none when `null`. */
+  /** The client port. By default a free port is chosen; `null` opens none. */
   readonly port?: number | null | undefined;
   /** Read this configuration file first; the other options override it. */
   readonly configFile?: string | undefined;
   /**
-   * Decides who may connect, as a client or as a leaf node, when no configured user matches. Returns who it is; nothing,
-   * or an error, refuses the connection.
+   * Decides logins of clients and leaf nodes that match no configured user. Return an identity to
+   * accept the connection. Returning nothing, or throwing, rejects it.
    */
   readonly authenticate?: Authenticate | undefined;
-  /** Gets the log's lines. Without it there is no log. */
+  /** Receives the log lines. Without it nothing is logged. */
   readonly log?: LogSink | undefined;
 }
 
@@ -46,13 +48,13 @@ export interface CheckedStart {
   readonly loaded: LoadedOptions;
   readonly log: LogSink | null;
   readonly authenticate: Authenticate | null;
-  /** False: no port for clients. */
+  /** False if no client port is to be opened. */
   readonly takesClients: boolean;
 }
 
-/** Checks everything that can be known before a port is opened. Throws a `ConfigError` or a `StartError`. */
+/** Runs all checks that need no open port. Throws a `ConfigError` or a `StartError`. */
 export function checkStart(input: StartOptions, host: ConfigHost): CheckedStart {
-  // The table of options has the words for what is no object at all.
+  // Let the option parser throw its own error for a value that is not an object.
   if (typeof input !== "object" || input === null || Array.isArray(input)) {
     optionsFromObject(input as OptionsInput);
   }
@@ -94,7 +96,7 @@ export function checkUpdate(
   const { options, ...about } = current.origin.file === null ? locally(changed) : changed;
   const faults = validateOptions(options);
   if (faults.length > 0) throw new StartError("BAD_OPTIONS", faults.join("\n"));
-  // A reload leaves the remotes alone if it gets the very list that is in use.
+  // Keep the same array if the remotes are unchanged, so that the reload leaves them alone.
   const tree = changed.origin.places.node("leafnodes", "remotes");
   const isKept = tree === current.origin.places.node("leafnodes", "remotes");
   const { remotes } = (isKept ? current.options : options).leafnodes;
@@ -114,7 +116,7 @@ function expectType(path: string, value: unknown, type: "string" | "function"): 
 
 const LOOPBACK = "127.0.0.1";
 
-/** A server inside a program is nobody else's business: it listens on this machine alone unless told otherwise. */
+/** Applies the defaults of an embedded server: the loopback address and a free client port. */
 function locally(loaded: LoadedOptions): LoadedOptions {
   const { explicit } = loaded.origin;
   const { port, leafnodes, websocket, cluster } = loaded.options;

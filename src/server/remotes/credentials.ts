@@ -7,7 +7,7 @@ import type { LeafRemoteOptions, ServerUrl } from "../../config/index.ts";
 import { type Credentials, messageOf } from "../../core/index.ts";
 import type { Platform } from "../platform.ts";
 
-/** Throws with the text for the log. */
+/** The credentials for one CONNECT. Throws an error whose message is fit for the log. */
 export function remoteCredentials(
   remote: LeafRemoteOptions,
   url: ServerUrl,

@@ -24,7 +24,7 @@ export interface HandshakeHost {
   transportFailed(link: Link, reason: ClosedState): void;
 }
 
-/** The remote whose connection it is. */
+/** The parts of a remote that its handshakes use. */
 interface HandshakeRemote {
   readonly options: LeafRemoteOptions;
   readonly dialler: {

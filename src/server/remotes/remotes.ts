@@ -1,6 +1,6 @@
 /**
- * `server.remotes`: every leaf link this server wants, up or down, with its history; and changes to one of them
- * that leave the others alone. What a program adds, a reload of the configuration leaves in place.
+ * Implements `server.remotes`: the state and history of each outgoing leaf link, and changes to one
+ * link that leave the others alone. A reload keeps the remotes that a program added.
  */
 import {
   type ConfigHost,
@@ -16,14 +16,14 @@ import type { LeafRemotes } from "./leaf-remotes.ts";
 import type { Remote, RemoteHost } from "./remote.ts";
 import { StartError } from "../start-error.ts";
 
-/** Who we are at the hub: a credentials file, an nkey seed (`SU…`), a user, or a token. */
+/** The credentials for the hub: a credentials file, an nkey seed (`SU…`), a user, or a token. */
 export type RemoteCredentials =
   | { readonly credentials: string }
   | { readonly nkey: string }
   | { readonly user: string; readonly password: string }
   | { readonly token: string };
 
-/** A remote at one moment. Numbers of a link are null while there is none. */
+/** The state of a remote at one moment. `link` is null while it is not connected. */
 export interface RemoteSnapshot {
   readonly id: number;
   readonly account: string;
@@ -35,7 +35,7 @@ export interface RemoteSnapshot {
   readonly url: string;
   readonly urls: readonly string[];
   readonly credentials: CredentialsKind;
-  /** Why the last attempt failed or the last link ended, "" for never. */
+  /** Why the last attempt failed or the last link closed; "" if neither has happened. */
   readonly lastError: string;
   readonly lastErrorAt: Millis | null;
   /** Failed attempts since the link was last up. */
@@ -93,7 +93,10 @@ export class Remotes implements Iterable<RemoteSnapshot> {
     return remote === undefined ? null : snapshot(remote);
   }
 
-  /** Joins another server. Throws a `ConfigError`, or a `StartError` for what cannot be here. */
+  /**
+   * Adds a remote and starts dialling it. Throws a `ConfigError` for invalid options, or a
+   * `StartError` if they conflict with the server's.
+   */
   add(input: RemoteOptionsInput): RemoteSnapshot {
     const server = this.#server;
     const loaded = optionsFromObject(
@@ -110,19 +113,19 @@ export class Remotes implements Iterable<RemoteSnapshot> {
     return snapshot(server.remotes.addByProgram(options));
   }
 
-  /** Ends a link for good. One of the configuration is back after the next reload that still names it. */
+  /** Closes a remote's link and removes it. A reload restores a remote that is still configured. */
   remove(id: number): void {
     this.#server.remotes.remove(this.#find(id));
   }
 
-  /** Uses other credentials from now on: the link is closed and dialled anew at once, no other is touched. */
+  /** Changes a remote's credentials and reconnects it at once. Other remotes are not affected. */
   rotate(id: number, credentials: RemoteCredentials): void {
     const remote = this.#find(id);
     remote.rotate(checkedRotation(remote.options, credentials, this.#server.platform.files.config));
     remote.redial();
   }
 
-  /** Ends the link and its attempts until `enable`. */
+  /** Closes a remote's link and stops dialling until `enable` is called. */
   disable(id: number): void {
     const remote = this.#find(id);
     if (remote.state === "disabled") return;
@@ -144,7 +147,9 @@ export class Remotes implements Iterable<RemoteSnapshot> {
   }
 }
 
-/** The change to a remote's options; tried once, so that bad credentials change nothing. */
+/**
+ * Builds the change to a remote's options, validating first so that bad credentials change nothing.
+ */
 function checkedRotation(
   options: LeafRemoteOptions,
   given: RemoteCredentials,
@@ -158,7 +163,7 @@ function checkedRotation(
   });
   const { credentials, nkey } = change(options);
   const urls = options.urls.map(({ scheme, host, port }) => addressOf(scheme, host, port));
-  // The tables of options judge seeds and file names.
+  // The option parser validates the seed and the file name.
   optionsFromObject({ leafnodes: { remotes: [{ urls, credentials, nkey }] } }, configHost);
   return change;
 }

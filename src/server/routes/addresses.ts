@@ -1,4 +1,7 @@
-/** Where clients and leaf nodes may go instead: the addresses of this server, and of those that are in its cluster now. */
+/**
+ * Tracks the addresses that are advertised to clients and leaf nodes: this server's own and those
+ * of the current cluster members.
+ */
 import type { EngineOptions, MemberInfo } from "../../core/index.ts";
 import { isWildcard, joinHostPort } from "../../transports/address.ts";
 import { parseAdvertise } from "../listen/advertise.ts";
@@ -15,7 +18,7 @@ export class Addresses {
     this.#host = host;
   }
 
-  /** This server's alone. */
+  /** This server's own addresses. */
   get own(): Urls {
     const { options, listeners, takesClients } = this.#host;
     const { clientAdvertise, host, port, websocket, leafnodes } = options;
@@ -44,7 +47,7 @@ export class Addresses {
     Object.assign(options, { connectUrls, websocket });
   }
 
-  /** What clients and leaf nodes are told. */
+  /** Adds the advertised addresses to the engine's options. */
   amend(options: EngineOptions): EngineOptions {
     const { clients, websockets, leaves } = this.#members.with(this.#offered);
     const isSilent = this.#host.options.cluster?.noAdvertise === true;
@@ -57,13 +60,13 @@ export class Addresses {
     };
   }
 
-  /** A member has come, or says something else of itself. */
+  /** Records the addresses of a new or changed member. */
   come(member: string, info: MemberInfo): void {
     this.#members.set(member, info);
     this.#tell();
   }
 
-  /** A member takes no more clients. */
+  /** Removes the client addresses of a member in lame duck mode. */
   retire(member: string): void {
     this.#members.retire(member);
     this.#tell();
@@ -74,7 +77,7 @@ export class Addresses {
     this.#tell();
   }
 
-  /** Only those hear of it for whom something is new. */
+  /** Sends a new INFO to clients, leaf nodes or both, if their list has changed. */
   #tell(): void {
     const { engine } = this.#host;
     const before = { ...engine.options };
@@ -91,7 +94,9 @@ export class Addresses {
 const same = (a: readonly string[] = [], b: readonly string[] = []): boolean =>
   a.length === b.length && a.every((one, i) => one === b[i]);
 
-/** How others reach a listener: as advertised, else by its host, which may stand for all addresses. */
+/**
+ * A listener's advertised address, or else its host. A wildcard expands to all reachable addresses.
+ */
 function ownUrls(advertise: string | null, host: string, port: number): string[] {
   if (advertise !== null && advertise !== "") {
     const parsed = parseAdvertise(advertise, port);
@@ -109,10 +114,10 @@ export interface Urls {
 
 const NO_URLS: Urls = { clients: [], websockets: [], leaves: [] };
 
-/** Which member told which addresses; one that two members told stays until both have gone. */
+/** The addresses of each member. One that two members advertise stays until both have left. */
 class MemberUrls {
   readonly #byMember = new Map<string, Urls>();
-  /** Some member told addresses once: from then on clients are told our own too. */
+  /** Whether any member ever advertised client addresses. Only then do clients get a list. */
   #wereTold = false;
 
   set(member: string, info: MemberInfo): void {
@@ -121,7 +126,7 @@ class MemberUrls {
     this.#wereTold ||= clients.length + websockets.length > 0;
   }
 
-  /** It takes no more clients; its leaf nodes may stay a little. */
+  /** Removes a member's client addresses and keeps its leaf addresses. */
   retire(member: string): void {
     const known = this.#byMember.get(member);
     if (known !== undefined) this.#byMember.set(member, { ...NO_URLS, leaves: known.leaves });
@@ -131,7 +136,7 @@ class MemberUrls {
     this.#byMember.delete(member);
   }
 
-  /** All that there are, `own` first. */
+  /** All addresses without duplicates, `own` first. */
   with(own: Urls): Urls {
     const all = [own, ...this.#byMember.values()];
     const union = (list: keyof Urls): string[] => [...new Set(all.flatMap((urls) => urls[list]))];

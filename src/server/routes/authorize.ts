@@ -1,9 +1,9 @@
-/** Who may join as a member: the one user of the cluster, or whom a certificate names. */
+/** Authenticates incoming routes by the cluster's user and password, or by their certificate. */
 import { type Crypto, checkPassword } from "../../auth/index.ts";
 import type { ClusterOptions, ServerUrl } from "../../config/index.ts";
 import type { RouteCredentials, RouteOptions } from "../../core/index.ts";
 
-/** Null where everybody is let in. */
+/** Returns null if routes need no authentication. */
 export function routeAuthorizer(
   cluster: ClusterOptions,
   crypto: Crypto,
@@ -34,7 +34,9 @@ export function routeAuthorizer(
   };
 }
 
-/** A wildcard stands for one label, the first. */
+/**
+ * Whether a certificate name matches a configured route. Only the first label may be a wildcard.
+ */
 function namesRoute(name: string, routes: readonly ServerUrl[]): boolean {
   const labels = name.toLowerCase().split(".");
   return routes.some(({ host }) => {

@@ -34,7 +34,7 @@ export class RouteDial {
   readonly target: RouteTarget;
   link: Link | null = null;
   readonly #routes: Routes;
-  /** Addresses of no interface that led back to this server, for example through NAT. */
+  /** Addresses that led back to this server although no interface has them, as with NAT. */
   readonly #ownAddresses = new Set<string>();
   /** The `host:port` of the current attempt. */
   #dialled = "";
@@ -73,7 +73,7 @@ export class RouteDial {
     return this.#loop.dialler.lastError;
   }
 
-  /** No other member is known behind the name, so this is no missing route. */
+  /** Whether the name resolves only to this server, in which case no route is missing. */
   get isSelf(): boolean {
     return this.lastError === RESOLVES_TO_SELF;
   }

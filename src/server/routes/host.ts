@@ -16,6 +16,6 @@ export interface RoutesHost {
   log(level: LogLevel, label: string, text: string): void;
   tlsFailed(kind: "route", link: Link | null, where: string, error: unknown): void;
   closeLink(link: Link, reason: ClosedState): void;
-  /** Work on the engine at this moment. */
+  /** Runs `work` inside an engine call at the current time. */
   drive(work: () => void): void;
 }

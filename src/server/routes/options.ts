@@ -1,4 +1,4 @@
-/** The `cluster` block as the engine wants it. */
+/** Converts the `cluster` block into the engine's route options. */
 import type { ClusterOptions, Options } from "../../config/index.ts";
 import type { RouteOptions } from "../../core/index.ts";
 import { joinHostPort } from "../../transports/address.ts";
@@ -9,9 +9,9 @@ import { TLS_TIMEOUT } from "../engine-options.ts";
 const AUTH_TIMEOUT = 2000;
 const MAX_PING_INTERVAL = 30_000;
 
-/** What a `cluster` block does not say. */
+/** The values that do not come from the `cluster` block. */
 export interface RouteFacts {
-  /** As bound. */
+  /** The port that the listener is bound to. */
   readonly port: number;
   readonly isNameDynamic: boolean;
   readonly urls: Urls;
@@ -53,7 +53,7 @@ export function routeOptions(
   };
 }
 
-/** The accounts with routes of their own; the system account is always one, where there are pools. */
+/** The accounts with dedicated routes. With pooling, the system account is always one of them. */
 export function pinnedAccounts(options: Options, cluster: ClusterOptions): readonly string[] {
   if (cluster.poolSize < 0) return [];
   const system = options.noSystemAccount ? null : (options.systemAccount ?? "$SYS");

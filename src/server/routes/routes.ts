@@ -1,6 +1,6 @@
 /**
- * The cluster as this server sees to it: which routes are dialled, and whom members are told of. Members and their routes
- * themselves are the engine's.
+ * Decides which routes to dial, and gossips new members to the rest of the cluster. The members and
+ * their open routes belong to the engine.
  */
 import type { ClusterOptions, Options, ServerUrl, TlsOptions } from "../../config/index.ts";
 import { parseServerUrl } from "../../config/index.ts";
@@ -31,7 +31,10 @@ import { pinnedAccounts, routeOptions } from "./options.ts";
 import { Addresses } from "./addresses.ts";
 import type { RoutesHost } from "./host.ts";
 
-/** A route that was up is dialled again after this, and a little more, so that two servers do not meet halfway. */
+/**
+ * The delay before a lost route is redialled. Jitter keeps both ends from dialling at the same
+ * time.
+ */
 const AGAIN_DELAY = 1000;
 const AGAIN_JITTER = 100;
 
@@ -41,10 +44,10 @@ export class Routes {
   readonly #host: RoutesHost;
   readonly #dials = new Set<RouteDial>();
   readonly #addresses: Addresses;
-  /** The name that is in use, where the configuration has none. */
+  /** The cluster name in use if none is configured. */
   #dynamicName: string | null = null;
   #isNameDynamic = true;
-  /** Nobody is dialled any more. */
+  /** No more routes are dialled. */
   #isStopped = false;
   /** All connections are about to close. */
   #isEnding = false;
@@ -61,7 +64,7 @@ export class Routes {
     return cluster === null || cluster.port === 0 ? null : cluster;
   }
 
-  /** For views. */
+  /** The pending dials, for monitoring. */
   get dials(): RouteDial[] {
     return [...this.#dials].filter((dial) => !dial.isSelf);
   }
@@ -73,7 +76,7 @@ export class Routes {
   readonly log = (level: LogLevel, label: string, text: string): void =>
     this.#host.log(level, label, text);
 
-  /** What the engine is to hear of, for its constructor. */
+  /** The route events to subscribe to. Pass this to the engine's constructor. */
   readonly observer: EngineObserver = {
     routeUp: (link, isFirst) => this.#up(link, isFirst),
     routeDown: (link, isLast) => this.#down(link, isLast),
@@ -90,7 +93,7 @@ export class Routes {
     },
   };
 
-  /** Adds what the cluster says to the options of the engine. */
+  /** Adds the cluster's settings to the engine's options. */
   amend(options: EngineOptions): EngineOptions {
     const cluster = this.options;
     if (cluster === null) return options;
@@ -107,7 +110,7 @@ export class Routes {
     return this.#addresses.amend({ ...options, clusterName, route });
   }
 
-  /** The listener is up: dials what is configured. */
+  /** Dials the configured routes. Call it once the listener is open. */
   start(): void {
     const cluster = this.options;
     if (cluster === null) return;
@@ -133,7 +136,7 @@ export class Routes {
     return this.#host.platform.connector({ tls, limits: () => this.#host.options.bounds });
   }
 
-  /** Accounts that are to have routes of their own: members are asked first, while the old configuration holds. */
+  /** Asks the members to confirm new dedicated accounts, before the reload takes effect. */
   async askToPin(next: Options): Promise<void> {
     const before = this.options;
     if (before === null || next.cluster === null) return;
@@ -148,7 +151,7 @@ export class Routes {
     this.log("warn", "", `Timed out waiting for ${what}`);
   }
 
-  /** Another configuration is in place. */
+  /** Updates the routes after a reload. */
   reloaded(before: ClusterOptions | null): void {
     const cluster = this.options;
     if (cluster === null || before === null) return;
@@ -157,7 +160,7 @@ export class Routes {
       list.some((one) => one.text === text);
     const isAt = (list: readonly ServerUrl[], { host, port }: ServerUrl): boolean =>
       list.some((one) => one.host === host && one.port === port);
-    // Another password in a URL is for the next connection.
+    // A URL that only changes its password keeps its route; the next connection uses the new one.
     for (const url of before.routes) if (!isAt(cluster.routes, url)) this.#remove(url);
     const { options } = this.#host;
     const accounts = pinnedAccounts(options, cluster);
@@ -208,7 +211,7 @@ export class Routes {
     for (const dial of this.#dials) dial.end();
   }
 
-  /** Members tell their clients to go elsewhere. */
+  /** Stops dialling, and tells the members to stop advertising this server to their clients. */
   lameDuck(): void {
     this.#isStopped = true;
     for (const dial of this.#dials) dial.end();
@@ -225,13 +228,13 @@ export class Routes {
     if (!this.#isStopped) this.#dials.add(new RouteDial(this, this.#host.platform, target, delay));
   }
 
-  // What a dial asks for.
+  // Methods that `RouteDial` calls.
 
   forget(dial: RouteDial): void {
     this.#dials.delete(dial);
   }
 
-  /** Whether a configured route still is one. */
+  /** Whether the current configuration still needs this route. */
   isWanted({ url, isExplicit, account }: RouteTarget): boolean {
     const cluster = this.options;
     if (cluster === null || this.#isStopped) return false;
@@ -251,7 +254,7 @@ export class Routes {
     return isReconnect ? reconnectErrorReports : connectErrorReports;
   }
 
-  /** Whom a certificate must name: an address has no name, so that of a configured route counts. */
+  /** The name to verify in the certificate. For an IP address it is that of a configured route. */
   tlsName({ host }: ServerUrl): string {
     if (!isAddress(host)) return host;
     return this.options?.routes.find((url) => !isAddress(url.host))?.host ?? host;
@@ -289,7 +292,7 @@ export class Routes {
     }
   }
 
-  // What becomes of routes.
+  // Route events.
 
   #dialOf(link: Link): RouteDial | undefined {
     return [...this.#dials].find((dial) => dial.link === link);
@@ -302,18 +305,18 @@ export class Routes {
     if (isFirst) this.#addresses.come(route.remoteId, route.info);
     const { pool = [] } = this.#engine.cluster.members.get(route.remoteId) ?? {};
     const isFirstOfPool = pool.filter((one) => one !== null).length === 1;
-    // The connection of an account may have come before those of the pool.
+    // A dedicated route may come up before the first route of the pool.
     if (route.isDedicated || isFirstOfPool) this.#spread(link, route.info);
   }
 
   #down({ route }: Link, isLast: boolean): void {
-    // This server is what goes: its clients and leaf nodes need the others' addresses now.
+    // If this server is stopping, its clients and leaf nodes must keep the other addresses.
     if (isLast && !this.#isEnding) this.#addresses.leave(route?.remoteId ?? "");
     // The member may have returned the account to the pool.
     if (!isLast && route?.isDedicated === true) this.#engine.protocols.route.oneSided.watch();
   }
 
-  /** A route has ended, whether it took part or not. */
+  /** Handles a closed route link, whether or not it had joined the cluster. */
   closed(link: Link): void {
     const { route } = link;
     if (route === null) return;
@@ -371,7 +374,9 @@ export class Routes {
 
   // Gossip.
 
-  /** A member speaks of another one: this server connects to it too, unless it has or will. */
+  /**
+   * Dials a server that a member gossiped about, unless a route to it exists or is being dialled.
+   */
   #told(link: Link, info: MemberInfo): void {
     const cluster = this.options;
     const { serverId, account } = info;
@@ -383,7 +388,7 @@ export class Routes {
     const { user = "", password = "" } = cluster.authorization ?? {};
     const credentials = info.authRequired ? { user, password } : { user: null, password: null };
     const accounts = [account];
-    // A member without pools tells of no account.
+    // A member without pooling does not gossip about dedicated accounts.
     if (
       account === "" &&
       this.#engine.cluster.members.get(link.route?.remoteId ?? "")?.isAlone === true
@@ -401,7 +406,7 @@ export class Routes {
     }
   }
 
-  /** Tells the other members of one that has come. */
+  /** Gossips a new member to the other members. */
   #spread(link: Link, info: MemberInfo): void {
     const { cluster, protocols } = this.#engine;
     const spec = link.route?.spec ?? null;
@@ -415,7 +420,7 @@ export class Routes {
     }
   }
 
-  /** One connection of each member hears of this server again. */
+  /** Sends this server's INFO again, over one route of each member. */
   #tellMembers(): void {
     const { cluster, protocols } = this.#engine;
     this.#host.drive(() => {
@@ -429,7 +434,7 @@ export class Routes {
 
 const same = (a: unknown, b: unknown): boolean => JSON.stringify(a) === JSON.stringify(b);
 
-/** How a member is told: it may pass on what it hears from a server that it was configured to know. */
+/** The gossip mode for a member. It may pass the news on only if a configured route is involved. */
 function modeFor({ route }: Link, newcomer: RouteSpec | null): GossipMode {
   const isDialled = newcomer !== null;
   if (isDialled ? newcomer.isExplicit : route?.redial?.isExplicit === true) return GOSSIP.override;

@@ -1,6 +1,7 @@
 /**
- * Messages of the server on the system account: who it is, the envelopes of answers, the encodings that a
- * request may ask for. What is said on it is in `system-services.ts` and `system-events.ts`.
+ * Publishes and subscribes for the server on the system account. It provides the server info, the
+ * response envelopes and the encodings that a request may ask for. `services.ts` and `events.ts`
+ * use it.
  */
 import type { Options } from "../../config/index.ts";
 import {
@@ -43,10 +44,10 @@ export interface SystemBusHost {
   gzipped(payload: Uint8Array): Task<Uint8Array>;
 }
 
-/** What a request is answered. */
+/** The response to a request. */
 export interface Answer {
   readonly body: Json | string;
-  /** As the request asks for it; errors are always plain. */
+  /** Whether to apply the encoding that the request asked for. Errors are never encoded. */
   readonly isEncoded: boolean;
 }
 
@@ -56,7 +57,7 @@ interface Payload {
 }
 
 const NOTHING = new Uint8Array(0);
-/** What a request holds besides its text while it waits. */
+/** The estimated memory of a queued request, excluding its text. */
 const QUESTION_BYTES = 1024;
 
 export class SystemBus {
@@ -82,7 +83,7 @@ export class SystemBus {
     return this.#host.monitorState();
   }
 
-  /** The `server` member of the next message. */
+  /** The `server` field for the next message. */
   info(state: MonitorState = this.state()): JsonObject {
     return serverInfo(state, ++this.#seq);
   }
@@ -94,7 +95,7 @@ export class SystemBus {
     this.#trace(() => `[SUB ${subject}  ${++this.#lastSid}]`);
   }
 
-  /** What other servers say: what this one says is not for its own ears. */
+  /** Subscribes to messages from other servers, and ignores this server's own. */
   hear(subject: string, handler: InternalHandler): void {
     const { account } = this;
     if (account === null) return;
@@ -104,12 +105,15 @@ export class SystemBus {
     this.#own.add(this.engine.subscribeInternal(account, utf8ToLatin1(subject), "", others));
   }
 
-  /** A request to the other servers, whose answers go to `reply`. */
+  /** Sends a request to the other servers, which respond to `reply`. */
   ask(subject: string, reply: string, make: () => Json): void {
     this.publish(subject, make, this.account, utf8ToLatin1(reply));
   }
 
-  /** `make` is asked only where somebody listens: with many connections some bodies are costly. */
+  /**
+   * Publishes a message. `make` is called only if there is a subscriber, since some bodies are
+   * costly.
+   */
   publish(
     subject: string,
     make: () => Json,
@@ -128,7 +132,7 @@ export class SystemBus {
     return false;
   }
 
-  /** What every advisory begins with. */
+  /** The fields that every advisory starts with. */
   head(state: MonitorState, type: string): JsonObject {
     const server = this.info(state);
     return {
@@ -140,8 +144,8 @@ export class SystemBus {
   }
 
   /**
-   * Answers a request, on the budget of the account that asks; null: with silence. All that it takes to find the answer is
-   * part of `make`; who asks the same again before that begins gets the same answer.
+   * Answers a request in time slices, charged to the requesting account. If `make` returns null, no
+   * response is sent. Equal requests that arrive before `make` starts share its result.
    */
   answer(request: InternalMessage, make: () => Task<Answer | null>): void {
     const { source, subject, header, payload } = request;
@@ -149,7 +153,7 @@ export class SystemBus {
     this.#ask(request, [source?.id ?? 0, subject, ...asked].join(" "), make);
   }
 
-  /** Answers a request with what is known; `isEncoded` false for errors, which are always plain. */
+  /** Answers a request with a ready body. Pass `isEncoded` false for errors. */
   reply(request: InternalMessage, body: Json | string, isEncoded = true): void {
     this.#ask(request, null, () => atOnce(() => ({ body, isEncoded })));
   }
@@ -170,7 +174,10 @@ export class SystemBus {
     this.#send(account, reply, null, this.#refusal());
   }
 
-  /** Made once for all that are refused in one call of the engine: a flood of requests costs little. */
+  /**
+   * The 503 response. It is cached within one engine call, so that a flood of requests costs
+   * little.
+   */
   #refusal(): Uint8Array {
     const at = this.engine.now;
     if (this.#refused?.at === at) return this.#refused.body;
@@ -183,8 +190,8 @@ export class SystemBus {
   }
 
   /**
-   * Publishes a trace in any account, on its budget, encoded as `accepted` (the value of `Accept-Encoding`, "" without it)
-   * asks for. `bytes`: what waits for it in memory.
+   * Publishes a message trace in any account, charged to that account. `accepted` is the value of
+   * `Accept-Encoding`, or "". `bytes` is the memory that the trace holds while it is queued.
    */
   publishEncoded(
     { account, isOfHub }: MessageTrace,
@@ -206,7 +213,9 @@ export class SystemBus {
     if (!isTaken) this.engine.limits.report("max_waiting_requests", account.name);
   }
 
-  /** As `publish`, for a body that grows with the number of connections. */
+  /**
+   * Like `publish`, but builds the body in time slices. Use it for bodies that grow with the load.
+   */
   publishLater(subject: string, make: () => Task<Json>): void {
     const { account } = this;
     const to = utf8ToLatin1(subject);
@@ -260,7 +269,7 @@ export class SystemBus {
     );
   }
 
-  /** `trace_verbose`: what the server itself does on the system account. */
+  /** Logs the server's own operations on the system account, if `trace_verbose` is on. */
   #trace(describe: () => string): void {
     const { trace, traceVerbose } = this.#host.options;
     if (trace && traceVerbose) this.#host.log("trace", "SYSTEM", `<<- ${describe()}`);
@@ -275,7 +284,7 @@ export class SystemBus {
 
 type Encoding = "snappy" | "gzip" | "identity";
 
-/** Null without the header. */
+/** The encoding that `Accept-Encoding` asks for; null without that header. */
 function acceptedEncoding(header: Uint8Array | null): Encoding | null {
   if (header === null) return null;
   const [, accepted] = /\r\naccept-encoding:(.*)/i.exec(latin1(header, 0, header.length)) ?? [];

@@ -1,6 +1,6 @@
 /**
- * What this server publishes of its own accord on the system account: connections that come and go, logins
- * that fail, how many connections an account has, how the server fares, that it ends.
+ * Publishes the server's advisories on the system account: connects, disconnects, failed logins,
+ * connection counts per account, statistics and shutdown.
  */
 import {
   KIND_LEAF,
@@ -38,7 +38,7 @@ export class SystemEvents {
   readonly #bus: SystemBus;
   readonly #engine: Engine;
   readonly #peers: SystemPeers;
-  /** Links that were announced, under the account they were announced for. */
+  /** The account for which each link's connect advisory was published. */
   readonly #announced = new IdMap<Account>();
   readonly #refused = new WeakSet<Link>();
   readonly #statszTimer = new Timer(() => this.#statszDue(), { unref: true });
@@ -65,7 +65,7 @@ export class SystemEvents {
     this.#connectionsTimer = new Timer(at, { unref: true }).every(CONNECTIONS_EVERY);
   }
 
-  /** Says that the server ends; nothing is published afterwards. */
+  /** Publishes the shutdown advisory, which is the last one. */
   stop(): void {
     if (!this.#isRunning) return;
     this.#isRunning = false;
@@ -86,7 +86,7 @@ export class SystemEvents {
     });
   }
 
-  /** A client or leaf link is ready, or has another account after a reload. */
+  /** Announces a client or leaf link that is ready, or that a reload moved to another account. */
   connected(link: Link): void {
     if (!this.#isRunning) return;
     const { account } = link;
@@ -120,7 +120,7 @@ export class SystemEvents {
     if (!this.#isRunning) return;
     const account = this.#announced.get(link.id);
     const solicited = link.leaf?.solicited === true;
-    // Who has a user was known, but one too many for its account.
+    // An unannounced link with a user had authenticated, but exceeded its account's limit.
     const isKnown = this.#refused.has(link) || solicited || link.user !== null;
     if (account === undefined && !isKnown) return;
     this.#announced.delete(link.id);
@@ -140,7 +140,7 @@ export class SystemEvents {
     let head: JsonObject | null = null;
     const body = function* (): Task<JsonObject> {
       const state = bus.state();
-      // The same event twice, each message with a number of its own.
+      // The same event goes to two subjects, each time with a new sequence number.
       if (head === null) head = bus.head(state, CONNECTIONS);
       else head = { ...head, server: bus.info(state) };
       return { ...head, ...(yield* accountStat(state, account)) };
@@ -168,7 +168,7 @@ export class SystemEvents {
   }
 }
 
-/** A connection in an advisory; `stop` null while it is open. */
+/** Describes a connection in an advisory. `stop` is null while it is open. */
 function clientJson(state: MonitorState, link: Link, stop: Millis | null): JsonObject {
   const { user, account, peer } = link;
   const isLeaf = link.kind === KIND_LEAF;

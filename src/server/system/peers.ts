@@ -1,6 +1,6 @@
 /**
- * The other servers of the system, as they speak on its account: how many connections each has for an account. An
- * account's limits hold for all servers together.
+ * Tracks the other servers on the system account and their connection counts per account, because
+ * an account's connection limits apply across all servers.
  */
 import { int, readStruct, string, struct, type ValueOf } from "../../core/bytes/json-struct.ts";
 import {
@@ -16,23 +16,23 @@ import { closeYoungest } from "../accounts/update.ts";
 import { now } from "../clock.ts";
 import type { SystemBus } from "./bus.ts";
 
-/** A server that has said nothing for so long is gone; they speak every ten seconds. */
+/** A server that is silent for this long is considered gone. Servers report every ten seconds. */
 const SILENT: Millis = 150_000;
 const LOOK_EVERY: Millis = 90_000;
 const COUNT_WITHIN: Millis = 500;
 
 interface Peer {
   heard: Millis;
-  /** By account; who has none there is not in it. */
+  /** The server's connection counts by account. Accounts without connections are absent. */
   readonly shares: Map<string, { readonly clients: number; readonly leaves: number }>;
 }
 
 export class SystemPeers {
   readonly #bus: SystemBus;
-  /** Somebody new is there: this server says that it is, too. */
+  /** Called when a new server appears, so that this server announces itself too. */
   readonly #greet: () => void;
   readonly #peers = new Map<string, Peer>();
-  /** Counts that are under way: what to do with each server's answer. */
+  /** The pending subscriber counts, each with the handler for a server's response. */
   readonly #counts = new Map<string, (answer: number) => void>();
   readonly #timer = new Timer(() => this.#forgetSilent(), { unref: true });
   #lastCount = 0;
@@ -63,7 +63,7 @@ export class SystemPeers {
     this.#timer.cancel();
   }
 
-  /** A server has ended, or its last route: its connections count no more. */
+  /** Forgets the connections of a server that has stopped or lost its last route. */
   lost(serverId: string): void {
     const peer = this.#peers.get(serverId);
     if (peer === undefined) return;
@@ -71,7 +71,7 @@ export class SystemPeers {
     for (const name of peer.shares.keys()) this.#sum(name);
   }
 
-  /** An account has its first connection here: what do others have? */
+  /** Requests the other servers' connection counts for an account that has connection limits. */
   ask(account: Account): void {
     const { maxConnections, maxLeafNodes } = account.limits;
     if (this.#peers.size === 0 || (maxConnections === NO_LIMIT && maxLeafNodes === NO_LIMIT))
@@ -82,7 +82,9 @@ export class SystemPeers {
     }));
   }
 
-  /** Subscribers at all other servers; `done` is called once, in time. */
+  /**
+   * Counts the subscribers on all other servers. `done` is called once, at the latest on timeout.
+   */
   countSubscribers(request: Readonly<Record<string, string>>, done: (count: number) => void): void {
     if (this.#peers.size === 0) {
       done(0);
@@ -136,7 +138,8 @@ export class SystemPeers {
     const { clients: here, leaves: leafNodes, limits, elsewhere } = account;
     const room = (limit: number, others: number): number =>
       limit === NO_LIMIT ? limit : Math.max(0, limit - others);
-    // Some came at the same time here and there. The others do the same; who is closed comes back where there is room.
+    // Simultaneous logins on several servers can exceed the limit. Every server closes its newest
+    // connections, and those reconnect if there is room.
     const most = room(limits.maxConnections, elsewhere.clients);
     for (const _ of closeYoungest(engine, [here, leafNodes], most));
     for (const _ of closeYoungest(

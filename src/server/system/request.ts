@@ -1,4 +1,6 @@
-/** The body of a request to a system service: options as JSON, and filters that say which servers answer. */
+/**
+ * Parses the JSON body of a system service request: its options, and filters that select servers.
+ */
 import type { EngineOptions } from "../../core/contract/options.ts";
 import { INVALID_JSON } from "../../core/bytes/json.ts";
 import { TOO_DEEP } from "../../core/bytes/json-cursor.ts";
@@ -16,7 +18,10 @@ import {
 import { latin1, latin1ToUtf8, type InternalMessage } from "../../core/index.ts";
 import type { MonitorState } from "../../monitoring/index.ts";
 
-/** Options of all services, and what filters the servers. Some are of another type elsewhere: any. */
+/**
+ * The options of all services and the server filters. Fields whose type varies by service are
+ * `any`.
+ */
 const REQUEST = struct("server.EventFilterOptions", {
   server_name: string,
   host: string,
@@ -64,14 +69,20 @@ export type Members = ValueOf<typeof REQUEST>;
 
 export interface BadBody {
   readonly fault: string;
-  /** What it reached, if that is why. */
+  /** The limit that the body exceeded, if any. */
   readonly bound: "json_levels" | "max_request_options" | null;
 }
 
-/** Operators may list many accounts. */
+/**
+ * Requests from the system account may be this many times larger, since they can list many
+ * accounts.
+ */
 const OPERATORS_TIMES = 8;
 
-/** The members of the body; an empty body has none. It is read in one go, so its length has a bound. */
+/**
+ * Parses the body; an empty body gives no fields. Its size is limited because parsing is not
+ * sliced.
+ */
 export function readBody(
   request: InternalMessage,
   { maxRequestOptions: bytes, bounds }: EngineOptions,
@@ -93,7 +104,7 @@ export function isBad(body: Members | BadBody): body is BadBody {
   return "fault" in body;
 }
 
-/** The first thing that is wrong, in the words of Go's decoder where it is simple. */
+/** Describes the first syntax error, in the words of Go's decoder for the simple cases. */
 function jsonFault(text: string): string {
   const open = /^\s*\{\s*([^"}\s])/.exec(text);
   if (open !== null) {

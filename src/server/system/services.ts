@@ -1,6 +1,6 @@
 /**
- * Requests that this server answers on the system account: monitoring by server and by account, orders to
- * close or warn a connection or to reload, and what any user may ask about himself.
+ * The request handlers on the system account: monitoring by server and by account, kick, lame duck
+ * notification, reload, and a user's request for its own info.
  */
 import {
   asyncInfo,
@@ -38,12 +38,12 @@ import { type BadBody, isBad, isMeant, type Members, readBody } from "./request.
 import { userInfo } from "./user-info.ts";
 
 export interface SystemServicesHost {
-  /** As a signal would; rejects with what is wrong. */
+  /** Reloads as a signal would. Rejects if the reload fails. */
   requestReload(): Promise<void>;
   log(level: "error", label: string, text: string): void;
-  /** STATSZ is published at once. */
+  /** Publishes STATSZ at once. */
   publishStatsz(): void;
-  /** How many subscribers all other servers count for such a request. */
+  /** Counts the matching subscribers on all other servers. */
   countElsewhere(request: Readonly<Record<string, string>>, done: (count: number) => void): void;
 }
 
@@ -91,7 +91,10 @@ export class SystemServices {
     bus.subscribe("$SYS.DEBUG.SUBSCRIBERS", (request) => this.#countSubscribers(request));
   }
 
-  /** The usual way: options, filters, data or an error in the envelope. `undefined` data means silence. */
+  /**
+   * The common handler: parses the options, applies the server filters, and wraps the data or error
+   * in the envelope. If `work` returns `undefined`, no response is sent.
+   */
   #answer(
     request: InternalMessage,
     work: (state: MonitorState, members: Members) => Task<Json | undefined>,
@@ -152,7 +155,7 @@ export class SystemServices {
       this.#connections(request, account);
       return;
     }
-    // `PING` is another service's, which answers for all accounts.
+    // `PING` is not an account: a separate handler answers it for all accounts.
     if (account === "PING" && name === "STATZ") return;
     this.#answer(request, (state, members) => {
       switch (name) {
@@ -195,7 +198,7 @@ export class SystemServices {
       source !== null &&
       latin1ToUtf8(request.subject) === `$SYS.REQ.USER.${source.account.name}.INFO`;
     if (!isOwn || source.kind !== KIND_CLIENT) return;
-    // A link that has closed by then knows its user no more.
+    // The link may close before the task runs, and then has no user.
     this.#answer(request, () =>
       atOnce(() => (isOpen(source) ? userInfo(source, date()) : undefined)),
     );
@@ -225,7 +228,7 @@ export class SystemServices {
     });
   }
 
-  /** Another server counts the subscribers of all. */
+  /** Answers another server's request for this server's subscriber count. */
   #countFor(request: InternalMessage): void {
     const body = this.#read(request);
     if (request.source === null || isBad(body)) return;
@@ -261,7 +264,10 @@ export class SystemServices {
     }
   }
 
-  /** The connection that an order is about; null = none, undefined = the order makes no sense or is not ours. */
+  /**
+   * The link that a kick or lame duck request names. Returns null if there is none, and undefined
+   * if the request is invalid or is for another server.
+   */
   #linkOf(request: InternalMessage, what: string): Link | null | undefined {
     const body = this.#read(request);
     if (isBad(body)) {

@@ -1,6 +1,6 @@
 /**
- * Snappy's framing format, as answers on the system account use it on request. The chunks are stored, not
- * compressed: what counts is that readers of the format can read them, and such answers are rare.
+ * Writes Snappy's framing format for system account responses that ask for it. The chunks are
+ * stored uncompressed: any Snappy reader accepts them, and such responses are rare.
  */
 import { crc32c, maskedCrc, type Task } from "../../core/index.ts";
 
@@ -17,7 +17,7 @@ export function* snappyFramed(payload: Uint8Array): Task<Uint8Array> {
   let at = IDENTIFIER.length;
   for (let from = 0; from < payload.length; from += CHUNK_MAX) {
     const end = Math.min(from + CHUNK_MAX, payload.length);
-    // Type and a length of three bytes, which counts the checksum.
+    // The chunk type, then a 3-byte length that includes the checksum.
     view.setUint32(at, STORED | ((end - from + 4) << 8), true);
     view.setUint32(at + 4, maskedCrc(crc32c(payload, from, end, 0)), true);
     out.set(payload.subarray(from, end), at + CHUNK_HEAD);

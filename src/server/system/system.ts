@@ -1,4 +1,4 @@
-/** The server's part in the system account, put together. */
+/** Assembles the server's system account components: bus, services, advisories and peers. */
 import { SystemBus, type SystemBusHost } from "./bus.ts";
 import { SystemEvents } from "./events.ts";
 import { SystemPeers } from "./peers.ts";
@@ -28,13 +28,13 @@ export class System {
     });
   }
 
-  /** Answers requests from now on: before anybody can connect. */
+  /** Starts answering requests. Call it before the listeners open. */
   serve(): void {
     this.#services.start();
     this.peers.start();
   }
 
-  /** Tells what happens from now on. */
+  /** Starts publishing advisories. */
   start(): void {
     this.events.start();
   }

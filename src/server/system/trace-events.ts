@@ -1,4 +1,4 @@
-/** The traces of messages as they are sent: JSON to the destination that a message (or its account) names. */
+/** Publishes a message trace as JSON to the destination that the message or its account names. */
 import {
   gather,
   latin1ToUtf8,
@@ -71,7 +71,7 @@ function receiverJson(step: TraceStep & { readonly type: "eg" }): JsonObject {
   return {
     hop: omit(step.hop),
     acc: omit(step.account),
-    // Members of clients only.
+    // These two fields are set only for clients.
     sub: omit(latin1ToUtf8(step.subject)),
     queue: omit(latin1ToUtf8(step.queue)),
     error: omit(step.error),

@@ -1,4 +1,4 @@
-/** What a user is told about himself: `$SYS.REQ.USER.INFO`. */
+/** Builds the response to `$SYS.REQ.USER.INFO`, which describes the requesting user. */
 import type { Link, Permissions, SubjectRules, WallTime } from "../../core/index.ts";
 import { omit, type Json, type JsonObject } from "../../monitoring/index.ts";
 

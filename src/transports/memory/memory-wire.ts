@@ -1,10 +1,10 @@
 /**
- * Two wires joined inside the process: what one writes the other receives in a later task, which the given
- * scheduler decides (a microtask in a server, virtual time in a simulation). Nothing here names a platform.
+ * A pair of wires inside one process. Each receives the other's writes in a later task of the given
+ * scheduler: a microtask in a server, or virtual time in a simulation. It uses no platform API.
  *
- * A write copies its bytes, so the writer's buffer is free at once; what the reader has not taken yet is
- * reported as `queued` to the writer, so that back-pressure works as on a socket. `compress` does nothing:
- * both ends are in one process, and both skip it alike.
+ * A write copies its bytes, so the writer can reuse its buffer at once. Unread bytes count as
+ * `queued` for the writer, so backpressure works as on a socket. `compress` does nothing on either
+ * end.
  */
 import type { ClosedState, CompressionMode, TlsState } from "../../core/index.ts";
 
@@ -16,17 +16,17 @@ export interface MemoryWireHandler {
 }
 
 export interface MemoryWireOptions {
-  /** Runs a task soon, never from inside this call, in the order given. */
+  /** Runs tasks soon and in order, but never synchronously. */
   readonly schedule: (task: () => void) => void;
-  /** What each end is told of the other; defaults to `pipe` and 0. */
+  /** The `remoteHost` of both ends; `pipe` by default. */
   readonly host?: string;
-  /** Chunks delivered are at most this long. */
+  /** The maximum size of a delivered chunk. */
   readonly maxChunkBytes?: number;
 }
 
 const DEFAULT_MAX_CHUNK_BYTES = 64 * 1024;
 
-/** Also a `Wire` of the node transports: the shapes are equal. */
+/** One end of a pair. It has the same shape as `Wire`. */
 export class MemoryWire {
   readonly remoteHost: string;
   readonly remotePort = 0;
@@ -61,12 +61,12 @@ export class MemoryWire {
     return this.queued;
   }
 
-  /** Bytes the peer has not taken yet. Their buffers are copies: the caller's are free in any case. */
+  /** The bytes that the peer has not read yet. */
   get queued(): number {
     return this.#peer === null ? 0 : this.#peer.#incomingBytes;
   }
 
-  /** The peer does not read: it waits for others. */
+  /** Whether the peer has paused reading. */
   get isHeldBack(): boolean {
     return this.#peer !== null && this.#peer.#paused;
   }
@@ -92,7 +92,9 @@ export class MemoryWire {
     if (this.#incoming.length > 0 || this.#peerEnded) this.#wake();
   }
 
-  /** What was written reaches the peer first, however long it takes to read: it is memory, not a network. */
+  /**
+   * Closes after the peer has read everything. There is no timeout, because no network is involved.
+   */
   end(_timeoutMs: number, _reason?: ClosedState): void {
     if (this.#state !== "open") return;
     this.#state = "ending";
@@ -125,7 +127,7 @@ export class MemoryWire {
   #accept(frame: Uint8Array): void {
     if (this.#state !== "open") return;
     for (let at = 0; at < frame.length; at += this.#maxChunkBytes) {
-      // Not `slice`: a Buffer's would still be a view of the writer's memory.
+      // Do not use `slice`: on a Buffer it returns a view of the writer's memory.
       this.#incoming.push(new Uint8Array(frame.subarray(at, at + this.#maxChunkBytes)));
     }
     this.#incomingBytes += frame.length;

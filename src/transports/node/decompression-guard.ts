@@ -1,28 +1,32 @@
 /**
- * The one gate that everything passes which unpacks what strangers send: S2 blocks and WebSocket frames. A decoder asks
- * for `room` before each of them, so it stops where the link pauses, closes or waits for its verdict, unpacks no block
- * that is larger than the link takes now, and leaves the thread to others after a turn's worth of bytes. What it has not
- * taken stays packed, and nothing more is read in the meantime.
+ * Limits the decompression of untrusted input: S2 blocks and WebSocket frames. A decoder calls
+ * `room` before each block or frame. It therefore stops when the link pauses, closes or waits for a
+ * login decision, never decompresses a block larger than the link accepts, and yields to the event
+ * loop after a fixed number of bytes. The remaining input stays compressed, and the socket is not
+ * read meanwhile.
  */
 import { setImmediate } from "../timers.ts";
 
-/** What one turn of the event loop may unpack for one wire. */
+/** The bytes that one wire may decompress in one event loop iteration. */
 const TURN_BYTES = 1024 * 1024;
-/** A block or frame costs time however little is in it. */
+/** The fixed cost of a block or frame, in bytes, however small it is. */
 const UNIT_BYTES = 1024;
 
 export interface Unpacking {
-  /** Decodes `chunk` as long as there is room; returns how much of it is done with. */
+  /** Decodes `chunk` while there is room. Returns the number of bytes consumed. */
   unpack(chunk: Uint8Array): number;
-  /** The most that a block may unpack to now, after `unpacked` bytes so far; 0 while nobody reads. */
+  /**
+   * The size limit for the next block, after `decompressed` bytes so far; 0 while reading is
+   * paused.
+   */
   readerRoom(unpacked: number): number;
-  /** Reads on from the source, or not while `isHolding`. */
+  /** Pauses the source while the guard `isHolding`, and otherwise resumes it. */
   flow(): void;
 }
 
 export class DecompressionGuard {
   readonly #host: Unpacking;
-  /** Packed bytes that wait, in memory of our own. */
+  /** The compressed input that is still to be decoded, in a buffer that the guard owns. */
   #rest: Uint8Array | null = null;
   #left = 0;
   #unpacked = 0;
@@ -38,48 +42,50 @@ export class DecompressionGuard {
     return this.#rest !== null;
   }
 
-  /** The memory of what waits. */
+  /** The memory of the buffered input. */
   get held(): number {
     return this.#rest?.buffer.byteLength ?? 0;
   }
 
-  /** What the next block or frame may unpack to; 0: it must wait. */
+  /** The size limit for the next block or frame; 0 means that it must wait. */
   room(): number {
     return this.#left > 0 ? this.#host.readerRoom(this.#unpacked) : 0;
   }
 
-  /** A block or frame of so many bytes was unpacked; `more`: what it cost besides, in bytes of a turn. */
+  /** Charges a decompressed block or frame. `more` is any extra cost, expressed in bytes. */
   spend(bytes: number, more = 0): void {
     this.#unpacked += bytes;
     this.#left -= bytes + more + UNIT_BYTES;
   }
 
-  /** Takes a borrowed chunk. */
+  /** Decodes a chunk. The chunk is borrowed, so any remainder is copied. */
   feed(chunk: Uint8Array): void {
     if (this.#rest === null) this.#run(chunk, false);
     else this.#rest = Buffer.concat([this.#rest, chunk]);
   }
 
-  /** The reader takes bytes again: what waits is unpacked in a later turn. */
+  /** Decodes the buffered input in a later iteration. Call it when the reader resumes. */
   resume(): void {
     if (this.#rest === null || this.#isScheduled || this.#isSuspended) return;
     this.#isScheduled = true;
     setImmediate(runRest, this);
   }
 
-  /** The decoder waits for another thread: it counts as holding, and is not called before `goOn`. */
+  /** Stops calling the decoder until `unsuspend`, while it waits for another thread. */
   suspend(): void {
     this.#isSuspended = true;
     this.#left = 0;
   }
 
-  /** The decoder is called once there is room, also if no bytes wait. */
+  /** Calls the decoder again as soon as there is room, even if no input is buffered. */
   goOn(): void {
     this.#isSuspended = false;
     this.resume();
   }
 
-  /** Calls `then` once nothing waits. Under TLS the end of a stream comes also while its socket is paused. */
+  /**
+   * Calls `then` once no input is buffered. With TLS, a stream can end while its socket is paused.
+   */
   afterRest(then: () => void): void {
     this.#afterRest = this.isHolding ? then : null;
     if (!this.isHolding) then();
@@ -101,10 +107,10 @@ export class DecompressionGuard {
     const taken = this.#host.unpack(chunk);
     if (taken === chunk.length && !this.#isSuspended) return;
     const rest = chunk.subarray(taken);
-    // Not `slice`: a Buffer's would still be a view of the borrowed memory.
+    // Do not use `slice`: on a Buffer it returns a view of the borrowed memory.
     this.#rest = isOurs ? rest : new Uint8Array(rest);
     if (!isOurs) this.#host.flow();
-    // Otherwise the reader says when it goes on.
+    // If the budget is not used up, the reader has paused and calls `resume` itself.
     if (this.#left <= 0) this.resume();
   }
 }

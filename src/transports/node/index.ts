@@ -1,3 +1,4 @@
+/** The exports of the Node transports: TCP, TLS, WebSocket, DNS and HTTP. */
 export { dialTcp, listenTcp, resolveHost } from "./tcp/tcp.ts";
 export type { Listener, ListenOptions } from "./tcp/tcp.ts";
 export { bind } from "./tcp/listen.ts";

@@ -1,6 +1,6 @@
 /**
- * S2 framing between a wire and its socket, one object per direction. The matchers' tables are shared by all
- * wires of the thread.
+ * S2 compression between a wire and its socket, with one object per direction. All wires of the
+ * thread share the encoder's hash tables.
  */
 import { S2Workspace } from "../../core/bytes/s2-block.ts";
 import { S2_ERRORS, S2Decoder, type S2Sink } from "../../core/bytes/s2-decode.ts";
@@ -13,7 +13,7 @@ import { mayPack } from "./compression-budget.ts";
 const workspace = new S2Workspace();
 
 export class S2Writer {
-  /** The level may change with the round-trip time; readers need not be told. */
+  /** The level may change with the round-trip time. The reader does not need to know it. */
   mode: CompressionMode;
   readonly #encoder: S2Encoder;
 
@@ -22,7 +22,7 @@ export class S2Writer {
     this.#encoder = new S2Encoder(mode, workspace);
   }
 
-  /** What is sent for these frames. */
+  /** Encodes frames as S2 chunks. */
   pack(frames: readonly Uint8Array[]): Uint8Array[] {
     const pieces: Uint8Array[] = [];
     let length = 0;
@@ -34,12 +34,12 @@ export class S2Writer {
   }
 }
 
-/** The wire whose input an `S2Reader` unpacks. */
+/** The wire whose input an `S2Reader` decompresses. */
 export interface S2Host {
   readonly handler: WireHandler;
   readerRoom(unpacked: number): number;
   flow(): void;
-  /** The stream is no S2, or no longer. */
+  /** Reports that the input is not valid S2. */
   broken(error: string): void;
 }
 

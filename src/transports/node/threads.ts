@@ -1,36 +1,42 @@
-/** Node starts its pool of threads at the first use, and ends the process if a limit such as `pids_limit` leaves no room. */
+/**
+ * Sizes libuv's thread pool to the available threads. Node starts the pool on first use, and aborts
+ * the process if a limit such as `pids_limit` prevents that.
+ */
 import { spawnSync } from "node:child_process";
 import { access, readdirSync, readFileSync } from "node:fs";
 import { performanceNow } from "../timers.ts";
 
 const USUAL = 4;
 const MAX_POOL = 1024;
-/** Those that Node starts by itself. */
+/** The number of threads that Node starts by itself. */
 const NODES_OWN = 7;
 const GROUPS = "/proc/self/cgroup";
-/** A limit that leaves room for so many is not reached by accident. */
+/** With this many threads available, the limit is not reached by accident. */
 const PLENTY = 1024;
 
-/** Without room, it is looked for again after so many ms. */
+/** If no thread is available, check again after this many ms. */
 const LOOK_EVERY = 1000;
 
 let size: number | undefined;
 let lookedAt = 0;
 
-/** Starts the pool now if the limit is tight or unknown, so that no peer decides when. False: there is no room. */
+/**
+ * Starts the pool now if the thread limit is tight or unknown, so that a peer cannot trigger it at
+ * a bad time. Returns false if no thread is available.
+ */
 export function prepareThreads(): boolean {
   return (size === undefined && !isBlind() && threadsLeft() >= PLENTY) || poolThreads() > 0;
 }
 
-/** Ask before each use. The first call starts the pool, with as many threads as fit. */
+/** The pool's size; check it before each use. The first call starts as many threads as fit. */
 export function poolThreads(): number {
   if (size !== undefined && (size > 0 || performanceNow() < lookedAt + LOOK_EVERY)) return size;
   lookedAt = performanceNow();
-  // As libuv reads it.
+  // Parse the variable as libuv does.
   const given = Number.parseInt(process.env["UV_THREADPOOL_SIZE"] ?? `${USUAL}`, 10) || 1;
   const wanted = given < 0 ? MAX_POOL : Math.min(given, MAX_POOL);
   size = Math.max(0, Math.min(wanted, threadsLeft()));
-  // Threads in another container count towards the user's limit too, and only a trial shows them.
+  // Threads in other containers count towards the user's limit too, and only a trial reveals them.
   if (!isBlind() && leftToUser() < PLENTY) while (size > 0 && !canStart(size)) size--;
   if (size === 0) return size;
   if (size < wanted) process.env["UV_THREADPOOL_SIZE"] = String(size);
@@ -38,7 +44,7 @@ export function poolThreads(): number {
   return size;
 }
 
-/** By the limits of the control groups that the process is in, and by the user's. Linux only. */
+/** The threads still allowed by the process's control groups and the user's limit. Linux only. */
 function threadsLeft(): number {
   const left = [leftToUser()];
   const own = /^\d+:pids:(.*)/m.exec(textIn(GROUPS)) ?? /^0::(.*)/m.exec(textIn(GROUPS));
@@ -54,14 +60,17 @@ function threadsLeft(): number {
 
 function leftToUser(): number {
   if (isBlind()) return reportedLimit() - NODES_OWN;
-  // The machine's own root has no such limit.
+  // The host's root user has no such limit.
   if (process.getuid?.() === 0 && numberIn("/proc/self/uid_map", /^\s*0\s+(\d+)/) === 0) return NaN;
   const most = numberIn("/proc/self/limits", /^Max processes +(\d+)/m);
   const atLeast = most - numberIn("/proc/loadavg", /\/(\d+)/);
   return atLeast < PLENTY ? most - threadsOfUser() : atLeast;
 }
 
-/** Whether so many processes can run at once: each `xargs` starts the next, and waits. Without a way to try: true. */
+/**
+ * Tests whether `count` processes can run at once, with a chain of `xargs` that each start the
+ * next. Returns true if the test cannot be run.
+ */
 function canStart(count: number): boolean {
   const [first, ...others] = [...Array<string>(count - 1).fill("xargs"), "true"];
   try {
@@ -72,7 +81,7 @@ function canStart(count: number): boolean {
   }
 }
 
-/** Node's permission flag may hide the files. */
+/** Whether Node's permission model hides the files that hold the limits. */
 const isBlind = (): boolean =>
   process.platform === "linux" &&
   "permission" in process &&

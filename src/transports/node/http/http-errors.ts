@@ -1,8 +1,11 @@
-/** The errors that Node's HTTP server answers by itself: they say `nosniff` like all others, and their bounds are told. */
+/**
+ * Customizes the error responses that Node's HTTP server sends by itself. They get the `nosniff`
+ * header like all other responses, and the limit that caused them is reported.
+ */
 import { type OutgoingHttpHeaders, ServerResponse, STATUS_CODES } from "node:http";
 import type { Server, Socket } from "node:net";
 
-/** For those that it writes to a request, such as that of a missing `Host`. */
+/** A response that adds `nosniff` to errors, including Node's own, such as for a missing `Host`. */
 export class Answer extends ServerResponse {
   override writeHead(status: number, ...rest: unknown[]): this {
     if (status >= 400) this.setHeader("X-Content-Type-Options", "nosniff");
@@ -17,7 +20,7 @@ const UNREAD: Readonly<Record<string, readonly [status: number, bound: UnreadBou
   ERR_HTTP_REQUEST_TIMEOUT: [408, "http_header_timeout"],
 };
 
-/** For requests that it cannot read. */
+/** Answers requests that the parser rejects, and closes their connections. */
 export function refuseUnread(server: Server, reached: (bound: UnreadBound) => void): void {
   server.on("clientError", ({ code = "" }: NodeJS.ErrnoException, socket: Socket) => {
     const [status, bound] = UNREAD[code] ?? [400];

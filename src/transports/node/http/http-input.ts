@@ -1,6 +1,7 @@
 /**
- * What Node's HTTP parser gets to see. It makes objects for all requests in a chunk before anybody can stop it, also on a
- * socket that was destroyed at the first one: 64 KB of them take megabytes. So each chunk is looked at before it does.
+ * Limits the input that reaches Node's HTTP parser. The parser creates objects for all requests in
+ * a chunk, even if the first one destroys the socket, so 64 KB of requests can take megabytes. Each
+ * chunk is therefore inspected before it is parsed.
  */
 import type { IncomingMessage, Server } from "node:http";
 import type { Socket } from "node:net";
@@ -8,13 +9,13 @@ import type { AdvancedLimits } from "../../../core/contract/limits.ts";
 import { clearTimeout, setTimeout, type Timer, unref } from "../../timers.ts";
 import type { NumberedRequest } from "./numbered-request.ts";
 
-/** Requests that may wait behind another one, of all connections of a server: so many times those of one. */
+/** The server-wide limit on pipelined requests, as a multiple of the limit per connection. */
 const ALL_AHEAD_TIMES = 64;
 const HEAD_END = /[^\r\n]\r\n\r\n/g;
 
-/** What the open requests of one connection may weigh without being counted. */
+/** A connection's open requests are not counted while they use no more than this many bytes. */
 const WEIGHT_FREE = 4096;
-/** The parser makes two texts of each line. */
+/** The memory overhead of a header line, for which the parser creates two strings. */
 const LINE_BYTES = 96;
 const TAB = 9;
 const LF = 10;
@@ -22,16 +23,19 @@ const BLANK = 32;
 
 type OpenBounds = Pick<AdvancedLimits, "httpOpenRequests">;
 
-/** The scale of one connection. */
+/** Measures the memory of one connection's open requests. */
 interface Scale {
   took(chunk: Buffer): void;
-  /** All requests are answered: what came behind the last head stays, as it may begin another. */
+  /** Resets the size once all requests are answered. Input after the last head still counts. */
   answered(): void;
-  /** Nothing is parsed any more. */
+  /** Stops measuring. */
   end(): void;
 }
 
-/** Requests that have not ended or are not answered, which stay on the heap. Beyond the bound the oldest heavy one goes. */
+/**
+ * Limits the memory of unfinished and unanswered requests. At the limit, the oldest connection with
+ * large requests is evicted.
+ */
 export class PendingHttpRequests {
   readonly #heavy = new Map<() => void, number>();
   readonly #bounds: () => OpenBounds;
@@ -41,12 +45,12 @@ export class PendingHttpRequests {
     this.#bounds = bounds;
   }
 
-  /** `crowdedOut` must end the connection. */
+  /** Creates a connection's meter. `evict` must close the connection. */
   scaleOf(socket: Socket, crowdedOut: () => void): Scale {
     let [all, tail] = [0, 0];
     const end = (): void => {
       this.#forget(crowdedOut);
-      // It would keep `crowdedOut`, and all that this knows, for as long as the socket lives.
+      // The listener would keep `evict` and its closure alive for as long as the socket lives.
       socket.removeListener("close", end);
     };
     const weigh = (weight: number): void => {
@@ -88,20 +92,23 @@ function weightOf(bytes: Buffer): number {
   return weight;
 }
 
-/** What the headers of a request take in memory, once parsed. */
+/** The estimated memory of a request's parsed headers. */
 export function headerBytes({ rawHeaders }: IncomingMessage): number {
   return rawHeaders.reduce((sum, text) => sum + text.length + LINE_BYTES / 2, 0);
 }
 
-/** For a socket that an HTTP server has just taken: no chunk brings it a second request. Returns what ends all parsing. */
+/**
+ * Lets only the first request of a newly accepted socket reach the parser. Returns a function that
+ * stops all parsing.
+ */
 export function parseOneRequest(socket: Socket, scale: Scale): () => void {
   const stop = screen(socket, (chunk) => {
     const [end = chunk.length] = headEnds(chunk, 1);
     scale.took(chunk.subarray(0, end));
-    // A tab is a blank like any other, but behind `Upgrade` the parser takes it for a part of the word.
+    // HTTP treats a tab as a space, but after `Upgrade` the parser reads it as part of the word.
     for (let at = chunk.indexOf(TAB); at >= 0 && at < end; at = chunk.indexOf(TAB, at))
       chunk[at] = BLANK;
-    // One byte more shows that something follows.
+    // Pass one extra byte, so that the caller can tell that data follows the head.
     return chunk.subarray(0, end + 1);
   });
   return () => {
@@ -126,8 +133,8 @@ export function applyHttpLimits(
 type HttpBound = "http_requests_ahead" | "http_open_requests" | "http_idle_timeout";
 
 /**
- * Closes connections that send too many requests ahead of their answers, whose open requests find no room, or that stay
- * without a request.
+ * Closes connections that pipeline too many requests, whose open requests exceed the memory limit,
+ * or that stay idle.
  */
 export function limitRequests(
   server: Server<typeof NumberedRequest>,
@@ -147,7 +154,8 @@ export function limitRequests(
     clearTimeout(idle.get(socket));
     if (before + more > 0 || socket.destroyed) return;
     const { bytesRead } = socket;
-    // Node's own limit begins anew with each empty line. To stay silent and be closed is usual, and worth no word.
+    // Node's own idle timeout restarts on each empty line. Report only peers that sent something,
+    // because closing a silent connection is normal.
     const end = (): void => {
       if (socket.bytesRead > bytesRead) closed("http_idle_timeout");
       socket.destroy();
@@ -178,7 +186,8 @@ export function limitRequests(
       scale.took(chunk);
       const most = bounds().httpRequestsAhead;
       const ahead = (open.get(socket) ?? 0) + headEnds(chunk, most + 2).length - 1;
-      // The next request may come before the answer to the last one is known to have left.
+      // Always allow one, since the next request may arrive before the last response is marked
+      // sent.
       if (ahead > (allAhead < ALL_AHEAD_TIMES * most ? most : 1)) {
         socket.destroy();
         closed("http_requests_ahead");
@@ -188,7 +197,10 @@ export function limitRequests(
   });
 }
 
-/** Steps in front of the parser, which reads through the `data` event as soon as somebody else listens to that. */
+/**
+ * Passes each chunk through `pass` before the parser sees it. The parser reads through the `data`
+ * event once that event has another listener.
+ */
 function screen(socket: Socket, pass: (chunk: Buffer) => Buffer): () => void {
   const [parse] = socket.listeners("data") as ((chunk: Buffer) => void)[];
   // Other runtimes have parsers of their own.
@@ -201,7 +213,7 @@ function screen(socket: Socket, pass: (chunk: Buffer) => Buffer): () => void {
   return () => void socket.removeListener("data", look);
 }
 
-/** Where the first heads of requests end, or what looks like them. */
+/** The end offsets of up to `max` request heads, or of what looks like them. */
 function headEnds(chunk: Buffer, most: number): number[] {
   const ends: number[] = [];
   for (const found of chunk.toString("latin1").matchAll(HEAD_END))

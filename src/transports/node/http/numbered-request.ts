@@ -1,21 +1,27 @@
-/** In a file of its own: whoever imports it loads Node's HTTP, which a plain start does without. */
+/**
+ * Numbers the requests of each HTTP connection. It is a separate file because it loads `node:http`,
+ * which a server without HTTP ports avoids.
+ */
 import { IncomingMessage } from "node:http";
 import type { Socket } from "node:net";
 
 const headsOf = new WeakMap<Socket, number>();
 
-/** The parser makes one of each head, also of those that Node answers by itself and tells nobody of. */
+/** The parser creates one for every request, including those that Node answers without an event. */
 export class NumberedRequest extends IncomingMessage {
   readonly #number: number;
 
-  /** Bun passes more than a socket, and has a parser of its own. */
+  /** Forwards all arguments, because Bun's parser passes more than the socket. */
   constructor(...given: [socket: Socket]) {
     super(...given);
     const { socket } = this;
     headsOf.set(socket, (this.#number = (headsOf.get(socket) ?? 0) + 1));
   }
 
-  /** The parser keeps the last request of a connection until its body has ended. */
+  /**
+   * Whether this is the connection's latest request and its body has ended, so the parser holds
+   * none.
+   */
   get isLastAndComplete(): boolean {
     return this.complete && this.#number === headsOf.get(this.socket);
   }

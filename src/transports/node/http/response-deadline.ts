@@ -1,4 +1,7 @@
-/** The write deadline of an HTTP connection. Node's own time limit begins anew when the peer sends, and hears nothing of one that reads slowly. */
+/**
+ * The write deadline of an HTTP connection. Node's own timeout does not serve: it restarts whenever
+ * the peer sends, and it cannot see a peer that reads slowly.
+ */
 import type { Socket } from "node:net";
 import { setTimeout, type Timer, unref } from "../../timers.ts";
 import { type SendQueue, watchSendQueue } from "../tcp/send-queues.ts";
@@ -11,7 +14,7 @@ export class AnswerDeadline implements SendQueue {
   #timer: Timer | null = null;
   #taken = 0;
 
-  /** `missed` is called when the peer has taken nothing for so many ms. */
+  /** `missed` is called when the peer has read nothing for `within` ms. */
   constructor(socket: Socket, within: number, missed: () => void) {
     this.#socket = socket;
     this.#within = within;
@@ -23,7 +26,9 @@ export class AnswerDeadline implements SendQueue {
     return this.#socket.writableLength;
   }
 
-  /** By the TCP handle, which under TLS is the parent: only there does it grow within one write. */
+  /**
+   * Read from the TCP handle (the parent under TLS), the only counter that grows during a write.
+   */
   get taken(): number {
     const handle = this.#ofHandle("_parent") ?? Reflect.get(this.#socket, "_handle");
     const count = (name: string): number => Number(memberOf(handle, name) ?? 0);
@@ -38,7 +43,7 @@ export class AnswerDeadline implements SendQueue {
     this.#timer?.refresh();
   }
 
-  /** After each write. */
+  /** Call this after each write. */
   watch(): void {
     if (this.queued === 0 || this.#socket.destroyed) return;
     watchSendQueue(this);

@@ -1,6 +1,6 @@
 /**
- * Where a listener binds, as Go's does: a wildcard address of either family takes connections of both, and a name
- * stands for one of its addresses, IPv4 first.
+ * Binds a listener as Go does: a wildcard address of either family accepts both IPv4 and IPv6, and
+ * a name resolves to one address, preferably IPv4.
  */
 import net, { isIP, type Server } from "node:net";
 import { isWildcard } from "../../address.ts";
@@ -13,7 +13,7 @@ export interface BindOptions {
   readonly backlog?: number;
 }
 
-/** The address that is really bound: `0.0.0.0` where a wildcard found no IPv6. */
+/** The address that was bound. A wildcard gives `0.0.0.0` on a machine without IPv6. */
 export interface BoundAddress {
   readonly host: string;
   readonly port: number;
@@ -30,7 +30,7 @@ export async function bind(server: Server, options: BindOptions): Promise<BoundA
     server.listen({ ...place, backlog, exclusive: true }, () => {
       server.removeListener("error", reject);
       const address = server.address();
-      // Null or a path only for other kinds of servers.
+      // Only other kinds of servers return null or a path.
       const isBound = address !== null && typeof address === "object";
       resolve(isBound ? { host: address.address, port: address.port } : { host, port });
     });
@@ -44,8 +44,8 @@ async function addressOf(host: string): Promise<string> {
 }
 
 /**
- * Newer versions of node bind at once. They, too, would look up an address that `listen` gets, which takes them 10 ms
- * the first time.
+ * Binds synchronously on newer versions of Node. Passing an address to `listen` triggers a lookup,
+ * which takes 10 ms the first time.
  */
 function placeOf(host: string, port: number): { host: string; port: number } | { handle: object } {
   const BoundSocket: unknown = Reflect.get(net, "BoundSocket");

@@ -1,24 +1,24 @@
 /**
- * Looks at the first bytes of a wire that was not started yet and leaves them unread, for what must be known
- * before a protocol is chosen: TLS or not, a PROXY header.
+ * Reads the first bytes of a wire that has not started, and puts them back. This detects TLS or a
+ * PROXY header before a protocol is chosen.
  */
 import { ByteAccumulator } from "../../../core/bytes/byte-accumulator.ts";
 import type { SocketWire } from "./socket-wire.ts";
 import { clearTimeout, setTimeout } from "../../timers.ts";
 
-/** No first bytes that anyone peeks for are longer: the longest PROXY header. */
+/** The length of the longest PROXY header, which is the most that any caller needs. */
 const MAX_PEEK_BYTES = 16 + 0xffff;
 
-/** What to do with the bytes seen: `answer` ends the peek, and `skip` of the bytes are taken away. */
+/** The result of a peek. The first `skip` bytes are consumed and the rest is put back. */
 export interface PeekResult<T> {
   readonly answer: T;
   readonly skip: number;
 }
 
 /**
- * Calls `decide` with all bytes received so far, of which those from `fresh` on are new, until it answers something but
- * null. Resolves with the answer,
- * or `"timeout"`, or `"closed"` if the stream ended or grew too long without one.
+ * Calls `decide` with all bytes received so far until it returns a result. The bytes from index
+ * `fresh` on are new. Resolves with the answer, with `"timeout"`, or with `"closed"` if the stream
+ * ended or grew too long.
  */
 export function peek<T>(
   wire: SocketWire,

@@ -1,6 +1,6 @@
 /**
- * The PROXY protocol's header (v1 text, v2 binary) as a pure function over the bytes seen so far. It comes
- * before anything else, TLS included; bytes that are no header are left for the client protocol.
+ * Parses a PROXY protocol header (v1 text or v2 binary) from the bytes received so far. The header
+ * precedes everything else, including TLS.
  */
 
 import { isIP, isIPv4, isIPv6, SocketAddress } from "node:net";
@@ -20,27 +20,27 @@ export const PROXY_PROTOCOL_ERRORS = {
 } as const;
 
 export type ProxyHeader =
-  /** A header of `bytes` that names the true source. */
+  /** A header, `bytes` long, that names the real source address. */
   | {
       readonly kind: "proxied";
       readonly bytes: number;
       readonly host: string;
       readonly port: number;
     }
-  /** A header of `bytes` that keeps the socket's own address (LOCAL, UNKNOWN, UNSPEC). */
+  /** A header, `bytes` long, that keeps the socket's own address (LOCAL, UNKNOWN, UNSPEC). */
   | { readonly kind: "local"; readonly bytes: number }
   /** No header: the bytes belong to the client protocol. */
   | { readonly kind: "none" }
   | { readonly kind: "malformed"; readonly error: string };
 
-/** Reads a header at the start of `bytes`; null = more bytes are needed to tell. */
+/** Parses a header at the start of `bytes`. Returns null if more bytes are needed. */
 export function parseProxyHeader(bytes: Uint8Array): ProxyHeader | null {
   if (startsLike(bytes, V1_PREFIX)) return bytes.length < V1_PREFIX.length ? null : parseV1(bytes);
   if (startsLike(bytes, V2_SIGNATURE)) return bytes.length < V2_FIXED_BYTES ? null : parseV2(bytes);
   return { kind: "none" };
 }
 
-/** Whether what is there of `bytes` agrees with `prefix`. */
+/** Whether `bytes` matches `prefix` as far as it goes. */
 function startsLike(bytes: Uint8Array, prefix: Uint8Array): boolean {
   const length = Math.min(bytes.length, prefix.length);
   for (let i = 0; i < length; i++) if (bytes[i] !== prefix[i]) return false;
@@ -73,7 +73,7 @@ function parseV1(bytes: Uint8Array): ProxyHeader | null {
     (family === "TCP4" ? isIPv4(source) : isIPv6(source) && !source.includes("%")) &&
     [sourcePort, fields[5]].every((text) => /^\d{1,5}$/.test(text ?? "") && Number(text) <= 65535);
   if (!valid) return malformed(PROXY_PROTOCOL_ERRORS.invalidV1);
-  // One spelling for each address: shares and rules go by it.
+  // Normalize the address, because per-address limits and rules compare it as text.
   const { address } = new SocketAddress({
     address: source,
     family: family === "TCP4" ? "ipv4" : "ipv6",
@@ -108,7 +108,9 @@ function parseV2(bytes: Uint8Array): ProxyHeader | null {
   return { kind: "proxied", bytes: total, host, port };
 }
 
-/** The canonical text of 16 bytes: the longest run of zero groups becomes `::`, IPv4-mapped ones IPv4. */
+/**
+ * Formats an IPv6 address. The longest run of zeros becomes `::`; a mapped address becomes IPv4.
+ */
 function ipv6Text(bytes: Uint8Array): string {
   const groups: number[] = [];
   for (let i = 0; i < 16; i += 2) groups.push(((bytes[i] ?? 0) << 8) | (bytes[i + 1] ?? 0));

@@ -1,6 +1,6 @@
 /**
- * Dialling through an HTTP proxy (`CONNECT`), as a leaf node's remote with `proxy {}` does. The wire that
- * results speaks to the target as if connected directly.
+ * Dials through an HTTP proxy with `CONNECT`, for a leaf remote with a `proxy {}` block. The
+ * resulting wire behaves like a direct connection to the target.
  */
 import { messageOf } from "../../../core/bytes/error-text.ts";
 import type { SocketWire } from "./socket-wire.ts";
@@ -20,7 +20,7 @@ export interface ProxyDialOptions {
   /** "" for none. */
   readonly username: string;
   readonly password: string;
-  /** Where the tunnel leads, resolved by the caller. */
+  /** The target of the tunnel. */
   readonly targetHost: string;
   readonly targetPort: number;
   readonly timeoutMs: number;
@@ -32,7 +32,7 @@ export interface ProxyDialOptions {
   readonly signal?: AbortSignal;
 }
 
-/** Dials the proxy and opens a tunnel; rejects with the reference's texts. */
+/** Dials the proxy and opens a tunnel. Rejects with nats-server's error texts. */
 export async function dialThroughProxy(
   options: ProxyDialOptions,
   handler: WireHandler,
@@ -83,7 +83,7 @@ async function secureProxy(
   try {
     const timeoutMs = options.tlsTimeoutMs || PROXY_TLS_TIMEOUT_MS;
     await upgradeClientTls(wire, options.tls, { serverName, timeoutMs });
-    // What the owner sees as the wire's TLS is that to the target, not that to the proxy.
+    // The wire's `tls` must describe the connection to the target, not the one to the proxy.
     wire.tunnelled();
   } catch (error) {
     throw prefixed("proxy TLS handshake failed", error);

@@ -1,8 +1,11 @@
 /**
- * Whether peers read for whom output waits. A kernel takes more only once a third of its buffer is free, which is more than a
- * megabyte: of who reads 50 KB a second one would hear nothing for longer than `write_deadline`. Linux lists what each
- * socket's peer has not acknowledged. The list is read as long as some socket has taken nothing for a second, piece by piece, so
- * that nobody waits for it. Other systems have no such list, and there a slow reader is known by what the kernel takes alone.
+ * Detects slow but steady readers, so that they do not hit `write_deadline`.
+ *
+ * The kernel accepts more output only when a third of its buffer is free, which can be over a
+ * megabyte. A peer that reads 50 KB/s would therefore look stalled. Linux lists each socket's
+ * unacknowledged bytes in `/proc/net/tcp`. That list is read asynchronously while any socket has
+ * accepted nothing for a second. Other systems have no such list, so there only accepted writes
+ * count as progress.
  */
 import { createReadStream, readlinkSync } from "node:fs";
 import { setTimeout, unref } from "../../timers.ts";
@@ -10,31 +13,31 @@ import { poolThreads } from "../threads.ts";
 
 const LOOK_EVERY = 1000;
 const LISTS = ["/proc/net/tcp", "/proc/net/tcp6"];
-/** Of a line: the unacknowledged bytes in hexadecimal digits, and the inode. */
+/** Captures a line's unacknowledged bytes (in hexadecimal) and its inode. */
 const LINE = /^ *\d+: \S+ \S+ \S+ (\w+):\S+ \S+ \S+ +\d+ +\d+ (\d+) /;
 
-/** A socket that may hold output back. */
+/** A socket that may have queued output. */
 export interface SendQueue {
   /** Bytes that wait for the kernel. */
   readonly queued: number;
-  /** Bytes that the kernel has taken in all. */
+  /** The total bytes that the kernel has accepted. */
   readonly taken: number;
-  /** The file descriptor; -1 without one, as of a closed socket. */
+  /** The file descriptor; -1 if there is none, for example after a close. */
   readonly descriptor: number;
-  /** The peer has read some of what the kernel holds. */
+  /** Called when the peer has read some of the kernel's buffer. */
   acknowledged(): void;
 }
 
 interface Seen {
   taken: number;
-  /** What the peer had not acknowledged, or -1. */
+  /** The unacknowledged bytes at the last check; -1 if unknown. */
   left: number;
 }
 
 const hasLists = process.platform === "linux";
 const watched = new Map<SendQueue, Seen>();
 
-/** Output waits for this socket's kernel: its peer is watched until none does. */
+/** Watches a socket's peer until the socket has no queued output. */
 export function watchSendQueue(queue: SendQueue): void {
   if (!hasLists || watched.has(queue)) return;
   watched.set(queue, { taken: queue.taken, left: -1 });

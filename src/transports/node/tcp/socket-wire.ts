@@ -1,12 +1,12 @@
 /**
- * HOT PATH (every bench row that uses a socket). A TCP or TLS socket as a `Wire`.
+ * A TCP or TLS socket as a `Wire`. HOT PATH (every bench row that uses a socket).
  *
- * Reading: accepted and dialled TCP sockets are read into ONE buffer shared by all wires of the thread (node's
- * `onread`), which doubles to triples the bytes read per CPU second against `'data'` events, as no buffer is
- * allocated per chunk. For an accepted socket that means moving its handle to a new `net.Socket`; where a
- * handle does not look as expected, and for TLS, the wire falls back to `'data'`.
+ * All plain TCP sockets of the thread read into one shared buffer (Node's `onread`). This allocates
+ * nothing per chunk, and reads two to three times as many bytes per CPU second as `data` events. An
+ * accepted socket's handle has to move to a new `net.Socket` for that. For TLS, or if the handle is
+ * not as expected, the wire falls back to `data` events.
  *
- * Per connection there is one closure (the write callback); event listeners are shared functions.
+ * Each connection has one closure, the write callback. Event listeners are shared functions.
  */
 import type { Server, Socket } from "node:net";
 import { Socket as NetSocket } from "node:net";
@@ -25,11 +25,11 @@ import { S2Reader, S2Writer } from "../s2-stream.ts";
 import type { Wire, WireHandler } from "../../wire.ts";
 import { clearTimeout, nextTick, setImmediate, setTimeout } from "../../timers.ts";
 
-/** Larger reads save system calls; beyond this the chunk leaves the L2 cache before it is processed. */
+/** Larger reads save system calls, but above this size a chunk no longer fits the L2 cache. */
 const READ_BUFFER_BYTES = 256 * 1024;
-/** How long a flushed, half-closed socket may wait for the peer's FIN, so that a last -ERR is not reset away. */
+/** How long a flushed socket waits for the peer's FIN. Closing earlier could lose the last -ERR. */
 const LINGER_MS = 100;
-/** How long what is held may still be flushed to a peer that sends no more, where nobody else decides. */
+/** How long to flush to a half-closed peer if the handler has no `ended` method. */
 const FLUSH_AFTER_EOF_MS = 2000;
 
 /** Sockets that filled the buffer in this turn of the event loop. */
@@ -43,7 +43,7 @@ const SHARED = Symbol("shared");
 
 type OwnedSocket = Socket & { [WIRE]?: SocketWire | undefined; [SHARED]?: boolean };
 
-/** `idle`: not reading yet; `lent`: an upgrade owns the socket; `ending`: no more input is delivered. */
+/** `idle`: not reading yet. `lent`: an upgrade owns the socket. `ending`: input is discarded. */
 type SocketState = "idle" | "open" | "lent" | "ending" | "closed";
 type SocketEvent = "read" | "lend" | "return" | "end" | "close";
 
@@ -67,24 +67,26 @@ export class SocketWire implements Wire, SendQueue {
   #queued = 0;
   #paused = true;
   #early: Uint8Array | null = null;
-  /** What had come and was not read when a write failed. */
+  /** The unread input that was recovered when a write failed. */
   #last: Uint8Array | null = null;
   #error: Error | null = null;
   #writer: S2Writer | null = null;
   #reader: S2Reader | null = null;
-  /** Ends a socket that does not end by itself. A timer left behind would keep the socket in memory. */
+  /**
+   * Destroys a socket that does not close in time. It must be cleared, or it retains the socket.
+   */
   #destroyer: NodeJS.Timeout | null = null;
   #isGone = false;
-  /** The peer sends no more. */
+  /** Whether the peer has closed its sending side. */
   #hasEnded = false;
   #hasTls = false;
-  /** Of writes, that are still to come. */
+  /** The number of pending write callbacks. */
   #callbacks = 0;
-  /** How often the peer was seen to read while the kernel took nothing. */
+  /** How often the peer was seen reading while the kernel accepted no output. */
   #acknowledgements = 0;
   #afterClose: (() => void) | null = null;
   readonly #written: () => void;
-  /** Some other server counts the socket as its own: its handle stays where it is. */
+  /** Whether another server still tracks the socket, in which case its handle must not be moved. */
   readonly #isForeign: boolean;
 
   constructor(socket: Socket, handler: WireHandler, isForeign = false) {
@@ -101,7 +103,7 @@ export class SocketWire implements Wire, SendQueue {
     return this.#socket.localPort ?? 0;
   }
 
-  /** It was told to close: nothing that comes in is of interest. */
+  /** Whether the wire is closing or closed, so that input is discarded. */
   get isEnding(): boolean {
     return this.#state === "ending" || this.#state === "closed";
   }
@@ -161,14 +163,14 @@ export class SocketWire implements Wire, SendQueue {
     this.#enter("end");
     const socket = this.#socket;
     if (this.#hasEnded && socket.writableLength === 0) {
-      // All that came was read and all was sent: the socket need not end step by step.
+      // Both directions are finished, so no graceful shutdown is needed.
       socket.destroy();
       return;
     }
     this.#destroyIn(timeoutMs);
     socket.once("finish", () => this.#destroyIn(LINGER_MS));
     socket.end();
-    // Input is read on and dropped: closing with unread input would reset what was just sent.
+    // Keep reading and discarding: closing with unread input sends a reset, which loses the output.
     socket.resume();
   }
 
@@ -191,20 +193,20 @@ export class SocketWire implements Wire, SendQueue {
     }
   }
 
-  /** A PROXY header or an HTTP proxy named the true peer. */
+  /** Sets the peer's real address, from a PROXY header or a proxy tunnel. */
   setRemote(host: string, port: number): void {
     this.remoteHost = host;
     this.remotePort = port;
   }
 
-  /** The socket's TLS belongs to a proxy on the way, not to the peer. */
+  /** Clears `tls`, because the socket's TLS session is with a proxy and not with the peer. */
   tunnelled(): void {
     this.tls = null;
   }
 
   /**
-   * Hands the socket to an upgrade (peeking, TLS, HTTP); nothing is delivered until `giveBack`. Errors and
-   * the end of the socket are still reported by this wire.
+   * Lends the socket to an upgrade (peek, TLS or HTTP). No data is delivered until `giveBack`, but
+   * the wire still reports errors and the end of the socket.
    */
   lend(): Socket {
     if (this.#state === "open") {
@@ -215,7 +217,9 @@ export class SocketWire implements Wire, SendQueue {
     return this.#socket;
   }
 
-  /** Ends a `lend`: the same socket or the one that now wraps it. Reading starts with the next `resume`. */
+  /**
+   * Ends a `lend` with the same socket or one that wraps it. Reading starts at the next `resume`.
+   */
   giveBack(socket: Socket, tls: TlsState | null = this.tls): void {
     this.tls = tls;
     if (socket !== this.#socket) {
@@ -228,7 +232,7 @@ export class SocketWire implements Wire, SendQueue {
     if (this.#state === "ending") socket.resume();
   }
 
-  /** Under TLS the handle below is the one whose bytes go to the kernel. */
+  /** The TCP handle. Under TLS it is the parent of the socket's handle. */
   get #handle(): unknown {
     const handle: unknown = Reflect.get(this.#socket, "_handle");
     return memberOf(handle, "_parent") ?? handle;
@@ -250,15 +254,15 @@ export class SocketWire implements Wire, SendQueue {
     socket[WIRE] = undefined;
     socket.removeListener("end", onEnd);
     socket.removeListener("close", onClose);
-    // `onError` stays: an error of a socket nobody listens to would be thrown.
+    // `onError` stays, because an error without a listener would be thrown.
   }
 
   #open(): void {
     this.#enter("read");
     const socket = this.#socket;
-    // A peer that sends no more may still read.
+    // A half-closed peer may still read.
     socket.allowHalfOpen = true;
-    // What a peek or the HTTP parser read too far.
+    // Bytes that a peek or the HTTP parser read ahead.
     const early: unknown = socket.readableLength > 0 ? socket.read() : null;
     if (early instanceof Uint8Array) this.#early = early;
     const isMovable = !this.#isForeign && !("encrypted" in socket);
@@ -267,10 +271,12 @@ export class SocketWire implements Wire, SendQueue {
     socket.pause();
   }
 
-  /** Moves the socket's handle to a new one that reads into the shared buffer; false = not possible. */
+  /**
+   * Moves the handle to a new socket that reads into the shared buffer. Returns false if it cannot.
+   */
   #moveHandle(old: OwnedSocket): boolean {
     if (old[SHARED] === true) return true;
-    // `_handle` is not in node's types; each assumption about it is checked before anything is changed.
+    // `_handle` is internal to Node, so check every assumption before changing anything.
     const handle: unknown = Reflect.get(old, "_handle");
     if (!isTcpHandle(handle)) return false;
     if (old.destroyed || old.readableEnded || !old.writable || old.connecting) return false;
@@ -286,8 +292,8 @@ export class SocketWire implements Wire, SendQueue {
   }
 
   /**
-   * Node spends a turn of its own on each callback of a write. What is small goes to the kernel at once, mostly, and has
-   * none; where it did not, an empty write behind it has one.
+   * Writes a frame. Each write callback costs Node a tick, so small writes get none: they usually
+   * reach the kernel at once. If one does not, `#sent` adds an empty write with a callback.
    */
   #send(frame: Uint8Array): void {
     if (this.#hasTls || frame.length > SMALL_WRITE) {
@@ -299,7 +305,7 @@ export class SocketWire implements Wire, SendQueue {
   #sent(): number {
     const queued = this.#socket.writableLength;
     if (queued > 0) watchSendQueue(this);
-    // A socket that ends takes none: it would drop what still waits, and call back at once, for ever.
+    // Skip a socket that is ending: it would drop its queue and call back at once, in a loop.
     if (queued > 0 && this.#callbacks === 0 && this.#socket.writable) {
       this.#callbacks++;
       this.#socket.write(NOTHING, this.#written);
@@ -314,10 +320,10 @@ export class SocketWire implements Wire, SendQueue {
     if (this.#state !== "closed") this.handler.drained(this.#queued);
   }
 
-  /** @internal Shared listeners call these; they are not for owners of a wire. */
+  /** @internal This and the following methods are for the shared event listeners only. */
   received(chunk: Uint8Array): void {
     if (this.#state !== "open") return;
-    // Of a full buffer the rest is read at once.
+    // A full buffer means that more input is ready, so there is no need to poll.
     if (chunk.length < READ_BUFFER_BYTES) stayAwake();
     if (this.#reader === null) {
       this.handler.data(chunk);
@@ -331,7 +337,7 @@ export class SocketWire implements Wire, SendQueue {
     return this.#state === "open" && !this.#paused ? (this.handler.room?.(unpacked) ?? 0) : 0;
   }
 
-  /** @internal What was read is delivered or waits to be unpacked: reads on, or not. */
+  /** @internal Pauses or resumes the socket, depending on backpressure and buffered input. */
   flow(): void {
     if (this.#state !== "open") return;
     if (this.#paused || this.#reader?.unpacker.isHolding === true) this.#socket.pause();
@@ -363,7 +369,10 @@ export class SocketWire implements Wire, SendQueue {
     this.#error ??= error;
   }
 
-  /** @internal Node closes the socket now. A peer that said its last and left does not lose it to our late write. */
+  /**
+   * @internal Recovers unread input before Node closes the socket, so that a failed write does not
+   * lose the last messages of a peer that has disconnected.
+   */
   writeFailed(): void {
     if (this.#state !== "open") return;
     this.#last = unread(this.descriptor, READ_BUFFER_BYTES, this.handler.lastInput?.());
@@ -419,7 +428,7 @@ class SharedSocket extends NetSocket {
   }
 }
 
-/** A socket for a handle, silent until it is resumed, that reads into the buffer of all. */
+/** Creates a paused socket for a handle. It reads into the shared buffer. */
 function sharedSocket(handle: TcpHandle): OwnedSocket {
   const options = {
     handle,
@@ -435,15 +444,15 @@ function sharedSocket(handle: TcpHandle): OwnedSocket {
 }
 
 /**
- * Has a listening server make its sockets so that they need not be moved later, which would take two sockets for each
- * client that comes. Only where `isPlain`: TLS and whoever looks at the first bytes need a socket of the usual kind.
+ * Makes a listener create shared-buffer sockets directly, which saves a second socket for each
+ * connection. It applies only while `isPlain`, because TLS and peeking need an ordinary socket.
  */
 export function acceptShared(
   server: Server,
   isPlain: () => boolean,
   onConnection: (socket: Socket) => void,
 ): void {
-  // `_handle` is not in node's types; whatever is not as expected goes node's own way.
+  // `_handle` is internal to Node. If anything is unexpected, Node's own code handles it.
   const listening: unknown = Reflect.get(server, "_handle");
   const usual = memberOf(listening, "onconnection");
   if (typeof listening !== "object" || listening === null || typeof usual !== "function") return;
@@ -464,8 +473,8 @@ export function wireFromSocket(socket: Socket, handler: WireHandler): SocketWire
 }
 
 /**
- * False stops reading. libuv would read a socket that always has more 32 times before it looks at another: whoever fills
- * the buffer lets the others go first.
+ * The `onread` callback; returning false stops reading. libuv reads a busy socket 32 times in a
+ * row, so a socket that fills the buffer yields to the others.
  */
 function onRead(this: OwnedSocket, length: number, buffer: Uint8Array): boolean {
   this[WIRE]?.received(buffer.subarray(0, length));

@@ -1,23 +1,23 @@
 /**
- * HOT PATH (the latency rows). Looks again for a moment before the thread sleeps.
+ * Polls briefly after input, before the thread sleeps. HOT PATH (the latency rows).
  *
- * Waking a thread whose core went idle can cost more than a whole round trip through this server: 137 us against
- * 45 for a relay of two hops on a virtual machine. So after input the event loop goes on polling for `SPIN_MS`
- * instead of waiting in the kernel, and what a peer on the same machine answers at once finds us awake, as Go's
- * scheduler does for nats-server. Where the next input mostly comes later than that, polling would only take
- * the core from others: it stops, but for a try now and then.
+ * Waking a thread on an idle core can cost more than a whole round trip through the server: a
+ * two-hop relay on a virtual machine took 137 us without polling and 45 us with it. So after input,
+ * the event loop keeps polling for `SPIN_MS` and catches a quick reply from a local peer, as Go's
+ * scheduler does for nats-server. If input usually arrives later than that, polling only wastes the
+ * core, so it stops except for an occasional probe.
  */
 import { availableParallelism } from "node:os";
 import { performanceNow, setImmediate } from "../../timers.ts";
 
-/** More than three hops on one machine take, which is what a server waits for across a leaf (bench, 2026-11). */
+/** Longer than three hops on one machine, which is the wait for a reply across a leaf link. */
 export const SPIN_MS = 0.1;
-/** Input that comes after a longer pause is sparse: a device that sends now and then must not pay for polling. */
+/** Input after a longer pause starts no polling, so that a mostly idle device pays nothing. */
 export const SPARSE_MS = 2;
 const MAX_CONFIDENCE = 16;
 /** Below this confidence only one input in `PROBE_EVERY` is followed by polling. */
 const CONFIDENT = 8;
-/** Finding input while polling adds 1, finding none takes this. */
+/** Confidence rises by 1 when polling finds input, and falls by this much when it does not. */
 const DISAPPOINTED = 4;
 const PROBE_EVERY = 256;
 
@@ -38,7 +38,7 @@ export class Spinner {
     this.#turn = (): void => this.#poll();
   }
 
-  /** Input came: the next may follow soon. */
+  /** Reports input, and starts or extends polling if more is likely to follow. */
   input(): void {
     const now = this.#now();
     const isSparse = now - this.#lastInput > SPARSE_MS;
@@ -69,7 +69,7 @@ const spinner = new Spinner(() => performanceNow(), setImmediate);
 /** With one core, polling would keep the peer from answering. */
 const enabled = availableParallelism() > 1;
 
-/** Input came on some socket of this thread. */
+/** Call this when input arrives on any socket of the thread. */
 export function stayAwake(): void {
   if (enabled) spinner.input();
 }

@@ -1,9 +1,11 @@
-/** Node's internal handle of a socket, which is not in its types: whatever is asked of one is checked first. */
+/**
+ * Accesses Node's internal socket handle. It is not a public API, so every member is checked first.
+ */
 import { readSync } from "node:fs";
 import { setImmediate } from "../../timers.ts";
 import type { LastInput } from "../../wire.ts";
 
-/** The part of node's internal TCP handle that moving it needs. */
+/** The members of Node's internal TCP handle that are needed to move it to another socket. */
 export interface TcpHandle {
   useUserBuffer(buffer: Uint8Array): void;
   readStop(): number;
@@ -17,7 +19,7 @@ export function isTcpHandle(value: unknown): value is TcpHandle {
   return has("useUserBuffer") && has("readStop") && has("setNoDelay");
 }
 
-/** `bytesWritten` counts what libuv was given, `writeQueueSize` what it still holds. */
+/** The total bytes that the kernel has accepted: those given to libuv, minus those still queued. */
 export function kernelTook(handle: unknown): number {
   return (
     Number(memberOf(handle, "bytesWritten") ?? 0) - Number(memberOf(handle, "writeQueueSize") ?? 0)
@@ -28,12 +30,13 @@ export function memberOf(handle: unknown, name: string): unknown {
   return typeof handle === "object" && handle !== null ? Reflect.get(handle, name) : undefined;
 }
 
-/** Of all sockets in one round of the event loop: peers can make many writes fail at once. */
+/** The bytes that `unread` has read in this event loop iteration. Many writes can fail at once. */
 let readInRound = 0;
 
 /**
- * What the kernel still has of a socket that was reset; null if nothing. Linux keeps it, others may not. Each socket may have
- * `least` bytes, and more while the round has room.
+ * Reads the remaining input of a socket that was reset; null if there is none. Linux keeps that
+ * input, but other systems may not. Each socket gets `least` bytes, and more within the shared
+ * `limit`.
  */
 export function unread(descriptor: number, least: number, bound?: LastInput): Uint8Array | null {
   const chunks: Uint8Array[] = [];
@@ -51,7 +54,7 @@ export function unread(descriptor: number, least: number, bound?: LastInput): Ui
       readInRound += length;
     }
   } catch {
-    // Nothing more has come, or the system has no descriptors.
+    // There is no more input, or the system has no file descriptors for sockets.
   }
   return chunks.length === 0 ? null : Buffer.concat(chunks);
 }

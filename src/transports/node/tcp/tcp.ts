@@ -1,7 +1,7 @@
 /**
- * TCP listeners and dialling; bytes are read and written in `socket-wire.ts`. An accepted socket arrives silent (not
- * read from yet): its owner wraps it with `wireFromSocket` and starts it. Dial errors carry the texts of the
- * reference's log lines.
+ * Listens for and dials TCP connections; `socket-wire.ts` reads and writes them. An accepted socket
+ * is paused until its owner wraps it with `wireFromSocket` and resumes it. Dial errors have
+ * nats-server's texts.
  */
 import { connect, createServer, isIP, type Server, type Socket } from "node:net";
 import { errorOf } from "../../../core/bytes/error-text.ts";
@@ -16,12 +16,12 @@ import { checkDescriptorsSoon, watchDescriptors } from "./descriptors.ts";
 export interface Listener {
   readonly host: string;
   readonly port: number;
-  /** Stops accepting; connections that were accepted live on. */
+  /** Stops accepting. Accepted connections stay open. */
   close(): Promise<void>;
 }
 
 export interface ListenOptions extends BindOptions {
-  /** Accepting failed although the listener is up (out of file descriptors). */
+  /** Called when an accept fails, for example because no file descriptor is free. */
   readonly onError?: (error: Error) => void;
   /** Whether the next connection speaks NATS from its first byte: no TLS, no header before it. */
   readonly isPlain?: () => boolean;
@@ -55,7 +55,7 @@ export async function listenTcp(
   return { host, port, close };
 }
 
-/** The port is free when this returns; node would call back only after the last connection closed. */
+/** Resolves when the port is free. Node's own callback would wait for all connections to close. */
 function closeServer(server: Server): Promise<void> {
   server.close();
   return new Promise((resolve) => {
@@ -72,13 +72,13 @@ export interface DialOptions {
   readonly signal?: AbortSignal;
   /** A uniform number in [0, 1), to pick among a host's addresses. */
   readonly random?: () => number;
-  /** `host:port` texts never to dial (the server's own addresses); skipped among several addresses. */
+  /** The server's own `host:port` addresses, which are skipped if the host has others. */
   readonly avoid?: ReadonlySet<string>;
 }
 
 /**
- * Resolves the host to all its addresses, picks one at random as nats-server does, and connects. The wire
- * is silent until `resume()`.
+ * Resolves the host, picks one of its addresses at random as nats-server does, and connects. The
+ * wire delivers nothing before `resume()`.
  */
 export async function dialTcp(options: DialOptions, handler: WireHandler): Promise<SocketWire> {
   const address = await resolveHost(options);
@@ -86,7 +86,7 @@ export async function dialTcp(options: DialOptions, handler: WireHandler): Promi
   return new SocketWire(socket, handler);
 }
 
-/** One of the host's addresses, at random; a failure has the text of the log line. */
+/** Picks one of the host's addresses at random. An error's message is fit for the log. */
 export async function resolveHost(options: DialOptions): Promise<string> {
   if (isIP(options.host) !== 0) return options.host;
   const all = await lookUp(options.host, options.signal);
@@ -99,7 +99,7 @@ export async function resolveHost(options: DialOptions): Promise<string> {
   return picked.address;
 }
 
-/** Races against the timeout and the abort signal, and leaves neither behind. */
+/** Races `work` against the timeout and the abort signal, and cleans up both. */
 function withDeadline<T>(work: Promise<T>, options: DialOptions, late: () => Error): Promise<T> {
   return new Promise((resolve, reject) => {
     const abort = (): void => settle(() => reject(abortError()));

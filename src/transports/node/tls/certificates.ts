@@ -1,6 +1,6 @@
 /**
- * What the rest of Frond wants to know of a peer's TLS: names and fingerprints of its certificates, protocol
- * version and cipher in the words nats-server prints.
+ * Describes a peer's TLS session: the names and fingerprints of its certificates, and the protocol
+ * version and cipher as nats-server prints them.
  */
 import { createHash, X509Certificate } from "node:crypto";
 import type {
@@ -11,7 +11,7 @@ import type {
 import { readStruct, string } from "../../../core/bytes/json-struct.ts";
 import type { PeerCertificate, TlsState } from "../../../core/index.ts";
 
-/** More certificates than any chain has; ends the walk over a peer's odd chain. */
+/** Longer than any real chain. It stops the walk over a malformed one. */
 const MAX_CHAIN = 16;
 
 /** Describes an established TLS connection. */
@@ -24,8 +24,8 @@ export function tlsStateOf(socket: TLSSocket): TlsState {
 }
 
 /**
- * The peer's own certificate, if it sent one. Never ask for `getPeerX509Certificate`: on Node 20 it takes the rest of the chain
- * out of the connection and never frees it, up to 100 KB of a stranger's choice.
+ * The peer's own certificate, if it sent one. Do not use `getPeerX509Certificate`: on Node 20 it
+ * removes the rest of the chain from the connection and leaks it, up to 100 KB chosen by the peer.
  */
 export function peerCertificate(socket: TLSSocket): X509Certificate | null {
   const { raw }: Partial<LegacyCertificate> = socket.getPeerCertificate() ?? {};
@@ -45,8 +45,9 @@ function peerChain(socket: TLSSocket): X509Certificate[] {
 }
 
 /**
- * What the peer sent, as far as each is signed by the next, and then the root. Empty where that reaches no root: a peer that
- * OpenSSL let in may have sent other certificates beside those that it was judged by.
+ * The certificates that the peer sent, as far as each is signed by the next, followed by the root.
+ * Empty if they reach no root: an accepted peer may have sent certificates that OpenSSL did not
+ * verify.
  */
 export function chainToRoot(
   sent: readonly PeerCertificate[],
@@ -66,7 +67,10 @@ export function chainToRoot(
   return [];
 }
 
-/** Reads names and fingerprints out of one certificate. What follows a peer's own may be anything, and names nobody. */
+/**
+ * Reads the names and fingerprints of a certificate. Alternative names are read only from the
+ * peer's own certificate, because the others are not trustworthy.
+ */
 export function describeCertificate(certificate: X509Certificate, isOwn = true): PeerCertificate {
   const names = isOwn ? parseAltNames(certificate.subjectAltName ?? "") : [];
   return {
@@ -131,7 +135,7 @@ interface AltName {
   readonly value: string;
 }
 
-/** `DNS:a, email:b, URI:"c, d"`: values that could be misread are JSON strings. */
+/** Parses `DNS:a, email:b, URI:"c, d"`. Ambiguous values are quoted as JSON strings. */
 function parseAltNames(text: string): AltName[] {
   const names: AltName[] = [];
   let at = 0;

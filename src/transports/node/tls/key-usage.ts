@@ -1,4 +1,4 @@
-/** Key usage: OpenSSL refuses some certificates for it that Go accepts. */
+/** Handles certificates that OpenSSL rejects for their key usage although Go accepts them. */
 import type { X509Certificate } from "node:crypto";
 
 const ANY_EXTENDED_USAGE = "2.5.29.37.0";
@@ -19,8 +19,8 @@ export function trustAnchor(certificate: X509Certificate): string {
 }
 
 /**
- * For a certificate that is not itself in `ca_file`. Node reports only the last error of a verification,
- * and this one hides an unknown issuer, so it cannot be ignored safely.
+ * The error for a certificate that is not itself in `ca_file`. It cannot be ignored safely: Node
+ * reports only the last verification error, so this one may hide an unknown issuer.
  */
 export const KEY_USAGE_ADVICE =
   "certificate specifies an incompatible key usage: reissue it with keyUsage digitalSignature " +

@@ -1,6 +1,7 @@
 /**
- * Input of a TLS socket that brings no data shows in no read: no turn ends the work on it, and no bound counts what Node keeps of
- * it or answers. So, as in Go, the connection ends with an error of TLS, a second handshake, or a flood of keys or tickets.
+ * Protects a TLS socket from records that carry no data. They never show up as reads, so no other
+ * limit covers their CPU time and memory. As in Go, the connection closes on a TLS error, a
+ * renegotiation, or a flood of key updates or session tickets.
  */
 import type { TLSSocket } from "node:tls";
 import { DEFAULT_ADVANCED_LIMITS } from "../../../core/contract/limits.ts";
@@ -13,8 +14,8 @@ class TlsRecordsError extends Error {
 }
 
 /**
- * For a socket whose handshake is done. `recordsMost` is of a second; a key update that is answered counts twice.
- * `_handle` and `_tlsError` are not in node's types.
+ * Guards a socket whose handshake is complete. `maxRecords` is per second, and an answered key
+ * update counts twice. `_handle` and `_tlsError` are internal to Node.
  */
 export function guardTls(
   socket: TLSSocket,
@@ -24,7 +25,7 @@ export function guardTls(
   const end = (error: Error): void => {
     if (!socket.destroyed) socket.destroy(error);
   };
-  // Behind an error, and behind the peer's last record, Node reads on and keeps it all.
+  // After an error or the peer's closing record, Node would keep reading and buffer everything.
   socket.on("_tlsError", end).on("error", end);
   const push = socket.push.bind(socket);
   socket.push = (chunk: unknown, encoding): boolean => {
@@ -33,7 +34,7 @@ export function guardTls(
     return push(chunk, encoding);
   };
   if (socket.getProtocol() !== "TLSv1.3") {
-    // `disableRenegotiation` does nothing for who dials.
+    // `disableRenegotiation` has no effect on the client side.
     const refuse = (): void => end(new TlsRecordsError("tls: no renegotiation"));
     if (typeof handle === "object" && handle !== null)
       Reflect.set(handle, "onhandshakestart", refuse);

@@ -1,7 +1,7 @@
 /**
- * TLS settings as configured -> what node's TLS needs: certificates, roots, suites in OpenSSL's names.
- * Read once at start or reload; running connections keep what they were made with. Errors are the texts of
- * nats-server's configuration check.
+ * Converts a `tls {}` block into Node's TLS contexts: certificates, roots and OpenSSL cipher names.
+ * Files are read at the start and at each reload; open connections keep their contexts. Errors have
+ * the texts of nats-server's configuration check.
  */
 import { readFileSync } from "node:fs";
 import { constants, createPrivateKey, X509Certificate } from "node:crypto";
@@ -11,7 +11,7 @@ import { messageOf } from "../../../core/bytes/error-text.ts";
 import { trustAnchor } from "./key-usage.ts";
 import { systemRoots } from "./system-roots.ts";
 
-/** The part of a `tls {}` block that matters here; the configuration's `TlsOptions` has this shape. */
+/** The part of a `tls {}` block that this file uses. `TlsOptions` has the same shape. */
 export interface TlsSettings {
   readonly certFile: string | null;
   readonly keyFile: string | null;
@@ -36,18 +36,22 @@ interface TlsIdentity {
 
 export interface ServerTls {
   /**
-   * What a socket is made with: all but certificates and roots, which `setKeyCert` adds. OpenSSL completes the chain
-   * that it sends from the roots a socket was made with, where Go sends what is configured and nothing more.
+   * The context that sockets are created with. It has no certificates or roots; `setKeyCert` adds
+   * them later. Otherwise OpenSSL would extend the chain that it sends with roots, whereas Go sends
+   * only the configured chain.
    */
   readonly plain: SecureContext;
-  /** The first is the default, others are picked by server name. With none every handshake fails, as in nats-server. */
+  /**
+   * The first is the default; the others are selected by server name. If there is none, every
+   * handshake fails, as in nats-server.
+   */
   readonly identities: readonly TlsIdentity[];
-  /** What `ca_file` holds, or else the system's roots; read when it is first asked for. */
+  /** The certificates of `ca_file`, or else the system's roots. They are parsed on first use. */
   readonly roots: () => readonly X509Certificate[];
-  /** Client certificates are required and verified; `optional`: verified where there is one. */
+  /** Whether client certificates are required. `optional` verifies one only if it is sent. */
   readonly verify: boolean | "optional";
   readonly pinnedCerts: ReadonlySet<string>;
-  /** `tls_records` of the `bounds` block. */
+  /** The `tls_records` limit. */
   readonly recordsMost: number;
 }
 
@@ -55,18 +59,18 @@ export interface ClientTls {
   /** Shared by all connections, and never changed. */
   readonly context: SecureContext;
   /**
-   * Makes an equal context for one connection, which may change it. Only where OpenSSL could complete our certificate's
-   * chain from `ca_file`.
+   * Creates a private copy of the context, which one connection may modify. It is null unless
+   * OpenSSL would extend our certificate chain from the roots.
    */
   readonly ownContext: (() => SecureContext) | null;
   /** Neither chain nor host name is checked. */
   readonly insecure: boolean;
   readonly pinnedCerts: ReadonlySet<string>;
-  /** `tls_records` of the `bounds` block. */
+  /** The `tls_records` limit. */
   readonly recordsMost: number;
 }
 
-/** Loads a listener's certificates; throws an Error with the reference's text. */
+/** Loads a listener's certificates. Throws an Error with nats-server's text. */
 export function buildServerTls(settings: TlsSettings, bounds = DEFAULT_ADVANCED_LIMITS): ServerTls {
   const verify = settings.verifyAndMap || settings.verify;
   const common = { ...commonOptions(settings), ...fallbackRoots(settings, verify !== false) };
@@ -78,11 +82,12 @@ export function buildServerTls(settings: TlsSettings, bounds = DEFAULT_ADVANCED_
     }
   });
   let roots: readonly X509Certificate[] | undefined;
-  // Where certificates are verified no session is resumed. OpenSSL would end such a handshake with an alert; and if it did
-  // not, node would call a resumed session verified that never had a certificate, such as one of the monitoring port.
+  // Disable session resumption when client certificates are verified. OpenSSL would abort such a
+  // handshake. If it did not, Node would treat a resumed session as verified even if it never had a
+  // certificate, such as a session of the monitoring port.
   const secureOptions = verify === false ? 0 : constants.SSL_OP_NO_TICKET;
   return {
-    // Without `ca` node would put its own roots there.
+    // Without `ca`, Node would add its own roots.
     plain: makeContext({ ...common, secureOptions, ca: [] }),
     identities,
     roots: () => (roots ??= certificatesIn(common.ca ?? systemRoots())),
@@ -92,12 +97,14 @@ export function buildServerTls(settings: TlsSettings, bounds = DEFAULT_ADVANCED_
   };
 }
 
-/** Loads a dialler's certificates; null settings stand for the defaults (system roots, TLS 1.2 and up). */
+/**
+ * Loads the certificates for outgoing connections. Null settings mean system roots and TLS 1.2+.
+ */
 export function buildClientTls(
   settings: TlsSettings | null,
   bounds = DEFAULT_ADVANCED_LIMITS,
 ): ClientTls {
-  // Node lets the side that dials choose no certificate by what its peer accepts.
+  // A Node client cannot select its certificate by what the server accepts, so use the first.
   const [first] = settings === null ? [] : loadPairs(settings);
   const own: SecureContextOptions =
     settings === null ? { minVersion: "TLSv1.2" } : { ...commonOptions(settings), ...first };
@@ -140,7 +147,7 @@ function sharedContext(options: SecureContextOptions, make: () => SecureContext)
   return context;
 }
 
-/** Whether OpenSSL would send more than `chain`: it is a lone certificate, and its issuer is among the roots. */
+/** Whether OpenSSL would extend `chain`, which it does for a lone certificate issued by a root. */
 function isCompleted(chain: Buffer, roots: Pem | undefined): boolean {
   const [own, next] = certificatesIn(chain);
   if (own === undefined || next !== undefined || roots === undefined) return false;
@@ -148,13 +155,13 @@ function isCompleted(chain: Buffer, roots: Pem | undefined): boolean {
 }
 
 type Pem = NonNullable<SecureContextOptions["ca"]> | readonly string[];
-/** As Go's `pem.Decode` reads: whole lines, then headers if any, then the body. */
+/** Matches a block as Go's `pem.Decode` does: whole lines, optional headers, then the body. */
 const CERTIFICATE =
   /(?<=^|\n)-----BEGIN CERTIFICATE-----[ \t]*\r?\n((?:[^:\n]*:.*\r?\n)*)([A-Za-z\d+/= \t\r\n]*?)(?<=\n)-----END CERTIFICATE-----[ \t]*(?=\r?\n|$)/g;
 
 /**
- * The blocks that nats-server reads, each as plain PEM. OpenSSL would also trust and send a `TRUSTED CERTIFICATE`.
- * Go takes a block with headers for a part of a chain, but for no root.
+ * The blocks that nats-server would read, each as plain PEM. OpenSSL would also accept a `TRUSTED
+ * CERTIFICATE`. Go accepts a block with headers in a chain, but not as a root.
  */
 function blocksIn(pem: Pem, use: "chain" | "roots"): string[] {
   return [...[pem].flat().join("\n").matchAll(CERTIFICATE)]
@@ -165,7 +172,7 @@ function blocksIn(pem: Pem, use: "chain" | "roots"): string[] {
     );
 }
 
-/** Those that can be read. */
+/** Parses the certificates and skips invalid ones. */
 function certificatesIn(pem: Pem): X509Certificate[] {
   return blocksIn(pem, "roots").flatMap((one) => {
     try {
@@ -201,7 +208,9 @@ function loadPairs(settings: TlsSettings): CertificatePair[] {
   });
 }
 
-/** What keeps the files of a block from being read, one text a file; with several pairs each says its number. */
+/**
+ * One error text for each unreadable file of a block. With several pairs, the text names the pair.
+ */
 export function unreadableFiles(settings: TlsSettings): readonly string[] {
   const pairs = [...settings.certs, { certFile: settings.certFile, keyFile: settings.keyFile }];
   const faults = pairs.flatMap(({ certFile, keyFile }, i) =>
@@ -263,7 +272,8 @@ function commonOptions(settings: TlsSettings): SecureContextOptions {
   return {
     minVersion: settings.minVersion === "1.3" ? "TLSv1.3" : "TLSv1.2",
     honorCipherOrder: true,
-    // As in Go, whatever `ca_file` holds is trusted: an intermediate too, or the peer's own certificate.
+    // As in Go, trust everything in `ca_file`, including intermediates and a peer's own
+    // certificate.
     ...(settings.caFile === null
       ? {}
       : { ca: loadRoots(settings.caFile), allowPartialTrustChain: true }),
@@ -283,14 +293,16 @@ function loadRoots(file: string): Buffer {
   return Buffer.from(roots.join(""));
 }
 
-/** A file without a block is left as it is, for its error. */
+/** A file without a certificate block is returned unchanged, so that parsing reports the error. */
 function loadChain(file: string): Buffer {
   const pem = readFile(file);
   const blocks = blocksIn(pem, "chain");
   return blocks.length === 0 ? pem : Buffer.from(blocks.join(""));
 }
 
-/** Older OpenSSLs lack the post-quantum groups; the classical ones that were asked for remain. */
+/**
+ * Creates a context. If OpenSSL lacks the post-quantum groups, only the classical ones are used.
+ */
 function makeContext(given: SecureContextOptions): SecureContext {
   // `ca_file` is a buffer; the system's roots are a list.
   const options = Buffer.isBuffer(given.ca) ? { ...given, ca: trustAnchors(given.ca) } : given;
@@ -322,7 +334,7 @@ function fileErrorText(error: unknown): string {
 
 const TLS13_SUITES = "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256";
 
-/** IANA names of the suites up to TLS 1.2 that Go knows, and OpenSSL's. */
+/** Maps the IANA names of Go's cipher suites up to TLS 1.2 to OpenSSL's names. */
 const OPENSSL_CIPHERS: Readonly<Record<string, string>> = {
   TLS_RSA_WITH_3DES_EDE_CBC_SHA: "DES-CBC3-SHA",
   TLS_RSA_WITH_AES_128_CBC_SHA: "AES128-SHA",

@@ -1,7 +1,7 @@
 /**
- * TLS on a wire that is already open, as server or as client: after a plain INFO, at once, or when the first
- * byte says so. The upgrade happens in place: the same `SocketWire` carries encrypted bytes afterwards and its
- * `tls` is filled. On failure the promise rejects first, then the wire reports `closed` as ever.
+ * Upgrades an open wire to TLS, as server or client. The upgrade happens in place: the same
+ * `SocketWire` then carries encrypted bytes, and its `tls` is set. On failure the promise rejects
+ * first, and then the wire reports `closed`.
  */
 import { X509Certificate } from "node:crypto";
 import { isIP, type Socket } from "node:net";
@@ -23,10 +23,12 @@ const TLS_HANDSHAKE = 0x16;
 
 /** Why a handshake failed, in Go's words where OpenSSL's error has a counterpart. */
 export class TlsHandshakeError extends Error {
-  /** A peer that went away, was too slow or did not speak TLS: worth a debug line only. */
+  /**
+   * Whether the peer disconnected, timed out or did not speak TLS. That is logged only for debug.
+   */
   readonly probe: boolean;
   readonly timedOut: boolean;
-  /** ` (CN=x SHA-256: ..; ..)` of the certificates that were refused, or "". */
+  /** The rejected certificates, formatted as ` (CN=x SHA-256: ..; ..)`, or "". */
   readonly certificates: string;
 
   constructor(text: string, more: { probe?: boolean; timedOut?: boolean; certificates?: string }) {
@@ -38,12 +40,12 @@ export class TlsHandshakeError extends Error {
   }
 }
 
-/** What a peer that may or may not speak TLS does first. */
+/** What a peer sent first on a port where TLS is optional. */
 export type FirstBytes = "tls" | "other" | "nothing";
 
 /**
- * Waits up to `timeoutMs` for a first byte and leaves it unread. For `allow_non_tls` (`tls` decides) and for
- * `handshake_first` with fallback (anything but `nothing` means TLS).
+ * Waits up to `timeoutMs` for the first byte and leaves it unread. With `allow_non_tls`, only `tls`
+ * means TLS. With a `handshake_first` fallback, anything but `nothing` does.
  */
 export async function peekForTls(wire: SocketWire, timeoutMs: number): Promise<FirstBytes> {
   const first = await peek<FirstBytes>(wire, timeoutMs, (bytes) => {
@@ -53,7 +55,7 @@ export async function peekForTls(wire: SocketWire, timeoutMs: number): Promise<F
   return first === "timeout" || first === "closed" ? "nothing" : first;
 }
 
-/** Runs the server's side of a handshake. What was written before (INFO) has left in clear. */
+/** Runs the server side of a handshake. Earlier output, such as INFO, was sent unencrypted. */
 export function upgradeServerTls(
   wire: SocketWire,
   tls: ServerTls,
@@ -65,7 +67,8 @@ export function upgradeServerTls(
   }
   const socket = serverSocket(wire.lend(), tls, tls.verify);
   return handshake(wire, socket, timeoutMs, "secure", () => {
-    // A server-side TLSSocket does not judge the chain itself; `tls.Server` does it with this same call.
+    // A server-side TLSSocket does not enforce verification itself. `tls.Server` uses the same
+    // check.
     const verifies = tls.verify === "optional" ? peerCertificate(socket) !== null : tls.verify;
     if (verifies) checkVerified(socket);
     const state = checkPinned(socket, tls.pinnedCerts);
@@ -73,7 +76,7 @@ export function upgradeServerTls(
   });
 }
 
-/** A TLS socket that presents the certificate which fits the server name that the peer asks for. */
+/** Creates a server-side TLS socket that selects its certificate by the requested server name. */
 export function serverSocket(
   socket: Socket,
   tls: ServerTls,
@@ -95,8 +98,9 @@ export function serverSocket(
 }
 
 /**
- * Calls `then` if the peer's hello names no server; `SNICallback` hears only of those that do. A certificate that is set
- * sooner stays beside the one that is chosen, if their keys differ in kind, and leaves its chain behind. False: cannot be told.
+ * Calls `then` if the client's hello has no server name, a case that `SNICallback` does not see. A
+ * default certificate cannot be set in advance: if its key type differs from the selected one's, it
+ * stays installed with its chain. Returns false if this version of Node lacks the hook.
  */
 function whenNameless(socket: TLSSocket, then: () => void): boolean {
   // `_handle.oncertcb` is not in node's types.
@@ -133,12 +137,13 @@ export function upgradeClientTls(
 }
 
 /**
- * A TLS socket that dials, and presents the configured chain and nothing more.
+ * Creates a client-side TLS socket that presents exactly the configured chain.
  *
- * OpenSSL completes that chain from the roots that it verifies with, and node's `setKeyCert` does nothing on this side. But
- * OpenSSL reports the server's OCSP answer, or that there is none, after it has verified the server and before it sends our
- * certificate. At that moment the roots of `ca_file` give way to the system's. Nothing may be added to these afterwards: Node would
- * write to the store that it has just freed.
+ * OpenSSL extends that chain from the roots it verifies with, and Node's `setKeyCert` does nothing
+ * on a client. However, OpenSSL emits the OCSP event after it has verified the server and before it
+ * sends our certificate. At that point the roots of `ca_file` are replaced with the default ones.
+ * Nothing may be added to the context afterwards, because Node would write to the store that it has
+ * just freed.
  */
 export function clientSocket(tls: ClientTls, to: ConnectionOptions): TLSSocket {
   const own = tls.ownContext?.();
@@ -151,7 +156,7 @@ export function clientSocket(tls: ClientTls, to: ConnectionOptions): TLSSocket {
   const native = own?.context as { addRootCerts?: () => void } | undefined;
   const socket = connect(options).once("OCSPResponse", () => native?.addRootCerts?.());
   socket.once("secureConnect", () => guardTls(socket, tls.recordsMost));
-  // Node's long form follows issuers among the roots, for ever where two authorities have signed each other.
+  // Node's detailed form follows issuers, and loops forever if two authorities signed each other.
   const describe = socket.getPeerCertificate.bind(socket);
   return Object.assign(socket, { getPeerCertificate: () => describe(false) });
 }
@@ -160,7 +165,7 @@ function withChain(state: TlsState, { roots }: ServerTls): TlsState {
   return { ...state, verifiedChain: () => chainToRoot(state.peerCertificates, roots()) };
 }
 
-/** Has the socket present the first certificate for a name, or else the very first. */
+/** Selects the first certificate that matches `name`, or else the default one. */
 function present(socket: TLSSocket, { identities }: ServerTls, name: string): void {
   const named = identities.find(
     (one) => name !== "" && one.certificate.checkHost(name) !== undefined,
@@ -170,7 +175,7 @@ function present(socket: TLSSocket, { identities }: ServerTls, name: string): vo
 }
 
 function checkVerified(socket: TLSSocket): void {
-  // `_handle.verifyError` is not in node's types; without it nobody is let in.
+  // `_handle.verifyError` is internal to Node. If it is missing, reject every peer.
   const handle: unknown = Reflect.get(socket, "_handle");
   const verify: unknown =
     typeof handle === "object" && handle !== null ? Reflect.get(handle, "verifyError") : null;
@@ -237,7 +242,7 @@ function handshake(
 
 function ignore(): void {}
 
-/** OpenSSL's and node's error codes, and what Go says in the same case. */
+/** Maps OpenSSL's and Node's error codes to Go's texts for the same failure. */
 const GO_TEXTS: Readonly<Record<string, { text: string; probe: boolean }>> = {
   ERR_SSL_PEER_DID_NOT_RETURN_A_CERTIFICATE: {
     text: "tls: client didn't provide a certificate",
@@ -333,7 +338,7 @@ function hostnameText(host: string, peer: PeerCertificate | null): string {
 }
 
 function peerOf(socket: TLSSocket, raw: Buffer | undefined): PeerCertificate | null {
-  // A socket that an error destroyed has no certificate any more; the error may carry it.
+  // A destroyed socket has no certificate any more, but the error may carry it.
   const own = socket.destroyed ? null : peerCertificate(socket);
   const certificate = raw === undefined ? own : new X509Certificate(raw);
   return certificate === null ? null : describeCertificate(certificate);

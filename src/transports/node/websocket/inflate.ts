@@ -1,6 +1,7 @@
 /**
- * Inflates the messages of permessage-deflate. What a message costs goes by its packed length: one of empty blocks gives
- * nothing, and takes 0.12 ms for each KB. So long ones go to another thread.
+ * Inflates permessage-deflate messages. The cost depends on the compressed size: a message of empty
+ * blocks yields nothing but takes 0.12 ms per KB. Long messages are therefore inflated in the
+ * thread pool.
  */
 import { constants, createInflateRaw, inflateRaw, inflateRawSync } from "node:zlib";
 import { memberOf } from "../tcp/tcp-handle.ts";
@@ -8,15 +9,18 @@ import { poolThreads } from "../threads.ts";
 import type { Party } from "../../wire.ts";
 import { FairQueue } from "../../../core/index.ts";
 
-/** A longer message may take more than a turn. */
+/** A longer message could block the event loop for too long. */
 const MAX_INFLATE_HERE = 32 * 1024;
-/** The usual buffer costs more than all that is in a small message. */
+/**
+ * The output buffer is this multiple of the input, because zlib's default is wasteful for small
+ * messages.
+ */
 const FACTOR = 8;
 const SHORT = 1024;
 const BUFFER = 16 * 1024;
-/** Each buffer is a trip to the other thread. */
+/** A large buffer, because each one costs a round trip to the thread pool. */
 const BUFFER_ELSEWHERE = 1024 * 1024;
-/** Half of Node's threads: the others check signatures, read files and look up names. */
+/** Half of Node's thread pool. The rest is left for signatures, files and name lookups. */
 const AT_ONCE = 2;
 
 export type Inflated = Uint8Array | "too large" | "invalid";
@@ -34,7 +38,7 @@ function optionsFor(input: Uint8Array, limit: number, bufferMost: number): objec
   return { maxOutputLength: Math.max(1, limit), chunkSize };
 }
 
-/** The bytes are good until the next call. */
+/** Inflates on this thread. The result is valid until the next call. */
 export function inflateHere(input: Uint8Array, limit: number): Inflated {
   const short = input.length <= SHORT ? (inflateShort ??= keptInflater())(input) : null;
   if (short !== null) return short.length > limit ? "too large" : short;
@@ -47,10 +51,13 @@ export function inflateHere(input: Uint8Array, limit: number): Inflated {
 
 let inflateShort: ((input: Uint8Array) => Uint8Array | null) | undefined;
 
-/** A new inflater takes ten times as long as a short message. Null: bad or too long for its buffer; a new one decides. */
+/**
+ * Reuses one inflater, since creating one takes ten times as long as a short message. The function
+ * returns null for invalid or oversized input, and the caller then uses a new inflater.
+ */
 function keptInflater(): (input: Uint8Array) => Uint8Array | null {
   const stream = createInflateRaw();
-  // Neither is in node's types.
+  // Both members are internal to Node.
   const [handle, state] = [memberOf(stream, "_handle"), memberOf(stream, "_writeState")];
   const write = memberOf(handle, "writeSync");
   if (typeof write !== "function" || !(state instanceof Uint32Array)) return () => null;

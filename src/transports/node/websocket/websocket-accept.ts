@@ -1,7 +1,7 @@
 /**
- * The server's side of the WebSocket handshake on an open wire (plain or TLS). Node's HTTP parser reads the
- * request; checks, their order and the answers are nats-server's. Unlike there, a refused connection is closed
- * after the answer.
+ * The server side of the WebSocket handshake on an open wire. Node's HTTP parser reads the request.
+ * The checks, their order and the responses match nats-server's, except that a rejected connection
+ * is closed after the response.
  */
 import { createHash } from "node:crypto";
 import {
@@ -32,13 +32,13 @@ import {
 const ACCEPT_GUID = "258EAFA5-E914-47DA-95CA-C5AB0DC85B11";
 const DEFLATE_RESPONSE =
   "permessage-deflate; server_no_context_takeover; client_no_context_takeover";
-/** How long the HTTP request may take where nothing is configured. */
+/** The default timeout of the HTTP request. */
 const HANDSHAKE_MS = 10_000;
 const HEADERS_TOO_LARGE = 431;
 const NO_UPGRADE = "invalid value for header 'Connection'";
 const CROWDED_OUT = "no room for open requests";
 const TOO_LATE = "i/o timeout";
-/** How long a refusal may take to leave. */
+/** How long to wait for an error response to be sent. */
 const REFUSAL_FLUSH_MS = 1000;
 
 /** The part of a `websocket {}` block that the handshake needs. */
@@ -46,24 +46,24 @@ export interface WebSocketSettings {
   readonly sameOrigin: boolean;
   readonly allowedOrigins: readonly string[];
   readonly compression: boolean;
-  /** 0 stands for `HANDSHAKE_MS`. */
+  /** 0 selects `HANDSHAKE_MS`. */
   readonly handshakeTimeout: number;
   readonly headers: Readonly<Record<string, string>>;
 }
 
-/** What the request said, besides that it is in order. */
+/** The data of a valid upgrade request. */
 export interface WebSocketRequest {
   readonly endpoint: "client" | "leafnode";
   /** The first address of `X-Forwarded-For`, or "". */
   readonly realIp: string;
-  /** Of clients only; the first value of each name. */
+  /** The first value of each cookie. Empty for leaf nodes. */
   readonly cookies: ReadonlyMap<string, string>;
   readonly browser: boolean;
   readonly compression: boolean;
   readonly noMasking: boolean;
-  /** As they came, in lower case. */
+  /** The request headers, with lower-case names. */
   readonly headers: IncomingHttpHeaders;
-  /** What these take in memory. */
+  /** The estimated memory of the headers. */
   readonly headerBytes: number;
 }
 
@@ -72,7 +72,10 @@ export interface AcceptedWebSocket {
   readonly request: WebSocketRequest;
 }
 
-/** `message` is what follows `websocket handshake error: `; `logged` says whether the reference logs it. */
+/**
+ * A failed handshake. `message` follows `websocket handshake error: ` in the log, and `logged` says
+ * whether nats-server logs this error.
+ */
 export class WebSocketHandshakeError extends Error {
   readonly status: number;
   readonly logged: boolean;
@@ -84,7 +87,7 @@ export class WebSocketHandshakeError extends Error {
     this.logged = logged;
   }
 
-  /** The bound that the request ran into, if that is why. */
+  /** The limit that caused the failure, if any. */
   get bound(): LimitName | null {
     if (this.message === CROWDED_OUT) return "http_open_requests";
     if (this.status === HEADERS_TOO_LARGE) return "http_headers";
@@ -110,18 +113,19 @@ export class WebSocketAcceptor {
     this.settings = settings;
     this.#bounds = bounds;
     this.#requests = new PendingHttpRequests(bounds);
-    // Never listens: it is a parser for sockets handed to it, with the time limit kept here.
+    // This server never listens. It only parses the sockets that `accept` hands to it.
     this.#http = createServer({ requireHostHeader: false, insecureHTTPParser: false });
     this.#http.on("upgrade", (request, socket, head) => {
       const pending = this.#pending.get(request.socket);
       if (socket === request.socket) return pending?.upgraded(request, head);
-      // For a request with a body newer versions of Node give a stream of their own, whose errors would end the process.
+      // For a request with a body, newer Node passes a separate stream whose errors would be fatal.
       socket.on("error", () => {});
       return pending?.refused(new WebSocketHandshakeError(400, "request must have no body"));
     });
     for (const event of ["request", "checkExpectation"])
       this.#http.on(event, (request: IncomingMessage) => {
-        // Whatever its headers say: Node has let go of neither the socket nor the request, and never would.
+        // Always reject: Node did not treat this as an upgrade, so it will never release the
+        // socket.
         const error = checkRequest(request, this.settings, new Uint8Array(0));
         this.#pending
           .get(request.socket)
@@ -138,8 +142,9 @@ export class WebSocketAcceptor {
   }
 
   /**
-   * Runs the handshake. The returned wire reports to the handler that `wire` had and waits for `resume()`.
-   * On failure the peer gets its answer, the wire is closed and the promise rejects.
+   * Runs the handshake. The returned wire keeps the handler of `wire` and is paused until
+   * `resume()`. On failure the peer gets an error response, the wire closes and the promise
+   * rejects.
    */
   accept(wire: SocketWire, maxPayload: number): Promise<AcceptedWebSocket> {
     const socket = wire.lend();
@@ -182,8 +187,8 @@ export class WebSocketAcceptor {
 }
 
 /**
- * The handshake for a request that an HTTP server has read already; `wire` is made of its socket. Throws after the peer
- * got its answer and the wire was closed.
+ * Runs the handshake for a request that an HTTP server has already parsed; `wire` wraps its socket.
+ * On failure it sends the error response, closes the wire and throws.
  */
 export function acceptUpgrade(
   wire: SocketWire,
@@ -198,7 +203,7 @@ export function acceptUpgrade(
   throw error;
 }
 
-/** Answers a request that is in order, and makes a WebSocket of the wire. */
+/** Sends the 101 response for a valid request and wraps the wire in a WebSocket. */
 function complete(
   wire: SocketWire,
   message: IncomingMessage,
@@ -262,7 +267,7 @@ interface Origin {
   readonly port: string;
 }
 
-/** null if the origin is fine, else why not. */
+/** Returns why the origin is rejected, or null if it is allowed. */
 function checkOrigin(message: IncomingMessage, settings: WebSocketSettings): string | null {
   if (!settings.sameOrigin && settings.allowedOrigins.length === 0) return null;
   const named = message.headers.origin ?? message.headers["sec-websocket-origin"];
@@ -311,7 +316,7 @@ function readRequest(message: IncomingMessage, settings: WebSocketSettings): Web
       ?.trim() ?? "";
   return {
     endpoint,
-    // To Node an address may have a zone, of any length.
+    // Reject zones, which Node accepts at any length.
     realIp: isIP(forwarded) === 0 || forwarded.includes("%") ? "" : forwarded,
     cookies: endpoint === "client" ? parseCookies(headers.cookie ?? "") : new Map(),
     browser: (headers["user-agent"] ?? "").startsWith("Mozilla/"),

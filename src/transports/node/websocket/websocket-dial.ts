@@ -1,6 +1,6 @@
 /**
- * The client's side of the WebSocket handshake, as a leaf node's remote speaks it. The wire is connected
- * (and encrypted, for `wss`) before; request and checks are nats-server's.
+ * The client side of the WebSocket handshake, for leaf remotes. The wire is already connected, and
+ * encrypted for `wss`. The request and the checks match nats-server's.
  */
 import { randomBytes } from "node:crypto";
 import { peek } from "../tcp/peek.ts";
@@ -20,8 +20,8 @@ export interface WebSocketDialOptions {
 }
 
 /**
- * Upgrades a connected wire. On failure the wire is closed and the promise rejects with the text that
- * follows `Error soliciting websocket connection: `.
+ * Upgrades a connected wire. On failure it closes the wire and rejects with the text that follows
+ * `Error soliciting websocket connection: ` in the log.
  */
 export async function dialWebSocket(
   wire: SocketWire,
@@ -68,15 +68,18 @@ function requestText(options: WebSocketDialOptions, key: string): string {
   return `${lines.join("\r\n")}\r\n\r\n`;
 }
 
-/** The status code and the headers by lower-case name, repeated ones joined. */
+/** The head of a response. Header names are lower case, and repeated headers are joined. */
 export interface HttpResponse {
   readonly status: number;
-  /** `200 OK` */
+  /** For example `200 OK`. */
   readonly statusLine: string;
   readonly headers: ReadonlyMap<string, string>;
 }
 
-/** Waits for the head of an HTTP/1 response and takes it away. Each byte is looked at once, in whatever pieces they come. */
+/**
+ * Reads and consumes the head of an HTTP/1 response. It scans each byte once, however it is
+ * chunked.
+ */
 export function readResponse(
   wire: SocketWire,
   timeoutMs: number,
@@ -89,7 +92,10 @@ export function readResponse(
   });
 }
 
-/** Reads the head of an HTTP/1 response (without the empty line); status 0 if it is none. */
+/**
+ * Parses the head of an HTTP/1 response, without its empty line. The status is 0 if it is
+ * malformed.
+ */
 function parseResponse(text: string): HttpResponse {
   const [first = "", ...lines] = text.split("\r\n");
   const match = /^HTTP\/1\.[01] ((\d{3})(?: .*)?)$/.exec(first);

@@ -1,11 +1,11 @@
 /**
- * WebSocket framing (RFC 6455) with permessage-deflate without context takeover (RFC 7692), pure over bytes.
+ * WebSocket framing (RFC 6455) and permessage-deflate without context takeover (RFC 7692).
  *
- * Why not the `ws` package's Receiver and Sender: they collect whole messages before anything is delivered,
- * while NATS puts no bound on a message's length and a message may hold thousands of operations; they keep
- * references to chunks that are borrowed here; they inflate asynchronously; and they cannot take unmasked
- * frames from a client (`Nats-No-Masking`). Here payload bytes are unmasked in place and handed on at once;
- * only compressed messages are collected, within a limit.
+ * The `ws` package's Receiver and Sender do not fit. They buffer whole messages, while a NATS
+ * WebSocket message has no size limit and may hold thousands of operations. They retain chunks that
+ * are only borrowed here, they always inflate asynchronously, and they reject unmasked client
+ * frames (`Nats-No-Masking`). This reader unmasks payloads in place and delivers them at once. It
+ * buffers only compressed messages, up to a limit.
  */
 import { constants, deflateRawSync } from "node:zlib";
 import { ByteAccumulator } from "../../../core/bytes/byte-accumulator.ts";
@@ -20,29 +20,35 @@ export const OP_PONG = 10;
 
 /** Control frames carry at most this many bytes. */
 const MAX_CONTROL_BYTES = 125;
-/** A compressed message may be at most this many times longer than it may inflate to. */
+/** A compressed message may be at most this many times larger than its inflated size limit. */
 const COMPRESSED_FACTOR = 8;
-/** As it comes and unpacked, where no limit is set. */
+/** The absolute limit on a compressed message, both before and after inflating. */
 const MAX_COMPRESSED_BYTES = 64 * 1024 * 1024;
-/** Beyond what a JavaScript number counts exactly, and beyond sense. */
+/** A longer frame's length would not fit in a JavaScript number exactly. */
 const MAX_FRAME_HIGH_WORD = 0x1fffff;
 const MAX_HEADER_BYTES = 14;
-/** What permessage-deflate strips from each message, and an empty last block that ends the stream. */
+/** The suffix that permessage-deflate strips from each message, plus an empty final block. */
 const DEFLATE_TAIL = new Uint8Array([0, 0, 0xff, 0xff, 1, 0, 0, 0xff, 0xff]);
 
-/** What ends the connection: the status of the Close frame and the text. */
+/** An error that closes the connection, with the status and text for the Close frame. */
 export interface FrameError {
   readonly status: number;
   readonly text: string;
 }
 
-/** Where decoded frames go. */
+/** Receives the decoded frames. */
 export interface FrameSink {
-  /** The most bytes that a compressed message may inflate to now; 0: the next frame must wait, packed. */
+  /** The size limit for the next inflated message. 0 means that the next frame must wait. */
   room(): number;
-  /** A frame gave no payload yet (0), or a message of so many packed bytes ended: both cost time even if nothing is in them. */
+  /**
+   * Charges the work for a frame without payload (0) or for a compressed message of this size. Both
+   * take time even if they yield nothing.
+   */
   worked(packed: number): void;
-  /** Takes a long compressed message, and has no room until it has passed that to `deliverInflated`. */
+  /**
+   * Inflates a long message asynchronously. `room` returns 0 until `deliverInflated` has its
+   * result.
+   */
   inflateLater?(input: Uint8Array, limit: number): void;
   /** A piece of a message; borrowed for the call. */
   payload(bytes: Uint8Array): void;
@@ -65,9 +71,9 @@ function protocolError(text: string): FrameError {
   return { status: 1002, text };
 }
 
-/** Decodes the frames of one direction. Never throws on a peer's bytes; after an error it is spent. */
+/** Decodes incoming frames. It returns errors and never throws, and is unusable after an error. */
 export class FrameReader {
-  /** A compressed message may inflate to at most this; the link's max_payload. */
+  /** The size limit of an inflated message, which is the link's `max_payload`. */
   maxInflated: number;
   readonly #options: FrameReaderOptions;
   readonly #header = new Uint8Array(MAX_HEADER_BYTES);
@@ -78,14 +84,18 @@ export class FrameReader {
   #opcode = 0;
   #final = false;
   #inPayload = false;
-  /** A data message was begun and its final frame not seen. */
+  /** Whether a data message has started and its final frame has not arrived. */
   #inMessage = false;
   #compressed = false;
-  /** A compressed message so far. */
+  /** The parts of the current compressed message. */
   readonly #collected = new ByteAccumulator();
-  /** A control frame may stand between the frames of a compressed message: its bytes are kept apart. */
+  /**
+   * A separate buffer, because a control frame may arrive in the middle of a compressed message.
+   */
   readonly #control = new ByteAccumulator();
-  /** How much of the last chunk was taken: less than all where the sink had no room. */
+  /**
+   * The bytes consumed from the last chunk. It is less than the chunk if the sink ran out of room.
+   */
   taken = 0;
   /** The mask, rotated so that its low byte applies to the next payload byte; 0 for none. */
   #mask = 0;
@@ -100,7 +110,7 @@ export class FrameReader {
     return this.#collected.memory;
   }
 
-  /** Decodes a chunk, unmasking it in place. Returns null or why the connection must end. */
+  /** Decodes a chunk, unmasking it in place. Returns an error if the connection must close. */
   read(chunk: Uint8Array, sink: FrameSink): FrameError | null {
     let at = 0;
     while (at < chunk.length) {
@@ -268,7 +278,9 @@ function checkClose(body: Uint8Array): FrameError | null {
   return null;
 }
 
-/** Applies a mask in place, a word at a time where it can; returns it rotated for the byte that follows. */
+/**
+ * Applies a mask in place, by 32-bit words where possible. Returns it rotated for the next byte.
+ */
 export function applyMask(bytes: Uint8Array, mask: number): number {
   const length = bytes.length;
   let at = 0;
@@ -304,7 +316,7 @@ export const MAX_FRAME_HEADER_BYTES = MAX_HEADER_BYTES;
 export const FRAME_FINAL = 0x80;
 export const FRAME_COMPRESSED = 0x40;
 
-/** Writes a header (with `mask` other than null: and the mask) and returns the index after it. */
+/** Writes a frame header, including the mask unless it is null. Returns the index after it. */
 export function writeFrameHeader(
   target: Uint8Array,
   firstByte: number,
@@ -334,7 +346,7 @@ export function writeFrameHeader(
   return at;
 }
 
-/** One message deflated on its own, as permessage-deflate without context takeover wants it. */
+/** Deflates one message independently, as permessage-deflate without context takeover requires. */
 export function deflateMessage(frames: readonly Uint8Array[]): Uint8Array {
   const input = frames.length === 1 ? (frames[0] ?? NOTHING) : concat(frames);
   const output = deflateRawSync(input, {

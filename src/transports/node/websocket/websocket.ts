@@ -1,7 +1,7 @@
 /**
- * A WebSocket after its handshake as a `Wire` over a `SocketWire`: binary frames carry the byte stream, and
- * frame boundaries mean nothing. S2 compression of a leaf link lies below the frames, as in nats-server:
- * `compress` goes to the socket.
+ * An established WebSocket as a `Wire` on top of a `SocketWire`. Binary frames carry the byte
+ * stream, and their boundaries have no meaning. As in nats-server, a leaf link's S2 compression is
+ * applied below the frames, so `compress` is passed to the socket.
  */
 import { randomFillSync } from "node:crypto";
 import type { ClosedState, CompressionMode, TlsState } from "../../../core/index.ts";
@@ -29,34 +29,38 @@ import type { Wire, WireHandler } from "../../wire.ts";
 import { nextTick } from "../../timers.ts";
 import { mayPack } from "../compression-budget.ts";
 
-/** Up to here header and payload are copied together; beyond, two buffers in one system call are cheaper. */
+/** Smaller payloads are copied behind the header. For larger ones, a vectored write is cheaper. */
 const COPY_MAX_BYTES = 4096;
 /** Messages up to this length are sent uncompressed. */
 const COMPRESS_MIN_BYTES = 64;
 /**
- * A peer closes the link if a message inflates to more than its `max_payload`, however many NATS messages that is. So output is cut
- * into messages of this length. What is longer than a smaller `max_payload` of ours is not compressed: each piece is a call of zlib.
+ * Compressed output is split into messages of this size, because a peer closes the link if one
+ * inflates to more than its `max_payload`. If our own `max_payload` is smaller, longer output is
+ * sent uncompressed, since each small piece would cost a zlib call.
  */
 const PACKED_BYTES = 16 * 1024;
-/** What a compressed message takes of a turn besides its bytes: zlib is called for each, and each packed byte may be slow. */
+/**
+ * The extra budget cost of a compressed message: a fixed part for the zlib call, and a multiple of
+ * its compressed size.
+ */
 const INFLATE_BYTES = 16 * 1024;
 const PACKED_TIMES = 16;
 /** Browsers (Safari) get frames of at most this length. */
 const BROWSER_FRAME_BYTES = 4096;
-/** A Close frame's text, without the status. */
+/** The length limit of a Close frame's text, excluding the status. */
 const MAX_CLOSE_TEXT_BYTES = 123;
-/** How long a Close frame that answers the peer may take to leave. */
+/** How long to wait for a Close frame to be sent. */
 const CLOSE_FLUSH_MS = 1000;
 
 export interface WebSocketWireOptions {
   /** `server`: the peer masks and we do not; `client`: the reverse. */
   readonly role: "server" | "client";
-  /** `Nats-No-Masking` was agreed: nobody masks. */
+  /** Whether `Nats-No-Masking` was negotiated, so that neither side masks. */
   readonly noMasking: boolean;
-  /** permessage-deflate was agreed. */
+  /** Whether permessage-deflate was negotiated. */
   readonly compression: boolean;
   readonly browser: boolean;
-  /** What a compressed message may inflate to; see `setMaxPayload`. */
+  /** The size limit of an inflated message; see `setMaxPayload`. */
   readonly maxPayload: number;
 }
 
@@ -64,7 +68,7 @@ export class WebSocketWire implements Wire, FrameSink, Unpacking {
   handler: WireHandler;
   readonly inner: SocketWire;
   readonly compression: boolean;
-  /** We mask what we send. */
+  /** Whether outgoing frames are masked. */
   readonly masks: boolean;
   readonly #browser: boolean;
   /** The longest output that is compressed. */
@@ -74,18 +78,20 @@ export class WebSocketWire implements Wire, FrameSink, Unpacking {
   #paused = true;
   #closing = false;
   #error: Error | null = null;
-  /** What the peer's Close frame said. */
+  /** The payload of the peer's Close frame. */
   #farewell: Uint8Array | null = null;
-  /** Answers the latest PING; it waits until the socket has taken everything before it. */
+  /** The PONG payload for the latest PING. It waits until all earlier output has been sent. */
   #pong: Uint8Array | null = null;
-  /** A PING of the chunk at hand was answered: others wait for its end. */
+  /**
+   * Whether a PING in the current chunk was answered. Further ones wait for the end of the chunk.
+   */
   #hasAnswered = false;
-  /** Tells that the socket has gone, once the frames that were read of it are delivered. */
+  /** Reports the socket's close to the handler, after the buffered frames have been delivered. */
   #tellClosed: (() => void) | null = null;
-  /** A long message, from when another thread gets it until it is delivered. */
+  /** A long message that is being inflated in the thread pool, or awaits delivery. */
   #long: { readonly bytes: number; readonly cancel: () => void; inflated?: Inflated } | null = null;
 
-  /** Takes the place of the socket wire's handler, which it reports to from now on. */
+  /** Takes over the socket wire's handler, and reports to the previous handler from now on. */
   constructor(inner: SocketWire, options: WebSocketWireOptions) {
     this.inner = inner;
     this.handler = inner.handler;
@@ -130,7 +136,7 @@ export class WebSocketWire implements Wire, FrameSink, Unpacking {
     return this.inner.tls;
   }
 
-  /** The link's max_payload, once its account or user decided it. */
+  /** Sets the size limit of inflated messages; a negative value removes it. */
   setMaxPayload(bytes: number): void {
     this.#reader.maxInflated = bytes < 0 ? Infinity : bytes;
   }
@@ -175,7 +181,7 @@ export class WebSocketWire implements Wire, FrameSink, Unpacking {
   }
 
   worked(packed: number): void {
-    // Blocks that give nothing use up what a stranger may send, too.
+    // Blocks that yield no data also count towards an unauthenticated peer's input limit.
     const counted = Math.max(0, packed - COMPRESS_MIN_BYTES) / 2;
     this.#unpacker.spend(
       Math.ceil(counted),
@@ -200,7 +206,9 @@ export class WebSocketWire implements Wire, FrameSink, Unpacking {
     this.#long = { bytes: input.buffer.byteLength, cancel };
   }
 
-  /** No socket bounds what waits of a wire that has gone: its owner counts it. */
+  /**
+   * Delivers an inflated message after the socket has closed, so that the owner accounts for it.
+   */
   #handOver(): void {
     const inflated = this.#long?.inflated;
     if (!(inflated instanceof Uint8Array)) return;
@@ -234,7 +242,7 @@ export class WebSocketWire implements Wire, FrameSink, Unpacking {
 
   payload(bytes: Uint8Array): void {
     this.#unpacker.spend(bytes.length);
-    // It came first, and so does its answer.
+    // Answer an earlier PING before this payload is processed, to keep the order.
     if (this.#pong !== null && !this.#hasAnswered) this.#answerPing();
     if (!this.#isOver) this.handler.data(bytes);
   }
@@ -269,20 +277,20 @@ export class WebSocketWire implements Wire, FrameSink, Unpacking {
     return chunk.length;
   }
 
-  /** Nothing that comes counts any more: we close, or the peer has said that it does and only reads on. */
+  /** Whether further input is ignored, because either side has started to close. */
   get #isOver(): boolean {
     return this.#closing || this.#farewell !== null;
   }
 
-  /** PINGs that came together are answered together: each answer costs a system call. */
+  /** Answers all PINGs so far with one PONG, because each PONG costs a system call. */
   #answerPing(): void {
     this.#hasAnswered = true;
     if (this.inner.queued === 0) this.#sendPong();
   }
 
   /**
-   * RFC 6455 asks for the answer to the latest PING only, so one is all that ever waits. Returns whether the socket
-   * holds it back, which the handler was told.
+   * Sends the pending PONG; RFC 6455 requires one only for the latest PING. Returns true if it was
+   * queued in the socket, which is also reported to the handler.
    */
   #sendPong(): boolean {
     const pong = this.#pong;
@@ -325,7 +333,7 @@ export class WebSocketWire implements Wire, FrameSink, Unpacking {
     return this.inner.writev([header.subarray(0, end), ...payload]);
   }
 
-  /** A frame in one buffer. Payloads may be shared with other links, so masking needs a copy in any case. */
+  /** Builds a frame in one buffer. Masking always needs this copy, because links share payloads. */
   #copied(firstByte: number, payload: readonly Uint8Array[], length: number): Uint8Array {
     const mask = this.masks ? randomMask() : null;
     const frame = Buffer.allocUnsafe(MAX_FRAME_HEADER_BYTES + length);
@@ -360,7 +368,7 @@ export class WebSocketWire implements Wire, FrameSink, Unpacking {
     if (this.#tellClosed !== null) nextTick(this.#tellClosed);
   }
 
-  /** The peer sends no more: it gets what waits for it, and its Close frame back. */
+  /** Handles the end of the peer's input. Pending output is still sent, then the Close frame. */
   #ended(): void {
     if (this.handler.ended === undefined) this.end(CLOSE_FLUSH_MS);
     else this.handler.ended();
@@ -391,7 +399,7 @@ function randomMask(): number {
   return maskPool[nextMask++] ?? 0;
 }
 
-/** The status of the Close frame that tells why a server closes a link. */
+/** The Close frame status for a link's close reason. */
 function closeStatus(reason: ClosedState): number {
   return CLOSE_STATUS[reason] ?? 1011;
 }
