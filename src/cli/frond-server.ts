@@ -3,7 +3,7 @@
  * The `frond-server` command, which takes nats-server's command line. This file selects the action
  * and loads only the code that it needs.
  */
-import { complain, say } from "./server/complain.ts";
+import { reportStartFailure, printError } from "./server/stderr.ts";
 import { type CommandLine, FlagError, parseFlags } from "./server/parse-flags.ts";
 import { UsageError, overridesOf, redactedArgs } from "./server/overrides.ts";
 
@@ -22,13 +22,13 @@ async function main(): Promise<number | null> {
     line = parseFlags(args);
   } catch (error) {
     if (!(error instanceof FlagError)) throw error;
-    say(error.message);
+    printError(error.message);
     return printUsage();
   }
   try {
-    return await obey(line);
+    return await dispatch(line);
   } catch (error) {
-    if (error instanceof UsageError) return complain(error.message);
+    if (error instanceof UsageError) return reportStartFailure(error.message);
     throw error;
   }
 }
@@ -37,7 +37,7 @@ async function main(): Promise<number | null> {
  * Runs the requested action. Resolves with the exit code, or with null if the process keeps
  * running.
  */
-async function obey(line: CommandLine): Promise<number | null> {
+async function dispatch(line: CommandLine): Promise<number | null> {
   const { flags, words } = line;
   const word = words[0]?.toLowerCase();
   if (flags.get("v") === true) return printVersion();

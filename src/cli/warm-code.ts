@@ -1,17 +1,21 @@
 /**
- * The compiled code of a server that has started, kept for the next start. Node's own compile cache holds only what V8
- * compiles while it loads a file; most functions are compiled when they are first called, which took a fifth of the start.
- * The cache stands beside Node's, in a folder for each version of Node and each user. The launcher calls this.
+ * Caches the compiled code of a started server for the next start. The launcher calls this.
+ *
+ * Node's compile cache holds only what V8 compiles while loading a file. Most functions are
+ * compiled on their first call, which took a fifth of the start time. This cache shares Node's
+ * folder, which is specific to the Node version and the user.
  */
 import { readFileSync, rename, statSync, writeFile } from "node:fs";
 import module, { createRequire, Module } from "node:module";
 import { basename, dirname, join } from "node:path";
 import { Script } from "node:vm";
 
-/** Scripts whose code is not kept yet, by the file that it goes to. */
+/** The scripts that have no valid cache yet, by cache file. */
 const missing = new Map<string, Script>();
 
-/** Loads CommonJS files that `require` then knows: each after those that it requires. They cannot use `import()`. */
+/**
+ * Loads CommonJS files into `require`'s cache. List dependencies first. They cannot use `import()`.
+ */
 export function loadWarm(files: readonly string[]): void {
   // Node 20 has no compile cache, and users may switch it off.
   const folder = (
@@ -37,12 +41,13 @@ export function loadWarm(files: readonly string[]): void {
   }
 }
 
-/** Keeps what is compiled by now. V8 takes it again only under the flags that are set at this moment. */
+/** Saves the code compiled so far. V8 accepts it again only with the flags that are set now. */
 export function keepWarm(hasThreads: () => boolean): void {
   if (missing.size === 0 || !hasThreads()) return;
   for (const [cache, script] of missing) {
     const part = `${cache}.${process.pid}`;
-    // Whole on the disk before it has its name: V8 trusts what it reads. Without a cache all works as well.
+    // Sync before the rename, because V8 trusts the file. Errors are ignored, as the cache is
+    // optional.
     writeFile(part, script.createCachedData(), { flush: true }, (error) => {
       if (error === null) rename(part, cache, () => {});
     });

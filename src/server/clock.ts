@@ -52,13 +52,13 @@ export const systemClock: Clock = {
  */
 const origin = Date.now() - performanceNow();
 /** `Date.now` has whole milliseconds, so a smaller change in the offset is treated as noise. */
-const STEP_LEAST = 5;
+const MIN_STEP = 5;
 let ahead = 0;
 /** How often the system clock is checked. A jump below the next constant is ignored. */
 const WATCH_EVERY = 1000;
-const SET_LEAST = 100;
+const MIN_JUMP = 100;
 /** The shortest sleep that is detected, because the uptime may have only whole seconds. */
-const SLEEP_LEAST = 2000;
+const MIN_SLEEP = 2000;
 const MAX_SLEEPS = 256;
 /** The machine's recent sleeps: the interval of `now` in which each happened, and its length. */
 const sleeps: { readonly after: Millis; readonly until: Millis; readonly length: Millis }[] = [];
@@ -83,31 +83,31 @@ export function date(at: Millis = now()): WallTime {
  */
 function aheadOfNow(): Millis {
   const apart = Date.now() - now();
-  if (Math.abs(apart - ahead) >= STEP_LEAST) ahead = apart;
+  if (Math.abs(apart - ahead) >= MIN_STEP) ahead = apart;
   return ahead;
 }
 
 /** Records a sleep once, although every server in the process reports it. */
 function noteSleep(after: Millis, until: Millis, length: Millis): void {
-  if (length < SLEEP_LEAST || (sleeps.at(-1)?.until ?? -Infinity) > after) return;
+  if (length < MIN_SLEEP || (sleeps.at(-1)?.until ?? -Infinity) > after) return;
   if (sleeps.push({ after, until, length }) > MAX_SLEEPS) sleeps.shift();
 }
 
 /** Calls `changed` after the system clock was set or the machine slept. Returns a stop function. */
 export function watchClock(changed: () => void, uptime: () => Millis): () => void {
   let known = aheadOfNow();
-  let looked = now();
+  let checkedAt = now();
   // The uptime keeps counting while the machine sleeps.
-  let asleep = uptime() - looked;
+  let asleep = uptime() - checkedAt;
   const timer = unref(
     setInterval(() => {
-      const [found, before] = [aheadOfNow(), looked];
-      looked = now();
-      if (Math.abs(found - known) < SET_LEAST) return;
+      const [found, before] = [aheadOfNow(), checkedAt];
+      checkedAt = now();
+      if (Math.abs(found - known) < MIN_JUMP) return;
       known = found;
-      const length = uptime() - looked - asleep;
+      const length = uptime() - checkedAt - asleep;
       asleep += length;
-      noteSleep(before, looked, length);
+      noteSleep(before, checkedAt, length);
       changed();
     }, WATCH_EVERY),
   );

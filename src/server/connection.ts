@@ -26,7 +26,7 @@ const FLUSH_MS = 2000;
 /**
  * The fraction of `max_closing_pending` that may be read at once from sockets closed by the peer.
  */
-const LAST_PART = 1 / 8;
+const LAST_INPUT_FRACTION = 1 / 8;
 
 export class Connection implements WireHandler {
   /** Replaced by the WebSocket wire after an upgrade. */
@@ -49,8 +49,8 @@ export class Connection implements WireHandler {
     if (link !== null) this.#hub.received(link.id, chunk);
   }
 
-  room(unpacked: number): number {
-    return this.link === null ? 0 : roomFor(this.#hub.engine, this.link, unpacked);
+  room(decompressed: number): number {
+    return this.link === null ? 0 : roomFor(this.#hub.engine, this.link, decompressed);
   }
 
   /**
@@ -67,7 +67,7 @@ export class Connection implements WireHandler {
   lastInput(): LastInput {
     const { options, limits } = this.#hub.engine;
     return {
-      most: options.maxClosingPending * LAST_PART,
+      maxBytes: options.maxClosingPending * LAST_INPUT_FRACTION,
       reached: () => limits.report("max_closing_pending", this.link?.account.name ?? "$G"),
     };
   }
@@ -79,8 +79,8 @@ export class Connection implements WireHandler {
   tooLarge(): void {
     const { link } = this;
     if (link === null) return;
-    const bound = link.state === "awaitingConnect" ? "max_control_line" : "max_payload";
-    this.#hub.engine.limits.report(bound, link.account.name);
+    const limit = link.state === "awaitingConnect" ? "max_control_line" : "max_payload";
+    this.#hub.engine.limits.report(limit, link.account.name);
   }
 
   drained(queued: number): void {
@@ -116,8 +116,8 @@ export class ConnectionHub implements Outlet {
    */
   #opening: Connection | null = null;
   /** The number of connections that are still closing. */
-  #leaving = 0;
-  #allLeft: (() => void) | null = null;
+  #closingCount = 0;
+  #onAllClosed: (() => void) | null = null;
 
   get size(): number {
     return this.#connections.size;
@@ -159,8 +159,8 @@ export class ConnectionHub implements Outlet {
     this.afterCall();
   }
 
-  going(id: LinkId, error: Error | null, packed: number): boolean {
-    const isKept = this.engine.closing(id, reasonOf(error), packed, now());
+  going(id: LinkId, error: Error | null, compressed: number): boolean {
+    const isKept = this.engine.closing(id, reasonOf(error), compressed, now());
     this.afterCall();
     return isKept;
   }
@@ -190,18 +190,18 @@ export class ConnectionHub implements Outlet {
     this.#connections.delete(id);
     if (connection === null) return;
     connection.link = null;
-    this.#leaving++;
+    this.#closingCount++;
     if (flush) connection.wire.end(FLUSH_MS, reason);
     else connection.wire.destroy();
     connection.wire.whenClosed(() => {
-      if (--this.#leaving === 0) this.#allLeft?.();
+      if (--this.#closingCount === 0) this.#onAllClosed?.();
     });
   }
 
   /** Resolves when all closing connections have closed. */
-  async allLeft(): Promise<void> {
-    if (this.#leaving === 0) return;
-    await new Promise<void>((resolve) => (this.#allLeft = resolve));
+  async allClosed(): Promise<void> {
+    if (this.#closingCount === 0) return;
+    await new Promise<void>((resolve) => (this.#onAllClosed = resolve));
   }
 
   pause(id: LinkId): void {

@@ -3,11 +3,11 @@
  * the connections one by one over the remaining duration, and then stops the server.
  */
 import { KIND_CLIENT, KIND_LEAF, type Link } from "../core/index.ts";
-import { tellClients } from "./announce-info.ts";
+import { sendInfoToClients } from "./announce-info.ts";
 import type { FrondServer } from "./server.ts";
 import { Timer } from "./timer.ts";
 
-const MAX_BETWEEN = 1000;
+const MAX_CLOSE_INTERVAL = 1000;
 
 export class LameDuck {
   readonly #server: FrondServer;
@@ -40,7 +40,7 @@ export class LameDuck {
     for (const remote of server.remotes.all) remote.pauseDialling();
     server.routes.lameDuck();
     if (this.#links().length > 0) {
-      server.drive(() => tellClients(server.engine, true));
+      server.drive(() => sendInfoToClients(server.engine, true));
       const { lameDuckGracePeriod: grace, lameDuckDuration: duration } = server.options;
       await this.#sleep(grace);
       if (!this.#cancelled) server.log("notice", "", "Closing existing clients");
@@ -51,7 +51,7 @@ export class LameDuck {
 
   async #closeAll(time: number): Promise<void> {
     const links = this.#links().sort(() => Math.random() - 0.5);
-    const between = Math.min(links.length === 0 ? 0 : time / links.length, MAX_BETWEEN);
+    const between = Math.min(links.length === 0 ? 0 : time / links.length, MAX_CLOSE_INTERVAL);
     for (const link of links) {
       if (this.#cancelled) return;
       this.#server.closeLink(link, "Server Shutdown");

@@ -377,8 +377,8 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
     this.authentication.program.upgraded(link.id, headers);
   }
 
-  reached(bound: LimitName, times = 1): void {
-    this.drive(() => this.engine.limits.report(bound, "$G", times));
+  reached(limit: LimitName, times = 1): void {
+    this.drive(() => this.engine.limits.report(limit, "$G", times));
   }
 
   throttle(link: Link): void {
@@ -512,7 +512,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
       for (const link of this.engine.links.values()) this.engine.close(link, "Server Shutdown");
     });
     this.#timer.stop();
-    await Promise.all([this.crypto.close(), this.hub.allLeft()]);
+    await Promise.all([this.crypto.close(), this.hub.allClosed()]);
     this.events.end();
     this.log("notice", "", "Server Exiting..");
   }

@@ -18,14 +18,14 @@ import { performanceNow, setImmediate } from "../transports/timers.ts";
 const ENCODER = new TextEncoder();
 
 /** Encodes text piece by piece. The result is empty if it would exceed `maxBytes`. */
-export function* encoded(pieces: Iterable<string>, most = Infinity): Task<Uint8Array> {
+export function* encoded(pieces: Iterable<string>, maxBytes = Infinity): Task<Uint8Array> {
   const parts: Uint8Array[] = [];
   let length = 0;
   for (const piece of pieces) {
     const part = ENCODER.encode(piece);
     parts.push(part);
     length += part.length;
-    if (length > most) return new Uint8Array(0);
+    if (length > maxBytes) return new Uint8Array(0);
     yield;
   }
   if (parts.length === 1) return parts[0] as Uint8Array;
@@ -39,11 +39,11 @@ export function* encoded(pieces: Iterable<string>, most = Infinity): Task<Uint8A
 }
 
 /** The length of one slice. */
-const TURN_MS = 1;
+const SLICE_MS = 1;
 /** The steps that may run between two slices without waiting for one. Most answers are short. */
-const AT_ONCE = 32;
+const MAX_INLINE_STEPS = 32;
 
-export interface Question<A> {
+export interface SlicedRequest<A> {
   /** The requester whose queue and memory limit the request uses. */
   readonly who: object;
   /** Requests with equal texts can share an answer. Null if the answer cannot be shared. */
@@ -73,8 +73,8 @@ export class Latest {
   }
 
   /** `receivedAt` is the request's arrival time, from `performanceNow`. */
-  has(text: string | null, came: number): boolean {
-    return text !== null && text === this.#text && came <= this.#begun;
+  has(text: string | null, receivedAt: number): boolean {
+    return text !== null && text === this.#text && receivedAt <= this.#begun;
   }
 
   get answer(): unknown {
@@ -90,7 +90,7 @@ export class Slices {
   readonly #failed: (error: unknown) => void;
   readonly #within: (slice: () => void) => void;
   readonly #awaited: (() => void)[] = [];
-  #atOnce = new StepBudget(AT_ONCE);
+  #atOnce = new StepBudget(MAX_INLINE_STEPS);
   #isScheduled = false;
   #stopped = false;
 
@@ -114,11 +114,11 @@ export class Slices {
    * Answers at once if that takes few steps and the requester has no backlog, otherwise in slices.
    * Returns false, and never answers, if the requester's queue is over its memory limit.
    */
-  ask<A>(question: Question<A>): boolean {
-    const { who, bytes } = question;
+  ask<A>(request: SlicedRequest<A>): boolean {
+    const { who, bytes } = request;
     const backlog = this.#backlogs.get(who);
     if (backlog !== undefined && bytes > 0 && !backlog.memory.fits(bytes)) return false;
-    const job = this.#job(who, this.#answer(question, performanceNow()));
+    const job = this.#job(who, this.#answer(request, performanceNow()));
     if (backlog !== undefined || !this.#finishAtOnce(job)) this.#enqueue(job, bytes);
     return true;
   }
@@ -139,17 +139,17 @@ export class Slices {
     this.#backlogs.clear();
   }
 
-  *#answer<A>(question: Question<A>, came: number): Task {
-    const { who, text } = question;
+  *#answer<A>(request: SlicedRequest<A>, receivedAt: number): Task {
+    const { who, text } = request;
     const latest = this.#backlogs.get(who)?.latest;
-    if (latest?.has(text, came) === true) {
-      question.answer(latest.answer as A);
+    if (latest?.has(text, receivedAt) === true) {
+      request.answer(latest.answer as A);
       return;
     }
     const begun = performanceNow();
-    const made = yield* question.work();
+    const made = yield* request.work();
     if (text !== null) this.#backlogs.get(who)?.latest.keep(text, begun, made);
-    question.answer(made);
+    request.answer(made);
   }
 
   #job(owner: object, task: Task): Job<object> {
@@ -188,9 +188,9 @@ export class Slices {
 
   #runSlice(): void {
     this.#isScheduled = false;
-    this.#atOnce = new StepBudget(AT_ONCE);
+    this.#atOnce = new StepBudget(MAX_INLINE_STEPS);
     if (this.#runner.isEmpty) return;
-    this.#within(() => this.#runner.runSlice(new TimeBudget(performanceNow, TURN_MS)));
+    this.#within(() => this.#runner.runSlice(new TimeBudget(performanceNow, SLICE_MS)));
     if (!this.#runner.isEmpty) this.#schedule();
   }
 }

@@ -24,8 +24,8 @@ import {
   signedLimits,
   replayed,
   signAccount,
-  storedWords,
-  type AccountWords,
+  storedClaims,
+  type OwnerClaims,
   type Post,
   type Signer,
 } from "./posted-token.ts";
@@ -70,10 +70,10 @@ interface Draft {
   readonly by: string;
   readonly row: AccountRow;
   /** Null keeps the claims of the token that is served. */
-  readonly words: AccountWords | null;
+  readonly ownerClaims: OwnerClaims | null;
 }
 
-const NOBODY: Omit<AccountRow, "account" | "plan"> = {
+const EMPTY_ROW: Omit<AccountRow, "account" | "plan"> = {
   name: "",
   email: "",
   postedAt: 0,
@@ -98,7 +98,7 @@ const RECORD_BYTES = 700;
 export class ServiceAccounts {
   settings: AccountsSettings;
   readonly #deps: AccountsDeps;
-  readonly #turns = new KeyedMutex();
+  readonly #mutex = new KeyedMutex();
   readonly #opened = new WindowedLimit();
   readonly #written = new WindowedLimit();
   #ended = false;
@@ -109,9 +109,9 @@ export class ServiceAccounts {
     this.#deps = deps;
   }
 
-  /** Takes a posted token; `address` is where it came from. Rejects with a `Refusal`. */
+  /** Accepts a posted token from the IP `address`. Rejects with a `Refusal`. */
   async push(account: string, text: string, address: string): Promise<Pushed> {
-    const pushed = await this.#turns.take(account, async () => {
+    const pushed = await this.#mutex.take(account, async () => {
       const { store, crypto } = this.#deps;
       const row = store.row(account);
       if (row !== null) refuseStopped(row);
@@ -120,10 +120,15 @@ export class ServiceAccounts {
       const context = { crypto, row, limits: plan.limits, operators: this.settings.operators };
       const post = readPost(account, text, { ...context, signingKeys: this.#keysOf(stored) });
       if (row === null) this.#countNew(address);
-      const before = row ?? { ...NOBODY, account, plan: plan.name };
-      const known = !post.fresh && isKnown(post, before, storedWords(crypto, stored ?? ""));
-      const words = known ? null : post.words;
-      const draft = { what: "push", by: post.issuer, row: taken(before, post), words } as const;
+      const before = row ?? { ...EMPTY_ROW, account, plan: plan.name };
+      const known = !post.fresh && isKnown(post, before, storedClaims(crypto, stored ?? ""));
+      const ownerClaims = known ? null : post.ownerClaims;
+      const draft = {
+        what: "push",
+        by: post.issuer,
+        row: taken(before, post),
+        ownerClaims,
+      } as const;
       return { row: await this.#commit(draft), plan, isNew: row === null };
     });
     return { ...pushed, published: await this.#deps.publish(account) };
@@ -140,16 +145,16 @@ export class ServiceAccounts {
     return this.settings.operators.includes(peekClaims(jwt).issuer) ? jwt : null;
   }
 
-  /** Changes what the service knows of an account, signs it anew if that matters, and tells the servers. */
+  /** Edits an account's row. If that changes its token, it signs and publishes a new one. */
   async change(
     account: string,
     by: string,
     what: Change,
     edit: (row: AccountRow) => Partial<AccountRow>,
   ): Promise<AccountRow> {
-    const { row, next } = await this.#turns.take(account, async () => {
+    const { row, next } = await this.#mutex.take(account, async () => {
       const row = this.known(account);
-      const draft = { what, by, row: { ...row, ...edit(row) }, words: null };
+      const draft = { what, by, row: { ...row, ...edit(row) }, ownerClaims: null };
       return { row, next: await this.#commit(draft) };
     });
     if (next.signedAt !== row.signedAt) await this.#deps.publish(account);
@@ -164,13 +169,18 @@ export class ServiceAccounts {
 
   /** Restores an account from a backup, and signs its token again. */
   async restore(account: string, saved: AccountRow, jwt: string): Promise<AccountRow> {
-    const words = storedWords(this.#deps.crypto, jwt);
-    if (words?.account !== account || saved.account !== account) {
-      throw new Refusal(400, "BAD_TOKEN", "the backup holds no token of this account");
+    const ownerClaims = storedClaims(this.#deps.crypto, jwt);
+    if (ownerClaims?.account !== account || saved.account !== account) {
+      throw new Refusal(400, "BAD_TOKEN", "the backup contains no token for this account");
     }
-    const next = await this.#turns.take(account, () => {
+    const next = await this.#mutex.take(account, () => {
       const signedAt = Math.max(saved.signedAt, this.find(account)?.signedAt ?? 0);
-      return this.#commit({ what: "restore", by: "operator", row: { ...saved, signedAt }, words });
+      return this.#commit({
+        what: "restore",
+        by: "operator",
+        row: { ...saved, signedAt },
+        ownerClaims,
+      });
     });
     await this.#deps.publish(account);
     return next;
@@ -197,7 +207,7 @@ export class ServiceAccounts {
     const plan = this.settings.plans.find((each) => sameName(each.name, name));
     if (plan !== undefined) return plan;
     const names = this.settings.plans.map((each) => each.name).join(", ");
-    throw new Refusal(404, "NO_PLAN", `there is no such plan; there are: ${names}`);
+    throw new Refusal(404, "NO_PLAN", `there is no such plan; the plans are: ${names}`);
   }
 
   /** An account whose plan was removed gets the default plan. */
@@ -228,27 +238,27 @@ export class ServiceAccounts {
     this.#ended = true;
   }
 
-  /** Takes in accounts whose files were copied into the store. */
+  /** Adopts the accounts whose JWT files were copied into the store. */
   async adopt(): Promise<number> {
     const { store, crypto, log } = this.#deps;
     let adopted = 0;
-    await this.#inParallel(await store.strangers(), (account) =>
-      this.#turns.take(account, async () => {
-        // The folder of a resolver has a token of the system account as well.
+    await this.#inParallel(await store.untracked(), (account) =>
+      this.#mutex.take(account, async () => {
+        // A copied resolver folder also contains the system account's token.
         if (store.row(account) !== null || account === this.settings.systemAccount) return;
         const jwt = await this.served(account);
-        const words = jwt === null ? null : storedWords(crypto, jwt);
-        if (jwt === null || words?.account !== account) {
+        const ownerClaims = jwt === null ? null : storedClaims(crypto, jwt);
+        if (jwt === null || ownerClaims?.account !== account) {
           log("warn", `${account}.jwt is no token of this account by this operator: left alone`);
           return;
         }
-        const row = { ...NOBODY, account, plan: this.planOf(null).name, name: words.name };
+        const row = { ...EMPTY_ROW, account, plan: this.planOf(null).name, name: ownerClaims.name };
         const asIs = this.#asSigned(row, jwt);
         await this.#commit({
           what: "adopt",
           by: "service",
           row: asIs ?? row,
-          words: asIs === null ? words : null,
+          ownerClaims: asIs === null ? ownerClaims : null,
         });
         await this.#deps.publish(account);
         adopted++;
@@ -273,7 +283,7 @@ export class ServiceAccounts {
     const left = accounts.values();
     const worker = async (): Promise<void> => {
       for (const account of left) {
-        await this.#deps.pace.rest();
+        await this.#deps.pace.pause();
         if (this.#ended) return;
         try {
           await work(account);
@@ -287,21 +297,21 @@ export class ServiceAccounts {
   }
 
   /** Signs the account if its claims, limits or key changed, and waits for the disk. */
-  async #commit({ what, by, row, words }: Draft): Promise<AccountRow> {
+  async #commit({ what, by, row, ownerClaims }: Draft): Promise<AccountRow> {
     const { store, crypto } = this.#deps;
     const mark = this.#markOf(row);
     let next: AccountRow = row;
     let jwt: string | undefined;
-    if (row.state !== "deleted" && (words !== null || mark !== row.mark)) {
-      const said = words ?? storedWords(crypto, (await store.jwt(row.account)) ?? "");
-      if (said === null) throw new StoreError(`the token of ${row.account} cannot be read`);
+    if (row.state !== "deleted" && (ownerClaims !== null || mark !== row.mark)) {
+      const claims = ownerClaims ?? storedClaims(crypto, (await store.jwt(row.account)) ?? "");
+      if (claims === null) throw new StoreError(`the token of ${row.account} cannot be read`);
       // Tools keep the newer token, so each of ours must be newer than any that they hold.
       const now = Math.floor(crypto.now() / 1000);
       const signedAt = Math.max(now, row.signedAt + 1, row.postedAt);
-      const takenAt = words === null ? row.takenAt : signedAt;
+      const takenAt = ownerClaims === null ? row.takenAt : signedAt;
       next = { ...row, mark, signedAt, takenAt };
       const { signer } = this.settings;
-      jwt = signAccount(crypto, signer, said, this.limitsOf(row), signedAt);
+      jwt = signAccount(crypto, signer, claims, this.limitsOf(row), signedAt);
       if (what === "push" && jwt.length > MAX_TOKEN) {
         throw new Refusal(413, "TOO_LARGE", "the account is too large for servers: shorten it");
       }
@@ -320,8 +330,11 @@ export class ServiceAccounts {
 
   /** The limits in the served token, which can be stricter than the plan's. */
   async signedLimits(row: AccountRow): Promise<Limits> {
-    const words = storedWords(this.#deps.crypto, (await this.#deps.store.jwt(row.account)) ?? "");
-    return signedLimits(this.limitsOf(row), words);
+    const ownerClaims = storedClaims(
+      this.#deps.crypto,
+      (await this.#deps.store.jwt(row.account)) ?? "",
+    );
+    return signedLimits(this.limitsOf(row), ownerClaims);
   }
 
   /** What the served token allows: nothing while the account is stopped. */
@@ -366,17 +379,17 @@ export class ServiceAccounts {
   }
 }
 
-function taken(row: AccountRow, { words, issuedAt, fresh }: Post): AccountRow {
-  return { ...row, name: words.name, postedAt: fresh ? issuedAt : row.postedAt };
+function taken(row: AccountRow, { ownerClaims, issuedAt, fresh }: Post): AccountRow {
+  return { ...row, name: ownerClaims.name, postedAt: fresh ? issuedAt : row.postedAt };
 }
 
 /**
  * Whether a token that we signed came back with the claims that are served now. An older token with
  * other claims is a replay, and is refused.
  */
-function isKnown(post: Post, row: AccountRow, stored: AccountWords | null): boolean {
+function isKnown(post: Post, row: AccountRow, stored: OwnerClaims | null): boolean {
   if (stored === null) return false;
-  if (JSON.stringify(post.words) === JSON.stringify(stored)) return true;
+  if (JSON.stringify(post.ownerClaims) === JSON.stringify(stored)) return true;
   if (post.issuedAt > row.signedAt) return false;
   throw replayed();
 }

@@ -4,23 +4,23 @@
  */
 import type { Millis } from "../core/index.ts";
 
-const REST: Millis = 1;
-const REST_WHILE_ASKED: Millis = 10;
+const PAUSE: Millis = 1;
+const PAUSE_UNDER_LOAD: Millis = 10;
 
 export class BackgroundPacer {
   #last: Promise<void> = Promise.resolve();
-  #asked = false;
+  #hasRequest = false;
 
   /** Notes that a request is waiting. */
-  asked(): void {
-    this.#asked = true;
+  noteRequest(): void {
+    this.#hasRequest = true;
   }
 
   /** Called before each step. Concurrent workers continue one at a time. */
-  rest(): Promise<void> {
+  pause(): Promise<void> {
     this.#last = this.#last.then(async () => {
-      const time = this.#asked ? REST_WHILE_ASKED : REST;
-      this.#asked = false;
+      const time = this.#hasRequest ? PAUSE_UNDER_LOAD : PAUSE;
+      this.#hasRequest = false;
       await new Promise((resolve) => setTimeout(resolve, time));
     });
     return this.#last;

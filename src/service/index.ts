@@ -1,4 +1,4 @@
-/** `frond/service`: accounts, plans and leaf nodes as a service for others, inside your program. */
+/** `frond/service`: runs a hub with an account service inside your program. */
 import { validateOptions } from "../config/index.ts";
 import type { LogLevel } from "../core/index.ts";
 import { Server, StartError } from "../server/index.ts";
@@ -12,18 +12,18 @@ import { ServiceThread } from "./service-thread.ts";
 export interface InitServiceOptions {
   /** Name of the operator; "Frond" by default. */
   readonly name?: string;
-  /** Where hub and account service listen; 127.0.0.1 by default. */
+  /** The address on which the hub and the account service listen; 127.0.0.1 by default. */
   readonly host?: string;
-  /** Ports: -1, the default here, takes any free one and writes it down. */
+  /** The ports. The default, -1, picks a free port and writes it into the configuration. */
   readonly nats?: number;
   readonly leafnodes?: number;
   readonly http?: number;
-  /** What users are told, where that is another address. */
+  /** The URL at which users reach the account service, if it differs from the listen address. */
   readonly publicUrl?: string;
   readonly tls?: { readonly cert: string; readonly key: string };
 }
 
-/** Makes the folder of a new service, as `frond service init` does. */
+/** Creates the folder of a new service, as `frond service init` does. */
 export function initService(dir: string, options: InitServiceOptions = {}): Promise<Initialised> {
   const { publicUrl = null, tls = null, ...rest } = options;
   const usual = { name: "Frond", host: "127.0.0.1", nats: -1, leafnodes: -1, http: -1 };
@@ -31,14 +31,14 @@ export function initService(dir: string, options: InitServiceOptions = {}): Prom
 }
 
 export interface StartServiceOptions {
-  /** Where log lines go; nowhere by default. */
+  /** Receives the log lines. Without it nothing is logged. */
   readonly log?: (level: LogLevel, text: string) => void;
 }
 
 /** A hub and its account service in this program. */
 export class Service {
   readonly hub: Server;
-  /** What `nsc add operator -u` takes. */
+  /** The URL to pass to `nsc add operator -u`. */
   readonly operatorUrl: string;
   readonly #accounts: ServiceThread;
 
@@ -59,7 +59,7 @@ export class Service {
   }
 }
 
-/** Runs the service of a folder. Rejects with a `StartError` or a `ConfigError`. */
+/** Starts the service in a folder. Rejects with a `StartError` or a `ConfigError`. */
 export async function startService(
   dir: string,
   { log = () => undefined }: StartServiceOptions = {},

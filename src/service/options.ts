@@ -38,7 +38,7 @@ import {
 } from "./plans/plan.ts";
 
 export interface NewAccountsOptions {
-  /** How many accounts one address may open in that time. */
+  /** How many accounts one address may open per `every`. */
   readonly perAddress: number;
   readonly every: Millis;
 }
@@ -51,7 +51,7 @@ export interface MailOptions {
 }
 
 /** Limits of the service's HTTP server. */
-export interface HttpBounds {
+export interface HttpLimits {
   readonly connections: number;
   readonly answerTimeout: Millis;
   readonly body: number;
@@ -72,13 +72,13 @@ export interface ServiceOptions {
   readonly store: string;
   readonly newAccounts: NewAccountsOptions;
   readonly mail: MailOptions;
-  /** Asked before each change of a plan. */
+  /** A URL that must approve each change of plan. */
   readonly hook: string | null;
   /** Proxies whose `X-Forwarded-For` is trusted. */
   readonly trustedProxies: readonly string[];
   /** Plain HTTP although the hub has certificates, for a proxy that has its own. */
   readonly noTls: boolean;
-  readonly bounds: HttpBounds;
+  readonly bounds: HttpLimits;
   readonly plans: readonly Plan[];
 }
 
@@ -146,8 +146,8 @@ const NEW_ACCOUNTS = defineSchema<NewAccountsOptions>({
   name: "new_accounts",
   computed: {},
   rows: {
-    per_address: row(atLeastOne, 10, "Accounts that one address may open in that time."),
-    every: row(period, 3_600_000, "The time that `per_address` counts for."),
+    per_address: row(atLeastOne, 10, "Accounts that one address may open per time window."),
+    every: row(period, 3_600_000, "The time window of `per_address`."),
   },
 });
 
@@ -157,11 +157,11 @@ const MAIL = defineSchema<MailOptions>({
   rows: {
     smtp: row(smtpUrl, null, "The mail server."),
     from: row(text, "Frond <service@localhost>", "The sender."),
-    dir: row(optional(text), null, "Write mails into this folder instead, a file each."),
+    dir: row(optional(text), null, "Write mails into this folder instead, one file per mail."),
   },
 });
 
-/** Names of limits that are friendlier than those of tokens. */
+/** Friendlier aliases for the limit names in tokens. */
 const LIMIT_ALIASES: Readonly<Record<string, string>> = {
   conns: "conn",
   leafs: "leaf",
@@ -216,9 +216,9 @@ const PLAN = defineSchema<Plan>({
   name: "plan",
   computed: {},
   rows: {
-    name: row(planName, "", "What people choose."),
-    price: row(text, "", "Shown as it is."),
-    default: row(flag, false, "New accounts get this one."),
+    name: row(planName, "", "The plan's name."),
+    price: row(text, "", "The price, as free text."),
+    default: row(flag, false, "Whether new accounts get this plan."),
     email: row(
       oneOf(["none", "required"], "email must be none or required"),
       "none",
@@ -260,54 +260,54 @@ const plans: Kind<readonly Plan[]> = {
   },
 };
 
-/** People type names of plans in any case. */
+/** Compares plan names, ignoring case. */
 export const sameName = (a: string, b: string): boolean => a.toLowerCase() === b.toLowerCase();
 
-const BOUNDS = defineSchema<HttpBounds>({
+const LIMITS = defineSchema<HttpLimits>({
   name: "bounds",
   computed: {},
   rows: {
-    connections: row(atLeastOne, 8192, "HTTP connections at once."),
+    connections: row(atLeastOne, 8192, "Maximum concurrent HTTP connections."),
     answer_timeout: row(
       timeKind("answer_timeout"),
       60_000,
-      "From a request's headers until its peer has taken the answer.",
+      "Timeout from a request's headers until the client has read the response.",
     ),
     body: row(
       atLeastOne,
       1_048_576,
-      "Bytes in a request's body; all that are still coming may have 32 times as many.",
+      "Maximum size of a request body; all incomplete bodies together may use 32 times this.",
     ),
-    http_headers: row(atLeastOne, 16_384, "Bytes in a request's headers."),
+    http_headers: row(atLeastOne, 16_384, "Maximum size of a request's headers."),
     http_header_timeout: row(
       timeKind("http_header_timeout"),
       DEFAULT_ADVANCED_LIMITS.httpHeaderTimeout,
-      "For a TLS handshake, and for headers; a whole request has three times as long.",
+      "Timeout of a TLS handshake and of the headers; a whole request gets three times as long.",
     ),
     http_idle_timeout: row(
       timeKind("http_idle_timeout"),
       DEFAULT_ADVANCED_LIMITS.httpIdleTimeout,
-      "Between two requests.",
+      "Idle timeout between two requests.",
     ),
     http_open_requests: row(
       atLeastOne,
       DEFAULT_ADVANCED_LIMITS.httpOpenRequests,
-      "Bytes of all large requests that are open.",
+      "Maximum total size of large unfinished requests.",
     ),
     http_requests_ahead: row(
       atLeastOne,
       DEFAULT_ADVANCED_LIMITS.httpRequestsAhead,
-      "Requests sent ahead on one connection.",
+      "Maximum pipelined requests on one connection.",
     ),
     tls_records: row(
       atLeastOne,
       DEFAULT_ADVANCED_LIMITS.tlsRecords,
-      "New keys that a TLS peer may send in a second.",
+      "Maximum TLS key updates per second from one peer.",
     ),
   },
 });
 
-export const HTTP_BOUNDS: HttpBounds = defaultsOf(BOUNDS);
+export const DEFAULT_HTTP_LIMITS: HttpLimits = defaultsOf(LIMITS);
 
 /** It names no package: the name `frond` on npm does not belong to this project. */
 const INSTALL_HINT = "To get the frond command, ask the operator of this service.";
@@ -317,20 +317,20 @@ const SERVICE = defineSchema<ServiceOptions>({
   computed: {},
   rows: {
     listen: row(listen, { host: "127.0.0.1", port: 9090 }, "Where the account service listens."),
-    public_url: row(httpUrl, null, "What users are told."),
+    public_url: row(httpUrl, null, "The URL at which users reach the account service."),
     install_hint: row(text, INSTALL_HINT, "Tells users how to get the `frond` command."),
     store: row(text, "store", "The folder of accounts, journal and usage."),
     new_accounts: row(block(NEW_ACCOUNTS), defaultsOf(NEW_ACCOUNTS), "Limits of new accounts."),
     mail: row(block(MAIL), defaultsOf(MAIL), "How mails are sent."),
-    hook: row(httpUrl, null, "Asked before each change of a plan."),
+    hook: row(httpUrl, null, "A URL that must approve each change of plan."),
     trusted_proxies: row(
       textList("trusted_proxies"),
       [],
-      "Addresses whose `X-Forwarded-For` is believed.",
+      "Proxies whose `X-Forwarded-For` is trusted.",
     ),
-    no_tls: row(flag, false, "Plain HTTP although there are certificates."),
-    bounds: row(block(BOUNDS), HTTP_BOUNDS, "Bounds of the HTTP server."),
-    plans: row(plans, DEFAULT_PLANS, "What accounts may choose from."),
+    no_tls: row(flag, false, "Serve plain HTTP even if the hub has certificates."),
+    bounds: row(block(LIMITS), DEFAULT_HTTP_LIMITS, "Limits of the HTTP server."),
+    plans: row(plans, DEFAULT_PLANS, "The plans that accounts can choose."),
   },
 });
 

@@ -32,10 +32,10 @@ const MAX_SHARED = 1000;
 const MAX_LEVELS = 32;
 
 /** The number of errors that a refusal lists. */
-const FAULTS_TOLD = 20;
+const MAX_LISTED_ERRORS = 20;
 
 /** The members of the `nats` object that the owner controls. */
-const OWN_WORDS = [
+const OWNER_CLAIMS = [
   "description",
   "info_url",
   "imports",
@@ -51,7 +51,7 @@ const OWN_WORDS = [
 ] as const;
 
 /** The owner's claims, which are signed again whenever the limits change. */
-export interface AccountWords {
+export interface OwnerClaims {
   readonly account: string;
   readonly name: string;
   readonly expires: number;
@@ -79,7 +79,7 @@ export interface PostContext {
 }
 
 export interface Post {
-  readonly words: AccountWords;
+  readonly ownerClaims: OwnerClaims;
   readonly issuer: string;
   readonly issuedAt: number;
   /**
@@ -92,10 +92,10 @@ export interface Post {
 export function readPost(account: string, text: string, context: PostContext): Post {
   const { crypto, row, operators } = context;
   if (!isPublicKey(account, "account")) {
-    throw new Refusal(400, "BAD_ACCOUNT", "the address must end in the public key of an account");
+    throw new Refusal(400, "BAD_ACCOUNT", "the URL must end in the public key of an account");
   }
   const jwt = text.trim();
-  if (jwt === "") throw new Refusal(400, "BAD_TOKEN", "the request holds no account token");
+  if (jwt === "") throw new Refusal(400, "BAD_TOKEN", "the request contains no account token");
   const decoded = decodeWhole(crypto, jwt);
   if (!decoded.ok) {
     throw new Refusal(400, "BAD_TOKEN", `the account token cannot be read: ${decoded.error}`);
@@ -112,7 +112,7 @@ export function readPost(account: string, text: string, context: PostContext): P
     throw new Refusal(400, "BAD_NAME", text);
   }
   if (token.subject !== account) {
-    throw new Refusal(403, "WRONG_ACCOUNT", "the token is of another account than the address");
+    throw new Refusal(403, "WRONG_ACCOUNT", "the token is for a different account than the URL");
   }
   const fresh = !operators.includes(token.issuer);
   if (fresh && token.issuer !== account && !context.signingKeys.includes(token.issuer)) {
@@ -123,9 +123,9 @@ export function readPost(account: string, text: string, context: PostContext): P
     );
   }
   checkTimes(token, fresh, row, Math.floor(crypto.now() / 1000));
-  const words = wordsOf(token);
-  checkClaims(token, words, context);
-  return { words, issuer: token.issuer, issuedAt: token.issuedAt, fresh };
+  const ownerClaims = ownerClaimsOf(token);
+  checkClaims(token, ownerClaims, context);
+  return { ownerClaims, issuer: token.issuer, issuedAt: token.issuedAt, fresh };
 }
 
 function checkTimes(token: WholeJwt, fresh: boolean, row: AccountRow | null, now: number): void {
@@ -147,18 +147,22 @@ export function replayed(): Refusal {
   return new Refusal(409, "REPLAYED", text);
 }
 
-function checkClaims(token: WholeJwt, words: AccountWords, { crypto, limits }: PostContext): void {
-  if (isDeeper(words.nats, MAX_LEVELS)) {
+function checkClaims(
+  token: WholeJwt,
+  ownerClaims: OwnerClaims,
+  { crypto, limits }: PostContext,
+): void {
+  if (isDeeper(ownerClaims.nats, MAX_LEVELS)) {
     throw new Refusal(400, "BAD_CLAIMS", "the claims of the account token are nested too deeply");
   }
   for (const name of ["exports", "imports"]) {
-    const shared = words.nats[name];
-    const most = Number(limits[name]) < 0 ? MAX_SHARED : Number(limits[name]);
-    if (!Array.isArray(shared) || shared.length <= most) continue;
-    throw new Refusal(400, "BAD_CLAIMS", `your plan allows at most ${most} ${name}`);
+    const shared = ownerClaims.nats[name];
+    const max = Number(limits[name]) < 0 ? MAX_SHARED : Number(limits[name]);
+    if (!Array.isArray(shared) || shared.length <= max) continue;
+    throw new Refusal(400, "BAD_CLAIMS", `your plan allows at most ${max} ${name}`);
   }
-  const nats = { ...words.nats, limits };
-  // The words were read as an account's.
+  const nats = { ...ownerClaims.nats, limits };
+  // The claims were already checked to be an account's.
   const decoded = readAccount({ ...token, nats } as Jwt);
   const faults = accountIssues(crypto, decoded, crypto.now())
     .filter((issue) => issue.level === "error")
@@ -168,7 +172,11 @@ function checkClaims(token: WholeJwt, words: AccountWords, { crypto, limits }: P
     faults.push(`your plan allows no exports with wildcards, and "${subject}" has one`);
   }
   if (faults.length > 0)
-    throw new Refusal(400, "BAD_CLAIMS", [...new Set(faults)].slice(0, FAULTS_TOLD).join("\n"));
+    throw new Refusal(
+      400,
+      "BAD_CLAIMS",
+      [...new Set(faults)].slice(0, MAX_LISTED_ERRORS).join("\n"),
+    );
 }
 
 function isDeeper(value: unknown, levels: number): boolean {
@@ -177,9 +185,10 @@ function isDeeper(value: unknown, levels: number): boolean {
 }
 
 /** The user's part of an account token. */
-function wordsOf(token: WholeJwt): AccountWords {
+function ownerClaimsOf(token: WholeJwt): OwnerClaims {
   const nats: Record<string, unknown> = {};
-  for (const name of OWN_WORDS) if (token.nats[name] !== undefined) nats[name] = token.nats[name];
+  for (const name of OWNER_CLAIMS)
+    if (token.nats[name] !== undefined) nats[name] = token.nats[name];
   const { subject: account, name, expires, notBefore } = token;
   const limits = token.nats["limits"];
   const disallowBearer =
@@ -191,14 +200,14 @@ function wordsOf(token: WholeJwt): AccountWords {
 }
 
 /** The owner's claims in a token that the service signed. */
-export function storedWords(crypto: Crypto, jwt: string): AccountWords | null {
+export function storedClaims(crypto: Crypto, jwt: string): OwnerClaims | null {
   const decoded = decodeWhole(crypto, jwt);
-  return decoded.ok && decoded.claims.kind === "account" ? wordsOf(decoded.claims) : null;
+  return decoded.ok && decoded.claims.kind === "account" ? ownerClaimsOf(decoded.claims) : null;
 }
 
 /** The plan's limits as they are signed for an account with these claims. */
-export function signedLimits(limits: Limits, words: AccountWords | null): Limits {
-  const disallow = limits["disallow_bearer"] === true || words?.disallowBearer === true;
+export function signedLimits(limits: Limits, ownerClaims: OwnerClaims | null): Limits {
+  const disallow = limits["disallow_bearer"] === true || ownerClaims?.disallowBearer === true;
   return { ...limits, disallow_bearer: disallow };
 }
 
@@ -206,11 +215,11 @@ export function signedLimits(limits: Limits, words: AccountWords | null): Limits
 export function signAccount(
   crypto: Crypto,
   signer: Signer,
-  words: AccountWords,
+  ownerClaims: OwnerClaims,
   limits: Limits,
   issuedAt: number,
 ): string {
-  const { account, name, expires, notBefore } = words;
+  const { account, name, expires, notBefore } = ownerClaims;
   const jwt = encodeJwt(crypto, signer.seed, signer.key, {
     ...(expires > 0 && { exp: expires }),
     ...(notBefore > 0 && { nbf: notBefore }),
@@ -218,8 +227,8 @@ export function signAccount(
     name,
     sub: account,
     nats: {
-      ...withinLimits(words.nats, limits),
-      limits: signedLimits(limits, words),
+      ...withinLimits(ownerClaims.nats, limits),
+      limits: signedLimits(limits, ownerClaims),
       type: "account",
       version: 2,
     },
@@ -232,19 +241,19 @@ export function signAccount(
  * Servers reject an account that has more imports or exports than its limits allow. Such a post is
  * refused, but when a plan shrinks, the excess is left out.
  */
-function withinLimits(nats: AccountWords["nats"], limits: Limits): AccountWords["nats"] {
+function withinLimits(nats: OwnerClaims["nats"], limits: Limits): OwnerClaims["nats"] {
   const { imports, exports } = nats;
-  const most = (name: string): number => {
+  const max = (name: string): number => {
     const limit = Number(limits[name]);
     return limit < 0 ? Infinity : limit;
   };
   return {
     ...nats,
-    ...(Array.isArray(imports) && { imports: imports.slice(0, most("imports")) }),
+    ...(Array.isArray(imports) && { imports: imports.slice(0, max("imports")) }),
     ...(Array.isArray(exports) && {
       exports: exports
         .filter((each: unknown) => limits["wildcards"] === true || !hasWildcardSubject(each))
-        .slice(0, most("exports")),
+        .slice(0, max("exports")),
     }),
   };
 }

@@ -4,8 +4,8 @@ import { openPort } from "../server/node/thread-port.ts";
 import type { FrondServer } from "../server/server.ts";
 import type { ServiceLog } from "./store/account-store.ts";
 import type {
-  ServiceOrder,
-  ServiceWord,
+  WorkerCommand,
+  WorkerMessage,
   ServiceWork,
   SignedToken,
   TokenTaken,
@@ -30,7 +30,7 @@ export class ServiceThread {
   readonly #worker: Worker;
   /** Pending commands by id, so that a stop need not wait for a long reload. */
   readonly #waiting = new Map<number, Waiting>();
-  #lastOrder = 0;
+  #lastCommand = 0;
   #fault: Error | null = null;
   #ending: Promise<void> | null = null;
 
@@ -41,14 +41,14 @@ export class ServiceThread {
       workerData,
       resourceLimits: { maxYoungGenerationSizeMb: 24 },
     });
-    this.#worker.on("message", (word: ServiceWord) => {
-      if ("log" in word) log(...word.log);
-      else if ("done" in word) this.#done(word.done, word.error);
+    this.#worker.on("message", (message: WorkerMessage) => {
+      if ("log" in message) log(...message.log);
+      else if ("done" in message) this.#done(message.done, message.error);
       else if (typeof hub !== "string")
         void hub.then(
           (server) => {
-            if ("hub" in word) openPort(server, word.hub);
-            else this.#handOver(server, word.token);
+            if ("hub" in message) openPort(server, message.hub);
+            else this.#handOver(server, message.token);
           },
           () => {},
         );
@@ -61,11 +61,11 @@ export class ServiceThread {
     });
   }
 
-  /** Resolves when requests are answered; rejects with what keeps the service from starting. */
+  /** Resolves when the service answers requests. Rejects if it cannot start. */
   static async start(options: ServiceThreadOptions): Promise<ServiceThread> {
     const thread = new ServiceThread(options);
     try {
-      await Promise.all([thread.#order("start"), options.hub]);
+      await Promise.all([thread.#command("start"), options.hub]);
     } catch (error) {
       await thread.#worker.terminate();
       throw error;
@@ -75,7 +75,7 @@ export class ServiceThread {
 
   /** Reads the folder again; a broken one changes nothing. */
   reload(): Promise<void> {
-    return this.#order("reload");
+    return this.#command("reload");
   }
 
   /** Repeated calls return the same promise. */
@@ -85,7 +85,7 @@ export class ServiceThread {
   }
 
   async #end(): Promise<void> {
-    if (this.#fault === null) await this.#order("stop");
+    if (this.#fault === null) await this.#command("stop");
     await this.#worker.terminate();
   }
 
@@ -102,12 +102,12 @@ export class ServiceThread {
     else waiting?.reject(error);
   }
 
-  #order(what: ServiceOrder["what"]): Promise<void> {
+  #command(what: WorkerCommand["what"]): Promise<void> {
     if (this.#fault !== null) return Promise.reject(this.#fault);
     return new Promise((resolve, reject) => {
-      const id = ++this.#lastOrder;
+      const id = ++this.#lastCommand;
       this.#waiting.set(id, { resolve, reject });
-      this.#worker.postMessage({ id, what } satisfies ServiceOrder);
+      this.#worker.postMessage({ id, what } satisfies WorkerCommand);
     });
   }
 }

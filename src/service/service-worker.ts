@@ -6,7 +6,7 @@ import { MessageChannel, parentPort, workerData, type MessagePort } from "node:w
 import { errorOf } from "../core/index.ts";
 import { peekClaims } from "../auth/index.ts";
 import { NodeCrypto } from "../server/node/crypto.ts";
-import { doorThrough } from "../server/node/thread-port.ts";
+import { portConnector } from "../server/node/thread-port.ts";
 import { readServiceFolder } from "./setup/folder.ts";
 import { connectToHub } from "./hub/hub-connection.ts";
 import { AccountService } from "./service.ts";
@@ -17,7 +17,7 @@ export interface ServiceWork {
   readonly hubUrl: string | null;
 }
 
-export interface ServiceOrder {
+export interface WorkerCommand {
   readonly id: number;
   readonly what: "start" | "reload" | "stop";
 }
@@ -36,11 +36,11 @@ export interface TokenTaken {
   readonly taken: boolean;
 }
 
-export type ServiceWord =
+export type WorkerMessage =
   | { readonly log: readonly [level: "notice" | "warn" | "error" | "debug", text: string] }
-  /** Asks the hub of this process to let a client in. */
+  /** Asks the hub in this process to accept a client on this port. */
   | { readonly hub: MessagePort }
-  /** Hands it a token, and waits for a `TokenTaken` of that number. */
+  /** Hands a token to that hub, which answers with a `TokenTaken` of the same ID. */
   | { readonly token: SignedToken }
   /** The command with this id has finished. */
   | { readonly done: number; readonly error: Error | null };
@@ -51,53 +51,53 @@ const MAX_PENDING = 64 * 1024 * 1024;
 const { dir, hubUrl } = workerData as ServiceWork;
 const crypto = new NodeCrypto();
 let service: AccountService | null = null;
-/** By the number of the token. */
+/** The pending token handovers, by ID. */
 const handed = new Map<number, (taken: boolean) => void>();
 let lastToken = 0;
 
-const say = (word: ServiceWord, transfer: readonly MessagePort[] = []): void =>
-  parentPort?.postMessage(word, transfer);
+const post = (message: WorkerMessage, transfer: readonly MessagePort[] = []): void =>
+  parentPort?.postMessage(message, transfer);
 
 function hub(): Parameters<typeof connectToHub>[1] {
   if (hubUrl !== null) return hubUrl;
   const { port1, port2 } = new MessageChannel();
-  say({ hub: port2 }, [port2]);
-  return doorThrough(port1, MAX_PENDING);
+  post({ hub: port2 }, [port2]);
+  return portConnector(port1, MAX_PENDING);
 }
 
 function handOver(account: string, jwt: string): Promise<boolean> {
   return new Promise((resolve) => {
     const id = ++lastToken;
     handed.set(id, resolve);
-    say({ token: { id, account, jwt, expires: peekClaims(jwt).expires } });
+    post({ token: { id, account, jwt, expires: peekClaims(jwt).expires } });
   });
 }
 
-async function obey(what: ServiceOrder["what"]): Promise<void> {
+async function execute(what: WorkerCommand["what"]): Promise<void> {
   if (what === "stop") return service?.stop();
   const folder = readServiceFolder(dir, crypto);
   if (service !== null) return service.reload(folder);
   service = await AccountService.start(folder, {
     crypto,
-    log: (level, text) => say({ log: [level, text] }),
+    log: (level, text) => post({ log: [level, text] }),
     connect: () => connectToHub(readServiceFolder(dir, crypto), hub(), crypto),
     joinsHub: hubUrl !== null,
     ...(hubUrl === null && { handOver }),
   });
 }
 
-parentPort?.on("message", (order: ServiceOrder | TokenTaken) => {
+parentPort?.on("message", (order: WorkerCommand | TokenTaken) => {
   if ("token" in order) {
     handed.get(order.token)?.(order.taken);
     handed.delete(order.token);
     return;
   }
   const { id, what } = order;
-  obey(what).then(
-    () => say({ done: id, error: null }),
+  execute(what).then(
+    () => post({ done: id, error: null }),
     (cause: unknown) => {
       const error = errorOf(cause);
-      say({ done: id, error });
+      post({ done: id, error });
     },
   );
 });

@@ -12,7 +12,7 @@ import { Api } from "./http/api.ts";
 import { Challenges } from "./http/challenges.ts";
 import type { ServiceFolder } from "./setup/folder.ts";
 import { askHook } from "./plans/approval-hook.ts";
-import { type HttpAnswer, type HttpRequest, HttpServer, words } from "./http/http-server.ts";
+import { type HttpAnswer, type HttpRequest, HttpServer, plainText } from "./http/http-server.ts";
 import { HubLink } from "./hub/hub-link.ts";
 import { hubAddresses } from "./setup/hub-addresses.ts";
 import { type Mail, sendMail } from "./plans/mail.ts";
@@ -32,7 +32,7 @@ export interface ServiceDeps {
   connect(): Promise<NatsConnection>;
   /** Gives a token to a hub in this process. False if a request to the servers is needed. */
   handOver?(account: string, jwt: string): Promise<boolean>;
-  /** The hub ran before this service did. */
+  /** Whether the hub is external, and may have run before this service. */
   readonly joinsHub: boolean;
 }
 
@@ -42,13 +42,13 @@ interface Parts {
   readonly usage: Usage;
 }
 
-const STARTING: HttpAnswer = words(503, "the service is starting: try again in a moment");
+const STARTING: HttpAnswer = plainText(503, "the service is starting: try again in a moment");
 
 export class AccountService {
   readonly #deps: ServiceDeps;
   readonly #http: HttpServer;
   readonly #store: AccountStore;
-  readonly #book: ServiceAccounts;
+  readonly #registry: ServiceAccounts;
   readonly #hub: HubLink;
   readonly #meter: UsageMeter;
   readonly #api: Api;
@@ -81,7 +81,7 @@ export class AccountService {
       version: (account) => this.#version(account),
     });
     const publish = (account: string): Promise<boolean> => this.#hub.publish(account);
-    this.#book = new ServiceAccounts(settingsOf(folder), {
+    this.#registry = new ServiceAccounts(settingsOf(folder), {
       store,
       crypto,
       log,
@@ -90,7 +90,7 @@ export class AccountService {
     });
     const send = (mail: Mail): Promise<void> => this.#send(mail);
     this.#meter = new UsageMeter(usage, {
-      book: this.#book,
+      registry: this.#registry,
       log,
       now: () => crypto.now(),
       stats: () => this.#hub.stats(),
@@ -100,22 +100,22 @@ export class AccountService {
         this.#hub.announce(`$SYS.ACCOUNT.${account}.PLAN.USAGE`, body);
       },
     });
-    const desk = new PlanChanges(this.#book, {
+    const planChanges = new PlanChanges(this.#registry, {
       crypto,
       send,
       ask: (change) => askHook(this.#folder.service.hook, change, log),
       verifyUrl: (token) => `${this.#folder.publicUrl}/verify?token=${token}`,
     });
     this.#api = new Api({
-      book: this.#book,
-      desk,
+      registry: this.#registry,
+      planChanges,
       meter: this.#meter,
       challenges: new Challenges(crypto),
       addresses: () => hubAddresses(this.#folder),
       installHint: () => this.#folder.service.installHint,
       operatorJwt: () => this.#folder.operatorJwt,
       systemAccount: () => this.#system,
-      boundsReached: http.reached,
+      limitsReached: http.reached,
       hubIsUp: () => this.#hub.isUp,
       now: () => crypto.now(),
     });
@@ -135,7 +135,7 @@ export class AccountService {
       ...listen,
       certificate: folder.certificate,
       log,
-      bounds: () => inForce().bounds,
+      limits: () => inForce().bounds,
       trustedProxies: () => inForce().trustedProxies,
       answer: (request) =>
         service === null ? Promise.resolve(STARTING) : service.#answer(request),
@@ -148,7 +148,7 @@ export class AccountService {
       });
       const state = await readUsage(join(dir, "usage"), log);
       const rows = [...store.rows()].map((row) => row.account);
-      const older = deps.joinsHub && state === null ? [...rows, ...(await store.strangers())] : [];
+      const older = deps.joinsHub && state === null ? [...rows, ...(await store.untracked())] : [];
       const usage = new Usage(state, crypto.now(), new Set(older));
       service = new AccountService(folder, deps, { http, store, usage });
     } catch (error) {
@@ -172,7 +172,7 @@ export class AccountService {
   async reload(folder: ServiceFolder): Promise<void> {
     const before = this.#folder;
     this.#folder = folder;
-    this.#book.settings = settingsOf(folder);
+    this.#registry.settings = settingsOf(folder);
     this.#http.renew(folder.certificate);
     if (before.signer.key !== folder.signer.key) {
       this.#system = systemOf(folder, this.#deps.crypto);
@@ -184,7 +184,7 @@ export class AccountService {
   /** Finishes running work, then closes everything. */
   async stop(): Promise<void> {
     this.#stopping = true;
-    this.#book.end();
+    this.#registry.end();
     await this.#http.close();
     await this.#catchingUp;
     await this.#meter.stop();
@@ -193,19 +193,19 @@ export class AccountService {
   }
 
   #answer(request: HttpRequest): Promise<HttpAnswer> {
-    this.#pace.asked();
+    this.#pace.noteRequest();
     return this.#api.answer(request);
   }
 
-  /** Signs what is out of date, and takes in accounts that were copied into the store. */
+  /** Adopts accounts that were copied into the store, and signs outdated tokens again. */
   async #catchUp(): Promise<void> {
     const { log } = this.#deps;
     try {
-      const adopted = await this.#book.adopt();
+      const adopted = await this.#registry.adopt();
       if (adopted > 0) {
         log("notice", `Took in ${counted(adopted, "account")} from files in the store`);
       }
-      const signed = await this.#book.refresh();
+      const signed = await this.#registry.refresh();
       if (signed > 0 && !this.#stopping) log("notice", `Signed ${counted(signed, "account")} anew`);
     } catch (error) {
       if (this.#stopping) return;

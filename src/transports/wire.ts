@@ -41,7 +41,7 @@ export type Party = readonly [account: object, user: string];
 /** The limit on input that is still read from sockets after their peers have disconnected. */
 export interface LastInput {
   /** The total bytes for all such sockets in one event loop iteration. */
-  readonly most: number;
+  readonly maxBytes: number;
   /** Called when input was dropped because of the limit. */
   reached(): void;
 }
@@ -60,7 +60,7 @@ export interface WireHandler {
    * The size limit for the next decompressed block or message, after `decompressed` bytes so far.
    * With 0, or without this method, nothing is decompressed before the next `resume`.
    */
-  room?(unpacked: number): number;
+  room?(decompressed: number): number;
   /** Who is charged for long work on this wire's input. */
   party?(): Party;
   /** Called when a block or message exceeds its size limit. The wire then closes. */

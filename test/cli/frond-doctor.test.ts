@@ -56,12 +56,12 @@ test("addresses of remotes that cannot be right", () => {
     ['url: "ws://hub.example/leafnode"', /without a port means port 7422/, "error"],
     ['url: "nats://hub.example:4222"', /4222 is a client port/, "warning"],
     ['url: "nats://127.0.0.1:4222"', /4222 is a client port/, "error"],
-    ['url: "nats-laef://hub.example"', /scheme nats-laef:\/\/ is taken for plain TCP/, "warning"],
+    ['url: "nats-laef://hub.example"', /scheme nats-laef:\/\/ is treated as plain TCP/, "warning"],
     ['urls: ["ws://h:80", "nats://h:7422"]', /WebSocket and TCP URLs/, "warning"],
     ['url: "tls://alice@hub.example"', /name without a password/, "note"],
-    ['url: "nats://a:b@hub.example"', /may cross the network in clear/, "warning"],
+    ['url: "nats://a:b@hub.example"', /may cross the network unencrypted/, "warning"],
     ['url: "tls://a:p^b@hub.example", tls { }', /characters that nats-server refuses/, "warning"],
-    ['url: "tls://hub.example"', /trusts the system's authorities alone/, "note"],
+    ['url: "tls://hub.example"', /trusts only the system's certificate authorities/, "note"],
     ['url: "tls://hub.example", tls { insecure: true }', /are not verified/, "warning"],
     ['url: "wss://h:443", tls { }, ws_compression: true', /compressed twice/, "warning"],
     ["urls: []", /has no URL/, "error"],
@@ -115,7 +115,7 @@ test("leaf listeners that are open, or tell the wrong address", () => {
     "warning",
   );
   const named = "accounts { A { users: [ {user: a, password: b} ] } }\nleafnodes { port: 7422 }";
-  assert.equal(one(named, /users stand only under accounts/)?.[0], "note");
+  assert.equal(one(named, /users are defined only inside accounts/)?.[0], "note");
 });
 
 test("credentials files: missing, open to all, malformed, expired", () => {
@@ -137,7 +137,7 @@ test("credentials files: missing, open to all, malformed, expired", () => {
   writeFileSync(file, creds(Date.now() / 1000 + 86_400, "user"));
   assert.equal(one(text, /expires at/)?.[0], "warning");
   writeFileSync(file, creds(0, "account"));
-  assert.equal(one(text, /not that of a user/)?.[0], "error");
+  assert.equal(one(text, /not a user JWT/)?.[0], "error");
   writeFileSync(file, creds(0, "user"));
   assert.equal(one(text, /creds/), undefined);
 });
@@ -186,7 +186,7 @@ test("members of a cluster are held against each other, all together", () => {
       'error no route here names the user "u" that /1.conf asks for',
       "error no route connects this server with /1.conf",
       "warning only one of this file and /1.conf has: A",
-      "warning only one of this file and /1.conf gives a route of its own to: A",
+      "warning only one of this file and /1.conf has a dedicated route for: A",
     ],
   );
 });

@@ -37,7 +37,7 @@ async function start(t: TestContext, changes: Partial<MonitorOptions> = {}): Pro
     ),
     requests: state.requests,
     maxConnections: () => 0,
-    bounds: () => state.engine.options.bounds,
+    limits: () => state.engine.options.bounds,
     state: () => state,
     log: (level: LogLevel, text: string) => {
       lines.push(`${level} ${text}`);

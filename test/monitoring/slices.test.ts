@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { each } from "../../src/core/contract/task.ts";
 import { latin1Bytes, Sublist, utf8ToLatin1 } from "../../src/core/index.ts";
 import { ENDPOINT_PATHS, SERVICE_NAMES, serviceData } from "../../src/monitoring/index.ts";
-import { encoded, type Question } from "../../src/server/slices.ts";
+import { encoded, type SlicedRequest } from "../../src/server/slices.ts";
 import { SystemBus, type SystemBusHost } from "../../src/server/system/bus.ts";
 import { SystemServices } from "../../src/server/system/services.ts";
 import { CROWDED_SUBJECT, crowded } from "./crowded.ts";
@@ -57,8 +57,8 @@ slowTest("no service looks at much between two turns, whatever it is asked", () 
 slowTest("no request on the system account looks at much at once, whoever asks", () => {
   const f = crowded();
   const { engine } = f;
-  const questions: Question<unknown>[] = [];
-  const ask = (question: Question<unknown>): boolean => questions.push(question) > 0;
+  const questions: SlicedRequest<unknown>[] = [];
+  const ask = (question: SlicedRequest<unknown>): boolean => questions.push(question) > 0;
   const host = {
     engine,
     options: { trace: false },

@@ -7,7 +7,7 @@ import { connect, type AddressInfo } from "node:net";
 import { join } from "node:path";
 import { test } from "node:test";
 import { newKey } from "../../src/service/setup/init.ts";
-import { accountJwt } from "./book.ts";
+import { accountJwt } from "./registry.ts";
 import { mailOf } from "./rig.ts";
 import { Rig } from "./service-rig.ts";
 

@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { signChallenge } from "../../src/cli/frond/client/service.ts";
 import { Challenges } from "../../src/service/http/challenges.ts";
 import { newKey } from "../../src/service/setup/init.ts";
-import { accountJwt, crypto } from "./book.ts";
+import { accountJwt, crypto } from "./registry.ts";
 
 test("a service cannot have a token, a nonce or another account's challenge signed", () => {
   const [account, other] = [newKey(crypto, "account"), newKey(crypto, "account")];

@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { decodeWhole } from "../../src/auth/index.ts";
 import { newKey } from "../../src/service/setup/init.ts";
 import { encodeIndex } from "../../src/service/store/store-index.ts";
-import { accountJwt, crypto, openBook, system } from "./book.ts";
+import { accountJwt, crypto, openRegistry, system } from "./registry.ts";
 import { MemoryDisk } from "./memory-disk.ts";
 
 const ACCOUNTS = [1, 2].map(() => newKey(crypto, "account"));
@@ -25,13 +25,13 @@ class SlowDisk extends MemoryDisk {
 /** Pushes to all accounts side by side until the disk stops; the words that were answered last. */
 async function pushUntilCrash(disk: MemoryDisk): Promise<Map<string, number>> {
   const answered = new Map<string, number>();
-  const { book, store } = await openBook(disk, {}, CHECKPOINT);
+  const { registry, store } = await openRegistry(disk, {}, CHECKPOINT);
   await Promise.all(
     ACCOUNTS.map(async (account) => {
       for (let round = 1; round <= ROUNDS; round++) {
         const nats = { description: String(round) };
         try {
-          await book.push(account.key, accountJwt(account, { nats }), "");
+          await registry.push(account.key, accountJwt(account, { nats }), "");
         } catch {
           return;
         }
@@ -44,9 +44,9 @@ async function pushUntilCrash(disk: MemoryDisk): Promise<Map<string, number>> {
 }
 
 async function checkKept(disk: MemoryDisk, answered: ReadonlyMap<string, number>): Promise<void> {
-  const { book, store } = await openBook(disk);
+  const { registry, store } = await openRegistry(disk);
   for (const { key } of ACCOUNTS) {
-    const jwt = await book.served(key);
+    const jwt = await registry.served(key);
     const least = answered.get(key) ?? 0;
     if (jwt === null) {
       equal(least, 0, "an answered push is lost");
@@ -61,7 +61,7 @@ async function checkKept(disk: MemoryDisk, answered: ReadonlyMap<string, number>
   // What is left is a store like any other.
   const [account = newKey(crypto, "account")] = ACCOUNTS;
   const nats = { description: "9" };
-  await book.push(account.key, accountJwt(account, { nats }), "");
+  await registry.push(account.key, accountJwt(account, { nats }), "");
   await store.close();
 }
 
@@ -82,38 +82,42 @@ test("a push that was answered survives a crash at any step, whatever part of a 
 
 test("a full disk refuses pushes, changes nothing, and is no reason to start again", async () => {
   const [account = newKey(crypto, "account")] = ACCOUNTS;
-  const { book, store, disk } = await openBook();
-  await book.push(account.key, accountJwt(account, { nats: { description: "1" } }), "");
-  const before = await book.served(account.key);
+  const { registry, store, disk } = await openRegistry();
+  await registry.push(account.key, accountJwt(account, { nats: { description: "1" } }), "");
+  const before = await registry.served(account.key);
   for (const torn of [0, 0.5, 1]) {
     Object.assign(disk, { full: true, torn });
-    const push = book.push(account.key, accountJwt(account, { nats: { description: "2" } }), "");
+    const push = registry.push(
+      account.key,
+      accountJwt(account, { nats: { description: "2" } }),
+      "",
+    );
     await rejects(push, /nothing was changed/);
-    equal(await book.served(account.key), before);
+    equal(await registry.served(account.key), before);
   }
   disk.full = false;
-  await book.push(account.key, accountJwt(account, { nats: { description: "3" } }), "");
+  await registry.push(account.key, accountJwt(account, { nats: { description: "3" } }), "");
   await store.close();
-  const again = await openBook(disk.afterCrash(false));
-  equal(await again.book.served(account.key), await book.served(account.key));
+  const again = await openRegistry(disk.afterCrash(false));
+  equal(await again.registry.served(account.key), await registry.served(account.key));
 });
 
 test("a store whose files can no longer be written ends all the same, and loses nothing", async () => {
   const disk = new MemoryDisk();
-  const { book, store } = await openBook(disk);
+  const { registry, store } = await openRegistry(disk);
   const account = newKey(crypto, "account");
-  await book.push(account.key, accountJwt(account), "");
-  const served = await book.served(account.key);
+  await registry.push(account.key, accountJwt(account), "");
+  const served = await registry.served(account.key);
   disk.crashAt = disk.steps;
   await store.close();
-  equal(await (await openBook(disk.afterCrash(true))).book.served(account.key), served);
+  equal(await (await openRegistry(disk.afterCrash(true))).registry.served(account.key), served);
 });
 
 test("an index is written also while changes come without a pause", async () => {
   const disk = new SlowDisk();
-  const { book, store } = await openBook(disk, {}, 10_000);
+  const { registry, store } = await openRegistry(disk, {}, 10_000);
   const account = newKey(crypto, "account");
-  const { row } = await book.push(account.key, accountJwt(account), "");
+  const { row } = await registry.push(account.key, accountJwt(account), "");
   for (let i = 0; i < 1000 && disk.index === null; i++) {
     void store.commit({ at: 0, by: "operator", what: "plan", row });
     await turn();
@@ -123,8 +127,12 @@ test("an index is written also while changes come without a pause", async () => 
 });
 
 test("an index of many accounts is never in the memory as a whole", async () => {
-  const { book, store } = await openBook();
-  const { row } = await book.push(ACCOUNTS[0]?.key ?? "", accountJwt(ACCOUNTS[0] ?? system), "");
+  const { registry, store } = await openRegistry();
+  const { row } = await registry.push(
+    ACCOUNTS[0]?.key ?? "",
+    accountJwt(ACCOUNTS[0] ?? system),
+    "",
+  );
   const rows = Array.from({ length: 1000 }, () => row);
   const parts: number[] = [];
   for await (const part of encodeIndex(rows, 0)) parts.push(part.length);
@@ -134,7 +142,7 @@ test("an index of many accounts is never in the memory as a whole", async () => 
 
 test("an index that is written leaves the disk to others in between", async () => {
   const disk = new MemoryDisk();
-  const { book, store } = await openBook(disk, {}, 10_000_000);
+  const { registry, store } = await openRegistry(disk, {}, 10_000_000);
   const synced: number[] = [];
   const sync = disk.syncAccounts.bind(disk);
   disk.syncAccounts = (some) => {
@@ -142,7 +150,7 @@ test("an index that is written leaves the disk to others in between", async () =
     return sync(some);
   };
   const accounts = Array.from({ length: 100 }, () => newKey(crypto, "account"));
-  for (const account of accounts) await book.push(account.key, accountJwt(account), "");
+  for (const account of accounts) await registry.push(account.key, accountJwt(account), "");
   await store.checkpoint();
   ok(Math.max(...synced) < 50 && disk.index !== null, synced.join());
   equal(
@@ -156,11 +164,11 @@ test("a journal that was taken away goes on anew, and loses nothing either", asy
   const disk = new MemoryDisk();
   const answered = await pushUntilCrash(disk);
   disk.journal = new Uint8Array();
-  const { book } = await openBook(disk);
+  const { registry } = await openRegistry(disk);
   const account = newKey(crypto, "account");
-  await book.push(account.key, accountJwt(account), "");
+  await registry.push(account.key, accountJwt(account), "");
   const left = disk.afterCrash(true);
-  ok((await (await openBook(left)).book.served(account.key)) !== null);
+  ok((await (await openRegistry(left)).registry.served(account.key)) !== null);
   await checkKept(left, answered);
 });
 
@@ -173,5 +181,5 @@ test("a damaged index costs time only, a damaged journal is never read past", as
   await checkKept(disk.afterCrash(false), answered);
   const broken = disk.afterCrash(false);
   broken.journal[30] = (broken.journal[30] ?? 0) ^ 1;
-  await rejects(openBook(broken), /the journal is damaged at byte 0/);
+  await rejects(openRegistry(broken), /the journal is damaged at byte 0/);
 });

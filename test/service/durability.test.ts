@@ -8,7 +8,7 @@ import { initService } from "../../src/service/index.ts";
 import { rotateSigningKey } from "../../src/service/setup/key-rotation.ts";
 import { copyService } from "../../src/service/store/backup.ts";
 import { directory } from "../../src/testing/servers/directory.ts";
-import { crypto } from "./book.ts";
+import { crypto } from "./registry.ts";
 import { Rig } from "./service-rig.ts";
 
 /** Records the paths that are synced. `fault` gives the error code with which a sync fails. */

@@ -9,7 +9,7 @@ import type { NatsConnection } from "@nats-io/nats-core";
 import { HubLink } from "../../src/service/hub/hub-link.ts";
 import type { NewKey } from "../../src/service/setup/init.ts";
 import { BackgroundPacer } from "../../src/service/background-pacer.ts";
-import { accountJwt } from "./book.ts";
+import { accountJwt } from "./registry.ts";
 import { Rig } from "./service-rig.ts";
 import { slowTest } from "../support/slow.ts";
 

@@ -7,11 +7,11 @@ import { join } from "node:path";
 import { connect as connectTls } from "node:tls";
 import { connect } from "@nats-io/transport-node";
 import { HttpServer } from "../../src/service/http/http-server.ts";
-import { HTTP_BOUNDS } from "../../src/service/options.ts";
+import { DEFAULT_HTTP_LIMITS } from "../../src/service/options.ts";
 import { newKey } from "../../src/service/setup/init.ts";
 import { natsServer, ServerUnderTest, skipWithout, until } from "../interop/servers.ts";
 import { makeCertificates } from "../transports/certificates.ts";
-import { accountJwt, crypto, userOf } from "./book.ts";
+import { accountJwt, crypto, userOf } from "./registry.ts";
 import { Person, TestService } from "./rig.ts";
 import { slowTest } from "../support/slow.ts";
 
@@ -31,7 +31,7 @@ slowTest(
       body: accountJwt(account, { iat: Math.floor(Date.now() / 1000) }),
     });
     equal(answer.status, 200);
-    match(await answer.text(), /the servers do not answer now and will be told/);
+    match(await answer.text(), /the servers do not answer now and will get the account/);
 
     const config = `listen: "${listen}"\noperator: "${join(dir, "operator.jwt")}"\nresolver { type: full, dir: "jwt" }`;
     const hub = await ServerUnderTest.start(t, natsServer, config);
@@ -92,7 +92,7 @@ slowTest(
         port: -1,
         certificate,
         log: () => undefined,
-        bounds: () => HTTP_BOUNDS,
+        limits: () => DEFAULT_HTTP_LIMITS,
         trustedProxies: () => [],
         answer: () => Promise.reject(new Error("nobody asked")),
       });
@@ -113,7 +113,7 @@ slowTest(
       port: -1,
       certificate: null,
       log: () => undefined,
-      bounds: () => HTTP_BOUNDS,
+      limits: () => DEFAULT_HTTP_LIMITS,
       trustedProxies: () => [],
       answer: () => Promise.resolve({ status: 200, type: "text/plain", body: "" }),
     });

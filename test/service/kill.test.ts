@@ -9,7 +9,7 @@ import { type TestContext } from "node:test";
 import { decodeWhole } from "../../src/auth/index.ts";
 import { NodeCrypto } from "../../src/server/node/crypto.ts";
 import { newKey, type NewKey } from "../../src/service/setup/init.ts";
-import { accountJwt } from "./book.ts";
+import { accountJwt } from "./registry.ts";
 import { Person, TestService } from "./rig.ts";
 import { freePorts } from "../../src/server/node/free-ports.ts";
 import { slowTest } from "../support/slow.ts";

@@ -8,7 +8,7 @@ import { connect as connectTls } from "node:tls";
 import { connect } from "@nats-io/transport-node";
 import { type Certificate, HttpServer } from "../../src/service/http/http-server.ts";
 import { leavingNoSocket } from "../../src/service/hub/hub-connection.ts";
-import { HTTP_BOUNDS, type HttpBounds } from "../../src/service/options.ts";
+import { DEFAULT_HTTP_LIMITS, type HttpLimits } from "../../src/service/options.ts";
 import { until } from "../server/peers.ts";
 import { makeCertificates } from "../transports/certificates.ts";
 
@@ -24,7 +24,7 @@ async function drip(t: TestContext, port: number): Promise<void> {
 async function listen(
   t: TestContext,
   body: string,
-  bounds: () => Partial<HttpBounds>,
+  limits: () => Partial<HttpLimits>,
   certificate: Certificate | null = null,
 ) {
   const lines: string[] = [];
@@ -33,7 +33,7 @@ async function listen(
     port: -1,
     certificate,
     log: (_, text) => lines.push(text),
-    bounds: () => ({ ...HTTP_BOUNDS, ...bounds() }),
+    limits: () => ({ ...DEFAULT_HTTP_LIMITS, ...limits() }),
     trustedProxies: () => [],
     answer: () => Promise.resolve({ status: 200, type: "text/plain", body }),
   });
@@ -80,9 +80,9 @@ for (const [bound, low, request, status] of [
   ["body", { body: 5 }, "Content-Length: 6\r\n\r\n", 413],
 ] as const)
   test(`a request beyond ${bound}, as it is at that moment`, { timeout: 180_000 }, async (t) => {
-    let bounds: Partial<HttpBounds> = { httpHeaderTimeout: 300_000 };
-    const { server } = await listen(t, "", () => ({ httpIdleTimeout: 300_000, ...bounds }));
-    bounds = { ...bounds, ...low };
+    let limits: Partial<HttpLimits> = { httpHeaderTimeout: 300_000 };
+    const { server } = await listen(t, "", () => ({ httpIdleTimeout: 300_000, ...limits }));
+    limits = { ...limits, ...low };
     const peer = connectTcp(server.port, "127.0.0.1").on("error", () => {});
     peer.write(`POST / HTTP/1.1\r\nHost: x\r\n${request}`);
     match(String(await once(peer, "data")), new RegExp(`^HTTP/1.1 ${status} [^]*nosniff`));
@@ -118,8 +118,8 @@ test(
       cert: readFileSync(serverCert, "utf8"),
       key: readFileSync(serverKey, "utf8"),
     };
-    let bounds: Partial<HttpBounds> = { httpHeaderTimeout: 300_000, httpIdleTimeout: 300_000 };
-    const { server } = await listen(t, "hello", () => bounds, certificate);
+    let limits: Partial<HttpLimits> = { httpHeaderTimeout: 300_000, httpIdleTimeout: 300_000 };
+    const { server } = await listen(t, "hello", () => limits, certificate);
     const silentPeerIsClosed = (): Promise<unknown> =>
       new Promise((closed) =>
         connectTcp(server.port, "127.0.0.1")
@@ -138,12 +138,12 @@ test(
     match(String(await once(client, "data")), /^HTTP\/1.1 200/);
     equal(client.alpnProtocol, "http/1.1");
 
-    bounds = { ...bounds, connections: 1 };
+    limits = { ...limits, connections: 1 };
     await silentPeerIsClosed();
     deepEqual([...server.reached], [["connections", 1]]);
     client.destroy();
 
-    bounds = { httpHeaderTimeout: 50 };
+    limits = { httpHeaderTimeout: 50 };
     await silentPeerIsClosed();
     equal(server.reached.get("http_header_timeout"), 1);
   },

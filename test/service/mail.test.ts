@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { test, type TestContext } from "node:test";
 import { newKey } from "../../src/service/setup/init.ts";
 import { slowTest } from "../support/slow.ts";
-import { accountJwt, crypto } from "./book.ts";
+import { accountJwt, crypto } from "./registry.ts";
 import { issue, saved } from "../transports/x509.ts";
 import { MailServer } from "./mail-server.ts";
 import { Person, TestService } from "./rig.ts";

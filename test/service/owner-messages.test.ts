@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { newKey } from "../../src/service/setup/init.ts";
 import { slowTest } from "../support/slow.ts";
-import { accountJwt } from "./book.ts";
+import { accountJwt } from "./registry.ts";
 import { Person } from "./rig.ts";
 import { Rig } from "./service-rig.ts";
 

@@ -8,7 +8,7 @@ import { decodeWhole, type WholeJwt } from "../../src/auth/index.ts";
 import { NodeCrypto } from "../../src/server/node/crypto.ts";
 import { newKey, type NewKey } from "../../src/service/setup/init.ts";
 import { frondCli } from "../interop/servers.ts";
-import { accountJwt, userOf } from "./book.ts";
+import { accountJwt, userOf } from "./registry.ts";
 import { Person, TestService } from "./rig.ts";
 import { slowTest } from "../support/slow.ts";
 
@@ -114,7 +114,7 @@ slowTest("the operator's own key may be elsewhere, and makes new signing keys", 
   const away = join(person.home, "operator.nk");
   renameSync(join(dir, "keys/operator.nk"), away);
   const { code, err } = await person.attempt(frondCli, "service", "rotate", dir);
-  deepEqual([code, /say where with --operator-key/.test(err)], [1, true]);
+  deepEqual([code, /give its path with --operator-key/.test(err)], [1, true]);
   const account = newKey(crypto, "account");
   const issuers: string[] = [];
   for (const next of ["", " --retire", null]) {
@@ -157,7 +157,7 @@ slowTest("an init that cannot work says so in one line and leaves nothing behind
   }
   ok(!existsSync(join(person.home, "new")));
   const { code, err } = await person.attempt(frondCli, "service", "start", "nowhere");
-  deepEqual([code, /no folder of a service/.test(err)], [1, true]);
+  deepEqual([code, /not a service folder/.test(err)], [1, true]);
 });
 
 test("init writes down no port that the system may give to somebody else before the next start", async () => {

@@ -8,20 +8,20 @@ import { Refusal } from "../../src/service/refusal.ts";
 import {
   accountJwt,
   crypto,
-  openBook,
+  openRegistry,
   operator,
   type Opened,
   signing,
   system,
   type Claims,
-} from "./book.ts";
+} from "./registry.ts";
 
 const account = newKey(crypto, "account");
 const other = newKey(crypto, "account");
 const user = newKey(crypto, "user");
 
-async function served({ book }: Opened, key = account.key): Promise<WholeJwt> {
-  const decoded = decodeWhole(crypto, (await book.served(key)) ?? "");
+async function served({ registry }: Opened, key = account.key): Promise<WholeJwt> {
+  const decoded = decodeWhole(crypto, (await registry.served(key)) ?? "");
   ok(decoded.ok, "there is no good token");
   return decoded.claims;
 }
@@ -108,10 +108,10 @@ const BAD: readonly BadPost[] = [
 suite("a push is refused and changes nothing:", () => {
   for (const { what, jwt, words, to = account.key } of BAD) {
     test(what, async () => {
-      const opened = await openBook();
-      await opened.book.push(account.key, own({ iat: crypto.seconds - 10, name: "old" }), "");
+      const opened = await openRegistry();
+      await opened.registry.push(account.key, own({ iat: crypto.seconds - 10, name: "old" }), "");
       const before = await served(opened);
-      await rejects(opened.book.push(to, jwt(), ""), (error: unknown) => {
+      await rejects(opened.registry.push(to, jwt(), ""), (error: unknown) => {
         ok(error instanceof Refusal);
         match(error.message, words);
         ok(error.status >= 400 && error.status < 500);
@@ -123,7 +123,7 @@ suite("a push is refused and changes nothing:", () => {
 });
 
 test("the user's words stay, the limits are the plan's", async () => {
-  const opened = await openBook();
+  const opened = await openRegistry();
   const signer = newKey(crypto, "account");
   const nats = {
     description: "mine",
@@ -136,7 +136,7 @@ test("the user's words stay, the limits are the plan's", async () => {
     mappings: { a: [{ subject: "b", weight: 100 }] },
     trace: { dest: "trace.here", sampling: 50 },
   };
-  await opened.book.push(account.key, own({ name: "Mine", nats }), "");
+  await opened.registry.push(account.key, own({ name: "Mine", nats }), "");
   const token = await served(opened);
   equal(token.name, "Mine");
   equal(token.issuer, signing.key);
@@ -150,58 +150,60 @@ test("the user's words stay, the limits are the plan's", async () => {
 });
 
 test("a known signing key of the account may push, one that only the new token names may not", async () => {
-  const { book } = await openBook();
+  const { registry } = await openRegistry();
   const signer = newKey(crypto, "account");
   const nats = { signing_keys: [signer.key] };
-  await rejects(book.push(account.key, own({ nats }, signer), ""), /account's key/);
-  await book.push(account.key, own({ nats }), "");
-  await book.push(account.key, own({ nats, name: "by signer" }, signer), "");
+  await rejects(registry.push(account.key, own({ nats }, signer), ""), /account's key/);
+  await registry.push(account.key, own({ nats }), "");
+  await registry.push(account.key, own({ nats, name: "by signer" }, signer), "");
 
   // Whoever may only make users of one role must not change what the role says, or anything else.
   const template = { subs: -1, data: -1, payload: -1, pub: { allow: ["a"] }, sub: {} };
   const scope = { kind: "user_scope", key: signer.key, role: "reader", template };
-  await book.push(account.key, own({ nats: { signing_keys: [scope] } }), "");
-  await rejects(book.push(account.key, own({ nats }, signer), ""), /account's key/);
+  await registry.push(account.key, own({ nats: { signing_keys: [scope] } }), "");
+  await rejects(registry.push(account.key, own({ nats }, signer), ""), /account's key/);
 });
 
 test("an older token is a replay, an equal one is taken again, and ours never gets older", async () => {
-  const opened = await openBook();
-  const { book } = opened;
+  const opened = await openRegistry();
+  const { registry } = opened;
   const now = crypto.seconds;
-  await book.push(account.key, own({ iat: now, name: "new" }), "");
+  await registry.push(account.key, own({ iat: now, name: "new" }), "");
   const { issuedAt } = await served(opened);
-  await rejects(book.push(account.key, own({ iat: now - 1, name: "old" }), ""), /older/);
-  await book.push(account.key, own({ iat: now, name: "same second" }), "");
+  await rejects(registry.push(account.key, own({ iat: now - 1, name: "old" }), ""), /older/);
+  await registry.push(account.key, own({ iat: now, name: "same second" }), "");
   const token = await served(opened);
   equal(token.name, "same second");
   ok(token.issuedAt > issuedAt, "tools keep the newer token");
 });
 
 test("what was pulled may be pushed back, also after the plan changed, and brings back nothing", async () => {
-  const opened = await openBook();
-  const { book } = opened;
+  const opened = await openRegistry();
+  const { registry } = opened;
   // The user's clock runs behind ours: our times must not count for it.
   const behind = crypto.seconds - 1000;
-  await book.push(account.key, own({ iat: behind, nats: { description: "1" } }), "");
-  const first = (await book.served(account.key)) ?? "";
-  await book.change(account.key, account.key, "plan", () => ({ plan: "Developer" }));
-  await book.push(account.key, first, "");
+  await registry.push(account.key, own({ iat: behind, nats: { description: "1" } }), "");
+  const first = (await registry.served(account.key)) ?? "";
+  await registry.change(account.key, account.key, "plan", () => ({ plan: "Developer" }));
+  await registry.push(account.key, first, "");
   deepEqual((await served(opened)).nats["limits"], DEFAULT_PLANS[1]?.limits);
-  await book.push(account.key, own({ iat: behind + 1, nats: { description: "2" } }), "");
-  await rejects(book.push(account.key, first, ""), /older/);
+  await registry.push(account.key, own({ iat: behind + 1, nats: { description: "2" } }), "");
+  await rejects(registry.push(account.key, first, ""), /older/);
   equal((await served(opened)).nats["description"], "2");
 });
 
 test("one address opens so many accounts in a time, and known ones as often as it likes", async () => {
-  const { book } = await openBook(undefined, { newAccounts: { perAddress: 2, every: 1000 } });
+  const { registry } = await openRegistry(undefined, {
+    newAccounts: { perAddress: 2, every: 1000 },
+  });
   const open = (address: string): Promise<unknown> => {
     const fresh = newKey(crypto, "account");
-    return book.push(fresh.key, accountJwt(fresh), address);
+    return registry.push(fresh.key, accountJwt(fresh), address);
   };
-  await book.push(account.key, own({}), "1.1.1.1");
+  await registry.push(account.key, own({}), "1.1.1.1");
   await open("1.1.1.1");
   await rejects(open("1.1.1.1"), /too many new accounts/);
-  await book.push(account.key, own({}), "1.1.1.1");
+  await registry.push(account.key, own({}), "1.1.1.1");
   await open("2.2.2.2");
   crypto.time += 1001;
   await open("1.1.1.1");
@@ -209,59 +211,63 @@ test("one address opens so many accounts in a time, and known ones as often as i
 
 test("an account that pushes without end fills no disk, and holds up no other one", async () => {
   const most = 100_000;
-  const { book, disk } = await openBook(undefined, {}, undefined, most);
+  const { registry, disk } = await openRegistry(undefined, {}, undefined, most);
   const pushAll = async (): Promise<void> => {
-    for (let i = 0; i < 500; i++) await book.push(account.key, own({}), "");
+    for (let i = 0; i < 500; i++) await registry.push(account.key, own({}), "");
   };
   await rejects(pushAll(), /too often today/);
   ok(disk.journal.length > most / 2 && disk.journal.length < most * 1.1);
-  const plan = book.change(account.key, account.key, "plan", () => ({ plan: "Developer" }));
+  const plan = registry.change(account.key, account.key, "plan", () => ({ plan: "Developer" }));
   await rejects(plan, /too often today/);
-  await book.push(other.key, accountJwt(other), "");
+  await registry.push(other.key, accountJwt(other), "");
   // Whoever runs the service may do what it takes.
-  await book.change(account.key, "operator", "suspend", () => ({ state: "suspended" }));
-  await book.change(account.key, "operator", "resume", () => ({ state: "active" }));
+  await registry.change(account.key, "operator", "suspend", () => ({ state: "suspended" }));
+  await registry.change(account.key, "operator", "resume", () => ({ state: "active" }));
   crypto.time += 24 * 60 * 60 * 1000;
-  await book.push(account.key, own({}), "");
+  await registry.push(account.key, own({}), "");
 });
 
 test("other limits or another signing key sign exactly the accounts that they concern", async () => {
-  const opened = await openBook();
-  const { book, published } = opened;
-  await book.push(account.key, own({}), "");
-  await book.push(other.key, accountJwt(other), "");
-  await book.change(other.key, other.key, "plan", () => ({ plan: "Developer" }));
+  const opened = await openRegistry();
+  const { registry, published } = opened;
+  await registry.push(account.key, own({}), "");
+  await registry.push(other.key, accountJwt(other), "");
+  await registry.change(other.key, other.key, "plan", () => ({ plan: "Developer" }));
   published.length = 0;
-  equal(await book.refresh(), 0);
+  equal(await registry.refresh(), 0);
   const plans = DEFAULT_PLANS.map((plan) =>
     plan.name === "Free" ? { ...plan, limits: { ...plan.limits, conn: 3 } } : plan,
   );
-  book.settings = { ...book.settings, plans };
-  equal(await book.refresh(), 1);
+  registry.settings = { ...registry.settings, plans };
+  equal(await registry.refresh(), 1);
   deepEqual(published, [account.key]);
   equal((await served(opened)).nats["limits"] instanceof Object, true);
   const signer = newKey(crypto, "operator");
-  book.settings = { ...book.settings, signer, operators: [operator.key, signing.key, signer.key] };
-  equal(await book.refresh(), 2);
+  registry.settings = {
+    ...registry.settings,
+    signer,
+    operators: [operator.key, signing.key, signer.key],
+  };
+  equal(await registry.refresh(), 2);
   equal((await served(opened, other.key)).issuer, signer.key);
 });
 
 test("a suspended account lets nobody in and takes no push, a deleted one is not served", async () => {
-  const opened = await openBook();
-  const { book } = opened;
-  await book.push(account.key, own({}), "");
-  await book.change(account.key, "operator", "suspend", () => ({ state: "suspended" }));
+  const opened = await openRegistry();
+  const { registry } = opened;
+  await registry.push(account.key, own({}), "");
+  await registry.change(account.key, "operator", "suspend", () => ({ state: "suspended" }));
   const closed = (await served(opened)).nats["limits"] as Record<string, unknown>;
   deepEqual([closed["conn"], closed["leaf"]], [0, 0]);
-  await rejects(book.push(account.key, own({}), ""), /suspended by the operator/);
-  await book.delete(account.key);
-  equal(await book.served(account.key), null);
-  await rejects(book.push(account.key, own({}), ""), /deleted by the operator/);
+  await rejects(registry.push(account.key, own({}), ""), /suspended by the operator/);
+  await registry.delete(account.key);
+  equal(await registry.served(account.key), null);
+  await rejects(registry.push(account.key, own({}), ""), /deleted by the operator/);
 });
 
 test("files that were copied into the store are served at once, and then signed anew", async () => {
-  const opened = await openBook();
-  const { book, disk } = opened;
+  const opened = await openRegistry();
+  const { registry, disk } = opened;
   await disk.writeAccount(account.key, own({ name: "moved" }, signing));
   equal((await served(opened)).name, "moved");
   const foreign = newKey(crypto, "operator");
@@ -270,24 +276,24 @@ test("files that were copied into the store are served at once, and then signed 
   const stranger = newKey(crypto, "account");
   await disk.writeAccount(stranger.key, accountJwt(stranger, {}, foreign));
   await disk.writeAccount(system.key, accountJwt(system, {}, signing));
-  equal(await book.adopt(), 1);
+  equal(await registry.adopt(), 1);
   deepEqual(
-    [...book.rows()].map((row) => row.account),
+    [...registry.rows()].map((row) => row.account),
     [account.key],
   );
   deepEqual((await served(opened)).nats["limits"], DEFAULT_PLANS[0]?.limits);
-  equal(await book.served(other.key), null);
+  equal(await registry.served(other.key), null);
 });
 
 test("no account gets larger than servers take", async () => {
-  const { book } = await openBook();
+  const { registry } = await openRegistry();
   const revoking = (count: number): Claims => {
     const keys = Array.from({ length: count }, (_, i) => `U${String(i).padStart(55, "A")}`);
     return { nats: { revocations: Object.fromEntries(keys.map((key) => [key, 1])) } };
   };
-  await book.push(account.key, own(revoking(12_800)), "");
-  const served = await book.served(account.key);
+  await registry.push(account.key, own(revoking(12_800)), "");
+  const served = await registry.served(account.key);
   ok((served?.length ?? Infinity) < 1024 * 1024);
-  await rejects(book.push(account.key, own(revoking(12_880)), ""), /too large for servers/);
-  equal(await book.served(account.key), served);
+  await rejects(registry.push(account.key, own(revoking(12_880)), ""), /too large for servers/);
+  equal(await registry.served(account.key), served);
 });

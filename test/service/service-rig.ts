@@ -7,7 +7,7 @@ import { signNonce } from "../../src/auth/index.ts";
 import { readServiceFolder } from "../../src/service/setup/folder.ts";
 import { initService, newKey, type NewKey } from "../../src/service/setup/init.ts";
 import { AccountService } from "../../src/service/service.ts";
-import { accountJwt, TestCrypto } from "./book.ts";
+import { accountJwt, TestCrypto } from "./registry.ts";
 import { directory } from "../../src/testing/servers/directory.ts";
 
 export interface Answer {

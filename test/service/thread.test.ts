@@ -8,7 +8,7 @@ import { ServiceThread } from "../../src/service/service-thread.ts";
 import { connect } from "@nats-io/transport-node";
 import { newKey } from "../../src/service/setup/init.ts";
 import { until } from "../interop/servers.ts";
-import { accountJwt, crypto, userOf } from "./book.ts";
+import { accountJwt, crypto, userOf } from "./registry.ts";
 import { directory } from "../../src/testing/servers/directory.ts";
 import { slowTest } from "../support/slow.ts";
 

@@ -8,7 +8,7 @@ import type { Mail } from "../../src/service/plans/mail.ts";
 import { UsageMeter } from "../../src/service/plans/usage-meter.ts";
 import { Usage } from "../../src/service/plans/usage.ts";
 import { newKey } from "../../src/service/setup/init.ts";
-import { accountJwt, crypto, openBook } from "./book.ts";
+import { accountJwt, crypto, openRegistry } from "./registry.ts";
 
 const NOW = Date.UTC(2026, 11, 17, 12);
 const DAY = 86_400_000;
@@ -75,15 +75,15 @@ test("a month begins with nothing", () => {
 test("an account is told at 80 %, closed at 100 % where its plan says so, and opened next month", async () => {
   const limits = completeLimits({ data: 1000, conn: 5 });
   const plans = DEFAULT_PLANS.map((plan) => ({ ...plan, limits, overLimit: "block" as const }));
-  const { book } = await openBook(undefined, { plans });
+  const { registry } = await openRegistry(undefined, { plans });
   const account = newKey(crypto, "account");
-  await book.push(account.key, accountJwt(account), "");
-  await book.change(account.key, "x", "plan", () => ({ email: "ann@example.com" }));
+  await registry.push(account.key, accountJwt(account), "");
+  await registry.change(account.key, "x", "plan", () => ({ email: "ann@example.com" }));
   const mails: string[] = [];
   const events: unknown[] = [];
   let stats: ServerStats[] = [];
   const meter = new UsageMeter(new Usage(null, crypto.now()), {
-    book,
+    registry,
     log: () => undefined,
     now: () => crypto.now(),
     stats: async () => stats,
@@ -94,8 +94,8 @@ test("an account is told at 80 %, closed at 100 % where its plan says so, and op
   const use = async (bytes: number): Promise<string> => {
     const live = { messages: 1, bytes, connections: 1, leafnodes: 0 };
     stats = [{ server: "N1", accounts: [{ account: account.key, ...live }] }];
-    await meter.ask();
-    return book.known(account.key).blocked;
+    await meter.poll();
+    return registry.known(account.key).blocked;
   };
   equal(await use(799), "");
   deepEqual(mails, []);
@@ -107,18 +107,21 @@ test("an account is told at 80 %, closed at 100 % where its plan says so, and op
   const shown = [];
   for (const state of states)
     shown.push(
-      shownState(await book.change(account.key, "operator", "suspend", () => ({ state }))),
+      shownState(await registry.change(account.key, "operator", "suspend", () => ({ state }))),
     );
   deepEqual(shown, ["blocked", "suspended", "blocked"]);
-  equal(book.limitsOf(book.known(account.key))["conn"], 0);
+  equal(registry.limitsOf(registry.known(account.key))["conn"], 0);
   equal(mails.length, 2);
   equal(events.length, 2);
   // A larger plan opens it at once, and is told of at its own 80 %.
   const larger = { ...limits, data: 2000 };
   const [free] = plans;
   ok(free !== undefined);
-  book.settings = { ...book.settings, plans: [...plans, { ...free, name: "L", limits: larger }] };
-  const change = (plan: string) => book.change(account.key, "x", "plan", () => ({ plan }));
+  registry.settings = {
+    ...registry.settings,
+    plans: [...plans, { ...free, name: "L", limits: larger }],
+  };
+  const change = (plan: string) => registry.change(account.key, "x", "plan", () => ({ plan }));
   equal((await meter.settle(await change("L"))).blocked, "");
   await use(1599);
   equal(mails.length, 2);
@@ -127,24 +130,24 @@ test("an account is told at 80 %, closed at 100 % where its plan says so, and op
   equal((await meter.settle(await change(free.name))).blocked, "2026-12");
   crypto.time += 20 * DAY;
   equal(await use(1600), "");
-  equal(book.limitsOf(book.known(account.key))["conn"], 5);
+  equal(registry.limitsOf(registry.known(account.key))["conn"], 5);
 });
 
 test("a warning mail that fails is tried again, also after a restart, and sent once", async () => {
   const limits = completeLimits({ data: 1000 });
-  const { book } = await openBook(undefined, {
+  const { registry } = await openRegistry(undefined, {
     plans: DEFAULT_PLANS.map((p) => ({ ...p, limits })),
   });
   const account = newKey(crypto, "account");
-  await book.push(account.key, accountJwt(account, { name: "see evil.example/x" }), "");
-  await book.change(account.key, "x", "plan", () => ({ email: "ann@example.com" }));
+  await registry.push(account.key, accountJwt(account, { name: "see evil.example/x" }), "");
+  await registry.change(account.key, "x", "plan", () => ({ email: "ann@example.com" }));
   const live = { account: account.key, messages: 1, bytes: 900, connections: 1, leafnodes: 0 };
   const sent: Mail[] = [];
   let [attempts, events, isDown] = [0, 0, true];
   let stored = "null";
   const start = () =>
     new UsageMeter(new Usage(JSON.parse(stored), crypto.now()), {
-      book,
+      registry,
       log: () => undefined,
       now: () => crypto.now(),
       stats: async () => [{ server: "N1", accounts: [live] }],
@@ -157,11 +160,11 @@ test("a warning mail that fails is tried again, also after a restart, and sent o
       announce: () => void events++,
     });
   const first = start();
-  for (let round = 0; round < 16; round++) await first.ask();
+  for (let round = 0; round < 16; round++) await first.poll();
   equal(attempts, 5, "the pause doubles");
   isDown = false;
-  await start().ask();
-  await start().ask();
+  await start().poll();
+  await start().poll();
   deepEqual(
     sent.map(({ subject }) => subject),
     ["80 % of your data is used"],

@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { test } from "node:test";
-import { AnswerDeadline } from "../../src/transports/node/http/response-deadline.ts";
+import { ResponseDeadline } from "../../src/transports/node/http/response-deadline.ts";
 
 test(
   "a peer that takes nothing misses the deadline, however much it sends",
@@ -18,7 +18,7 @@ test(
       for (const one of [peer, socket]) one.destroy();
     });
     await new Promise<void>((missed) => {
-      const deadline = new AnswerDeadline(socket, 50, missed);
+      const deadline = new ResponseDeadline(socket, 50, missed);
       socket.on("error", () => {}).write(Buffer.alloc(32 << 20));
       socket.on("data", () => deadline.watch());
     });

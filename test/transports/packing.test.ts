@@ -22,7 +22,7 @@ test("beyond the budget of a round output goes out as it is, and is compressed a
   const s2 = new S2Writer("s2_fast");
   for (const [sent, packed] of [
     [() => web.write(LARGE), 2],
-    [() => Buffer.concat(s2.pack([LARGE])).length, 8],
+    [() => Buffer.concat(s2.compress([LARGE])).length, 8],
   ] as const) {
     await setImmediate();
     assert.equal(

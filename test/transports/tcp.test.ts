@@ -253,7 +253,7 @@ test("what is read of sockets whose peers have left has one bound for all, and a
   const descriptor = openSync("LICENSE", "r");
   t.after(() => closeSync(descriptor));
   let told = 0;
-  const bound = { most: 250, reached: (): void => void told++ };
+  const bound = { maxBytes: 250, reached: (): void => void told++ };
   const lengths = [1, 2].map(() => unread(descriptor, 100, bound)?.length);
   assert.deepEqual([lengths, told], [[300, 100], 2]);
 });

@@ -7,7 +7,7 @@ import { S2Workspace } from "../../src/core/bytes/s2-block.ts";
 import { S2Encoder } from "../../src/core/bytes/s2-encode.ts";
 import { WebSocketWire, type SocketWire, type Wire } from "../../src/transports/node/index.ts";
 import { writeFrameHeader } from "../../src/transports/node/websocket/websocket-frames.ts";
-import { inflateElsewhere, inflateHere } from "../../src/transports/node/websocket/inflate.ts";
+import { inflateInPool, inflateHere } from "../../src/transports/node/websocket/inflate.ts";
 import type { Party } from "../../src/transports/wire.ts";
 import { Recorder, socketPair } from "./wires.ts";
 
@@ -201,7 +201,7 @@ for (const how of ["it ends", "it is reset", "the link pauses", "it is too large
     if (how === "the link pauses") {
       wire?.pause();
       await new Promise(
-        (resolve) => void inflateElsewhere([{}, ""], deflateRawSync(LONG), 1e6, resolve),
+        (resolve) => void inflateInPool([{}, ""], deflateRawSync(LONG), 1e6, resolve),
       );
       await turns();
       assert.equal(saw.text, "a");
@@ -222,12 +222,12 @@ test("one party's messages that wait for another thread keep no other's waiting,
     });
   const inflate = (party: Party, name: string, bytes: Uint8Array): void => {
     const input = watched(name, deflateRawSync(bytes));
-    ends.push(new Promise((resolve) => void inflateElsewhere(party, input, 1e6, resolve)));
+    ends.push(new Promise((resolve) => void inflateInPool(party, input, 1e6, resolve)));
   };
   const account = {};
   const flood: Party = [account, "flood"];
   for (let i = 0; i < 30; i++) inflate(flood, `flood ${i}`, LONG.subarray(0, 40_000));
-  inflateElsewhere(flood, watched("taken back", deflateRawSync("x")), 1e6, () => {})();
+  inflateInPool(flood, watched("taken back", deflateRawSync("x")), 1e6, () => {})();
   inflate([{}, ""], "another account", LONG);
   inflate([account, "honest"], "another user", LONG);
   await Promise.all(ends);

@@ -1,8 +1,8 @@
 /**
- * What a failed command says and with which exit code it ends.
+ * The error messages and exit codes of `frond` commands.
  *
- * The texts are those people and scripts know from the `nats` command, so an error of the client
- * library is translated here and nowhere else.
+ * All errors of the client library are translated here into the texts of the `nats` command, which
+ * users and scripts already know.
  */
 import { errors } from "@nats-io/transport-node";
 import { KEY_USAGE_ADVICE } from "../../transports/node/tls/key-usage.ts";
@@ -30,13 +30,15 @@ const UNREACHABLE = new Set([
   "EPIPE",
 ]);
 
-/** Codes with which a server's certificate is refused. */
+/** The error codes for a rejected server certificate. */
 const CERTIFICATE =
   /^(?:UNABLE_TO_(?:VERIFY|GET)|SELF_SIGNED|DEPTH_ZERO|CERT_|ERR_TLS_CERT_ALTNAME|HOSTNAME_MISMATCH)/;
 
 const UNTRUSTED = /unable to (?:verify|get)|self[- ]signed/i;
 
-/** Errors of the client library, which `nats` prefixes with its own name. Read late: most verbs need no client. */
+/**
+ * The client errors that get the prefix `nats:`. A function, so that the client is loaded lazily.
+ */
 const clientErrors = () => [
   errors.ClosedConnectionError,
   errors.ConnectionError,
@@ -77,18 +79,18 @@ export function errorText(error: unknown): string {
     : error.message;
 }
 
-/** Whether the server's certificate is good but for another name. */
+/** Whether the server's certificate is valid but for another name. */
 export function isWrongCertificateName(error: unknown): boolean {
   return errorCode(error, (code) => code === "ERR_TLS_CERT_ALTNAME_INVALID") !== undefined;
 }
 
-/** Whether no server answered at all, as opposed to one that said no. */
+/** Whether no server answered at all, as opposed to one that rejected the connection. */
 function isUnreachable(error: Error): boolean {
   if (errorCode(error, (code) => UNREACHABLE.has(code)) !== undefined) return true;
   return /^connection refused$|ECONNREFUSED|ENOTFOUND|EHOSTUNREACH/.test(error.message);
 }
 
-/** The first code like this in the chain of an error and its causes. */
+/** The first matching code in an error and its chain of causes. */
 function errorCode(error: unknown, like: (code: string) => boolean): string | undefined {
   for (let e: unknown = error; e instanceof Error; e = e.cause) {
     if ("code" in e && typeof e.code === "string" && like(e.code)) return e.code;

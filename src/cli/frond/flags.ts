@@ -1,9 +1,9 @@
-/** Readers for the values of flags; commander turns what they throw into a usage error. */
+/** Parsers for flag values. Commander turns their errors into usage errors. */
 import { InvalidArgumentError } from "commander";
 import { parseDuration } from "./text/durations.ts";
 import { errorText } from "./errors.ts";
 
-/** A whole number; "1e3" is one too. */
+/** Parses an integer; `1e3` is accepted too. */
 export function wholeNumber(value: string): number {
   const number = Number(value);
   if (value.trim() === "" || !Number.isInteger(number)) {

@@ -1,7 +1,7 @@
 /**
- * The flags every command takes and the environment variables that stand in for them.
+ * The flags that every command takes, and their environment variables.
  *
- * A flag wins over its variable, both win over the context; an empty variable counts as unset.
+ * A flag overrides its variable, and both override the context. An empty variable counts as unset.
  */
 import { existsSync } from "node:fs";
 import type { Command } from "commander";
@@ -9,7 +9,7 @@ import { Option } from "commander";
 import { parseDuration } from "./text/durations.ts";
 import { CliError } from "./errors.ts";
 
-/** What the flags and the environment say, before a context fills the gaps. */
+/** The values of the flags and environment variables, before a context is applied. */
 export interface Globals {
   server?: string;
   user?: string;
@@ -69,25 +69,29 @@ const ROWS: readonly Row[] = [
     to: "socksProxy",
     flag: "--socks-proxy <proxy>",
     env: "NATS_SOCKS_PROXY",
-    doc: "SOCKS5 proxy (kept in contexts only)",
+    doc: "SOCKS5 proxy (only saved in contexts, not used)",
   },
   {
     to: "jsApiPrefix",
     flag: "--js-api-prefix <prefix>",
-    doc: "JetStream API prefix (kept in contexts only)",
+    doc: "JetStream API prefix (only saved in contexts, not used)",
   },
   {
     to: "jsEventPrefix",
     flag: "--js-event-prefix <prefix>",
-    doc: "JetStream event prefix (kept in contexts only)",
+    doc: "JetStream event prefix (only saved in contexts, not used)",
   },
-  { to: "jsDomain", flag: "--js-domain <domain>", doc: "JetStream domain (kept in contexts only)" },
-  { to: "inboxPrefix", flag: "--inbox-prefix <prefix>", doc: "Prefix of inboxes" },
+  {
+    to: "jsDomain",
+    flag: "--js-domain <domain>",
+    doc: "JetStream domain (only saved in contexts, not used)",
+  },
+  { to: "inboxPrefix", flag: "--inbox-prefix <prefix>", doc: "Prefix for reply subjects" },
   {
     to: "colors",
     flag: "--colors <scheme>",
     env: "NATS_COLOR",
-    doc: "Color scheme (kept in contexts only)",
+    doc: "Color scheme (only saved in contexts, not used)",
   },
   {
     to: "contextName",
@@ -97,7 +101,7 @@ const ROWS: readonly Row[] = [
   },
 ];
 
-/** Declares the flags on the program; they are understood before and after the verb. */
+/** Declares the global flags, which are accepted before and after the command name. */
 export function addGlobalFlags(program: Command): void {
   for (const row of ROWS) {
     program.option(row.flag, row.env === undefined ? row.doc : `${row.doc} ($${row.env})`);
@@ -107,11 +111,11 @@ export function addGlobalFlags(program: Command): void {
     .option("--no-tlsfirst")
     .addOption(new Option("--tls-first").hideHelp())
     .option("--timeout <duration>", "Time to wait on responses from NATS ($NATS_TIMEOUT)")
-    .option("--trace", "Tell more about the connection")
+    .option("--trace", "Log connection events")
     .option("--no-context", "Disable the selected context");
 }
 
-/** What was asked for, from the parsed program and the environment. */
+/** Reads the global settings from the parsed flags and the environment. */
 export function readGlobals(command: Command, env: NodeJS.ProcessEnv = process.env): Globals {
   const given = command.optsWithGlobals<Record<string, unknown>>();
   const globals: Globals = {

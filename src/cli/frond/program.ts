@@ -1,4 +1,4 @@
-/** The command line as a whole: flags for all, the verbs, and how it ends. */
+/** Builds and runs the `frond` program: global flags, commands and the exit code. */
 import { Command } from "commander";
 import { nearestName } from "../../config/nearest-name.ts";
 import { loggableLines } from "../../core/index.ts";
@@ -8,11 +8,11 @@ import { addGlobalFlags } from "./globals.ts";
 import { VERBS } from "./verbs.ts";
 import { FROND_VERSION } from "../../server/version.ts";
 
-/** Builds the program; a fresh one for each run, as commander keeps what it parsed. */
+/** Builds the program. Each run needs a new one, because Commander keeps its parsed state. */
 export function createProgram(): Command {
   const program = new Command("frond")
     .description(
-      "NATS Utility\n\nPublishes, subscribes, asks, answers and measures, with any NATS server.",
+      "NATS Utility\n\nPublishes, subscribes, sends and answers requests, and runs benchmarks on any NATS server.",
     )
     .version(FROND_VERSION, "--version", "Show application version.")
     .helpOption("-h, --help", "Show context-sensitive help")
@@ -26,7 +26,7 @@ export function createProgram(): Command {
   return program;
 }
 
-/** Exits for a first word that is no verb, before the flags after it are reported as unknown. */
+/** Exits on an unknown command name, before its flags can be reported as unknown. */
 function checkVerb(program: Command, args: readonly string[]): void {
   const [first, second] = program.parseOptions([...args]).operands;
   const word = first === "help" ? second : first;
@@ -37,7 +37,7 @@ function checkVerb(program: Command, args: readonly string[]): void {
   program.error(`error: expected command but got "${word}"${hint}`);
 }
 
-/** Runs the command in `args` (without node and script); the exit code. */
+/** Runs the command in `args` (without node and the script) and returns the exit code. */
 export async function runFrond(args: readonly string[]): Promise<number> {
   let code = 0;
   try {
@@ -53,7 +53,7 @@ export async function runFrond(args: readonly string[]): Promise<number> {
   return code;
 }
 
-/** In the words of `nats`: which argument is too many, not how many there are. */
+/** Reports a surplus argument by name, as `nats` does, instead of by count. */
 function nameExtraArguments(program: Command): void {
   for (const command of program.commands) {
     nameExtraArguments(command);
@@ -66,7 +66,7 @@ function nameExtraArguments(program: Command): void {
   }
 }
 
-/** The value of a mistyped flag may be a password. */
+/** Removes the value from an unknown-flag error, because it may be a password. */
 function withoutValues(error: string): string {
   return loggableLines(error.replace(/^(error: unknown option '--[^=']*)=.*'/, "$1'"));
 }

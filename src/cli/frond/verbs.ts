@@ -1,4 +1,4 @@
-/** Every verb of the command line, in the order `frond --help` shows them. A new verb is one more line. */
+/** The list of `frond` commands, in the order that `frond --help` shows them. */
 import type { Command } from "commander";
 import { addAuth } from "./commands/auth/auth.ts";
 import { addBench } from "./commands/bench/bench.ts";

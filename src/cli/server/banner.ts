@@ -1,16 +1,16 @@
-/** The first lines of a log: what starts here, and what its operator should know before anything else. */
+/** Builds the startup banner of the log: versions, names, and warnings about the configuration. */
 import type { Options, OptionsOrigin } from "../../config/index.ts";
 import { accountHash, type EngineOptions, type LogLevel } from "../../core/index.ts";
 import { decodeOperator } from "../../server/node/host.ts";
 import { FROND_VERSION, NATS_VERSION, RUNTIME_VERSION } from "../../server/version.ts";
 
-/** A line that names nobody. */
+/** A log line without a connection label. */
 export interface BannerLine {
   readonly level: LogLevel;
   readonly text: string;
 }
 
-/** The lines, in the order of nats-server's. */
+/** The banner lines, in the same order as nats-server's. */
 export function bannerLines(
   options: Options,
   origin: OptionsOrigin,
@@ -64,14 +64,14 @@ function operatorLines(jwts: readonly string[]): readonly string[] {
   return ["Trusted Operators", ...blocks.flat()];
 }
 
-/** Of several operators none speaks for the server. */
+/** Whether the operator JWT names a system account. With several operators, none of them counts. */
 function namesSystemAccount({ operator: [jwt, ...others] }: Options): boolean {
   if (jwt === undefined || others.length > 0) return false;
   const decoded = decodeOperator(jwt);
   return decoded.ok && decoded.claims.systemAccount !== "";
 }
 
-/** As Go prints a time in the zone that servers run in: `2026-11-24 17:15:51 +0000 UTC`. */
+/** Formats a time as Go does in UTC: `2026-11-24 17:15:51 +0000 UTC`. */
 function unixTime(seconds: number): string {
   const [day = "", time = ""] = new Date(seconds * 1000).toISOString().split("T");
   return `${day} ${time.slice(0, 8)} +0000 UTC`;
@@ -83,7 +83,7 @@ const LARGE_PAYLOAD_TEXT =
 const JS_DOMAIN_TEXT =
   "The option `default_js_domain` is a temporary backwards compatibility measure and will be removed";
 
-/** The feature flags of 2.15.3, with what they are when not mentioned. */
+/** The feature flags of nats-server 2.15.3, with their defaults. */
 const FEATURES: ReadonlyMap<string, boolean> = new Map([
   ["js_ack_fc_v2", false],
   ["js_api_reply_v2", false],

@@ -1,4 +1,4 @@
-/** `-t`: would a server start with this configuration, and could a running one take over another? */
+/** Implements `-t`, which checks a configuration, and `--test_reload`, which checks a reload. */
 import { messageOf } from "../../core/index.ts";
 import {
   type LoadedOptions,
@@ -13,40 +13,45 @@ import { checkAdvertised, checkReloadedAdvertise } from "../../server/listen/adv
 import { NodeCrypto } from "../../server/node/crypto.ts";
 import { nodeHost } from "../../server/node/host.ts";
 import { operatorSettings } from "../../server/accounts/operator-settings.ts";
-import { complain, say } from "./complain.ts";
+import { reportStartFailure, printError } from "./stderr.ts";
 import { OptionsSource } from "./options-source.ts";
 import { isFatalAtStart } from "./run.ts";
 
-/** A server that runs with the first configuration can only be restarted with the second. */
+/** The exit code if changing to the second configuration needs a restart. */
 const NEEDS_RESTART = 3;
 
-/** Starts nothing; answers with the exit code. `next`: the file of `--test_reload`. */
+/** Returns the exit code, and starts nothing. `next` is the file of `--test_reload`. */
 export function checkConfiguration(file: string, flags: PlainOptions, next: string | null): number {
   let loaded: LoadedOptions;
   let reloaded: LoadedOptions | null;
   try {
     loaded = loadChecked(file, flags);
-    if (loaded.warnings.length > 0) return complain(loaded.warnings.map(formatProblem).join("\n"));
+    if (loaded.warnings.length > 0)
+      return reportStartFailure(loaded.warnings.map(formatProblem).join("\n"));
     reloaded = next === null ? null : loadChecked(next, flags);
     if (reloaded !== null) checkReloadedAdvertise(reloaded.options);
   } catch (error) {
-    return complain(messageOf(error));
+    return reportStartFailure(messageOf(error));
   }
   const { options } = loaded;
   const [refusal] =
     reloaded === null ? [] : diffOptions(options, keepPorts(reloaded.options, options)).refusals;
   if (refusal !== undefined) {
-    const code = complain(refusal);
+    const code = reportStartFailure(refusal);
     return refusal.startsWith("config reload not supported") ? NEEDS_RESTART : code;
   }
-  say(`nats-server: configuration file ${file} is valid (${loaded.origin.digest})`);
+  printError(`nats-server: configuration file ${file} is valid (${loaded.origin.digest})`);
   const fault = faultOfListeners(options);
-  if (fault !== undefined) say(`nats-server: warning: a server will not start with it: ${fault}`);
-  if (next !== null) say(`nats-server: configuration file ${next} can be reloaded`);
+  if (fault !== undefined)
+    printError(`nats-server: warning: a server will not start with it: ${fault}`);
+  if (next !== null) printError(`nats-server: configuration file ${next} can be reloaded`);
   return 0;
 }
 
-/** What nats-server finds only as it opens its ports. Its `-t` passes such a file, so ours does too, with a warning. */
+/**
+ * An error that nats-server finds only when it opens its ports. Its `-t` accepts such a file, so
+ * this one does too, with a warning.
+ */
 function faultOfListeners(options: Options): string | undefined {
   try {
     checkAdvertised(options);
@@ -56,7 +61,7 @@ function faultOfListeners(options: Options): string | undefined {
   return validateOptions(options)[0];
 }
 
-/** The options, if a server would start with them; throws what it would say otherwise. */
+/** Loads the options, and throws the error that would stop a server from starting. */
 function loadChecked(file: string, flags: PlainOptions): LoadedOptions {
   const loaded = new OptionsSource(file, flags, nodeHost()).load();
   const [fault] = validateOptions(loaded.options);

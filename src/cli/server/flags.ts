@@ -1,7 +1,4 @@
-/**
- * The flags of `frond-server`, one row each: names, what kind of value, the options it overrides, and its line
- * in the usage text.
- */
+/** The table of `frond-server` flags: their names, value types, options and help texts. */
 
 /** Sections of the usage text, in order. */
 export const SECTIONS = [
@@ -16,16 +13,18 @@ export const SECTIONS = [
 ] as const;
 
 export interface Flag {
-  /** All names without dashes; the first is what a parsed command line calls it. */
+  /** All names, without dashes. The first is the flag's key in a parsed command line. */
   readonly names: readonly [string, ...string[]];
   readonly kind: "text" | "integer" | "switch";
-  /** Dotted names of the options that take the value; empty where more than that is to be done. */
+  /**
+   * The dotted names of the options that take the value. Empty if the flag needs special handling.
+   */
   readonly options: readonly string[];
   readonly section: (typeof SECTIONS)[number];
   /** The name of the value in the usage text; "" for none. */
   readonly value: string;
   readonly doc: string;
-  /** What a switch may say besides yes and no. */
+  /** A third value that a switch accepts besides true and false. */
   readonly word?: string;
 }
 
@@ -59,14 +58,14 @@ export const FLAGS: readonly Flag[] = [
       "text",
       "host",
       "<host>",
-      "Accept clients on this address (default: 0.0.0.0)",
+      "Listen for clients on this address (default: 0.0.0.0)",
     ),
     row(
       "p port",
       "integer",
       "port",
       "<port>",
-      "Accept clients on this port, -1 for any (default: 4222)",
+      "Listen for clients on this port; -1 picks a free one (default: 4222)",
     ),
     row(
       "n name server_name",
@@ -91,7 +90,7 @@ export const FLAGS: readonly Flag[] = [
       "text",
       "",
       "<file>",
-      "With -t: could a running server reload this file? Exit code 3 if it needs a restart",
+      "With -t: check that a server can reload into this file; exits with 3 if it needs a restart",
     ),
     row(
       "sl signal",
@@ -105,27 +104,27 @@ export const FLAGS: readonly Flag[] = [
       "text",
       "clientAdvertise",
       "<host:port>",
-      "What clients and other servers are told to connect to",
+      "Client address to advertise to clients and other servers",
     ),
     row(
       "ports_file_dir",
       "text",
       "portsFileDir",
       "<dir>",
-      "Write a file with all ports here (<program>_<pid>.ports)",
+      "Write the listeners' URLs to <dir>/<program>_<pid>.ports",
     ),
   ]),
   ...table("Logging", [
     row("l log", "text", "logFile", "<file>", "Log to this file"),
-    row("T logtime", "switch", "logtime", "", "Begin lines with date and time (default: true)"),
-    row("logtime_utc", "switch", "logtimeUtc", "", "Times are UTC (default: false)"),
+    row("T logtime", "switch", "logtime", "", "Add timestamps to log lines (default: true)"),
+    row("logtime_utc", "switch", "logtimeUtc", "", "Write timestamps in UTC (default: false)"),
     row("s syslog", "switch", "syslog", "", "Log to the system log"),
     row(
       "r remote_syslog",
       "text",
       "remoteSyslog",
       "<url>",
-      "Log to this system log (udp://localhost:514)",
+      "Log to a remote syslog, such as udp://localhost:514",
     ),
     row("D debug", "switch", "debug", "", "Log debug messages"),
     row("V trace", "switch", "trace", "", "Log every protocol message"),
@@ -134,7 +133,7 @@ export const FLAGS: readonly Flag[] = [
       "switch",
       "trace traceVerbose",
       "",
-      "The same, with what the server does on the system account",
+      "Like -V, including the server's own messages on the system account",
     ),
     row("DV", "switch", "debug trace", "", "Both -D and -V"),
     row("DVV", "switch", "debug trace traceVerbose", "", "Both -D and -VV"),
@@ -143,83 +142,65 @@ export const FLAGS: readonly Flag[] = [
       "integer",
       "logSizeLimit",
       "<bytes>",
-      "Begin a new log file above this size (default: never)",
+      "Rotate the log file above this size (default: never)",
     ),
     row(
       "max_traced_msg_len",
       "integer",
       "maxTracedMsgLen",
       "<bytes>",
-      "Cut traced payloads at this length (default: never)",
+      "Truncate traced payloads to this length (default: unlimited)",
     ),
   ]),
   ...table("JetStream", [
     row("js jetstream", "switch", "jetstream", "", "Enable JetStream"),
-    row("sd store_dir", "text", "storeDir", "<dir>", "Where JetStream keeps its data"),
+    row("sd store_dir", "text", "storeDir", "<dir>", "Directory for JetStream data"),
   ]),
   ...table("Authorization", [
-    row("user", "text", "authorization.user", "<user>", "User name that connections must give"),
-    row(
-      "pass",
-      "text",
-      "authorization.password",
-      "<password>",
-      "Password that connections must give",
-    ),
-    row("auth", "text", "authorization.token", "<token>", "Token that connections must give"),
+    row("user", "text", "authorization.user", "<user>", "User name required to connect"),
+    row("pass", "text", "authorization.password", "<password>", "Password required to connect"),
+    row("auth", "text", "authorization.token", "<token>", "Token required to connect"),
   ]),
   ...table("TLS", [
-    row("tls", "switch", "", "", "TLS, without certificates of clients (default: false)"),
-    row("tlscert", "text", "", "<file>", "Certificate of the server"),
-    row("tlskey", "text", "", "<file>", "Its private key"),
+    row("tls", "switch", "", "", "Enable TLS without client certificates (default: false)"),
+    row("tlscert", "text", "", "<file>", "Server certificate"),
+    row("tlskey", "text", "", "<file>", "Private key of the server certificate"),
     {
       ...row(
         "tlsverify",
         "switch",
         "",
         "",
-        "TLS, with verified certificates of clients (true, false or optional)",
+        "Enable TLS and verify client certificates (true, false or optional)",
       ),
       word: "optional",
     },
-    row(
-      "tlscacert",
-      "text",
-      "",
-      "<file>",
-      "Authority that certificates of clients are verified with",
-    ),
+    row("tlscacert", "text", "", "<file>", "CA certificate for verifying client certificates"),
   ]),
   ...table("Cluster", [
-    row("routes", "text", "", "<url, url>", "Servers of the cluster to connect to"),
-    row(
-      "cluster",
-      "text",
-      "",
-      "<url>",
-      "Accept routes of other servers here: nats://[user:password@]host:port",
-    ),
+    row("routes", "text", "", "<url, url>", "Cluster members to connect to"),
+    row("cluster", "text", "", "<url>", "Listen for routes at nats://[user:password@]host:port"),
     row("cluster_name", "text", "cluster.name", "<name>", "Name of the cluster"),
     row(
       "no_advertise",
       "switch",
       "cluster.noAdvertise",
       "",
-      "Do not tell clients of the other servers of the cluster",
+      "Do not advertise the other cluster members to clients",
     ),
     row(
       "cluster_advertise",
       "text",
       "cluster.advertise",
       "<host:port>",
-      "What the other servers are told to connect to",
+      "Route address to advertise to the other members",
     ),
     row(
       "connect_retries",
       "integer",
       "cluster.connectRetries",
       "<number>",
-      "How often a discovered server is tried again",
+      "Number of times to retry a discovered member",
     ),
     row("cluster_listen", "text", "", "<url>", "The same as --cluster"),
   ]),

@@ -1,4 +1,7 @@
-/** Where the options of the process come from, each time they are read: a file or none, and flags over it. */
+/**
+ * Loads the process's options, at the start and on each reload: an optional file, overridden by
+ * flags.
+ */
 import {
   ConfigError,
   type ConfigProblem,
@@ -22,7 +25,7 @@ export class OptionsSource {
     this.#host = host;
   }
 
-  /** Reads everything anew. Throws a `ConfigError`. */
+  /** Reads the file again and applies the flags. Throws a `ConfigError`. */
   load(): LoadedOptions {
     const loaded = this.file === null ? defaultOptions() : loadConfig(this.#host, this.file);
     const { port } = loaded.options;
@@ -39,24 +42,26 @@ export class OptionsSource {
   }
 }
 
-/** A flag has no place in a file, and its option's name would mostly be news to the user. */
+/** Removes the file location from a flag's error, and the option name unless it is a port. */
 function ofFlag(problem: ConfigProblem): ConfigProblem {
   const isPort = /port$/i.test(problem.path ?? "");
   const message = isPort ? `${problem.path}: ${problem.message}` : problem.message;
   return { ...problem, message, path: null, line: 0 };
 }
 
-/** Flags replace certificates and ciphers. Who may connect, and how, stays as the file says, as in nats-server. */
+/**
+ * As in nats-server, TLS flags replace certificates and ciphers but keep the file's access rules.
+ */
 function withTlsRules(loaded: LoadedOptions, file: LoadedOptions): LoadedOptions {
   const [flags, rules] = [loaded.options.tls, file.options.tls];
   if (rules === null || flags === rules) return loaded;
   const { verifyAndMap, pinnedCerts, timeout, handshakeFirst, connectionRateLimit } = rules;
   if (flags === null) {
-    // Its users have no passwords.
+    // Users that are mapped from certificates have no passwords, so TLS must stay on.
     if (verifyAndMap) throw refusal("--tls=false cannot be combined with 'verify_and_map'");
     return loaded;
   }
-  // Not whoever the system's roots vouch for.
+  // Keep the file's CA, or any certificate from a system root could be mapped to a user.
   const caFile = flags.caFile ?? (verifyAndMap ? rules.caFile : null);
   const tls = {
     ...flags,

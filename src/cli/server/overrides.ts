@@ -1,13 +1,13 @@
-/** From the flags of a command line to the options they override. */
+/** Converts command line flags into option overrides. */
 import { type InputValue, parseServerUrl, type PlainOptions } from "../../config/index.ts";
 import { redactedUrl } from "../../core/index.ts";
 import { FLAGS } from "./flags.ts";
 import type { CommandLine } from "./parse-flags.ts";
 
-/** A command line that can be read but not be used; the message is for the user. */
+/** A command line that parses but is invalid. The message is shown to the user. */
 export class UsageError extends Error {}
 
-/** The overrides. Throws a `UsageError`. */
+/** Returns the options that the flags override. Throws a `UsageError`. */
 export function overridesOf({ flags }: CommandLine): PlainOptions {
   const overrides: Record<string, InputValue> = {};
   for (const [name, value] of flags) {
@@ -43,7 +43,10 @@ function isMap(value: InputValue): value is { readonly [name: string]: InputValu
 
 const TLS_FLAGS = ["tls", "tlsverify", "tlscert", "tlskey", "tlscacert"];
 
-/** A whole `tls` block from flags alone, null to switch TLS off, undefined where no flag speaks of it. */
+/**
+ * Builds a `tls` block from the flags. Returns null to turn TLS off, or undefined without TLS
+ * flags.
+ */
 function tlsOf(flags: CommandLine["flags"]): InputValue {
   const given = TLS_FLAGS.filter((name) => flags.has(name));
   if (given.length === 0) return undefined;
@@ -60,7 +63,7 @@ function tlsOf(flags: CommandLine["flags"]): InputValue {
   };
 }
 
-/** What flags say of the cluster beside its plain options; "" for an address switches it off. */
+/** The cluster options from `--routes` and `--cluster`. An empty address turns the cluster off. */
 function clusterOf(flags: CommandLine["flags"]): Readonly<Record<string, InputValue>> {
   const members: Record<string, InputValue> = {};
   const routes = flags.get("routes");
@@ -76,12 +79,12 @@ function clusterOf(flags: CommandLine["flags"]): Readonly<Record<string, InputVa
   if (user !== null && password === null) {
     throw new UsageError("expected cluster password to be set");
   }
-  // Without a user there is none, whatever a file says.
+  // A URL without a user also removes the user of the file.
   const authorization = { user: user ?? "", password: password ?? "" };
   return { ...members, host, port: isAny ? -1 : url.port, authorization };
 }
 
-/** A comma in a password ends no URL: its first half would be logged as a port. */
+/** Splits a URL list, but not at a comma in a password, whose first half would then be logged. */
 const listOf = (text: string): readonly string[] =>
   text
     .split(/,(?!(?:(?!:\/\/).)*@)/)
@@ -91,7 +94,7 @@ const listOf = (text: string): readonly string[] =>
 const SECRETS = ["user", "pass", "auth"];
 const URLS = ["routes", "cluster", "cluster_listen"];
 
-/** The arguments as others may see them: no user, password or token. */
+/** The arguments with users, passwords and tokens redacted. */
 export function redactedArgs(args: readonly string[]): readonly string[] {
   let next: "secret" | "url" | null = null;
   return args.map((arg) => {

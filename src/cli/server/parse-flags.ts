@@ -1,7 +1,7 @@
 /**
- * Reads a command line against the table of flags. The syntax is that of Go's flag package, as nats-server's
- * is: one or two dashes, `-f=value` or `-f value`, switches take a value only with `=`, and the first word that
- * is no flag ends them.
+ * Parses a command line with the syntax of Go's flag package, as nats-server does. A flag has one
+ * or two dashes and takes `-f=value` or `-f value`; a switch takes a value only with `=`. The first
+ * argument that is not a flag ends the flags.
  */
 import { nearestName } from "../../config/nearest-name.ts";
 import { FLAGS, type Flag } from "./flags.ts";
@@ -13,16 +13,18 @@ const BY_NAME: ReadonlyMap<string, Flag> = new Map(
 type FlagValue = string | number | boolean;
 
 export interface CommandLine {
-  /** The flags given, by their first name; the last of a kind counts. In the order in which they were given. */
+  /**
+   * The flags by their first name, in the order given. If a flag is repeated, the last one wins.
+   */
   readonly flags: ReadonlyMap<string, FlagValue>;
   /** Words after the flags. */
   readonly words: readonly string[];
 }
 
-/** A command line that cannot be read; its message is Go's. */
+/** A command line that does not parse. Its message matches Go's. */
 export class FlagError extends Error {}
 
-/** Takes a command line apart. Throws a `FlagError`. */
+/** Parses a command line. Throws a `FlagError`. */
 export function parseFlags(args: readonly string[]): CommandLine {
   const flags = new Map<string, FlagValue>();
   let at = 0;
@@ -40,7 +42,7 @@ export function parseFlags(args: readonly string[]): CommandLine {
       if (text === null) throw new FlagError(`flag needs an argument: -${name}`);
     }
     const [first] = flag.names;
-    // Taken out first, so that the order is that of the last mention.
+    // Delete first, so that a repeated flag moves to the end of the order.
     flags.delete(first);
     const word = text?.toLowerCase() === flag.word ? flag.word : undefined;
     flags.set(first, word ?? readValue(flag.kind, name, text));
@@ -85,7 +87,7 @@ const SWITCH_WORDS: ReadonlyMap<string, boolean> = new Map([
 const INTEGER = /^[+-]?(?:0x(?:_?[0-9a-f])+|0b(?:_?[01])+|0o?(?:_?[0-7])+|0|[1-9](?:_?[0-9])*)$/i;
 const MAX_INTEGER = 2n ** 63n;
 
-/** A number as Go writes them, `0x1F` and `1_000` included; or what is wrong with it. */
+/** Parses a Go integer literal such as `0x1F` or `1_000`, or returns the error text. */
 function readInteger(text: string): number | "parse error" | "value out of range" {
   if (!INTEGER.test(text)) return "parse error";
   const digits = text.replaceAll(/[+_-]/g, "").replace(/^0(?=[0-7])/, "0o");

@@ -1,9 +1,9 @@
-/** The files by which other programs find this process: its id, and the ports it has opened. */
+/** Writes the PID file and the ports file, through which other programs find this process. */
 import { renameSync, unlinkSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { fileErrorText } from "../../server/node/os-error.ts";
 
-/** Throws an error whose message is fit to print. It is never removed, as in nats-server. */
+/** Writes the PID file, which is never removed, as in nats-server. Errors are fit to print. */
 export function writePidFile(path: string): void {
   writeFile(path, String(process.pid), 0o600);
 }
@@ -24,8 +24,7 @@ export interface Ports {
 }
 
 /**
- * Writes the kinds that there are; who waits for the file finds it whole. Throws an error whose message is fit to
- * print.
+ * Writes the URLs of the open listeners atomically. Throws an error whose message is fit to print.
  */
 export function writePortsFile(path: string, ports: Ports): void {
   const { nats, monitoring, cluster, websocket, leafnodes } = ports;

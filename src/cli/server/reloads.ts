@@ -1,9 +1,9 @@
-/** A process's reloads, whether a signal or a request asks for them. */
+/** Serializes a process's reloads, whether they come from a signal or a request. */
 import { setImmediate } from "node:timers/promises";
 
 /**
- * Returns the way to ask for `reload`. Calls do not overlap, and clients have a turn before each. All who ask before one has
- * begun share it, and its outcome.
+ * Returns a function that requests `reload`. Reloads never overlap, and the event loop runs before
+ * each. All requests made before a reload starts share it and its result.
  */
 export function sharedReloads(reload: () => Promise<void>): () => Promise<void> {
   let running: Promise<void> = Promise.resolve();

@@ -1,6 +1,6 @@
 /**
- * A server as a process: its options, log, signals and files, in the order in which nats-server does these
- * things. Everything about serving is the server's own.
+ * Runs a server as a process. It sets up the options, log, signals and files in the same order as
+ * nats-server.
  */
 import { setFlagsFromString } from "node:v8";
 import { messageOf, stackOf } from "../../core/index.ts";
@@ -17,7 +17,7 @@ import { nodeHost } from "../../server/node/host.ts";
 import { poolThreads } from "../../transports/node/index.ts";
 import { keepWarm } from "../warm-code.ts";
 import { bannerLines } from "./banner.ts";
-import { complain, say } from "./complain.ts";
+import { reportStartFailure, printError } from "./stderr.ts";
 import { redactedArgs } from "./overrides.ts";
 import { OptionsSource } from "./options-source.ts";
 import { portsFilePath, removePortsFile, writePidFile, writePortsFile } from "./process-files.ts";
@@ -25,37 +25,43 @@ import { sharedReloads } from "./reloads.ts";
 import { ServerLog } from "./server-log.ts";
 import { trapSignals } from "./signals.ts";
 
-/** V8 would let garbage grow to three times of what is alive; a server's machine has other uses for its memory. */
+/** Limits heap growth. By default V8 lets garbage grow to three times the live data. */
 const MAX_GARBAGE = "--heap-growing-percent=70";
-/** The room for objects that were just made, up to 48 MB, stays as large as the start needed it: messages make none. */
-const NEW_SPACE_AS_IT_IS = "--semi-space-growth-factor=1";
-/** A compiler's memory is given back at once; threads that get to it late keep 10 MB. Node has this compiler since 24. */
-const COMPILERS_TIDY_UP = "--no-maglev-destroy-on-background";
+/**
+ * Keeps the young generation at its startup size instead of up to 48 MB. Routing allocates nothing.
+ */
+const FIXED_NEW_SPACE = "--semi-space-growth-factor=1";
+/**
+ * Frees Maglev's compiler memory at once; background threads would retain 10 MB. Node 24 and later.
+ */
+const FREE_COMPILER_MEMORY = "--no-maglev-destroy-on-background";
 const HAS_COMPILER = Number.parseInt(process.versions.v8, 10) >= 13;
 
-/** Starts the server; the process then lives until a signal ends it. Resolves with an exit code, or null. */
+/**
+ * Starts the server. Resolves with an exit code on failure, or with null if it runs until a signal.
+ */
 export async function runServer(file: string | null, flags: PlainOptions): Promise<number | null> {
   const source = new OptionsSource(file, flags, nodeHost());
   let loaded: LoadedOptions;
   try {
     loaded = source.load();
   } catch (error) {
-    return complain(messageOf(error));
+    return reportStartFailure(messageOf(error));
   }
-  for (const warning of loaded.warnings) say(formatProblem(warning));
+  for (const warning of loaded.warnings) printError(formatProblem(warning));
   const [fault] = validateOptions(loaded.options);
-  if (fault !== undefined && !isFatalAtStart(fault)) return complain(fault);
+  if (fault !== undefined && !isFatalAtStart(fault)) return reportStartFailure(fault);
   let log: ServerLog;
   try {
     log = await ServerLog.open(loaded.options);
   } catch (error) {
-    say(`${dateText(new Date(), false)} ${messageOf(error)}`);
+    printError(`${dateText(new Date(), false)} ${messageOf(error)}`);
     return 1;
   }
   return new ServerProcess(source, loaded, log).run(fault ?? null);
 }
 
-/** nats-server finds these only once it has begun to start. */
+/** Whether nats-server reports this error only after it has begun to start. */
 export const isFatalAtStart = (fault: string): boolean =>
   fault.startsWith("Can't start monitoring");
 
@@ -85,12 +91,12 @@ class ServerProcess {
       server = new FrondServer(options, { logger: this.#log, origin, commandLine: commandLine() });
       await server.prepare();
     } catch (error) {
-      return complain(messageOf(error));
+      return reportStartFailure(messageOf(error));
     }
     this.#server = server;
     this.#trap(server);
     for (const { level, text } of bannerLines(options, origin, server.engine.options)) {
-      this.#log.say(level, text);
+      this.#log.write(level, text);
     }
     if (fault !== null) return this.#fatal(fault);
     try {
@@ -101,15 +107,15 @@ class ServerProcess {
     try {
       await server.start();
     } catch (error) {
-      // A signal may have ended what had only begun.
+      // A signal may have interrupted the start.
       return this.#stopping ? null : this.#fatal(messageOf(error));
     }
     this.#writePorts(options);
     keepWarm(() => poolThreads() > 0);
-    // Not earlier: the code of node's own modules that are loaded after this is compiled anew.
+    // Set these last, because V8 recompiles the Node modules that are loaded after a flag changes.
     setFlagsFromString(MAX_GARBAGE);
-    setFlagsFromString(NEW_SPACE_AS_IT_IS);
-    if (HAS_COMPILER) setFlagsFromString(COMPILERS_TIDY_UP);
+    setFlagsFromString(FIXED_NEW_SPACE);
+    if (HAS_COMPILER) setFlagsFromString(FREE_COMPILER_MEMORY);
     return null;
   }
 
@@ -117,7 +123,7 @@ class ServerProcess {
     const reload = sharedReloads(() => this.#reload(server));
     server.onReloadRequest = reload;
     trapSignals({
-      trapped: (name) => this.#log.say("notice", `Trapped "${name}" signal`),
+      trapped: (name) => this.#log.write("notice", `Trapped "${name}" signal`),
       interrupt: () => void this.#stop(server),
       terminate: () => {
         // Lame duck mode ends the process by itself.
@@ -134,13 +140,13 @@ class ServerProcess {
   }
 
   #fatal(text: string): number {
-    this.#log.say("fatal", text);
+    this.#log.write("fatal", text);
     this.#removePorts();
     return 1;
   }
 
   async #stop(server: FrondServer): Promise<void> {
-    // Asked twice: whoever asks has no patience left.
+    // A second signal exits immediately.
     if (this.#stopping) process.exit(0);
     this.#stopping = true;
     this.#removePorts();
@@ -152,7 +158,7 @@ class ServerProcess {
     if (this.#lameDuck || this.#stopping) return;
     this.#lameDuck = true;
     await server.lameDuck();
-    // An interrupt that cut it short ends the process.
+    // If an interrupt ended lame duck mode, its handler exits the process.
     if (this.#stopping) return;
     this.#removePorts();
     await this.#exit(0);
@@ -170,7 +176,7 @@ class ServerProcess {
     } catch (error) {
       if (this.#stopping) return;
       const reason = `Failed to reload server configuration: ${messageOf(error)}`;
-      this.#log.say("error", reason);
+      this.#log.write("error", reason);
     }
   }
 
@@ -182,7 +188,7 @@ class ServerProcess {
     const next = this.#source.load();
     const [fault] = validateOptions(next.options);
     if (fault !== undefined) throw new Error(fault);
-    // The server asks its log what to trace, so the log changes first, and back if the rest is refused.
+    // Change the log first, since the server reads its trace level. Undo that if the reload fails.
     await this.#log.change(next.options);
     try {
       await server.reload(next.options, next.origin);
@@ -192,7 +198,7 @@ class ServerProcess {
     }
     this.#loaded = next;
     this.#replaceFiles(before, next.options);
-    this.#log.say("notice", `Reloaded server configuration (${next.origin.digest})`);
+    this.#log.write("notice", `Reloaded server configuration (${next.origin.digest})`);
   }
 
   #replaceFiles(before: Options, after: Options): void {
@@ -200,7 +206,7 @@ class ServerProcess {
       try {
         writePidFile(after.pidFile);
       } catch (error) {
-        this.#log.say("error", `Failed to write pidfile: ${messageOf(error)}`);
+        this.#log.write("error", `Failed to write pidfile: ${messageOf(error)}`);
       }
     }
     if (after.portsFileDir === before.portsFileDir) return;
@@ -216,7 +222,7 @@ class ServerProcess {
       this.#portsFile = path;
     } catch (error) {
       const reason = messageOf(error);
-      this.#log.say("error", `Error writing ports file (${path}): ${reason}`);
+      this.#log.write("error", `Error writing ports file (${path}): ${reason}`);
     }
   }
 
@@ -227,7 +233,7 @@ class ServerProcess {
     try {
       removePortsFile(path);
     } catch (error) {
-      this.#log.say("error", `Error cleaning up ports file ${path}: ${messageOf(error)}`);
+      this.#log.write("error", `Error cleaning up ports file ${path}: ${messageOf(error)}`);
     }
   }
 }

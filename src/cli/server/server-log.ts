@@ -1,6 +1,6 @@
 /**
- * The log of the process: a file, a system log or standard error, as the options say. It can change under a
- * running server, which keeps the one object.
+ * The process's log: a file, syslog or standard error. A reload can change the destination, while
+ * the server keeps using the same object.
  */
 import { fstatSync } from "node:fs";
 import type { Options } from "../../config/index.ts";
@@ -9,7 +9,7 @@ import { LogFile } from "../../server/node/log-file.ts";
 import { type LineFormat, type Logger, StreamLogger } from "../../server/logger.ts";
 import { STDERR } from "../../server/node/standard-error.ts";
 
-/** What the log looks like is decided by these. */
+/** The options that configure the log. */
 type LogOptions = Pick<
   Options,
   | "debug"
@@ -51,17 +51,17 @@ export class ServerLog implements Logger {
     return this.#current.logger.traceEnabled;
   }
 
-  /** A line of the server, which has made it fit for a log. */
+  /** Logs a line that the server has already sanitized. */
   log(level: LogLevel, label: string, text: string): void {
     this.#current.logger.log(level, label, text);
   }
 
-  /** What the process itself has to say, of files and options that may hold anything. */
-  say(level: LogLevel, text: string): void {
+  /** Sanitizes and logs a line of the process itself, which may quote files and options. */
+  write(level: LogLevel, text: string): void {
     this.log(level, "", loggableLines(text));
   }
 
-  /** Goes on as other options say; rejects and changes nothing where that cannot be. */
+  /** Switches to new log options. If the new destination fails, it rejects and changes nothing. */
   async change(options: LogOptions): Promise<void> {
     if (sameLog(this.#options, options)) return;
     const old = this.#current;
@@ -70,23 +70,23 @@ export class ServerLog implements Logger {
     await old.close();
   }
 
-  /** After a program that rotates logs has moved the file away. */
+  /** Reopens the log file after an external tool has rotated it. */
   reopen(): void {
     const { file } = this.#current;
     if (file === null) {
-      this.say("notice", "File log re-open ignored, not a file logger");
+      this.write("notice", "File log re-open ignored, not a file logger");
       return;
     }
     try {
       file.reopen();
-      this.say("notice", "File log re-opened");
+      this.write("notice", "File log re-opened");
     } catch (error) {
       const reason = messageOf(error);
-      this.say("error", `Unable to re-open the log file: ${reason}`);
+      this.write("error", `Unable to re-open the log file: ${reason}`);
     }
   }
 
-  /** Resolves when nothing logged is lost if the process ends. */
+  /** Resolves when all lines are flushed. */
   close(): Promise<void> {
     return this.#current.close();
   }
@@ -118,7 +118,7 @@ async function openDestination(options: LogOptions): Promise<Destination> {
     };
   }
   if (options.syslog || options.remoteSyslog !== null) {
-    // Only those who log there load it.
+    // Imported lazily, because few servers use syslog.
     const { openSyslog } = await import("../../server/node/syslog.ts");
     const { debug, trace, remoteSyslog: remote } = options;
     const settings = { debug, trace, remote, tag: "frond-server", pid: process.pid };

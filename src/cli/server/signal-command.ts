@@ -1,6 +1,6 @@
 /**
- * `--signal <command>[=<pid>]`: tells a running server to stop, reload and so on. The server is named by its
- * process id, by a file that holds it, by the first digits of several and `*`, or by being the only one.
+ * Implements `--signal <command>[=<pid>]`, which signals a running server. The target is a PID, a
+ * PID file, or a PID prefix followed by `*`. Without one, the only running server is signalled.
  */
 import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";

@@ -1,14 +1,14 @@
-/** The signals that a running server answers to, and the names it calls them by. */
+/** Maps process signals to a server's actions, with the names that nats-server logs for them. */
 
 export interface SignalActions {
-  /** Called with the name before each of the others. */
+  /** Called with the signal's name before its action. */
   trapped(name: string): void;
   interrupt(): void;
   terminate(): void;
   reopen(): void;
   lameDuck(): void;
   reload(): void;
-  /** An error that nobody caught: the process cannot go on. */
+  /** Called for an uncaught error, after which the process must exit. */
   crashed(error: unknown): void;
 }
 
@@ -17,7 +17,7 @@ type Action = Exclude<keyof SignalActions, "trapped" | "crashed">;
 const SIGNALS: readonly (readonly [NodeJS.Signals, string, Action])[] = [
   ["SIGINT", "interrupt", "interrupt"],
   ["SIGTERM", "terminated", "terminate"],
-  // Node would open its debugger; a listener of one's own keeps it shut.
+  // Listening for this signal also keeps Node from opening its debugger.
   ["SIGUSR1", "user defined signal 1", "reopen"],
   ["SIGUSR2", "user defined signal 2", "lameDuck"],
   ["SIGHUP", "hangup", "reload"],
@@ -31,6 +31,6 @@ export function trapSignals(actions: SignalActions): void {
       actions[action]();
     });
   }
-  // Promises that nobody waited for end up here as well.
+  // Unhandled promise rejections arrive here too.
   process.on("uncaughtException", (error) => actions.crashed(error));
 }

@@ -2,7 +2,7 @@
 import { FROND_VERSION, NATS_VERSION } from "../../server/version.ts";
 import { FLAGS, type Flag, SECTIONS } from "./flags.ts";
 
-/** The first line is what tools look for in nats-server's. */
+/** The first line matches nats-server's, because tools parse it. */
 export function versionText(): string {
   return `nats-server: v${NATS_VERSION}\nfrond-server: v${FROND_VERSION}\n`;
 }
@@ -19,14 +19,14 @@ export function usageText(): string {
 
 function usageLine({ names, value, doc }: Flag): string {
   const shown = names.map((name) => (isWord(name) ? `--${name}` : `-${name}`)).join(", ");
-  // Long names stand below each other, whether there is a short one or not.
+  // Indent long names equally, with or without a short name before them.
   const indent = shown.startsWith("--") ? "        " : "    ";
   const left = `${indent}${shown} ${value}`.trimEnd();
   if (left.length < WIDTH) return left.padEnd(WIDTH) + doc;
   return `${left}\n${" ".repeat(WIDTH)}${doc}`;
 }
 
-/** What a `tls` block may say. The names are given, as loading what knows them takes longer. */
+/** The TLS help. The caller passes the names, because their module is slow to load. */
 export function tlsHelpText(suites: readonly string[], curves: readonly string[]): string {
   const list = (names: readonly string[]): string => names.map((name) => `    ${name}\n`).join("");
   return `
@@ -36,9 +36,9 @@ TLS is configured by a tls block in the configuration file, at the top level for
         cert_file: "server.pem"
         key_file:  "server-key.pem"
 
-        # Ask clients for certificates of this authority
+        # Require client certificates signed by this CA
         ca_file: "ca.pem"
-        verify:  true        # or "optional": only where the client has one
+        verify:  true        # or "optional": verify a certificate only if one is sent
 
         # TLS 1.2 suites and curves, best first (default: all that are safe)
         cipher_suites:     [ "TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256" ]
@@ -52,5 +52,5 @@ ${list(curves)}
 `;
 }
 
-/** Words take two dashes, letters one; either way is understood. */
+/** Whether the usage text shows a name with two dashes. The parser accepts both forms. */
 const isWord = (name: string): boolean => name.length > 2 && name === name.toLowerCase();

@@ -46,12 +46,12 @@ type ServiceOffer = Omit<ServiceExportDefinition, "accounts" | "accountTokenPosi
  */
 export function applyAccounts(engine: Engine, options: Options, before: Options | null): void {
   // In operator mode, a loaded account is defined by its JWT.
-  const byToken = options.operator.length > 0 || options.trustedKeys.length > 0;
+  const isOperatorMode = options.operator.length > 0 || options.trustedKeys.length > 0;
   const specs = accountSpecs(options).filter(
-    ({ name }) => !byToken || (engine.accounts.get(name)?.spec ?? null) === null,
+    ({ name }) => !isOperatorMode || (engine.accounts.get(name)?.spec ?? null) === null,
   );
   const names = new Set(specs.map((spec) => spec.name));
-  const gone = byToken || before === null ? [] : accountSpecs(before);
+  const gone = isOperatorMode || before === null ? [] : accountSpecs(before);
   const lost = gone.filter((spec) => !names.has(spec.name)).map((spec) => emptySpec(spec.name));
   const all = [...specs, ...lost];
   engine.at(now(), () => {

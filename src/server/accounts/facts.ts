@@ -38,12 +38,14 @@ export function configuredFacts(options: Options, spec: AccountSpec | null): Acc
         ? systemExports().map(({ subject, responseType }) => offered(subject, responseType))
         : []),
     ],
-    ...takenFacts(spec),
+    ...importAndMappingFacts(spec),
   };
 }
 
 /** The imports and mappings that are in effect for an account. */
-export function takenFacts(spec: AccountSpec): Pick<AccountFacts, "mappings" | "imports"> {
+export function importAndMappingFacts(
+  spec: AccountSpec,
+): Pick<AccountFacts, "mappings" | "imports"> {
   return {
     mappings: new Map(spec.mappings.map((mapping) => [mapping.source, mappingFacts(mapping)])),
     imports: spec.imports.map(importFacts),
@@ -105,11 +107,11 @@ function mappingFacts({ source, destinations }: MappingSpec): readonly MappingFa
     }));
     const lossy = listed.some((one) => one.subject === source);
     if (sum >= WHOLE || lossy) return facts;
-    return [...facts, { subject: kept(source), weight: WHOLE, cluster }];
+    return [...facts, { subject: identityMapping(source), weight: WHOLE, cluster }];
   });
 }
 
-function kept(source: string): string {
+function identityMapping(source: string): string {
   if (!hasWildcard(source)) return source;
   let next = 1;
   return source

@@ -8,7 +8,7 @@ import {
 import { any, readStruct } from "../../core/bytes/json-struct.ts";
 import { type AccountSpec, latin1, latin1ToUtf8, wallTime } from "../../core/index.ts";
 import type { AccountFacts, ImportFacts, Json } from "../../monitoring/index.ts";
-import { takenFacts } from "./facts.ts";
+import { importAndMappingFacts } from "./facts.ts";
 
 type Exports = LoadedAccount["view"]["exports"];
 type Imports = LoadedAccount["view"]["imports"];
@@ -21,7 +21,7 @@ export function accountFacts(
   spec: AccountSpec,
 ): AccountFacts {
   const { view, jwt, since } = loaded;
-  const taken = takenFacts(spec);
+  const taken = importAndMappingFacts(spec);
   const revoked = [...view.revocations].map(([key, at]) => [key, wallTime(at * 1000)] as const);
   return {
     nameTag: view.nameTag,

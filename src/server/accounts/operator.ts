@@ -26,7 +26,7 @@ import type { Options } from "../../config/index.ts";
 import { type Account, type Engine, messageOf, type Millis } from "../../core/index.ts";
 import type { AccountFacts } from "../../monitoring/index.ts";
 import type { SharedAccount } from "./accounts.ts";
-import { heldImports, type HeldImports } from "./token-imports.ts";
+import { validImports, type ValidImports } from "./token-imports.ts";
 import { expireLinks, updateLinks } from "./update.ts";
 import { ClaimsResponder } from "./claims-service.ts";
 import { inBackground, onEngine } from "../background.ts";
@@ -66,7 +66,7 @@ export interface OperatorHost {
  * How many accounts get their own counter when the resolver is too full for their JWT. Further
  * accounts are counted under the system account.
  */
-const MAX_NAMED = 256;
+const MAX_COUNTED_ACCOUNTS = 256;
 const BOOTSTRAP_EVERY: Millis = 1000;
 
 export class OperatorMode {
@@ -81,9 +81,9 @@ export class OperatorMode {
    */
   readonly #timers = new Map<string, Timer>();
   /** Accounts that have their own counter for the resolver's `limit`. */
-  readonly #withoutRoom = new Set<string>();
+  readonly #countedAccounts = new Set<string>();
   /** The valid imports of each account. */
-  readonly #held = new Map<string, HeldImports>();
+  readonly #validImports = new Map<string, ValidImports>();
   readonly #importers = new Map<string, Set<string>>();
   #bootstrap: Timer | null = null;
   #built = false;
@@ -216,7 +216,7 @@ export class OperatorMode {
     const loaded = this.accounts.loaded(key);
     const spec = this.#host.engine.accounts.get(key)?.spec ?? null;
     if (loaded === null || spec === null) return null;
-    return accountFacts(loaded, this.accounts, this.#held.get(key)?.imports ?? [], spec);
+    return accountFacts(loaded, this.accounts, this.#validImports.get(key)?.imports ?? [], spec);
   }
 
   /**
@@ -304,8 +304,8 @@ export class OperatorMode {
   #limitReached(account: string): void {
     // The preload is stored before the engine exists, and logs its own failures.
     if (!this.#started) return;
-    const named = this.#withoutRoom;
-    if (named.size < MAX_NAMED) named.add(account);
+    const named = this.#countedAccounts;
+    if (named.size < MAX_COUNTED_ACCOUNTS) named.add(account);
     const whose = named.has(account) ? account : this.settings.systemAccount;
     this.#host.engine.limits.report("limit of the resolver", whose);
   }
@@ -407,14 +407,14 @@ export class OperatorMode {
   #apply(view: AccountClaimsView): void {
     for (const key of new Set(view.imports.map((each) => each.account)))
       this.#needExporter(view, key);
-    const held = heldImports(
+    const held = validImports(
       view,
       (key) => this.accounts.loaded(key),
       this.#host.crypto,
-      (key) => this.#held.get(key),
+      (key) => this.#validImports.get(key),
     );
     if (held.fault !== null) this.#log("error", held.fault);
-    this.#held.set(view.name, held);
+    this.#validImports.set(view.name, held);
     this.#host.applyAccount({ ...view, imports: held.imports });
     this.#schedule(view, held.until);
   }

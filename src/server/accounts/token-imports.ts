@@ -18,9 +18,9 @@ type ImportView = AccountClaimsView["imports"][number];
  * The most imports of other accounts that the cycle check visits for one JWT. A cycle that it
  * misses is stopped by the core's own limit.
  */
-const MAX_LOOKS = 20_000;
+const MAX_CYCLE_CHECKS = 20_000;
 
-export interface HeldImports {
+export interface ValidImports {
   readonly imports: readonly ImportView[];
   /** The service imports among `imports` and `passed`, for the cycle check. */
   readonly services: readonly Accepted[];
@@ -33,46 +33,46 @@ export interface HeldImports {
 }
 
 /** `inForce` returns the result for an account from the last time it was applied. */
-export function heldImports(
+export function validImports(
   view: AccountClaimsView,
   exporter: (key: string) => LoadedAccount | null,
   crypto: Crypto,
-  inForce: (key: string) => HeldImports | undefined,
-): HeldImports {
+  inForce: (key: string) => ValidImports | undefined,
+): ValidImports {
   const imports: ImportView[] = [];
   const services: Accepted[] = [];
   const taken = new Set<string>();
   const before = inForce(view.name)?.passed;
-  const passed = new Set(view.imports.map(wayOf).filter((way) => before?.has(way) === true));
-  let looks = 0;
+  const passed = new Set(view.imports.map(importId).filter((way) => before?.has(way) === true));
+  let visited = 0;
   let first: string | null = null;
   const servicesOf = (key: string): readonly Accepted[] => {
     const known = key === view.name ? services : (inForce(key)?.services ?? []);
-    return (looks += known.length) > MAX_LOOKS ? [] : known;
+    return (visited += known.length) > MAX_CYCLE_CHECKS ? [] : known;
   };
   let until: Millis | null = null;
   for (const entry of view.imports) {
     const { account, kind, subject, to } = entry;
     const from = exporter(account);
-    const ends = from && heldUntil(view, entry, from, crypto);
+    const ends = from && validUntil(view, entry, from, crypto);
     const local = hasWildcard(subject) ? patternOf(to) : to;
     const service = kind === "service" ? [{ account, remote: subject, local }] : [];
     if (ends === null) {
       // This import may return without a new check, so it must still count in cycle checks.
-      if (passed.has(wayOf(entry))) services.push(...service);
+      if (passed.has(importId(entry))) services.push(...service);
       continue;
     }
     const key = keyOf(entry);
     let fault = taken.has(key) ? `${kind} import already exists` : entry.fault;
     // As in nats-server, reject the new import that closes a cycle, never an earlier one.
-    if (kind === "service" && !passed.has(wayOf(entry)))
+    if (kind === "service" && !passed.has(importId(entry)))
       fault ??= serviceCycle(servicesOf, account, local, new Set([view.name]));
     if (fault !== null) {
       first ??= `Error adding ${kind} import "${subject}" from account ${account} to account ${view.name}: ${fault}`;
       continue;
     }
     taken.add(key);
-    passed.add(wayOf(entry));
+    passed.add(importId(entry));
     imports.push(entry);
     services.push(...service);
     if (ends !== "always") until = Math.min(until ?? Infinity, ends);
@@ -80,14 +80,14 @@ export function heldImports(
   return { imports, services, passed, until, fault: first };
 }
 
-const wayOf = ({ kind, account, subject, to }: ImportView): string =>
+const importId = ({ kind, account, subject, to }: ImportView): string =>
   `${kind} ${account} ${subject} ${to}`;
 
 /** Two imports with the same key are duplicates. */
 const keyOf = ({ kind, account, subject, to }: ImportView): string =>
   `${kind} ${account} ${kind === "service" ? to : subject}`;
 
-function heldUntil(
+function validUntil(
   view: AccountClaimsView,
   { kind, claim, subject }: ImportView,
   from: LoadedAccount,

@@ -31,9 +31,9 @@ export function* updateLinks(
   const account = engine.account(after.name);
   const links = [...account.clients, ...account.leaves];
   yield* closeExcess(engine, account);
-  const judge = judgement(engine, accounts, before, after);
+  const updateLink = linkUpdater(engine, accounts, before, after);
   for (const link of links) {
-    if (isOpen(link) && link.account === account) judge(link);
+    if (isOpen(link) && link.account === account) updateLink(link);
     yield;
   }
 }
@@ -52,20 +52,20 @@ export function* closeExcess(
 export function* closeYoungest(
   engine: Engine,
   links: readonly IdMap<Link>[],
-  most: number,
+  max: number,
 ): Generator<void> {
   const count = links.reduce((sum, { size }) => sum + size, 0);
-  if (!isBeyond(most, count)) return;
+  if (!isBeyond(max, count)) return;
   const all = links.flatMap((some) => [...some]);
   const byAge = all.toSorted((a, b) => a.opened - b.opened || a.id - b.id);
-  for (const link of byAge.slice(Math.max(0, most))) {
+  for (const link of byAge.slice(Math.max(0, max))) {
     yield;
     if (!isOpen(link)) continue;
     engine.refuse(link, "maxAccountConnections");
   }
 }
 
-function judgement(
+function linkUpdater(
   engine: Engine,
   accounts: OperatorAccounts,
   before: AccountClaimsView,

@@ -50,7 +50,7 @@ export interface AcceptHost {
   /** A handshake failed; `link` is null if none was opened yet. */
   tlsFailed(kind: WireKind, link: Link | null, where: string, error: unknown): void;
   /** Reports that connections hit a limit before they had an account. */
-  reached(bound: LimitName, times?: number): void;
+  reached(limit: LimitName, times?: number): void;
   /** Sets a link's address to the one in its PROXY header. */
   readdress(link: Link, host: string, port: number): void;
   transportFailed(link: Link, reason: ClosedState): void;
@@ -113,7 +113,7 @@ async function acceptSlowly(
     }
     if (isOpen(link)) wire.resume();
   } catch (error) {
-    noteBound(host, error);
+    reportHandshakeLimit(host, error);
     host.tlsFailed(rules.kind, link, addressOf(wire), error);
     wire.destroy();
   }
@@ -180,7 +180,7 @@ function open(
 /**
  * Reports the limit behind a failed handshake, if there is one. Reports are aggregated in the log.
  */
-export function noteBound(host: AcceptHost, error: unknown): void {
+export function reportHandshakeLimit(host: AcceptHost, error: unknown): void {
   if (error instanceof TlsHandshakeError && error.timedOut) host.reached("handshake_timeout");
   if (error instanceof WebSocketHandshakeError && error.bound !== null) host.reached(error.bound);
 }

@@ -94,15 +94,15 @@ export function attach(
     if (all[0] === others && all.every((one) => OURS in one)) refuse(socket, "404 Not Found");
   };
   source.on("upgrade", Object.assign(others, { [OURS]: true }));
-  const take: Taker = (asked) => {
-    const isOurs = paths.includes((asked.request.url ?? "/").replace(/[?#].*$/s, ""));
-    const close = (): void => void asked.socket.destroy();
+  const take: UpgradeHandler = (incoming) => {
+    const isOurs = paths.includes((incoming.request.url ?? "/").replace(/[?#].*$/s, ""));
+    const close = (): void => void incoming.socket.destroy();
     if (!isOurs) return false;
-    const accepted = upgrade(server, asked, authenticate);
+    const accepted = upgrade(server, incoming, authenticate);
     inBackground(server.log.bind(server), "accept", accepted, close);
     return true;
   };
-  const all = takersOf(from as Emitter);
+  const all = upgradeHandlersOf(from as Emitter);
   all.add(take);
   return () => {
     all.delete(take);
@@ -111,21 +111,21 @@ export function attach(
 }
 
 /** Handles an upgrade request for its own path. Returns false for any other path. */
-type Taker = (asked: Upgrade) => boolean;
+type UpgradeHandler = (incoming: Upgrade) => boolean;
 type Emitter = UpgradeSource & { emit: Emit };
 
 /** The upgrade handlers of each HTTP server. */
-const takers = new WeakMap<Emitter, Set<Taker>>();
+const upgradeHandlers = new WeakMap<Emitter, Set<UpgradeHandler>>();
 
 /**
  * The handlers that run before the listeners of `source`. Its `emit` is wrapped only once, however
  * often servers attach and detach.
  */
-function takersOf(source: Emitter): Set<Taker> {
-  const known = takers.get(source);
+function upgradeHandlersOf(source: Emitter): Set<UpgradeHandler> {
+  const known = upgradeHandlers.get(source);
   if (known !== undefined) return known;
-  const all = new Set<Taker>();
-  takers.set(source, all);
+  const all = new Set<UpgradeHandler>();
+  upgradeHandlers.set(source, all);
   const emit = source.emit.bind(source);
   source.emit = (event, ...details) => {
     const [request, socket, head] = details as [IncomingMessage, Socket, Buffer];
@@ -204,14 +204,14 @@ async function decide(
   check: UpgradeCheck,
 ): Promise<UpgradeDecision> {
   // Node does not read an upgraded socket, so a disconnect would go unnoticed without this.
-  const look = (): void => void (socket.readableLength === 0 && socket.read());
+  const poll = (): void => void (socket.readableLength === 0 && socket.read());
   const leave = (): void => void socket.destroy();
-  socket.on("readable", look).once("end", leave);
+  socket.on("readable", poll).once("end", leave);
   socket.once("close", () => program.withdraw(socket));
   try {
     return await program.limited(socket, () => check(request));
   } finally {
-    socket.off("readable", look).off("end", leave);
+    socket.off("readable", poll).off("end", leave);
     // The stream needs one tick to notice that its `readable` listener is gone.
     await new Promise<void>((resolve) => void nextTick(resolve));
   }

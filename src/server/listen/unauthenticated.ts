@@ -73,13 +73,13 @@ export class Unauthenticated {
    * Picks the connection to evict, sparing those that only wait for the server's login decision.
    */
   #choose(): Connection | null {
-    let looked = 0;
+    let scanned = 0;
     for (const connection of this.#connections) {
       if (connection.link?.state !== "authenticating") return connection;
-      if (++looked === MAX_LOOKED_AT) break;
+      if (++scanned === MAX_EVICTION_SCAN) break;
     }
     return this.#connections.values().next().value ?? null;
   }
 }
 
-const MAX_LOOKED_AT = 64;
+const MAX_EVICTION_SCAN = 64;

@@ -13,7 +13,7 @@ import {
   type WebSocketRequest,
   WebSocketHandshakeError,
 } from "../../transports/node/index.ts";
-import { addressOf, noteBound, type AcceptHost } from "./accept.ts";
+import { addressOf, reportHandshakeLimit, type AcceptHost } from "./accept.ts";
 import { Connection } from "../connection.ts";
 
 export interface WebSocketRules {
@@ -42,7 +42,7 @@ export async function acceptWebSocket(
     try {
       await upgradeServerTls(wire, rules.tls, rules.tlsTimeout);
     } catch (error) {
-      noteBound(host, error);
+      reportHandshakeLimit(host, error);
       const text = messageOf(error);
       const from = addressOf(wire);
       host.log("error", "", `websocket: TLS handshake error from ${from}: ${text}`);
@@ -54,7 +54,7 @@ export async function acceptWebSocket(
   try {
     accepted = await rules.acceptor.accept(wire, rules.maxPayload);
   } catch (error) {
-    noteBound(host, error);
+    reportHandshakeLimit(host, error);
     if (!(error instanceof WebSocketHandshakeError) || !error.logged) return;
     host.log("error", addressOf(wire), `websocket handshake error: ${error.message}`);
     return;

@@ -71,7 +71,7 @@ export class Authentication {
 
   /** Creates an authenticator for the current options. */
   make(): Authenticator {
-    return new OnTime(this.program.around(this.#inner()), this.#host);
+    return new EngineAuthenticator(this.program.around(this.#inner()), this.#host);
   }
 
   #inner(): Authenticator {
@@ -128,7 +128,7 @@ export class Authentication {
 /**
  * Delivers asynchronous verdicts inside an engine call, which updates the engine's time and timer.
  */
-class OnTime implements Authenticator {
+class EngineAuthenticator implements Authenticator {
   readonly #inner: Authenticator;
   readonly #host: AuthenticationHost;
 
@@ -154,13 +154,13 @@ class OnTime implements Authenticator {
   }
 
   authenticate(request: AuthRequest, later: (verdict: AuthVerdict) => void): AuthVerdict | null {
-    const came = (verdict: AuthVerdict): void => {
+    const onVerdict = (verdict: AuthVerdict): void => {
       const { authenticator } = this.#host.engine;
       // If a reload happened meanwhile, check the accepted login against the new options.
       const isStale = authenticator !== this && verdict.ok;
       const fresh = isStale ? authenticator.authenticate(request, later) : verdict;
       if (fresh !== null) later(fresh);
     };
-    return this.#inner.authenticate(request, onEngine(this.#host, came));
+    return this.#inner.authenticate(request, onEngine(this.#host, onVerdict));
   }
 }

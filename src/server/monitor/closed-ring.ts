@@ -43,7 +43,7 @@ const NO_TOTALS = { all: NO_TRAFFIC, leafs: NO_TRAFFIC, slowConsumers: 0 };
 const SUBSCRIPTION_BYTES = 100;
 
 /** A record in the ring. `snapshot` is null after its account's cache has evicted it. */
-interface Kept {
+interface ClosedRecord {
   snapshot: ConnectionSnapshot | null;
   readonly weight: number;
   readonly of: ClosedOfAccount;
@@ -53,7 +53,7 @@ interface Kept {
 class ClosedOfAccount implements EvictableCache {
   weight = 0;
   readonly account: Account;
-  readonly #kept: Kept[] = [];
+  readonly #kept: ClosedRecord[] = [];
 
   constructor(account: Account) {
     this.account = account;
@@ -63,8 +63,8 @@ class ClosedOfAccount implements EvictableCache {
     return this.weight / 2;
   }
 
-  add(snapshot: ConnectionSnapshot): Kept {
-    const kept = { snapshot, weight: weightOf(snapshot), of: this };
+  add(snapshot: ConnectionSnapshot): ClosedRecord {
+    const kept = { snapshot, weight: snapshotSize(snapshot), of: this };
     this.#kept.push(kept);
     this.weight += kept.weight;
     this.account.caches.grew(this, kept.weight);
@@ -78,7 +78,7 @@ class ClosedOfAccount implements EvictableCache {
   }
 
   /** Drops `kept`, which is the oldest record in the ring and therefore also in this account. */
-  drop(kept: Kept): void {
+  drop(kept: ClosedRecord): void {
     if (kept.snapshot !== null) this.account.caches.shrank(this, this.#dropOldest());
   }
 
@@ -91,7 +91,7 @@ class ClosedOfAccount implements EvictableCache {
   }
 }
 
-function weightOf(one: ConnectionSnapshot): number {
+function snapshotSize(one: ConnectionSnapshot): number {
   let weight = heapBytes({ ...one, subscriptions: null }, true);
   for (const { subject, queue, sid } of one.subscriptions) {
     weight += SUBSCRIPTION_BYTES + subject.length + queue.length + sid.length;
@@ -105,7 +105,7 @@ export class ClosedRing implements ClosedConnections, ClosedTotals {
   readonly totals: ClosedTotals = this;
   #max: number;
   readonly #later: (work: Task) => void;
-  #ring: Kept[] = [];
+  #ring: ClosedRecord[] = [];
   readonly #accounts = new Map<string, AccountTotals>();
   readonly #byAccount = new WeakMap<Account, ClosedOfAccount>();
   /**
@@ -133,11 +133,11 @@ export class ClosedRing implements ClosedConnections, ClosedTotals {
   set max(max: number) {
     if (max === this.#max) return;
     const kept = this.#inOrder();
-    const most = Math.max(0, max);
-    for (const one of kept.splice(0, kept.length - most)) one.of.drop(one);
+    const capacity = Math.max(0, max);
+    for (const one of kept.splice(0, kept.length - capacity)) one.of.drop(one);
     this.#max = max;
     this.#ring = kept;
-    this.#next = kept.length === most ? 0 : kept.length;
+    this.#next = kept.length === capacity ? 0 : kept.length;
   }
 
   /** Oldest first. */
@@ -145,7 +145,7 @@ export class ClosedRing implements ClosedConnections, ClosedTotals {
     return snapshots(this.#inOrder());
   }
 
-  #inOrder(): Kept[] {
+  #inOrder(): ClosedRecord[] {
     return [...this.#ring.slice(this.#next), ...this.#ring.slice(0, this.#next)];
   }
 
@@ -164,11 +164,11 @@ export class ClosedRing implements ClosedConnections, ClosedTotals {
    * subscriptions are limited to about `maxBytes` in total. Returns false if that limit prevented
    * saving them.
    */
-  closing(link: Link, bytesMost = DEFAULT_ADVANCED_LIMITS.endingSubscriptions): boolean {
+  closing(link: Link, maxBytes = DEFAULT_ADVANCED_LIMITS.endingSubscriptions): boolean {
     if (this.#max <= 0 || link.kind.carriesManyAccounts || (link.subs?.size ?? 0) === 0)
       return true;
     if (this.#held.has(link.id)) return true;
-    if (link.state !== "closing" && this.#heldBytes > bytesMost) return false;
+    if (link.state !== "closing" && this.#heldBytes > maxBytes) return false;
     this.#held.set(link.id, { subs: this.#copyOf(link), bytes: link.subscriptionBytes });
     this.#heldBytes += link.subscriptionBytes;
     return true;
@@ -227,7 +227,7 @@ export class ClosedRing implements ClosedConnections, ClosedTotals {
   }
 }
 
-function* snapshots(kept: readonly Kept[]): Generator<ConnectionSnapshot> {
+function* snapshots(kept: readonly ClosedRecord[]): Generator<ConnectionSnapshot> {
   for (const { snapshot } of kept) if (snapshot !== null) yield snapshot;
 }
 

@@ -20,7 +20,7 @@ import { encoded, Latest, type Slices } from "../slices.ts";
 import { StartError } from "../start-error.ts";
 import { performanceNow, setImmediate } from "../../transports/timers.ts";
 import type { LimitName, AdvancedLimits } from "../../core/contract/limits.ts";
-import { AnswerDeadline } from "../../transports/node/http/response-deadline.ts";
+import { ResponseDeadline } from "../../transports/node/http/response-deadline.ts";
 import { HardenedHttpServer } from "../../transports/node/http/hardened-server.ts";
 
 /** The estimated memory of a queued request, excluding its URL. */
@@ -39,7 +39,7 @@ export interface MonitorOptions {
   readonly requests: Map<string, number>;
   /** Beyond this many connections the oldest is closed; 0 means no limit. */
   maxConnections(): number;
-  bounds(): AdvancedLimits;
+  limits(): AdvancedLimits;
   state(): MonitorState;
   log(level: LogLevel, text: string): void;
 }
@@ -53,7 +53,7 @@ export interface Monitor extends BoundAddress {
 export async function startMonitor(options: MonitorOptions): Promise<Monitor> {
   const { tls } = options;
   const server = new HardenedHttpServer({
-    limits: () => options.bounds(),
+    limits: () => options.limits(),
     reached: (limit) => report(options, limit),
     connections: {
       max: () => options.maxConnections(),
@@ -69,14 +69,14 @@ export async function startMonitor(options: MonitorOptions): Promise<Monitor> {
         ),
     },
     allowHalfOpen: true,
-    handle: oneAtATime((request, response, came, others) => {
+    handle: oneAtATime((request, response, receivedAt, others) => {
       response.once("prefinish", () => watchReader(options, request.socket));
-      handle(options, request, response, came, others);
+      handle(options, request, response, receivedAt, others);
     }),
   });
   const { http, listener } = server;
   http.prependListener("connection", () => {
-    http.timeout = options.bounds().monitorWriteDeadline;
+    http.timeout = options.limits().monitorWriteDeadline;
   });
   // This listener also keeps Node from closing an idle connection, which has its own timeout.
   http.on("timeout", (socket: Socket) => watchReader(options, socket));
@@ -89,7 +89,7 @@ export async function startMonitor(options: MonitorOptions): Promise<Monitor> {
   return { ...bound, close: () => server.close() };
 }
 
-const deadlines = new WeakMap<Socket, AnswerDeadline>();
+const deadlines = new WeakMap<Socket, ResponseDeadline>();
 
 function watchReader(options: MonitorOptions, socket: Socket): void {
   const missed = (): void => {
@@ -98,7 +98,7 @@ function watchReader(options: MonitorOptions, socket: Socket): void {
   };
   const deadline =
     deadlines.get(socket) ??
-    new AnswerDeadline(socket, options.bounds().monitorWriteDeadline, missed);
+    new ResponseDeadline(socket, options.limits().monitorWriteDeadline, missed);
   deadlines.set(socket, deadline);
   deadline.watch();
 }
@@ -120,7 +120,7 @@ class Pipeline {
 type Handler = (
   request: IncomingMessage,
   response: ServerResponse,
-  came: Millis,
+  receivedAt: Millis,
   others: Pipeline,
 ) => void;
 
@@ -135,7 +135,7 @@ function oneAtATime(
   return (request, response) => {
     const { socket } = request;
     if (socket.destroyed) return;
-    const came = performanceNow();
+    const receivedAt = performanceNow();
     const before = sent.get(socket);
     const others = before ?? new Pipeline();
     const run = (): void => {
@@ -144,7 +144,7 @@ function oneAtATime(
         if (next === undefined) sent.delete(socket);
         else if (!socket.destroyed) setImmediate(next);
       });
-      handler(request, response, came, others);
+      handler(request, response, receivedAt, others);
     };
     if (before === undefined) {
       sent.set(socket, others);
@@ -185,7 +185,7 @@ function handle(
   options: MonitorOptions,
   request: IncomingMessage,
   response: ServerResponse,
-  came: Millis,
+  receivedAt: Millis,
   { latest, waiting }: Pipeline,
 ): void {
   // A client that treats this server as a proxy sends an absolute URL.
@@ -197,13 +197,13 @@ function handle(
     redirect(response, `${clean}${search === "" ? "" : `?${search}`}`);
     return;
   }
-  const asked = withoutBase(path, normalBasePath(options.basePath));
-  countRequest(options.requests, asked);
+  const endpoint = withoutBase(path, normalBasePath(options.basePath));
+  countRequest(options.requests, endpoint);
   const send = ({ status, headers, body }: Page): void => {
     response.writeHead(status, { ...headers, "Content-Length": body.length });
     response.end(request.method === "HEAD" ? undefined : body);
   };
-  if (latest.has(url, came)) {
+  if (latest.has(url, receivedAt)) {
     send(latest.answer as Page);
     return;
   }
@@ -211,7 +211,7 @@ function handle(
     who: options,
     text: url,
     bytes: REQUEST_BYTES + url.length,
-    work: () => pageOf(options, asked, search),
+    work: () => pageOf(options, endpoint, search),
     answer: (page) => {
       if (waiting.length > 0) latest.keep(url, page.madeAt, page);
       send(page);
@@ -219,7 +219,7 @@ function handle(
   });
   if (isTaken) return;
   report(options, "max_waiting_requests");
-  response.writeHead(503).end("too many requests wait\n");
+  response.writeHead(503).end("too many requests are queued\n");
 }
 
 function* pageOf(options: MonitorOptions, path: string, search: string): Task<Page> {

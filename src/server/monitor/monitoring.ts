@@ -52,7 +52,7 @@ export class Monitoring {
       slices: this.#server.slices,
       requests: this.#requests,
       maxConnections: () => this.#server.options.maxUnauthenticated,
-      bounds: () => this.#server.options.bounds,
+      limits: () => this.#server.options.bounds,
       state: () => this.state(),
       log: (level, text) => this.#server.log(level, "", text),
     });

@@ -30,7 +30,7 @@ export interface BcryptPoolOptions {
    */
   waitingMax: number;
   /** Starts a worker; throws if that is not possible. */
-  readonly hire?: () => Worker;
+  readonly spawn?: () => Worker;
   readonly later?: (work: () => void, ms: number) => unknown;
 }
 
@@ -41,7 +41,7 @@ interface Waiting extends BcryptJob {
 }
 
 /** Queued logins, by address. */
-type Round = FairQueue<string, Waiting>;
+type LoginQueue = FairQueue<string, Waiting>;
 
 interface BusyWorker {
   readonly worker: Worker;
@@ -52,15 +52,15 @@ interface BusyWorker {
  * The order in which the queues are served. An attacker in any one of them cannot starve the
  * others.
  */
-const TURNS = ["known", "fresh", "known", "tried"] as const;
+const QUEUE_ORDER = ["known", "fresh", "known", "tried"] as const;
 const MAX_KNOWN = 4096;
 /** After a failure the main thread hashes for this long, before another worker is tried. */
-const WITHOUT_WORKERS = 60_000;
+const WORKER_RETRY_MS = 60_000;
 /**
  * The pause between two hashes on the main thread, in ms. Node accepts only one connection per
  * event loop iteration, so new logins need this time to arrive.
  */
-const REST = 10;
+const PAUSE_MS = 10;
 
 export class BcryptPool {
   /** Called once per worker failure, with the reason why the main thread now hashes. */
@@ -70,7 +70,7 @@ export class BcryptPool {
   readonly options: BcryptPoolOptions;
   readonly #workers: BusyWorker[] = [];
   /** Logins from addresses that sent a correct password before, new addresses, and the rest. */
-  readonly #rounds = {
+  readonly #queues = {
     known: new FairQueue<string, Waiting>(),
     fresh: new FairQueue<string, Waiting>(),
     tried: new FairQueue<string, Waiting>(),
@@ -78,16 +78,16 @@ export class BcryptPool {
   /**
    * The callbacks of connected clients that share a recheck, by the digest of password and hash.
    */
-  readonly #again = new Map<string, ((ok: boolean) => void)[]>();
-  readonly #againQueue: Waiting[] = [];
-  #isAgainDue = false;
+  readonly #rechecks = new Map<string, ((ok: boolean) => void)[]>();
+  readonly #recheckQueue: Waiting[] = [];
+  #isRecheckDue = false;
   readonly #known = new Set<string>();
   /** Addresses that have had their first turn. */
   readonly #tried = new Set<string>();
   /** Keyed digests of passwords that matched their hash. They reveal nothing without the key. */
-  readonly #right = new Set<string>();
+  readonly #verified = new Set<string>();
   readonly #key = randomBytes(32);
-  readonly #asked = sweeper(() => this.#sweep());
+  readonly #scheduleSweep = sweeper(() => this.#sweep());
   #turns = 0;
   #isLatestFirst = false;
   #lastId = 0;
@@ -106,46 +106,46 @@ export class BcryptPool {
     done: (ok: boolean) => void,
     isWaiting: () => boolean = () => true,
   ): void {
-    if (!this.#isClosed && this.#right.has(this.#sealed(plain, hash))) {
+    if (!this.#isClosed && this.#verified.has(this.#digest(plain, hash))) {
       queueMicrotask(() => done(true));
       return;
     }
-    this.#asked();
+    this.#scheduleSweep();
     const { waitingMax } = this.options;
     const from = networkOf(address);
-    const round = this.#roundOf(from);
-    const own = round.sizeOf(from);
+    const queue = this.#queueOf(from);
+    const own = queue.sizeOf(from);
     const isFull = own >= waitingMax / 4 || (this.#waiting >= waitingMax && !this.#makeRoom(own));
     if (this.#isClosed || isFull) {
       if (!this.#isClosed) this.full();
       queueMicrotask(() => done(false));
       return;
     }
-    round.add(from, { id: ++this.#lastId, plain, hash, from, done, isWaiting });
+    queue.add(from, { id: ++this.#lastId, plain, hash, from, done, isWaiting });
     this.#dispatch();
   }
 
   /** Like `compare`, for a connected client that is checked again after a reload. */
   compareAgain(plain: string, hash: string, address: string, done: (ok: boolean) => void): void {
-    const sealed = this.#sealed(plain, hash);
-    if (this.#isClosed || this.#right.has(sealed)) {
+    const digest = this.#digest(plain, hash);
+    if (this.#isClosed || this.#verified.has(digest)) {
       queueMicrotask(() => done(!this.#isClosed));
       return;
     }
-    const askers = this.#again.get(sealed) ?? [];
-    if (askers.push(done) > 1) return;
-    this.#again.set(sealed, askers);
-    const tellAll = (ok: boolean): void => {
-      this.#again.delete(sealed);
-      for (const asker of askers) asker(ok);
+    const callbacks = this.#rechecks.get(digest) ?? [];
+    if (callbacks.push(done) > 1) return;
+    this.#rechecks.set(digest, callbacks);
+    const notifyAll = (ok: boolean): void => {
+      this.#rechecks.delete(digest);
+      for (const callback of callbacks) callback(ok);
     };
     const from = networkOf(address);
-    this.#againQueue.push({
+    this.#recheckQueue.push({
       id: ++this.#lastId,
       plain,
       hash,
       from,
-      done: tellAll,
+      done: notifyAll,
       isWaiting: () => true,
     });
     this.#dispatch();
@@ -159,16 +159,16 @@ export class BcryptPool {
 
   /** The number of logins that wait. */
   get #waiting(): number {
-    const { known, fresh, tried } = this.#rounds;
+    const { known, fresh, tried } = this.#queues;
     return known.size + fresh.size + tried.size;
   }
 
   /** Removes the logins of closed connections, which frees their places and their memory. */
   #sweep(): void {
-    for (const round of Object.values(this.#rounds)) {
-      for (const job of round.keys().flatMap((from) => round.itemsOf(from))) {
+    for (const queue of Object.values(this.#queues)) {
+      for (const job of queue.keys().flatMap((from) => queue.itemsOf(from))) {
         if (job.isWaiting()) continue;
-        round.delete(job);
+        queue.delete(job);
         queueMicrotask(() => job.done(false));
       }
     }
@@ -176,7 +176,7 @@ export class BcryptPool {
 
   /** Evicts the last login of the longest queue beyond `length`, of unknown addresses first. */
   #makeRoom(length: number): boolean {
-    const { known, fresh, tried } = this.#rounds;
+    const { known, fresh, tried } = this.#queues;
     const found = longest([tried, fresh], length) ?? longest([known], length + 1);
     if (found === null) return false;
     const [round, from] = found;
@@ -187,32 +187,33 @@ export class BcryptPool {
     return true;
   }
 
-  #roundOf(from: string): Round {
-    const { known, fresh, tried } = this.#rounds;
+  #queueOf(from: string): LoginQueue {
+    const { known, fresh, tried } = this.#queues;
     if (this.#known.has(from)) return known;
     return this.#tried.has(from) ? tried : fresh;
   }
 
   #next(): Waiting | null {
-    this.#isAgainDue = !this.#isAgainDue;
-    const again = this.#isAgainDue || this.#waiting === 0 ? this.#againQueue.shift() : undefined;
+    this.#isRecheckDue = !this.#isRecheckDue;
+    const again =
+      this.#isRecheckDue || this.#waiting === 0 ? this.#recheckQueue.shift() : undefined;
     return again ?? this.#nextLogin();
   }
 
   /** The oldest job of the address whose turn it is. */
   #nextLogin(): Waiting | null {
-    const { known, fresh, tried } = this.#rounds;
-    const due = this.#rounds[TURNS[this.#turns++ % TURNS.length] ?? "known"];
-    const round = [due, known, fresh].find(({ size }) => size > 0) ?? tried;
-    if (round === fresh) this.#isLatestFirst = !this.#isLatestFirst;
-    const from = round === fresh && this.#isLatestFirst ? round.lastKey : round.firstKey;
+    const { known, fresh, tried } = this.#queues;
+    const due = this.#queues[QUEUE_ORDER[this.#turns++ % QUEUE_ORDER.length] ?? "known"];
+    const queue = [due, known, fresh].find(({ size }) => size > 0) ?? tried;
+    if (queue === fresh) this.#isLatestFirst = !this.#isLatestFirst;
+    const from = queue === fresh && this.#isLatestFirst ? queue.lastKey : queue.firstKey;
     if (from === undefined) return null;
     // After its turn, the address may belong to another queue.
     remember(this.#tried, from);
-    const later = this.#roundOf(from);
-    if (later === round) return round.shift() ?? null;
-    const jobs = round.itemsOf(from);
-    for (const job of jobs) round.delete(job);
+    const later = this.#queueOf(from);
+    if (later === queue) return queue.shift() ?? null;
+    const jobs = queue.itemsOf(from);
+    for (const job of jobs) queue.delete(job);
     for (const job of jobs.slice(1)) later.add(from, job);
     return jobs[0] ?? null;
   }
@@ -222,19 +223,19 @@ export class BcryptPool {
       const job = this.#next();
       if (job === null) return null;
       // A fleet that reconnects at once sends the same password, so check the cache again.
-      const isRight = this.#right.has(this.#sealed(job.plain, job.hash));
+      const isRight = this.#verified.has(this.#digest(job.plain, job.hash));
       if (job.isWaiting() && !isRight) return job;
       queueMicrotask(() => job.done(isRight));
     }
   }
 
-  #sealed(plain: string, hash: string): string {
+  #digest(plain: string, hash: string): string {
     return createHmac("sha256", this.#key).update(`${hash} ${plain}`).digest("base64");
   }
 
   #dispatch(): void {
-    if (this.#waiting + this.#againQueue.length === 0) return;
-    const slot = this.#workers.find((each) => each.job === null) ?? this.#hire();
+    if (this.#waiting + this.#recheckQueue.length === 0) return;
+    const slot = this.#workers.find((each) => each.job === null) ?? this.#spawn();
     if (slot === null) {
       if (this.#workers.length === 0) this.#hashHere();
       return;
@@ -245,12 +246,12 @@ export class BcryptPool {
     slot.worker.postMessage({ id, plain, hash } satisfies BcryptJob);
   }
 
-  #hire(): BusyWorker | null {
+  #spawn(): BusyWorker | null {
     if (this.#workers.length >= this.options.workersMax || now() < this.#workersAgainAt)
       return null;
     let worker: Worker;
     try {
-      worker = this.options.hire?.() ?? new Worker(new URL("bcrypt-worker.js", import.meta.url));
+      worker = this.options.spawn?.() ?? new Worker(new URL("bcrypt-worker.js", import.meta.url));
     } catch (error) {
       this.#fail(error);
       return null;
@@ -266,7 +267,7 @@ export class BcryptPool {
   }
 
   #fail(error: unknown): void {
-    this.#workersAgainAt = now() + WITHOUT_WORKERS;
+    this.#workersAgainAt = now() + WORKER_RETRY_MS;
     const why = messageOf(error);
     this.warn(`Passwords are hashed in the main thread, since a worker thread failed: ${why}`);
   }
@@ -294,20 +295,20 @@ export class BcryptPool {
     this.#isHashing = true;
     const began = now();
     void compareHash(job.plain, job.hash).then((ok) => {
-      this.#rest(2 * now() - began);
+      this.#pause(2 * now() - began);
       this.#conclude(job, ok);
     });
   }
 
   /** Pauses hashing while new logins keep arriving, for at most as long as the last hash took. */
-  #rest(until: number): void {
+  #pause(until: number): void {
     const seen = this.#lastId;
     const { later = setTimeout } = this.options;
     later(() => {
-      if (this.#lastId !== seen && now() < until) return this.#rest(until);
+      if (this.#lastId !== seen && now() < until) return this.#pause(until);
       this.#isHashing = false;
       if (!this.#isClosed) this.#dispatch();
-    }, REST);
+    }, PAUSE_MS);
   }
 
   #finish(slot: BusyWorker, ok: boolean): void {
@@ -319,7 +320,7 @@ export class BcryptPool {
   #conclude(job: Waiting, ok: boolean): void {
     if (ok) {
       remember(this.#known, job.from);
-      remember(this.#right, this.#sealed(job.plain, job.hash));
+      remember(this.#verified, this.#digest(job.plain, job.hash));
     }
     job.done(ok);
     if (!this.#isClosed) this.#dispatch();
@@ -327,12 +328,12 @@ export class BcryptPool {
 }
 
 /** The queue and address with the most logins, if it has more than `least`. */
-function longest(rounds: readonly Round[], least: number): [Round, string] | null {
-  let found: [Round, string] | null = null;
+function longest(queues: readonly LoginQueue[], least: number): [LoginQueue, string] | null {
+  let found: [LoginQueue, string] | null = null;
   let size = least;
-  for (const round of rounds) {
-    for (const from of round.keys())
-      if (round.sizeOf(from) > size) [found, size] = [[round, from], round.sizeOf(from)];
+  for (const queue of queues) {
+    for (const from of queue.keys())
+      if (queue.sizeOf(from) > size) [found, size] = [[queue, from], queue.sizeOf(from)];
   }
   return found;
 }

@@ -84,7 +84,7 @@ export class LogFile implements LineWriter {
    * Logs a line about rotation. It ends with CRLF, as in nats-server, and never triggers a
    * rotation.
    */
-  #say(level: LogLevel, text: string): void {
+  #log(level: LogLevel, text: string): void {
     this.#append(`${linePrefix(level, this.#settings.format)}${text}\r\n`);
   }
 
@@ -94,7 +94,7 @@ export class LogFile implements LineWriter {
     } catch (error) {
       this.#limit *= 2;
       const next = `will attempt next rotation at size ${this.#limit}`;
-      this.#say("error", `Unable to close logfile for rotation (${osErrorText(error)}), ${next}`);
+      this.#log("error", `Unable to close logfile for rotation (${osErrorText(error)}), ${next}`);
       return;
     }
     const backup = `${this.path}.${backupStamp(this.#settings.format.time === "utc")}`;
@@ -108,17 +108,17 @@ export class LogFile implements LineWriter {
       this.#fd = this.#open();
     } catch (error) {
       this.#fd = null;
-      this.#say("error", `Unable to re-open the log file after rotation (${osErrorText(error)})`);
+      this.#log("error", `Unable to re-open the log file after rotation (${osErrorText(error)})`);
       return;
     }
     if (failure === null) {
-      this.#say("notice", `Rotated log, backup saved as "${backup}"`);
+      this.#log("notice", `Rotated log, backup saved as "${backup}"`);
       this.#purge();
       return;
     }
     this.#limit *= 2;
     const next = `will attempt next rotation at size ${this.#limit}`;
-    this.#say("error", `Unable to rename logfile for rotation (${osErrorText(failure)}), ${next}`);
+    this.#log("error", `Unable to rename logfile for rotation (${osErrorText(failure)}), ${next}`);
   }
 
   #purge(): void {
@@ -129,11 +129,11 @@ export class LogFile implements LineWriter {
       const path = join(dirname(this.path), name);
       try {
         unlinkSync(path);
-        this.#say("notice", `Purged log file "${name}"`);
+        this.#log("notice", `Purged log file "${name}"`);
       } catch (error) {
         const next = "will attempt next rotation";
         const reason = osErrorText(error);
-        this.#say("error", `Unable to remove backup log file "${name}" (${reason}), ${next}`);
+        this.#log("error", `Unable to remove backup log file "${name}" (${reason}), ${next}`);
         return;
       }
     }

@@ -16,7 +16,7 @@ export function openPort(server: InProcessConnector, port: MessagePort): void {
 }
 
 /** A stand-in for a server on another thread, good for one connection. */
-export function doorThrough(port: MessagePort, maxPending: number): InProcessConnector {
+export function portConnector(port: MessagePort, maxPending: number): InProcessConnector {
   return {
     openInProcess: (wire) => joinPort(wire, port),
     engine: { options: { maxPending } },

@@ -11,7 +11,7 @@ const TURN_MS = 5;
 /**
  * After one long turn, other connections get only this long until the next event loop iteration.
  */
-const REST_MS = 0.2;
+const SHORT_TURN_MS = 0.2;
 
 /** Random bytes are read in bulk, to avoid one system call for each connection's nonce. */
 const RANDOM_POOL_BYTES = 4096;
@@ -30,11 +30,11 @@ export function nodeWorld(
 ): World {
   return {
     random: () => Math.random(),
-    randomBytes: unpredictable,
+    randomBytes: secureRandom,
     // Avoid Node's shared pool: a retained slice would keep unrelated buffers alive.
     allocate: (length) => Buffer.allocUnsafeSlow(length),
     date,
-    isTurnOver: turns(now),
+    isTurnOver: turnLimiter(now),
     // Loaded lazily, because the module would add 5 ms to the start.
     heapLimit: () => process.getBuiltinModule("node:v8").getHeapStatistics().heap_size_limit,
     log,
@@ -45,14 +45,14 @@ export function nodeWorld(
 /**
  * Creates the check for whether an input turn has run out. One turn per loop iteration may be long.
  */
-export function turns(
+export function turnLimiter(
   clock: () => Millis,
   later: (work: () => void) => unknown = setImmediate,
 ): (began: Millis) => boolean {
   let isSpent = false;
   return (began) => {
     const taken = clock() - began;
-    if (isSpent || taken <= TURN_MS) return isSpent && taken > REST_MS;
+    if (isSpent || taken <= TURN_MS) return isSpent && taken > SHORT_TURN_MS;
     isSpent = true;
     later(() => (isSpent = false));
     return true;
@@ -60,7 +60,7 @@ export function turns(
 }
 
 /** Returns secure random bytes, and erases them from the pool. */
-function unpredictable(length: number): Uint8Array {
+function secureRandom(length: number): Uint8Array {
   if (length > MAX_RANDOM) return new Uint8Array(randomBytes(length));
   if (randomUsed + length > RANDOM_POOL_BYTES) {
     randomFillSync(randomPool);

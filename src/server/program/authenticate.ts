@@ -74,7 +74,7 @@ export interface AuthenticateHost {
 }
 
 /** The limit on concurrent calls of the hook. Further logins are queued. */
-const AT_ONCE = 64;
+const MAX_CONCURRENT_CALLS = 64;
 
 /** Runs the program's `authenticate` hook. Its state survives reloads. */
 export class ProgramUsers {
@@ -87,7 +87,7 @@ export class ProgramUsers {
   readonly #host: AuthenticateHost;
   /** Queued calls, keyed by link or socket so that a closed connection's call can be removed. */
   readonly #waiting = new Map<LinkId | object, () => void>();
-  #asked = 0;
+  #activeCalls = 0;
 
   constructor(host: AuthenticateHost) {
     this.#host = host;
@@ -127,7 +127,7 @@ export class ProgramUsers {
 
   /** Calls a hook, with a limit on concurrent calls and with the authentication timeout. */
   async limited<T>(from: LinkId | object, ask: () => T | Promise<T>): Promise<T> {
-    if (this.#asked < AT_ONCE) this.#asked++;
+    if (this.#activeCalls < MAX_CONCURRENT_CALLS) this.#activeCalls++;
     // A call that finishes passes its slot to the next one in the queue.
     else await new Promise<void>((resolve) => this.#waiting.set(from, resolve));
     let timer: Timer | undefined;
@@ -141,7 +141,7 @@ export class ProgramUsers {
     } finally {
       timer?.cancel();
       const [next] = this.#waiting;
-      if (next === undefined) this.#asked--;
+      if (next === undefined) this.#activeCalls--;
       else {
         this.withdraw(next[0]);
         next[1]();
@@ -157,7 +157,7 @@ export class ProgramUsers {
   /** Converts an identity into a user. Rejects if the identity is invalid. */
   async accept(identity: Identity): Promise<AcceptedUser> {
     if (typeof identity !== "object") {
-      throw new TypeError(`expected who it is, got a ${typeof identity}`);
+      throw new TypeError(`expected an identity object, got a ${typeof identity}`);
     }
     const { account = "$G", name = "", permissions, expires } = identity;
     const fault = await this.#host.accountFault(account);

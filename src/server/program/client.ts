@@ -29,11 +29,11 @@ import { Requests } from "./requests.ts";
 /** Output goes to the engine at once when this many bytes are buffered. */
 const CHUNK = 64 * 1024;
 /** `publish` runs the handlers when this many bytes are waiting for them. */
-const BEHIND = 1024 * 1024;
+const MAX_BACKLOG = 1024 * 1024;
 /** After this many microtasks in a row, yield to the event loop. */
-const TURNS = 256;
+const MAX_MICROTASKS = 256;
 /** The bytes of a control line other than its two names: spaces and numbers. */
-const BESIDE_NAMES = 24;
+const LINE_OVERHEAD = 24;
 const EMPTY = new Uint8Array(0);
 
 export interface PublishOptions {
@@ -94,7 +94,7 @@ export class ProgramClient implements Wire {
   #isClosed = false;
   #isScheduled = false;
   #isReading = false;
-  #turns = 0;
+  #microtasks = 0;
 
   constructor(host: ClientHost) {
     this.#host = host;
@@ -115,13 +115,15 @@ export class ProgramClient implements Wire {
     const size = (typeof data === "string" ? sizeOf(data) : data.length) + (block?.length ?? 0);
     // The size is NaN if `data` is neither a string nor bytes.
     if (Number.isNaN(size)) {
-      const text =
-        "data: expected a string or a Uint8Array; JSON.stringify() makes text of objects";
+      const text = "data: expected a string or a Uint8Array; use JSON.stringify() for objects";
       throw new MessageError("BAD_ARGUMENT", text);
     }
     const { maxPayload } = this.#link;
     if (isBeyond(maxPayload, size)) {
-      throw new MessageError("MAX_PAYLOAD", `a message of ${size} bytes; at most ${maxPayload}`);
+      throw new MessageError(
+        "MAX_PAYLOAD",
+        `the message has ${size} bytes; the limit is ${maxPayload}`,
+      );
     }
     if (this.#isPaused && this.#out.length + size > this.#host.maxPending) {
       throw new MessageError("MAX_PENDING", "receivers are behind: wait for flush()");
@@ -137,10 +139,7 @@ export class ProgramClient implements Wire {
     if (!isSubject(subject) || /[ \t\n\r\f]/.test(queue)) throw badSubject(`${subject} ${queue}`);
     this.#checkLength(subject, queue);
     if (typeof handler !== "function") {
-      throw new MessageError(
-        "BAD_ARGUMENT",
-        "subscribe: expected a function that gets the messages",
-      );
+      throw new MessageError("BAD_ARGUMENT", "subscribe: expected a message handler function");
     }
     const sid = ++this.#lastSid;
     this.#subs.set(sid, { handler, literal: /[*>]/.test(subject) ? null : subject });
@@ -262,19 +261,22 @@ export class ProgramClient implements Wire {
    * subscriptions.
    */
   #checkLength(subject: string, other: string): void {
-    const most = this.#host.maxControlLine - BESIDE_NAMES;
-    if (3 * (subject.length + other.length) <= most) return;
+    const max = this.#host.maxControlLine - LINE_OVERHEAD;
+    if (3 * (subject.length + other.length) <= max) return;
     const bytes = sizeOf(subject) + sizeOf(other);
-    if (bytes > most)
-      throw new MessageError("BAD_SUBJECT", `names of ${bytes} bytes; at most ${most}`);
+    if (bytes > max)
+      throw new MessageError(
+        "BAD_SUBJECT",
+        `the subject and its reply or queue name have ${bytes} bytes; the limit is ${max}`,
+      );
   }
 
   #soon(): void {
     if (this.#isScheduled) return;
     this.#isScheduled = true;
-    if (++this.#turns < TURNS) queueMicrotask(this.#turn);
+    if (++this.#microtasks < MAX_MICROTASKS) queueMicrotask(this.#turn);
     else {
-      this.#turns = 0;
+      this.#microtasks = 0;
       setImmediate(this.#turn);
     }
   }
@@ -295,7 +297,7 @@ export class ProgramClient implements Wire {
       return;
     }
     this.handler.data(out.take());
-    if (this.#incomingBytes + this.#link.out.bytes > BEHIND) this.#read();
+    if (this.#incomingBytes + this.#link.out.bytes > MAX_BACKLOG) this.#read();
   }
 
   #read(): void {

@@ -21,7 +21,7 @@ export class Encoder {
 
   /** Appends a control line. */
   line(line: string): void {
-    this.#room(3 * line.length + 2);
+    this.#reserve(3 * line.length + 2);
     this.#text(line);
     this.#end();
   }
@@ -29,8 +29,8 @@ export class Encoder {
   /** `headers`: a header block with its empty line, or null. */
   publish(subject: string, reply: string, headers: Uint8Array | null, data: Data): void {
     const isText = typeof data === "string";
-    const most = (isText ? 3 * data.length : data.length) + (headers?.length ?? 0);
-    this.#room(3 * (subject.length + reply.length) + most + LINE_ROOM);
+    const maxSize = (isText ? 3 * data.length : data.length) + (headers?.length ?? 0);
+    this.#reserve(3 * (subject.length + reply.length) + maxSize + LINE_ROOM);
     this.#codes(headers === null ? PUB : HPUB);
     this.#text(subject);
     this.bytes[this.length++] = 32;
@@ -63,7 +63,7 @@ export class Encoder {
     return bytes.subarray(0, length);
   }
 
-  #room(more: number): void {
+  #reserve(more: number): void {
     const needed = this.length + more;
     if (needed <= this.bytes.length) return;
     const bytes = new Uint8Array(Math.max(needed, 2 * this.bytes.length));

@@ -52,7 +52,7 @@ export type ServerEvent = At &
   );
 
 /** An event without its time. */
-type News = ServerEvent extends infer E ? (E extends At ? Omit<E, "at"> : never) : never;
+type EventBody = ServerEvent extends infer E ? (E extends At ? Omit<E, "at"> : never) : never;
 
 /** The limit on queued events for one reader. */
 const MAX_WAITING = 4096;
@@ -69,29 +69,29 @@ export class Events {
 
   connected(link: Link): void {
     if (this.#readers.size === 0) return;
-    this.#tell({ type: link.kind === KIND_LEAF ? "link.up" : "client.connected", ...of(link) });
+    this.#emit({ type: link.kind === KIND_LEAF ? "link.up" : "client.connected", ...of(link) });
   }
 
   closed(link: Link, reason: ClosedState): void {
     if (this.#readers.size === 0) return;
     if (link.kind === KIND_CLIENT && link.user !== null) {
-      this.#tell({ type: "client.closed", ...of(link), reason });
+      this.#emit({ type: "client.closed", ...of(link), reason });
     } else if (link.kind === KIND_LEAF && link.isRegistered) {
-      this.#tell({ type: "link.down", ...of(link), reason });
+      this.#emit({ type: "link.down", ...of(link), reason });
     }
   }
 
   denied(link: Link, operation: "publish" | "deliver" | "subscribe", subject: Latin1): void {
     if (this.#readers.size === 0) return;
-    this.#tell({ type: "denied", ...of(link), operation, subject: latin1ToUtf8(subject) });
+    this.#emit({ type: "denied", ...of(link), operation, subject: latin1ToUtf8(subject) });
   }
 
   slow(link: Link): void {
-    if (this.#readers.size > 0) this.#tell({ type: "slow", ...of(link) });
+    if (this.#readers.size > 0) this.#emit({ type: "slow", ...of(link) });
   }
 
   reloaded(): void {
-    if (this.#readers.size > 0) this.#tell({ type: "reloaded" });
+    if (this.#readers.size > 0) this.#emit({ type: "reloaded" });
   }
 
   end(): void {
@@ -99,9 +99,9 @@ export class Events {
     this.#readers.clear();
   }
 
-  #tell(news: News): void {
-    const event = { ...news, at: dateNow() };
-    for (const reader of this.#readers) reader.tell(event);
+  #emit(body: EventBody): void {
+    const event = { ...body, at: dateNow() };
+    for (const reader of this.#readers) reader.push(event);
   }
 }
 
@@ -148,7 +148,7 @@ class Reader implements AsyncIterableIterator<ServerEvent> {
     return Promise.resolve({ done: true, value: undefined });
   }
 
-  tell(event: ServerEvent): void {
+  push(event: ServerEvent): void {
     if (this.#waiting.length >= MAX_WAITING) {
       this.#missed++;
       return;

@@ -34,8 +34,8 @@ export class ProgramLog implements Logger {
     if (level === "debug" && !this.debugEnabled) return;
     if (level === "trace" && !this.traceEnabled) return;
     try {
-      const said: unknown = this.#sink(level, entryText(label, text));
-      if (said instanceof Promise) said.catch((error: unknown) => this.#failed(error));
+      const result: unknown = this.#sink(level, entryText(label, text));
+      if (result instanceof Promise) result.catch((error: unknown) => this.#failed(error));
     } catch (error) {
       this.#failed(error);
     }

@@ -61,7 +61,7 @@ export class Message {
   // oxlint-disable-next-line typescript/no-unnecessary-type-parameters -- as in the official client
   json<T = unknown>(): T {
     const parsed = parseJson(this.string());
-    if (!parsed.ok) throw new SyntaxError(`the message on "${this.subject}" is no JSON`);
+    if (!parsed.ok) throw new SyntaxError(`the message on "${this.subject}" is not valid JSON`);
     return parsed.value as T;
   }
 

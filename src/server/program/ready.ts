@@ -39,7 +39,7 @@ export function interestReady(
     const subs =
       server.engine.accounts.get(account)?.sublist.match(utf8ToLatin1(subject), []) ?? [];
     if (subs.some(({ link }) => link.kind.isServer)) return null;
-    return `nobody at another server subscribed to "${subject}" within ${timeout} ms`;
+    return `no other server subscribed to "${subject}" within ${timeout} ms`;
   });
 }
 

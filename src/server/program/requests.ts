@@ -61,7 +61,7 @@ export class Requests {
     waiting.timer.cancel();
     if (message.status !== 503) waiting.resolve(message);
     else {
-      const text = `nobody answers requests on "${waiting.subject}"`;
+      const text = `no responders for requests on "${waiting.subject}"`;
       waiting.reject(new MessageError("NO_RESPONDERS", text));
     }
   }

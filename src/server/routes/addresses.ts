@@ -6,7 +6,7 @@ import type { EngineOptions, MemberInfo } from "../../core/index.ts";
 import { isWildcard, joinHostPort } from "../../transports/address.ts";
 import { parseAdvertise } from "../listen/advertise.ts";
 import { reachableAddresses } from "../listen/urls.ts";
-import { tellClients } from "../announce-info.ts";
+import { sendInfoToClients } from "../announce-info.ts";
 import type { RoutesHost } from "./host.ts";
 
 export class Addresses {
@@ -61,32 +61,32 @@ export class Addresses {
   }
 
   /** Records the addresses of a new or changed member. */
-  come(member: string, info: MemberInfo): void {
+  set(member: string, info: MemberInfo): void {
     this.#members.set(member, info);
-    this.#tell();
+    this.#announce();
   }
 
   /** Removes the client addresses of a member in lame duck mode. */
   retire(member: string): void {
     this.#members.retire(member);
-    this.#tell();
+    this.#announce();
   }
 
   leave(member: string): void {
     this.#members.remove(member);
-    this.#tell();
+    this.#announce();
   }
 
   /** Sends a new INFO to clients, leaf nodes or both, if their list has changed. */
-  #tell(): void {
+  #announce(): void {
     const { engine } = this.#host;
     const before = { ...engine.options };
     const { connectUrls, websocket, leaf } = this.amend(before);
     Object.assign(engine.options, { connectUrls, websocket, leaf });
-    const isNews =
+    const hasChanged =
       !same(connectUrls, before.connectUrls) ||
       !same(websocket?.connectUrls, before.websocket?.connectUrls);
-    if (isNews) tellClients(engine, engine.output.lameDuck);
+    if (hasChanged) sendInfoToClients(engine, engine.output.lameDuck);
     if (!same(leaf.urls, before.leaf.urls)) engine.protocols.leaf.announceUrls();
   }
 }
@@ -118,12 +118,12 @@ const NO_URLS: Urls = { clients: [], websockets: [], leaves: [] };
 class MemberUrls {
   readonly #byMember = new Map<string, Urls>();
   /** Whether any member ever advertised client addresses. Only then do clients get a list. */
-  #wereTold = false;
+  #hasClientUrls = false;
 
   set(member: string, info: MemberInfo): void {
     const { connectUrls: clients, websocketUrls: websockets, leafnodeUrls: leaves } = info;
     this.#byMember.set(member, { clients, websockets, leaves });
-    this.#wereTold ||= clients.length + websockets.length > 0;
+    this.#hasClientUrls ||= clients.length + websockets.length > 0;
   }
 
   /** Removes a member's client addresses and keeps its leaf addresses. */
@@ -141,7 +141,7 @@ class MemberUrls {
     const all = [own, ...this.#byMember.values()];
     const union = (list: keyof Urls): string[] => [...new Set(all.flatMap((urls) => urls[list]))];
     const leaves = union("leaves");
-    if (!this.#wereTold) return { ...NO_URLS, leaves };
+    if (!this.#hasClientUrls) return { ...NO_URLS, leaves };
     return { clients: union("clients"), websockets: union("websockets"), leaves };
   }
 }

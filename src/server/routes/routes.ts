@@ -35,8 +35,8 @@ import type { RoutesHost } from "./host.ts";
  * The delay before a lost route is redialled. Jitter keeps both ends from dialling at the same
  * time.
  */
-const AGAIN_DELAY = 1000;
-const AGAIN_JITTER = 100;
+const REDIAL_DELAY = 1000;
+const REDIAL_JITTER = 100;
 
 export class Routes {
   /** Opens outgoing routes with the current TLS settings. */
@@ -84,7 +84,7 @@ export class Routes {
       const spec = link.route?.spec ?? null;
       if (spec !== null) this.#dialAgain({ ...spec, account }, 0);
     },
-    memberTold: (link, info) => this.#told(link, info),
+    memberTold: (link, info) => this.#onGossip(link, info),
     memberChanged: (link, info) => this.#changed(link, info),
     memberLameDuck: (link) => this.#addresses.retire(link.route?.remoteId ?? ""),
     clusterRenamed: (name, isDynamic) => {
@@ -182,8 +182,11 @@ export class Routes {
         route.reconfigured();
       });
     }
-    const told = ({ advertise, noAdvertise }: ClusterOptions): unknown => [advertise, noAdvertise];
-    if (!isOther && !same(told(cluster), told(before))) this.#tellMembers();
+    const advertised = ({ advertise, noAdvertise }: ClusterOptions): unknown => [
+      advertise,
+      noAdvertise,
+    ];
+    if (!isOther && !same(advertised(cluster), advertised(before))) this.#sendInfoToMembers();
   }
 
   #isUp({ host, port }: ServerUrl): boolean {
@@ -216,7 +219,7 @@ export class Routes {
     this.#isStopped = true;
     for (const dial of this.#dials) dial.end();
     if (this.options !== null) this.#addresses.lameDuck();
-    this.#tellMembers();
+    this.#sendInfoToMembers();
   }
 
   #solicit(urls: readonly ServerUrl[], accounts: readonly string[]): void {
@@ -302,11 +305,11 @@ export class Routes {
     this.#dialOf(link)?.end();
     const { route } = link;
     if (route === null || route.info === null) return;
-    if (isFirst) this.#addresses.come(route.remoteId, route.info);
+    if (isFirst) this.#addresses.set(route.remoteId, route.info);
     const { pool = [] } = this.#engine.cluster.members.get(route.remoteId) ?? {};
     const isFirstOfPool = pool.filter((one) => one !== null).length === 1;
     // A dedicated route may come up before the first route of the pool.
-    if (route.isDedicated || isFirstOfPool) this.#spread(link, route.info);
+    if (route.isDedicated || isFirstOfPool) this.#gossip(link, route.info);
   }
 
   #down({ route }: Link, isLast: boolean): void {
@@ -330,7 +333,7 @@ export class Routes {
     if (dial === undefined) {
       if (route.redial === null || !link.isRegistered) return;
       const { isExplicit } = route.redial;
-      const delay = (isExplicit ? AGAIN_DELAY : 0) + this.#host.platform.random() * AGAIN_JITTER;
+      const delay = (isExplicit ? REDIAL_DELAY : 0) + this.#host.platform.random() * REDIAL_JITTER;
       for (const account of this.#accountsToRedial(route.redial, route.info)) {
         this.#dialAgain({ ...route.redial, account }, delay);
       }
@@ -369,7 +372,7 @@ export class Routes {
   }
 
   #changed({ route }: Link, info: MemberInfo): void {
-    if (route !== null) this.#addresses.come(route.remoteId, info);
+    if (route !== null) this.#addresses.set(route.remoteId, info);
   }
 
   // Gossip.
@@ -377,7 +380,7 @@ export class Routes {
   /**
    * Dials a server that a member gossiped about, unless a route to it exists or is being dialled.
    */
-  #told(link: Link, info: MemberInfo): void {
+  #onGossip(link: Link, info: MemberInfo): void {
     const cluster = this.options;
     const { serverId, account } = info;
     if (cluster === null || serverId === this.#engine.options.serverId) return;
@@ -407,7 +410,7 @@ export class Routes {
   }
 
   /** Gossips a new member to the other members. */
-  #spread(link: Link, info: MemberInfo): void {
+  #gossip(link: Link, info: MemberInfo): void {
     const { cluster, protocols } = this.#engine;
     const spec = link.route?.spec ?? null;
     const isFound = spec !== null && !spec.isExplicit;
@@ -421,7 +424,7 @@ export class Routes {
   }
 
   /** Sends this server's INFO again, over one route of each member. */
-  #tellMembers(): void {
+  #sendInfoToMembers(): void {
     const { cluster, protocols } = this.#engine;
     this.#host.drive(() => {
       for (const { pool } of cluster.members) {

@@ -58,7 +58,7 @@ interface Payload {
 
 const NOTHING = new Uint8Array(0);
 /** The estimated memory of a queued request, excluding its text. */
-const QUESTION_BYTES = 1024;
+const REQUEST_BYTES = 1024;
 
 export class SystemBus {
   readonly engine: Engine;
@@ -96,7 +96,7 @@ export class SystemBus {
   }
 
   /** Subscribes to messages from other servers, and ignores this server's own. */
-  hear(subject: string, handler: InternalHandler): void {
+  subscribeToPeers(subject: string, handler: InternalHandler): void {
     const { account } = this;
     if (account === null) return;
     const others: InternalHandler = (message) => {
@@ -122,11 +122,11 @@ export class SystemBus {
   ): void {
     const to = utf8ToLatin1(subject);
     if (account === null) return;
-    if (!this.#isHeard(account, to)) return;
+    if (!this.#hasSubscribers(account, to)) return;
     this.#send(account, to, null, utf8Bytes(encodeJson(make(), 0)), { reply });
   }
 
-  #isHeard(account: Account, subject: Latin1): boolean {
+  #hasSubscribers(account: Account, subject: Latin1): boolean {
     for (const { values } of account.sublist.buckets(subject))
       for (const sub of values) if (!this.#own.has(sub)) return true;
     return false;
@@ -149,8 +149,8 @@ export class SystemBus {
    */
   answer(request: InternalMessage, make: () => Task<Answer | null>): void {
     const { source, subject, header, payload } = request;
-    const asked = [header ?? NOTHING, payload].map((bytes) => latin1(bytes, 0, bytes.length));
-    this.#ask(request, [source?.id ?? 0, subject, ...asked].join(" "), make);
+    const parts = [header ?? NOTHING, payload].map((bytes) => latin1(bytes, 0, bytes.length));
+    this.#ask(request, [source?.id ?? 0, subject, ...parts].join(" "), make);
   }
 
   /** Answers a request with a ready body. Pass `isEncoded` false for errors. */
@@ -165,7 +165,7 @@ export class SystemBus {
     const isTaken = this.#host.slices.ask({
       who,
       text,
-      bytes: QUESTION_BYTES + reply.length + (text?.length ?? 0),
+      bytes: REQUEST_BYTES + reply.length + (text?.length ?? 0),
       work: () => this.#payloadOf(who, make, acceptedEncoding(header)),
       answer: (made) => this.#sendMade(account, reply, made),
     });
@@ -181,7 +181,7 @@ export class SystemBus {
   #refusal(): Uint8Array {
     const at = this.engine.now;
     if (this.#refused?.at === at) return this.#refused.body;
-    this.#refused = { at, body: this.#error(503, "too many requests of this account wait") };
+    this.#refused = { at, body: this.#error(503, "too many requests of this account are queued") };
     return this.#refused.body;
   }
 
@@ -206,7 +206,7 @@ export class SystemBus {
     const isTaken = this.#host.slices.ask({
       who: account,
       text: null,
-      bytes: QUESTION_BYTES + bytes,
+      bytes: REQUEST_BYTES + bytes,
       work: () => this.#payloadOf(account, work, accepted === "" ? null : encodingOf(accepted)),
       answer: (made) => this.#sendMade(account, subject, made, isOfHub),
     });
@@ -219,7 +219,7 @@ export class SystemBus {
   publishLater(subject: string, make: () => Task<Json>): void {
     const { account } = this;
     const to = utf8ToLatin1(subject);
-    if (account === null || !this.#isHeard(account, to)) return;
+    if (account === null || !this.#hasSubscribers(account, to)) return;
     this.#host.slices.ask({
       who: this,
       text: null,
@@ -241,17 +241,20 @@ export class SystemBus {
     const answer = yield* make();
     if (answer === null) return null;
     const { body, isEncoded } = answer;
-    const most = this.engine.options.maxAnswer;
-    const bytes = yield* encoded(typeof body === "string" ? [body] : jsonPieces(body, 0), most);
+    const maxBytes = this.engine.options.maxAnswer;
+    const bytes = yield* encoded(typeof body === "string" ? [body] : jsonPieces(body, 0), maxBytes);
     if (bytes.length === 0 && body !== "") {
       this.engine.limits.report("max_answer", who.name);
-      return { header: null, bytes: this.#error(500, `the answer has more than ${most} bytes`) };
+      return {
+        header: null,
+        bytes: this.#error(500, `the answer has more than ${maxBytes} bytes`),
+      };
     }
     if (encoding === null || !isEncoded) return { header: null, bytes };
     const header = utf8Bytes(`NATS/1.0\r\nContent-Encoding: ${encoding}\r\n\r\n`);
     if (encoding === "identity") return { header, bytes };
-    const packed = encoding === "snappy" ? snappyFramed(bytes) : this.#host.gzipped(bytes);
-    return { header, bytes: yield* packed };
+    const compressed = encoding === "snappy" ? snappyFramed(bytes) : this.#host.gzipped(bytes);
+    return { header, bytes: yield* compressed };
   }
 
   #send(
@@ -276,9 +279,9 @@ export class SystemBus {
   }
 
   #shown(payload: Uint8Array): string {
-    const most = this.#host.options.maxTracedMsgLen || payload.length;
-    const text = latin1(payload, 0, Math.min(most, payload.length));
-    return payload.length > most ? `${goQuote(text).slice(0, -1)}..."` : goQuote(text);
+    const maxBytes = this.#host.options.maxTracedMsgLen || payload.length;
+    const text = latin1(payload, 0, Math.min(maxBytes, payload.length));
+    return payload.length > maxBytes ? `${goQuote(text).slice(0, -1)}..."` : goQuote(text);
   }
 }
 

@@ -56,12 +56,12 @@ export class SystemEvents {
     if (this.#bus.account === null) return;
     this.#isRunning = true;
     this.#statszTimer.after(this.#interval);
-    const tell = (): void => {
+    const publishCounts = (): void => {
       for (const account of this.#engine.accounts.values()) {
         if (account.clients.size + account.leaves.size > 0) this.#connections(account);
       }
     };
-    const at = (): void => this.#engine.at(now(), tell);
+    const at = (): void => this.#engine.at(now(), publishCounts);
     this.#connectionsTimer = new Timer(at, { unref: true }).every(CONNECTIONS_EVERY);
   }
 
@@ -94,7 +94,7 @@ export class SystemEvents {
     this.#announced.set(link.id, account);
     if (before !== undefined && before !== account) this.#connections(before);
     if (before !== account) this.#connections(account);
-    if (account.clients.size + account.leaves.size === 1) this.#peers.ask(account);
+    if (account.clients.size + account.leaves.size === 1) this.#peers.requestCounts(account);
     this.#bus.publish(`$SYS.ACCOUNT.${account.name}.CONNECT`, () => ({
       ...this.#bus.head(this.#bus.state(), CONNECT),
       client: clientJson(this.#bus.state(), link, null),
@@ -104,14 +104,14 @@ export class SystemEvents {
   refused(link: Link, verdict: RefusedUser): void {
     if (!this.#isRunning) return;
     this.#refused.add(link);
-    const body = (): JsonObject => this.#farewell(link, verdict.reason);
+    const body = (): JsonObject => this.#disconnectEvent(link, verdict.reason);
     this.#bus.publish(`$SYS.SERVER.${this.#id}.CLIENT.AUTH.ERR`, body);
     const { eventAccount = link.account.name, eventReason = verdict.reason } = verdict;
     const account = this.#bus.engine.accounts.get(eventAccount);
     if (account === undefined) return;
     this.#bus.publish(
       "$SYS.ACCOUNT.CLIENT.AUTH.ERR",
-      () => this.#farewell(link, eventReason),
+      () => this.#disconnectEvent(link, eventReason),
       account,
     );
   }
@@ -126,7 +126,7 @@ export class SystemEvents {
     this.#announced.delete(link.id);
     if (account !== undefined) this.#connections(account);
     this.#bus.publish(`$SYS.ACCOUNT.${link.account.name}.DISCONNECT`, () =>
-      this.#farewell(link, reason),
+      this.#disconnectEvent(link, reason),
     );
   }
 
@@ -149,7 +149,7 @@ export class SystemEvents {
     bus.publishLater(`$SYS.ACCOUNT.${account.name}.SERVER.CONNS`, body);
   }
 
-  #farewell(link: Link, reason: string): JsonObject {
+  #disconnectEvent(link: Link, reason: string): JsonObject {
     const state = this.#bus.state();
     return {
       ...this.#bus.head(state, DISCONNECT),

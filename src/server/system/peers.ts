@@ -17,14 +17,14 @@ import { now } from "../clock.ts";
 import type { SystemBus } from "./bus.ts";
 
 /** A server that is silent for this long is considered gone. Servers report every ten seconds. */
-const SILENT: Millis = 150_000;
-const LOOK_EVERY: Millis = 90_000;
-const COUNT_WITHIN: Millis = 500;
+const PEER_TIMEOUT: Millis = 150_000;
+const CHECK_INTERVAL: Millis = 90_000;
+const COUNT_TIMEOUT: Millis = 500;
 
 interface Peer {
-  heard: Millis;
+  lastSeen: Millis;
   /** The server's connection counts by account. Accounts without connections are absent. */
-  readonly shares: Map<string, { readonly clients: number; readonly leaves: number }>;
+  readonly connections: Map<string, { readonly clients: number; readonly leaves: number }>;
 }
 
 export class SystemPeers {
@@ -45,18 +45,22 @@ export class SystemPeers {
   start(): void {
     const bus = this.#bus;
     if (bus.account === null) return;
-    bus.hear("$SYS.SERVER.*.STATSZ", (message) => this.#heard(serverOf(bodyOf(message))));
+    bus.subscribeToPeers("$SYS.SERVER.*.STATSZ", (message) =>
+      this.#touch(serverOf(bodyOf(message))),
+    );
     for (const end of ["SHUTDOWN", "LAMEDUCK"]) {
-      bus.hear(`$SYS.SERVER.*.${end}`, ({ subject }) => this.lost(subject.split(".")[2] ?? ""));
+      bus.subscribeToPeers(`$SYS.SERVER.*.${end}`, ({ subject }) =>
+        this.lost(subject.split(".")[2] ?? ""),
+      );
     }
-    const told = (message: InternalMessage): void => this.#told(bodyOf(message));
-    bus.hear("$SYS.SERVER.ACCOUNT.*.CONNS", told);
-    bus.hear(this.#inbox, told);
-    bus.hear(`${this.#inbox}.*`, (message) => {
+    const onCounts = (message: InternalMessage): void => this.#onCounts(bodyOf(message));
+    bus.subscribeToPeers("$SYS.SERVER.ACCOUNT.*.CONNS", onCounts);
+    bus.subscribeToPeers(this.#inbox, onCounts);
+    bus.subscribeToPeers(`${this.#inbox}.*`, (message) => {
       const answer = Number.parseInt(textOf(message), 10);
       this.#counts.get(message.subject.split(".")[3] ?? "")?.(answer > 0 ? answer : 0);
     });
-    this.#timer.every(LOOK_EVERY);
+    this.#timer.every(CHECK_INTERVAL);
   }
 
   stop(): void {
@@ -68,11 +72,11 @@ export class SystemPeers {
     const peer = this.#peers.get(serverId);
     if (peer === undefined) return;
     this.#peers.delete(serverId);
-    for (const name of peer.shares.keys()) this.#sum(name);
+    for (const name of peer.connections.keys()) this.#sum(name);
   }
 
   /** Requests the other servers' connection counts for an account that has connection limits. */
-  ask(account: Account): void {
+  requestCounts(account: Account): void {
     const { maxConnections, maxLeafNodes } = account.limits;
     if (this.#peers.size === 0 || (maxConnections === NO_LIMIT && maxLeafNodes === NO_LIMIT))
       return;
@@ -100,7 +104,7 @@ export class SystemPeers {
       count += answer;
       if (--awaited === 0) end();
     });
-    new Timer(end, { unref: true }).after(COUNT_WITHIN);
+    new Timer(end, { unref: true }).after(COUNT_TIMEOUT);
     this.#bus.ask("$SYS.REQ.ACCOUNT.NSUBS", `${this.#inbox}.${id}`, () => request);
   }
 
@@ -108,31 +112,31 @@ export class SystemPeers {
     return `$SYS._INBOX_.${this.#bus.engine.options.serverId}`;
   }
 
-  #heard(serverId: string): Peer | null {
+  #touch(serverId: string): Peer | null {
     const { engine } = this.#bus;
     if (serverId === "" || serverId === engine.options.serverId) return null;
     let peer = this.#peers.get(serverId);
     if (peer === undefined) {
-      peer = { heard: now(), shares: new Map() };
+      peer = { lastSeen: now(), connections: new Map() };
       this.#peers.set(serverId, peer);
       this.#greet();
       for (const account of engine.accounts.values()) {
-        if (account.clients.size + account.leaves.size > 0) this.ask(account);
+        if (account.clients.size + account.leaves.size > 0) this.requestCounts(account);
       }
     }
-    peer.heard = now();
+    peer.lastSeen = now();
     return peer;
   }
 
-  #told(body: Body): void {
+  #onCounts(body: Body): void {
     const name = body.acc ?? "";
-    const peer = this.#heard(serverOf(body));
+    const peer = this.#touch(serverOf(body));
     const account = this.#bus.engine.accounts.get(name);
     if (peer === null || account === undefined) return;
     const clients = Math.max(0, body.conns ?? 0);
     const leaves = Math.max(0, body.leafnodes ?? 0);
-    if (clients + leaves === 0) peer.shares.delete(name);
-    else peer.shares.set(name, { clients, leaves });
+    if (clients + leaves === 0) peer.connections.delete(name);
+    else peer.connections.set(name, { clients, leaves });
     this.#sum(name);
     const { engine } = this.#bus;
     const { clients: here, leaves: leafNodes, limits, elsewhere } = account;
@@ -140,8 +144,8 @@ export class SystemPeers {
       limit === NO_LIMIT ? limit : Math.max(0, limit - others);
     // Simultaneous logins on several servers can exceed the limit. Every server closes its newest
     // connections, and those reconnect if there is room.
-    const most = room(limits.maxConnections, elsewhere.clients);
-    for (const _ of closeYoungest(engine, [here, leafNodes], most));
+    const max = room(limits.maxConnections, elsewhere.clients);
+    for (const _ of closeYoungest(engine, [here, leafNodes], max));
     for (const _ of closeYoungest(
       engine,
       [leafNodes],
@@ -153,15 +157,16 @@ export class SystemPeers {
     const account = this.#bus.engine.accounts.get(name);
     if (account === undefined) return;
     const sum = { clients: 0, leaves: 0 };
-    for (const { shares } of this.#peers.values()) {
-      sum.clients += shares.get(name)?.clients ?? 0;
-      sum.leaves += shares.get(name)?.leaves ?? 0;
+    for (const { connections } of this.#peers.values()) {
+      sum.clients += connections.get(name)?.clients ?? 0;
+      sum.leaves += connections.get(name)?.leaves ?? 0;
     }
     account.elsewhere = sum;
   }
 
   #forgetSilent(): void {
-    for (const [id, { heard }] of this.#peers) if (now() - heard > SILENT) this.lost(id);
+    for (const [id, { lastSeen }] of this.#peers)
+      if (now() - lastSeen > PEER_TIMEOUT) this.lost(id);
   }
 }
 

@@ -70,14 +70,14 @@ export type Members = ValueOf<typeof REQUEST>;
 export interface BadBody {
   readonly fault: string;
   /** The limit that the body exceeded, if any. */
-  readonly bound: "json_levels" | "max_request_options" | null;
+  readonly limit: "json_levels" | "max_request_options" | null;
 }
 
 /**
  * Requests from the system account may be this many times larger, since they can list many
  * accounts.
  */
-const OPERATORS_TIMES = 8;
+const SYSTEM_ACCOUNT_FACTOR = 8;
 
 /**
  * Parses the body; an empty body gives no fields. Its size is limited because parsing is not
@@ -89,15 +89,15 @@ export function readBody(
 ): Members | BadBody {
   const { payload, source, account } = request;
   const isOperator = source === null || source.account === account;
-  const most = isOperator ? OPERATORS_TIMES * bytes : bytes;
-  if (payload.length > most)
-    return { fault: `more than ${most} bytes`, bound: "max_request_options" };
+  const maxBytes = isOperator ? SYSTEM_ACCOUNT_FACTOR * bytes : bytes;
+  if (payload.length > maxBytes)
+    return { fault: `more than ${maxBytes} bytes`, limit: "max_request_options" };
   const text = latin1ToUtf8(latin1(payload, 0, payload.length));
   if (text.trim() === "") return {};
   const read = readStruct(text, REQUEST, bounds.jsonLevels);
   if (read.ok) return read.value;
   const fault = read.error === INVALID_JSON ? jsonFault(text) : read.error;
-  return { fault, bound: read.error === TOO_DEEP ? "json_levels" : null };
+  return { fault, limit: read.error === TOO_DEEP ? "json_levels" : null };
 }
 
 export function isBad(body: Members | BadBody): body is BadBody {
@@ -116,7 +116,7 @@ function jsonFault(text: string): string {
 }
 
 /** Whether the request is for this server. */
-export function isMeant(state: MonitorState, members: Members): boolean {
+export function isForThisServer(state: MonitorState, members: Members): boolean {
   const { options } = state.engine;
   const { domain = "", tags = [], exact_match: exact = false } = members;
   const matches = (name: "server_name" | "host" | "cluster", own: string): boolean => {

@@ -34,7 +34,7 @@ import {
 } from "../../monitoring/index.ts";
 import { date } from "../clock.ts";
 import type { Answer, SystemBus } from "./bus.ts";
-import { type BadBody, isBad, isMeant, type Members, readBody } from "./request.ts";
+import { type BadBody, isBad, isForThisServer, type Members, readBody } from "./request.ts";
 import { userInfo } from "./user-info.ts";
 
 export interface SystemServicesHost {
@@ -112,7 +112,7 @@ export class SystemServices {
     const members = this.#read(request);
     if (isBad(members)) return { body: this.#refusal(members), isEncoded: false };
     const state = bus.state();
-    if (!isMeant(state, members)) return null;
+    if (!isForThisServer(state, members)) return null;
     try {
       const data = yield* work(state, members);
       const isSilent = data === undefined;
@@ -127,8 +127,8 @@ export class SystemServices {
   #read(request: InternalMessage): Members | BadBody {
     const body = readBody(request, this.#bus.engine.options);
     const { account } = request.source ?? request;
-    if (isBad(body) && body.bound !== null)
-      this.#bus.engine.limits.report(body.bound, account.name);
+    if (isBad(body) && body.limit !== null)
+      this.#bus.engine.limits.report(body.limit, account.name);
     return body;
   }
 
@@ -208,9 +208,9 @@ export class SystemServices {
     const text = trimBlanks(latin1(request.payload, 0, request.payload.length));
     const [subject = "", queue = ""] = text.split(/[ \t\n\r\f]+/) as Latin1[];
     const account = request.source?.account ?? request.account;
-    const asked = { acc: account.name, subject: latin1ToUtf8(subject) };
+    const query = { acc: account.name, subject: latin1ToUtf8(subject) };
     const inBase64 = queue === "" ? {} : { queue: btoa(queue) };
-    this.#host.countElsewhere({ ...asked, ...inBase64 }, (others) =>
+    this.#host.countElsewhere({ ...query, ...inBase64 }, (others) =>
       this.#count(request, account, subject, queue, others),
     );
   }
@@ -274,7 +274,7 @@ export class SystemServices {
       this.#host.log("error", "", `Error unmarshalling ${what} client request: ${body.fault}`);
       return undefined;
     }
-    if (!isMeant(this.#bus.state(), body)) return undefined;
+    if (!isForThisServer(this.#bus.state(), body)) return undefined;
     const { cid } = body;
     const link = cid === undefined ? undefined : this.#bus.engine.links.get(cid);
     const fits = link !== undefined && (link.kind === KIND_CLIENT || link.kind === KIND_LEAF);
@@ -287,7 +287,7 @@ export class SystemServices {
       this.#bus.reply(request, this.#refusal(body), false);
       return;
     }
-    if (!isMeant(this.#bus.state(), body)) return;
+    if (!isForThisServer(this.#bus.state(), body)) return;
     this.#host.requestReload().then(
       () => this.#succeed(request),
       (error: unknown) => this.#fail(request, messageOf(error)),

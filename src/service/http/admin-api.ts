@@ -12,7 +12,7 @@ const MAX_REASON = 200;
 const ACTIVE = { state: "active", reason: "" } as const;
 
 export async function answerAdmin(
-  { book, meter }: ApiDeps,
+  { registry, meter }: ApiDeps,
   { method, path, body }: HttpRequest,
 ): Promise<HttpAnswer> {
   const show = (row: AccountRow): object => {
@@ -20,14 +20,14 @@ export async function answerAdmin(
     return {
       ...rest,
       pending: pending && { plan: pending.plan, email: pending.email },
-      limits: book.limitsOf(row),
+      limits: registry.limitsOf(row),
       usage: meter.of(row.account),
     };
   };
   const [account = "", verb = ""] = path.slice(PREFIX.length + 1).split("/");
   if (!path.startsWith(PREFIX)) throw new Refusal(404, "NOT_FOUND", "there is nothing here");
   if (method === "GET" && account === "") {
-    const accounts = [...book.rows()].map((row) => {
+    const accounts = [...registry.rows()].map((row) => {
       const { name, plan, email, state, blocked } = row;
       return {
         account: row.account,
@@ -41,19 +41,22 @@ export async function answerAdmin(
     });
     return json(200, { accounts });
   }
-  if (method === "GET") return json(200, show(book.known(account)));
+  if (method === "GET") return json(200, show(registry.known(account)));
   switch (`${method} ${verb}`) {
     case "POST suspend": {
       const suspended = { state: "suspended", reason: reasonIn(body) } as const;
-      return json(200, show(await book.change(account, "operator", "suspend", () => suspended)));
+      return json(
+        200,
+        show(await registry.change(account, "operator", "suspend", () => suspended)),
+      );
     }
     case "POST resume":
-      return json(200, show(await book.change(account, "operator", "resume", () => ACTIVE)));
+      return json(200, show(await registry.change(account, "operator", "resume", () => ACTIVE)));
     case "POST delete":
-      return json(200, show(await book.delete(account)));
+      return json(200, show(await registry.delete(account)));
     case "POST restore": {
       const { row, jwt } = members(body);
-      return json(200, show(await book.restore(account, savedRow(row), String(jwt))));
+      return json(200, show(await registry.restore(account, savedRow(row), String(jwt))));
     }
     default:
       throw new Refusal(404, "NOT_FOUND", "there is nothing here");

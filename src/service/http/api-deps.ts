@@ -6,12 +6,12 @@ import type { UsageMeter } from "../plans/usage-meter.ts";
 import type { HubAddresses } from "../setup/hub-addresses.ts";
 
 export interface ApiDeps {
-  readonly book: ServiceAccounts;
-  readonly desk: PlanChanges;
+  readonly registry: ServiceAccounts;
+  readonly planChanges: PlanChanges;
   readonly meter: UsageMeter;
   readonly challenges: Challenges;
   /** How often each limit of the HTTP server was reached. */
-  readonly boundsReached: ReadonlyMap<string, number>;
+  readonly limitsReached: ReadonlyMap<string, number>;
   addresses(): HubAddresses;
   /** Tells users how to get the `frond` command. */
   installHint(): string;

@@ -13,7 +13,7 @@ import {
   json,
   jsonRefusal,
   members,
-  words,
+  plainText,
 } from "./http-server.ts";
 import { metrics } from "./metrics.ts";
 import { pageAnswer } from "./page.ts";
@@ -40,7 +40,7 @@ export class Api {
     } catch (error) {
       if (!(error instanceof Refusal)) throw error;
       if (forNsc) this.counts.refused++;
-      return forNsc ? words(error.status, error.message) : jsonRefusal(error);
+      return forNsc ? plainText(error.status, error.message) : jsonRefusal(error);
     }
   }
 
@@ -52,11 +52,13 @@ export class Api {
     if (!reads && method !== "POST")
       throw new Refusal(405, "METHOD", "only GET and POST work here");
     // A server with a URL resolver probes this path when it starts.
-    if (account === "" && reads) return words(200, "accounts are served here");
+    if (account === "" && reads) return plainText(200, "accounts are served here");
     const system = this.#deps.systemAccount();
     if (reads) {
       if (account === system.id) return token(system.jwt);
-      const jwt = isPublicKey(account, "account") ? await this.#deps.book.served(account) : null;
+      const jwt = isPublicKey(account, "account")
+        ? await this.#deps.registry.served(account)
+        : null;
       if (jwt === null) throw new Refusal(404, "NO_ACCOUNT", "the service knows no such account");
       return token(jwt);
     }
@@ -67,7 +69,7 @@ export class Api {
         "the system account belongs to the operator of this service",
       );
     }
-    const { plan, row, isNew, published } = await this.#deps.book.push(account, body, origin);
+    const { plan, row, isNew, published } = await this.#deps.registry.push(account, body, origin);
     this.counts.pushed++;
     const lines = [`plan ${plan.name}: ${describePlan(plan)}`];
     if (isNew) {
@@ -78,13 +80,15 @@ export class Api {
     if (row.blocked !== "")
       lines.push("the month's data is used up: the account is closed until it ends");
     if (!published)
-      lines.push("stored; the servers do not answer now and will be told when they do");
-    return words(200, lines.join("\n"));
+      lines.push(
+        "stored; the servers do not answer now and will get the account when they are back",
+      );
+    return plainText(200, lines.join("\n"));
   }
 
   async #others(request: HttpRequest): Promise<HttpAnswer> {
     const { method, path } = request;
-    const { book, desk, meter, challenges } = this.#deps;
+    const { registry, planChanges, meter, challenges } = this.#deps;
     if (path.startsWith("/api/v1/admin/")) {
       this.#prove(request, this.#deps.systemAccount().id, "admin");
       return answerAdmin(this.#deps, request);
@@ -105,9 +109,11 @@ export class Api {
       }
       case "GET /api/v1/plans":
         return json(200, {
-          plans: book.settings.plans.map(({ name, price, default: isDefault, email, limits }) => {
-            return { name, price, default: isDefault, email, limits };
-          }),
+          plans: registry.settings.plans.map(
+            ({ name, price, default: isDefault, email, limits }) => {
+              return { name, price, default: isDefault, email, limits };
+            },
+          ),
         });
       case "POST /api/v1/challenges": {
         const { account: key, action } = members(request.body);
@@ -118,23 +124,23 @@ export class Api {
       }
       case "POST /api/v1/verify": {
         const { token: secret } = members(request.body);
-        const row = await desk.verify(typeof secret === "string" ? secret : "");
+        const row = await planChanges.verify(typeof secret === "string" ? secret : "");
         return json(200, await this.#show(await meter.settle(row)));
       }
       case "GET account ":
         this.#prove(request, account ?? "", "show");
-        return json(200, await this.#show(book.known(account ?? "")));
+        return json(200, await this.#show(registry.known(account ?? "")));
       case "GET account usage":
         this.#prove(request, account ?? "", "usage");
-        return json(200, this.#usage(book.known(account ?? "")));
+        return json(200, this.#usage(registry.known(account ?? "")));
       case "PUT account plan": {
         const { plan, email = "" } = members(request.body);
         if (typeof plan !== "string" || typeof email !== "string") {
-          throw new Refusal(400, "BAD_REQUEST", "plan and email must be texts");
+          throw new Refusal(400, "BAD_REQUEST", "plan and email must be strings");
         }
         this.#prove(request, account ?? "", "edit");
         // Another plan may have data left where the old one had none.
-        const row = await meter.settle(await desk.choose(account ?? "", plan, email.trim()));
+        const row = await meter.settle(await planChanges.choose(account ?? "", plan, email.trim()));
         return json(row.pending === null ? 200 : 202, await this.#show(row));
       }
       default:
@@ -164,14 +170,14 @@ export class Api {
       plan,
       state: shownState(row),
       ...(reason !== null && { reason }),
-      limits: await this.#deps.book.signedLimits(row),
+      limits: await this.#deps.registry.signedLimits(row),
       ...(pending !== null && { pending: { plan: pending.plan, email: pending.email } }),
     };
   }
 
   #usage(row: AccountRow): object {
     const { account } = row;
-    const limit = monthlyData(this.#deps.book.planOf(row));
+    const limit = monthlyData(this.#deps.registry.planOf(row));
     return { account, month: monthOf(this.#deps.now()), ...this.#deps.meter.of(account), limit };
   }
 }

@@ -44,7 +44,7 @@ export class Challenges {
     const [prefix, forAction, forAccount, until, salt, seal = "", more] = challenge.split(".");
     const text = [prefix, forAction, forAccount, until, salt].join(".");
     const sealed = this.#crypto.timingSafeEqual(utf8Bytes(seal), utf8Bytes(this.#seal(text)));
-    if (!sealed || more !== undefined) throw refuse("the challenge is not one of this service");
+    if (!sealed || more !== undefined) throw refuse("the challenge was not issued by this service");
     const now = Math.floor(this.#crypto.now() / 1000);
     if (Number(until) < now) throw refuse("the challenge has expired: ask for a new one");
     if (forAction !== action) throw refuse(`the challenge is for ${forAction}, not for ${action}`);

@@ -1,7 +1,10 @@
-/** Where a request comes from, so that limits count people: not their proxies, ports or spare addresses. */
+/**
+ * Determines a request's client address for rate limits, ignoring proxies and the host part of
+ * IPv6.
+ */
 import { networkOf, parseAddress, plainAddress } from "../../core/index.ts";
 
-/** The last address that no trusted proxy wrote down for itself: what stands before it anybody may have written. */
+/** The last address in the chain that is not a trusted proxy. Earlier entries could be forged. */
 export function originOf(peer: string, forwarded: string, proxies: readonly string[]): string {
   let address = peer;
   const chain = forwarded.split(",").map((each) => plainAddress(each.trim()));

@@ -1,13 +1,13 @@
 /**
- * HTTP around the service: reads requests whole, within bounds of size and time, and finds out who asks. What is
- * answered is the business of the handler.
+ * The service's HTTP server. It reads whole requests within size and time limits, determines the
+ * client's address, and passes each request to a handler.
  */
 import { once } from "node:events";
 import { type IncomingMessage, type ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import { createSecureContext, type SecureContext, TLSSocket } from "node:tls";
 import type { ServiceLog } from "../store/account-store.ts";
-import type { HttpBounds } from "../options.ts";
+import type { HttpLimits } from "../options.ts";
 import { originOf } from "./client-address.ts";
 import { Refusal } from "../refusal.ts";
 import { guardTls } from "../../transports/node/tls/tls-guard.ts";
@@ -20,9 +20,9 @@ export interface HttpRequest {
   readonly query: URLSearchParams;
   readonly authorization: string;
   readonly body: string;
-  /** Who asks, as far as that can be believed: an IPv4 address, or the network of an IPv6 one. */
+  /** The client's IPv4 address or IPv6 network, taking trusted proxies into account. */
   readonly origin: string;
-  /** From this machine, and through no proxy. */
+  /** Whether the request comes from this machine and not through a proxy. */
   readonly isLocal: boolean;
 }
 
@@ -45,65 +45,71 @@ export interface HttpOptions {
   readonly port: number;
   readonly certificate: Certificate | null;
   readonly log: ServiceLog;
-  bounds(): HttpBounds;
+  limits(): HttpLimits;
   trustedProxies(): readonly string[];
   answer(request: HttpRequest): Promise<HttpAnswer>;
 }
 
 const MIB = 1024 * 1024;
-/** All bodies that are still coming may take as much memory as so many of the largest. Beyond it only small ones are taken, as nearly all tokens are. */
-const BODIES_TIMES = 32;
+/**
+ * All incomplete bodies together may use this multiple of the body limit. Beyond that only small
+ * bodies are accepted, which covers nearly all tokens.
+ */
+const TOTAL_BODY_FACTOR = 32;
 const SMALL_BODY = 16 * 1024;
-/** Of a body that was refused, so many times the largest is still read, and thrown away. */
-const REST_TIMES = 16;
-/** A whole request has so many times the time of its headers. */
-const REQUEST_TIMES = 3;
-/** For requests that have begun when the server closes. */
+/** A rejected body is read and discarded up to this multiple of the body limit. */
+const DISCARD_FACTOR = 16;
+/** The timeout of a whole request, as a multiple of the header timeout. */
+const REQUEST_TIMEOUT_FACTOR = 3;
+/** The grace period for running requests when the server closes. */
 const CLOSE_WITHIN = 5000;
-/** A bound that is reached again and again is logged so often. */
-const TOLD_EVERY = 600_000;
+/** The minimum time between two log lines about the same limit. */
+const LOG_INTERVAL = 600_000;
 
-/** How often each bound took effect. */
-class Reached extends Map<string, number> {
-  readonly #toldAt = new Map<string, number>();
+/** Counts how often each limit was reached. */
+class LimitCounts extends Map<string, number> {
+  readonly #loggedAt = new Map<string, number>();
 
-  tell(bound: string, log: ServiceLog): void {
-    this.set(bound, (this.get(bound) ?? 0) + 1);
+  report(limit: string, log: ServiceLog): void {
+    this.set(limit, (this.get(limit) ?? 0) + 1);
     const now = performance.now();
-    if (now - (this.#toldAt.get(bound) ?? -Infinity) < TOLD_EVERY) return;
-    this.#toldAt.set(bound, now);
-    log("notice", `Account service reached ${bound}: a connection or a request was refused`);
+    if (now - (this.#loggedAt.get(limit) ?? -Infinity) < LOG_INTERVAL) return;
+    this.#loggedAt.set(limit, now);
+    log("notice", `Account service reached ${limit}: a connection or a request was refused`);
   }
 }
 
 export class HttpServer {
   /** How often each limit was reached. */
-  readonly reached = new Reached();
+  readonly reached = new LimitCounts();
   readonly #server: HardenedHttpServer;
   #context: SecureContext | null;
   #port = 0;
 
   private constructor(options: HttpOptions) {
-    const tell = (limit: string): void => this.reached.tell(limit, options.log);
-    const bodies = { memory: 0, tell };
+    const report = (limit: string): void => this.reached.report(limit, options.log);
+    const bodies = { memory: 0, report };
     this.#context = options.certificate && secureContext(options.certificate);
     this.#server = new HardenedHttpServer({
-      limits: () => options.bounds(),
-      reached: tell,
+      limits: () => options.limits(),
+      reached: report,
       connections: {
-        max: () => options.bounds().connections,
+        max: () => options.limits().connections,
         whenFull: "refuse newest",
-        reached: () => tell("connections"),
+        reached: () => report("connections"),
       },
       tls: this.#context && { accept: (socket) => this.#acceptTls(socket, options) },
       allowHalfOpen: false,
       handle(request, response) {
-        limitAnswer(request.socket, response, options.bounds().answerTimeout, tell);
+        limitAnswer(request.socket, response, options.limits().answerTimeout, report);
         void serve(options, bodies, request, response);
       },
     });
     const { http } = this.#server;
-    http.on("connection", () => (http.requestTimeout = REQUEST_TIMES * http.headersTimeout));
+    http.on(
+      "connection",
+      () => (http.requestTimeout = REQUEST_TIMEOUT_FACTOR * http.headersTimeout),
+    );
   }
 
   static async listen(options: HttpOptions): Promise<HttpServer> {
@@ -130,7 +136,7 @@ export class HttpServer {
     if (certificate !== null && this.#context !== null) this.#context = secureContext(certificate);
   }
 
-  /** Lets requests finish that have begun. */
+  /** Stops listening and lets running requests finish. */
   close(): Promise<void> {
     return this.#server.close(CLOSE_WITHIN);
   }
@@ -141,7 +147,7 @@ export class HttpServer {
       secureContext: this.#context ?? undefined,
       ALPNProtocols: ["http/1.1"],
     });
-    return secure.once("secure", () => guardTls(secure, options.bounds().tlsRecords));
+    return secure.once("secure", () => guardTls(secure, options.limits().tlsRecords));
   }
 }
 
@@ -150,12 +156,15 @@ const secureContext = (certificate: Certificate): SecureContext =>
 
 const answerTimers = new WeakMap<Socket, Set<NodeJS.Timeout>>();
 
-/** An answer that waits behind another does not hear that its socket has closed, and its timer would keep both. */
+/**
+ * Starts a response's timeout. The timers are also cleared when the socket closes, because a
+ * pipelined response gets no `close` event and its timer would retain both.
+ */
 function limitAnswer(
   socket: Socket,
   response: ServerResponse,
   within: number,
-  tell: (bound: string) => void,
+  report: (limit: string) => void,
 ): void {
   const known = answerTimers.get(socket);
   const timers = known ?? new Set();
@@ -164,7 +173,7 @@ function limitAnswer(
     socket.once("close", () => timers.forEach(clearTimeout));
   }
   const timer = setTimeout(() => {
-    if (!socket.destroyed) tell("answer_timeout");
+    if (!socket.destroyed) report("answer_timeout");
     socket.destroy();
   }, within).unref();
   timers.add(timer);
@@ -176,7 +185,7 @@ function limitAnswer(
 
 interface Bodies {
   memory: number;
-  tell(bound: string): void;
+  report(limit: string): void;
 }
 
 async function serve(
@@ -187,14 +196,14 @@ async function serve(
 ): Promise<void> {
   let answer: HttpAnswer;
   try {
-    const body = await readBody(request, bodies, options.bounds().body);
-    if (typeof body !== "string") bodies.tell("body");
+    const body = await readBody(request, bodies, options.limits().body);
+    if (typeof body !== "string") bodies.report("body");
     answer =
       typeof body === "string"
         ? await options.answer(requestOf(request, body, options.trustedProxies()))
         : body;
   } catch (error) {
-    // Nobody waits any more, or it is our fault: the log says which, the client does not need to know.
+    // Either the client has left or this is an internal error, whose details go only to the log.
     if (!request.complete) return void response.destroy();
     const reason = stackOf(error);
     options.log("error", `Account service: ${request.method ?? ""} failed: ${reason}`);
@@ -209,12 +218,14 @@ async function serve(
     ...answer.headers,
   });
   response.end(request.method === "HEAD" ? undefined : body);
-  dropRest(request, REST_TIMES * options.bounds().body);
+  dropRest(request, DISCARD_FACTOR * options.limits().body);
 }
 
-/** Most clients hear an answer only once all that they send is taken. A body without end is cut off. */
-function dropRest(request: IncomingMessage, most: number): void {
-  let left = most;
+/**
+ * Discards the rest of a body, up to a limit. Most clients read a response only after sending all.
+ */
+function dropRest(request: IncomingMessage, maxBytes: number): void {
+  let left = maxBytes;
   request.on("data", (chunk: Buffer) => {
     left -= chunk.length;
     if (left < 0) request.destroy();
@@ -226,21 +237,21 @@ const text = (status: number, body: string): HttpAnswer => ({
   type: "text/plain; charset=utf-8",
   body,
 });
-const tooLarge = (most: number): HttpAnswer =>
+const tooLarge = (maxBytes: number): HttpAnswer =>
   text(
     413,
-    `the request is larger than ${most % MIB === 0 ? `${most / MIB} MiB` : `${most} bytes`}\n`,
+    `the request is larger than ${maxBytes % MIB === 0 ? `${maxBytes / MIB} MiB` : `${maxBytes} bytes`}\n`,
   );
-const BUSY = text(503, "too many large requests are under way: try again in a moment\n");
+const BUSY = text(503, "too many large requests are in progress: try again in a moment\n");
 const FAILED = text(500, "the service has failed: its log says why\n");
 
-/** The text, or the answer that refuses it. Rejects if the rest never comes. */
+/** Resolves with the body, or with an error response. Rejects if the request is aborted. */
 async function readBody(
   request: IncomingMessage,
   all: Bodies,
-  most: number,
+  maxBytes: number,
 ): Promise<string | HttpAnswer> {
-  if (Number(request.headers["content-length"] ?? 0) > most) return tooLarge(most);
+  if (Number(request.headers["content-length"] ?? 0) > maxBytes) return tooLarge(maxBytes);
   const body = new ByteAccumulator();
   try {
     return await new Promise((resolve, reject) => {
@@ -248,10 +259,13 @@ async function readBody(
         all.memory -= body.memory;
         body.add(chunk);
         all.memory += body.memory;
-        if (body.length <= (all.memory > BODIES_TIMES * most ? Math.min(SMALL_BODY, most) : most))
+        if (
+          body.length <=
+          (all.memory > TOTAL_BODY_FACTOR * maxBytes ? Math.min(SMALL_BODY, maxBytes) : maxBytes)
+        )
           return;
         request.off("data", take);
-        resolve(body.length > most ? tooLarge(most) : BUSY);
+        resolve(body.length > maxBytes ? tooLarge(maxBytes) : BUSY);
       };
       request.on("data", take);
       request.once("end", () => resolve(Buffer.from(body.bytes).toString()));
@@ -283,7 +297,7 @@ function requestOf(
   };
 }
 
-/** What a refusal looks like to programs. */
+/** A refusal as a JSON response. */
 export function jsonRefusal({ status, code, message }: Refusal): HttpAnswer {
   return json(status, { error: { code, message } });
 }
@@ -292,12 +306,12 @@ export function json(status: number, body: unknown): HttpAnswer {
   return { status, type: "application/json", body: `${JSON.stringify(body)}\n` };
 }
 
-/** What nsc shows to its user, line by line. */
-export function words(status: number, lines: string): HttpAnswer {
+/** A plain text response, which nsc prints line by line. */
+export function plainText(status: number, lines: string): HttpAnswer {
   return text(status, `${lines}\n`);
 }
 
-/** The members of a JSON object; a body that is none is refused. */
+/** Parses a body as a JSON object. Throws a `Refusal` if it is not one. */
 export function members(body: string): Readonly<Record<string, unknown>> {
   let value: unknown;
   try {

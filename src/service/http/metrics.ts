@@ -8,10 +8,10 @@ export function metrics(
   counts: { readonly pushed: number; readonly refused: number },
   isLocal: boolean,
 ): HttpAnswer {
-  const { book, meter } = deps;
+  const { registry, meter } = deps;
   const accounts = new Map<string, number>();
   const used: string[] = [];
-  for (const row of book.rows()) {
+  for (const row of registry.rows()) {
     const label = `plan=${quoted(row.plan)},state="${shownState(row)}"`;
     accounts.set(label, (accounts.get(label) ?? 0) + 1);
     if (!isLocal) continue;
@@ -32,7 +32,7 @@ export function metrics(
     `frond_service_pushes_total{result="taken"} ${counts.pushed}`,
     `frond_service_pushes_total{result="refused"} ${counts.refused}`,
     "# TYPE frond_service_bound_reached_total counter",
-    ...[...deps.boundsReached].map(
+    ...[...deps.limitsReached].map(
       ([bound, times]) => `frond_service_bound_reached_total{bound="${bound}"} ${times}`,
     ),
     "# TYPE frond_service_accounts gauge",

@@ -1,4 +1,4 @@
-/** What the page does: plain JavaScript for browsers of the last years, which only talks to this service. */
+/** The script of the service's web page: plain JavaScript that talks only to this service. */
 export const SCRIPT = String.raw`
 "use strict";
 const $ = (id) => document.getElementById(id);
@@ -26,7 +26,7 @@ const attempt = async (button, work) => {
   let failed = false;
   try { await work(); } catch (error) { say(error.message, true); failed = true; }
   button.disabled = false;
-  // Whoever uses the keyboard goes on from here.
+  // Return the focus to the button for keyboard users.
   if (failed) button.focus();
 };
 const command = (place, text) => {
@@ -143,7 +143,7 @@ const token = new URLSearchParams(location.search).get("token");
 const base = new URL("jwt/v1", location.href).href;
 const operator = showName(base).catch(() => "OPERATOR");
 if (location.pathname.endsWith("/verify")) {
-  // The secret does not stay in the address, where others could read it.
+  // Remove the secret from the address bar, where others could read it.
   history.replaceState(null, "", location.pathname);
   $("home").hidden = $("lead").hidden = true;
   $("verify").hidden = false;

@@ -1,4 +1,4 @@
-/** How the page looks: one column, the reader's own colours and fonts, room for thumbs. */
+/** The style sheet of the service's web page: one column, light and dark, sized for touch. */
 export const STYLE = `
 :root {
   --ink: #17211b; --soft: #55645b; --paper: #f7f8f5; --card: #ffffff; --line: #d9dfd8;

@@ -45,7 +45,7 @@ const BODY = `<header>
 
   <section aria-labelledby="account-title">
     <h2 id="account-title">Your account</h2>
-    <p>There are no passwords. Your account proves itself with its key, which stays with you.</p>
+    <p>There are no passwords. You log in with your account's key, which stays with you.</p>
     <form id="ask">
       <label for="id">Public key of the account</label>
       <div class="row">
@@ -55,7 +55,7 @@ const BODY = `<header>
       <p class="note" id="id-hint"><kbd>nsc describe account</kbd> shows it as Account ID.</p>
     </form>
     <form id="prove" hidden>
-      <p>Sign this on your machine. It is good for five minutes.</p>
+      <p>Sign this on your machine. It is valid for five minutes.</p>
       <code id="sign"></code>
       <label for="proof">What the command printed</label>
       <textarea id="proof" rows="3" required autocomplete="off" spellcheck="false"></textarea>

@@ -15,12 +15,12 @@ export class WindowedLimit {
   readonly #parties = new Map<string, Used>();
 
   /** Charges the amount. Returns false, and charges nothing, if that would exceed the limit. */
-  take(party: string, wanted: number, most: number, every: Millis, now: Millis): boolean {
+  take(party: string, wanted: number, max: number, every: Millis, now: Millis): boolean {
     const known = this.#parties.get(party);
     const used =
       known !== undefined && known.until > now ? known : { until: now + every, amount: 0 };
     const amount = used.amount + wanted;
-    if (amount > most) return false;
+    if (amount > max) return false;
     this.#parties.delete(party);
     this.#parties.set(party, { ...used, amount });
     for (const oldest of this.#parties.keys()) {

@@ -48,7 +48,7 @@ export interface ServerStats {
 const ANSWER_WITHIN: Millis = 2000;
 const RETRY_FIRST: Millis = 100;
 const MAX_RETRY: Millis = 2000;
-const AT_ONCE = 8;
+const CONCURRENCY = 8;
 /** How long to wait for the answer of one more cluster member. */
 const STATS_WITHIN: Millis = 1000;
 
@@ -79,7 +79,10 @@ export class HubLink {
     this.#running = this.#run();
   }
 
-  /** Resolves when the hub first has the system account, or has turned out to be unreachable. */
+  /**
+   * Resolves once the hub has received the system account, or the first connection attempt has
+   * failed.
+   */
   greeted(): Promise<void> {
     return this.#greeting;
   }
@@ -98,7 +101,7 @@ export class HubLink {
     const hub = this.#hub;
     // The next connection publishes all accounts anyway.
     if (hub === null) return false;
-    const done = await this.#tell(hub, account);
+    const done = await this.#publishToken(hub, account);
     if (!done) this.#missed.add(account);
     return done;
   }
@@ -131,22 +134,22 @@ export class HubLink {
 
   async #run(): Promise<void> {
     let wait = RETRY_FIRST;
-    let told = false;
+    let hasWarned = false;
     while (!this.#stopped) {
       try {
         const connection = await this.#deps.connect();
         const hub = new HubRequests(connection);
         this.#hub = hub;
         this.#deps.log("debug", "The service is connected to the hub");
-        [wait, told] = [RETRY_FIRST, false];
+        [wait, hasWarned] = [RETRY_FIRST, false];
         if (this.#stopped) await connection.close();
-        void this.#tellAll(hub);
+        void this.#publishAll(hub);
         await connection.closed();
         if (!this.#stopped) this.#deps.log("warn", "The service has lost the hub; trying again");
       } catch (error) {
         const reason = messageOf(error);
-        if (!told) this.#deps.log("warn", `The hub does not answer yet: ${reason}`);
-        told = true;
+        if (!hasWarned) this.#deps.log("warn", `The hub does not answer yet: ${reason}`);
+        hasWarned = true;
         // The start does not wait for an unreachable hub.
         this.#greeted();
       }
@@ -165,40 +168,40 @@ export class HubLink {
     if (this.#retry !== null) clearTimeout(this.#retry);
   }
 
-  async #tellAll(hub: HubRequests): Promise<void> {
+  async #publishAll(hub: HubRequests): Promise<void> {
     this.#missed.clear();
     const accounts = this.#deps.accounts()[Symbol.iterator]();
     const first = accounts.next();
     // Servers may refuse other accounts until they know the system account.
-    if (first.done !== true && !(await this.#tell(hub, first.value))) {
+    if (first.done !== true && !(await this.#publishToken(hub, first.value))) {
       this.#missed.add(first.value);
     }
     this.#greeted();
     let count = 1;
     const worker = async (): Promise<void> => {
       for (let next = accounts.next(); next.done !== true; next = accounts.next()) {
-        await this.#deps.pace.rest();
+        await this.#deps.pace.pause();
         if (this.#hub !== hub) return;
-        if (await this.#tell(hub, next.value)) count++;
+        if (await this.#publishToken(hub, next.value)) count++;
         else this.#missed.add(next.value);
       }
     };
-    await Promise.all(Array.from({ length: AT_ONCE }, worker));
+    await Promise.all(Array.from({ length: CONCURRENCY }, worker));
     if (this.#hub !== hub) return;
     this.#deps.log("debug", `The servers were told of ${count} accounts`);
-    await this.#tellMissed(hub);
+    await this.#publishMissed(hub);
   }
 
-  async #tellMissed(hub: HubRequests): Promise<void> {
+  async #publishMissed(hub: HubRequests): Promise<void> {
     while (this.#hub === hub) {
       for (const account of this.#missed) {
-        if (await this.#tell(hub, account)) this.#missed.delete(account);
+        if (await this.#publishToken(hub, account)) this.#missed.delete(account);
       }
       await new Promise((resolve) => setTimeout(resolve, MAX_RETRY).unref());
     }
   }
 
-  async #tell(hub: HubRequests, account: string): Promise<boolean> {
+  async #publishToken(hub: HubRequests, account: string): Promise<boolean> {
     let token = await this.#deps.token(account);
     // Servers keep the token that arrives last, so the last one sent must be the newest.
     while (token !== null && token.version !== this.#deps.version(account)) {

@@ -42,11 +42,11 @@ export async function askHook(
 }
 
 /** Reads only the start of the body, which can have any size. */
-async function beginningOf({ body }: Response, most: number): Promise<string> {
+async function beginningOf({ body }: Response, maxLength: number): Promise<string> {
   const reader = body?.pipeThrough(new TextDecoderStream()).getReader();
   let text = "";
   try {
-    while (text.length < most) {
+    while (text.length < maxLength) {
       const { value } = (await reader?.read()) ?? {};
       if (value === undefined) break;
       text += value;
@@ -55,7 +55,7 @@ async function beginningOf({ body }: Response, most: number): Promise<string> {
   } catch {
     // The status alone decides.
   }
-  return text.trim().slice(0, most);
+  return text.trim().slice(0, maxLength);
 }
 
 /** An aborted request has the reason as its cause. */

@@ -29,7 +29,7 @@ export interface PlanChangeDeps {
   readonly crypto: Crypto;
   /** Rejects only if the mail cannot arrive. */
   send(mail: Mail): Promise<void>;
-  /** Null: approved; else why not. */
+  /** Resolves with null if the change is approved, or else with the reason. */
   ask(change: PlanChange): Promise<string | null>;
   /** The page that confirms an address. */
   verifyUrl(token: string): string;
@@ -42,32 +42,32 @@ const MAILS_AN_HOUR = 10;
 const ACCOUNT_LENGTH = 56;
 
 export class PlanChanges {
-  readonly #book: ServiceAccounts;
+  readonly #registry: ServiceAccounts;
   readonly #deps: PlanChangeDeps;
-  readonly #turns = new KeyedMutex();
+  readonly #mutex = new KeyedMutex();
   readonly #mails = new WindowedLimit();
 
-  constructor(book: ServiceAccounts, deps: PlanChangeDeps) {
-    this.#book = book;
+  constructor(registry: ServiceAccounts, deps: PlanChangeDeps) {
+    this.#registry = registry;
     this.#deps = deps;
   }
 
-  /** Changes the plan at once, or sends a mail first: then the row says what is pending. */
+  /** Changes the plan at once, or sends a verification mail and marks the change as pending. */
   choose(account: string, planName: string, email: string): Promise<AccountRow> {
-    return this.#turns.take(account, async () => {
-      const row = this.#book.known(account);
-      const plan = this.#book.plan(planName);
+    return this.#mutex.take(account, async () => {
+      const row = this.#registry.known(account);
+      const plan = this.#registry.plan(planName);
       refuseStopped(row);
       if (plan.email === "required") return this.#verifyFirst(row, plan, email);
       await this.#approve("changing", row, plan, row.email);
-      return this.#book.change(account, account, "plan", () => ({
+      return this.#registry.change(account, account, "plan", () => ({
         plan: plan.name,
         pending: null,
       }));
     });
   }
 
-  /** Follows the link of a mail. */
+  /** Completes a pending change with the token from its verification mail. */
   async verify(token: string): Promise<AccountRow> {
     const account = token.slice(0, ACCOUNT_LENGTH);
     const secret = token.slice(ACCOUNT_LENGTH);
@@ -77,13 +77,13 @@ export class PlanChanges {
       "this link is not valid (any more): choose the plan again to get a new one",
     );
     if (secret === "") throw wrong;
-    return this.#turns.take(account, async () => {
+    return this.#mutex.take(account, async () => {
       const row = this.#find(account, secret);
       if (row?.pending === null || row?.pending === undefined) throw wrong;
       const { plan: planName, email } = row.pending;
-      const plan = this.#book.plan(planName);
+      const plan = this.#registry.plan(planName);
       await this.#approve("changing", row, plan, email);
-      return this.#book.change(account, account, "plan", () => ({
+      return this.#registry.change(account, account, "plan", () => ({
         plan: plan.name,
         email,
         pending: null,
@@ -94,7 +94,7 @@ export class PlanChanges {
   #find(account: string, secret: string): AccountRow | null {
     let row: AccountRow;
     try {
-      row = this.#book.known(account);
+      row = this.#registry.known(account);
     } catch {
       return null;
     }
@@ -131,7 +131,7 @@ export class PlanChanges {
     }
     const expires = Math.floor(crypto.now() / 1000) + VERIFY_WITHIN;
     const pending = { plan: plan.name, email, token: this.#hash(secret), expires };
-    return this.#book.change(account, account, "plan asked", () => ({ pending }));
+    return this.#registry.change(account, account, "plan asked", () => ({ pending }));
   }
 
   async #approve(

@@ -1,6 +1,6 @@
 /** A plan is a set of limits for an account's token, with the texts that describe it to users. */
 
-/** The numbers of an account token's `limits`, by the names that tokens give them. -1 is unlimited. */
+/** The numeric fields of an account token's `limits`. -1 means unlimited. */
 export const LIMIT_NUMBERS = [
   "subs",
   "data",
@@ -11,7 +11,7 @@ export const LIMIT_NUMBERS = [
   "leaf",
 ] as const;
 
-/** JetStream's numbers: absent means none. */
+/** The numeric JetStream limits. They default to 0, which grants nothing. */
 export const JETSTREAM_NUMBERS = [
   "mem_storage",
   "disk_storage",
@@ -29,7 +29,7 @@ export type Limits = Readonly<Record<string, number | boolean>>;
 
 export interface Plan {
   readonly name: string;
-  /** Shown as it is. */
+  /** Free text that is shown to users. */
   readonly price: string;
   readonly default: boolean;
   /** Whether an address must be verified first. */
@@ -39,7 +39,7 @@ export interface Plan {
   readonly limits: Limits;
 }
 
-/** All limits, each as configured or as it is when not mentioned. */
+/** Fills in the defaults of all limits that are not given. */
 export function completeLimits(given: Limits): Limits {
   const limits: Record<string, number | boolean> = {};
   for (const name of LIMIT_NUMBERS) limits[name] = given[name] ?? -1;
@@ -131,7 +131,7 @@ export function grantsStorage({ limits }: Plan): boolean {
   return (limits["disk_storage"] ?? 0) !== 0 || (limits["mem_storage"] ?? 0) !== 0;
 }
 
-/** As nsc counts bytes: in thousands. */
+/** Formats bytes in powers of 1000, as nsc does. */
 export function describeBytes(bytes: number): string {
   const units = ["B", "kB", "MB", "GB", "TB", "PB"];
   let value = bytes;

@@ -13,7 +13,7 @@ import { harmlessName } from "./mail-address.ts";
 import { monthOf, Usage, type UsageNow, type UsageState } from "./usage.ts";
 
 export interface MeterDeps {
-  readonly book: ServiceAccounts;
+  readonly registry: ServiceAccounts;
   readonly log: ServiceLog;
   now(): Millis;
   write(state: UsageState): Promise<void>;
@@ -32,9 +32,9 @@ export class UsageMeter {
   readonly #deps: MeterDeps;
   readonly #usage: Usage;
   #timer: NodeJS.Timeout | null = null;
-  #asking: Promise<void> | null = null;
+  #polling: Promise<void> | null = null;
   /** The month of the last check of the accounts. */
-  #judged = "";
+  #checkedMonth = "";
   #round = 0;
   /** By account: the round of the next attempt to mail it, and the pause before that round. */
   readonly #retries = new Map<string, { readonly at: number; readonly pause: number }>();
@@ -50,7 +50,7 @@ export class UsageMeter {
 
   start(): void {
     this.#timer = setTimeout(() => {
-      void this.ask().then(() => this.#timer !== null && this.start());
+      void this.poll().then(() => this.#timer !== null && this.start());
     }, EVERY);
   }
 
@@ -58,38 +58,39 @@ export class UsageMeter {
   async stop(): Promise<void> {
     if (this.#timer !== null) clearTimeout(this.#timer);
     this.#timer = null;
-    await this.ask();
+    await this.poll();
   }
 
-  async ask(): Promise<void> {
-    this.#asking ??= this.#ask()
+  async poll(): Promise<void> {
+    this.#polling ??= this.#poll()
       .catch((error: unknown) => {
         const reason = messageOf(error);
         this.#deps.log("warn", `Usage could not be read or written: ${reason}`);
       })
       .finally(() => {
-        this.#asking = null;
+        this.#polling = null;
       });
-    await this.#asking;
+    await this.#polling;
   }
 
-  async #ask(): Promise<void> {
+  async #poll(): Promise<void> {
     const changed = this.#usage.take(await this.#deps.stats(), this.#deps.now());
-    const acted = await this.#judgeAll();
+    const acted = await this.#checkAll();
     if (changed || acted) await this.#deps.write(this.#usage.state());
     if (await this.#sendWarnings()) await this.#deps.write(this.#usage.state());
   }
 
-  async #judgeAll(): Promise<boolean> {
+  async #checkAll(): Promise<boolean> {
     const month = monthOf(this.#deps.now());
-    const { book } = this.#deps;
+    const { registry } = this.#deps;
     // In a new month, accounts that were closed have no usage yet, and must be opened again.
-    const rows = month === this.#judged ? [] : [...book.rows()].filter((row) => row.blocked !== "");
+    const rows =
+      month === this.#checkedMonth ? [] : [...registry.rows()].filter((row) => row.blocked !== "");
     const accounts = new Set([...rows.map((row) => row.account), ...this.#usage.accounts()]);
-    this.#judged = month;
+    this.#checkedMonth = month;
     let acted = false;
     for (const account of accounts) {
-      const row = book.find(account);
+      const row = registry.find(account);
       if (row === null || row.state === "deleted") continue;
       const { blocked } = await this.settle(row);
       acted = this.#warn({ ...row, blocked }) || acted;
@@ -99,19 +100,19 @@ export class UsageMeter {
 
   /** Closes or opens an account by what it has used of its plan's data. */
   async settle(row: AccountRow): Promise<AccountRow> {
-    const { book } = this.#deps;
-    const plan = book.planOf(row);
+    const { registry } = this.#deps;
+    const plan = registry.planOf(row);
     const limit = monthlyData(plan);
     const isFull = limit >= 0 && this.of(row.account).bytes >= limit;
     const blocked = isFull && plan.overLimit === "block" ? monthOf(this.#deps.now()) : "";
     if (blocked === row.blocked) return row;
     const what = blocked === "" ? "unblock" : "block";
-    return book.change(row.account, "service", what, () => ({ blocked }));
+    return registry.change(row.account, "service", what, () => ({ blocked }));
   }
 
   /** The highest threshold that the account has reached (0 for none), and a sentence about it. */
   #level(row: AccountRow): { percent: number; bytes: number; limit: number; text: string } {
-    const limit = monthlyData(this.#deps.book.planOf(row));
+    const limit = monthlyData(this.#deps.registry.planOf(row));
     const { bytes } = this.of(row.account);
     const used = limit > 0 ? (bytes * 100) / limit : 0;
     const percent = used >= 100 ? 100 : used >= WARN_AT ? WARN_AT : 0;
@@ -124,7 +125,7 @@ export class UsageMeter {
   #warn(row: AccountRow): boolean {
     const { account } = row;
     const { text, ...level } = this.#level(row);
-    if (!this.#usage.tell(account, level.percent)) return false;
+    if (!this.#usage.recordThreshold(account, level.percent)) return false;
     this.#deps.log("warn", `Account ${account} ${text}`);
     const blocked = row.blocked !== "";
     this.#deps.announce(account, { type: "io.frond.usage", account, ...level, blocked });
@@ -157,7 +158,7 @@ export class UsageMeter {
 
   /** Sends nothing if a new month, a larger plan or a deletion has made the warning obsolete. */
   async #sendWarning(account: string): Promise<void> {
-    const row = this.#deps.book.find(account);
+    const row = this.#deps.registry.find(account);
     if (row === null || row.state === "deleted") return;
     const { percent, text } = this.#level(row);
     if (percent === 0) return;

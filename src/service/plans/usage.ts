@@ -5,7 +5,7 @@
 import type { Millis } from "../../core/index.ts";
 import type { ServerStats } from "../hub/hub-link.ts";
 
-/** Messages and bytes in both directions; the most connections and leaf nodes at a time. */
+/** Messages and bytes in both directions, and the peak numbers of connections and leaf nodes. */
 export interface Used {
   readonly messages: number;
   readonly bytes: number;
@@ -22,7 +22,7 @@ export interface UsageState {
   readonly today: ByAccount<Used>;
   /** The month so far, today included. */
   readonly month: ByAccount<Used>;
-  /** Totals of messages and bytes that servers gave last. */
+  /** The last totals of messages and bytes that each server reported. */
   readonly servers: Readonly<Record<string, ByAccount<readonly [number, number]>>>;
   /** The highest threshold, in per cent, that each account was warned of. */
   readonly told: ByAccount<number>;
@@ -49,7 +49,7 @@ export class Usage {
   #day: string;
   #today = new Map<string, Used>();
   #month = new Map<string, Used>();
-  #told = new Map<string, number>();
+  #warned = new Map<string, number>();
   readonly #servers = new Map<string, Map<string, readonly [number, number]>>();
   /** Servers that did not answer when a day began, and how many days in a row. */
   readonly #missed = new Map<string, number>();
@@ -64,7 +64,7 @@ export class Usage {
     if (state === null) return;
     this.#today = new Map(Object.entries(state.today));
     this.#month = new Map(Object.entries(state.month));
-    this.#told = new Map(Object.entries(state.told));
+    this.#warned = new Map(Object.entries(state.told));
     for (const [server, totals] of Object.entries(state.servers)) {
       this.#servers.set(server, new Map(Object.entries(totals)));
     }
@@ -107,7 +107,7 @@ export class Usage {
     return changed;
   }
 
-  /** This month of an account. */
+  /** An account's usage in the current month. */
   of(account: string, now: Millis): UsageNow {
     const { connections, leafnodes, ...sums } =
       monthOf(now) === this.#day.slice(0, 7) ? (this.#month.get(account) ?? NOTHING) : NOTHING;
@@ -124,10 +124,10 @@ export class Usage {
    * Records the threshold that an account has reached (0 for none), and returns whether it needs a
    * warning. A larger plan lowers the threshold, so the account is warned again later.
    */
-  tell(account: string, percent: number): boolean {
-    const before = this.#told.get(account) ?? 0;
-    if (percent === 0) this.#told.delete(account);
-    else this.#told.set(account, percent);
+  recordThreshold(account: string, percent: number): boolean {
+    const before = this.#warned.get(account) ?? 0;
+    if (percent === 0) this.#warned.delete(account);
+    else this.#warned.set(account, percent);
     return percent > before;
   }
 
@@ -139,7 +139,7 @@ export class Usage {
       servers: Object.fromEntries(
         [...this.#servers].map(([server, totals]) => [server, Object.fromEntries(totals)]),
       ),
-      told: Object.fromEntries(this.#told),
+      told: Object.fromEntries(this.#warned),
       unsent: [...this.unsent],
       missed: Object.fromEntries(this.#missed),
     };
@@ -186,7 +186,7 @@ export class Usage {
     if (day === this.#day) return false;
     if (monthOf(now) !== this.#day.slice(0, 7)) {
       this.#month = new Map();
-      this.#told = new Map();
+      this.#warned = new Map();
     }
     this.#today = new Map();
     this.#day = day;

@@ -1,4 +1,7 @@
-/** Relative paths of a service's configuration are below its folder, wherever the process was started. */
+/**
+ * Resolves relative paths in a service's configuration against its folder, not the working
+ * directory.
+ */
 import { resolve } from "node:path";
 import type { ConfigHost } from "../../config/index.ts";
 
@@ -28,7 +31,7 @@ export function withPathsBelow<T>(root: string, value: T): T {
   return Object.fromEntries(members) as T;
 }
 
-/** A host that reads files below the folder. */
+/** A `ConfigHost` that resolves paths against the folder. */
 export function hostBelow(root: string, host: ConfigHost): ConfigHost {
   return {
     ...host,

@@ -1,6 +1,6 @@
 /**
- * A service's folder: its configuration, the operator's token, keys and store. Reading it checks everything that a
- * start or a reload needs, so that a broken folder changes nothing.
+ * Reads a service's folder: configuration, operator JWT and keys. It validates everything that a
+ * start or reload needs, so that a broken folder changes nothing.
  */
 import { readdirSync, readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
@@ -108,5 +108,5 @@ function findSigner(dir: string, operator: OperatorClaims, crypto: Crypto): Sign
     const file = files.get(key);
     if (file !== undefined) return { key, seed: readText(file).trim() };
   }
-  throw new Error(`${dir} holds the seed of none of the signing keys that ${FILES.operator} names`);
+  throw new Error(`${dir} has no seed for any of the signing keys that ${FILES.operator} names`);
 }

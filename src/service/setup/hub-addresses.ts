@@ -19,7 +19,7 @@ export function hubAddresses({ hub, publicUrl }: ServiceFolder): HubAddresses {
     const { advertise } = listener;
     if (advertise !== null && /:\d+$/.test(advertise)) return `${scheme}://${advertise}`;
     if (listener.port <= 0) return null;
-    // Nobody can connect to "all addresses": the hub is then taken to be where the page is.
+    // A wildcard address cannot be dialled, so use the host of the public URL.
     const isEverywhere = ["", "0.0.0.0", "::"].includes(listener.host);
     const own = isEverywhere ? new URL(publicUrl).hostname : hostInUrl(listener.host);
     return `${scheme}://${advertise || own}:${listener.port}`;

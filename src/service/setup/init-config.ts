@@ -29,7 +29,7 @@ ${block(certificates, "  ")}}
 # Streams, for accounts whose plan has disk_storage or mem_storage.
 ${plans.some(grantsStorage) ? "" : "# "}jetstream { store_dir: "streams", domain: hub }
 
-# Whom it trusts: the accounts that the operator's signing key has signed.
+# The hub trusts the accounts that the operator's signing key has signed.
 operator: "operator.jwt"
 system_account: ${system}
 resolver { type: full, dir: "store/hub", allow_delete: false, interval: "2m" }
@@ -74,7 +74,7 @@ function planText(plan: Plan): string {
       limits { ${limits.join(", ")} } }`;
 }
 
-/** Whole billions and millions as people write them. */
+/** Abbreviates whole billions and millions with `G` and `M`. */
 function sizeText(value: number | boolean): string {
   if (typeof value === "boolean" || value <= 0) return String(value);
   if (value % 1_000_000_000 === 0) return `${value / 1_000_000_000}G`;

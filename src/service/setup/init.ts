@@ -31,7 +31,7 @@ export interface InitOptions {
   readonly http: number;
   readonly publicUrl: string | null;
   readonly tls: { readonly cert: string; readonly key: string } | null;
-  /** A configuration whose `plans` are taken over. */
+  /** A file from which to copy the `plans`. */
   readonly plans: string | null;
 }
 
@@ -54,7 +54,7 @@ export function newKey(crypto: Crypto, kind: KeyKind): NewKey {
   };
 }
 
-/** Makes the folder. Rejects with an error of one line, and then leaves nothing behind. */
+/** Creates the folder. On failure it removes what it wrote and rejects with a one-line error. */
 export async function initService(
   dir: string,
   options: InitOptions,
@@ -122,7 +122,7 @@ function writeFolder(
   const secure = tls !== null;
   const base = publicUrl ?? `${secure ? "https" : "http"}://${hostInUrl(host)}:${http}`;
   // A wildcard address cannot be dialled, so users get the host of the account service.
-  const toldHost = ["0.0.0.0", "::"].includes(host) ? new URL(base).hostname : host;
+  const advertisedHost = ["0.0.0.0", "::"].includes(host) ? new URL(base).hostname : host;
   const accountServerUrl = `${base.replace(/\/+$/, "")}/jwt/v1`;
   const iat = Math.floor(crypto.now() / 1000);
   const operatorJwt = encodeJwt(crypto, operator.seed, operator.key, {
@@ -132,7 +132,7 @@ function writeFolder(
     nats: {
       signing_keys: [signing.key],
       account_server_url: accountServerUrl,
-      operator_service_urls: [`${secure ? "tls" : "nats"}://${hostInUrl(toldHost)}:${nats}`],
+      operator_service_urls: [`${secure ? "tls" : "nats"}://${hostInUrl(advertisedHost)}:${nats}`],
       system_account: system.key,
       type: "operator",
       version: 2,

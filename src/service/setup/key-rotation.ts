@@ -19,7 +19,7 @@ export interface Rotation {
   readonly retire: boolean;
 }
 
-/** Writes a new `operator.jwt`; resolves with the signing key that is the newest now. */
+/** Writes a new `operator.jwt` and returns the newest signing key. */
 export function rotateSigningKey(
   dir: string,
   { operatorKey, retire }: Rotation,

@@ -1,4 +1,6 @@
-/** The system account's token, as nsc makes one: accounts may watch their own connections and ask about themselves. */
+/**
+ * Builds the system account's JWT as nsc does, with exports that let accounts monitor themselves.
+ */
 import { encodeJwt, type Crypto } from "../../auth/index.ts";
 import { completeLimits } from "../plans/plan.ts";
 import type { Signer } from "../posted-token.ts";

@@ -20,7 +20,7 @@ export interface AccountRow {
   readonly account: string;
   readonly name: string;
   readonly plan: string;
-  /** Verified; "" without one. */
+  /** The verified address; "" if there is none. */
   readonly email: string;
   /** `iat` of the last self-signed token that was taken: older ones are replays. */
   readonly postedAt: number;
@@ -38,7 +38,7 @@ export interface AccountRow {
   readonly reason?: string;
 }
 
-/** For people: `blocked` is an active account whose data is used up. */
+/** The state to display. `blocked` is an active account whose monthly data is used up. */
 export function shownState({ state, blocked }: Pick<AccountRow, "state" | "blocked">): string {
   return state === "active" && blocked !== "" ? "blocked" : state;
 }
@@ -80,7 +80,7 @@ export function readSavedRow(json: string): AccountRow | string {
   return { account, name, plan, email, ...times, mark: "", ...status };
 }
 
-/** Why a row changed, as the journal says it. */
+/** The reason for a change, as recorded in the journal. */
 export type Change =
   | "push"
   | "adopt"
@@ -97,10 +97,10 @@ export type Change =
 export interface JournalRecord {
   /** Unix milliseconds. */
   readonly at: number;
-  /** Who: the key that signed or proved it, or `service`. */
+  /** The key that signed or authorized the change, or `service` or `operator`. */
   readonly by: string;
   readonly what: Change;
   readonly row: AccountRow;
-  /** The token served from now on; absent where it stays. */
+  /** The new token; absent if it is unchanged. */
   readonly jwt?: string;
 }

@@ -81,7 +81,7 @@ export class AccountStore {
     const { records, length, damagedAt } = decodeJournal(tail);
     if (damagedAt !== null) {
       throw new StoreError(
-        `the journal is damaged at byte ${offset + damagedAt}, before records that are whole: restore a backup`,
+        `the journal is damaged at byte ${offset + damagedAt}, before valid records: restore a backup`,
       );
     }
     const store = new AccountStore(deps, rows, offset);
@@ -121,7 +121,7 @@ export class AccountStore {
   }
 
   /** Accounts that have a file but no row, because the file was copied into the store. */
-  async strangers(): Promise<readonly string[]> {
+  async untracked(): Promise<readonly string[]> {
     return (await this.#disk.listAccounts()).filter((account) => !this.#rows.has(account));
   }
 
@@ -133,12 +133,12 @@ export class AccountStore {
     });
   }
 
-  /** Resolves once the files hold what was committed before, or cannot be written. */
+  /** Resolves once the token files reflect all earlier commits, or writing them has failed. */
   async filed(): Promise<void> {
     await this.#settleFiles();
   }
 
-  /** Brings files and index up to the journal. */
+  /** Brings the token files and the index up to date with the journal. */
   async checkpoint(): Promise<void> {
     this.#checkpointing ??= this.#checkpoint().finally(() => {
       this.#checkpointing = null;
@@ -169,7 +169,7 @@ export class AccountStore {
       }
       this.#checkpointIfLong();
     }
-    // Reset in the same turn as the last check of the queue, so that the next change starts a new
+    // Reset this in the same turn as the last queue check, so that the next change starts a new
     // run.
     this.#writing = null;
   }

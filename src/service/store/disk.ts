@@ -7,7 +7,7 @@ export interface ServiceDisk {
   /** Replaces the index atomically, and resolves when it is on the disk. */
   writeIndex(parts: AsyncIterable<Uint8Array>): Promise<void>;
   journalLength(): Promise<number>;
-  /** What follows this byte. */
+  /** Reads the journal from this offset to its end. */
   readJournal(from: number): Promise<Uint8Array>;
   truncateJournal(length: number): Promise<void>;
   /** Resolves when the bytes are on the disk. */

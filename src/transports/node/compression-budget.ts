@@ -13,7 +13,7 @@ const COSTS = { s2: 1, deflate: 4 } as const;
 let spent = 0;
 
 /** Whether these bytes may be compressed now. If so, they are charged to the budget. */
-export function mayPack(format: keyof typeof COSTS, bytes: number): boolean {
+export function mayCompress(format: keyof typeof COSTS, bytes: number): boolean {
   const cost = COSTS[format] * bytes;
   // The first write of an iteration may exceed the budget.
   if (spent + cost > (spent === 0 ? 4 * ROUND_BYTES : ROUND_BYTES)) return false;

@@ -12,29 +12,29 @@ const TURN_BYTES = 1024 * 1024;
 /** The fixed cost of a block or frame, in bytes, however small it is. */
 const UNIT_BYTES = 1024;
 
-export interface Unpacking {
+export interface Decompressor {
   /** Decodes `chunk` while there is room. Returns the number of bytes consumed. */
-  unpack(chunk: Uint8Array): number;
+  decompress(chunk: Uint8Array): number;
   /**
    * The size limit for the next block, after `decompressed` bytes so far; 0 while reading is
    * paused.
    */
-  readerRoom(unpacked: number): number;
+  readerRoom(decompressed: number): number;
   /** Pauses the source while the guard `isHolding`, and otherwise resumes it. */
   flow(): void;
 }
 
 export class DecompressionGuard {
-  readonly #host: Unpacking;
+  readonly #host: Decompressor;
   /** The compressed input that is still to be decoded, in a buffer that the guard owns. */
   #rest: Uint8Array | null = null;
   #left = 0;
-  #unpacked = 0;
+  #decompressed = 0;
   #isScheduled = false;
   #isSuspended = false;
   #afterRest: (() => void) | null = null;
 
-  constructor(host: Unpacking) {
+  constructor(host: Decompressor) {
     this.#host = host;
   }
 
@@ -49,12 +49,12 @@ export class DecompressionGuard {
 
   /** The size limit for the next block or frame; 0 means that it must wait. */
   room(): number {
-    return this.#left > 0 ? this.#host.readerRoom(this.#unpacked) : 0;
+    return this.#left > 0 ? this.#host.readerRoom(this.#decompressed) : 0;
   }
 
   /** Charges a decompressed block or frame. `more` is any extra cost, expressed in bytes. */
   spend(bytes: number, more = 0): void {
-    this.#unpacked += bytes;
+    this.#decompressed += bytes;
     this.#left -= bytes + more + UNIT_BYTES;
   }
 
@@ -78,7 +78,7 @@ export class DecompressionGuard {
   }
 
   /** Calls the decoder again as soon as there is room, even if no input is buffered. */
-  goOn(): void {
+  unsuspend(): void {
     this.#isSuspended = false;
     this.resume();
   }
@@ -95,7 +95,8 @@ export class DecompressionGuard {
   runRest(): void {
     this.#isScheduled = false;
     const rest = this.#rest;
-    if (rest === null || this.#isSuspended || this.#host.readerRoom(this.#unpacked) === 0) return;
+    if (rest === null || this.#isSuspended || this.#host.readerRoom(this.#decompressed) === 0)
+      return;
     this.#rest = null;
     this.#run(rest, true);
     this.#host.flow();
@@ -104,7 +105,7 @@ export class DecompressionGuard {
 
   #run(chunk: Uint8Array, isOurs: boolean): void {
     this.#left = TURN_BYTES;
-    const taken = this.#host.unpack(chunk);
+    const taken = this.#host.decompress(chunk);
     if (taken === chunk.length && !this.#isSuspended) return;
     const rest = chunk.subarray(taken);
     // Do not use `slice`: on a Buffer it returns a view of the borrowed memory.
@@ -115,6 +116,6 @@ export class DecompressionGuard {
   }
 }
 
-function runRest(unpacker: DecompressionGuard): void {
-  unpacker.runRest();
+function runRest(guard: DecompressionGuard): void {
+  guard.runRest();
 }

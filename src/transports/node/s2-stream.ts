@@ -6,9 +6,9 @@ import { S2Workspace } from "../../core/bytes/s2-block.ts";
 import { S2_ERRORS, S2Decoder, type S2Sink } from "../../core/bytes/s2-decode.ts";
 import { S2Encoder } from "../../core/bytes/s2-encode.ts";
 import type { CompressionMode } from "../../core/index.ts";
-import { DecompressionGuard, type Unpacking } from "./decompression-guard.ts";
+import { DecompressionGuard, type Decompressor } from "./decompression-guard.ts";
 import type { WireHandler } from "../wire.ts";
-import { mayPack } from "./compression-budget.ts";
+import { mayCompress } from "./compression-budget.ts";
 
 const workspace = new S2Workspace();
 
@@ -23,12 +23,12 @@ export class S2Writer {
   }
 
   /** Encodes frames as S2 chunks. */
-  pack(frames: readonly Uint8Array[]): Uint8Array[] {
+  compress(frames: readonly Uint8Array[]): Uint8Array[] {
     const pieces: Uint8Array[] = [];
     let length = 0;
     for (const frame of frames) length += frame.length;
-    const packs = this.mode !== "s2_uncompressed" && mayPack("s2", length);
-    this.#encoder.mode = packs ? this.mode : "s2_uncompressed";
+    const compresses = this.mode !== "s2_uncompressed" && mayCompress("s2", length);
+    this.#encoder.mode = compresses ? this.mode : "s2_uncompressed";
     this.#encoder.encode(frames, pieces);
     return pieces;
   }
@@ -37,14 +37,14 @@ export class S2Writer {
 /** The wire whose input an `S2Reader` decompresses. */
 export interface S2Host {
   readonly handler: WireHandler;
-  readerRoom(unpacked: number): number;
+  readerRoom(decompressed: number): number;
   flow(): void;
   /** Reports that the input is not valid S2. */
   broken(error: string): void;
 }
 
-export class S2Reader implements S2Sink, Unpacking {
-  readonly unpacker: DecompressionGuard = new DecompressionGuard(this);
+export class S2Reader implements S2Sink, Decompressor {
+  readonly guard: DecompressionGuard = new DecompressionGuard(this);
   readonly #decoder = new S2Decoder();
   readonly #wire: S2Host;
 
@@ -52,7 +52,7 @@ export class S2Reader implements S2Sink, Unpacking {
     this.#wire = wire;
   }
 
-  unpack(chunk: Uint8Array): number {
+  decompress(chunk: Uint8Array): number {
     const error = this.#decoder.read(chunk, this);
     if (error === null) return this.#decoder.taken;
     if (error === S2_ERRORS.tooLarge) this.#wire.handler.tooLarge?.();
@@ -61,16 +61,16 @@ export class S2Reader implements S2Sink, Unpacking {
   }
 
   data(chunk: Uint8Array): void {
-    this.unpacker.spend(chunk.length);
+    this.guard.spend(chunk.length);
     this.#wire.handler.data(chunk);
   }
 
   room(): number {
-    return this.unpacker.room();
+    return this.guard.room();
   }
 
-  readerRoom(unpacked: number): number {
-    return this.#wire.readerRoom(unpacked);
+  readerRoom(decompressed: number): number {
+    return this.#wire.readerRoom(decompressed);
   }
 
   flow(): void {

@@ -6,7 +6,7 @@ import { spawnSync } from "node:child_process";
 import { access, readdirSync, readFileSync } from "node:fs";
 import { performanceNow } from "../timers.ts";
 
-const USUAL = 4;
+const DEFAULT_POOL_SIZE = 4;
 const MAX_POOL = 1024;
 /** The number of threads that Node starts by itself. */
 const NODES_OWN = 7;
@@ -15,29 +15,31 @@ const GROUPS = "/proc/self/cgroup";
 const PLENTY = 1024;
 
 /** If no thread is available, check again after this many ms. */
-const LOOK_EVERY = 1000;
+const RETRY_INTERVAL = 1000;
 
 let size: number | undefined;
-let lookedAt = 0;
+let checkedAt = 0;
 
 /**
  * Starts the pool now if the thread limit is tight or unknown, so that a peer cannot trigger it at
  * a bad time. Returns false if no thread is available.
  */
 export function prepareThreads(): boolean {
-  return (size === undefined && !isBlind() && threadsLeft() >= PLENTY) || poolThreads() > 0;
+  return (size === undefined && !isProcHidden() && threadsLeft() >= PLENTY) || poolThreads() > 0;
 }
 
 /** The pool's size; check it before each use. The first call starts as many threads as fit. */
 export function poolThreads(): number {
-  if (size !== undefined && (size > 0 || performanceNow() < lookedAt + LOOK_EVERY)) return size;
-  lookedAt = performanceNow();
+  if (size !== undefined && (size > 0 || performanceNow() < checkedAt + RETRY_INTERVAL))
+    return size;
+  checkedAt = performanceNow();
   // Parse the variable as libuv does.
-  const given = Number.parseInt(process.env["UV_THREADPOOL_SIZE"] ?? `${USUAL}`, 10) || 1;
+  const given =
+    Number.parseInt(process.env["UV_THREADPOOL_SIZE"] ?? `${DEFAULT_POOL_SIZE}`, 10) || 1;
   const wanted = given < 0 ? MAX_POOL : Math.min(given, MAX_POOL);
   size = Math.max(0, Math.min(wanted, threadsLeft()));
   // Threads in other containers count towards the user's limit too, and only a trial reveals them.
-  if (!isBlind() && leftToUser() < PLENTY) while (size > 0 && !canStart(size)) size--;
+  if (!isProcHidden() && leftToUser() < PLENTY) while (size > 0 && !canStart(size)) size--;
   if (size === 0) return size;
   if (size < wanted) process.env["UV_THREADPOOL_SIZE"] = String(size);
   access(".", () => {});
@@ -59,12 +61,12 @@ function threadsLeft(): number {
 }
 
 function leftToUser(): number {
-  if (isBlind()) return reportedLimit() - NODES_OWN;
+  if (isProcHidden()) return reportedLimit() - NODES_OWN;
   // The host's root user has no such limit.
   if (process.getuid?.() === 0 && numberIn("/proc/self/uid_map", /^\s*0\s+(\d+)/) === 0) return NaN;
-  const most = numberIn("/proc/self/limits", /^Max processes +(\d+)/m);
-  const atLeast = most - numberIn("/proc/loadavg", /\/(\d+)/);
-  return atLeast < PLENTY ? most - threadsOfUser() : atLeast;
+  const limit = numberIn("/proc/self/limits", /^Max processes +(\d+)/m);
+  const atLeast = limit - numberIn("/proc/loadavg", /\/(\d+)/);
+  return atLeast < PLENTY ? limit - threadsOfUser() : atLeast;
 }
 
 /**
@@ -82,7 +84,7 @@ function canStart(count: number): boolean {
 }
 
 /** Whether Node's permission model hides the files that hold the limits. */
-const isBlind = (): boolean =>
+const isProcHidden = (): boolean =>
   process.platform === "linux" &&
   "permission" in process &&
   !process.permission.has("fs.read", GROUPS);

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { defineAccounts, emptySpec, type Link, utf8ToLatin1 } from "../../../src/core/index.ts";
-import { turns } from "../../../src/server/node/world.ts";
+import { turnLimiter } from "../../../src/server/node/world.ts";
 import { Mesh } from "../links/route/mesh.ts";
 import { PLACE, Rig } from "../rig.ts";
 
@@ -214,7 +214,7 @@ test("a link whose turn is not over is taken whole", () => {
 test("of many that send much at once one has a long turn, the others a short one", () => {
   let now = 0;
   const rounds: (() => void)[] = [];
-  const isOver = turns(
+  const isOver = turnLimiter(
     () => now,
     (done) => void rounds.push(done),
   );

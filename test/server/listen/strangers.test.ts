@@ -91,7 +91,7 @@ test("before authentication little is unpacked in all, also where it never ends 
   await until("compression", () => (link?.leaf?.agreedCompression ?? null) !== null);
   const emptyFrames = Buffer.alloc(6000, frame(0x82, Buffer.alloc(0)));
   const writer = new S2Writer("s2_fast");
-  for (let i = 0; i < 100; i++) socket.write(Buffer.concat(writer.pack([emptyFrames])));
+  for (let i = 0; i < 100; i++) socket.write(Buffer.concat(writer.compress([emptyFrames])));
   await logged(log, /Leafnode connection closed: Read Error/);
 });
 

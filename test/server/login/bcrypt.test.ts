@@ -114,7 +114,7 @@ test("nothing is hashed for who has gone", async (t) => {
   assert.deepEqual(await Promise.all([first, gone]), [false, false]);
 });
 
-for (const [how, hire] of [
+for (const [how, spawn] of [
   [
     "cannot be made",
     () => {
@@ -124,7 +124,7 @@ for (const [how, hire] of [
   ["die at once", dying],
 ] as const) {
   test(`where worker threads ${how}, the right password is let in and the log says why`, async (t) => {
-    const pool = new BcryptPool({ workersMax: 2, waitingMax: 4096, hire });
+    const pool = new BcryptPool({ workersMax: 2, waitingMax: 4096, spawn });
     t.after(() => pool.close());
     const told: string[] = [];
     pool.warn = (text) => told.push(text);
@@ -135,8 +135,8 @@ for (const [how, hire] of [
 }
 
 test("a worker thread that ends without an error loses no login, and is logged", async (t) => {
-  const hire = (): Worker => new Worker("", { eval: true });
-  const pool = new BcryptPool({ workersMax: 1, waitingMax: 4096, hire });
+  const spawn = (): Worker => new Worker("", { eval: true });
+  const pool = new BcryptPool({ workersMax: 1, waitingMax: 4096, spawn });
   t.after(() => pool.close());
   const told: string[] = [];
   pool.warn = (text) => told.push(text);
@@ -231,8 +231,8 @@ test("a reload closes no client for want of room in the queue, and hashes each p
 test("between two hashes in the main thread others have the event loop", async () => {
   let wake = (): void => assert.fail("it does not rest");
   const later = (work: () => void): unknown => (wake = work);
-  const hire = (): never => assert.fail("no threads here");
-  const pool = new BcryptPool({ workersMax: 1, waitingMax: 4096, hire, later });
+  const spawn = (): never => assert.fail("no threads here");
+  const pool = new BcryptPool({ workersMax: 1, waitingMax: 4096, spawn, later });
   const answers: boolean[] = [];
   const [first, second] = ["wrong", "right"].map(async (plain) =>
     answers.push(await login(pool, plain, "a")),

@@ -80,8 +80,8 @@ test("only an identity or true lets somebody in; all else is refused, and said i
   deepEqual(welcome, ["yes", "somebody"]);
   const said = log.flatMap((line) => / - authenticate: (.*)/.exec(line)?.[1] ?? []);
   deepEqual(said, [
-    "expected who it is, got a string",
-    "expected who it is, got a number",
+    "expected an identity object, got a string",
+    "expected an identity object, got a number",
     'there is no account "NOBODYS"',
     "permissions.publish: expected a string or an array or an object, got a number",
     "expires: expected a date",

@@ -1,8 +1,8 @@
 /**
- * One connection of a command: which servers, as whom, and what the server complained about.
+ * Opens a command's connection from its flags and context, and collects the server's errors.
  *
- * The official client reports a refused publish or subscription asynchronously; `check()` asks the
- * server for a PONG, by which time any complaint has arrived, and throws it.
+ * The official client reports a rejected publish or subscription asynchronously. `check()` waits
+ * for a PONG, by which time any such error has arrived, and throws it.
  */
 import { isIP } from "node:net";
 import type {
@@ -29,7 +29,7 @@ import { connectOverTcp, nodeTlsOptions } from "./transport.ts";
 import { FROND_VERSION } from "../../../server/version.ts";
 
 const RECONNECT_DELAY_MS = 500;
-/** After this time without an answer it is looked into why. */
+/** If connecting takes longer than this, probe the server for a TLS error. */
 const SILENCE_MS = 700;
 
 /** Flags, environment and context of one command, resolved. */
@@ -38,7 +38,7 @@ export interface Target {
   readonly settings: ContextSettings;
 }
 
-/** Resolves what a command was told about the server and its user. */
+/** Resolves the server and credentials from a command's flags, environment and context. */
 export function target(command: Command): Target {
   const globals = readGlobals(command);
   return { globals, settings: applyGlobals(withNscProfile(contextSettings(globals)), globals) };
@@ -53,7 +53,7 @@ function contextSettings(globals: Globals): ContextSettings {
   return selected === undefined ? emptySettings() : store.load(selected);
 }
 
-/** A live connection and what its server said about it. */
+/** An open connection, with the last error that its server sent. */
 export class Link {
   readonly nc: NatsConnection;
   readonly target: Target;
@@ -67,7 +67,7 @@ export class Link {
     void this.#watch();
   }
 
-  /** Where this connection goes, with its scheme. */
+  /** The URL of the connected server. */
   get url(): string {
     return `${firstScheme(this.target.settings.url)}://${this.nc.getServer()}`;
   }
@@ -76,11 +76,11 @@ export class Link {
     return this.target.settings.inbox_prefix || "_INBOX";
   }
 
-  /** Waits until the server has seen all that was sent; throws what it refused. */
+  /** Waits until the server has processed everything sent so far. Throws if it sent an error. */
   async check(): Promise<void> {
     const stopWatching = this.onError(() => {});
     await this.nc.flush();
-    // The complaint stands before the PONG; its reader runs a few microtasks later.
+    // The error arrives before the PONG, but the status iterator sees it a few microtasks later.
     await new Promise((resolve) => {
       setImmediate(resolve);
     });
@@ -95,7 +95,7 @@ export class Link {
     return performance.now() - start;
   }
 
-  /** Calls back once with the next complaint of the server; the result stops the waiting. */
+  /** Calls `callback` once with the server's next error. Returns a function that cancels this. */
   onError(callback: (error: Error) => void): () => void {
     this.#waiters.add(callback);
     return () => {
@@ -146,7 +146,7 @@ export async function connect(
     const first = list[0]?.protocol ?? "";
     const nc = await (/^wss?:$/.test(first)
       ? wsconnect({ ...options, wsFactory: webSockets(to.settings, tlsName) })
-      : explained(connectOverTcp(options, tlsName), list, options));
+      : withTlsProbe(connectOverTcp(options, tlsName), list, options));
     if (to.globals.trace) log(`>>> Connected to ${nc.getServer()}`);
     return new Link(nc, { ...to, settings: { ...to.settings, url: servers } });
   } catch (error) {
@@ -154,8 +154,8 @@ export async function connect(
   }
 }
 
-/** Fails with the reason as soon as it is known why this connection does not come about. */
-function explained(
+/** Adds a TLS probe to a slow connection attempt, so that it fails early with the real cause. */
+function withTlsProbe(
   connecting: Promise<NatsConnection>,
   list: readonly URL[],
   options: ConnectionOptions,
@@ -232,7 +232,7 @@ export function webSocketPath({ protocol, pathname, search }: URL): string {
   return /^wss?:$/.test(protocol) && rest !== "/" ? rest : "";
 }
 
-/** The user of a server's URL goes before the settings' own, as in the official clients. */
+/** Credentials in the URL take precedence over the settings, as in the official clients. */
 function withUserOf(settings: ContextSettings, url: URL): ContextSettings {
   const user = decodeURIComponent(url.username);
   const password = decodeURIComponent(url.password);
@@ -252,14 +252,14 @@ function tlsOptions(settings: ContextSettings, list: readonly URL[]): TlsOptions
   return wanted || Object.keys(tls).length > 0 ? tls : undefined;
 }
 
-/** WebSockets with the context's certificates, which the platform's own cannot be given. */
+/** Creates WebSockets with the context's certificates, which the built-in class does not accept. */
 function webSockets(settings: ContextSettings, tlsName: string | undefined): WsSocketFactory {
   return (url) => {
     const { protocol, hostname } = new URL(url);
     const name = tlsName ?? hostname.replace(/^\[|\]$/g, "");
     const tls = protocol === "wss:" ? nodeTlsOptions(name, tlsOptions(settings, [])) : {};
     const socket = new WebSocket(url, tls);
-    // `ws` keeps to the W3C interface the client asks for; the two type declarations differ in details.
+    // `ws` implements the W3C interface that the client needs, but its types differ in details.
     const standard = socket as unknown as Awaited<ReturnType<WsSocketFactory>>["socket"];
     return Promise.resolve({ socket: standard, encrypted: url.startsWith("wss:") });
   };
@@ -274,7 +274,7 @@ function firstScheme(servers: string): string {
   return serverList(servers)[0]?.protocol.replace(":", "") ?? "nats";
 }
 
-/** The addresses of a host as `HOST:PORT`; IPv6 in brackets. */
+/** Formats `HOST:PORT`, with brackets around an IPv6 address. */
 export function hostPort(address: string, port: string): string {
   return isIP(address) === 6 ? `[${address}]:${port}` : `${address}:${port}`;
 }

@@ -1,9 +1,10 @@
 /**
- * Contexts on disk, in the places and the form the `nats` command uses, so both read each other's:
- * `$XDG_CONFIG_HOME/nats/context/NAME.json` (or `~/.config`), the name of the selected one in
- * `nats/context.txt` and of the one before in `nats/previous-context.txt`.
+ * Stores contexts in the same files and format as the `nats` command, so that both can share them.
+ * A context is `$XDG_CONFIG_HOME/nats/context/NAME.json` (by default below `~/.config`). The
+ * selected context is named in `nats/context.txt`, and the previous one in
+ * `nats/previous-context.txt`.
  *
- * A key this version does not know is kept when a context is written again.
+ * Unknown keys are preserved when a context is saved.
  */
 import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { homedir } from "node:os";
@@ -86,7 +87,7 @@ export class ContextStore {
     throw new CliError("no home directory for contexts: set HOME or XDG_CONFIG_HOME");
   }
 
-  /** Null for a user without a home directory, who has no contexts and need not have any. */
+  /** Returns null for a user without a home directory, who then has no contexts. */
   #rootOrNull(): string | null {
     try {
       return join(this.#env["XDG_CONFIG_HOME"] || join(homedir(), ".config"), "nats");
@@ -95,7 +96,7 @@ export class ContextStore {
     }
   }
 
-  /** Where the context of this name is kept. */
+  /** The file of the named context. */
   path(name: string): string {
     return join(this.#root, "context", `${name}.json`);
   }
@@ -150,7 +151,7 @@ export class ContextStore {
     return readName(join(this.#root, "previous-context.txt"));
   }
 
-  /** Makes this context the default and remembers the one before; undefined selects none. */
+  /** Makes this context the default and remembers the previous one. `undefined` selects none. */
   select(name: string | undefined): void {
     if (name !== undefined) this.load(name);
     mkdirSync(join(this.#root, "context"), { recursive: true, mode: 0o700 });
@@ -182,7 +183,7 @@ export function readContextFile(path: string, name: string): ContextSettings {
   return settings;
 }
 
-/** What flags and environment say, laid over a context. */
+/** Overrides a context's settings with the flags and environment variables. */
 export function applyGlobals(settings: ContextSettings, globals: Globals): ContextSettings {
   const result = { ...settings };
   const over = (key: keyof ContextSettings, value: string | undefined): void => {
@@ -203,7 +204,7 @@ export function applyGlobals(settings: ContextSettings, globals: Globals): Conte
   over("color_scheme", globals.colors);
   over("token", globals.token);
   if (globals.user !== undefined && globals.password === undefined) {
-    // As nats: a user name alone is a token.
+    // As in `nats`, a user name without a password is a token.
     over("token", globals.user);
   } else {
     over("user", globals.user);
@@ -217,7 +218,7 @@ export function applyGlobals(settings: ContextSettings, globals: Globals): Conte
   return result;
 }
 
-/** `$VAR` and a leading `~` replaced, as context files may carry them. */
+/** Expands `$VAR` and a leading `~`, which paths in context files may contain. */
 export function expandPath(path: string): string {
   const expanded = path.replace(/\$(?:\{(\w+)\}|(\w+))/g, (_, braced?: string, bare?: string) => {
     return process.env[braced ?? bare ?? ""] ?? "";
@@ -243,7 +244,7 @@ function readName(path: string): string | undefined {
   }
 }
 
-/** Readers see the old file or the new one, never half of it. */
+/** Writes atomically: readers see either the old file or the new one. */
 function writeWhole(path: string, text: string): void {
   const temporary = `${path}.${process.pid}`;
   writeFileSync(temporary, text, { mode: 0o600 });

@@ -1,8 +1,8 @@
 /**
- * Who one is: the authenticator for a context's user, creds, nkey, JWT or token.
+ * Builds the client's authenticators from a context's user, creds, nkey, JWT or token.
  *
- * A secret may be a path, `file://PATH`, `env://NAME`, `data:;base64,…`, `op://…` (asks the
- * 1Password command) or `nsc://OPERATOR/ACCOUNT/USER` (asks nsc).
+ * A secret may be a path, `file://PATH`, `env://NAME`, `data:;base64,…`, `op://…` (read by the
+ * 1Password command) or `nsc://OPERATOR/ACCOUNT/USER` (read by nsc).
  */
 import { spawnSync } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
@@ -18,7 +18,9 @@ import { expandPath } from "./context-store.ts";
 import { decoratedJwt, parseCredentials } from "../../../auth/index.ts";
 import { CliError } from "../errors.ts";
 
-/** Every way the settings name to prove who one is; none for an anonymous connection. */
+/**
+ * One authenticator for each kind of credentials in the settings; none for an anonymous connection.
+ */
 export function authenticators(settings: ContextSettings): Authenticator[] {
   const result: Authenticator[] = [];
   if (settings.user !== "") {
@@ -55,7 +57,7 @@ export function withNscProfile(settings: ContextSettings): ContextSettings {
   return { ...settings, nsc: "", creds: settings.creds || creds, url: settings.url || url };
 }
 
-/** Replaces paths to creds, nkey, JWT and seed by what the files hold. */
+/** Replaces the paths of creds, nkey, JWT and seed with the files' contents. */
 export function embedCredentials(settings: ContextSettings): void {
   for (const key of ["creds", "nkey", "user_jwt", "user_seed"] as const) {
     const value = settings[key];
@@ -64,7 +66,7 @@ export function embedCredentials(settings: ContextSettings): void {
   }
 }
 
-/** The path a TLS setting names; only files can be used here. */
+/** The path in a TLS setting. Unlike other secrets, these must be files. */
 export function tlsPath(value: string, key: string): string {
   const kind = scheme(value);
   if (kind !== "" && kind !== "file") {
@@ -75,7 +77,7 @@ export function tlsPath(value: string, key: string): string {
   return path;
 }
 
-/** What a bare path or a reference stands for. */
+/** Reads the secret that a path or reference points to. */
 function secret(reference: string): string {
   const kind = scheme(reference);
   switch (kind) {
@@ -95,17 +97,17 @@ function secret(reference: string): string {
     case "nsc":
       return readSecret(nscProfile(reference).creds);
     default:
-      throw new CliError(`no way to read a secret from "${kind}:"`);
+      throw new CliError(`cannot read a secret from "${kind}:"`);
   }
 }
 
-/** A value that stands for itself unless it is a reference or the path of a file. */
+/** Returns the value itself, unless it is a reference or the path of an existing file. */
 function literal(value: string): string {
   if (["file", "env", "data", "op", "nsc"].includes(scheme(value))) return secret(value).trim();
   return value.includes("/") && existsSync(value) ? readSecret(value).trim() : value;
 }
 
-/** The seed in a text that may have decoration around it. */
+/** Extracts the nkey seed from a text such as a creds file. */
 function seed(text: string, source: string): Uint8Array {
   const found = /\bS[A-Z][A-Z2-7]{56}\b/.exec(text);
   if (found === null) throw new CliError(`nats: no nkey seed found in ${source}`);

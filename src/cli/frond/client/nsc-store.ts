@@ -1,6 +1,6 @@
 /**
- * nsc's folders: operators with their accounts and users as tokens, and their keys. Either tool goes on where the
- * other has stopped, so names, places and modes are nsc's.
+ * Reads and writes nsc's store: the JWTs of operators, accounts and users, and their keys. File
+ * names, locations and modes are nsc's, so both tools can work on the same store.
  */
 import { existsSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { homedir } from "node:os";
@@ -19,7 +19,7 @@ interface NscConfig {
   readonly account?: string;
 }
 
-/** A token of the store with the name of its file. */
+/** A JWT in the store, with the name of its file. */
 export interface Entry {
   readonly name: string;
   readonly jwt: string;
@@ -36,7 +36,7 @@ export class NscStore {
     const home = env["HOME"] || homedir();
     const config =
       env["NSC_HOME"] ||
-      firstThere(
+      currentOrLegacy(
         join(env["XDG_CONFIG_HOME"] || join(home, ".config"), "nats", "nsc"),
         join(home, ".nsc"),
         "nsc.json",
@@ -44,9 +44,9 @@ export class NscStore {
     const data = join(env["XDG_DATA_HOME"] || join(home, ".local", "share"), "nats", "nsc");
     this.#configFile = join(config, "nsc.json");
     this.#config = readConfig(this.#configFile);
-    this.#keys = env["NKEYS_PATH"] || firstThere(join(data, "keys"), join(home, ".nkeys"));
+    this.#keys = env["NKEYS_PATH"] || currentOrLegacy(join(data, "keys"), join(home, ".nkeys"));
     this.#stores =
-      this.#config.store_root || firstThere(join(data, "stores"), join(home, ".nsc", "nats"));
+      this.#config.store_root || currentOrLegacy(join(data, "stores"), join(home, ".nsc", "nats"));
   }
 
   get selectedOperator(): string | undefined {
@@ -59,7 +59,7 @@ export class NscStore {
     });
   }
 
-  /** The named one, the one that was chosen last, or the only one. */
+  /** The named operator, or else the selected one, or else the only one. */
   operator(name?: string): Entry {
     const all = this.operators();
     const wanted = name ?? this.#config.operator;
@@ -94,7 +94,7 @@ export class NscStore {
     throw new CliError(`unknown user ${name}`);
   }
 
-  /** The operator's keys are elsewhere: its accounts are signed by a service. */
+  /** Whether the operator is managed: a service holds its keys and signs its accounts. */
   isManaged(operator: string): boolean {
     const file = join(this.#stores, operator, ".nsc");
     return existsSync(file) && /"managed":\s*true/.test(readFileSync(file, "utf8"));
@@ -110,7 +110,7 @@ export class NscStore {
     writeSecret(this.#keyFile(key), seed);
   }
 
-  /** A new operator is the one that is worked with from now on, as it is with nsc. */
+  /** Saves an operator. As in nsc, a new one becomes the selected operator. */
   saveOperator(name: string, jwt: string): void {
     const dir = join(this.#stores, name);
     const info = join(dir, ".nsc");
@@ -134,14 +134,14 @@ export class NscStore {
     writeSecret(join(dir, `${name}.jwt`), jwt);
   }
 
-  /** Where nsc keeps a user's credentials. */
+  /** Saves a user's creds file where nsc keeps it, and returns the path. */
   saveCreds(operator: string, account: string, name: string, text: string): string {
     const file = join(this.#keys, "creds", operator, account, `${name}.creds`);
     writeSecret(file, text);
     return file;
   }
 
-  /** Removes the tokens; keys stay, as what they signed may still be in use. */
+  /** Removes JWTs. The keys stay, because JWTs that they signed may still be in use. */
   remove(operator: string, account?: string, user?: string): void {
     const root = join(this.#stores, operator);
     if (account === undefined) rmSync(root, { recursive: true });
@@ -164,8 +164,8 @@ export class NscStore {
   }
 }
 
-/** nsc still uses the old place where there is one, and none at the new. */
-function firstThere(place: string, old: string, file = ""): string {
+/** As nsc does, uses the legacy location if it exists and the current one does not. */
+function currentOrLegacy(place: string, old: string, file = ""): string {
   return !existsSync(join(place, file)) && existsSync(join(old, file)) ? old : place;
 }
 
@@ -174,7 +174,7 @@ function readConfig(file: string): NscConfig {
   try {
     return JSON.parse(readFileSync(file, "utf8")) as NscConfig;
   } catch {
-    throw new CliError(`${file} cannot be read: it is no JSON`);
+    throw new CliError(`${file} cannot be read: it is not valid JSON`);
   }
 }
 

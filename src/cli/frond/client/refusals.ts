@@ -8,7 +8,7 @@ import { ProtocolHandler } from "@nats-io/transport-node";
 
 let isInstalled = false;
 
-/** Changes the library for this process, which is the command's own. */
+/** Patches the client library. That is safe because the command owns the process. */
 export function reportRefusals(): void {
   if (isInstalled) return;
   isInstalled = true;

@@ -1,4 +1,6 @@
-/** Requests to an account service, with the proofs that it asks for. */
+/**
+ * An HTTP client for the account service, which signs the challenges that authenticate requests.
+ */
 import { request as requestHttp } from "node:http";
 import { request as requestHttps, type RequestOptions } from "node:https";
 import { signNonce } from "../../../auth/index.ts";
@@ -7,7 +9,7 @@ import { CliError, errorText } from "../errors.ts";
 import { crypto } from "./nsc-store.ts";
 import type { NewKey } from "../../../service/setup/init.ts";
 
-const PATIENCE = 15_000;
+const TIMEOUT_MS = 15_000;
 const MAX_ANSWER = 64 * 1024 * 1024;
 
 export interface Answer {
@@ -20,8 +22,8 @@ export class ServiceClient {
   readonly #tls: RequestOptions;
 
   /**
-   * `url` with or without `/jwt/v1`; `authority` holds certificates to trust, as PEM. `isOwn`: it is the service's
-   * certificate itself, good under any name.
+   * `url` may end in `/jwt/v1`. `authority` holds extra certificates to trust, as PEM. With
+   * `isOwn`, it is the service's own certificate, which is accepted under any host name.
    */
   constructor(url: string, authority: string | undefined, isOwn = false) {
     if (!/^https?:\/\//.test(url) || !URL.canParse(url)) {
@@ -33,14 +35,14 @@ export class ServiceClient {
     this.#tls = isOwn ? { ca: authority, ...own } : { ca };
   }
 
-  /** Rejects with the service's own words where it refuses. */
+  /** Sends a request. If the service refuses it, this rejects with the service's message. */
   async ask(method: string, path: string, body?: object, proof?: string): Promise<Answer> {
     const { status, text } = await this.#send(method, path, body, proof);
     let answer: unknown;
     try {
       answer = JSON.parse(text);
     } catch {
-      throw new CliError(`${this.#base} is no account service of Frond (status ${status})`);
+      throw new CliError(`${this.#base} is not a Frond account service (status ${status})`);
     }
     const members = answer as Readonly<Record<string, unknown>>;
     if (status < 300) return { status, body: members };
@@ -48,7 +50,7 @@ export class ServiceClient {
     throw new CliError(message);
   }
 
-  /** The same, proved by a key for one action. */
+  /** Like `ask`, but authenticates by signing a challenge for one action. */
   async prove(
     { key, seed }: NewKey,
     action: string,
@@ -72,7 +74,7 @@ export class ServiceClient {
       ...(body !== undefined && { "content-type": "application/json" }),
       ...(proof !== undefined && { authorization: `Nkey ${proof}` }),
     };
-    const options = { method, headers, timeout: PATIENCE };
+    const options = { method, headers, timeout: TIMEOUT_MS };
     return new Promise((resolve, reject) => {
       const failed = (error: unknown): void => {
         const words = /^nats: (?:no servers available for connection(?:: )?)?/;
@@ -89,7 +91,7 @@ export class ServiceClient {
         let length = 0;
         response.on("data", (chunk: Buffer) => {
           length += chunk.length;
-          if (length > MAX_ANSWER) request.destroy(new Error("the answer has no end"));
+          if (length > MAX_ANSWER) request.destroy(new Error("the response is too large"));
           else chunks.push(chunk);
         });
         response.on("error", failed);
@@ -103,14 +105,14 @@ export class ServiceClient {
 }
 
 /**
- * `<challenge>.<signature>`. Signs nothing but challenges: a service that is no friend could have tokens signed in the
- * account's name.
+ * Returns `<challenge>.<signature>`. It signs only well-formed challenges, because a malicious
+ * service could otherwise get a JWT signed with the account's key.
  */
 export function signChallenge({ key, seed }: NewKey, challenge: string): string {
   const [prefix, , account, ...others] = challenge.split(".");
   const signature = signNonce(crypto, seed, challenge);
   if (prefix !== "frond" || account !== key || others.length !== 3 || signature === null) {
-    throw new CliError("the service asks for a signature of something that is no challenge");
+    throw new CliError("the service asked to sign something that is not a challenge");
   }
   return `${challenge}.${signature}`;
 }

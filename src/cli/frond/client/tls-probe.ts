@@ -1,8 +1,8 @@
 /**
- * Why a server that can be reached does not answer.
+ * Finds out why a reachable server does not complete a TLS connection.
  *
- * With TLS 1.3 a server refuses a client's certificate after the handshake, and the client library
- * hears only silence. This opens a connection of its own, does the handshake and reads the alert.
+ * With TLS 1.3, a server rejects a client's certificate after the handshake, and the client library
+ * only times out. This probe opens its own connection, does the handshake and reads the alert.
  */
 import type { Socket } from "node:net";
 import { connect as connectTcp } from "node:net";
@@ -26,7 +26,7 @@ export async function tlsRefusal(
   try {
     if (tls?.handshakeFirst !== true) {
       const info = await firstLine(socket);
-      // Why a server cannot be reached, the client library tells.
+      // The client library reports an unreachable server by itself.
       if (!isReached) return undefined;
       if (info === undefined)
         return "no INFO from the server; if it wants TLS first, use --tlsfirst";

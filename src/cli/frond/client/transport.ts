@@ -25,7 +25,7 @@ import { lookUp } from "../../../transports/node/dns/lookup.ts";
 import { systemRoots } from "../../../transports/node/tls/system-roots.ts";
 import { trustAnchors } from "../../../transports/node/tls/tls-options.ts";
 
-/** The first line of a server is refused beyond this size. */
+/** The size limit of the server's first line. */
 const MAX_INFO_BYTES = 1024 * 1024;
 
 interface Endpoint {
@@ -166,7 +166,7 @@ class TcpTransport implements Transport {
     return this.#closed;
   }
 
-  /** The client hears of the end only if the connection was established; else it would redial. */
+  /** Reports the close only for an established connection. Otherwise the client would redial. */
   #finish(error: Error | undefined): void {
     this.#socket.destroy();
     if (this.isClosed || !this.#isConnected) return;

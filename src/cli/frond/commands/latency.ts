@@ -103,7 +103,7 @@ async function measure(publisher: Link, subscriber: Link, options: LatencyOption
   report(latencies, options, { firstMs: start - started, sentMs, receivedMs });
 }
 
-/** Publishes at the wanted rate: what is due at each turn of the clock, each with its time in front. */
+/** Publishes at the target rate. Each payload starts with its send time. */
 async function publishAt(
   publisher: Link,
   subject: string,
@@ -127,7 +127,9 @@ async function publishAt(
   await publisher.check();
 }
 
-/** Until a message from one connection reaches the other: interest takes its time between servers. */
+/**
+ * Waits until messages get from one connection to the other, since interest takes time to spread.
+ */
 async function waitForRoute(publisher: Link, subscriber: Link): Promise<void> {
   const subject = createInbox(subscriber.inboxPrefix);
   let routed = false;
@@ -184,7 +186,7 @@ function micros(ms: number): string {
   return formatDuration(Math.floor(ms * 1000) / 1000);
 }
 
-/** 8B, 1.6K, 15.6K: what fits the columns of this report. */
+/** Formats a size compactly: 8B, 1.6K, 16K. */
 function shortBytes(value: number): string {
   if (value < 10) return `${value}B`;
   const exponent = Math.min(Math.floor(Math.log(value) / Math.log(1024)), 4);

@@ -1,4 +1,6 @@
-/** `frond publish SUBJECT [BODY]`: publishes one message, many, or one a line of standard input. */
+/**
+ * `frond publish SUBJECT [BODY]`: publishes one or more messages, or each line of standard input.
+ */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Command } from "commander";
 import type { BodyOptions } from "../text/bodies.ts";
@@ -39,7 +41,7 @@ export function addPub(program: Command): void {
       duration,
       0,
     )
-    .option("-q, --quiet", "Show nothing but failures");
+    .option("-q, --quiet", "Show only errors");
   addBodyFlags(command)
     .addHelpText("after", TEMPLATE_HELP)
     .action(async (subject: string, body: string | undefined) => {
@@ -55,18 +57,18 @@ async function publish(
 ): Promise<void> {
   const pause = pauses(options.sleep, options.jitter);
   const reply = options.reply === undefined ? {} : { reply: options.reply };
-  const isTelling = options.quiet !== true;
-  const tells = { label: "Publishing", bar: isTelling, input: isTelling };
-  await sendAll(subject, body, options, tells, async (message, isSilent) => {
+  const isVerbose = options.quiet !== true;
+  const feedback = { label: "Publishing", bar: isVerbose, input: isVerbose };
+  await sendAll(subject, body, options, feedback, async (message, isSilent) => {
     await pause();
     link.nc.publish(message.subject, message.body, { ...reply, ...message.headers });
     await link.check();
-    if (isSilent || !isTelling) return;
+    if (isSilent || !isVerbose) return;
     log(`Published ${message.body.length} bytes to ${quote(message.subject)}`);
   });
 }
 
-/** Waits so that publishes stand `sleep` plus up to `jitter` apart, counted from the start of the last. */
+/** Creates a wait that spaces the starts of publishes by `sleep` plus up to `jitter`. */
 function pauses(sleepMs: number, jitterMs: number): () => Promise<void> {
   let last: number | undefined;
   return async () => {

@@ -76,7 +76,7 @@ async function answerAll(
     if (options.count > 0 && answered === options.count) break;
   }
   await link.nc.flush();
-  // As nats, which ends this command with a failure when it is interrupted.
+  // Like `nats`, exit with a failure when interrupted.
   if (interrupted) throw new CliError("Exiting");
 }
 
@@ -136,7 +136,10 @@ async function replyData(
   return run(commandLine.toString("utf8"), request);
 }
 
-/** The command's output, both streams; a failure is told and what it printed is the answer. */
+/**
+ * Runs the command and returns its stdout and stderr. A failure is logged, and its output still
+ * sent.
+ */
 function run(line: string, request: Msg): Promise<Uint8Array> {
   const [file, ...args] = splitWords(line);
   if (file === undefined) throw new CliError("the command is empty");

@@ -1,8 +1,8 @@
 /**
- * `frond request SUBJECT [BODY]`: asks, and prints the replies.
+ * `frond request SUBJECT [BODY]`: sends a request and prints the replies.
  *
- * Without responders it fails at once, without a reply in time it fails after `--timeout`; `nats`
- * tells neither in its exit code.
+ * It fails at once if there are no responders, and after `--timeout` if no reply arrives. `nats`
+ * exits with 0 in both cases.
  */
 import type { Msg } from "@nats-io/transport-node";
 import { createInbox } from "@nats-io/transport-node";
@@ -67,11 +67,11 @@ async function requestAll(
   options: RequestOptions,
 ): Promise<void> {
   let unanswered = 0;
-  const tells = { label: "Requesting", bar: options.raw !== true, input: true };
-  const fromInput = await sendAll(subject, body, options, tells, async (message, isSilent) => {
+  const feedback = { label: "Requesting", bar: options.raw !== true, input: true };
+  const fromInput = await sendAll(subject, body, options, feedback, async (message, isSilent) => {
     if ((await requestOnce(link, message, options, isSilent)) === 0) unanswered += 1;
   });
-  // A body that was piped in has been delivered; `nats` calls that a success and scripts rely on it.
+  // With a body from standard input, `nats` treats a timeout as success, and scripts rely on that.
   if (unanswered > 0 && !fromInput) {
     throw new CliError(
       `nats: timeout, no reply within ${formatDuration(link.target.globals.timeoutMs)}`,
@@ -79,7 +79,7 @@ async function requestAll(
   }
 }
 
-/** Sends one request and shows its replies; the number of them. */
+/** Sends one request, prints its replies and returns their number. */
 async function requestOnce(
   link: Link,
   message: Outgoing,
@@ -120,8 +120,8 @@ function show(reply: Msg, rtt: number, options: RequestOptions): void {
 }
 
 /**
- * Subscribes to the inbox, sends, and hands over replies until `onReply` says undefined (enough) or
- * the time it says passes without another one.
+ * Subscribes to the inbox, sends the request and passes each reply to `onReply`. That returns how
+ * long to wait for the next reply, or undefined to stop.
  */
 async function collectReplies(
   link: Link,

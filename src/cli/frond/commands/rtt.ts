@@ -1,7 +1,7 @@
 /**
- * `frond rtt [ITERATIONS]`: the round trip time to every address of every server given.
+ * `frond rtt [ITERATIONS]`: measures the round-trip time to every address of the given servers.
  *
- * A server that cannot be reached is shown as failed and makes the command fail; `nats` shows it only.
+ * An unreachable server makes the command fail, whereas `nats` only shows it as failed.
  */
 import { lookUp } from "../../../transports/node/dns/lookup.ts";
 import { isIP } from "node:net";
@@ -17,7 +17,7 @@ import { log, outLine, toJson } from "../text/output.ts";
 interface RttResult {
   time: string;
   address: string;
-  /** Nanoseconds, as `nats` has it in JSON. */
+  /** In nanoseconds, as in the JSON output of `nats`. */
   rtt: number;
   url: string;
   failed: boolean;
@@ -27,7 +27,9 @@ const DEFAULT_PORTS: Readonly<Record<string, string>> = { "ws:": "80", "wss:": "
 
 interface RttTarget {
   url: string;
-  /** The server's own name: certificates are checked against it when its addresses are tried. */
+  /**
+   * The server's host name, which certificates are checked against when its addresses are dialled.
+   */
   host: string;
   results: RttResult[];
 }
@@ -51,7 +53,7 @@ export function addRtt(program: Command): void {
   });
 }
 
-/** One target a server of the list, with a result to fill in for each of its addresses. */
+/** One target per server, with an empty result for each of its addresses. */
 async function rttTargets(servers: string): Promise<RttTarget[]> {
   const targets: RttTarget[] = [];
   for (const url of serverList(servers)) {
@@ -87,7 +89,7 @@ async function measure(
       if (!isWrongCertificateName(error)) throw error;
       return connect(to, result.address, host);
     });
-    // The first round trip also warms up this program, which is not the server's time.
+    // Discard the first round trip, which includes this program's warm-up.
     await link.rtt();
     let total = 0;
     for (let i = 0; i < iterations; i++) total += await link.rtt();

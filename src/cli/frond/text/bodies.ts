@@ -1,6 +1,7 @@
 /**
- * What `pub` and `request` send: bodies from the command line, the whole of standard input or its lines one by one,
- * each `--count` times, with what templates make of body, subject and headers.
+ * Produces the messages of `pub` and `request`. A body comes from the command line, from all of
+ * standard input, or from each of its lines. It is sent `--count` times, with templates expanded in
+ * the body, subject and headers.
  */
 import type { MsgHdrs } from "@nats-io/transport-node";
 import type { Command } from "commander";
@@ -21,7 +22,7 @@ export interface BodyOptions {
   templates: boolean;
 }
 
-/** Declares the flags of BodyOptions but the header and the count. */
+/** Declares the flags of `BodyOptions`, except `--header` and `--count`. */
 export function addBodyFlags(command: Command): Command {
   return command
     .option("--force-stdin", "Force reading from stdin")
@@ -40,26 +41,32 @@ export interface Outgoing {
   readonly headers: { readonly headers?: MsgHdrs };
 }
 
-/** How a command tells of its progress: `bar` above many messages, `input` if it waits for somebody to type. */
-interface Telling {
+/**
+ * What a command prints: `bar` enables the progress bar, and `input` the notice about reading
+ * stdin.
+ */
+interface Feedback {
   readonly label: string;
   readonly bar: boolean;
   readonly input: boolean;
 }
 
-/** Hands every message to `send`, which says nothing of each if `isSilent`. True if they came from standard input. */
+/**
+ * Passes every message to `send`, with `isSilent` set while a progress bar is shown. Returns
+ * whether the bodies came from standard input.
+ */
 export async function sendAll(
   subject: string,
   body: string | undefined,
   options: BodyOptions,
-  tells: Telling,
+  feedback: Feedback,
   send: (message: Outgoing, isSilent: boolean) => Promise<void>,
 ): Promise<boolean> {
   const count = Math.max(options.count, 1);
   const fromInput = readsStandardInput(body, options.forceStdin === true);
-  if (fromInput && tells.input) log("Reading payload from STDIN");
-  const hasBar = count > QUIET_ABOVE && tells.bar;
-  const progress = startProgress(tells.label, count, hasBar);
+  if (fromInput && feedback.input) log("Reading payload from STDIN");
+  const hasBar = count > QUIET_ABOVE && feedback.bar;
+  const progress = startProgress(feedback.label, count, hasBar);
   try {
     for await (const each of bodies(body, options, fromInput)) {
       for (let i = 1; i <= count; i++) {
@@ -80,13 +87,13 @@ function outgoing(subject: string, body: Uint8Array, i: number, options: BodyOpt
   return { ...message, headers: headers === undefined ? {} : { headers } };
 }
 
-/** Whether the body is read from standard input: it is not given, and somebody or something can type it. */
+/** Whether to read the body from standard input, which happens only if no body was given. */
 function readsStandardInput(body: string | undefined, force: boolean): boolean {
   if (body !== undefined) return false;
   return force || !process.stdin.isTTY || process.stdout.isTTY;
 }
 
-/** Each body in turn; `fromInput` as readsStandardInput() said. */
+/** Yields each body. `fromInput` is the result of `readsStandardInput`. */
 async function* bodies(
   body: string | undefined,
   options: BodyOptions,
@@ -103,7 +110,7 @@ async function* bodies(
   }
 }
 
-/** Lines without their ends; an unfinished last one counts if it holds anything. */
+/** Yields lines without their line endings, including a non-empty unterminated last line. */
 async function* lines(input: NodeJS.ReadableStream): AsyncGenerator<Uint8Array> {
   let rest: Buffer = Buffer.alloc(0);
   for await (const chunk of input) {
@@ -116,7 +123,9 @@ async function* lines(input: NodeJS.ReadableStream): AsyncGenerator<Uint8Array> 
   if (rest.length > 0) yield rest;
 }
 
-/** Subject and body after their templates; a fault is told and leaves the text as it is. */
+/**
+ * Expands the templates in the subject and body. An error is logged and leaves the text unchanged.
+ */
 function rendered(
   subject: string,
   body: Uint8Array,
@@ -130,7 +139,7 @@ function rendered(
   };
 }
 
-/** The result of `render`, or the text untouched where it fails. */
+/** Returns the result of `render`. If it throws, logs the error and returns `untouched`. */
 export function attempt<T>(what: string, untouched: T, render: () => T): T {
   try {
     return render();

@@ -1,4 +1,6 @@
-/** Durations as the `nats` command reads them ("1h30m", "250ms", "2d"), and the shorter form for people. */
+/**
+ * Parses durations as the `nats` command does ("1h30m", "250ms", "2d"), and formats them rounded.
+ */
 import { GO_UNITS, parseDuration as parse } from "../../../core/bytes/duration.ts";
 import { formatDuration } from "../../../core/index.ts";
 import { CliError } from "../errors.ts";
@@ -9,7 +11,7 @@ const DAY = 24 * 60 * MINUTE;
 const [WEEK, MONTH, YEAR] = [7 * DAY, 30 * DAY, 365 * DAY];
 const UNITS = { ...GO_UNITS, d: DAY, D: DAY, w: WEEK, W: WEEK, M: MONTH, y: YEAR, Y: YEAR };
 
-/** Milliseconds. A bare number other than 0 has no unit and is refused. */
+/** Returns milliseconds. A number without a unit is rejected, unless it is 0. */
 export function parseDuration(text: string): number {
   const duration = parse(text.trim(), UNITS);
   if (typeof duration === "number") return duration;

@@ -1,4 +1,4 @@
-/** Headers given as K:V on the command line, and headers as people read them. */
+/** Parses `K:V` headers from the command line, and formats received headers. */
 import type { MsgHdrs } from "@nats-io/transport-node";
 import { headers as emptyHeaders } from "@nats-io/transport-node";
 import { CliError } from "../errors.ts";

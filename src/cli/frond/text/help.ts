@@ -1,6 +1,6 @@
 /** Help texts that more than one command shows. */
 
-/** What may stand in a body, a subject or a header. */
+/** The help for templates in bodies, subjects and headers. */
 export const TEMPLATE_HELP = `
 Body and Header values of the messages may use templates to create unique messages.
 
@@ -17,7 +17,7 @@ Available template functions are:
   ID               an unique ID
   Random min max   random string at least min long, at most max`;
 
-/** The same for the side that answers. */
+/** The help for `frond reply`. */
 export const REPLY_HELP = `
 The "command" may use parts of the subject the request came in on. When the subject listened on
 is "weather.>", a request on "weather.london" can use the "london" part:

@@ -1,6 +1,4 @@
-/**
- * What a message says when it is shown: its body, perhaps run through a command first.
- */
+/** Prints message bodies, optionally after piping them through the `--translate` command. */
 import { spawnSync } from "node:child_process";
 import { CliError, errorText } from "../errors.ts";
 import { out, outLine } from "./output.ts";
@@ -9,13 +7,13 @@ import { renderText } from "./templates.ts";
 
 const NEWLINE = 10;
 
-/** A body as it is shown, and why it could not be translated if it could not. */
+/** A body to print, with the error if its translation failed. */
 export interface ShownBody {
   readonly data: Uint8Array;
   readonly failure?: string;
 }
 
-/** Prints a body and one line end; says so where it is empty. */
+/** Prints a body with one trailing newline, or `nil body` if it is empty. */
 export function printBodyCompact(
   data: Uint8Array,
   translate: string | undefined,
@@ -44,7 +42,7 @@ export function printBody(data: Uint8Array, translate: string | undefined, subje
   if (shown.data.at(-1) !== NEWLINE) outLine();
 }
 
-/** The body after the command of `--translate`, which may name `{{Subject}}`. */
+/** Pipes a body through the `--translate` command, which may contain `{{Subject}}`. */
 export function translateBody(
   data: Uint8Array,
   translate: string | undefined,
@@ -62,7 +60,7 @@ function runTranslation(data: Uint8Array, translate: string, subject: string): S
   const line = renderText(translate, { Subject: () => subject, Stream: () => "" });
   const [command, ...args] = splitWords(line);
   if (command === undefined) throw new CliError("the translate command is empty");
-  // Synchronous on purpose: what was received first is shown first.
+  // Synchronous, so that messages are printed in the order they arrived.
   const done = spawnSync(command, args, { input: data, maxBuffer: 1 << 30 });
   const code = done.error !== undefined && "code" in done.error ? done.error.code : undefined;
   if (code === "ENOENT")

@@ -1,6 +1,6 @@
 /**
- * Everything the commands print: results on standard output, the story on standard error with the
- * time of day, colours only where a person looks at a terminal.
+ * The output helpers of all commands. Results go to standard output, and timestamped progress
+ * messages to standard error. Colours are used only on a terminal.
  */
 import Table from "cli-table3";
 import { goJson, loggableLines } from "../../../core/index.ts";
@@ -16,12 +16,14 @@ export function outLine(text = ""): void {
   out(`${text}\n`);
 }
 
-/** Tells what is going on, on standard error, with the time of day, and without secrets. */
+/** Writes a progress message to standard error, with the time and without secrets. */
 export function log(text: string): void {
   process.stderr.write(`${clock(new Date())} ${loggableLines(text)}\n`);
 }
 
-/** Ends a written stream before the process ends, so nothing is cut off in a pipe. */
+/**
+ * Waits until standard output and error are flushed, so that exiting cuts off nothing in a pipe.
+ */
 export async function drainOutput(): Promise<void> {
   for (const stream of [process.stdout, process.stderr]) {
     await new Promise<void>((resolve) => {
@@ -80,7 +82,9 @@ export function renderTable(spec: {
   return withoutInnerRules(table.toString(), spec.title !== undefined, spec.footer !== undefined);
 }
 
-/** The rules under title and headings and above the footer stay, those between rows go. */
+/**
+ * Removes the lines between rows, keeping those under the title and headings and above the footer.
+ */
 function withoutInnerRules(text: string, hasTitle: boolean, hasFooter: boolean): string {
   const lines = text.split("\n");
   const rules = lines.flatMap((line, at) => (line.startsWith("├") ? [at] : []));

@@ -1,6 +1,6 @@
 /**
- * What stands between `{{` and `}}`: commands joined by `|`, each a function with its arguments, a
- * field with a dot, a literal or a pipeline in parentheses.
+ * Evaluates the pipeline between `{{` and `}}`: commands joined by `|`. A command is a function
+ * with arguments, a field, a literal or a pipeline in parentheses.
  */
 import { CliError } from "../errors.ts";
 import type { TemplateFunctions, TemplateValue } from "./templates.ts";
@@ -60,7 +60,9 @@ class PipelineParser {
     return value;
   }
 
-  /** A command; `piped` is the value of the command before it, the last argument of this one. */
+  /**
+   * Evaluates one command. `piped` is the previous command's value, passed as the last argument.
+   */
   #command(piped: readonly TemplateValue[]): TemplateValue {
     const head = this.#tokens[this.#next];
     if (head === undefined) throw fault("missing value for command");

@@ -1,9 +1,8 @@
 /**
- * The templates in bodies, headers and commands: `{{Count}}`, `{{.Count}}`, `{{Random 10 100}}`,
- * `{{ID | printf "%s-%03d" Count}}`: Go's text/template without its control structures.
+ * Expands templates in bodies, headers and commands, such as `{{Count}}`, `{{Random 10 100}}` or
+ * `{{ID | printf "%s-%03d" Count}}`. The syntax is Go's text/template without control structures.
  *
- * Bodies may be binary. They are rendered as strings of one char a byte, so whatever stands outside
- * the braces comes out as it went in.
+ * Bodies may be binary. They are processed as Latin-1, so bytes outside the braces are unchanged.
  */
 import { nuid } from "@nats-io/transport-node";
 import { CliError } from "../errors.ts";
@@ -18,7 +17,7 @@ export type TemplateFunctions = Readonly<
 
 const LETTERS = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789";
 
-/** Renders a text; a fault in it is thrown as a CliError. */
+/** Renders a template. Throws a CliError if it is invalid. */
 export function renderText(text: string, functions: TemplateFunctions): string {
   let result = "";
   let from = 0;
@@ -52,7 +51,7 @@ export function renderBytes(body: Uint8Array, functions: TemplateFunctions): Uin
   return Buffer.from(renderText(view.toString("latin1"), functions), "latin1");
 }
 
-/** What `pub`, `request` and `reply` offer; `request` is the bytes that are answered, if any. */
+/** The template functions of `pub`, `request` and `reply`. `request` is the body being answered. */
 export function messageFunctions(count: number, request?: Uint8Array): TemplateFunctions {
   const now = new Date();
   const functions: Record<string, (...args: TemplateValue[]) => TemplateValue> = {
@@ -71,7 +70,7 @@ export function messageFunctions(count: number, request?: Uint8Array): TemplateF
   return functions;
 }
 
-/** Random letters and digits, at least and at most so many. */
+/** Random letters and digits, with a length between `a` and `b`. */
 function randomText(a: number, b: number): string {
   if (!Number.isInteger(a) || !Number.isInteger(b) || a < 0 || b < 0) {
     throw new CliError("template: body:1: Random expects two lengths, such as {{Random 10 100}}");
@@ -94,7 +93,7 @@ function rfc3339(now: Date): string {
   return `${local}${offset < 0 ? "-" : "+"}${two(hours)}:${two(Math.abs(offset) % 60)}`;
 }
 
-/** 4:47PM */
+/** Formats a time like `4:47PM`. */
 function kitchenTime(now: Date): string {
   const hours = now.getHours();
   const minutes = String(now.getMinutes()).padStart(2, "0");

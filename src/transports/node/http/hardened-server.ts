@@ -13,7 +13,7 @@ import type { Millis } from "../../../core/index.ts";
 import { joinHostPort } from "../../address.ts";
 import { clearTimeout, setTimeout, unref } from "../../timers.ts";
 import { isTlsRecordsError } from "../../wire.ts";
-import { Answer, refuseUnread } from "./http-errors.ts";
+import { NoSniffResponse, rejectUnparsable } from "./http-errors.ts";
 import { limitRequests, applyHttpLimits } from "./http-input.ts";
 import { NumberedRequest } from "./numbered-request.ts";
 import { plainAddress } from "../../../core/index.ts";
@@ -59,7 +59,7 @@ export class HardenedHttpServer {
     const http = createServer(
       {
         IncomingMessage: NumberedRequest,
-        ServerResponse: Answer as typeof ServerResponse,
+        ServerResponse: NoSniffResponse as typeof ServerResponse,
         connectionsCheckingInterval: 1000,
       },
       (request, response) => options.handle(request, response),
@@ -71,7 +71,7 @@ export class HardenedHttpServer {
     const reached = (limit: LimitName): void => options.reached(limit);
     http.prependListener("connection", () => applyHttpLimits(http, limits()));
     limitRequests(http, limits, reached);
-    refuseUnread(http, reached);
+    rejectUnparsable(http, reached);
     this.listener = options.tls === null ? http : this.#tlsListener(options.tls);
     this.#limitConnections();
   }

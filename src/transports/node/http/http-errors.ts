@@ -6,24 +6,24 @@ import { type OutgoingHttpHeaders, ServerResponse, STATUS_CODES } from "node:htt
 import type { Server, Socket } from "node:net";
 
 /** A response that adds `nosniff` to errors, including Node's own, such as for a missing `Host`. */
-export class Answer extends ServerResponse {
+export class NoSniffResponse extends ServerResponse {
   override writeHead(status: number, ...rest: unknown[]): this {
     if (status >= 400) this.setHeader("X-Content-Type-Options", "nosniff");
     return super.writeHead(status, ...(rest as [string, OutgoingHttpHeaders]));
   }
 }
 
-type UnreadBound = "http_headers" | "http_header_timeout";
+type ParserLimit = "http_headers" | "http_header_timeout";
 
-const UNREAD: Readonly<Record<string, readonly [status: number, bound: UnreadBound]>> = {
+const PARSER_ERRORS: Readonly<Record<string, readonly [status: number, bound: ParserLimit]>> = {
   HPE_HEADER_OVERFLOW: [431, "http_headers"],
   ERR_HTTP_REQUEST_TIMEOUT: [408, "http_header_timeout"],
 };
 
 /** Answers requests that the parser rejects, and closes their connections. */
-export function refuseUnread(server: Server, reached: (bound: UnreadBound) => void): void {
+export function rejectUnparsable(server: Server, reached: (limit: ParserLimit) => void): void {
   server.on("clientError", ({ code = "" }: NodeJS.ErrnoException, socket: Socket) => {
-    const [status, bound] = UNREAD[code] ?? [400];
+    const [status, bound] = PARSER_ERRORS[code] ?? [400];
     if (bound !== undefined) reached(bound);
     const headers = "Connection: close\r\nX-Content-Type-Options: nosniff";
     if (socket.writable)

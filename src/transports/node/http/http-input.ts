@@ -10,21 +10,21 @@ import { clearTimeout, setTimeout, type Timer, unref } from "../../timers.ts";
 import type { NumberedRequest } from "./numbered-request.ts";
 
 /** The server-wide limit on pipelined requests, as a multiple of the limit per connection. */
-const ALL_AHEAD_TIMES = 64;
+const TOTAL_PIPELINE_FACTOR = 64;
 const HEAD_END = /[^\r\n]\r\n\r\n/g;
 
 /** A connection's open requests are not counted while they use no more than this many bytes. */
-const WEIGHT_FREE = 4096;
+const UNCOUNTED_BYTES = 4096;
 /** The memory overhead of a header line, for which the parser creates two strings. */
 const LINE_BYTES = 96;
 const TAB = 9;
 const LF = 10;
 const BLANK = 32;
 
-type OpenBounds = Pick<AdvancedLimits, "httpOpenRequests">;
+type OpenRequestLimits = Pick<AdvancedLimits, "httpOpenRequests">;
 
 /** Measures the memory of one connection's open requests. */
-interface Scale {
+interface RequestMeter {
   took(chunk: Buffer): void;
   /** Resets the size once all requests are answered. Input after the last head still counts. */
   answered(): void;
@@ -37,59 +37,59 @@ interface Scale {
  * large requests is evicted.
  */
 export class PendingHttpRequests {
-  readonly #heavy = new Map<() => void, number>();
-  readonly #bounds: () => OpenBounds;
-  #weight = 0;
+  readonly #sizes = new Map<() => void, number>();
+  readonly #limits: () => OpenRequestLimits;
+  #totalSize = 0;
 
-  constructor(bounds: () => OpenBounds) {
-    this.#bounds = bounds;
+  constructor(limits: () => OpenRequestLimits) {
+    this.#limits = limits;
   }
 
   /** Creates a connection's meter. `evict` must close the connection. */
-  scaleOf(socket: Socket, crowdedOut: () => void): Scale {
+  meterOf(socket: Socket, evict: () => void): RequestMeter {
     let [all, tail] = [0, 0];
     const end = (): void => {
-      this.#forget(crowdedOut);
+      this.#forget(evict);
       // The listener would keep `evict` and its closure alive for as long as the socket lives.
       socket.removeListener("close", end);
     };
-    const weigh = (weight: number): void => {
-      all = weight;
-      if (all > WEIGHT_FREE && !socket.destroyed) this.#weigh(crowdedOut, all);
-      else this.#forget(crowdedOut);
+    const resize = (size: number): void => {
+      all = size;
+      if (all > UNCOUNTED_BYTES && !socket.destroyed) this.#setSize(evict, all);
+      else this.#forget(evict);
     };
     const took = (chunk: Buffer): void => {
-      const weight = weightOf(chunk);
+      const size = parsedSize(chunk);
       const last = chunk.lastIndexOf("\r\n\r\n");
-      tail = last < 0 ? tail + weight : weightOf(chunk.subarray(last + 4));
-      weigh(all + weight);
+      tail = last < 0 ? tail + size : parsedSize(chunk.subarray(last + 4));
+      resize(all + size);
     };
     socket.once("close", end);
-    return { took, answered: () => weigh(tail), end };
+    return { took, answered: () => resize(tail), end };
   }
 
-  #weigh(one: () => void, weight: number): void {
-    this.#weight += weight - (this.#heavy.get(one) ?? 0);
-    this.#heavy.set(one, weight);
-    const most = this.#bounds().httpOpenRequests;
-    if (this.#weight <= most) return;
-    for (const oldest of this.#heavy.keys()) {
+  #setSize(one: () => void, size: number): void {
+    this.#totalSize += size - (this.#sizes.get(one) ?? 0);
+    this.#sizes.set(one, size);
+    const max = this.#limits().httpOpenRequests;
+    if (this.#totalSize <= max) return;
+    for (const oldest of this.#sizes.keys()) {
       this.#forget(oldest);
       oldest();
-      if (this.#weight <= most) return;
+      if (this.#totalSize <= max) return;
     }
   }
 
   #forget(one: () => void): void {
-    this.#weight -= this.#heavy.get(one) ?? 0;
-    this.#heavy.delete(one);
+    this.#totalSize -= this.#sizes.get(one) ?? 0;
+    this.#sizes.delete(one);
   }
 }
 
-function weightOf(bytes: Buffer): number {
-  let weight = bytes.length;
-  for (let at = bytes.indexOf(LF); at >= 0; at = bytes.indexOf(LF, at + 1)) weight += LINE_BYTES;
-  return weight;
+function parsedSize(bytes: Buffer): number {
+  let size = bytes.length;
+  for (let at = bytes.indexOf(LF); at >= 0; at = bytes.indexOf(LF, at + 1)) size += LINE_BYTES;
+  return size;
 }
 
 /** The estimated memory of a request's parsed headers. */
@@ -101,10 +101,10 @@ export function headerBytes({ rawHeaders }: IncomingMessage): number {
  * Lets only the first request of a newly accepted socket reach the parser. Returns a function that
  * stops all parsing.
  */
-export function parseOneRequest(socket: Socket, scale: Scale): () => void {
+export function parseOneRequest(socket: Socket, meter: RequestMeter): () => void {
   const stop = screen(socket, (chunk) => {
     const [end = chunk.length] = headEnds(chunk, 1);
-    scale.took(chunk.subarray(0, end));
+    meter.took(chunk.subarray(0, end));
     // HTTP treats a tab as a space, but after `Upgrade` the parser reads it as part of the word.
     for (let at = chunk.indexOf(TAB); at >= 0 && at < end; at = chunk.indexOf(TAB, at))
       chunk[at] = BLANK;
@@ -112,7 +112,7 @@ export function parseOneRequest(socket: Socket, scale: Scale): () => void {
     return chunk.subarray(0, end + 1);
   });
   return () => {
-    scale.end();
+    meter.end();
     stop();
   };
 }
@@ -120,9 +120,9 @@ export function parseOneRequest(socket: Socket, scale: Scale): () => void {
 /** Node reads these members of a server anew for each connection. */
 export function applyHttpLimits(
   server: object,
-  bounds: Pick<AdvancedLimits, "httpHeaders" | "httpHeaderTimeout" | "httpIdleTimeout">,
+  limits: Pick<AdvancedLimits, "httpHeaders" | "httpHeaderTimeout" | "httpIdleTimeout">,
 ): void {
-  const { httpHeaders, httpHeaderTimeout, httpIdleTimeout } = bounds;
+  const { httpHeaders, httpHeaderTimeout, httpIdleTimeout } = limits;
   Object.assign(server, {
     maxHeaderSize: httpHeaders,
     headersTimeout: httpHeaderTimeout,
@@ -130,7 +130,7 @@ export function applyHttpLimits(
   });
 }
 
-type HttpBound = "http_requests_ahead" | "http_open_requests" | "http_idle_timeout";
+type HttpLimitName = "http_requests_ahead" | "http_open_requests" | "http_idle_timeout";
 
 /**
  * Closes connections that pipeline too many requests, whose open requests exceed the memory limit,
@@ -138,12 +138,12 @@ type HttpBound = "http_requests_ahead" | "http_open_requests" | "http_idle_timeo
  */
 export function limitRequests(
   server: Server<typeof NumberedRequest>,
-  bounds: () => OpenBounds & Pick<AdvancedLimits, "httpIdleTimeout" | "httpRequestsAhead">,
-  closed: (bound: HttpBound) => void,
+  limits: () => OpenRequestLimits & Pick<AdvancedLimits, "httpIdleTimeout" | "httpRequestsAhead">,
+  closed: (limit: HttpLimitName) => void,
 ): void {
   const open = new Map<Socket, number>();
-  const requests = new PendingHttpRequests(bounds);
-  const scales = new WeakMap<Socket, Scale>();
+  const requests = new PendingHttpRequests(limits);
+  const meters = new WeakMap<Socket, RequestMeter>();
   const idle = new WeakMap<Socket, Timer>();
   let allAhead = 0;
   const count = (socket: Socket, more: number): void => {
@@ -160,14 +160,14 @@ export function limitRequests(
       if (socket.bytesRead > bytesRead) closed("http_idle_timeout");
       socket.destroy();
     };
-    idle.set(socket, unref(setTimeout(end, bounds().httpIdleTimeout)));
+    idle.set(socket, unref(setTimeout(end, limits().httpIdleTimeout)));
   };
   server.prependListener("request", (request, response) => {
     const { socket } = request;
     count(socket, 1);
     response.once("finish", () => {
       count(socket, -1);
-      if (request.isLastAndComplete) scales.get(socket)?.answered();
+      if (request.isLastAndComplete) meters.get(socket)?.answered();
     });
   });
   server.on("connection", (socket: Socket) => {
@@ -177,18 +177,18 @@ export function limitRequests(
       count(socket, -(open.get(socket) ?? 0));
       open.delete(socket);
     });
-    const scale = requests.scaleOf(socket, () => {
+    const meter = requests.meterOf(socket, () => {
       socket.destroy();
       closed("http_open_requests");
     });
-    scales.set(socket, scale);
+    meters.set(socket, meter);
     screen(socket, (chunk) => {
-      scale.took(chunk);
-      const most = bounds().httpRequestsAhead;
-      const ahead = (open.get(socket) ?? 0) + headEnds(chunk, most + 2).length - 1;
+      meter.took(chunk);
+      const max = limits().httpRequestsAhead;
+      const ahead = (open.get(socket) ?? 0) + headEnds(chunk, max + 2).length - 1;
       // Always allow one, since the next request may arrive before the last response is marked
       // sent.
-      if (ahead > (allAhead < ALL_AHEAD_TIMES * most ? most : 1)) {
+      if (ahead > (allAhead < TOTAL_PIPELINE_FACTOR * max ? max : 1)) {
         socket.destroy();
         closed("http_requests_ahead");
       }
@@ -205,18 +205,18 @@ function screen(socket: Socket, pass: (chunk: Buffer) => Buffer): () => void {
   const [parse] = socket.listeners("data") as ((chunk: Buffer) => void)[];
   // Other runtimes have parsers of their own.
   if (parse === undefined) return () => {};
-  const look = (chunk: Buffer): void => {
+  const inspect = (chunk: Buffer): void => {
     const passed = pass(chunk);
     if (!socket.destroyed) parse(passed);
   };
-  socket.on("data", look).removeListener("data", parse);
-  return () => void socket.removeListener("data", look);
+  socket.on("data", inspect).removeListener("data", parse);
+  return () => void socket.removeListener("data", inspect);
 }
 
 /** The end offsets of up to `max` request heads, or of what looks like them. */
-function headEnds(chunk: Buffer, most: number): number[] {
+function headEnds(chunk: Buffer, max: number): number[] {
   const ends: number[] = [];
   for (const found of chunk.toString("latin1").matchAll(HEAD_END))
-    if (ends.push(found.index + found[0].length) === most) break;
+    if (ends.push(found.index + found[0].length) === max) break;
   return ends;
 }

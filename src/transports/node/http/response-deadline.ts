@@ -7,7 +7,7 @@ import { setTimeout, type Timer, unref } from "../../timers.ts";
 import { type SendQueue, watchSendQueue } from "../tcp/send-queues.ts";
 import { memberOf } from "../tcp/tcp-handle.ts";
 
-export class AnswerDeadline implements SendQueue {
+export class ResponseDeadline implements SendQueue {
   readonly #socket: Socket;
   readonly #within: number;
   readonly #missed: () => void;
@@ -49,12 +49,12 @@ export class AnswerDeadline implements SendQueue {
     watchSendQueue(this);
     if (this.#timer !== null) return;
     this.#taken = this.taken;
-    const look = (): void => {
+    const check = (): void => {
       this.#timer = null;
       if (this.queued > 0 && this.taken === this.#taken) this.#missed();
       else this.watch();
     };
-    this.#timer = unref(setTimeout(look, this.#within));
+    this.#timer = unref(setTimeout(check, this.#within));
   }
 
   #ofHandle(name: string): unknown {

@@ -11,7 +11,7 @@ import { createReadStream, readlinkSync } from "node:fs";
 import { setTimeout, unref } from "../../timers.ts";
 import { poolThreads } from "../threads.ts";
 
-const LOOK_EVERY = 1000;
+const CHECK_INTERVAL = 1000;
 const LISTS = ["/proc/net/tcp", "/proc/net/tcp6"];
 /** Captures a line's unacknowledged bytes (in hexadecimal) and its inode. */
 const LINE = /^ *\d+: \S+ \S+ \S+ (\w+):\S+ \S+ \S+ +\d+ +\d+ (\d+) /;
@@ -41,14 +41,14 @@ const watched = new Map<SendQueue, Seen>();
 export function watchSendQueue(queue: SendQueue): void {
   if (!hasLists || watched.has(queue)) return;
   watched.set(queue, { taken: queue.taken, left: -1 });
-  if (watched.size === 1) lookSoon();
+  if (watched.size === 1) checkSoon();
 }
 
-function lookSoon(): void {
-  unref(setTimeout(() => void look(), LOOK_EVERY));
+function checkSoon(): void {
+  unref(setTimeout(() => void check(), CHECK_INTERVAL));
 }
 
-async function look(): Promise<void> {
+async function check(): Promise<void> {
   const silent = new Map<string, SendQueue>();
   for (const [queue, seen] of watched) {
     const { taken } = queue;
@@ -57,7 +57,7 @@ async function look(): Promise<void> {
     else watched.set(queue, { taken, left: -1 });
   }
   if (silent.size > 0 && poolThreads() > 0) for (const list of LISTS) await read(list, silent);
-  if (watched.size > 0) lookSoon();
+  if (watched.size > 0) checkSoon();
 }
 
 function inodeOf({ descriptor }: SendQueue): string {

@@ -139,7 +139,7 @@ export class SocketWire implements Wire, SendQueue {
     if (this.#state === "ending" || this.#state === "closed") return 0;
     const socket = this.#socket;
     socket.cork();
-    for (const piece of this.#writer?.pack(frames) ?? frames) this.#send(piece);
+    for (const piece of this.#writer?.compress(frames) ?? frames) this.#send(piece);
     socket.uncork();
     return this.#sent();
   }
@@ -154,7 +154,7 @@ export class SocketWire implements Wire, SendQueue {
     if (this.#state === "idle") this.#open();
     if (this.#state !== "open") return;
     if (this.#early !== null) nextTick(deliverEarly, this);
-    else if (this.#reader?.unpacker.isHolding === true) this.#reader.unpacker.resume();
+    else if (this.#reader?.guard.isHolding === true) this.#reader.guard.resume();
     else this.#socket.resume();
   }
 
@@ -329,18 +329,18 @@ export class SocketWire implements Wire, SendQueue {
       this.handler.data(chunk);
       return;
     }
-    this.#reader.unpacker.feed(chunk);
+    this.#reader.guard.feed(chunk);
   }
 
   /** @internal */
-  readerRoom(unpacked: number): number {
-    return this.#state === "open" && !this.#paused ? (this.handler.room?.(unpacked) ?? 0) : 0;
+  readerRoom(decompressed: number): number {
+    return this.#state === "open" && !this.#paused ? (this.handler.room?.(decompressed) ?? 0) : 0;
   }
 
   /** @internal Pauses or resumes the socket, depending on backpressure and buffered input. */
   flow(): void {
     if (this.#state !== "open") return;
-    if (this.#paused || this.#reader?.unpacker.isHolding === true) this.#socket.pause();
+    if (this.#paused || this.#reader?.guard.isHolding === true) this.#socket.pause();
     else this.#socket.resume();
   }
 
@@ -382,8 +382,8 @@ export class SocketWire implements Wire, SendQueue {
   ended(): void {
     if (this.#state === "closed" || this.#state === "ending") return;
     this.#hasEnded = true;
-    const unpacker = this.#reader?.unpacker;
-    if (unpacker?.isHolding === true) unpacker.afterRest(() => this.ended());
+    const guard = this.#reader?.guard;
+    if (guard?.isHolding === true) guard.afterRest(() => this.ended());
     else if (this.#state === "open" && this.handler.ended !== undefined) this.handler.ended();
     else this.end(FLUSH_AFTER_EOF_MS);
   }

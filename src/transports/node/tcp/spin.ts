@@ -18,7 +18,7 @@ const MAX_CONFIDENCE = 16;
 /** Below this confidence only one input in `PROBE_EVERY` is followed by polling. */
 const CONFIDENT = 8;
 /** Confidence rises by 1 when polling finds input, and falls by this much when it does not. */
-const DISAPPOINTED = 4;
+const MISS_PENALTY = 4;
 const PROBE_EVERY = 256;
 
 export class Spinner {
@@ -61,7 +61,7 @@ export class Spinner {
       return;
     }
     this.#polling = false;
-    this.#confidence = Math.max(0, this.#confidence - DISAPPOINTED);
+    this.#confidence = Math.max(0, this.#confidence - MISS_PENALTY);
   }
 }
 

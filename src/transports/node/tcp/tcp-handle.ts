@@ -38,15 +38,15 @@ let readInRound = 0;
  * input, but other systems may not. Each socket gets `least` bytes, and more within the shared
  * `limit`.
  */
-export function unread(descriptor: number, least: number, bound?: LastInput): Uint8Array | null {
+export function unread(descriptor: number, least: number, limit?: LastInput): Uint8Array | null {
   const chunks: Uint8Array[] = [];
   try {
     for (;;) {
       const buffer = Buffer.allocUnsafeSlow(least);
       const length = readSync(descriptor, buffer);
       if (length === 0) break;
-      if (chunks.length > 0 && readInRound >= (bound?.most ?? 0)) {
-        bound?.reached();
+      if (chunks.length > 0 && readInRound >= (limit?.maxBytes ?? 0)) {
+        limit?.reached();
         break;
       }
       chunks.push(buffer.subarray(0, length));

@@ -17,10 +17,7 @@ class TlsRecordsError extends Error {
  * Guards a socket whose handshake is complete. `maxRecords` is per second, and an answered key
  * update counts twice. `_handle` and `_tlsError` are internal to Node.
  */
-export function guardTls(
-  socket: TLSSocket,
-  recordsMost = DEFAULT_ADVANCED_LIMITS.tlsRecords,
-): void {
+export function guardTls(socket: TLSSocket, maxRecords = DEFAULT_ADVANCED_LIMITS.tlsRecords): void {
   const handle: unknown = Reflect.get(socket, "_handle");
   const end = (error: Error): void => {
     if (!socket.destroyed) socket.destroy(error);
@@ -44,7 +41,7 @@ export function guardTls(
   const count = (): void => {
     const now = performanceNow();
     if (now - since > 1000) [since, records] = [now, 0];
-    if (++records > recordsMost) end(new TlsRecordsError("tls: too many non-advancing records"));
+    if (++records > maxRecords) end(new TlsRecordsError("tls: too many non-advancing records"));
   };
   socket.on("keylog", count).on("session", count);
 }

@@ -52,7 +52,7 @@ export interface ServerTls {
   readonly verify: boolean | "optional";
   readonly pinnedCerts: ReadonlySet<string>;
   /** The `tls_records` limit. */
-  readonly recordsMost: number;
+  readonly maxRecords: number;
 }
 
 export interface ClientTls {
@@ -67,11 +67,11 @@ export interface ClientTls {
   readonly insecure: boolean;
   readonly pinnedCerts: ReadonlySet<string>;
   /** The `tls_records` limit. */
-  readonly recordsMost: number;
+  readonly maxRecords: number;
 }
 
 /** Loads a listener's certificates. Throws an Error with nats-server's text. */
-export function buildServerTls(settings: TlsSettings, bounds = DEFAULT_ADVANCED_LIMITS): ServerTls {
+export function buildServerTls(settings: TlsSettings, limits = DEFAULT_ADVANCED_LIMITS): ServerTls {
   const verify = settings.verifyAndMap || settings.verify;
   const common = { ...commonOptions(settings), ...fallbackRoots(settings, verify !== false) };
   const identities = loadPairs(settings).map((pair, i) => {
@@ -92,7 +92,7 @@ export function buildServerTls(settings: TlsSettings, bounds = DEFAULT_ADVANCED_
     identities,
     roots: () => (roots ??= certificatesIn(common.ca ?? systemRoots())),
     verify,
-    recordsMost: bounds.tlsRecords,
+    maxRecords: limits.tlsRecords,
     pinnedCerts: new Set(settings.pinnedCerts),
   };
 }
@@ -102,7 +102,7 @@ export function buildServerTls(settings: TlsSettings, bounds = DEFAULT_ADVANCED_
  */
 export function buildClientTls(
   settings: TlsSettings | null,
-  bounds = DEFAULT_ADVANCED_LIMITS,
+  limits = DEFAULT_ADVANCED_LIMITS,
 ): ClientTls {
   // A Node client cannot select its certificate by what the server accepts, so use the first.
   const [first] = settings === null ? [] : loadPairs(settings);
@@ -125,7 +125,7 @@ export function buildClientTls(
       return isChainCompleted ? make : null;
     },
     insecure,
-    recordsMost: bounds.tlsRecords,
+    maxRecords: limits.tlsRecords,
     pinnedCerts: new Set(settings?.pinnedCerts),
   };
 }

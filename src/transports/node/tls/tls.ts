@@ -94,7 +94,7 @@ export function serverSocket(
   });
   const presentFirst = (): void => present(secure, tls, "");
   if (tls.identities.length < 2 || !whenNameless(secure, presentFirst)) presentFirst();
-  return secure.once("secure", () => guardTls(secure, tls.recordsMost));
+  return secure.once("secure", () => guardTls(secure, tls.maxRecords));
 }
 
 /**
@@ -155,7 +155,7 @@ export function clientSocket(tls: ClientTls, to: ConnectionOptions): TLSSocket {
   };
   const native = own?.context as { addRootCerts?: () => void } | undefined;
   const socket = connect(options).once("OCSPResponse", () => native?.addRootCerts?.());
-  socket.once("secureConnect", () => guardTls(socket, tls.recordsMost));
+  socket.once("secureConnect", () => guardTls(socket, tls.maxRecords));
   // Node's detailed form follows issuers, and loops forever if two authorities signed each other.
   const describe = socket.getPeerCertificate.bind(socket);
   return Object.assign(socket, { getPeerCertificate: () => describe(false) });

@@ -19,22 +19,22 @@ const FACTOR = 8;
 const SHORT = 1024;
 const BUFFER = 16 * 1024;
 /** A large buffer, because each one costs a round trip to the thread pool. */
-const BUFFER_ELSEWHERE = 1024 * 1024;
+const POOL_BUFFER = 1024 * 1024;
 /** Half of Node's thread pool. The rest is left for signatures, files and name lookups. */
-const AT_ONCE = 2;
+const MAX_THREADS = 2;
 
 export type Inflated = Uint8Array | "too large" | "invalid";
 
-export function isForElsewhere(input: Uint8Array): boolean {
-  return input.length > MAX_INFLATE_HERE && poolThreads() > AT_ONCE;
+export function shouldInflateInPool(input: Uint8Array): boolean {
+  return input.length > MAX_INFLATE_HERE && poolThreads() > MAX_THREADS;
 }
 
 function faultOf(error: unknown): Inflated {
   return memberOf(error, "code") === "ERR_BUFFER_TOO_LARGE" ? "too large" : "invalid";
 }
 
-function optionsFor(input: Uint8Array, limit: number, bufferMost: number): object {
-  const chunkSize = Math.min(FACTOR * input.length + constants.Z_MIN_CHUNK, bufferMost);
+function optionsFor(input: Uint8Array, limit: number, maxBuffer: number): object {
+  const chunkSize = Math.min(FACTOR * input.length + constants.Z_MIN_CHUNK, maxBuffer);
   return { maxOutputLength: Math.max(1, limit), chunkSize };
 }
 
@@ -90,7 +90,7 @@ const queues = new Map<object, InflateQueue>();
 let running = 0;
 
 /** Calls `done` once, later. Returns a function that cancels a message that has not begun. */
-export function inflateElsewhere(
+export function inflateInPool(
   [account, user]: Party,
   input: Uint8Array,
   limit: number,
@@ -106,7 +106,7 @@ export function inflateElsewhere(
 
 function runNext(): void {
   for (const [account, queue] of queues) {
-    if (running === AT_ONCE) return;
+    if (running === MAX_THREADS) return;
     if (queue.isRunning) continue;
     const job = queue.waiting.shift();
     if (job === undefined) queues.delete(account);
@@ -117,7 +117,7 @@ function runNext(): void {
 function run(account: object, queue: InflateQueue, job: Job): void {
   queue.isRunning = true;
   running++;
-  inflateRaw(job.input, optionsFor(job.input, job.limit, BUFFER_ELSEWHERE), (error, output) => {
+  inflateRaw(job.input, optionsFor(job.input, job.limit, POOL_BUFFER), (error, output) => {
     running--;
     queue.isRunning = false;
     queues.delete(account);

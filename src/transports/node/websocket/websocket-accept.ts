@@ -36,7 +36,7 @@ const DEFLATE_RESPONSE =
 const HANDSHAKE_MS = 10_000;
 const HEADERS_TOO_LARGE = 431;
 const NO_UPGRADE = "invalid value for header 'Connection'";
-const CROWDED_OUT = "no room for open requests";
+const EVICTED = "no room for open requests";
 const TOO_LATE = "i/o timeout";
 /** How long to wait for an error response to be sent. */
 const REFUSAL_FLUSH_MS = 1000;
@@ -89,7 +89,7 @@ export class WebSocketHandshakeError extends Error {
 
   /** The limit that caused the failure, if any. */
   get bound(): LimitName | null {
-    if (this.message === CROWDED_OUT) return "http_open_requests";
+    if (this.message === EVICTED) return "http_open_requests";
     if (this.status === HEADERS_TOO_LARGE) return "http_headers";
     if (this.message.startsWith("tls: ")) return "tls_records";
     return this.message === TOO_LATE ? "handshake_timeout" : null;
@@ -105,14 +105,14 @@ interface Pending {
 export class WebSocketAcceptor {
   settings: WebSocketSettings;
   readonly #http: Server;
-  readonly #bounds: () => AdvancedLimits;
+  readonly #limits: () => AdvancedLimits;
   readonly #requests: PendingHttpRequests;
   readonly #pending = new WeakMap<object, Pending>();
 
-  constructor(settings: WebSocketSettings, bounds = (): AdvancedLimits => DEFAULT_ADVANCED_LIMITS) {
+  constructor(settings: WebSocketSettings, limits = (): AdvancedLimits => DEFAULT_ADVANCED_LIMITS) {
     this.settings = settings;
-    this.#bounds = bounds;
-    this.#requests = new PendingHttpRequests(bounds);
+    this.#limits = limits;
+    this.#requests = new PendingHttpRequests(limits);
     // This server never listens. It only parses the sockets that `accept` hands to it.
     this.#http = createServer({ requireHostHeader: false, insecureHTTPParser: false });
     this.#http.on("upgrade", (request, socket, head) => {
@@ -176,11 +176,11 @@ export class WebSocketAcceptor {
         },
       });
       socket.on("close", onClose);
-      applyHttpLimits(this.#http, this.#bounds());
+      applyHttpLimits(this.#http, this.#limits());
       this.#http.emit("connection", socket);
-      const crowdedOut = (): void =>
-        refuse(new WebSocketHandshakeError(HEADERS_TOO_LARGE, CROWDED_OUT, false));
-      const stopParsing = parseOneRequest(socket, this.#requests.scaleOf(socket, crowdedOut));
+      const evict = (): void =>
+        refuse(new WebSocketHandshakeError(HEADERS_TOO_LARGE, EVICTED, false));
+      const stopParsing = parseOneRequest(socket, this.#requests.meterOf(socket, evict));
       socket.resume();
     });
   }

@@ -9,7 +9,7 @@
  */
 import { constants, deflateRawSync } from "node:zlib";
 import { ByteAccumulator } from "../../../core/bytes/byte-accumulator.ts";
-import { type Inflated, inflateHere, isForElsewhere } from "./inflate.ts";
+import { type Inflated, inflateHere, shouldInflateInPool } from "./inflate.ts";
 
 export const OP_CONTINUATION = 0;
 const OP_TEXT = 1;
@@ -44,7 +44,7 @@ export interface FrameSink {
    * Charges the work for a frame without payload (0) or for a compressed message of this size. Both
    * take time even if they yield nothing.
    */
-  worked(packed: number): void;
+  worked(compressed: number): void;
   /**
    * Inflates a long message asynchronously. `room` returns 0 until `deliverInflated` has its
    * result.
@@ -211,8 +211,8 @@ export class FrameReader {
       return null;
     }
     const limit = Math.min(this.maxInflated, sink.room(), MAX_COMPRESSED_BYTES);
-    const most = Math.min(COMPRESSED_FACTOR * limit, MAX_COMPRESSED_BYTES);
-    if (this.#collected.length + piece.length > most) return TOO_LARGE;
+    const maxCompressed = Math.min(COMPRESSED_FACTOR * limit, MAX_COMPRESSED_BYTES);
+    if (this.#collected.length + piece.length > maxCompressed) return TOO_LARGE;
     this.#collected.add(piece);
     if (ends && this.#final) return this.#inflate(sink, limit);
     sink.worked(0);
@@ -234,7 +234,7 @@ export class FrameReader {
   #inflate(sink: FrameSink, limit: number): FrameError | null {
     this.#collected.add(DEFLATE_TAIL);
     const input = this.#collected.take();
-    if (sink.inflateLater !== undefined && isForElsewhere(input)) {
+    if (sink.inflateLater !== undefined && shouldInflateInPool(input)) {
       sink.inflateLater(input, limit);
       return null;
     }

@@ -23,11 +23,11 @@ import {
   type FrameSink,
   TOO_LARGE,
 } from "./websocket-frames.ts";
-import { type Inflated, inflateElsewhere } from "./inflate.ts";
-import { DecompressionGuard, type Unpacking } from "../decompression-guard.ts";
+import { type Inflated, inflateInPool } from "./inflate.ts";
+import { DecompressionGuard, type Decompressor } from "../decompression-guard.ts";
 import type { Wire, WireHandler } from "../../wire.ts";
 import { nextTick } from "../../timers.ts";
-import { mayPack } from "../compression-budget.ts";
+import { mayCompress } from "../compression-budget.ts";
 
 /** Smaller payloads are copied behind the header. For larger ones, a vectored write is cheaper. */
 const COPY_MAX_BYTES = 4096;
@@ -38,13 +38,13 @@ const COMPRESS_MIN_BYTES = 64;
  * inflates to more than its `max_payload`. If our own `max_payload` is smaller, longer output is
  * sent uncompressed, since each small piece would cost a zlib call.
  */
-const PACKED_BYTES = 16 * 1024;
+const DEFLATE_MESSAGE_BYTES = 16 * 1024;
 /**
  * The extra budget cost of a compressed message: a fixed part for the zlib call, and a multiple of
  * its compressed size.
  */
 const INFLATE_BYTES = 16 * 1024;
-const PACKED_TIMES = 16;
+const INFLATE_COST_FACTOR = 16;
 /** Browsers (Safari) get frames of at most this length. */
 const BROWSER_FRAME_BYTES = 4096;
 /** The length limit of a Close frame's text, excluding the status. */
@@ -64,7 +64,7 @@ export interface WebSocketWireOptions {
   readonly maxPayload: number;
 }
 
-export class WebSocketWire implements Wire, FrameSink, Unpacking {
+export class WebSocketWire implements Wire, FrameSink, Decompressor {
   handler: WireHandler;
   readonly inner: SocketWire;
   readonly compression: boolean;
@@ -72,14 +72,14 @@ export class WebSocketWire implements Wire, FrameSink, Unpacking {
   readonly masks: boolean;
   readonly #browser: boolean;
   /** The longest output that is compressed. */
-  readonly #packsUpTo: number;
+  readonly #maxCompressible: number;
   readonly #reader: FrameReader;
-  readonly #unpacker = new DecompressionGuard(this);
+  readonly #guard = new DecompressionGuard(this);
   #paused = true;
   #closing = false;
   #error: Error | null = null;
   /** The payload of the peer's Close frame. */
-  #farewell: Uint8Array | null = null;
+  #peerClose: Uint8Array | null = null;
   /** The PONG payload for the latest PING. It waits until all earlier output has been sent. */
   #pong: Uint8Array | null = null;
   /**
@@ -87,7 +87,7 @@ export class WebSocketWire implements Wire, FrameSink, Unpacking {
    */
   #hasAnswered = false;
   /** Reports the socket's close to the handler, after the buffered frames have been delivered. */
-  #tellClosed: (() => void) | null = null;
+  #reportClosed: (() => void) | null = null;
   /** A long message that is being inflated in the thread pool, or awaits delivery. */
   #long: { readonly bytes: number; readonly cancel: () => void; inflated?: Inflated } | null = null;
 
@@ -99,19 +99,20 @@ export class WebSocketWire implements Wire, FrameSink, Unpacking {
     this.masks = options.role === "client" && !options.noMasking;
     this.#browser = options.browser;
     const { maxPayload } = options;
-    this.#packsUpTo = maxPayload > 0 && maxPayload < PACKED_BYTES ? maxPayload : Infinity;
+    this.#maxCompressible =
+      maxPayload > 0 && maxPayload < DEFLATE_MESSAGE_BYTES ? maxPayload : Infinity;
     const masked = options.role === "server" && !options.noMasking;
     const { compression } = options;
     this.#reader = new FrameReader({ masked, compression }, maxPayload || Infinity);
     inner.handler = {
-      data: (chunk) => this.#unpacker.feed(chunk),
-      room: (unpacked) => (this.#unpacker.isHolding ? 0 : this.readerRoom(unpacked)),
+      data: (chunk) => this.#guard.feed(chunk),
+      room: (decompressed) => (this.#guard.isHolding ? 0 : this.readerRoom(decompressed)),
       tooLarge: () => this.handler.tooLarge?.(),
       lastInput: () => this.handler.lastInput?.(),
       drained: (queued) => {
         if (queued > 0 || !this.#sendPong()) this.handler.drained(queued);
       },
-      ended: () => this.#unpacker.afterRest(() => this.#ended()),
+      ended: () => this.#guard.afterRest(() => this.#ended()),
       closed: (error) => this.#closed(error),
     };
   }
@@ -150,8 +151,9 @@ export class WebSocketWire implements Wire, FrameSink, Unpacking {
     let length = 0;
     for (const frame of frames) length += frame.length;
     if (length === 0) return this.inner.queued;
-    const isWorthIt = length > COMPRESS_MIN_BYTES && length <= this.#packsUpTo;
-    if (this.compression && isWorthIt && mayPack("deflate", length)) return this.#packed(frames);
+    const isWorthIt = length > COMPRESS_MIN_BYTES && length <= this.#maxCompressible;
+    if (this.compression && isWorthIt && mayCompress("deflate", length))
+      return this.#writeCompressed(frames);
     if (this.#browser && length > BROWSER_FRAME_BYTES) return this.#fragments(frames);
     return this.#frame(OP_BINARY | FRAME_FINAL, frames, length);
   }
@@ -164,45 +166,40 @@ export class WebSocketWire implements Wire, FrameSink, Unpacking {
   resume(): void {
     this.#paused = false;
     this.flow();
-    this.#unpacker.resume();
+    this.#guard.resume();
   }
 
   flow(): void {
-    if (this.#paused || this.#unpacker.isHolding) this.inner.pause();
+    if (this.#paused || this.#guard.isHolding) this.inner.pause();
     else this.inner.resume();
   }
 
-  readerRoom(unpacked: number): number {
-    return this.#paused || this.#closing ? 0 : (this.handler.room?.(unpacked) ?? 0);
+  readerRoom(decompressed: number): number {
+    return this.#paused || this.#closing ? 0 : (this.handler.room?.(decompressed) ?? 0);
   }
 
   room(): number {
-    return this.#unpacker.room();
+    return this.#guard.room();
   }
 
-  worked(packed: number): void {
+  worked(compressed: number): void {
     // Blocks that yield no data also count towards an unauthenticated peer's input limit.
-    const counted = Math.max(0, packed - COMPRESS_MIN_BYTES) / 2;
-    this.#unpacker.spend(
+    const counted = Math.max(0, compressed - COMPRESS_MIN_BYTES) / 2;
+    this.#guard.spend(
       Math.ceil(counted),
-      packed === 0 ? 0 : INFLATE_BYTES + PACKED_TIMES * packed,
+      compressed === 0 ? 0 : INFLATE_BYTES + INFLATE_COST_FACTOR * compressed,
     );
   }
 
   inflateLater(input: Uint8Array, limit: number): void {
-    this.#unpacker.suspend();
+    this.#guard.suspend();
     this.worked(input.length);
-    const cancel = inflateElsewhere(
-      this.handler.party?.() ?? [this, ""],
-      input,
-      limit,
-      (inflated) => {
-        if (this.#long === null) return;
-        this.#long.inflated = inflated;
-        if (this.#tellClosed !== null) this.#handOver();
-        this.#unpacker.goOn();
-      },
-    );
+    const cancel = inflateInPool(this.handler.party?.() ?? [this, ""], input, limit, (inflated) => {
+      if (this.#long === null) return;
+      this.#long.inflated = inflated;
+      if (this.#reportClosed !== null) this.#handOver();
+      this.#guard.unsuspend();
+    });
     this.#long = { bytes: input.buffer.byteLength, cancel };
   }
 
@@ -217,10 +214,10 @@ export class WebSocketWire implements Wire, FrameSink, Unpacking {
   }
 
   end(timeoutMs: number, reason: ClosedState = "Client Closed"): void {
-    if (this.#farewell !== null)
-      this.#frame(OP_CLOSE | FRAME_FINAL, [this.#farewell], this.#farewell.length);
+    if (this.#peerClose !== null)
+      this.#frame(OP_CLOSE | FRAME_FINAL, [this.#peerClose], this.#peerClose.length);
     else if (!this.#closing) this.#sendClose(closeStatus(reason), reason);
-    this.#farewell = null;
+    this.#peerClose = null;
     this.#closing = true;
     this.inner.end(timeoutMs);
     this.#dropRest();
@@ -241,23 +238,23 @@ export class WebSocketWire implements Wire, FrameSink, Unpacking {
   }
 
   payload(bytes: Uint8Array): void {
-    this.#unpacker.spend(bytes.length);
+    this.#guard.spend(bytes.length);
     // Answer an earlier PING before this payload is processed, to keep the order.
     if (this.#pong !== null && !this.#hasAnswered) this.#answerPing();
     if (!this.#isOver) this.handler.data(bytes);
   }
 
   control(opcode: number, bytes: Uint8Array): void {
-    this.#unpacker.spend(bytes.length);
+    this.#guard.spend(bytes.length);
     if (this.#isOver) return;
     if (opcode === OP_PING) this.#pong = bytes;
     if (opcode !== OP_CLOSE) return;
     this.#answerPing();
-    this.#farewell = bytes;
+    this.#peerClose = bytes;
     this.#ended();
   }
 
-  unpack(chunk: Uint8Array): number {
+  decompress(chunk: Uint8Array): number {
     if (this.#isOver) return chunk.length;
     this.#hasAnswered = false;
     const inflated = this.#long?.inflated;
@@ -279,7 +276,7 @@ export class WebSocketWire implements Wire, FrameSink, Unpacking {
 
   /** Whether further input is ignored, because either side has started to close. */
   get #isOver(): boolean {
-    return this.#closing || this.#farewell !== null;
+    return this.#closing || this.#peerClose !== null;
   }
 
   /** Answers all PINGs so far with one PONG, because each PONG costs a system call. */
@@ -301,13 +298,13 @@ export class WebSocketWire implements Wire, FrameSink, Unpacking {
     return queued > 0;
   }
 
-  #packed(frames: readonly Uint8Array[]): number {
+  #writeCompressed(frames: readonly Uint8Array[]): number {
     const all = frames.length === 1 ? (frames[0] as Uint8Array) : Buffer.concat(frames);
     const messages: Uint8Array[] = [];
-    for (let at = 0; at < all.length; at += PACKED_BYTES) {
-      const packed = deflateMessage([all.subarray(at, at + PACKED_BYTES)]);
+    for (let at = 0; at < all.length; at += DEFLATE_MESSAGE_BYTES) {
+      const compressed = deflateMessage([all.subarray(at, at + DEFLATE_MESSAGE_BYTES)]);
       messages.push(
-        this.#copied(OP_BINARY | FRAME_FINAL | FRAME_COMPRESSED, [packed], packed.length),
+        this.#copied(OP_BINARY | FRAME_FINAL | FRAME_COMPRESSED, [compressed], compressed.length),
       );
     }
     return this.inner.writev(messages);
@@ -348,24 +345,24 @@ export class WebSocketWire implements Wire, FrameSink, Unpacking {
   }
 
   #closed(error: Error | null): void {
-    const tell = (): void => {
-      if (this.#tellClosed === null) return;
-      this.#tellClosed = null;
+    const report = (): void => {
+      if (this.#reportClosed === null) return;
+      this.#reportClosed = null;
       this.#dropRest();
       this.handler.closed(this.#error ?? error);
     };
-    this.#tellClosed = tell;
-    const held = this.#unpacker.held + this.#reader.held + (this.#long?.bytes ?? 0);
-    if (this.#unpacker.isHolding && !this.#isOver && this.handler.mayKeep?.(held, error) === true) {
-      this.#unpacker.afterRest(tell);
+    this.#reportClosed = report;
+    const held = this.#guard.held + this.#reader.held + (this.#long?.bytes ?? 0);
+    if (this.#guard.isHolding && !this.#isOver && this.handler.mayKeep?.(held, error) === true) {
+      this.#guard.afterRest(report);
       this.#handOver();
-    } else tell();
+    } else report();
   }
 
   #dropRest(): void {
     this.#long?.cancel();
     this.#long = null;
-    if (this.#tellClosed !== null) nextTick(this.#tellClosed);
+    if (this.#reportClosed !== null) nextTick(this.#reportClosed);
   }
 
   /** Handles the end of the peer's input. Pending output is still sent, then the Close frame. */

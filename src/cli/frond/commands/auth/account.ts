@@ -1,9 +1,9 @@
-/** `frond auth account`. */
+/** `frond auth account`: adds, edits, lists and removes accounts in nsc's store. */
 import type { Command } from "commander";
 import {
   accountSigner,
   checkName,
-  keptKey,
+  createKey,
   limitText,
   membersOf,
   resign,
@@ -16,7 +16,7 @@ import { wholeNumber } from "../../flags.ts";
 import { type Entry, NscStore } from "../../client/nsc-store.ts";
 import { outLine, renderColumns, renderTable, toJson } from "../../text/output.ts";
 
-/** Flags of limits with their names in tokens. */
+/** The limit flags, each with its claim name and help text. */
 const LIMITS = [
   ["connections", "conn", "Maximum allowed connections"],
   ["leafnodes", "leaf", "Maximum allowed Leafnode connections"],
@@ -43,7 +43,7 @@ export function addAuthAccount(auth: Command): void {
     if (store.accounts(operator.name).some((each) => each.name === checkName(name))) {
       throw new CliError(`account ${name} already exist`);
     }
-    const key = keptKey(store, "account");
+    const key = createKey(store, "account");
     const unlimited = Object.fromEntries(LIMITS.map(([, claim]) => [claim, -1]));
     const limits = { ...unlimited, data: -1, wildcards: true, ...given(add.opts<Flags>()) };
     const nats = { limits, type: "account" };
@@ -94,7 +94,7 @@ export function addAuthAccount(auth: Command): void {
   });
 }
 
-/** Signs an account anew with some of its claims changed. */
+/** Signs an account again with some of its claims changed. */
 export function changeAccount(
   store: NscStore,
   operator: Entry,
@@ -114,7 +114,7 @@ export function ofOperator(command: Command): Command {
 function withLimits(command: Command): Command {
   ofOperator(command);
   for (const [flag, , doc] of LIMITS) {
-    command.option(`--${flag} <number>`, `${doc}, -1 for any number`, wholeNumber);
+    command.option(`--${flag} <number>`, `${doc}, -1 for unlimited`, wholeNumber);
   }
   return command;
 }

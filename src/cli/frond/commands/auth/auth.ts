@@ -1,6 +1,6 @@
 /**
- * `frond auth`: one's own operator, accounts and users, with the names and the output of `nats auth`. All of it is kept
- * where nsc keeps it, so that either tool goes on where the other has stopped.
+ * `frond auth`: manages your own operators, accounts and users, with the command names and output
+ * of `nats auth`. It uses nsc's store, so both tools can work on the same data.
  */
 import type { Command } from "commander";
 import { addAuthAccount } from "./account.ts";

@@ -1,4 +1,4 @@
-/** What the verbs of `frond auth` have in common: signing tokens anew with some of their claims changed. */
+/** Helpers that the `frond auth` commands share: creating keys and signing JWTs. */
 import { encodeJwt, type WholeJwt } from "../../../../auth/index.ts";
 import { newKey, type NewKey } from "../../../../service/setup/init.ts";
 import { CliError } from "../../errors.ts";
@@ -6,13 +6,13 @@ import { crypto, type Entry, type NscStore } from "../../client/nsc-store.ts";
 
 export type Claims = Readonly<Record<string, unknown>>;
 
-/** A new token with what an old one says, other than these members of its `nats` object. */
+/** Signs a copy of a JWT with these fields of its `nats` object replaced. */
 export function resign(by: NewKey, token: WholeJwt, changes: Claims): string {
   const { subject, name, expires, notBefore, nats } = token;
   return sign(by, { subject, name, expires, notBefore, nats: { ...nats, ...changes } });
 }
 
-interface Said {
+interface JwtFields {
   readonly subject: string;
   readonly name: string;
   readonly expires?: number;
@@ -22,7 +22,7 @@ interface Said {
 
 export function sign(
   by: NewKey,
-  { subject, name, expires = 0, notBefore = 0, nats }: Said,
+  { subject, name, expires = 0, notBefore = 0, nats }: JwtFields,
 ): string {
   return encodeJwt(crypto, by.seed, by.key, {
     iat: Math.floor(Date.now() / 1000),
@@ -34,14 +34,17 @@ export function sign(
   });
 }
 
-/** Makes a key and keeps it. */
-export function keptKey(store: NscStore, kind: "operator" | "account" | "user"): NewKey {
+/** Creates a key and saves it in the store. */
+export function createKey(store: NscStore, kind: "operator" | "account" | "user"): NewKey {
   const made = newKey(crypto, kind);
   store.saveKey(made);
   return made;
 }
 
-/** A key that may sign for this entry: its own, unless the operator wants signing keys only, or one of those. */
+/**
+ * A key that may sign for this entry: its own key or a signing key. A strict operator allows only
+ * signing keys.
+ */
 export function signerOf(store: NscStore, { name, token }: Entry, operator: Entry): NewKey {
   const isStrict = operator.token.nats["strict_signing_key_usage"] === true;
   const signing = signingKeys(token).filter((key) => typeof key === "string");
@@ -52,7 +55,7 @@ export function signerOf(store: NscStore, { name, token }: Entry, operator: Entr
   throw new CliError(`no ${isStrict ? "signing " : ""}key of ${name} is in nsc's keys`);
 }
 
-/** The role that says what the users of this signing key may; null where each user's token says so. */
+/** The role of a scoped signing key, which sets its users' permissions; null for any other key. */
 export function roleOf({ token }: Entry, issuer: string): string | null {
   const scope = signingKeys(token)
     .map(membersOf)
@@ -70,10 +73,12 @@ export function accountSigner(store: NscStore, operator: Entry, account: NewKey)
   return store.isManaged(operator.name) ? account : signerOf(store, operator, operator);
 }
 
-/** Names become files. */
+/** Checks that a name is safe to use as a file name. */
 export function checkName(name: string): string {
   if (/^[^\s/\\.][^/\\]{0,127}$/.test(name)) return name;
-  throw new CliError(`${JSON.stringify(name)} is no name for this: it becomes a file`);
+  throw new CliError(
+    `${JSON.stringify(name)} is not a valid name: it must be usable as a file name`,
+  );
 }
 
 export const texts = (value: unknown): readonly string[] =>
@@ -82,7 +87,7 @@ export const texts = (value: unknown): readonly string[] =>
 export const membersOf = (value: unknown): Claims =>
   typeof value === "object" && value !== null ? (value as Claims) : {};
 
-/** Numbers of limits as `nats auth` shows them. */
+/** Formats a limit as `nats auth` does. */
 export function limitText(value: unknown): string {
   const number = Number(value ?? 0);
   return number < 0 ? "unlimited" : number.toLocaleString("en-US");

@@ -1,6 +1,6 @@
-/** `frond auth operator`. */
+/** `frond auth operator`: adds, edits, lists and removes operators in nsc's store. */
 import type { Command } from "commander";
-import { accountSigner, checkName, keptKey, resign, sign, texts } from "./claims.ts";
+import { accountSigner, checkName, createKey, resign, sign, texts } from "./claims.ts";
 import { CliError } from "../../errors.ts";
 import { type Entry, NscStore } from "../../client/nsc-store.ts";
 import { outLine, renderColumns, renderTable, toJson } from "../../text/output.ts";
@@ -81,8 +81,8 @@ export function addAuthOperator(auth: Command): void {
 }
 
 function addOperator(store: NscStore, name: string): void {
-  const [own, signing] = [keptKey(store, "operator"), keptKey(store, "operator")];
-  const system = keptKey(store, "account");
+  const [own, signing] = [createKey(store, "operator"), createKey(store, "operator")];
+  const system = createKey(store, "account");
   const nats = { signing_keys: [signing.key], system_account: system.key, type: "operator" };
   store.saveOperator(name, sign(own, { subject: own.key, name, nats }));
   const by = accountSigner(store, store.operator(name), system);

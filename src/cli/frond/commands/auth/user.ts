@@ -1,11 +1,11 @@
-/** `frond auth user`. */
+/** `frond auth user`: manages the users of an account in nsc's store, and writes their creds. */
 import { writeFileSync } from "node:fs";
 import type { Command } from "commander";
 import { credsText } from "../../../../service/setup/creds-text.ts";
 import { changeAccount, ofOperator } from "./account.ts";
 import {
   checkName,
-  keptKey,
+  createKey,
   limitText,
   membersOf,
   resign,
@@ -51,7 +51,7 @@ export function addAuthUser(auth: Command): void {
     ) {
       throw new CliError(`user ${name} already exist`);
     }
-    const key = keptKey(store, "user");
+    const key = createKey(store, "user");
     const rights = { pub: {}, sub: {}, subs: -1, data: -1, payload: -1, type: "user" };
     const nats = { ...rights, ...given(add.opts<Flags>(), {}), ...issuerOf(place) };
     const jwt = sign(signerOf(store, place.account, operator), { subject: key.key, name, nats });
@@ -63,7 +63,7 @@ export function addAuthUser(auth: Command): void {
     const { token } = place.store.user(place.operator.name, place.account.name, name);
     const role = roleOf(place.account, token.issuer);
     if (role !== null) {
-      const text = `the role ${role} says what ${name} may: change that with nsc edit signing-key`;
+      const text = `the role ${role} sets the permissions of ${name}: change them with nsc edit signing-key`;
       throw new CliError(text);
     }
     const changes = { ...given(edit.opts<Flags>(), token.nats), ...issuerOf(place) };
@@ -87,7 +87,7 @@ export function addAuthUser(auth: Command): void {
   const remove = verb(
     user,
     "rm",
-    "Removes an user; what it was given stays good until revoked",
+    "Removes a user; its credentials stay valid until revoked",
     "User to remove",
   );
   remove.requiredOption("-f, --force", "Remove without prompting");
@@ -104,7 +104,7 @@ function addRevoke(user: Command): void {
   const revoke = verb(
     user,
     "revoke",
-    "Refuses all that a user was given until now",
+    "Revokes all credentials issued to a user so far",
     "User to revoke",
   );
   revoke.action((name: string, account?: string) => {
@@ -147,7 +147,7 @@ function withRights(command: Command): Command {
     .option("--payload <bytes>", "Maximum payload size to allow", wholeNumber)
     .option("--subscriptions <number>", "Maximum subscription count to allow", wholeNumber)
     .option("--bearer", "Enables the use of bearer tokens")
-    .option("--no-bearer", "Asks for a signature")
+    .option("--no-bearer", "Requires a signed nonce at login")
     .option("--pub-allow <subject...>", "Allow publishing to a subject")
     .option("--pub-deny <subject...>", "Deny publishing to a subject")
     .option("--sub-allow <subject...>", "Allow subscribing to a subject")
@@ -160,7 +160,7 @@ function placeOf(command: Command, account: string | undefined): Place {
   return { store, operator, account: store.account(operator.name, account) };
 }
 
-/** Servers ask for the account where a signing key has signed. */
+/** A user JWT that is signed by a signing key must name its account. */
 function issuerOf({ store, account, operator }: Place): Claims {
   const { subject } = account.token;
   return signerOf(store, account, operator).key === subject ? {} : { issuer_account: subject };

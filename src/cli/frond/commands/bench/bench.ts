@@ -1,8 +1,8 @@
 /**
- * `frond bench pub|sub|service|request|reply`: how many messages a second go through a server.
+ * `frond bench pub|sub|service|request|reply`: measures a server's message throughput.
  *
- * All clients run in this process, on one thread, so above a few clients the measuring side is the
- * limit; the report says what was reached, not what the server could do.
+ * All clients run on one thread of this process. With more than a few clients the benchmark itself
+ * is the bottleneck, so the result is not the server's maximum.
  */
 import type { Command } from "commander";
 import type { BenchOptions } from "./clients.ts";
@@ -19,12 +19,12 @@ import { bytes, commas, log, outLine } from "../../text/output.ts";
 import { startProgress } from "../../text/progress.ts";
 import { writeFileSync } from "node:fs";
 
-/** One kind of benchmark: its name in the texts and the work of one of its clients. */
+/** One kind of benchmark: its labels and the function that runs one client. */
 interface BenchKind {
   readonly label: string;
   readonly verb: string;
   readonly prefix: "P" | "S";
-  /** Whether the messages are shared among the clients; subscribers each receive all. */
+  /** Whether the messages are divided among the clients. Subscribers each receive all of them. */
   readonly shared: boolean;
   readonly run: typeof publishClient;
 }
@@ -99,7 +99,7 @@ function sending(command: Command): Command {
   return command
     .option("--payload <file>", "File containing a message payload to send")
     .option("-H, --header <K:V>", "Adds headers to the message using K:V format", collect)
-    .option("--multisubject", "Publish each message on a subject of its own")
+    .option("--multisubject", "Publish each message on a different subject")
     .option(
       "--multisubjectmax <count>",
       "The maximum number of subjects, 0 for no maximum",
@@ -108,7 +108,7 @@ function sending(command: Command): Command {
     )
     .option(
       "--throughput <rate>",
-      "Messages a second at most, over all clients (0 for no limit)",
+      "Maximum messages per second, across all clients (0 for no limit)",
       countOf,
       0,
     )
@@ -203,7 +203,7 @@ async function connectAll(command: Command, clients: number): Promise<Link[]> {
   return links;
 }
 
-/** The messages of client `i` of `clients`; the first ones take what does not divide evenly. */
+/** The number of messages for client `i`. The first clients take the remainder. */
 function share(messages: number, clients: number, i: number): number {
   return Math.floor(messages / clients) + (i < messages % clients ? 1 : 0);
 }

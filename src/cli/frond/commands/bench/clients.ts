@@ -1,4 +1,4 @@
-/** What one client of a benchmark does; each returns what it measured. */
+/** The benchmark clients: publisher, subscriber, requester and responder. */
 import { readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { PublishOptions } from "@nats-io/transport-node";
@@ -30,12 +30,12 @@ export interface BenchTask {
   readonly subject: string;
   readonly options: BenchOptions;
   readonly messages: number;
-  /** How many messages the clients before this one send; numbers the subjects. */
+  /** The total messages of the preceding clients, used to number the subjects. */
   readonly offset: number;
   readonly progress: Progress;
 }
 
-/** Bytes sent before the one waits for the server: enough to keep it busy, few enough to hold. */
+/** The batch size between flushes: enough to keep the server busy with little memory. */
 const IN_FLIGHT_BYTES = 1 << 20;
 const PROGRESS_EVERY = 256;
 
@@ -46,7 +46,7 @@ export async function publishClient(task: BenchTask): Promise<BenchSample> {
   const paced = pacer(options);
   const batch = Math.max(Math.floor(IN_FLIGHT_BYTES / (payload.length + 64)), 1);
   const start = performance.now();
-  // Two batches are under way at most: one the server works on, one being written.
+  // At most two batches are in flight: one at the server and one being written.
   let previous: Promise<void> = Promise.resolve();
   for (let i = 0; i < messages; i++) {
     const before = performance.now();
@@ -148,7 +148,7 @@ function pacer(options: BenchOptions): ((sent: number) => Promise<void>) | undef
   return async (sent) => {
     if (options.sleep > 0) await sleep(options.sleep);
     const ahead = perClient > 0 ? (sent / perClient) * 1000 - (performance.now() - start) : 0;
-    // Below a millisecond a timer is late; the next messages make up for it.
+    // Timers overshoot below a millisecond, so let the lead accumulate instead.
     if (ahead >= 1) await sleep(ahead);
   };
 }

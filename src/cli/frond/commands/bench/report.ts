@@ -1,4 +1,4 @@
-/** What a benchmark found, as text for people and as CSV, in the layout of `nats bench`. */
+/** Formats benchmark results as text and CSV, in the layout of `nats bench`. */
 import { nuid } from "@nats-io/transport-node";
 import { bytes, commas } from "../../text/output.ts";
 
@@ -8,7 +8,7 @@ export interface BenchSample {
   readonly bytes: number;
   readonly startMs: number;
   readonly endMs: number;
-  /** Microseconds a message, ascending; empty where a latency has no meaning. */
+  /** The latency of each message in microseconds, sorted. Empty for subscribers. */
   readonly latencies: Float64Array;
 }
 

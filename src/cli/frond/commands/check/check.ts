@@ -1,6 +1,6 @@
 /**
- * `frond server check connection`: connects, pings and sends itself a message, for a monitoring
- * system to read: exit 0 all well, 1 slower than a warning threshold, 2 critical.
+ * `frond server check connection`: a health check for monitoring systems. It connects, pings and
+ * sends itself a message. The exit code is 0 for OK, 1 for a warning and 2 for a critical result.
  */
 import { randomBytes } from "node:crypto";
 import { createInbox } from "@nats-io/transport-node";
@@ -132,7 +132,7 @@ async function checkConnection(
   }
 }
 
-/** Sends a message to a subject of one's own; the milliseconds until it came back. */
+/** Sends a message to a private inbox, and returns the milliseconds until it arrives. */
 async function roundTrip(link: Link, timeoutMs: number): Promise<number> {
   const inbox = createInbox(link.inboxPrefix);
   const sent = randomBytes(50).toString("hex");

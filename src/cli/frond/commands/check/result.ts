@@ -1,6 +1,6 @@
 /**
- * What a check found, in the forms monitoring systems read: Nagios plugin output, JSON, Prometheus
- * metrics, or tables for people. The worst finding decides the status.
+ * Formats the result of a check as Nagios plugin output, JSON, Prometheus metrics or text tables.
+ * The worst finding determines the status.
  */
 import { renameSync, writeFileSync } from "node:fs";
 import { outLine, renderTable, toJson } from "../../text/output.ts";
@@ -11,13 +11,13 @@ type CheckStatus = keyof typeof EXIT_CODES;
 interface Metric {
   readonly name: string;
   readonly help: string;
-  /** All three in seconds; a threshold of 0 is none. */
+  /** The value and both thresholds are in seconds. A threshold of 0 is disabled. */
   readonly value: number;
   readonly warning: number;
   readonly critical: number;
 }
 
-/** A time that was measured, its thresholds, and the words for each outcome. */
+/** A measured time, its thresholds, and the message for each outcome. */
 export interface Measurement {
   readonly name: string;
   readonly help: string;
@@ -45,7 +45,7 @@ export class CheckResult {
     this.#criticals.push(text);
   }
 
-  /** Records a time and holds it against its thresholds. */
+  /** Records a time and compares it with its thresholds. */
   measure(m: Measurement): void {
     this.#metrics.push({
       name: m.name,
@@ -68,7 +68,7 @@ export class CheckResult {
     return this.#warnings.length > 0 ? "WARNING" : "OK";
   }
 
-  /** Prints or saves the result; the exit code, which Prometheus wants to be 0. */
+  /** Prints or saves the result. Returns the exit code, which is always 0 for Prometheus. */
   finish(
     format: "nagios" | "json" | "prometheus" | "text",
     namespace: string,

@@ -202,7 +202,7 @@ function addShowing(context: Command): void {
   });
 }
 
-/** Prints a context; the number of faults found in it. */
+/** Prints a context and returns the number of problems found in it. */
 async function show(
   command: Command,
   given: string | undefined,
@@ -238,7 +238,7 @@ async function show(
   return faults;
 }
 
-/** The rows of what is set; a password or token is as many stars. `--json` has the file as it is. */
+/** The table rows of the settings that are set. Passwords and tokens are masked with asterisks. */
 function describe(s: ContextSettings): [string, string][] {
   const rows: [string, string][] = [
     ["Description", s.description],
@@ -263,7 +263,7 @@ function describe(s: ContextSettings): [string, string][] {
   return rows.filter(([, value]) => value !== "");
 }
 
-/** A reference to a secret and whether it can be had. */
+/** Describes a reference to a secret, and whether its file is readable. */
 function fileState(reference: string): string {
   if (reference === "") return "";
   if (reference.startsWith("data:;base64,")) return "embedded data";

@@ -1,4 +1,4 @@
-/** `frond context edit`: a context in the user's own editor, kept only if it still is one. */
+/** `frond context edit`: opens a context in the user's editor, and saves it only if it is valid. */
 import { spawnSync } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -1,4 +1,7 @@
-/** The doctor on the files of all members of a cluster together: what keeps them apart, and what they lose. */
+/**
+ * The doctor's checks across the files of a cluster: settings that keep members from connecting or
+ * that lose messages between them.
+ */
 import { type ClusterOptions, isBcryptHash, type PlaceStep } from "../../../../config/index.ts";
 import type { Examination } from "./finding.ts";
 import { matchesHash } from "./leaf-login.ts";
@@ -8,7 +11,7 @@ interface Member {
   readonly cluster: ClusterOptions;
 }
 
-/** Whether two files are of members of one cluster, or are meant to be. */
+/** Whether two files appear to configure members of the same cluster. */
 export function areMembers(a: Examination, b: Examination): boolean {
   const [one, two] = [memberOf(a), memberOf(b)];
   if (one === null || two === null) return false;
@@ -35,7 +38,10 @@ function memberOf(exam: Examination): Member | null {
   return cluster === null || cluster.port === 0 ? null : { exam, cluster };
 }
 
-/** Hosts are names here and addresses there: the port tells, unless all members use the same one. */
+/**
+ * Whether a route of `from` points to `to`. Host names cannot be matched reliably, so the port
+ * decides unless both members use the same one.
+ */
 function leadsTo(from: Member, to: Member): boolean {
   const { host, port, advertise } = to.cluster;
   const { serverName } = to.exam.loaded.options;
@@ -54,7 +60,7 @@ function checkNames(a: Member, b: Member): void {
   if (one !== null && two !== null && one !== two) {
     b.exam.add("error", CLUSTER("name"), [
       `the cluster is called ${JSON.stringify(two)} here and ${JSON.stringify(one)} in ${a.exam.file}`,
-      "routes between clusters of different names are refused",
+      "routes between clusters with different names are refused",
       "give all members the same cluster name",
     ]);
   }
@@ -65,20 +71,20 @@ function checkNames(a: Member, b: Member): void {
       ["serverName"],
       [
         `${a.exam.file} has the same server_name ${JSON.stringify(name)}`,
-        "a cluster takes each name once: the second server stays alone (Duplicate Server Name)",
+        "server names must be unique in a cluster, so the second server cannot join (Duplicate Server Name)",
         "give each member a name of its own",
       ],
     );
   }
 }
 
-/** What a route must get past: TLS on both sides or none, and one user. */
+/** Checks that both members agree on TLS and on the route credentials. */
 function checkLogin(a: Member, b: Member): void {
   if ((a.cluster.tls === null) !== (b.cluster.tls === null)) {
     const [has, lacks] = a.cluster.tls === null ? [b, a] : [a, b];
     b.exam.add("error", CLUSTER("tls"), [
-      `${has.exam.file} has cluster { tls }, ${lacks.exam.file} has not`,
-      "TLS comes first on a route: neither side understands the other",
+      `${has.exam.file} has cluster { tls }, ${lacks.exam.file} does not`,
+      "a route starts with the TLS handshake, so the two cannot connect",
       "configure tls on all members",
     ]);
   }
@@ -103,8 +109,8 @@ function checkLogin(a: Member, b: Member): void {
     return;
   }
   b.exam.add("warning", CLUSTER("authorization"), [
-    `the user of routes is another one than in ${a.exam.file}`,
-    "a member dials those that it hears of with its own user and password",
+    `the route credentials differ from those in ${a.exam.file}`,
+    "a member dials discovered members with its own user and password",
     "use the same cluster { authorization } on all members",
   ]);
 }
@@ -115,7 +121,7 @@ function acceptsPassword({ cluster }: Member, given: string): boolean {
   return known.some((one) => (isBcryptHash(one) ? matchesHash(given, one) : one === given));
 }
 
-/** What members must have in common, or messages stop at one of them. */
+/** Checks that both members have the same accounts, dedicated routes and leaf remotes. */
 function checkSharing(a: Member, b: Member): void {
   const [one, two] = [a.exam.loaded.options, b.exam.loaded.options];
   const names = (options: typeof one): string[] => (options.accounts ?? []).map(({ name }) => name);
@@ -126,7 +132,7 @@ function checkSharing(a: Member, b: Member): void {
       ["accounts"],
       [
         `only one of this file and ${a.exam.file} has: ${missing.join(", ")}`,
-        "messages of an account end at a member that does not know it",
+        "a member drops the messages of an account that it does not have",
         "use the same accounts on all members; an include file helps",
       ],
     );
@@ -134,7 +140,7 @@ function checkSharing(a: Member, b: Member): void {
   const pinned = differing(a.cluster.accounts, b.cluster.accounts);
   if (pinned.length > 0) {
     b.exam.add("warning", CLUSTER("accounts"), [
-      `only one of this file and ${a.exam.file} gives a route of its own to: ${pinned.join(", ")}`,
+      `only one of this file and ${a.exam.file} has a dedicated route for: ${pinned.join(", ")}`,
       "with nats-server messages of that account then flow one way only",
       "list the same accounts on all members",
     ]);
@@ -146,7 +152,7 @@ function checkSharing(a: Member, b: Member): void {
       ["leafnodes"],
       [
         `${has.exam.file} joins a hub as a leaf, and this member does not`,
-        "what comes from a hub does not go on over routes: clients here do not see it",
+        "messages from a hub are not forwarded over routes, so clients of this member miss them",
         "give every member of a cluster the same leafnodes { remotes }",
       ],
     );
@@ -158,7 +164,7 @@ const differing = (a: readonly string[], b: readonly string[]): string[] => [
   ...b.filter((name) => !a.includes(name)),
 ];
 
-/** Members find each other by gossip, as long as all hang together. */
+/** Checks that the configured routes connect all members. Gossip then completes the mesh. */
 function checkReach(members: readonly Member[]): void {
   const [first] = members;
   const reached = new Set(first === undefined ? [] : [first]);
@@ -171,7 +177,7 @@ function checkReach(members: readonly Member[]): void {
     if (reached.has(member)) continue;
     member.exam.add("error", CLUSTER("routes"), [
       `no route connects this server with ${first?.exam.file ?? ""}`,
-      "members hear of each other only from members that they know",
+      "members discover each other only through members they are connected to",
       "list one or two members under routes, the same ones everywhere",
     ]);
   }

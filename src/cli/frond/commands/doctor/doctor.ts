@@ -1,8 +1,8 @@
 /**
- * `frond doctor -c FILE`: finds the known traps of a configuration before they bite: what a server accepts and
- * then does not do. With several files it also holds each pair against each other.
+ * `frond doctor -c FILE`: finds common configuration mistakes, including those that a server
+ * accepts. With several files it also checks them against each other.
  *
- * The exit code is 1 if something would not work, 0 otherwise (warnings and notes included).
+ * The exit code is 1 if there is an error, and 0 if there are only warnings and notes.
  */
 import type { Command } from "commander";
 import { placeText } from "../../../../config/config-error.ts";
@@ -12,15 +12,15 @@ import { colour, outLine, toJson } from "../../text/output.ts";
 export function addDoctor(program: Command): void {
   const command = program
     .command("doctor")
-    .description("Find the known traps of a configuration before they bite")
+    .description("Find common mistakes in configuration files")
     .requiredOption(
       "-c, --config <file...>",
-      "The file of the server; also those of its hub and of the other members of its cluster",
+      "The server's file; add its hub's and cluster members' files to check them together",
     )
     .option("-q, --quiet", "Leave out notes")
     .option("-j, --json", "Produce JSON output");
   command.action(async (options: { config: string[]; quiet?: boolean; json?: boolean }) => {
-    // Loaded only here: no other verb needs the server's parts.
+    // Imported lazily, so that other commands do not load the server's code.
     const { examine } = await import("./examine.ts");
     const findings = examine(options.config).filter(
       ({ severity }) => options.quiet !== true || severity !== "note",

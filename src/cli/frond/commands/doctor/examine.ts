@@ -1,4 +1,4 @@
-/** Reads configurations and lets every check look at them. */
+/** Loads configuration files and runs all of the doctor's checks on them. */
 import { existsSync } from "node:fs";
 import {
   ConfigError,
@@ -17,8 +17,8 @@ import { checkRemotes } from "./remotes.ts";
 import { checkPair, checkServer } from "./server.ts";
 import { CliError } from "../../errors.ts";
 
-/** What people type, and mean. */
-const MEANT: Readonly<Record<string, string>> = {
+/** Common wrong option names, with the correct ones. */
+const CORRECTIONS: Readonly<Record<string, string>> = {
   leafnode: "leafnodes",
   leaf_node: "leafnodes",
   leaf_nodes: "leafnodes",
@@ -29,7 +29,7 @@ const MEANT: Readonly<Record<string, string>> = {
   max_message_size: "max_payload",
 };
 
-/** Everything found in some files, the worst first. */
+/** All findings for these files, most severe first. */
 export function examine(files: readonly string[]): Finding[] {
   const findings: Finding[] = [];
   const sound: Examination[] = [];
@@ -38,7 +38,7 @@ export function examine(files: readonly string[]): Finding[] {
     const exam = load(file, findings);
     if (exam === null) continue;
     for (const fault of validateOptions(exam.loaded.options)) {
-      exam.add("error", [], [fault, "the server does not start with it", ""]);
+      exam.add("error", [], [fault, "the server will not start", ""]);
     }
     for (const warning of exam.loaded.warnings) findings.push(ofProblem(warning, "warning"));
     checkServer(exam);
@@ -74,13 +74,13 @@ function load(file: string, findings: Finding[]): Examination | null {
 function ofProblem(problem: ConfigProblem, severity: Severity): Finding {
   const place = problem.line === 0 && problem.path === null ? null : problem;
   const name = /unknown field "([^"]+)"/.exec(problem.message)?.[1]?.toLowerCase() ?? "";
-  const meant = Object.hasOwn(MEANT, name) ? MEANT[name] : problem.suggestion;
+  const meant = Object.hasOwn(CORRECTIONS, name) ? CORRECTIONS[name] : problem.suggestion;
   const isUrl = problem.message.startsWith("error parsing leafnode url");
   return {
     severity,
     place,
     problem: place === null ? formatProblem(problem) : problem.message,
-    why: severity === "error" ? "the server does not start with it" : "",
+    why: severity === "error" ? "the server will not start" : "",
     fix: isUrl
       ? "percent-encode special characters of user and password (encodeURIComponent)"
       : meant === undefined

@@ -1,4 +1,4 @@
-/** The doctor on files that a configuration names: credentials and certificates. */
+/** The doctor's checks of the credentials and certificate files that a configuration names. */
 import { X509Certificate } from "node:crypto";
 import { readFileSync, statSync } from "node:fs";
 import { decoratedJwt, parseCredentials } from "../../../../auth/index.ts";
@@ -8,7 +8,7 @@ import { errorText } from "../../errors.ts";
 
 const DAY = 86_400_000;
 
-/** The credentials file of a remote, if it has one. */
+/** Checks a remote's credentials file, if it has one. */
 export function checkCredentials(exam: Examination, i: number, remote: LeafRemoteOptions): void {
   if (remote.credentials === null) return;
   const file = remote.credentials;
@@ -38,16 +38,16 @@ export function checkCredentials(exam: Examination, i: number, remote: LeafRemot
     exam.add("error", at, [
       `${file} is not a credentials file: it ${parsed}`,
       "the link fails at every attempt",
-      "generate it anew: nsc generate creds",
+      "generate a new one: nsc generate creds",
     ]);
     return;
   }
   const { jwt, seed } = typeof parsed === "string" ? { jwt: decoratedJwt(text), seed: "" } : parsed;
   if (!/^SU[A-Z2-7]{56}$/.test(seed)) {
     exam.add("error", at, [
-      `${file} holds no seed of a user (SU…)`,
+      `${file} does not contain a user seed (SU…)`,
       "the nonce cannot be signed",
-      "generate it anew: nsc generate creds",
+      "generate a new one: nsc generate creds",
     ]);
   }
   checkJwt(exam, at, file, jwt);
@@ -57,9 +57,9 @@ function checkJwt(exam: Examination, at: readonly PlaceStep[], file: string, jwt
   const claims = decode(jwt);
   if (claims === null || claims.nats?.type !== "user") {
     exam.add("error", at, [
-      `the JWT of ${file} is not that of a user`,
+      `the JWT of ${file} is not a user JWT`,
       "the hub refuses it with Authorization Violation",
-      "generate it anew: nsc generate creds",
+      "generate a new one: nsc generate creds",
     ]);
     return;
   }
@@ -69,8 +69,8 @@ function checkJwt(exam: Examination, at: readonly PlaceStep[], file: string, jwt
   if (left > 14 * DAY) return;
   exam.add(left <= 0 ? "error" : "warning", at, [
     left <= 0 ? `the JWT of ${file} expired at ${when}` : `the JWT of ${file} expires at ${when}`,
-    "the hub refuses it from then on, and ends a link that is up",
-    "generate it anew: nsc generate creds",
+    "after that the hub refuses it and closes an open link",
+    "generate a new one: nsc generate creds",
   ]);
 }
 
@@ -89,7 +89,7 @@ function decode(jwt: string): Claims | null {
   }
 }
 
-/** The certificates of every TLS block: those that ended, or will soon. */
+/** Reports certificates in any TLS block that have expired or will soon. */
 export function checkCertificates(exam: Examination): void {
   const { options } = exam.loaded;
   checkTls(exam, ["tls"], options.tls);
@@ -114,7 +114,7 @@ function checkTls(exam: Examination, at: readonly PlaceStep[], tls: TlsOptions |
         [...at, member],
         [
           `the certificate cannot be read: ${errorText(error)}`,
-          "the server does not start with it",
+          "the server will not start",
           "give the path of a PEM file",
         ],
       );
@@ -127,9 +127,9 @@ function checkTls(exam: Examination, at: readonly PlaceStep[], tls: TlsOptions |
       left <= 0 ? "error" : "warning",
       [...at, member],
       [
-        `${file} ${left <= 0 ? "ended" : "ends"} at ${when}`,
+        `${file} ${left <= 0 ? "expired" : "expires"} at ${when}`,
         "TLS handshakes fail from then on",
-        "renew it; a reload takes the new one",
+        "renew it and reload the server",
       ],
     );
   }

@@ -1,7 +1,7 @@
-/** What the doctor finds: one trap of a configuration, where it is, why it bites and what to do about it. */
+/** The doctor's findings. Each has a problem, its location, its consequence and a fix. */
 import type { LoadedOptions, Place, PlaceStep } from "../../../../config/index.ts";
 
-/** `error`: something will not work. `warning`: it works until it bites. `note`: good to know. */
+/** `error`: something will not work. `warning`: something may fail later. `note`: information. */
 export type Severity = "error" | "warning" | "note";
 
 export interface Finding {
@@ -38,7 +38,7 @@ export class Examination {
     return this.loaded.origin.places.node(...steps) !== null;
   }
 
-  /** A text as it stands in the file, before it was taken apart. */
+  /** An option's string as written in the file, before parsing. */
   raw(...steps: readonly PlaceStep[]): string | null {
     const value = this.loaded.origin.places.node(...steps)?.value;
     return value?.kind === "string" ? value.text : null;

@@ -62,7 +62,7 @@ function checkHosting(exam: Examination): void {
   }
 }
 
-/** Clients of a server without JetStream need a way to the hub's. */
+/** Checks that clients of a server without JetStream can reach the hub's JetStream. */
 function checkRemoteApi(exam: Examination): void {
   const { defaultJsDomain, leafnodes } = exam.loaded.options;
   const i = leafnodes.remotes.findIndex(({ account }) => !Object.hasOwn(defaultJsDomain, account));
@@ -79,7 +79,7 @@ function checkRemoteApi(exam: Examination): void {
   );
 }
 
-/** Two servers that leaf links join, directly or through a hub. */
+/** Checks the JetStream domains of two servers that are linked directly or through a hub. */
 export function checkDomainPair(a: Examination, b: Examination): void {
   const [one, two] = [a.loaded.options.jetstream, b.loaded.options.jetstream];
   if (one.enabled && two.enabled && one.domain !== "" && one.domain === two.domain) {

@@ -88,7 +88,10 @@ function isNamedBy({ leafnodes, serverName }: Options, { host }: ServerUrl): boo
   return [leafnodes.host, advertised].includes(host) || host.split(".")[0] === serverName;
 }
 
-/** Asks the server's own authenticator. False where only a running system could tell. */
+/**
+ * Whether the hub's own authenticator rejects the remote. False if only a running server could
+ * tell.
+ */
 function refuses(hub: Examination, remote: LeafRemoteOptions, url: ServerUrl): boolean {
   const { options } = hub.loaded;
   const auth = authOptions(options, "");

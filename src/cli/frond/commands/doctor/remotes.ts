@@ -1,11 +1,13 @@
-/** The doctor on leaf remotes: addresses, accounts, deny and allow lists, compression, duplicates. */
+/**
+ * The doctor's checks of leaf remotes: URLs, accounts, subject lists, compression and duplicates.
+ */
 import type { LeafRemoteOptions, ServerUrl } from "../../../../config/index.ts";
 import { textsCollide } from "../../../../core/index.ts";
 import { checkCredentials } from "./files.ts";
 import type { Examination } from "./finding.ts";
 
 const SCHEMES = ["nats", "nats-leaf", "leaf", "tls", "ws", "wss"];
-/** What Go's URL parser takes before the `@`. */
+/** The characters that Go's URL parser accepts before the `@`. */
 const USERINFO = /^[A-Za-z0-9\-._:~!$&'()*+,;=%@]*$/;
 export const LOCAL = /^(localhost|127\.\d+\.\d+\.\d+|::1)$/;
 const JETSTREAM = [
@@ -29,7 +31,7 @@ export function checkRemotes(exam: Examination): void {
         [...at, "disabled"],
         [
           "this remote is disabled",
-          "it is not dialled until a reload says otherwise",
+          "it is not dialled until it is enabled and the server is reloaded",
           "remove the line when the link is wanted",
         ],
       );
@@ -55,7 +57,7 @@ export function checkRemotes(exam: Examination): void {
   checkDuplicates(exam, remotes);
 }
 
-/** The path of a URL: `url` may be a single text. */
+/** The option path of a remote's URL, which may be a single string instead of a list. */
 export function urlPath(exam: Examination, i: number, k: number): (string | number)[] {
   const list = exam.loaded.origin.places.node("leafnodes", "remotes", i, "urls");
   const path = ["leafnodes", "remotes", i, "urls"];
@@ -71,8 +73,8 @@ function checkUrl(exam: Examination, i: number, k: number, url: ServerUrl): void
   const address = authority.slice(userinfo === "" ? 0 : userinfo.length + 1);
   if (!SCHEMES.includes(url.scheme)) {
     exam.add("warning", at, [
-      `the scheme ${url.scheme}:// is taken for plain TCP`,
-      "schemes are not judged, a typing error connects without TLS or WebSocket",
+      `the scheme ${url.scheme}:// is treated as plain TCP`,
+      "unknown schemes are accepted, so a typo connects without TLS or WebSocket",
       "use nats-leaf://, tls://, ws:// or wss://",
     ]);
   }
@@ -94,14 +96,14 @@ function checkUrl(exam: Examination, i: number, k: number, url: ServerUrl): void
   } else if (tcp && (url.port === 4222 || (isOwn && url.port === options.port))) {
     exam.add(isOwn && url.port === options.port ? "error" : "warning", at, [
       `port ${url.port} is a client port`,
-      'a leaf link needs the leaf port of the hub: else "attempted to connect to wrong port"',
+      'a leaf link needs the leaf port of the hub, or it fails with "attempted to connect to wrong port"',
       "use the port of the hub's leafnodes block, usually 7422",
     ]);
   }
   if (userinfo !== "" && !USERINFO.test(userinfo)) {
     exam.add("warning", at, [
       "user or password in the URL holds characters that nats-server refuses there",
-      "the file would work here and not there",
+      "the file works with Frond but not with nats-server",
       "percent-encode them (encodeURIComponent), or use credentials or nkey",
     ]);
   }
@@ -109,8 +111,8 @@ function checkUrl(exam: Examination, i: number, k: number, url: ServerUrl): void
   const tls = options.leafnodes.remotes[i]?.tls ?? null;
   if (url.password !== null && clear && tls === null && !isOwn) {
     exam.add("warning", at, [
-      "the password may cross the network in clear",
-      "nothing here demands TLS: it is used only if the hub insists",
+      "the password may cross the network unencrypted",
+      "this remote uses TLS only if the hub requires it",
       "use tls:// (or a tls block), credentials or nkey",
     ]);
   }
@@ -123,7 +125,7 @@ function checkUrlsTogether(exam: Examination, i: number, remote: LeafRemoteOptio
       "warning",
       ["leafnodes", "remotes", i, "urls"],
       [
-        "WebSocket and TCP URLs stand in one remote",
+        "this remote mixes WebSocket and TCP URLs",
         "nats-server refuses such a file",
         "put them into separate files if nats-server must read this one too",
       ],
@@ -139,7 +141,7 @@ function checkTransport(exam: Examination, i: number, remote: LeafRemoteOptions)
       "note",
       [...at, "urls"],
       [
-        `${secured.scheme}:// without a tls block trusts the system's authorities alone`,
+        `${secured.scheme}:// without a tls block trusts only the system's certificate authorities`,
         "a hub with a private CA is refused; nats-server goes by the tls block, not by the scheme",
         "add tls { ca_file: … } to the remote",
       ],
@@ -151,7 +153,7 @@ function checkTransport(exam: Examination, i: number, remote: LeafRemoteOptions)
       [...at, "tls", "insecure"],
       [
         "certificates of the hub are not verified",
-        "anyone on the way can pose as the hub and read everything",
+        "anyone on the network path can pose as the hub and read everything",
         "give ca_file instead",
       ],
     );
@@ -164,7 +166,7 @@ function checkTransport(exam: Examination, i: number, remote: LeafRemoteOptions)
       [...at, "wsCompression"],
       [
         "the link would be compressed twice, by WebSocket and by S2",
-        "nats-server before 2.12.9 negotiates both: processor time for nothing",
+        "nats-server before 2.12.9 negotiates both, which wastes CPU time",
         "set compression: off for this remote, or drop ws_compression",
       ],
     );
@@ -175,7 +177,7 @@ function checkTransport(exam: Examination, i: number, remote: LeafRemoteOptions)
       [
         "S2 runs inside the WebSocket",
         "a proxy that compresses or inspects frames sees S2 blocks only",
-        "use compression: off with ws_compression: true where a proxy wants to look",
+        "use compression: off with ws_compression: true if a proxy must inspect the traffic",
       ],
     );
   }
@@ -252,7 +254,7 @@ function checkDuplicates(exam: Examination, remotes: readonly LeafRemoteOptions[
         ["leafnodes", "remotes", i, "urls"],
         [
           `account ${remote.account} joins ${url.host}:${url.port} twice`,
-          "unless the two users are of different accounts there, the hub closes one link for the other, again and again",
+          "unless the two users are in different hub accounts, the links keep replacing each other",
           "keep one of the two remotes, or give them different local accounts",
         ],
       );

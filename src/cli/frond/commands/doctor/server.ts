@@ -1,4 +1,4 @@
-/** The doctor on the server's own side: listeners, names, users; and on two configurations held side by side. */
+/** The doctor's checks of a server's listeners, name and passwords, and of two linked servers. */
 import { isBcryptHash, type Options } from "../../../../config/index.ts";
 import type { Examination } from "./finding.ts";
 
@@ -19,7 +19,7 @@ function checkLeafListener(exam: Examination): void {
   if (open && !hasUsers(options)) {
     exam.add("warning", at, [
       `anyone may join as a leaf at ${leafnodes.host}:${leafnodes.port}`,
-      "there is no leafnodes authorization, and no users either: a stranger's leaf sees every message of $G",
+      "without leafnodes authorization or users, any leaf that connects sees every message of $G",
       'add leafnodes { authorization { … } }, or listen: "127.0.0.1:7422"',
     ]);
   }
@@ -29,7 +29,7 @@ function checkLeafListener(exam: Examination): void {
   const single = leafnodes.authorization !== null || options.authorization !== null;
   if (open && named && !single && options.operator.length === 0) {
     exam.add("note", at, [
-      "users stand only under accounts",
+      "users are defined only inside accounts",
       "nats-server 2.9 with such a file lets leaves without credentials into $G; this server does not",
       "add leafnodes { authorization { … } } if an old server may read it",
     ]);
@@ -39,14 +39,14 @@ function checkLeafListener(exam: Examination): void {
       "warning",
       ["leafnodes", "noAdvertise"],
       [
-        "no_advertise: leaves of nats-server 2.9 take this for a wrong port",
+        "no_advertise: leaves of nats-server 2.9 treat this as a wrong port",
         "they expect the list of URLs in INFO and disconnect without it",
-        "set advertise to the public address instead, or see to newer leaves",
+        "set advertise to the public address instead, or upgrade the leaves",
       ],
     );
   } else if (open && leafnodes.advertise === null) {
     exam.add("note", at, [
-      "leaves are told this machine's own address",
+      "this machine's own address is advertised to leaves",
       "behind NAT, in a container or a pod they then try an address that they cannot reach",
       "set advertise: public.host:port; on leaves, ignore_discovered_servers: true",
     ]);
@@ -85,7 +85,7 @@ function checkNames(exam: Examination): void {
       [
         "the server has no server_name",
         "the hub shows it by its id, which changes with every start, and cannot tell a half-open link from a new one",
-        "set server_name, another one on each leaf",
+        "set a unique server_name on each leaf",
       ],
     );
   } else if (
@@ -95,8 +95,8 @@ function checkNames(exam: Examination): void {
       "warning",
       ["serverName"],
       [
-        `server_name ${JSON.stringify(options.serverName)} is likely to be another leaf's too`,
-        "two leaves of one name push each other's links out, and count as one cluster for the hub",
+        `server_name ${JSON.stringify(options.serverName)} is probably used by another leaf too`,
+        "two leaves with the same name replace each other's links, and the hub treats them as one cluster",
         "give each leaf a name of its own",
       ],
     );
@@ -128,7 +128,7 @@ function checkPasswords(exam: Examination): void {
   }
 }
 
-/** Two servers that are to be joined. */
+/** Checks two servers that are connected by a leaf link. */
 export function checkPair(a: Examination, b: Examination): void {
   const [one, two] = [a.loaded.options, b.loaded.options];
   if (one.serverName !== null && one.serverName === two.serverName) {
@@ -149,7 +149,7 @@ export function checkPair(a: Examination, b: Examination): void {
       ["cluster", "name"],
       [
         `${a.file} has the same cluster name ${JSON.stringify(cluster)}`,
-        "a leaf link between two servers of one cluster name is refused and retried every 30 s",
+        "a leaf link between two servers with the same cluster name is refused and retried every 30 s",
         "name the leaf's cluster differently",
       ],
     );

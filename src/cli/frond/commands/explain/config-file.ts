@@ -10,8 +10,8 @@ import { encodeJson, explainz, normalBasePath } from "../../../../monitoring/ind
 import { nodeHost } from "../../../../server/node/host.ts";
 import { FrondServer } from "../../../../server/server.ts";
 import { hostPort, type Target } from "../../client/connect.ts";
-import type { Answer, Question, Verdict } from "./answer.ts";
-import { ask, askMonitor, Unreachable } from "./ask.ts";
+import type { Answer, Question, Verdict } from "./explainz-types.ts";
+import { ask, askMonitor, Unreachable } from "./query-server.ts";
 
 /** Without `account`, it is that of the file's first remote. */
 export async function askByFile(
@@ -52,7 +52,7 @@ function reachable(host: string, port: number): string {
   return hostPort(["", "0.0.0.0", "::"].includes(host) ? "127.0.0.1" : host, String(port));
 }
 
-/** The server must show the file's own certificate, which need not name this address. */
+/** Trusts only the certificate in the server's own configuration, under any host name. */
 function ownCertificate({ tls }: Options): ConnectionOptions {
   const files = [tls?.certFile, ...(tls?.certs ?? []).map(({ certFile }) => certFile)];
   const ca = files.flatMap((file) => (file ? [readFileSync(file, "utf8")] : []));
@@ -60,7 +60,7 @@ function ownCertificate({ tls }: Options): ConnectionOptions {
   return ca.length === 0 ? {} : own;
 }
 
-/** The server that is built here is never started, so it opens no port and dials nobody. */
+/** Answers from the file alone, with a server that is never started and so opens no connections. */
 function fromFile(file: string, loaded: LoadedOptions, question: Question, why: string): Answer {
   const { options, origin } = loaded;
   const logger = { debugEnabled: false, traceEnabled: false, log: () => undefined };

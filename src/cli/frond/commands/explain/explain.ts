@@ -5,7 +5,7 @@
 import type { Command } from "commander";
 import { target } from "../../client/connect.ts";
 import { colour, outLine, toJson } from "../../text/output.ts";
-import type { Answer, Verdict } from "./answer.ts";
+import type { Answer, Verdict } from "./explainz-types.ts";
 
 interface ExplainFlags {
   readonly account?: string;
@@ -17,7 +17,7 @@ export function addExplain(program: Command): void {
   const command = program
     .command("explain")
     .description(
-      "Show whether a message leaves a server, over leaf links and in its cluster, and what stops it",
+      "Show whether a message would cross each leaf link and route, and which rules block it",
     )
     .argument("<subject>", "The subject that a message would be published to")
     .option("-c, --config <file>", "The configuration file of the server to ask")
@@ -53,7 +53,7 @@ async function answerFor(command: Command, subject: string, flags: ExplainFlags)
   if (config !== undefined) {
     return (await import("./config-file.ts")).askByFile(to, config, subject, account);
   }
-  return (await import("./ask.ts")).ask(to, { subject, account: account ?? "$G" });
+  return (await import("./query-server.ts")).ask(to, { subject, account: account ?? "$G" });
 }
 
 function print(answer: Answer): void {

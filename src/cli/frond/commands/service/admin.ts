@@ -1,4 +1,4 @@
-/** What the operator of a service does with it while it runs: accounts, backups, a new signing key. */
+/** The operator's commands for a running service: accounts, backup, restore and key rotation. */
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Command } from "commander";
@@ -24,7 +24,7 @@ interface AdminAccount {
 
 const ADMIN = "/api/v1/admin/accounts";
 
-/** A running service, reached as its operator. */
+/** A client for a running service's admin API. */
 class Admin {
   readonly #client: ServiceClient;
   readonly #key: NewKey;
@@ -36,7 +36,7 @@ class Admin {
 
   static async of(dir: string): Promise<Admin> {
     if (!existsSync(join(dir, "service.conf")))
-      throw new CliError(`${dir} is no folder of a service`);
+      throw new CliError(`${dir} is not a service folder`);
     const { hostInUrl, readServiceFolder } = await import("../../../../service/setup/folder.ts");
     const { ServiceClient } = await import("../../client/service.ts");
     const { crypto } = await import("../../client/nsc-store.ts");
@@ -62,10 +62,10 @@ class Admin {
     return (await this.ask("GET", ""))["accounts"] as readonly AdminAccount[];
   }
 
-  /** The public key of an account that is given by it, or by its name. */
+  /** Resolves an account's name or public key to its public key. */
   async find(account: string): Promise<string> {
     const all = await this.accounts();
-    // Anybody may take another account's key for a name.
+    // Match keys first, because anybody can use another account's key as a name.
     if (all.some((each) => each.account === account)) return account;
     const found = all.filter((each) => each.name === account && each.state !== "deleted");
     const [first, ...others] = found;
@@ -80,7 +80,7 @@ export function addServiceAdmin(service: Command): void {
   addAccounts(service);
   service
     .command("backup")
-    .description("Copy a service into a new folder, also while it runs")
+    .description("Copy a service into a new folder; it may be running")
     .argument("<dir>", "The service's folder")
     .argument("<to>", "A new folder")
     .action(async (dir: string, to: string) => {
@@ -91,13 +91,15 @@ export function addServiceAdmin(service: Command): void {
     });
   service
     .command("restore")
-    .description("Bring back the accounts of a backup, or a whole service")
+    .description(
+      "Restore a backup's accounts into a running service, or the whole service into a new folder",
+    )
     .argument("<dir>", "A running service's folder, or a new one")
     .argument("<from>", "The backup")
     .action(restore);
   const rotate = service
     .command("rotate")
-    .description("Make a new signing key; all accounts are signed again with the next start")
+    .description("Create a new signing key; all accounts are signed again at the next start")
     .argument("<dir>", "The service's folder")
     .option("--operator-key <file>", "The operator's own seed (default: keys/operator.nk)")
     .option("--retire", "Trust only the newest signing key, instead of adding one");
@@ -110,11 +112,13 @@ export function addServiceAdmin(service: Command): void {
     const { crypto } = await import("../../client/nsc-store.ts");
     const file = operatorKey ?? join(dir, "keys", "operator.nk");
     if (!existsSync(file)) {
-      throw new CliError(`the operator's own key is not at ${file}: say where with --operator-key`);
+      throw new CliError(
+        `the operator's own key is not at ${file}: give its path with --operator-key`,
+      );
     }
     const key = rotateSigningKey(dir, { operatorKey: file, retire }, crypto);
     outLine(`${dir}/operator.jwt ${retire ? "trusts no signing key but" : "now trusts"} ${key}`);
-    outLine("give it to servers of your own and start them again, then the service");
+    outLine("copy it to your other servers and restart them, then restart the service");
   });
 }
 
@@ -138,7 +142,7 @@ async function restore(dir: string, from: string): Promise<void> {
 function addAccounts(service: Command): void {
   const accounts = service
     .command("accounts")
-    .description("See and stop accounts of a running service");
+    .description("List, suspend and delete the accounts of a running service");
   const list = accounts
     .command("ls")
     .description("List accounts")
@@ -150,7 +154,7 @@ function addAccounts(service: Command): void {
   });
   accounts
     .command("show")
-    .description("Show all that the service knows of an account")
+    .description("Show an account's details and usage")
     .argument("<dir>", "The service's folder")
     .argument("<account>", "Name or public key")
     .action(async (dir: string, account: string) => {
@@ -158,9 +162,9 @@ function addAccounts(service: Command): void {
       outLine(toJson(await admin.ask("GET", `/${await admin.find(account)}`)));
     });
   const verbs = {
-    suspend: ["Close an account until it is resumed", "suspended"],
-    resume: ["Open a suspended account again", "resumed"],
-    delete: ["Close an account for good", "deleted"],
+    suspend: ["Suspend an account until it is resumed", "suspended"],
+    resume: ["Resume a suspended account", "resumed"],
+    delete: ["Delete an account permanently", "deleted"],
   } as const;
   for (const [verb, [description, done]] of Object.entries(verbs)) {
     const command = accounts

@@ -1,9 +1,9 @@
-/** The questions of `frond plan edit` on a terminal: choose a plan, type an address, look at it all once more. */
+/** The interactive prompts of `frond plan edit`: the plan, an e-mail address and a confirmation. */
 import { confirm, isCancel, note, select, text } from "@clack/prompts";
 import { describePlan, type Plan } from "../../../../service/plans/plan.ts";
 import type { Choice, ShownAccount } from "./plan.ts";
 
-/** Null if the person gives up. */
+/** Returns null if the user cancels. */
 export async function askForPlan(
   plans: readonly Plan[],
   account: ShownAccount,
@@ -26,7 +26,7 @@ export async function askForPlan(
   if (plan?.email === "required" && email === "") {
     const typed = await text({
       message: "E-mail address, to be verified",
-      validate: (value) => (value?.includes("@") ? undefined : "an address has an @"),
+      validate: (value) => (value?.includes("@") ? undefined : "the address must contain an @"),
     });
     if (isCancel(typed)) return null;
     email = typed;

@@ -1,4 +1,4 @@
-/** `frond plan`: what a service offers, and what an account has of it. */
+/** `frond plan`: lists a service's plans, and shows or changes an account's plan and usage. */
 import { readFileSync } from "node:fs";
 import type { Command } from "commander";
 import { isPublicKey, publicKeyOfSeed } from "../../../../auth/index.ts";
@@ -48,7 +48,7 @@ interface ShownUsage {
 export function addPlan(program: Command): void {
   const plan = program
     .command("plan")
-    .description("Plans of an account service: what there is, and what an account has");
+    .description("List an account service's plans, and show or change an account's plan");
   const list = common(plan.command("list").aliases(["ls"]).description("Show the plans"));
   list.action(async () => {
     const flags = list.opts<PlanFlags>();
@@ -78,20 +78,20 @@ export function addPlan(program: Command): void {
   });
   addEdit(plan);
   const sign = ofAccount(
-    plan.command("sign").description("Sign challenges of the service's page"),
-  ).argument("<challenge...>", "What the page shows");
+    plan.command("sign").description("Sign challenges from the service's web page"),
+  ).argument("<challenge...>", "The challenges that the page shows");
   sign.action((challenges: string[]) => {
     const { key } = accountOf(sign.opts<PlanFlags>());
-    // A line each, as the page wants them back.
+    // The service's page expects one signature per line.
     for (const challenge of challenges) outLine(signChallenge(key, challenge));
   });
 }
 
 function addEdit(plan: Command): void {
   const edit = ofAccount(plan.command("edit").description("Choose another plan for an account"))
-    .option("--plan <name>", "The plan; asked for on a terminal")
-    .option("--email <address>", "Where the service may write to")
-    .option("--yes", "Do not ask whether all is right");
+    .option("--plan <name>", "The new plan (prompted for on a terminal)")
+    .option("--email <address>", "E-mail address for verification and usage warnings")
+    .option("--yes", "Do not ask for confirmation");
   edit.action(async () => {
     const flags = edit.opts<EditFlags>();
     const { client, key } = parties(edit, flags);
@@ -115,7 +115,7 @@ export interface Choice {
   readonly email: string;
 }
 
-/** By flags alone, or asked for on a terminal; null if the person thought better of it. */
+/** Takes the choice from the flags, or prompts on a terminal. Returns null if the user cancels. */
 async function choose(
   client: ServiceClient,
   key: NewKey,
@@ -127,7 +127,7 @@ async function choose(
     if (plan === undefined) throw new CliError("without a terminal, edit needs --plan");
     return { plan, email };
   }
-  // Only people at a terminal load the prompts.
+  // Imported lazily, because only interactive use needs the prompts.
   const { askForPlan } = await import("./plan-prompts.ts");
   const path = `/api/v1/accounts/${key.key}`;
   const { body } = await client.prove(key, "show", "GET", path);
@@ -152,7 +152,7 @@ interface Parties {
   readonly key: NewKey;
 }
 
-/** Who asks, and whom: from flags, and where they are silent from nsc's store. */
+/** The account's key and the service's client, from the flags or else from nsc's store. */
 function parties(command: Command, flags: PlanFlags): Parties {
   const { operator, key } = accountOf(flags);
   return { client: clientOf(command, flags, operator), key };
@@ -171,7 +171,7 @@ function accountOf(flags: PlanFlags): { readonly operator: Entry | null; readonl
   if (seed === null) {
     throw new CliError(`the key of ${flags.account ?? key} is not in nsc's keys: use --key`);
   }
-  if (given !== null && given.key !== key) throw new CliError("--key is of another account");
+  if (given !== null && given.key !== key) throw new CliError("--key belongs to another account");
   return { operator, key: { key, seed } };
 }
 
@@ -205,15 +205,15 @@ function findAccount(
 
 function checkAccount(account: string | undefined, { key }: NewKey): void {
   if (account === undefined || !isPublicKey(account) || account === key) return;
-  throw new CliError("--key is of another account");
+  throw new CliError("--key belongs to another account");
 }
 
-/** The seed in a file; never given as an argument, where others could read it. */
+/** Reads an account seed from a file. It is never an argument, which other users could see. */
 function seedFrom(file: string): NewKey {
   const text = readFileSync(file, "utf8");
   const seed = /\bSA[A-Z2-7]{56}\b/.exec(text)?.[0] ?? "";
   const key = publicKeyOfSeed(crypto, seed);
-  if (key === null) throw new CliError(`${file} holds no seed of an account`);
+  if (key === null) throw new CliError(`${file} does not contain an account seed`);
   return { key, seed };
 }
 

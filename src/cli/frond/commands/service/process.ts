@@ -1,6 +1,6 @@
 /**
- * The process of a service: hub and account service together, or the account service beside a hub of others. Log and
- * signals are those of `frond-server`.
+ * Runs `frond service start`: the account service with its own hub, or beside an external one.
+ * Logging and signals work as in `frond-server`.
  */
 import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
@@ -22,7 +22,7 @@ import { CliError, errorText } from "../../errors.ts";
 export async function startService(dir: string, hubUrl: string | null): Promise<void> {
   const root = resolve(dir);
   if (!existsSync(join(root, "service.conf"))) {
-    throw new CliError(`${root} is no folder of a service: make one with frond service init`);
+    throw new CliError(`${root} is not a service folder: make one with frond service init`);
   }
   const crypto = new NodeCrypto();
   const folder = readServiceFolder(root, crypto);
@@ -52,7 +52,8 @@ class ServiceProcess {
     this.#trap();
     const { pidFile } = this.#folder.hub.options;
     if (pidFile !== null) writePidFile(pidFile);
-    // In a moment: the service's thread begins first, and answers while a hub of many accounts still reads them.
+    // Start the hub in a microtask, so that the service's thread starts first and can answer while
+    // the hub loads its accounts.
     const hub = this.#hubUrl ?? Promise.resolve().then(() => this.#startHub());
     try {
       this.#starting = ServiceThread.start({
@@ -63,7 +64,7 @@ class ServiceProcess {
       });
       this.#service = await this.#starting;
     } catch (error) {
-      // A signal may have ended what had only begun.
+      // A signal may have interrupted the start.
       if (this.#stopping) return forever();
       if (typeof hub !== "string") await hub.then((it) => it.stop()).catch(() => undefined);
       throw error;
@@ -128,7 +129,7 @@ class ServiceProcess {
     }
   }
 
-  /** A broken file changes nothing: it is read and checked as a whole before anything is applied. */
+  /** Reloads the folder. It is validated completely first, so a broken file changes nothing. */
   async #reload(): Promise<void> {
     await this.#starting;
     if (this.#stopping || this.#service === null) return;
@@ -144,7 +145,7 @@ class ServiceProcess {
   }
 
   async #stop(): Promise<void> {
-    // Asked twice: whoever asks has no patience left.
+    // A second signal exits immediately.
     if (this.#stopping) process.exit(0);
     this.#stopping = true;
     await this.#service?.stop();

@@ -1,4 +1,6 @@
-/** `frond service`: accounts, plans and leaf nodes as a service for others. */
+/**
+ * `frond service`: creates and runs a service that offers accounts, plans and leaf nodes to others.
+ */
 import type { Command } from "commander";
 import type { InitOptions } from "../../../../service/setup/init.ts";
 import { CliError } from "../../errors.ts";
@@ -31,19 +33,22 @@ export function addService(program: Command): void {
 function addInit(service: Command): void {
   const init = service
     .command("init")
-    .description("Make the folder of a new service: operator, keys and configuration")
+    .description("Create the folder of a new service: operator, keys and configuration")
     .argument("<dir>", "A new or empty folder")
     .option("--name <name>", "Name of the operator", "Frond")
     .option("--host <host>", "Where the hub and the account service listen", "127.0.0.1")
     .option("--nats <port>", "Port for clients, -1 for any free one", wholeNumber, 4222)
     .option("--leafnodes <port>", "Port for leaf nodes, -1 for any free one", wholeNumber, 7422)
     .option("--http <port>", "Port of the account service, -1 for any free one", wholeNumber, 9090)
-    .option("--public-url <url>", "What users are told, where that is another address")
+    .option(
+      "--public-url <url>",
+      "Public URL of the account service, if it differs from the listen address",
+    )
     .option("--tls-cert <file>", "Certificate of the hub and the account service")
-    .option("--tls-key <file>", "Its private key")
-    .option("--plans <file>", "A configuration with the plans to offer");
+    .option("--tls-key <file>", "Private key of that certificate")
+    .option("--plans <file>", "File with the plans to offer");
   init.action(async (dir: string) => {
-    // `--tlscert` and the like are flags of all verbs; these are this verb's own.
+    // These are this command's own flags, unlike the global `--tlscert` and `--tlskey`.
     const flags = init.opts<InitFlags>();
     const { initService } = await import("../../../../service/setup/init.ts");
     const { NodeCrypto } = await import("../../../../server/node/crypto.ts");
@@ -61,7 +66,7 @@ function addInit(service: Command): void {
 function initOptions(flags: InitFlags): InitOptions {
   const { tlsCert: cert, tlsKey: key, publicUrl = null, plans = null } = flags;
   if ((cert === undefined) !== (key === undefined)) {
-    throw new CliError("--tls-cert and --tls-key go together");
+    throw new CliError("--tls-cert and --tls-key must be used together");
   }
   if (publicUrl !== null && !/^https?:\/\/[^/\s]+/.test(publicUrl)) {
     throw new CliError("--public-url must be an http or https URL");
@@ -74,9 +79,9 @@ function initOptions(flags: InitFlags): InitOptions {
 function addStart(service: Command): void {
   service
     .command("start")
-    .description("Run the account service, and the hub unless there is one")
+    .description("Run the account service and its hub")
     .argument("<dir>", "The folder that `frond service init` made")
-    .option("--hub <url>", "Run beside this NATS system, which trusts operator.jwt")
+    .option("--hub <url>", "Use this existing NATS system as the hub; it must trust operator.jwt")
     .action(async (dir: string, options: { hub?: string }) => {
       const { startService } = await import("./process.ts");
       await startService(dir, options.hub ?? null);

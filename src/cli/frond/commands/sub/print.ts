@@ -1,4 +1,4 @@
-/** How `sub` shows one message: for reading, raw, or as JSON in files. */
+/** Prints the messages of `frond sub`: formatted, raw, or as JSON files. */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Msg } from "@nats-io/transport-node";
@@ -78,7 +78,7 @@ function dump(message: Msg, options: PrintOptions, directory: string, file: stri
   }
 }
 
-/** The form `nats` dumps messages in, on one line, with sorted header names and the body in base64. */
+/** The dump format of `nats`: one line of JSON with sorted header names and a base64 body. */
 function messageJson(message: Msg, data: Uint8Array): string {
   const header: Record<string, string[]> = {};
   for (const [key, value] of headerPairs(message.headers).sort(([a], [b]) =>

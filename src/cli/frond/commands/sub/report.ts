@@ -1,4 +1,4 @@
-/** `sub --report-subjects`: once a second, which subjects receive how much. */
+/** `sub --report-subjects`: prints the traffic per subject once a second. */
 import { bytes, commas, out, outLine, renderTable } from "../../text/output.ts";
 
 export class SubjectReport {

@@ -1,7 +1,7 @@
 /**
- * `frond subscribe SUBJECT…`: shows what arrives, whole, raw, as files or as a report.
+ * `frond subscribe SUBJECT…`: prints the received messages, saves them, or reports their counts.
  *
- * Messages are handled in the order the server sent them, one at a time.
+ * Messages are handled one at a time, in the order the server sent them.
  */
 import { mkdirSync } from "node:fs";
 import type { Msg, Subscription } from "@nats-io/transport-node";
@@ -84,7 +84,7 @@ function checkOptions(subjects: readonly string[], options: SubOptions): void {
   }
 }
 
-/** One run of the command: its subscriptions, how many messages it has seen and when it is done. */
+/** One run of the command, with its subscriptions and message count. */
 class Watcher {
   readonly #link: Link;
   readonly #subjects: readonly string[];
@@ -117,9 +117,9 @@ class Watcher {
         else reject(error);
       };
     });
-    // A failure before the wait below is thrown there; nobody else hears of it.
+    // An early failure is thrown by the `await` below; avoid an unhandled rejection until then.
     done.catch(() => {});
-    this.#tell();
+    this.#announce();
     if (this.#options.matchReplies) {
       this.#subscribe(`${this.#link.inboxPrefix}.>`, undefined, (reply) => {
         this.#onReply(reply);
@@ -152,7 +152,7 @@ class Watcher {
     this.#subscriptions.push(subscription);
   }
 
-  #tell(): void {
+  #announce(): void {
     const { raw, dump, inbox, matchReplies } = this.#options;
     const quiet = raw === true || dump !== undefined;
     if (!quiet && matchReplies)

@@ -6,7 +6,7 @@ import { fetchWithSystemRoots } from "../../../../transports/node/http/fetch.ts"
 import { connect, type Target } from "../../client/connect.ts";
 import { tlsPath } from "../../client/credentials.ts";
 import { CliError, errorText } from "../../errors.ts";
-import type { Answer, Question } from "./answer.ts";
+import type { Answer, Question } from "./explainz-types.ts";
 
 const OTHER_WAYS = "give its file with -c FILE, or its monitoring URL, --server http://HOST:8222";
 

@@ -1,4 +1,4 @@
-/** A book of accounts over a disk in memory, and the people who post to it. */
+/** A registry of accounts over a disk in memory, and the people who post to it. */
 import { type Authenticator, credsAuthenticator } from "@nats-io/nats-core";
 import { encodeJwt, publicKeyOfSeed } from "../../src/auth/index.ts";
 import { wallTime, type WallTime } from "../../src/core/index.ts";
@@ -42,7 +42,7 @@ const SETTINGS: AccountsSettings = {
 };
 
 export interface Opened {
-  readonly book: ServiceAccounts;
+  readonly registry: ServiceAccounts;
   readonly store: AccountStore;
   readonly disk: MemoryDisk;
   /** Accounts that the servers were told of, in order. */
@@ -50,7 +50,7 @@ export interface Opened {
   readonly lines: string[];
 }
 
-export async function openBook(
+export async function openRegistry(
   disk = new MemoryDisk(),
   settings: Partial<AccountsSettings> = {},
   checkpointBytes = 16_000_000,
@@ -64,7 +64,7 @@ export async function openBook(
     published.push(account);
     return true;
   };
-  const book = new ServiceAccounts(
+  const registry = new ServiceAccounts(
     { ...SETTINGS, ...settings },
     {
       store,
@@ -75,7 +75,7 @@ export async function openBook(
       publish,
     },
   );
-  return { book, store, disk, published, lines };
+  return { registry, store, disk, published, lines };
 }
 
 export interface Claims {

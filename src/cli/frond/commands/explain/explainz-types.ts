@@ -1,4 +1,4 @@
-/** The JSON of `/explainz`, as far as the command prints it. */
+/** The types of the `/explainz` response, limited to the fields that the command prints. */
 
 export interface Verdict {
   readonly crosses: boolean;
