@@ -70,7 +70,9 @@ export function* writeCheckpoint(state: LogState): Steps {
   const json = utf8Bytes(JSON.stringify(summary));
   const head = new ByteWriter().varint(json.length).put(json).put(owner.saveState()).written();
   const blocks = [state.codec.cipher?.seal(CHECKPOINT_FILE, head) ?? head];
-  for (const { table, seqs, count, stride } of segments) {
+  for (const segment of segments) {
+    state.load(segment);
+    const { table, seqs, count, stride } = segment;
     blocks.push(bytesOf(table, count * stride));
     if (seqs !== null) blocks.push(bytesOf(seqs, count));
   }

@@ -6,6 +6,7 @@ import { LogIndex } from "./log-index.ts";
 import type { Cipher, Codec } from "./pack.ts";
 import { Scanner, type ScannedFrame } from "./scan.ts";
 import { LENGTH, OFFSET, OWNER_COLUMN, REMOVED, Segment } from "./segment.ts";
+import { packTable, unpackTable } from "./table-packing.ts";
 
 const DEFAULT_SEGMENT_BYTES = 8 * 1024 * 1024;
 const MAX_LISTED_LOSSES = 10_000;
@@ -86,12 +87,40 @@ export class LogState {
   unloadOthers(kept: Segment | null): void {
     if (this.options.owner !== undefined) return;
     for (const segment of this.index.segments.slice(0, -1)) {
-      if (segment === kept || segment.isRewriting || segment.written < segment.size) continue;
-      if (segment.seqs === null && segment.live === segment.count) segment.unload();
+      if (segment !== kept && segment.isIntact && segment.written === segment.size) segment.unload();
     }
   }
 
+  /**
+   * Gives a new segment a table for about as many rows as the one before. It takes that of an older
+   * segment, whose rows are packed until they are needed again.
+   */
+  prepareTable(segment: Segment): void {
+    const rows = (this.index.segments.at(-2)?.count ?? 0) + 1;
+    const older = this.index.segments.at(-3);
+    if (older?.isIntact === true && older.isLoaded) {
+      const { table, count, stride } = older;
+      if (this.options.owner !== undefined) older.packedTable = packTable(table, count, stride);
+      if (older.packedTable !== null || older.written === older.size) {
+        older.unload();
+        if (table.length >= rows * stride) return void (segment.table = table);
+      }
+    }
+    segment.resize(rows + (rows >> 4));
+  }
+
+  /** Makes sure that the table of a segment is in memory. */
+  load(segment: Segment): void {
+    if (!segment.isLoaded) this.#reload(segment);
+  }
+
   #reload(segment: Segment): void {
+    if (segment.packedTable !== null) {
+      segment.table = unpackTable(segment.packedTable, segment.count, segment.stride);
+      segment.packedTable = null;
+      if (segment.live === 0) segment.removeAll();
+      return;
+    }
     this.unloadOthers(segment);
     const table = new Int32Array(segment.count * segment.stride).fill(REMOVED);
     let liveBytes = 0;

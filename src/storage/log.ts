@@ -408,10 +408,8 @@ export class Log {
   #rollIfFull(): void {
     const { liveBytes, garbageBytes } = this.#encoder.segment;
     if (liveBytes + garbageBytes < this.#state.segmentBytes) return;
-    const { count } = this.#encoder.segment;
     this.#roll();
-    // Equal segments need equal tables, and growing one leaves garbage behind.
-    this.#encoder.segment.resize(count + 1);
+    this.#state.prepareTable(this.#encoder.segment);
     this.#state.host.defer(() => this.#compactor.start());
   }
 
@@ -420,7 +418,7 @@ export class Log {
     this.#endBatch();
     const sealed = this.#encoder.segment;
     sealed.last = this.lastSeq;
-    if (sealed.table.length > (sealed.count + 64) * sealed.stride) sealed.resize(sealed.count);
+    if (sealed.table.length > (1.25 * sealed.count + 64) * sealed.stride) sealed.resize(sealed.count);
     if (this.#state.codec.compression !== null && sealed.packs > 1) {
       sealed.isStale ||= sealed.liveBytes / sealed.packs < MIN_PACK_BYTES && sealed.live > 0;
     }

@@ -32,6 +32,8 @@ export class Segment {
 
   /** One row per record in the file, in order. Empty while the index is unloaded. */
   table: Int32Array = NO_ROWS;
+  /** The table in packed form while it is unloaded. Without it, a scan rebuilds the table. */
+  packedTable: Uint8Array | null = null;
   /** The sequence of each row. Null while they are consecutive from `base`. */
   seqs: Float64Array | null = null;
   base = 0;
@@ -97,7 +99,11 @@ export class Segment {
     this.seqs = seqs;
   }
 
-  /** Frees the table. Only for a segment with consecutive sequences and no removed record. */
+  /** Whether the table may be unloaded: sequences are consecutive and no record is removed. */
+  get isIntact(): boolean {
+    return this.seqs === null && this.live === this.count && !this.isRewriting;
+  }
+
   unload(): void {
     this.table = NO_ROWS;
   }
