@@ -87,7 +87,8 @@ export class LogState {
   unloadOthers(kept: Segment | null): void {
     if (this.options.owner !== undefined) return;
     for (const segment of this.index.segments.slice(0, -1)) {
-      if (segment !== kept && segment.isIntact && segment.written === segment.size) segment.unload();
+      if (segment !== kept && segment.isIntact && segment.written === segment.size)
+        segment.unload();
     }
   }
 

@@ -418,7 +418,8 @@ export class Log {
     this.#endBatch();
     const sealed = this.#encoder.segment;
     sealed.last = this.lastSeq;
-    if (sealed.table.length > (1.25 * sealed.count + 64) * sealed.stride) sealed.resize(sealed.count);
+    if (sealed.table.length > (1.25 * sealed.count + 64) * sealed.stride)
+      sealed.resize(sealed.count);
     if (this.#state.codec.compression !== null && sealed.packs > 1) {
       sealed.isStale ||= sealed.liveBytes / sealed.packs < MIN_PACK_BYTES && sealed.live > 0;
     }

@@ -66,6 +66,7 @@ class Replay implements ScanVisitor {
   missingUpTo: number;
   readonly #state: LogState;
   readonly #segment: Segment;
+  readonly #startSeq: number;
   readonly #notes = new Set<string>();
   #hasFrames = false;
   /** Damage that no intact frame has followed yet. */
@@ -76,6 +77,7 @@ class Replay implements ScanVisitor {
   constructor(state: LogState, segment: Segment, missingUpTo: number) {
     this.#state = state;
     this.#segment = segment;
+    this.#startSeq = state.lastSeq;
     this.missingUpTo = missingUpTo;
   }
 
@@ -165,7 +167,8 @@ class Replay implements ScanVisitor {
     const batch = body.varint();
     // The removed records may have been replaced by one of this batch. If that one is lost,
     // applying the removals would lose the old value as well.
-    if (batch > 0 && this.missingUpTo > seq - batch) return;
+    // A segment that is left over from a merge no longer shows which of its records were lost.
+    if (batch > 0 && (this.missingUpTo > seq - batch || seq <= this.#startSeq)) return;
     eachRange(body, (from, to) => {
       this.#segment.lowestRemoved = Math.min(this.#segment.lowestRemoved, from);
       this.#state.index.removeRange(from, to);

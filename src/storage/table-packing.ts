@@ -38,7 +38,7 @@ export function unpackTable(packed: Uint8Array, rows: number, stride: number): I
   const input = new ByteReader(packed);
   const table = new Int32Array(rows * stride);
   for (let column = stride - 1; column >= 0; column--) {
-    for (let at = column; at < table.length; ) {
+    for (let at = column; at < table.length;) {
       const code = input.varint();
       const isRun = code % 2 === 0;
       const difference = isRun ? 0 : code % 4 === 1 ? (code - 1) / 4 : (3 - code) / 4;

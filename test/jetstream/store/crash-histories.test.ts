@@ -15,6 +15,9 @@ import { contents, put, type Plain } from "./messages.ts";
 const encryption = nodeEncryption({ key: "secret" });
 const CIPHER = encryption.openKey(encryption.createKey())?.cipher ?? null;
 
+/** This seed kills the server during the merge of a damaged segment. */
+const INTERRUPTED_MERGE = 2763;
+
 /** `stored` and `removed` are the numbers of the operations that did so. */
 interface Entry {
   readonly message: Plain;
@@ -208,7 +211,7 @@ class History {
 }
 
 test("crashes, power failures and a full disk lose nothing that was acknowledged", () => {
-  for (const seed of seedsOf("FROND_STORAGE_HISTORIES", 4)) {
+  for (const seed of [INTERRUPTED_MERGE, ...seedsOf("FROND_STORAGE_HISTORIES", 4)]) {
     try {
       const history = new History(seed);
       for (let i = 0; i < 400; i++) history.step();
