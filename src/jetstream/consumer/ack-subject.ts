@@ -2,8 +2,7 @@
  * The reply subject of a delivery:
  * `<prefix>.<deliveries>.<stream sequence>.<consumer sequence>.<nanoseconds>.<pending>`.
  */
-import { accountHash, type Latin1, utf8ToLatin1 } from "../../core/index.ts";
-import { ByteWriter } from "../byte-writer.ts";
+import { accountHash, type Latin1, latin1Bytes, utf8ToLatin1 } from "../../core/index.ts";
 import type { Inbound, Outbound } from "../host.ts";
 import type { MessageView } from "../store/index.ts";
 import type { Stream } from "../stream/stream.ts";
@@ -28,12 +27,23 @@ export function prefixesOf(kind: "ACK" | "FC", stream: Stream, consumer: string)
   return { v1, v2, used: ackV2 ? v2 : v1 };
 }
 
+/** Five numbers of at most 22 digits, and their dots. */
+const MAX_NUMBERS_LENGTH = 5 * 23;
+const NANOS_DIGITS = 6;
+const MAX_INT32 = 0x7fff_ffff;
+
 export class AckSubjectWriter {
-  readonly #out = new ByteWriter();
+  readonly #bytes: Uint8Array;
   readonly #prefixLength: number;
+  /** The digits of the last message's milliseconds, which its neighbours mostly share. */
+  readonly #millisDigits = new Uint8Array(16);
+  #millisLength = 0;
+  #millis = -1;
 
   constructor(prefix: Latin1) {
-    this.#prefixLength = this.#out.text(prefix).length;
+    this.#prefixLength = prefix.length;
+    this.#bytes = new Uint8Array(prefix.length + MAX_NUMBERS_LENGTH);
+    this.#bytes.set(latin1Bytes(prefix));
   }
 
   /** HOT PATH. Sets the reply subject of `into`, which is valid until the next call. */
@@ -44,13 +54,43 @@ export class AckSubjectWriter {
     consumerSequence: number,
     pending: number,
   ): void {
-    const out = this.#out;
-    out.length = this.#prefixLength;
-    out.decimal(deliveries).byte(DOT).decimal(stored.seq).byte(DOT);
-    out.decimal(consumerSequence).byte(DOT);
-    out.decimal(stored.time).decimal(stored.nanos, 6).byte(DOT).decimal(pending);
-    into.setReply(out.bytes, 0, out.length);
+    const bytes = this.#bytes;
+    const digits = this.#millisDigits;
+    if (stored.time !== this.#millis) {
+      this.#millis = stored.time;
+      this.#millisLength = putDecimal(digits, 0, Math.max(0, stored.time));
+    }
+    let at = putDecimal(bytes, this.#prefixLength, deliveries);
+    bytes[at] = DOT;
+    at = putDecimal(bytes, at + 1, stored.seq);
+    bytes[at] = DOT;
+    at = putDecimal(bytes, at + 1, consumerSequence);
+    bytes[at++] = DOT;
+    for (let i = 0; i < this.#millisLength; i++) bytes[at++] = digits[i] as number;
+    at = putDigits(bytes, at, stored.nanos, NANOS_DIGITS);
+    bytes[at] = DOT;
+    into.setReply(bytes, 0, putDecimal(bytes, at + 1, pending));
   }
+}
+
+/** Writes a non-negative integer and returns where it ends. */
+function putDecimal(bytes: Uint8Array, at: number, value: number): number {
+  if (value > MAX_INT32) {
+    const low = value % 1e9;
+    return putDigits(bytes, putDecimal(bytes, at, (value - low) / 1e9), low, 9);
+  }
+  let count = 1;
+  for (let power = 10; power <= value; power *= 10) count++;
+  return putDigits(bytes, at, value, count);
+}
+
+function putDigits(bytes: Uint8Array, at: number, value: number, count: number): number {
+  for (let i = at + count - 1, rest = value | 0; i >= at; i--) {
+    const next = (rest / 10) | 0;
+    bytes[i] = ZERO + rest - next * 10;
+    rest = next;
+  }
+  return at + count;
 }
 
 /** The numbers of a received acknowledgement. One instance is reused. */

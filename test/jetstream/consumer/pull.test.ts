@@ -16,6 +16,15 @@ test("a delivery has the stored subject and headers, and the ack subject", () =>
   equal(f.info().delivered.last_active.slice(0, 16), new Date(START).toISOString().slice(0, 16));
 });
 
+test("sequences beyond 32 bits are delivered and acknowledged", () => {
+  const first_seq = 2 ** 52 - 10;
+  const f = new Fixture({ first_seq, storage: "memory" }).fill(2).add();
+  const messages = f.fetch(2);
+  deepEqual(seen(messages), [first_seq, first_seq + 1]);
+  f.ackSync(messages[0]);
+  deepEqual(f.counts().floor, [1, first_seq]);
+});
+
 test("with the feature flag the ack subject names the domain and the account", () => {
   const f = new Fixture({}, { ackV2: true, domain: "leaf" }).fill(1).add();
   const [message] = f.fetch(1);
