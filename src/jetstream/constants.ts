@@ -18,3 +18,6 @@ export const ADVISORY_PREFIX = "$JS.EVENT.ADVISORY.";
 /** Durations in configs are nanoseconds; timers take milliseconds. */
 export const NANOS_PER_MILLI = 1e6;
 export const NANOS_PER_SECOND = 1e9;
+
+/** Sequences are numbers, which are exact up to 2^53. This leaves room for 2^52 messages. */
+export const MAX_FIRST_SEQ = 2 ** 52;

@@ -9,6 +9,7 @@ import {
 import type { JetStreamAccount } from "../account.ts";
 import {
   MAX_DESCRIPTION_LENGTH,
+  MAX_FIRST_SEQ,
   MAX_METADATA_SIZE,
   MAX_NAME_LENGTH,
   NANOS_PER_MILLI,
@@ -22,8 +23,6 @@ import { SubjectSet } from "./subject-set.ts";
 import { transformFault } from "./transform.ts";
 
 const MAX_REPLICAS = 5;
-/** Sequences are numbers, which are exact up to 2^53. This leaves room for 2^52 messages. */
-const MAX_FIRST_SEQ = 2 ** 52;
 const DEFAULT_DUPLICATE_WINDOW = 120 * NANOS_PER_SECOND;
 const MIN_DURATION = 100 * NANOS_PER_MILLI;
 const COUNT_LIMITS = [

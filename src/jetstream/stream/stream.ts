@@ -3,6 +3,7 @@ import { type Latin1, latin1Bytes, rfc3339 } from "../../core/index.ts";
 import type { Completion } from "../../storage/index.ts";
 import type { JetStreamAccount } from "../account.ts";
 import { type JsonObject, omitEmpty } from "../api/json-write.ts";
+import { MAX_FIRST_SEQ } from "../constants.ts";
 import type { Bus, Host } from "../host.ts";
 import type { JetStream } from "../jetstream.ts";
 import { shownMetadata } from "../names.ts";
@@ -209,6 +210,14 @@ export class Stream {
       ...(below > 0 && { below }),
       ...(keep > 0 && { keep }),
     });
+    // As in nats-server, a purge up to a future sequence makes that the next one.
+    if (
+      (filter === "" || filter === ">") &&
+      below > this.store.lastSeq + 1 &&
+      below <= MAX_FIRST_SEQ
+    ) {
+      this.store.skipTo(below - 1);
+    }
     this.#wasPurged ||= filter === "" && below === 0 && keep === 0;
     this.countUsage();
     for (const consumer of this.#consumers) consumer.purged(filter);

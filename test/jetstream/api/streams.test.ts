@@ -133,6 +133,15 @@ test("a purge takes a sequence, a number to keep, and a filter", () => {
   }
 });
 
+test("a purge up to a future sequence makes that the next one", () => {
+  const h = new Harness();
+  h.addStream();
+  h.publish("s.a");
+  h.api("STREAM.PURGE.S", { seq: 50 });
+  h.restart({ kill: true });
+  equal(h.publish("s.a").seq, 50);
+});
+
 test("info lists deleted sequences and pages through subjects", () => {
   const h = new Harness();
   h.addStream();
