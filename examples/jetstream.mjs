@@ -33,7 +33,7 @@ const js = jetstream(atSite);
 for (const order of ["tea", "coffee"]) await js.publish("orders.new", order);
 console.log(`offline: ${await count(siteStreams, "OUTBOX")} orders in the outbox`);
 
-const link = await site.remotes.add({ url: hub.leafUrl });
+const link = site.remotes.add({ url: hub.leafUrl });
 const orders = await jetstream(atHub).consumers.get("ORDERS");
 for await (const order of await orders.fetch({ max_messages: 2 }))
   console.log(`hub has ${order.string()}`);

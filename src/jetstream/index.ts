@@ -3,8 +3,7 @@
 export type { JetStreamAccount } from "./account.ts";
 export type { ApiRequest } from "./api/call.ts";
 export { API_LEVEL } from "./constants.ts";
-export { consumersOf } from "./consumer/index.ts";
-export { ApiError, apiError } from "./errors.ts";
+export { ApiError } from "./errors.ts";
 export { Outbound } from "./host.ts";
 export type { Bus, Closable, Handler, Host, Inbound, Target, Timer } from "./host.ts";
 export { memoryStorage, openStorage } from "./open-storage.ts";

@@ -39,7 +39,7 @@ export interface StreamView {
   sourcing(): readonly SourcingView[];
 }
 
-export interface ConsumerView {
+interface ConsumerView {
   readonly name: string;
   /** It serves a mirror or source, and the API does not list it. */
   readonly isHidden: boolean;

@@ -2,8 +2,6 @@
 import type { Stream } from "../stream/stream.ts";
 import { Sourcing } from "./sourcing.ts";
 
-export { saveImportedPosition } from "./position.ts";
-
 /** Every stream gets one, because an update may add sources. */
 export function attachSourcing(stream: Stream): void {
   const { name, host, bus, store, js, writer } = stream;

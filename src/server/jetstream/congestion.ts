@@ -17,7 +17,7 @@ const POLL_INTERVAL = 100;
 
 interface Waiter {
   isCongested(): boolean;
-  drained(): void;
+  readonly drained: () => void;
 }
 
 export class Congestion {

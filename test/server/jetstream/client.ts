@@ -13,7 +13,7 @@ import type { Server, StartOptions } from "../../../src/server/index.ts";
 import { testLeaf } from "../../../src/testing/public.ts";
 
 /** A limit for what must happen, however busy the machine is. */
-export const PATIENCE = 120_000;
+const PATIENCE = 120_000;
 
 export interface Answer {
   readonly [member: string]: unknown;
