@@ -1,4 +1,4 @@
-/** What the protocols of all kinds of links have in common: their part in parsing, and the end of a peer that breaks them. */
+/** The base class of all link protocols: shared parser callbacks and protocol error handling. */
 import type { LimitName } from "../contract/limits.ts";
 import type { HashKey } from "../subject/hash.ts";
 import type { Link, SubscriptionNames } from "../model/link/link.ts";
@@ -45,20 +45,23 @@ export abstract class BaseProtocol {
     refuse(this.#engine, link, "unknownOperation");
   }
 
-  /** Something else than CONNECT came first. Returns false for the parser. */
+  /** Refuses a peer whose first operation is not CONNECT. Returns false to stop the parser. */
   protected refuseFirst(link: Link): false {
     this.#engine.log("error", link, "authentication error");
     refuse(this.#engine, link, "authorization");
     return false;
   }
 
-  /** Another server tells of interest, or of another weight; `names.sid` is what it will take it back by. */
+  /**
+   * Adds a peer server's interest, or updates its queue weight. `names.sid` is the key for removal.
+   */
   protected interested(link: Link, names: SubscriptionNames, weight: number): void {
     const engine = this.#engine;
     if (link.shutdown.isDisconnected) return;
     link.subs ??= new TextMap();
     const { subject, account = link.account } = names;
-    // Of a hundred thousand subjects that nobody here wants yet, none is looked for among those of the link.
+    // A subject missing from the sublist cannot be in `link.subs`, so a bulk sync skips that
+    // lookup.
     const isNew = !account.sublist.hasLiteral(subject) && !hasWildcard(subject);
     const known = isNew ? undefined : link.subs.get(names.sid);
     if (known !== undefined) {
@@ -69,13 +72,14 @@ export abstract class BaseProtocol {
       const bound = boundBeyond(engine, names);
       if (bound !== null) engine.limits.report(bound, account.name);
       engine.log("error", link, "Could not insert subscription: sublist: invalid subject");
-      // A member ends the route at an error, and says the same again when it is back: it has no such bounds.
+      // Send no -ERR to a route for a limit that only Frond has: the peer would close the route,
+      // reconnect and send the same subscription again.
       if (bound === null || !link.kind.carriesManyAccounts)
         refuse(engine, link, "invalidSubscription");
       return;
     }
     if (!engine.limits.subscriptions.admits(link, account)) {
-      // A member of the cluster would end the route at an error, for all accounts.
+      // An -ERR would make a cluster member close the route, which all accounts share.
       if (!link.kind.carriesManyAccounts) refuse(engine, link, "maxSubscriptions");
       return;
     }
@@ -85,7 +89,7 @@ export abstract class BaseProtocol {
     addSubscription(engine, sub);
   }
 
-  /** An error that is only logged: the link closes without `-ERR`. Returns false for the parser. */
+  /** Logs the error and closes the link without `-ERR`. Returns false to stop the parser. */
   protected violation(link: Link, text: string): false {
     this.#engine.log("error", link, text);
     this.#engine.close(link, "Protocol Violation");
@@ -93,7 +97,7 @@ export abstract class BaseProtocol {
   }
 }
 
-/** The bound for which a subscription is not valid, if it is one. */
+/** The limit that makes a subscription invalid, or null if it exceeds none. */
 export function boundBeyond(
   { options }: OutputHost,
   { subject, queue }: SubscriptionNames,
@@ -102,7 +106,10 @@ export function boundBeyond(
   return subject.split(".", MAX_TOKENS + 1).length > MAX_TOKENS ? "max_sub_tokens" : null;
 }
 
-/** The authenticator will answer later. The link is closed if its login does not fit meanwhile. */
+/**
+ * Waits for an asynchronous authentication. Closes the link if it exceeds the pre-auth memory
+ * limit.
+ */
 export function awaitVerdict(engine: OutputHost, link: Link): void {
   link.enter("wait");
   engine.limits.preAuth.chargeLogin(link);

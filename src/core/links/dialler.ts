@@ -1,7 +1,7 @@
 /**
- * When and where to dial a link that this server wants: URLs in turn, pauses that grow, what was learned of the other
- * side. It opens no connection and reads no clock: its driver asks `nextDeadline`, calls `dial`, and tells what became
- * of the attempt.
+ * Decides when and where to dial an outgoing link: URL rotation, backoff and discovered URLs. It
+ * opens no connection and reads no clock. Its driver asks `nextDeadline`, calls `dial` and reports
+ * the outcome.
  */
 import type { Millis } from "../contract/contract.ts";
 import { after, type Life } from "../contract/state-table.ts";
@@ -12,7 +12,7 @@ type DialEvent = "start" | "dial" | "failed" | "connected" | "up" | "down" | "st
 
 const ENDS = { stop: "disabled", end: "stopped" } as const;
 
-/** The life of a dialled link. */
+/** The state table of an outgoing link. */
 export const DIALLER_LIFE: Life<DialState, DialEvent> = {
   disabled: { ...ENDS, start: "waiting" },
   waiting: { ...ENDS, dial: "connecting" },
@@ -24,17 +24,17 @@ export const DIALLER_LIFE: Life<DialState, DialEvent> = {
 
 /** How long a dialler waits, and when it gives up. */
 export interface DialPolicy {
-  /** The pause after an attempt that failed. */
+  /** The delay after a failed attempt. */
   readonly delay: Millis;
   /**
-   * Chance adds to that pause, so that many leaf nodes do not dial at once: up to `delay`, after a few failures twice
-   * that, and so on up to this. 0: nothing is added.
+   * The maximum random jitter added to `delay`, so that leaf nodes do not all dial at once. The
+   * jitter range starts at `delay` and doubles after repeated failures. 0 disables jitter.
    */
   readonly jitterMax: Millis;
-  /** The pause after a link that was up, and what chance adds to it at most. */
+  /** The delay after an established link was lost, and the maximum jitter added to it. */
   readonly lossDelay: Millis;
   readonly lossJitter: Millis;
-  /** Attempts that may fail after the first one; `Infinity`: it never gives up. */
+  /** The number of retries after the first failed attempt; `Infinity` retries forever. */
   readonly retries: number;
 }
 
@@ -44,16 +44,16 @@ export interface DialUrl {
 }
 
 export interface DialHost<Url extends DialUrl> {
-  /** Read anew for each pause: a reload may change it. */
+  /** Read again for each delay, because a reload may change it. */
   readonly policy: DialPolicy;
-  /** In [0, 1). */
+  /** Returns a random number in [0, 1). */
   random(): number;
-  /** The URL of another server of the peer's cluster, which is dialled as `like` is. */
+  /** Builds the URL of a discovered server, with the same settings as `like`. */
   discovered(address: DialUrl, like: Url): Url;
 }
 
 const MAX_DISCOVERED = 256;
-/** So many failures pass before pauses grow. */
+/** The number of failures after which the jitter starts to double. */
 const PATIENCE = 4;
 const DOUBLINGS_MAX = 16;
 
@@ -66,22 +66,22 @@ export class Dialler<Url extends DialUrl> {
   lastErrorAt: Millis | null = null;
   /** Failed attempts, handshakes included, since the link was last up. */
   attempts = 0;
-  /** Connections that could not be opened, in a row. */
+  /** The number of consecutive attempts that opened no connection. */
   refusals = 0;
   /** How often a link that was up went down. */
   flaps = 0;
   wasEverUp = false;
-  /** The other side once demanded TLS: later connections begin with it. */
+  /** The peer has required TLS before, so later connections use it. */
   needsTls = false;
-  /** In use, or tried last. */
+  /** The URL in use, or the one tried last. */
   currentUrl: Url;
   readonly #host: DialHost<Url>;
   #configured: readonly Url[] = [];
   #urls: Url[] = [];
-  /** A host name of the URLs: what an address without a name is verified against. */
+  /** A host name from the URLs, used to verify the certificate when an IP address is dialled. */
   #tlsName = "";
   #deadline: Millis | null = null;
-  /** The next pause is left out. */
+  /** The next attempt is made without a delay. */
   #hurries = false;
   #rests = false;
 
@@ -98,18 +98,18 @@ export class Dialler<Url extends DialUrl> {
     return this.#urls;
   }
 
-  /** Whom a certificate must name. */
+  /** The name that the peer's certificate must have. */
   get serverName(): string {
     const { host } = this.currentUrl;
     return isAddress(host) && this.#tlsName !== "" ? this.#tlsName : host;
   }
 
-  /** When `dial` must be called; null: not before something else happens. */
+  /** When `dial` must be called next, or null if no attempt is scheduled. */
   nextDeadline(): Millis | null {
     return this.state === "waiting" && !this.#rests ? this.#deadline : null;
   }
 
-  /** `delay`: how long the first attempt waits. */
+  /** Schedules the first attempt after `delay`. */
   start(now: Millis, delay: Millis = 0): void {
     this.#enter("start", now);
     this.#rests = false;
@@ -129,7 +129,7 @@ export class Dialler<Url extends DialUrl> {
     return this.currentUrl;
   }
 
-  /** There is no connection. */
+  /** Reports that the connection could not be opened. */
   failed(now: Millis, error: string): void {
     this.refusals++;
     this.#note(now, error);
@@ -137,13 +137,13 @@ export class Dialler<Url extends DialUrl> {
     this.#tryAgain(now, 0);
   }
 
-  /** There is a connection; a link is made of it. */
+  /** Reports that the connection is open and the handshake begins. */
   connected(now: Millis): void {
     this.refusals = 0;
     this.#enter("connected", now);
   }
 
-  /** The handshake of the link is over. */
+  /** Reports that the handshake succeeded. */
   up(now: Millis): void {
     this.#enter("up", now);
     this.attempts = 0;
@@ -151,10 +151,12 @@ export class Dialler<Url extends DialUrl> {
     this.#hurries = false;
   }
 
-  /** The link ended, up or not. `delay`: what a refusal of the other side adds to the pause. */
+  /**
+   * Reports that the link closed, during or after the handshake. `delay` is added to the backoff.
+   */
   down(now: Millis, error: string, delay: Millis): void {
     const wasUp = this.state === "up";
-    // What we end ourselves is no error.
+    // A close that this server asked for is not recorded as an error.
     if (!this.#hurries && !this.#rests) this.#note(now, error);
     this.#enter("down", now);
     if (!wasUp) {
@@ -166,36 +168,38 @@ export class Dialler<Url extends DialUrl> {
     this.#pause(now, delay + lossDelay + this.#host.random() * lossJitter);
   }
 
-  /** The next attempt comes at once; the driver ends the link that there may be. */
+  /** Makes the next attempt immediate. The driver closes the current link, if there is one. */
   redial(now: Millis): void {
     if (this.state === "disabled" || this.state === "stopped") return;
     this.#hurries = true;
     if (this.state === "waiting") this.#deadline = now;
   }
 
-  /** A link may live on, but there is no next attempt. */
+  /** Stops further attempts but leaves the current link open. */
   rest(): void {
     this.#rests = true;
   }
 
-  /** No link and no attempts, until `start`. */
+  /** Disables dialling until `start` is called. */
   stop(now: Millis): void {
     if (this.state !== "stopped") this.#enter("stop", now);
   }
 
-  /** For good. */
+  /** Stops dialling permanently. */
   end(now: Millis): void {
     this.#enter("end", now);
   }
 
-  /** Other URLs, from the next attempt on. */
+  /** Replaces the configured URLs, from the next attempt on. */
   setUrls(urls: readonly Url[], shuffle: boolean): void {
     this.#configured = shuffle ? shuffled(urls, () => this.#host.random()) : urls;
     this.#urls = [...this.#configured];
     this.#tlsName = this.#configured.find(({ host }) => !isAddress(host))?.host ?? "";
   }
 
-  /** The peer's cluster as it is now (`host:port`): dialled before the configured URLs. */
+  /**
+   * Sets the `host:port` addresses of the peer's cluster. They are dialled before configured URLs.
+   */
   discovered(addresses: readonly string[]): void {
     if (addresses.length === 0) return;
     const known = new Set(this.#configured.map(addressOf));
@@ -210,7 +214,9 @@ export class Dialler<Url extends DialUrl> {
     this.#urls = [...fresh, ...this.#configured];
   }
 
-  /** A certificate was for others: a remembered name is forgotten for the next attempt. */
+  /**
+   * Reports a certificate name mismatch, so that the next attempt drops the remembered host name.
+   */
   wrongName(): void {
     if (isAddress(this.currentUrl.host)) this.#tlsName = "";
   }
@@ -243,14 +249,17 @@ export class Dialler<Url extends DialUrl> {
   }
 }
 
-/** Whether a host is an IP address, which has no name that a certificate could hold. */
+/** Whether a host is an IP address rather than a name. */
 export function isAddress(host: string): boolean {
   return /^[\d.]+$/.test(host) || host.includes(":");
 }
 
 const addressOf = ({ host, port }: DialUrl): string => `${host} ${port}`;
 
-/** Null for what is no `host:port`. A peer's text must not get into a resolver's query or an HTTP request as it is. */
+/**
+ * Parses `host:port`; null if it is malformed. The check is strict because a peer supplies the
+ * text, which ends up in DNS queries and HTTP requests.
+ */
 function parseAddress(text: string): DialUrl | null {
   const at = text.lastIndexOf(":");
   const host = text.slice(0, at).replace(/^\[|\]$/g, "");

@@ -1,12 +1,12 @@
-/** What the protocols of links ask of the engine. */
+/** The part of the engine that link protocols depend on. */
 import type { Authenticator, AuthVerdict } from "../contract/contract.ts";
 import type { Link } from "../model/link/link.ts";
 import type { SharingHost } from "../sharing/host.ts";
 
 export interface LinksHost extends SharingHost {
   readonly authenticator: Authenticator;
-  /** A verdict that had to wait is there. */
+  /** Delivers the result of an asynchronous authentication. */
   authenticated(link: Link, verdict: AuthVerdict): void;
-  /** Sends out what was produced outside a call of the driver's. */
+  /** Writes output that was produced outside a call from the driver. */
   flush(): void;
 }

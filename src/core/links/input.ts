@@ -1,6 +1,6 @@
 /**
- * HOT PATH (all rows). What peers send, on its way to the parser: at once, once it is known who they are, or when their
- * turn comes again.
+ * HOT PATH (all benchmarks). Passes a link's input to the parser. Input is buffered instead while
+ * authentication is pending or after the link has used up its time slice.
  */
 import { isOpen, type Link } from "../model/link/link.ts";
 import { failed } from "../runtime/failure.ts";
@@ -27,7 +27,7 @@ export class Input {
     this.#deferredInput.closed(link);
   }
 
-  /** With `owned`, the chunk's bytes stay as they are after the call. */
+  /** `owned` means that the caller will not overwrite the chunk after the call. */
   feed(link: Link, chunk: Uint8Array, owned: boolean): void {
     if (!isOpen(link)) return;
     link.lastByte = this.#engine.now;
@@ -39,17 +39,17 @@ export class Input {
     else if (waits || link.parse.isDeferred) {
       this.#deferredInput.add(link, rest, owned);
       this.#engine.outlet.pause(link.id);
-      // It was counted while it was packed.
+      // These bytes were already charged in their compressed form, so only check the limit.
       if (link.shutdown.transport === "unpacking" && !this.#deferredInput.chargeLastInput(link, 0))
         this.#engine.close(link, link.shutdown.disconnectReason);
     }
   }
 
-  /** Its protocol takes each unit. Returns how many bytes were taken. */
+  /** Parses the chunk with the link's protocol. Returns the number of bytes consumed. */
   #parse(link: Link, chunk: Uint8Array, owned: boolean): number {
     const engine = this.#engine;
     const { scheduler, output, router } = engine;
-    // What was received may open the link's window, or show that it tells nothing.
+    // Input may open the link's send window, or show that the peer does not acknowledge.
     if (link.paced?.isHeld === true && !link.dirty) output.markDirty(link);
     scheduler.current = link;
     router.incoming.begin(owned);
@@ -66,17 +66,18 @@ export class Input {
   }
 }
 
-/** A verb, a line end, and the PING that clients send along with CONNECT. */
+/** Extra bytes allowed for the verb, the line end, and the PING that clients send with CONNECT. */
 const BESIDE_THE_LINE = 64;
 
 /**
- * The most that a compressed block or message of a link may unpack to now, after `unpacked` bytes so far. Before
- * authentication that is a control line, and two in all: what is unpacked may be WebSocket frames, which never end a line.
- * 0: nothing before the transport's next `resume`.
+ * The maximum size to which the link's next compressed block or message may inflate, after
+ * `unpacked` bytes so far. Before authentication that is one control line, and two in total,
+ * because the output may be WebSocket frames that never end a line. 0 means that the transport must
+ * wait for `resume`.
  */
 export function roomFor(engine: LinksHost, link: Link, unpacked: number): number {
   if (!isOpen(link) || link.state === "authenticating") return 0;
-  // Only a WebSocket's own compression has messages for units; they follow the link's limit as it is now.
+  // Only WebSocket compression inflates whole messages, which the current `max_payload` limits.
   if (link.state !== "awaitingConnect")
     return link.deflate && link.maxPayload > 0 ? link.maxPayload : Infinity;
   const line = engine.options.maxControlLine * link.kind.controlLines + BESIDE_THE_LINE;

@@ -1,4 +1,4 @@
-/** What a peer signs to prove that it has its key. */
+/** Generates the nonce that a peer signs to prove that it holds its key. */
 import type { LinksHost } from "./host.ts";
 
 export function makeNonce(engine: LinksHost): string {

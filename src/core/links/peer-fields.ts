@@ -1,11 +1,13 @@
-/** What peers say of themselves in CONNECT and INFO. */
+/** Parses the JSON of a peer's CONNECT or INFO. */
 import type { JsonStruct } from "../bytes/json-struct.ts";
 import { TOO_DEEP } from "../bytes/json-cursor.ts";
 import type { Link } from "../model/link/link.ts";
 import type { OutputHost } from "../runtime/host.ts";
 import { type Fields, parseFields } from "../protocol/connect.ts";
 
-/** The members, or the error's text for the caller to log; a bound that was reached is counted. */
+/**
+ * Returns the fields, or an error text for the caller to log. Reports `json_levels` if exceeded.
+ */
 export function readFields(
   engine: OutputHost,
   link: Link,

@@ -1,4 +1,4 @@
-/** What each kind of link says and does: one folder and one line here for a kind. */
+/** The interface of a link protocol, and the table that has one protocol for each kind of link. */
 import type { AcceptedUser, AuthVerdict } from "../contract/contract.ts";
 import type { RemoteSpec } from "../contract/remote-spec.ts";
 import type { RouteSpec } from "../contract/route-spec.ts";
@@ -12,11 +12,11 @@ import { LeafProtocol } from "./leaf/leaf.ts";
 import { RouteProtocol } from "./route/route.ts";
 
 export interface LinkProtocol extends Protocol {
-  /** The transport is there. `remote`: whom we dialled; null: the peer dialled us. */
+  /** Called when the transport is connected. `remote` is null if the peer dialled this server. */
   opened(link: Link, place: LinkPlace, remote: RemoteSpec | RouteSpec | null): void;
   /** The TLS handshake that the protocol asked for is done. */
   tlsEstablished(link: Link): void;
-  /** The verdict on the peer's credentials, also one that had to wait. */
+  /** Applies the result of authentication, whether it came synchronously or later. */
   decided(link: Link, verdict: AuthVerdict): void;
   /** New rules for the user of a live link. */
   userChanged(link: Link, user: AcceptedUser): void;

@@ -1,4 +1,4 @@
-/** What finding the receivers of a message asks of the engine. */
+/** The part of the engine that routing depends on. */
 import type { EndedRequests } from "./replies/ended-requests.ts";
 import type { Latin1 } from "../bytes/ascii.ts";
 import type { Link } from "../model/link/link.ts";
@@ -10,10 +10,10 @@ import type { DeferredCopy } from "./deliver/deferred-copies.ts";
 import type { WaitingReceivers } from "./deliver/waiting-receivers.ts";
 import type { Rewriter } from "./rewrite/rewrite.ts";
 
-/** What the files of this folder, and those above, ask of each other. */
+/** The routing state that this folder and the folders above it share. `Router` implements it. */
 interface SharedRouter {
   readonly endedKeys: EndedRequests;
-  /** The view of what is parsed. */
+  /** The reused view of the message being parsed. */
   readonly incoming: Message;
   readonly rewriter: Rewriter;
   readonly run: Repeats;

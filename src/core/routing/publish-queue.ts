@@ -1,6 +1,6 @@
 /**
- * Messages that the server itself publishes: answers of services, advisories, translated requests. They wait
- * until the message at hand is done, and are then routed like any other.
+ * Queues the messages that the server itself publishes, such as service replies and advisories.
+ * They are routed normally once the current message is done.
  */
 import type { ServerMessage } from "../model/server-message.ts";
 import type { RoutingHost } from "./host.ts";
@@ -10,9 +10,9 @@ import { failed } from "../runtime/failure.ts";
 import { deliver } from "./deliver/deliver.ts";
 
 export class PublishQueue {
-  /** How many were delivered so far. */
+  /** The number of messages delivered so far. */
   delivered = 0;
-  /** What is published now waits behind the others. */
+  /** True while the queue is being drained. New messages are then appended to it. */
   isDelivering = false;
   readonly #engine: RoutingHost;
   readonly #message = new Message();
@@ -31,7 +31,7 @@ export class PublishQueue {
     this.#waiting.push(message);
   }
 
-  /** Delivers all, and what they cause to be published. */
+  /** Delivers all queued messages, including those that the deliveries publish. */
   deliverAll(): void {
     this.isDelivering = true;
     while (!this.isEmpty) {
@@ -67,7 +67,7 @@ export class PublishQueue {
   }
 }
 
-/** Lays the message out as if it had come in a frame. */
+/** Encodes the message into `m` as if the parser had read it. */
 function frame(engine: RoutingHost, m: Message, message: ServerMessage): void {
   const headerLength = message.header?.length ?? 0;
   const size = headerLength + message.payload.length;

@@ -1,10 +1,10 @@
 /**
- * HOT PATH (every bench row). The steps of a client's message between `accept`, which counts it, and `deliver`:
+ * HOT PATH (all benchmarks). The steps of a client's message between `accept` and `deliver`:
  *
- *     map > admit > resolve > deliverOrAnswer
+ *     map > admit > Account.resolve > deliverOrAnswer
  *
- * the account's mappings, what the client may publish, whom the subject leads to (`Account.resolve`), and the 503
- * if nobody got it.
+ * They apply the account's mappings, check publish permissions, look up the receivers, and send a
+ * 503 to a requester if there are none.
  */
 import { goQuote, latin1, type Latin1 } from "../bytes/ascii.ts";
 import { type Match, plainOf } from "../model/account/match.ts";
@@ -27,13 +27,13 @@ const UPPER_I = 73;
 const UPPER_J = 74;
 const UPPER_K = 75;
 
-/** The account's mappings may give `m` another subject, about which permissions are asked then. */
+/** Applies the account's subject mappings. Permissions are checked against the mapped subject. */
 export function map(engine: RoutingHost, link: Link, m: Message): void {
   const { mappings } = link.account;
   if (mappings === null || !mappings.take(link, m)) admit(engine, link, m);
 }
 
-/** May this client publish to this subject, and ask for answers on this reply? */
+/** Checks that the client may publish to the subject and use the reply subject. */
 export function admit(engine: RoutingHost, link: Link, m: Message): void {
   const bytes = m.bytes;
   const first = bytes[m.subjectStart] as number;
@@ -53,7 +53,7 @@ export function admit(engine: RoutingHost, link: Link, m: Message): void {
   admitReply(engine, link, m, match);
 }
 
-/** What no list permits may still be the answer to a request that this client got. */
+/** Handles a denied subject, which `allow_responses` may still permit as the reply to a request. */
 function answer(engine: RoutingHost, link: Link, m: Message, match: Match): void {
   const subject = subjectText(m);
   if (!mayAnswer(engine, link, subject)) {
@@ -80,7 +80,10 @@ function admitReply(engine: RoutingHost, link: Link, m: Message, match: Match): 
   deliverOrAnswer(engine, link, m, match);
 }
 
-/** Delivers by `match`; interest that changed in this chunk is announced before the message can overtake it. */
+/**
+ * Delivers the message, or sends a 503 if a request has no responders. Pending interest is
+ * announced first, so that the message cannot overtake it.
+ */
 export function deliverOrAnswer(engine: RoutingHost, link: Link, m: Message, match: Match): void {
   const result = match.result;
   if (result.servers.length > 0 || result.queues.length > 0) engine.output.announcer.announceNow();
@@ -88,7 +91,7 @@ export function deliverOrAnswer(engine: RoutingHost, link: Link, m: Message, mat
   if (delivered === 0 && m.replyEnd !== 0 && link.noResponders) sendNoResponders(engine, link, m);
 }
 
-/** 503 to the requester itself, on a plain subscription of its own that matches the reply. */
+/** Sends a 503 to the requester, on one of its plain subscriptions that matches the reply. */
 function sendNoResponders(engine: RoutingHost, link: Link, m: Message): void {
   const reply = latin1(m.bytes, m.replyStart, m.replyEnd);
   noRespondersFor(engine, link, reply, subjectText(m));
@@ -142,7 +145,9 @@ function reservedSubject(engine: RoutingHost, link: Link, m: Message): boolean {
   return true;
 }
 
-/** Subjects that only servers, or only the system account, publish to, less the answers that gateways await. */
+/**
+ * Whether only servers or the system account may publish here. Tracked gateway replies are exempt.
+ */
 export function isReserved(engine: RoutingHost, link: Link, subject: Latin1): boolean {
   if (hasGatewayPrefix(subject)) return link.account.gatewayReplies?.get(subject) === undefined;
   return subject.startsWith("$NRG.") && link.account.name !== engine.options.systemAccount;
@@ -152,7 +157,7 @@ function reservedReply(engine: RoutingHost, link: Link, m: Message): boolean {
   const reply = latin1(m.bytes, m.replyStart, m.replyEnd);
   const reserved =
     reply.startsWith("_R_.") ||
-    // JetStream would answer there, and so make a request in the client's name.
+    // JetStream would publish its answer there, which would be an API request in the client's name.
     (reply.length > JETSTREAM_PREFIX.length && reply.startsWith(JETSTREAM_PREFIX)) ||
     hasGatewayPrefix(reply);
   if (!reserved) return false;

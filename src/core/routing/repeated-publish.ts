@@ -1,10 +1,11 @@
 /**
- * HOT PATH (bench rows with one subject). A run: messages of one link, one behind the other, with the same
- * control line, for one receiver or one fan. The second of them opens it; from then on a message costs a copy
- * of the outgoing line from the frame before and a copy of its payload, and is counted when the run ends.
+ * HOT PATH (single-subject benchmarks). The fast path for a run: consecutive messages of one link
+ * with the same control line, to one client, one route or one fan. The second message opens the
+ * run. Each further message costs a copy of the previous outgoing line and a copy of its payload.
+ * Counters are updated when the run closes.
  *
- * Nothing else can happen between the messages of a run: any other operation, and the end of the chunk,
- * closes it first. So what was checked when it was opened holds until then.
+ * Any other operation, or the end of the chunk, closes the run first. The checks made when it
+ * opened therefore hold for all its messages.
  */
 import type { Fan, Match } from "../model/account/match.ts";
 import type { RoutingHost } from "./host.ts";
@@ -26,7 +27,7 @@ export class RepeatedPublish {
   #subs: readonly Subscription[] = NOBODY;
   #outbox: Outbox | null = null;
   #batch: Batch | null = null;
-  /** Where the outgoing line stands, to be copied, and how long it and a whole frame are. */
+  /** The position and length of the outgoing line to copy, and the length of a whole frame. */
   #slab = new Slab(new Uint8Array(0));
   #lineAt = 0;
   #lineLength = 0;
@@ -38,7 +39,9 @@ export class RepeatedPublish {
     this.#engine = engine;
   }
 
-  /** `m`, just delivered, had the same line as the one before: opens a run if nothing stands against it. */
+  /**
+   * Opens a run if possible. `m` was just delivered and had the same line as the message before.
+   */
   open(source: Link, m: Message): void {
     const match = source.account.known(m);
     const sole = match?.result.sole ?? null;
@@ -47,7 +50,8 @@ export class RepeatedPublish {
     const single = "batch" in sole ? null : sole;
     const fan = "batch" in sole ? sole : null;
     const isRouted = single !== null && single.link.route !== null;
-    // A leaf node's cluster is named to other members, and what one of them says goes to no other.
+    // A leaf's message needs its origin on the route, and a route's message crosses no second
+    // route.
     if (isRouted && source.kind.isServer) return;
     if (isRouted && !isExported(single.link, m, "")) return;
     this.#subs = fan !== null ? fan.subs : isRouted ? result.servers : result.singles;
@@ -77,7 +81,7 @@ export class RepeatedPublish {
     if (slab !== this.#slab) this.#moved(slab, from);
   }
 
-  /** Counts what the run moved and ends it. */
+  /** Ends the run and adds its messages to the counters. */
   close(): void {
     if (!this.isOpen) return;
     this.isOpen = false;
@@ -100,14 +104,16 @@ export class RepeatedPublish {
     this.#outbox = this.#batch = null;
   }
 
-  /** What a message's way to its receivers depends on besides them, and is the same for the whole run. */
+  /**
+   * Whether the message and its sender need none of the per-message processing that a run skips.
+   */
   #suits(source: Link, m: Message, match: Match): boolean {
     const first = m.bytes[m.subjectStart];
     const filter = source.publishFilter;
     return (
       m.restStart === m.subjectEnd + 1 &&
       m.headerEnd === 0 &&
-      // An acknowledgement's subject may say that the message goes out under another one.
+      // A JetStream ack subject as the reply may change the subject that receivers see.
       (m.replyEnd === 0 || m.bytes[m.replyStart] !== DOLLAR) &&
       m.size < SLICE_MIN &&
       first !== DOLLAR &&
@@ -142,14 +148,14 @@ export class RepeatedPublish {
 
   #appendToBatch(m: Message, payload: number, end: number): void {
     const batch = this.#batch as Batch;
-    // A batch that grows keeps its bytes where they were.
+    // A batch keeps its offsets when it grows.
     const slab = batch.reserve(this.#frameLength);
     const lineEnd = this.#lineAt + this.#lineLength;
     const at = copyBytes(slab, batch.length, slab, this.#lineAt, lineEnd);
     batch.length = copyBytes(slab, at, m, payload, end);
   }
 
-  /** The outbox went on in another slab: its bound is looked at, as for any message. */
+  /** Called when the outbox starts a new slab, which is when its size limit must be checked. */
   #moved(slab: Slab, lineAt: number): void {
     this.#slab = slab;
     this.#lineAt = lineAt;

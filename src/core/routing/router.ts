@@ -1,4 +1,4 @@
-/** What messages are routed with: the view of the one at hand, its rewritten forms, and those that wait. */
+/** Holds an engine's routing state: the current message, its rewrites and the queued messages. */
 import { Message } from "../model/message.ts";
 import { EndedRequests } from "./replies/ended-requests.ts";
 import type { RoutingHost } from "./host.ts";
@@ -10,11 +10,11 @@ import { RepeatedPublish } from "./repeated-publish.ts";
 import { WaitingReceivers } from "./deliver/waiting-receivers.ts";
 
 export class Router {
-  /** The view of what is parsed. */
+  /** The reused view of the message being parsed. */
   readonly incoming = new Message();
   readonly rewriter: Rewriter;
   readonly run: RepeatedPublish;
-  /** Messages of the server's own. */
+  /** The messages that the server itself publishes. */
   readonly queue: PublishQueue;
   readonly refusals: DenialLog;
   readonly owed: DeferredCopy[] = [];
@@ -29,7 +29,7 @@ export class Router {
     this.refusals = new DenialLog(host);
   }
 
-  /** After an error nothing is being delivered any more. */
+  /** Clears the delivery state after an exception. */
   reset(): void {
     this.rewriter.reset();
     this.owed.length = 0;

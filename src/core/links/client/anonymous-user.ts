@@ -1,4 +1,7 @@
-/** The user of a server without authentication: who it says it is, which only logs and monitoring show. */
+/**
+ * Builds the user record of a client on a server without authentication. The name that the client
+ * claims appears only in logs and monitoring.
+ */
 import type { AcceptedUser, Credentials } from "../../contract/contract.ts";
 import { shownUser } from "../../model/link/credentials.ts";
 

@@ -1,16 +1,16 @@
-/** The INFO of client connections: the first one, the one behind the first PONG, and the asynchronous ones. */
+/** Builds the INFO sent to clients: on connect, after the first PONG, and on topology changes. */
 import type { LinksHost } from "../host.ts";
 import { API_LEVEL, type InfoFields, infoLine } from "../../protocol/info.ts";
 import type { Link } from "../../model/link/link.ts";
 
 export interface InfoOccasion {
-  /** TLS is offered, not demanded, on this connection. */
+  /** TLS is available but not required on this connection. */
   readonly tlsOptional: boolean;
-  /** The INFO that opens the connection, with the nonce; else the one with `connect_info`. */
+  /** True for the opening INFO, which has the nonce; false for the one with `connect_info`. */
   readonly first: boolean;
   /** Lame duck mode. */
   readonly ldm: boolean;
-  /** A PROXY header may still say who the client really is. */
+  /** The client's address is not known yet, because a PROXY protocol header may follow. */
   readonly addressPending?: boolean;
 }
 

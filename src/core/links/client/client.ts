@@ -1,7 +1,4 @@
-/**
- * The client protocol: what each verb of a client does. `accept` is on the hot path; everything else is
- * control traffic.
- */
+/** The client protocol: a handler for each client operation. Only `accept` is on the hot path. */
 import { goQuote, latin1, type Latin1, latin1ToUtf8, parseSize } from "../../bytes/ascii.ts";
 import type { AcceptedUser, AuthVerdict } from "../../contract/contract.ts";
 import { BaseProtocol, boundBeyond } from "../base-protocol.ts";
@@ -72,7 +69,7 @@ export class ClientProtocol extends BaseProtocol implements Protocol {
       return;
     }
     if (!required) {
-      // It is in, and need never send CONNECT.
+      // Without authentication, the client is active at once and need not send CONNECT.
       if (!engine.limits.logins.enter(link)) return;
       link.enter("accept");
     } else {
@@ -83,7 +80,7 @@ export class ClientProtocol extends BaseProtocol implements Protocol {
     link.deadlines.schedule();
   }
 
-  /** Its listener sees to TLS; there is nothing to go on with. */
+  /** Nothing to do: the listener completes a client's TLS handshake. */
   tlsEstablished(): void {}
 
   mayComeFirst(link: Link, firstByte: number): boolean {
@@ -91,7 +88,7 @@ export class ClientProtocol extends BaseProtocol implements Protocol {
     const engine = this.#engine;
     if (engine.authenticator.admitsWithoutConnect(link.connectionType)) {
       this.#login.withoutConnect(link);
-      // A verdict that waits leaves the bytes where they are.
+      // While authentication is pending, the input stays unparsed.
       return this.#isActive(link);
     }
     return this.refuseFirst(link);
@@ -214,7 +211,7 @@ export class ClientProtocol extends BaseProtocol implements Protocol {
       names === 1 || names === 2
         ? readMessageLine(this.message, this.hashKey, bytes, tokens, line)
         : "Parse Error";
-    // Every queue group is served, not those alone that a server has chosen.
+    // A client's message goes to every queue group; only servers name specific groups.
     this.message.queues = null;
     if (fault === null) return true;
     const name = headers ? "processHeaderPub" : "processPub";
@@ -236,7 +233,7 @@ export class ClientProtocol extends BaseProtocol implements Protocol {
     const subject = token(0);
     const queue = count === 3 ? token(1) : "";
     const sid = token(count - 1);
-    // It would take messages away from the other members of its queue group.
+    // A disconnected client must not subscribe: it would take messages from its queue group.
     if (link.shutdown.isDisconnected) return;
     const refusal = refusalOf(engine, link, { subject, queue, sid });
     if (refusal !== null) {
@@ -244,7 +241,7 @@ export class ClientProtocol extends BaseProtocol implements Protocol {
       return;
     }
     link.subs ??= new TextMap();
-    // A SID in use keeps its subscription, whatever the new subject.
+    // A SUB that reuses a SID is ignored, even if its subject differs.
     if (!link.subs.has(sid)) {
       const isLong =
         queue.length > engine.options.bounds.queueNameLength || sid.length > MAX_HASHED;
@@ -291,7 +288,7 @@ export class ClientProtocol extends BaseProtocol implements Protocol {
   }
 }
 
-/** A message has come: it counts, whatever becomes of it. */
+/** Counts an incoming message, even one that is refused later, and starts routing it. */
 function accept(engine: LinksHost, link: Link, m: Message): void {
   link.inMsgs++;
   link.inBytes += m.size;

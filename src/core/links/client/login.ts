@@ -1,4 +1,7 @@
-/** Who a client is: what CONNECT says, the verdict on it, and what becomes of the client when its user changes. */
+/**
+ * Authenticates clients: handles CONNECT, applies the result, and applies later changes to the
+ * user.
+ */
 import { quoteText } from "../../bytes/ascii.ts";
 import { loggable } from "../../bytes/redaction.ts";
 import type { AcceptedUser, AuthRequest, AuthVerdict } from "../../contract/contract.ts";
@@ -38,7 +41,7 @@ export class ClientLogin {
     this.#engine = engine;
   }
 
-  /** Applies a verdict; also called later, for one that had to wait. */
+  /** Applies the result of authentication, whether it came synchronously or later. */
   decided(link: Link, verdict: AuthVerdict): void {
     const engine = this.#engine;
     if (!verdict.ok) {
@@ -54,7 +57,7 @@ export class ClientLogin {
     bind(engine, link, account);
     this.#applyUser(link, verdict);
     this.#relabel(link);
-    // Leaf nodes are connections too.
+    // Leaf links count towards the account's connection limit.
     const others = countOthers(account.clients, link) + account.leaves.size;
     if (isBeyond(account.limits.maxConnections, others + account.elsewhere.clients + 1)) {
       refuse(engine, link, "maxAccountConnections");
@@ -69,13 +72,13 @@ export class ClientLogin {
       refuse(engine, link, "noRespondersNeedsHeaders");
       return;
     }
-    // Whoever came in without CONNECT waits for no answer to it.
+    // A client that was admitted without CONNECT expects no +OK.
     if (link.verbose && link.peer !== null) sendOk(engine, link);
     endOverfull(engine, link);
     engine.observer.ready?.(link);
   }
 
-  /** Permissions and limits of a user; also after a reload. */
+  /** Applies the user's permissions and limits, at login and after a reload. */
   #applyUser(link: Link, user: AcceptedUser): void {
     link.user = user;
     link.permissions =
@@ -87,9 +90,10 @@ export class ClientLogin {
   }
 
   /**
-   * After a reload: a client that would not be let in any more is told and closed. One whose user has another account now is
-   * closed too, so that it connects again and finds its streams and consumers there. Any other gets the rules of its
-   * user as it is now, and loses the subscriptions that these forbid.
+   * Authenticates the client again after a reload. A client that fails gets an error and is closed.
+   * A client whose user moved to another account is closed too, so that it reconnects and finds its
+   * streams and consumers there. Any other client gets the user's current permissions and loses the
+   * subscriptions that they forbid.
    */
   reauthorize(link: Link): void {
     const engine = this.#engine;
@@ -116,7 +120,9 @@ export class ClientLogin {
     else this.#engine.close(link, "Client Closed");
   }
 
-  /** Clients of the same process do not connect again: they take their subscriptions along. */
+  /**
+   * Moves an in-process client and its subscriptions to another account, as it cannot reconnect.
+   */
   #move(link: Link, user: AcceptedUser): void {
     const engine = this.#engine;
     const subs = [...(link.subs?.values() ?? [])];
@@ -132,7 +138,7 @@ export class ClientLogin {
     this.userChanged(link, user);
   }
 
-  /** Other rules or limits for a live client. */
+  /** Applies new permissions or limits to a connected client. */
   userChanged(link: Link, user: AcceptedUser): void {
     const engine = this.#engine;
     this.#applyUser(link, user);
@@ -142,7 +148,9 @@ export class ClientLogin {
     link.account.forgetResults();
   }
 
-  /** The new rules hold at once: until the last subscription was looked at, each delivery is. */
+  /**
+   * Rechecks all subscriptions in steps. Until that is done, every delivery checks the new rules.
+   */
   *#reconsiderAll(link: Link, subs: Iterable<Subscription>): Task {
     link.reconsidering++;
     link.checksDelivery = true;
@@ -152,7 +160,7 @@ export class ClientLogin {
     link.account.forgetResults();
   }
 
-  /** CONNECT came, maybe not for the first time. Returns what is wrong with it. */
+  /** Handles a CONNECT, which may be a repeated one. Returns the parse error, or null. */
   connect(link: Link, json: string): string | null {
     const engine = this.#engine;
     const fields = readFields(engine, link, json, CLIENT_CONNECT);
@@ -170,18 +178,18 @@ export class ClientLogin {
     return null;
   }
 
-  /** Something else came first, and may: `no_auth_user` stands in. */
+  /** Logs in a client that sent no CONNECT as the `no_auth_user`. */
   withoutConnect(link: Link): void {
     this.#begin(link);
     this.#authenticate(link, null);
   }
 
-  /** CONNECT (or what stands in for it) has come. */
+  /** Enters the authentication phase and cancels the authentication timeout. */
   #begin(link: Link): void {
     link.enter("connect");
     link.deadlines.auth = 0;
     if (link.rtt !== 0) return;
-    // The first estimate, as the reference: from accept to CONNECT; the first PONG replaces it.
+    // Like nats-server, estimate the RTT as the time from accept to CONNECT until the first PONG.
     link.rtt = Math.max(this.#engine.now - link.opened, 0.001);
     firstPing(this.#engine, link, MAX_FIRST_PING);
   }
@@ -262,7 +270,10 @@ export class ClientLogin {
   }
 }
 
-/** What a client calls itself stands in each line about it. Secrets go first: half of one is not known for what it is. */
+/**
+ * Truncates a client's name for log lines. Secrets are redacted first, because a truncated secret
+ * would no longer be recognised.
+ */
 function cut(name: string): string {
   return name.length > MAX_LABEL ? `${loggable(name).slice(0, MAX_LABEL)}...` : name;
 }

@@ -1,4 +1,4 @@
-/** Whether a client may subscribe. */
+/** Checks a client's SUB against its permissions and the subscription limits. */
 import { goQuote, type Latin1 } from "../../bytes/ascii.ts";
 import type { LinksHost } from "../host.ts";
 import type { Link } from "../../model/link/link.ts";
@@ -13,7 +13,7 @@ interface Asked {
   readonly sid: Latin1;
 }
 
-/** The -ERR text that refuses a SUB, which is logged, or null. */
+/** Returns null if the SUB is allowed. Otherwise logs the refusal and returns its -ERR text. */
 export function refusalOf(engine: LinksHost, link: Link, asked: Asked): string | null {
   const { subject, queue, sid } = asked;
   const permitted = link.permissions?.subscribe.allowsSubscription(subject, queue) ?? true;

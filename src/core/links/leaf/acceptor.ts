@@ -1,8 +1,8 @@
 /**
- * The accepting side of a leaf link's handshake: INFO, CONNECT and its checks, the permissions of the user with
- * whom the peer came, compression.
+ * The accepting side of the leaf handshake: INFO, CONNECT and its checks, the user's permissions
+ * and compression.
  *
- * Permissions are swapped here: what the user may publish is what the link may receive.
+ * The user's permissions are mirrored: what the user may publish is what this end may receive.
  */
 import { setDomainBorder } from "./domain-border.ts";
 import { SubjectFilter } from "../../model/link/permissions.ts";
@@ -61,7 +61,9 @@ export class LeafAcceptor {
     this.#sendInfo(link, { nonce: true });
   }
 
-  /** An INFO may come before CONNECT: we announced a mode and the peer has not answered yet. */
+  /**
+   * Whether an INFO may precede CONNECT, because the peer has yet to answer our compression mode.
+   */
   awaitsNegotiation(link: Link): boolean {
     const leaf = link.leaf;
     if (leaf === null || leaf.solicited || leaf.agreedCompression !== null || link.deflate)
@@ -86,7 +88,10 @@ export class LeafAcceptor {
     else this.#authenticate(link, leaf, fields);
   }
 
-  /** Its subscriptions go first: they are counted for what the peer said of itself before. */
+  /**
+   * Handles a repeated CONNECT. The subscriptions are removed first, because their interest was
+   * counted under the identity from the previous CONNECT.
+   */
   *#connectAgain(link: Link, leaf: LeafState, fields: Fields): Task {
     yield* takenBack(this.#engine, link);
     if (link.phase === "registered") link.enter("unregister");
@@ -173,7 +178,7 @@ export class LeafAcceptor {
     endOverfull(engine, link);
     setDomainBorder(engine, link);
     this.#sendInfo(link, { connectInfo: account.name });
-    // At once: interest may be long, and the peer waits for this line with a deadline.
+    // Flush now: the interest list may be long, and the peer waits for this INFO with a timeout.
     flushNow(engine, link);
     register(engine, link);
   }
@@ -215,18 +220,18 @@ export class LeafAcceptor {
     leaf.isolated = fields.bool("isolate") === true || this.#engine.options.leaf.isolated;
     leaf.isSpoke = fields.bool("is_hub") === true;
     const mode = fields.string("compress_mode");
-    // Negotiated: the label is what both sides settled on, framing or not.
+    // Without a negotiation, derive the mode that monitoring shows from CONNECT.
     if (leaf.agreedCompression === null) {
       leaf.assumedCompression = mode === "off" ? "off" : needsLabel(this.#engine, mode);
     }
   }
 
-  /** P and S of the user, swapped, and `deny_pub` on top of what may be sent. */
+  /** Sets the link's filters from the user's permissions, mirrored, and the peer's `deny_pub`. */
   #hubPermissions(link: Link, fields: Fields): void {
     const leaf = link.leaf;
     const user = link.user;
     if (leaf === null || user === null) return;
-    // The peer's `deny_imports`, which speak of accounts as it sees them.
+    // `deny_pub` holds the peer's `deny_imports`, which name accounts from the peer's side.
     const accounts = { account: fields.string("remote_account"), leafRemote: user.account };
     const entries = hashedEntries(fields.strings("deny_pub") ?? [], accounts);
     // As in nats-server, an entry that names a queue group denies its whole subject.
@@ -244,12 +249,15 @@ export class LeafAcceptor {
     expireWithUser(this.#engine, link);
   }
 
-  /** A link from the same server and account replaces its half-open predecessor, and waits for the last turns of one that is gone. */
+  /**
+   * Closes an older link from the same server and account. If the older link still has buffered
+   * input, the new link waits until that is processed.
+   */
   #dropDuplicate(link: Link, account: string): void {
     const engine = this.#engine;
     const leaf = link.leaf;
     if (leaf === null || leaf.remoteName === "" || leaf.remoteAccount === "") return;
-    // Its last turn may hold another CONNECT: two that are gone must not wait for each other.
+    // Buffered input may hold another CONNECT. Two disconnected links must not wait for each other.
     if (link.shutdown.isDisconnected) return;
     let gone: Link | null = null;
     for (const other of engine.accounts.of(account).leaves) {
@@ -263,7 +271,7 @@ export class LeafAcceptor {
     if (gone !== null) engine.scheduler.deferredInput.hold(link, gone);
   }
 
-  /** What was read of the old link is still delivered. */
+  /** Closes the old link. Input that was already read from it is still delivered. */
   #replace(old: Link, by: Link): void {
     const engine = this.#engine;
     engine.log("warn", by, "Replacing connection from same server");
@@ -277,7 +285,7 @@ export class LeafAcceptor {
     cutOff(engine, old);
   }
 
-  /** The negotiation INFO, and what a solicitor with a leaf listener gossips. */
+  /** Handles an INFO from the soliciting side: the compression answer, or a later update. */
   info(link: Link, fields: Fields): void {
     const engine = this.#engine;
     const leaf = link.leaf;
@@ -360,7 +368,7 @@ export class LeafAcceptor {
     if (options.trace) traceOperation(engine, link, "->>", line.slice(0, -3));
   }
 
-  /** Servers of this cluster came or went. */
+  /** Sends the current leaf node URLs after servers joined or left this cluster. */
   announceUrls(link: Link): void {
     this.#sendInfo(link, {});
   }
@@ -375,7 +383,7 @@ export class LeafAcceptor {
   }
 }
 
-/** The configured mode; one that only accepts names in INFO #1' what it accepted. */
+/** The compression mode to put in INFO: the configured one, or for `accept` the negotiated one. */
 function announcedMode(configured: string, link: Link): string {
   const chosen = link.leaf?.compression ?? "";
   return configured === "accept" && S2_MODES.includes(chosen) ? chosen : configured;
@@ -386,7 +394,7 @@ function needsLabel(engine: LinksHost, mode: string): CompressionMode {
   return mode === "" ? "not supported" : "off";
 }
 
-/** Three dotted numbers, a suffix behind them ignored; anything else is too old. */
+/** Compares `major.minor.patch` versions, ignoring suffixes. A malformed version is too old. */
 function atLeast(version: string, minimum: string): boolean {
   const have = /^(\d+)\.(\d+)\.(\d+)/.exec(version);
   const want = /^(\d+)\.(\d+)\.(\d+)/.exec(minimum);

@@ -1,4 +1,4 @@
-/** Which S2 mode the two ends of a leaf link settle on; the table is in the leaf protocol's section on S2. */
+/** Negotiates the S2 compression mode of a leaf link or route. */
 import type { CompressionMode } from "../../contract/contract.ts";
 
 export const S2_MODES: readonly string[] = ["s2_uncompressed", "s2_fast", "s2_better", "s2_best"];
@@ -21,7 +21,7 @@ export function levelForRtt(rtt: number, thresholds: readonly number[]): Compres
   return thresholds.length < 3 ? (levels[last] ?? "s2_best") : "s2_best";
 }
 
-/** The selection from our configured mode and what the peer announced; an Error names a mode nobody knows. */
+/** Chooses a mode from ours and the peer's. Returns an Error if the peer's mode is unknown. */
 export function selectCompression(
   own: string,
   peer: string,

@@ -1,4 +1,7 @@
-/** Keeps JetStream's API on its own side of a leaf link. The subjects are in `subject/jetstream.ts`. */
+/**
+ * Keeps JetStream API traffic from crossing a leaf link between domains. The subjects are listed in
+ * `subject/jetstream.ts`.
+ */
 import type { EngineOptions } from "../../contract/options.ts";
 import type { LeafState } from "../../model/link/leaf-state.ts";
 import type { Link } from "../../model/link/link.ts";
@@ -6,7 +9,10 @@ import { SubjectFilter } from "../../model/link/permissions.ts";
 import { DOMAIN_LOCAL, domainApi, SYSTEM_LOCAL } from "../../subject/jetstream.ts";
 import type { LinksHost } from "../host.ts";
 
-/** Installs the link's synthetic deny lists. A solicitor calls it again when it learns the peer's domain. */
+/**
+ * Installs the link's implicit deny lists. The soliciting side calls this again once it knows the
+ * peer's domain.
+ */
 export function setDomainBorder({ options }: LinksHost, { leaf, account }: Link): void {
   if (leaf === null) return;
   const isSystem = account.name === options.systemAccount;

@@ -1,6 +1,6 @@
 /**
- * One link of an account into a cluster, whatever the remotes say: over two, every message would come twice and go
- * twice. Clusters of the same name may be different ones; the addresses that hubs tell of show which are joined.
+ * Refuses a second leaf link from one account to the same cluster, because it would duplicate every
+ * message. Different clusters may share a name, so the URLs that hubs advertise are compared too.
  */
 import type { LinksHost } from "../host.ts";
 import type { Link } from "../../model/link/link.ts";
@@ -9,8 +9,8 @@ import { failHandshake } from "./handshake-common.ts";
 const LONG_DELAY = 30_000;
 
 /**
- * Asked when the handshake is over, and whenever a hub tells of its cluster. True: this link has ended. A link that carries
- * messages already is never given up for one that does not.
+ * Closes the newer of two links to one cluster, and returns whether that was `link`. Runs after the
+ * handshake and on each topology update. An established link always wins over one in its handshake.
  */
 export function endsSecondLink(engine: LinksHost, link: Link): boolean {
   for (const other of link.account.leaves) {
@@ -28,7 +28,7 @@ function areJoined({ leaf: one }: Link, { leaf: other }: Link): boolean {
   if (!one.isSpoke || !other.isSpoke || one.remoteCluster === "") return false;
   if (one.remoteCluster !== other.remoteCluster) return false;
   if (one.remoteAccount !== other.remoteAccount) return false;
-  // Hubs that keep their addresses to themselves are told apart by the name alone.
+  // If a hub advertises no URLs, the cluster name alone decides.
   const isSilent = one.hubUrls.length === 0 || other.hubUrls.length === 0;
   return isSilent || one.hubUrls.some((url) => other.hubUrls.includes(url));
 }

@@ -1,4 +1,4 @@
-/** What a leaf link does on reading certain `-ERR` texts from its peer. */
+/** Reacts to a leaf peer's `-ERR`: some errors close the link or delay the reconnect. */
 import type { LinksHost } from "../host.ts";
 import type { Link } from "../../model/link/link.ts";
 

@@ -1,4 +1,4 @@
-/** What both sides of a leaf link's handshake do: failing, gossip, joining in. */
+/** Steps shared by both sides of the leaf handshake: errors, URL gossip and registration. */
 import { logDomainBorder } from "./domain-border.ts";
 import type { LinksHost } from "../host.ts";
 import type { Fields } from "../../protocol/connect.ts";
@@ -8,7 +8,7 @@ import { isOpen, type Link } from "../../model/link/link.ts";
 import { fail, refuse } from "../../runtime/output/send.ts";
 import { WIRE_ERRORS, type WireErrorName } from "../../protocol/errors.ts";
 
-/** Inter-server protocol: 3 = knows message tracing. */
+/** The server protocol version. Version 3 supports message tracing. */
 export const LEAF_PROTO = 3;
 const MAX_FIRST_PING = 1000;
 
@@ -24,15 +24,15 @@ export function failHandshake(
   fail(engine, link, text, reason);
 }
 
-/** The same for one of the table's errors. */
+/** Like `failHandshake`, for an error from `WIRE_ERRORS`. */
 export function refuseHandshake(engine: LinksHost, link: Link, error: WireErrorName): void {
   if (link.leaf !== null) link.leaf.lastError = WIRE_ERRORS[error].text;
   refuse(engine, link, error);
 }
 
 /**
- * What is wrong with a peer's name for its cluster, or null. Such a name stands on lines to other members of ours: with
- * a blank, a tab or a line end in it, whatever follows would be read as an order there.
+ * Returns the error for an invalid cluster name, or null. The name is copied into control lines on
+ * routes, where whitespace or a line end would inject protocol operations.
  */
 export function clusterFault(cluster: string): WireErrorName | null {
   if (cluster === "_") return "clusterReserved";
@@ -46,7 +46,7 @@ export function endHandshake(engine: LinksHost, link: Link, text: string): void 
 }
 
 export function gossip(engine: LinksHost, link: Link, fields: Fields): void {
-  // A remote logs in with its own credentials, and shows the addresses that it knows.
+  // Strip credentials from advertised URLs: a remote uses its own, and monitoring shows the URLs.
   const address = (url: string): string => url.slice(url.lastIndexOf("@") + 1);
   const urls = fields.strings("leafnode_urls")?.map(address) ?? [];
   const websocket = fields.strings("ws_connect_urls")?.map(address) ?? [];
@@ -54,16 +54,16 @@ export function gossip(engine: LinksHost, link: Link, fields: Fields): void {
   if (urls.length > 0 || websocket.length > 0) engine.observer.gossip?.(link, urls, websocket);
 }
 
-/** Handshake done: the link takes part in interest, pings start. */
+/** Completes the handshake: starts the interest exchange and the ping timer. */
 export function register(engine: LinksHost, link: Link): void {
   const leaf = link.leaf;
-  // What was written on the way may have ended the link.
+  // A write during the handshake may have closed the link.
   if (leaf === null || !isOpen(link)) return;
   link.enter("register");
   logDomainBorder(engine, link, leaf);
   engine.output.announcer.announceNow();
   engine.output.announcer.open(link);
-  // What could not be told of interest has ended it, and nobody waits for a link that is gone.
+  // Announcing the interest may have closed the link, which must then not be reported as ready.
   if (!isOpen(link)) return;
   firstPing(engine, link, MAX_FIRST_PING);
   engine.observer.ready?.(link);

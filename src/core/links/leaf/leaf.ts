@@ -97,7 +97,7 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
     link.user = user;
   }
 
-  /** Tells the leaf nodes that dialled this server where else they may connect. */
+  /** Sends this cluster's current URLs to all accepted leaf links. */
   announceUrls(): void {
     for (const link of this.#engine.links.values())
       if (link.isRegistered && link.leaf?.solicited === false) this.#acceptor.announceUrls(link);
@@ -111,8 +111,10 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
   }
 
   /**
-   * What a leaf sends goes on to other members behind two more names. A line that is too long for that stays here (`groupsThatFit`,
-   * `#subscribe`). Where even a line of the usual length may be too long, it ends this link, and never a route.
+   * A leaf's lines are forwarded over routes with an origin and an account name added. A line that
+   * would then be too long is not forwarded (`groupsThatFit`, `#subscribe`). If even ordinary lines
+   * might not fit, the leaf's limit is lowered, so that a long line closes this link and never a
+   * route.
    */
   override maxControlLine(link: Link): number {
     const most = super.maxControlLine(link);
@@ -140,7 +142,7 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
     const m = this.message;
     m.queues ??= NO_QUEUES;
     const { account } = link;
-    // The system account speaks for others, as JetStream does.
+    // Only the system account may name other accounts in `Nats-Request-Info`, as JetStream does.
     if (
       m.headerEnd !== 0 &&
       m.replyEnd !== 0 &&
@@ -194,7 +196,9 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
     });
   }
 
-  /** `isConfined`: it may go to the servers in `match` alone, and no mapping may find it other receivers. */
+  /**
+   * With `isConfined`, the message goes only to the servers in `match`, and mappings are skipped.
+   */
   #deliver(link: Link, m: Message, match: Match, isConfined: boolean): void {
     const engine = this.#engine;
     const { account } = link;
@@ -203,7 +207,10 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
     takeFromPeer(engine, link, m, match);
   }
 
-  /** Who passes on what came through a gateway wants the answers, also where permissions kept it from saying so. */
+  /**
+   * Adds interest in gateway replies for a peer that forwards gateway requests. The peer needs the
+   * replies even if its permissions kept it from announcing that interest.
+   */
   #awaitsAnswers(link: Link): void {
     const names = { subject: GATEWAY_REPLIES, queue: "", sid: GATEWAY_REPLIES } as const;
     if (link.subs?.has(GATEWAY_REPLIES) !== true) this.interested(link, names, 1);
@@ -272,7 +279,7 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
     engine.outlet.compress(link.id, "write", mode);
   }
 
-  /** In order with what flows freely, and in front of what is held. */
+  /** Sends a PONG: in order if output flows freely, otherwise ahead of the paced backlog. */
   #pong(link: Link): void {
     const engine = this.#engine;
     const output = link.paced;
@@ -290,8 +297,8 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
   }
 
   /**
-   * Inbound permission: who may have the message, or null. A hub answers a violation with -ERR and closes, unless it is an
-   * answer that came late; a spoke drops without a word.
+   * Checks inbound permissions. Returns the allowed receivers, or null. On a violation, a hub sends
+   * -ERR and closes the link (except for a late reply), and a spoke drops the message silently.
    */
   #receivers(link: Link, m: Message, match: Match): Match | null {
     const engine = this.#engine;
@@ -305,7 +312,8 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
       (quiet !== null && !match.allows(quiet, subject));
     if (!refused) {
       const isPrefixed = mayBeReserved(m) && permittedAs(subject()) !== subject();
-      // What is allowed behind a gateway's prefix is for gateways. Here the prefix would be a subject of the peer's choice.
+      // A subject allowed behind a gateway reply prefix goes only to gateways. Otherwise the peer
+      // could use the prefix to reach local subscribers with a subject of its choice.
       return isPrefixed && filter?.hasAllow === true ? this.#only(gatewaysOf(link)) : match;
     }
     const text = latin1(m.bytes, m.subjectStart, m.subjectEnd);
@@ -318,7 +326,7 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
     if (filter === null || filter.allows(subject()))
       this.#engine.router.refusals.noteBorder(link, "in", text);
     else this.#engine.router.refusals.note(link, "in", text);
-    // Where the prefix of a gateway alone is denied, the peer could not know.
+    // If only the gateway prefix is denied, the peer could not have known, so it is no violation.
     if (leaf.isSpoke || isAnswer(text) || filter?.allows(permittedAs(text)) === true) return null;
     const quoted = goQuote(text);
     engine.log("error", link, `Publish Violation on ${quoted} - Check other side configuration`);
@@ -333,7 +341,7 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
 
   #lmsg(link: Link, bytes: Uint8Array, start: number, end: number, headers: boolean): boolean {
     if (link.state === "awaitingConnect") return this.violation(link, "message before CONNECT");
-    // A hub that has not said who it is: no filter of the remote is in force yet, and TLS may be to come.
+    // Before the hub's INFO, the remote's filters are not installed and TLS may not have started.
     if (link.state !== "active") return this.violation(link, "message before INFO");
     const tokens = this.#tokens;
     tokens.split(bytes, start, end);
@@ -400,12 +408,15 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
     link.lastActivity = engine.now;
     const sub = link.subs?.get(trimBlanks(key));
     if (sub === undefined) return;
-    // Interest that comes and goes in one read is told all the same.
+    // Announce pending interest first, so that an LS+ and LS- in one read both reach other links.
     if (engine.output.announcer.isPending) engine.output.announcer.announceNow();
     removeSubscription(engine, sub);
   }
 
-  /** Literal interest must be allowed to be served; a hub calls the rest a violation, a spoke ignores it. */
+  /**
+   * Whether the peer may subscribe to `subject`. A literal subject must pass the send filter. If it
+   * does not, a hub reports a violation and a spoke ignores the interest.
+   */
   #mayAnnounce(link: Link, subject: Latin1): boolean {
     const engine = this.#engine;
     const filter = link.leaf?.sendFilter ?? null;
@@ -415,7 +426,7 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
     const quoted = goQuote(subject);
     if (link.leaf?.isSpoke === true) {
       engine.log("debug", link, `Permissions Violation for Subscription to ${quoted}`);
-      // Every hub asks for its own services, which nobody misses.
+      // Every hub announces its `$SYS` services, so denying those is not worth a warning.
       if (!subject.startsWith("$SYS.")) engine.router.refusals.note(link, "interest", subject);
       return false;
     }

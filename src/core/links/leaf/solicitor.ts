@@ -1,6 +1,6 @@
 /**
- * The soliciting side of a leaf link's handshake: what is checked in INFO, TLS and compression on the way, CONNECT,
- * and the permissions that the hub's answer brings.
+ * The soliciting side of the leaf handshake: checks INFO, starts TLS and compression, sends CONNECT
+ * and applies the permissions that the hub returns.
  */
 import { setDomainBorder } from "./domain-border.ts";
 import { isBeforeBlocks } from "../../model/link/leaf-state.ts";
@@ -97,7 +97,7 @@ export class LeafSolicitor {
     this.#checkInfo(link, fields);
   }
 
-  /** Wrong port, compression, cluster name; then CONNECT. */
+  /** Checks the port type, compression and cluster name in INFO, then sends CONNECT. */
   #checkInfo(link: Link, fields: Fields): void {
     const engine = this.#engine;
     const leaf = link.leaf;
@@ -252,7 +252,7 @@ export class LeafSolicitor {
       return;
     }
     if (endsSecondLink(engine, link)) return;
-    // However soon a driver dials again, nothing overtakes the last turns of the link before.
+    // Process the previous link's buffered input first, so that a reconnect keeps message order.
     for (const other of account.leaves) {
       const isBefore = other.id < link.id && other.leaf?.remote?.id === remote.id;
       if (isBefore && (other.shutdown.isDisconnected || other.shutdown.transport === "halfClosed"))
@@ -262,7 +262,9 @@ export class LeafSolicitor {
     register(engine, link);
   }
 
-  /** The hub may change what crosses while the link is up: interest is told, or taken back, accordingly. */
+  /**
+   * Applies permissions that the hub changed on a live link, and announces or withdraws interest.
+   */
   #newPermissions(link: Link, fields: Fields): void {
     const { leaf, account } = link;
     if (leaf === null || leaf.remote === null) return;
@@ -275,7 +277,9 @@ export class LeafSolicitor {
       this.#engine.output.announcer.tellAgain(link);
   }
 
-  /** `export`/`import` replace everything, less the local denies and allow-lists. */
+  /**
+   * Sets the link's filters: the hub's `export` and `import`, narrowed by the remote's own lists.
+   */
   #spokePermissions(link: Link, fields: Fields, remote: RemoteSpec): void {
     const leaf = link.leaf;
     if (leaf === null) return;

@@ -1,6 +1,7 @@
 /**
- * An account gets connections of its own while the cluster runs. Every member is asked first, on the connection that
- * the account used until then, and forgets what it knew of the account there; when all have answered it may move.
+ * Moves an account to dedicated routes at run time. Each member is first asked over the pooled
+ * route, and drops the account's interest from that route. The account moves once all members have
+ * confirmed.
  */
 import type { Millis } from "../../contract/contract.ts";
 import type { Link } from "../../model/link/link.ts";
@@ -28,7 +29,7 @@ export class Pinning {
     this.#timer = engine.scheduler.timers.create("dedicated route", () => this.#end(false));
   }
 
-  /** `ask` sends the question about one account over one connection. */
+  /** Starts the exchange. `ask` sends the request for one account over one route. */
   begin(
     id: string,
     accounts: readonly string[],
@@ -77,7 +78,7 @@ export class Pinning {
   }
 }
 
-/** An account moves: what a member told of it on the pool holds no longer. */
+/** Removes the interest that a member announced for the account over its pooled routes. */
 export function forgetPooled(engine: LinksHost, member: Member | undefined, account: string): void {
   for (const link of member?.pool ?? []) {
     for (const sub of link?.subs?.values() ?? [])

@@ -61,7 +61,7 @@ export class RouteHandshake {
     this.oneSided = new OneSidedAccounts(engine);
   }
 
-  /** A member dialled us. */
+  /** Starts the handshake of an accepted route. */
   opened(link: Link): void {
     const engine = this.#engine;
     const options = this.#begin(link);
@@ -73,7 +73,7 @@ export class RouteHandshake {
     this.#say(link, { compression: options?.compression ?? "" });
   }
 
-  /** We dialled a member. */
+  /** Starts the handshake of a route that this server dialled. */
   dialled(link: Link, spec: RouteSpec): void {
     const engine = this.#engine;
     const { route } = link;
@@ -87,7 +87,7 @@ export class RouteHandshake {
     if (!isInfoDelayed(options, spec)) this.#say(link, { compression: options.compression });
   }
 
-  /** What both sides start with. */
+  /** The setup shared by accepted and dialled routes. */
   #begin(link: Link): RouteOptions | null {
     const engine = this.#engine;
     const { route } = engine.options;
@@ -98,7 +98,7 @@ export class RouteHandshake {
       link.route.configured = route.compression;
       setPermissions(link.route, route.permissions);
     }
-    // A peer that says nothing is given as long as one that answers no PING.
+    // A silent peer gets the same timeout as one that stops answering PINGs.
     const interval = pingInterval(engine, link);
     link.deadlines.ping = engine.now + interval * ((route?.pingMax || engine.options.pingMax) + 1);
     link.deadlines.schedule();
@@ -130,7 +130,7 @@ export class RouteHandshake {
     else this.decided(link, allowed);
   }
 
-  /** Null: the verdict comes later. It is that of the options as they are then. */
+  /** Returns null if the result is asynchronous. If a reload intervenes, the check is repeated. */
   #authorize(link: Link, asked: RouteCredentials): boolean | null {
     const engine = this.#engine;
     const authorize = engine.options.route?.authorize ?? null;
@@ -234,7 +234,10 @@ export class RouteHandshake {
     this.oneSided.watch();
   }
 
-  /** Returns whether the line is compressed from now on: another INFO comes then. */
+  /**
+   * Negotiates compression. Returns true if the route failed, or if S2 starts and a new INFO
+   * follows.
+   */
   #negotiate(link: Link, route: RouteState, options: RouteOptions, peer: string): boolean {
     const engine = this.#engine;
     const rtt = engine.now - link.opened;
@@ -254,7 +257,7 @@ export class RouteHandshake {
     return true;
   }
 
-  /** Our INFO with the route's place in the pool, or its account. */
+  /** Sends INFO with the route's pool index, or the account of a dedicated route. */
   sendInfo(link: Link): void {
     const { route } = link;
     const options = this.#engine.options.route;
@@ -267,20 +270,20 @@ export class RouteHandshake {
     });
   }
 
-  /** Asks the members whether these accounts may have connections of their own. */
+  /** Asks all members to confirm that these accounts move to dedicated routes. */
   pin(accounts: readonly string[], done: (isConfirmed: boolean) => void): void {
     const engine = this.#engine;
     const id = makeNonce(engine);
     const size = engine.options.route?.poolSize ?? 0;
     const ask = (link: Link, account: string): void => {
-      // It comes back as it is, less the account: with our id it would look like a route to ourselves.
+      // Omit our server ID: the peer echoes this INFO, which would look like a route to ourselves.
       const members = { route_pool_size: size, route_account: account, route_acc_add_reqid: id };
       sendUtf8(engine, link, `INFO ${JSON.stringify(members)}\r\n`);
     };
     this.#pinning.begin(id, accounts, ask, done);
   }
 
-  /** The options of the cluster are others now. */
+  /** Applies reloaded cluster options to all routes. */
   reconfigured(): void {
     const engine = this.#engine;
     const options = engine.options.route;
@@ -297,7 +300,7 @@ export class RouteHandshake {
     traceOperation(this.#engine, to, "->>", describeInfo(fields));
   }
 
-  /** A PONG came: the pool may go on growing, and another RTT may call for another level. */
+  /** Handles a PONG: runs the pending `onAnswer` callback and adapts `s2_auto` to the new RTT. */
   answered(link: Link): void {
     const engine = this.#engine;
     const { route } = link;
@@ -334,7 +337,9 @@ export class RouteHandshake {
   }
 }
 
-/** The dialling side tells its place in the pool, and the level of S2, once it has read the other's INFO. */
+/**
+ * Whether the dialling side must read the peer's INFO first, to learn its pool index or S2 mode.
+ */
 function isInfoDelayed(options: RouteOptions, spec: RouteSpec): boolean {
   return needsCompression(options.compression) || (spec.account === "" && options.poolSize >= 1);
 }

@@ -1,4 +1,4 @@
-/** INFO and CONNECT of routes: what this server says of itself, and what a member's INFO says. */
+/** Builds the INFO and CONNECT lines of routes, and parses a cluster member's INFO. */
 import { GOSSIP, type GossipMode, type MemberInfo } from "../../contract/route-spec.ts";
 import type { LinksHost } from "../host.ts";
 import type { Link } from "../../model/link/link.ts";
@@ -6,7 +6,7 @@ import type { RouteState } from "../../model/link/route-state.ts";
 import type { Fields } from "../../protocol/connect.ts";
 import { API_LEVEL, infoLine, rulesJson } from "../../protocol/info.ts";
 
-/** Between servers: 3 = knows message tracing. */
+/** The server protocol version. Version 3 supports message tracing. */
 const ROUTE_PROTO = 3;
 
 export interface InfoOccasion {
@@ -77,7 +77,7 @@ export function connectLine(engine: LinksHost, link: Link, { spec }: RouteState)
   return `CONNECT ${JSON.stringify(members)}\r\n`;
 }
 
-/** What a member says of itself or another one; `host` is the address of its socket. */
+/** Parses an INFO about the peer or a third member. `host` is the peer's socket address. */
 export function memberInfo(fields: Fields, host: string): MemberInfo {
   const port = fields.int("port");
   const socket = host.includes(":") ? `[${host}]` : host;
@@ -100,7 +100,7 @@ export function memberInfo(fields: Fields, host: string): MemberInfo {
   };
 }
 
-/** A member's INFO as another one is told it. */
+/** The INFO line that introduces one member to another. */
 export function passedOn(about: MemberInfo, gossipMode: GossipMode): string {
   const { nonce: _, gossip_mode: __, ...members } = about.members;
   const mode = gossipMode === GOSSIP.default ? {} : { gossip_mode: gossipMode };

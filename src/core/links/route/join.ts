@@ -1,6 +1,7 @@
 /**
- * Whether a route joins the cluster, and as what: the connection of one account, one of a pool, or the only one to a
- * member without pools. The dialling side gives out the places of a pool, one connection after the other.
+ * Registers a route with its cluster member: as a dedicated route of one account, in a pool slot,
+ * or as the only route to a member without pooling. The dialling side assigns pool slots, one
+ * connection at a time.
  */
 import { latin1Bytes } from "../../bytes/ascii.ts";
 import type { RouteOptions } from "../../contract/options.ts";
@@ -22,7 +23,7 @@ const MAX_POOL = 256;
 /** How a server without pools refuses a dedicated route. Dialling again would not help. */
 export const NO_DEDICATED_ROUTE = "Not possible to have a dedicated route";
 
-/** `sayInfo` tells the peer its place, before any interest. */
+/** Registers the route or closes it. `sayInfo` sends the pool index before any interest is sent. */
 export function joinCluster(
   engine: LinksHost,
   link: Link,
@@ -70,13 +71,13 @@ export function joinCluster(
       onceAnswered(engine, link, route, () => engine.observer.routeWanted?.(link, ""));
     engine.observer.routeUp?.(link, isFirst);
   };
-  // Where the member had no such connection before, it may refuse this one too.
+  // This member had no dedicated route for the account and may refuse this one, so wait for a PONG.
   if (route.spec !== null && member.onPool.has(account))
     onceAnswered(engine, link, route, takesPart);
   else takesPart();
 }
 
-/** The answer to a PING shows that the peer has let us in. */
+/** Sends a PING and runs `work` at the PONG, which proves that the peer accepted the route. */
 function onceAnswered(engine: LinksHost, link: Link, route: RouteState, work: () => void): void {
   route.onAnswer = work;
   link.pingSent = engine.now;
@@ -91,7 +92,7 @@ function tellOf(engine: LinksHost, link: Link): void {
   });
 }
 
-/** What is said and wanted of an account goes over this connection from now on. */
+/** Moves the account's interest and messages to this dedicated route. */
 function useFor(engine: LinksHost, link: Link, member: Member, account: string): void {
   leavePool(engine, member, link.account);
   member.dedicated.set(account, link);
@@ -144,7 +145,7 @@ function dedicate(
   return true;
 }
 
-/** `pool` null: one connection for everything. */
+/** Puts the route into a pool slot; false if it is taken. A null `pool` means a single route. */
 function takePlace(
   engine: LinksHost,
   link: Link,
@@ -174,14 +175,14 @@ function takePlace(
   return true;
 }
 
-/** Another route to the same member was dialled: the one that stays is dialled again in its place. */
+/** Passes the reconnect settings of a duplicate route to the route that stays. */
 function inherit({ route }: Link, gone: RouteState): void {
   if (route === null || gone.redial === null) return;
   if (route.redial === null || (gone.redial.isExplicit && !route.redial.isExplicit))
     route.redial = gone.redial;
 }
 
-/** One side sees to the whole pool. */
+/** Copies the reconnect settings to all routes of the pool, so that one side redials them all. */
 function shareRedial({ pool }: Member): void {
   const dialled = pool.find((link) => (link?.route?.redial ?? null) !== null)?.route ?? null;
   if (dialled === null) return;

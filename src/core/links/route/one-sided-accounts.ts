@@ -1,7 +1,7 @@
 /**
- * Accounts that have connections of their own here, but not at another member, as their `cluster { accounts }` differ. The
- * interest of such an account is announced on the pool, like that of all others; `nats-server` does not announce it, and
- * messages go one way only.
+ * Handles accounts that have dedicated routes here but not on another member, because their
+ * `cluster { accounts }` lists differ. Frond announces their interest over the pool. nats-server
+ * does not, so its messages flow in one direction only.
  */
 import type { Millis } from "../../contract/contract.ts";
 import type { RouteOptions } from "../../contract/options.ts";
@@ -11,7 +11,7 @@ import { takeBack, tellEverything } from "../../runtime/output/route-interest.ts
 import type { LinksHost } from "../host.ts";
 import type { Timer } from "../../contract/timer-queue.ts";
 
-/** How long both sides have to set up the account's own connection. */
+/** How long both sides have to set up the account's dedicated route. */
 const PATIENCE: Millis = 2000;
 
 export class OneSidedAccounts {
@@ -73,7 +73,7 @@ export class OneSidedAccounts {
     const engine = this.#engine;
     for (const name of route.accounts) {
       const account = engine.accounts.get(name);
-      // All servers have a system account of their own; none is told of another's.
+      // Every server has its own system account, whose interest never falls back to the pool.
       if (account === undefined || name === engine.options.systemAccount) continue;
       if (member.dedicated.has(name) || member.onPool.has(name)) continue;
       member.onPool.add(name);
@@ -86,7 +86,7 @@ export class OneSidedAccounts {
   }
 }
 
-/** The account's own connection is there after all: what was told on the pool moves to it. */
+/** Withdraws an account's interest from the pool once its dedicated route is up after all. */
 export function leavePool(engine: LinksHost, member: Member, account: Account): void {
   const { route } = engine.options;
   if (route === null || !member.onPool.has(account.name)) return;

@@ -1,4 +1,4 @@
-/** What another configuration means for routes that stand: permissions, the password, the level of S2. */
+/** Applies a reload to established routes: credentials, compression and permissions. */
 import type { CompressionMode } from "../../contract/contract.ts";
 import type { RouteOptions } from "../../contract/options.ts";
 import type { Account } from "../../model/account/account.ts";
@@ -12,7 +12,7 @@ import { removeSubscription } from "../../registry/subscriptions.ts";
 import { levelForRtt, needsCompression, S2_MODES } from "../leaf/compression.ts";
 import type { LinksHost } from "../host.ts";
 
-/** `sayInfo` tells the peer what has changed. */
+/** `sayInfo` sends the changed permissions to the peer. */
 export function reconfigure(
   engine: LinksHost,
   link: Link,
@@ -26,7 +26,7 @@ export function reconfigure(
   if (link.state === "active") changePermissions(engine, link, route, options, sayInfo);
 }
 
-/** Who would no longer be let in goes. */
+/** Closes the route if its credentials are no longer valid. */
 function authorizeAgain(
   engine: LinksHost,
   link: Link,
@@ -46,7 +46,7 @@ function authorizeAgain(
   decide(authorize({ ...asked, isAgain: true }, later));
 }
 
-/** A packed line takes the new level; others, and what is not to be packed any more, begin anew. */
+/** Changes the level on a compressed route. Turning compression on or off needs a reconnect. */
 function changeCompression(
   engine: LinksHost,
   link: Link,

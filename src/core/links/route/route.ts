@@ -1,8 +1,9 @@
 /**
- * The route protocol once bytes are parsed: RS+ RS- LS+ LS- RMSG HMSG LMSG. The handshake is in `handshake.ts`.
+ * The route protocol: RS+, RS-, LS+, LS-, RMSG, HMSG and LMSG. The handshake is in `handshake.ts`.
  *
- * A route speaks for many accounts. `link.account` is the one that its last line named; messages of that account are
- * then found by their whole beginning (`RMSG <account> `) on the parser's fast path.
+ * A route carries many accounts. `link.account` is the account of its last message. Further
+ * messages of that account take the parser's fast path, which matches the whole prefix `RMSG
+ * <account> `.
  */
 import {
   goQuote,
@@ -40,7 +41,7 @@ import { NO_DEDICATED_ROUTE } from "./join.ts";
 import { removeSubscription } from "../../registry/subscriptions.ts";
 import { refuse, send } from "../../runtime/output/send.ts";
 
-/** The largest `max_payload` that a member can have, and headers that it adds. */
+/** The largest `max_payload` that a member can have, plus room for the headers that it adds. */
 const MAX_PAYLOAD = 65 * 1024 * 1024;
 const CAPITAL_C = 67;
 const SMALL_C = 99;
@@ -48,12 +49,12 @@ const IRREGULAR_BLANKS = /[\t\r]| {2}/;
 
 export class RouteProtocol extends BaseProtocol implements Protocol {
   readonly verbs = ROUTE_VERBS;
-  /** No operation begins so: which account a link speaks for is known from its first message on. */
+  /** A placeholder that matches nothing. Each route gets its own prefix with its first message. */
   readonly fastVerb = latin1Bytes("R\n");
   readonly #engine: LinksHost;
   readonly #handshake: RouteHandshake;
   readonly #tokens = new Tokens();
-  /** Whom the last line told of interest for. */
+  /** The account of the last interest line, cached to avoid a lookup. */
   #named: Account | null = null;
 
   constructor(engine: LinksHost) {
@@ -69,17 +70,17 @@ export class RouteProtocol extends BaseProtocol implements Protocol {
     else this.#handshake.dialled(link, dialled);
   }
 
-  /** Another member's INFO is passed on. */
+  /** Sends a third member's INFO over the route `to`. */
   tellOf(to: Link, about: MemberInfo, gossipMode: MemberInfo["gossipMode"]): void {
     this.#handshake.tellOf(to, about, gossipMode);
   }
 
-  /** The options of the cluster are others now: routes that stand follow them. */
+  /** Applies reloaded cluster options to all routes. */
   reconfigured(): void {
     this.#handshake.reconfigured();
   }
 
-  /** These accounts are to have connections of their own; `done` once all members have agreed, or not in time. */
+  /** Moves accounts to dedicated routes. Calls `done` when all members confirmed, or on timeout. */
   pin(accounts: readonly string[], done: (isConfirmed: boolean) => void): void {
     this.#handshake.pin(accounts, done);
   }
@@ -89,14 +90,14 @@ export class RouteProtocol extends BaseProtocol implements Protocol {
     return this.#handshake.oneSided;
   }
 
-  /** Our own INFO again, after something in it has changed. */
+  /** Sends this server's INFO again after it changed. */
   sendInfo(link: Link): void {
     this.#handshake.sendInfo(link);
   }
 
-  /** Routes do TLS before anything else: the driver is done with it. */
+  /** The driver completes a route's TLS handshake before the protocol starts. */
   tlsEstablished(): void {
-    // Nothing waits for it.
+    // Nothing to do.
   }
 
   decided(link: Link, verdict: AuthVerdict): void {
@@ -113,7 +114,7 @@ export class RouteProtocol extends BaseProtocol implements Protocol {
     return this.refuseFirst(link);
   }
 
-  /** What a member lets in its own clients' limits have let pass. */
+  /** Only a fixed maximum applies, because the member has enforced its own `max_payload`. */
   checkSize(link: Link, size: number): boolean {
     if (size <= MAX_PAYLOAD) return true;
     refuse(this.#engine, link, "maxPayload");
@@ -144,7 +145,7 @@ export class RouteProtocol extends BaseProtocol implements Protocol {
     takeFromPeer(engine, link, m, match);
   }
 
-  /** What stood on the line before the subject. */
+  /** The verb, origin and account that preceded the subject, for the protocol trace. */
   #namesOf({ route, account }: Link, m: Message): string {
     const origin = route?.origin ?? "";
     const verb = origin !== "" ? `LMSG ${origin}` : m.headerEnd === 0 ? "RMSG" : "HMSG";
@@ -220,7 +221,7 @@ export class RouteProtocol extends BaseProtocol implements Protocol {
     return true;
   }
 
-  /** The account of the message that comes now. */
+  /** Switches the route to the account that the current message names. */
   #speakFor(link: Link, route: RouteState, name: Latin1): void {
     route.isOfUnknown = false;
     if (name === link.account.wireName && link.parse.fastVerb !== null) return;
@@ -299,11 +300,14 @@ export class RouteProtocol extends BaseProtocol implements Protocol {
     if (sub !== undefined) removeSubscription(engine, sub);
   }
 
-  /** What a line is about, up to its token `stop`; a peer that takes interest back without its origin has one for all. */
+  /**
+   * The key of a subscription: the tokens of its line before `stop`. The origin is left out for a
+   * peer that omits it when it unsubscribes.
+   */
   #key(route: RouteState, verb: Verb, bytes: Uint8Array, stop: number, subject: Latin1): Latin1 {
     const isRouted = verb === "RS+" || verb === "RS-";
     const { starts, ends } = this.#tokens;
-    // Members tell of a hundred thousand subjects at once: those get by without a text of their own.
+    // For the route's first account the subject alone is the key, which saves a string per subject.
     if (isRouted && !route.isDedicated && stop === 2) {
       route.firstAccount ||= this.#token(bytes, 0);
       if (isText(route.firstAccount, bytes, starts[0] ?? 0, ends[0] ?? 0)) return subject;
@@ -318,7 +322,7 @@ export class RouteProtocol extends BaseProtocol implements Protocol {
     const engine = this.#engine;
     const { starts, ends } = this.#tokens;
     const named = this.#named;
-    // Mostly that of the line before.
+    // Most lines name the same account as the line before.
     if (
       named !== null &&
       isText(named.wireName, bytes, starts[token] ?? 0, ends[token] ?? 0) &&

@@ -1,4 +1,4 @@
-/** INFO on a route that stands: about another member, or what has changed with this one. */
+/** Handles INFO on an established route: news of a third member, or a change at the peer. */
 import type { Latin1 } from "../../bytes/ascii.ts";
 import type { SubjectRules } from "../../contract/contract.ts";
 import type { MemberInfo } from "../../contract/route-spec.ts";
@@ -54,7 +54,7 @@ function announceNewlyExported(
   for (const account of accountsOn(engine, link)) announceWhere(engine, link, account, isNew);
 }
 
-/** A member gives an account a connection of its own, and is answered with its own words less the account. */
+/** Confirms a member's request for a dedicated route by echoing its INFO without the account. */
 function agree(engine: LinksHost, link: Link, info: MemberInfo): void {
   const options = engine.options.route;
   if (options === null || !engine.accounts.has(info.account)) return;

@@ -1,17 +1,19 @@
-/** An account's definition, as configuration or claims give it. */
+/** The types that define an account, whether it comes from the configuration or a JWT. */
 import { type AccountLimits, NO_LIMITS, type TraceDestination } from "./account.ts";
 import type { ServiceExportSpec } from "./exports.ts";
 
 export type ImportSpec = ServiceImportSpec | StreamImportSpec;
 
-/** An account's definition; subjects are text, which mappings, exports and imports turn into the core's form. */
+/**
+ * An account's definition. Subjects are ordinary strings here and are converted to Latin-1 later.
+ */
 export interface AccountSpec {
   readonly name: string;
-  /** As logs show it. */
+  /** The name shown in logs. */
   readonly label: string;
   readonly limits: AccountLimits;
   readonly mappings: readonly MappingSpec[];
-  /** Of services only: a stream's export permits, and does nothing at run time. */
+  /** Service exports only. A stream export grants permission but has no effect at run time. */
   readonly exports: readonly ServiceExportSpec[];
   readonly imports: readonly ImportSpec[];
   readonly msgTrace: TraceDestination | null;
@@ -26,7 +28,7 @@ export interface MappingDestination {
   readonly subject: string;
   /** Percent. */
   readonly weight: number;
-  /** Used by servers of this cluster only; "" for the others. */
+  /** Restricts the destination to servers of this cluster; "" is the default for all others. */
   readonly cluster: string;
 }
 
@@ -86,7 +88,7 @@ export interface MappingDefinition {
   readonly destinations: readonly MappingDestination[];
 }
 
-/** The definition of an account that shares nothing and may do anything. */
+/** The definition of an account without imports, exports or limits. */
 export function emptySpec(name: string): AccountSpec {
   return {
     name,

@@ -1,6 +1,6 @@
 /**
- * An isolated subject space: its subscriptions, the cache of what subjects lead to, its links and the
- * interest that its leaf links announce.
+ * An account: an isolated subject space with its subscriptions, match cache, links and announced
+ * interest.
  */
 import { IdMap } from "../../contract/id-map.ts";
 import { type Latin1, latin1, utf8ToLatin1 } from "../../bytes/ascii.ts";
@@ -22,9 +22,12 @@ import type { TrackedReplies } from "../requests/tracked-replies.ts";
 import { SharedResults } from "./shared-results.ts";
 
 const DOLLAR = 36;
-/** A subscription that has gone, without its names, and what is left of its link once that has closed (`release-memory.ts`). */
+/**
+ * The estimated size of a removed subscription without its strings, plus the remains of its closed
+ * link (see `release-memory.ts`).
+ */
 const GONE_BYTES = 4096;
-/** After so many of them what was not looked up since is forgotten: clients that come and go reach no bound. */
+/** The match cache is aged after this many removals, so that client churn alone never fills it. */
 const MAX_GONE = 2048;
 
 export interface AccountLimits {
@@ -42,7 +45,7 @@ export const NO_LIMITS: AccountLimits = {
   maxPayload: -1,
 };
 
-/** Where traces go that a message's `traceparent` alone asks for, and for which part of such messages. */
+/** The destination and sampling rate for traces that only a `traceparent` header asks for. */
 export interface TraceDestination {
   readonly destination: string;
   /** Percent. */
@@ -51,47 +54,50 @@ export interface TraceDestination {
 
 export class Account {
   readonly name: string;
-  /** As lines of routes name it. */
+  /** The name as it appears in route control lines. */
   readonly wireName: Latin1;
-  /** As logs show it: the name, or `name/nametag`. */
+  /** The name shown in logs: `name` or `name/nametag`. */
   label: string;
   readonly sublist = new Sublist<Subscription>(({ id }) => id);
   readonly interest: InterestTable;
   /** Links bound to this account. */
   readonly clients = new IdMap<Link>();
   readonly leaves = new IdMap<Link>();
-  /** How many of those leaf links lead to one account of one server. */
+  /** The number of leaf links per remote server and remote account. */
   readonly leafPeers = new LongTextMap<number>();
   /** This account's loop detection subject. */
   readonly lds: Latin1;
-  /** What it may keep of answers that can be worked out again. */
+  /** The account's share of the cache memory budget. */
   readonly caches: CacheShare;
-  /** What its subscriptions weigh, with their shadows in other accounts. */
+  /** The estimated memory of its subscriptions, including their shadows in other accounts. */
   subscriptionBytes = 0;
-  /** What its links count for towards `max_connection_memory`. */
+  /** The memory that its links are charged towards `max_connection_memory`. */
   connectionBytes = 0;
-  /** The rules of users that count into it, and how many links have each. */
+  /** The permission sets included in `connectionBytes`, with the number of links that use each. */
   readonly weighedRules = new Map<{ readonly bytes: number }, number>();
   limits: AccountLimits = NO_LIMITS;
-  /** Links of this account at other servers, which count for its limits. */
+  /** The account's connections on other servers, which count towards its limits. */
   elsewhere: { readonly clients: number; readonly leaves: number } = { clients: 0, leaves: 0 };
   msgTrace: TraceDestination | null = null;
   inMsgs = 0;
   inBytes = 0;
   outMsgs = 0;
   outBytes = 0;
-  /** Other subjects for messages of this account; null = none. */
+  /** The account's subject mappings, or null. */
   mappings: Mappings | null = null;
   /** The definition in force; null for an account that has none. */
   spec: AccountSpec | null = null;
   /** Services that others may import. */
   exports: readonly ServiceExportSpec[] = [];
-  /** Answers to requests of other accounts, and answers of others that requesters here wait for. */
+  /** Pending requests: those that this account must answer, and those that it waits for. */
   responses: OwedAnswers | null = null;
   awaited: { readonly size: number } | null = null;
-  /** Replies of requests that came through a gateway: only they lead back there, and clients here may answer to them. */
+  /**
+   * The reply subjects of requests that came through a gateway. Local clients may publish to these,
+   * and to no other subject with a gateway prefix.
+   */
   gatewayReplies: TrackedReplies | null = null;
-  /** Told of every subscription of a client or leaf: its imports; null = none. */
+  /** Notified of each client or leaf subscription, on behalf of the account's imports. */
   observer: SubscriptionObserver | null = null;
   /** Called with the subject of each subscription that enters or leaves the sublist. */
   onInterestChange: ((subject: Latin1) => void) | null = null;
@@ -118,7 +124,7 @@ export class Account {
     this.#cache = new MatchCache(key, caches);
   }
 
-  /** The name that its token gives it, or else its own. */
+  /** The name from the account's JWT, or else its own name. */
   get nameTag(): string {
     const { name, label } = this;
     return label === name ? name : label.slice(name.length + 1);
@@ -145,19 +151,20 @@ export class Account {
     this.#results.clear();
     this.#acks.clear();
     this.#cache.forget(sub.subject);
-    // Results for a pattern are put right when they are looked up next. Until then they hold what has gone.
+    // Cached results that match a wildcard are only corrected at their next lookup. Until then they
+    // keep the removed subscription alive, so charge the cache for it.
     if (this.#cache.count === 0 || !hasWildcard(sub.subject)) return;
     this.#cache.grow(keptBy(sub.receiver?.target ?? sub));
     if (++this.#gone % MAX_GONE === 0) this.caches.shrank(this.#cache, this.#cache.age());
   }
 
-  /** Takes out whatever a link has lost, where `remove` failed. */
+  /** Removes a link's closed subscriptions by a full scan, after `remove` threw. */
   purge(link: Link): void {
     this.sublist.purge((sub) => sub.link === link && sub.closed);
     this.forgetResults();
   }
 
-  /** A leaf's queue group has another number of members. */
+  /** Call when the weight of a peer's queue subscription changed. */
   reweighed(sub: Subscription): void {
     this.sublist.touch(sub.subject);
     this.touch(sub);
@@ -177,12 +184,12 @@ export class Account {
     this.#cache.clear();
   }
 
-  /** The answer for a message's subject, from the cache where it is still right. */
+  /** Returns the receivers of a message's subject, from the cache if possible. */
   resolve(m: Message): Match {
     return this.known(m) ?? remember(m, this.#cache.get(m) ?? this.#match(m), this.#cache);
   }
 
-  /** The same, with room for what filters say of this very subject. */
+  /** Like `resolve`, but the `Match` is specific to the subject and can cache permission checks. */
   resolveForFilters(m: Message): Match {
     const known = this.known(m) ?? this.#cache.get(m);
     const match =
@@ -190,7 +197,7 @@ export class Account {
     return remember(m, match, this.#cache);
   }
 
-  /** What `resolve` said of this message last, as long as it is right. */
+  /** The match that `resolve` last stored on this message, or null if it is out of date. */
   known(m: Message): Match | null {
     return m.matchedIn === this.#cache.state ? m.match : null;
   }
@@ -204,7 +211,9 @@ export class Account {
     return result.shared;
   }
 
-  /** Subjects that are not kept share one all the same: nobody would ask again what a filter said. */
+  /**
+   * Creates a per-subject `Match`. If the cache declines it, the shared one serves just as well.
+   */
   #own(m: Message, result: MatchResult): Match {
     const own = new Match(result, this.#cache);
     return this.#cache.set(m, own) ? own : result.shared;
@@ -220,7 +229,7 @@ export class Account {
   }
 }
 
-/** What stays in memory for as long as a result holds this subscription. */
+/** The memory that a cached result retains by holding this removed subscription. */
 function keptBy({ subject, queue, sid, origin }: Subscription): number {
   return GONE_BYTES + 2 * (subject.length + queue.length + sid.length + origin.length);
 }
@@ -232,24 +241,26 @@ function remember(m: Message, match: Match, cache: MatchCache<Match>): Match {
 }
 
 export interface Mappings {
-  /** True: the message went on under another subject, or was dropped; it must not be delivered as it is. */
+  /**
+   * Returns true if a mapping delivered or dropped the message, so the caller must not deliver it.
+   */
   take(link: Link, m: Message): boolean;
 }
 
 export interface OwedAnswers {
   readonly size: number;
-  /** Whether a message on this subject would be an answer. */
+  /** Whether the subject is the reply subject of a pending request. */
   awaits(subject: string): boolean;
-  /** Whether the message only looks like an answer to this account on this server. */
+  /** Whether the message is a forged reply to this account on this server. */
   disowns(m: Message): boolean;
-  /** The answers that have not come yet, oldest first. */
+  /** The pending requests, oldest first. */
   owed(): IterableIterator<OwedAnswer>;
 }
 
 interface OwedAnswer {
-  /** What the responder was told to answer to. */
+  /** The reply subject that the responder was given. */
   readonly subject: Uint8Array;
-  /** Who asked, and for which reply. */
+  /** The requester's account and its original reply subject. */
   readonly importer: Account;
   readonly bytes: Uint8Array;
 }
@@ -257,6 +268,6 @@ interface OwedAnswer {
 export interface SubscriptionObserver {
   added(sub: Subscription): void;
   removed(sub: Subscription): void;
-  /** A leaf's queue group has another number of members; `delta` is the change. */
+  /** The weight of a peer's queue subscription changed by `delta`. */
   reweighed(sub: Subscription, delta: number): void;
 }

@@ -1,4 +1,4 @@
-/** What an account offers to others, and which offer an import makes use of. */
+/** An account's service exports, and the lookup of the export that an import uses. */
 import type { Millis } from "../../contract/contract.ts";
 import { isTextSubset } from "../../subject/subject.ts";
 
@@ -7,7 +7,7 @@ export type ResponseType = "singleton" | "stream" | "chunked";
 export interface LatencySpec {
   /** Where the metrics are published, in the exporting account. */
   readonly subject: string;
-  /** Percent, or as the request's tracing headers say. */
+  /** A percentage, or "headers" to follow the request's tracing headers. */
   readonly sampling: number | "headers";
 }
 
@@ -23,7 +23,7 @@ export interface ServiceExportSpec {
 
 const DEFAULT_THRESHOLD = 120_000;
 
-/** The export that covers an imported subject: the one of exactly this subject, else the first that is wider. */
+/** The export that covers an imported subject: an exact match, or else the first wider one. */
 export function coveringExport(
   exports: readonly ServiceExportSpec[],
   subject: string,

@@ -1,6 +1,6 @@
 /**
- * Limits of accounts, users and links. -1 alone stands for none: a lower number allows nothing at all, as in
- * nats-server, where some would take it for "unlimited".
+ * Arithmetic for the limits of accounts, users and links. As in nats-server, only -1 means
+ * unlimited; a lower number allows nothing.
  */
 export const NO_LIMIT = -1;
 

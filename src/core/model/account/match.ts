@@ -1,6 +1,7 @@
 /**
- * What a published subject leads to in one account, worked out once per change and then only read:
- * who gets a frame of its own, who shares one, which leaf links, which queue groups.
+ * The receivers of a subject in one account, grouped for delivery: single subscriptions, fans that
+ * share a frame, other servers and queue groups. A result is built once per change and is then
+ * read-only.
  */
 import type { SubjectFilter } from "../link/permissions.ts";
 import { KIND_CLIENT } from "../link/kinds.ts";
@@ -14,17 +15,17 @@ import type { MatchCache, Sized } from "../../subject/match-cache.ts";
 /** Subscriptions of different links whose frames are byte-equal: same subject, same sid. */
 export interface Fan {
   readonly batch: Batch;
-  /** All of them understand headers; else none does, and only messages without are shared. */
+  /** Whether all of them support headers. If not, none does, and only plain messages are shared. */
   readonly headers: boolean;
   readonly subs: readonly Subscription[];
 }
 
 export interface QueueGroup {
   readonly name: Latin1;
-  /** First those of clients, here and at other members of the cluster; then those behind leaf links. */
+  /** Clients of this cluster come first, then members behind leaf links. */
   readonly subs: readonly Subscription[];
   readonly weight: number;
-  /** How many of them are of clients, and their weight. */
+  /** The number and total weight of the members that are clients of this cluster. */
   readonly near: number;
   readonly nearWeight: number;
   /** Some member is behind another server. */
@@ -55,14 +56,14 @@ function isNear({ link, origin }: Subscription): boolean {
   return !link.kind.isQueueFallback && origin === "";
 }
 
-/** What one of them takes besides its subscriptions: a group or fan with its arrays, a subscription's place. */
+/** Estimated sizes of the objects in a result, without the subscriptions themselves. */
 const RESULT_BYTES = 400;
 const GROUP_BYTES = 250;
 const PLACE_BYTES = 8;
 const MATCH_BYTES = 72;
 const ANSWER_BYTES = 48;
 
-/** More frames than this for one message are made in turns. */
+/** A message that needs more frames than this is delivered by a job, in steps. */
 export const FRAMES_AT_ONCE = 4096;
 
 export class MatchResult {
@@ -73,16 +74,18 @@ export class MatchResult {
   /** The frame that several leaf links can share. */
   readonly leafBatch: Batch | null;
   readonly queues: readonly QueueGroup[];
-  /** The one fan, or subscription of a client or another member of the cluster, that gets everything; null if there are others. */
+  /**
+   * The only receiver, if it is one fan, one client or one route; else null. Enables the fast path.
+   */
   readonly sole: Subscription | Fan | null;
-  /** Some leaf link asks its filters about each message. */
+  /** Whether any receiving leaf link has to check its permissions for each message. */
   readonly isFiltered: boolean;
-  /** The cached value of all its subjects about which no filter is asked. */
+  /** The `Match` shared by all subjects that have this result and need no permission check. */
   readonly shared: Match;
   readonly weight: number;
-  /** The subscriptions that a message may have to look at. */
+  /** The total number of subscriptions in the result. */
   readonly count: number;
-  /** The generation of a cache that counts it already. */
+  /** The cache generation that has already been charged for this result. */
   countedBy: object | null = null;
 
   constructor(
@@ -129,14 +132,15 @@ export class MatchResult {
 }
 
 /**
- * The cached value of a subject: the result, and what filters said of the subject. Subjects that have the same result
- * and about which no filter is asked share one, which keeps a hundred thousand of them near the processor.
+ * The match cache's value for a subject: its receivers and its cached permission checks. Subjects
+ * with the same receivers and no checks share one instance, which keeps large caches within the CPU
+ * cache.
  */
 export class Match implements Sized {
   readonly result: MatchResult;
-  /** Where it stands for one subject; null if for many: then no answer of a filter is kept. */
+  /** The cache that holds this match for one subject. Null if it is shared and caches no checks. */
   readonly #cache: MatchCache<Match> | null;
-  /** The key of the filter that asked last, and its answer: one publisher's case without a look into the map. */
+  /** The last filter checked and its result, which saves a map lookup for a single publisher. */
   lastFilter: object | null = null;
   lastAllowed = true;
   #answers: Map<object, boolean> | null = null;
@@ -160,7 +164,7 @@ export class Match implements Sized {
     return weight;
   }
 
-  /** What `filter` says of this subject; `subject` is made only when nobody asked before. */
+  /** Whether `filter` allows this subject. `subject` is called only on a cache miss. */
   allows(filter: SubjectFilter, subject: () => Latin1): boolean {
     if (filter.key === this.lastFilter) return this.lastAllowed;
     if (this.#cache === null) return filter.allows(subject());
@@ -168,7 +172,7 @@ export class Match implements Sized {
     if (answer === undefined) {
       answer = filter.allows(subject());
       this.#answers ??= new Map();
-      // A bound: a subject asked for by thousands of users keeps no more than this.
+      // Limit the memory of a subject that thousands of different users publish to.
       if (this.#answers.size >= 1024) this.#answers.clear();
       this.#answers.set(filter.key, answer);
       this.#cache.grow(ANSWER_BYTES);
@@ -191,18 +195,18 @@ function isFiltered({ link }: Subscription): boolean {
 export interface MatchPart {
   readonly plain: readonly Subscription[];
   readonly groups: readonly QueueGroup[];
-  /** Made when `plainOf` first asks. */
+  /** Built on the first call of `plainOf`. */
   byLink?: Map<Link, Subscription>;
-  /** Made when `serversOf` first asks. */
+  /** Built on the first call of `serversOf`. */
   servers?: readonly Subscription[];
 }
 
-/** The plain interest of other servers among them. */
+/** The part's plain subscriptions that belong to other servers. */
 export function serversOf(part: MatchPart): readonly Subscription[] {
   return (part.servers ??= part.plain.filter(({ link }) => link.kind.isServer));
 }
 
-/** The first plain subscription of a link among them. */
+/** The link's first plain subscription in the part. */
 export function plainOf(part: MatchPart, link: Link): Subscription | undefined {
   if (part.byLink === undefined) {
     part.byLink = new Map();
@@ -226,16 +230,16 @@ export function partOf(subs: Iterable<Subscription>): MatchPart {
 }
 
 /**
- * Many clients that get the same have few sids between them. One client may have a hundred thousand for one subject, and
- * this is worked out anew whenever it adds one.
+ * The most distinct sids considered for fans. Clients that can share frames use few sids, while one
+ * client may have 100,000 on a subject, and each new one rebuilds the result.
  */
 const MAX_SIDS = 1024;
 
-/** Puts the parts of all patterns that match together. A group that is in one of them alone is not looked at again. */
+/** Combines the parts of all matching patterns. A queue group found in only one part is reused. */
 export function buildResult(parts: readonly MatchPart[], pool: BufferPool): MatchResult {
   const singles: Subscription[] = [];
   const bySid = [new Map<Latin1, Subscription[]>(), new Map<Latin1, Subscription[]>()] as const;
-  /** One link to each server: a member of the cluster may be told of on two while an account moves. */
+  /** One entry per server. A cluster member may appear on two routes while an account moves. */
   const servers = new Map<Link | string, Subscription>();
   for (const { plain } of parts) {
     effort.steps += plain.length;
@@ -245,12 +249,13 @@ export function buildResult(parts: readonly MatchPart[], pool: BufferPool): Matc
       const { link } = sub;
       if (link.kind.isServer) {
         const server = link.route?.remoteId ?? link;
-        // What a link that is gone had asked for is taken back little by little, and the server may be back already.
+        // A closed link's interest is removed gradually, and its server may have reconnected
+        // already.
         if (!sub.closed && !servers.has(server)) servers.set(server, sub);
         continue;
       }
       const found = bySid[link.headers ? 1 : 0];
-      // What one client subscribes to again and again, nobody else has in that way.
+      // Repeated subscriptions of one client are unlikely to share a sid with other clients.
       if (link !== last && shareable(sub) && (found.size < MAX_SIDS || found.has(sub.sid)))
         addTo(found, sub.sid, sub);
       else singles.push(sub);
@@ -258,7 +263,7 @@ export function buildResult(parts: readonly MatchPart[], pool: BufferPool): Matc
     }
   }
   const fans: Fan[] = [];
-  // All of different links: a sid is one subscription of its client.
+  // The subscriptions of a fan belong to different links, since a client uses a sid only once.
   for (const found of bySid) {
     for (const subs of found.values()) {
       const [first] = subs;
@@ -285,7 +290,7 @@ function groupsOf(parts: readonly MatchPart[]): readonly QueueGroup[] {
   return [...named].map(([name, groups]) => joined(name, groups));
 }
 
-/** No member is looked at: a large group may be joined anew for every subject. */
+/** Merges queue groups of one name from their totals, as this may run for every new subject. */
 function joined(name: Latin1, groups: readonly QueueGroup[]): QueueGroup {
   const [only] = groups;
   if (only !== undefined && groups.length === 1) return only;

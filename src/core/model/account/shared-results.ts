@@ -1,11 +1,11 @@
-/** Results by the subscriptions they hold, so that many subjects with the same receivers share one. */
+/** Deduplicates match results, so that all subjects with the same receivers share one. */
 import type { BufferPool } from "../../bytes/buffer-pool.ts";
 import type { Subscription } from "../link/link.ts";
 import type { EvictableCache, CacheShare } from "../../subject/cache-budget.ts";
 import type { Bucket } from "../../subject/sublist.ts";
 import { buildResult, type MatchPart, type MatchResult, partOf } from "./match.ts";
 
-/** Fewer subscriptions are sorted anew as soon as they are looked up. */
+/** The summary of a pattern is cached from this number of subscriptions on. */
 const MANY = 16;
 
 export class SharedResults implements EvictableCache {
@@ -15,7 +15,7 @@ export class SharedResults implements EvictableCache {
   #young = new Map<string, MatchResult>();
   #old: Map<string, MatchResult> | null = null;
   #oldWeight = 0;
-  /** That of subjects without any receiver, which holds nothing. */
+  /** The empty result for subjects without receivers. */
   #nobody: MatchResult | null = null;
 
   constructor(pool: BufferPool, share: CacheShare) {
@@ -56,7 +56,7 @@ export class SharedResults implements EvictableCache {
   }
 }
 
-/** Of patterns with many subscriptions, as long as these stay the same: they are looked at once, not for each subject. */
+/** Groups a pattern's subscriptions. For a large pattern this is cached until they change. */
 export function summaryOf(bucket: Bucket<Subscription>): MatchPart {
   if (bucket.size < MANY) return partOf(bucket.values);
   return (bucket.summary ??= partOf(bucket.values)) as MatchPart;

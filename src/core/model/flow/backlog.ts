@@ -1,21 +1,27 @@
 /**
- * What a receiver's backlog costs others: who waits for it, whether it moves, and for how long it has held back producers
- * that others read from too. Made when a link's transport first holds output back.
+ * Tracks a slow receiver: which producers wait for it, whether it makes progress, and how long it
+ * has stalled producers that also serve other receivers. Created when a link's transport first
+ * buffers output.
  */
 import type { Millis } from "../../contract/contract.ts";
 import { FORGET_TIME, NO_COST, type StallRecord } from "./stall-history.ts";
 import type { Link } from "../link/link.ts";
 
 /**
- * Kernels take output in bursts, the longer apart the slower the reader. One that has taken nothing for so many times as
- * long as it did before has stopped.
+ * Kernels accept output in bursts, with longer gaps for slower readers. A reader counts as stuck
+ * after this many times its recent gap.
  */
 const GAPS = 4;
 const MAX_SILENT: Millis = 5000;
-/** What a reader takes so long after it fell behind no kernel has taken for it. */
+/**
+ * Progress this long after a backlog began comes from the peer reading, not from kernel buffers.
+ */
 const PROOF_TIME: Millis = 200;
 
-/** A producer that waits: until no more than `mark` bytes are left; `isShared`: others read from it too. */
+/**
+ * A paused producer. It resumes when at most `mark` bytes are pending. `isShared` means that other
+ * receivers get its messages too.
+ */
 export interface Hold {
   readonly mark: number;
   readonly isShared: boolean;
@@ -27,19 +33,22 @@ export class Backlog {
   #movedAt: Millis = 0;
   #seenAt: Millis = 0;
   #beganAt: Millis = 0;
-  /** Nothing waits. */
+  /** True while there is no backlog. */
   isOver = true;
-  /** It has worked on a backlog: its peer reads, and a pause is not its end. */
+  /** The peer has been seen to read during a backlog, so a pause does not mean that it is dead. */
   isReading = false;
-  /** The longest time between two bursts of late. */
+  /** The longest recent time between two bursts. */
   #gap: Millis = 0;
-  /** For how long producers of others were held back, and since when one of them is now; 0 = none is. */
+  /**
+   * The total time for which shared producers were stalled, and the start of the current stall or
+   * 0.
+   */
   #heldBack: Millis;
   #heldSince: Millis = 0;
   #heldUntil: Millis;
   #shared = 0;
 
-  /** `before`: what connections of the same client cost others that ended. */
+  /** `before` is the stall time of earlier connections of the same client. */
   constructor(before: StallRecord = NO_COST) {
     this.#heldBack = before.time;
     this.#heldUntil = before.until;
@@ -50,7 +59,10 @@ export class Backlog {
     return this.#holds;
   }
 
-  /** `progress`: a number that changes whenever the transport gets rid of something; when it did is not known exactly. */
+  /**
+   * Records progress. `progress` changes whenever the transport writes something, which happened at
+   * some time since the previous call.
+   */
   observe(now: Millis, progress: number): void {
     const before = this.#seenAt;
     this.#seenAt = now;
@@ -61,19 +73,19 @@ export class Backlog {
     if (!this.isOver && before - this.#beganAt > PROOF_TIME) this.isReading = true;
   }
 
-  /** Output waits, and none did before: it is only from now on the reader who takes time. */
+  /** Starts a backlog. The reader's silence is measured from now. */
   begin(now: Millis, progress: number): void {
     this.isOver = false;
     this.#progress = progress;
     this.#beganAt = this.#movedAt = this.#seenAt = now;
   }
 
-  /** For how long it has taken nothing. */
+  /** The time since the receiver last made progress. */
   silence(now: Millis): Millis {
     return now - this.#movedAt;
   }
 
-  /** It has stopped; `patience`: how long any reader may take before that is said of it. */
+  /** Whether the receiver is stuck. Every reader may pause for at least `patience`. */
   isSilent(now: Millis, patience: Millis): boolean {
     return now - this.#movedAt > Math.min(Math.max(patience, GAPS * this.#gap), MAX_SILENT);
   }
@@ -95,7 +107,7 @@ export class Backlog {
     this.#heldUntil = now;
   }
 
-  /** A producer waits for it that others read from too. */
+  /** Whether it stalls a producer that also serves other receivers. */
   get isShared(): boolean {
     return this.#shared > 0;
   }
@@ -104,18 +116,18 @@ export class Backlog {
     return { time: this.#heldBack, until: this.#heldUntil };
   }
 
-  /** For how long this receiver has held back others in all. */
+  /** The total time for which this receiver has stalled shared producers. */
   heldBack(now: Millis): Millis {
     return this.#heldBack + (this.#shared > 0 ? now - this.#heldSince : 0);
   }
 }
 
-/** What a producer had to wait within a minute. */
+/** The time that a producer was stalled within one minute. */
 export interface Waits {
   since: Millis;
   last: Millis;
   time: Millis;
-  /** The log was told. */
+  /** Whether the stall has been logged. */
   told: boolean;
   /** The receiver that it waited for last. */
   by: string;

@@ -1,6 +1,6 @@
 /**
- * Finds where frames of a leaf link's output end, so that it can be handed over and interrupted between them.
- * Only output that has to wait is walked; what flows freely is never looked at again.
+ * Finds the frame boundaries in a leaf link's output, so that writes can stop between frames. Only
+ * output that has to wait is scanned.
  */
 const LF = 10;
 const UPPER_H = 72;
@@ -8,13 +8,13 @@ const UPPER_L = 76;
 const UPPER_M = 77;
 const ZERO = 48;
 
-/** Where output may be cut. */
+/** Finds the positions at which output may be split. */
 export interface Cuts {
   readonly atBoundary: boolean;
   advance(bytes: Uint8Array, start: number, end: number, budget: number): number;
 }
 
-/** Output that nothing ever overtakes may be cut at any byte. */
+/** Splits at any byte, for output into which no control frame is ever inserted. */
 export const ANYWHERE: Cuts = {
   atBoundary: true,
   advance: (_bytes, start, end, budget) => Math.min(end, start + budget),
@@ -24,7 +24,7 @@ export class FrameWalk implements Cuts {
   /** Bytes of the last payload that lie beyond the bytes walked so far. */
   #rest = 0;
 
-  /** Between two frames. */
+  /** Whether the scan stopped between two frames. */
   get atBoundary(): boolean {
     return this.#rest === 0;
   }

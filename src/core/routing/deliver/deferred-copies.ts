@@ -1,17 +1,17 @@
 /**
- * Copies of a message that are sent when all its receivers are known: a leaf link of an account that imports the message
- * gets one copy, which names every queue group that chose a member behind it.
+ * Copies of a message that are sent once all its receivers are known. A leaf link of an importing
+ * account gets one copy, which names every queue group that chose a member behind that link.
  */
 import type { Link } from "../../model/link/link.ts";
 import type { Message } from "../../model/message.ts";
 
 export interface DeferredCopy {
   readonly m: Message;
-  /** Returns how many got it that are not counted yet. */
+  /** Sends the copy. Returns the number of receivers that were not counted before. */
   send(source: Link | null): number;
 }
 
-/** Sends what `m` left owing. Copies of the messages around it wait for theirs. */
+/** Sends the deferred copies of `m`. Those of enclosing messages stay on the stack. */
 export function sendOwed(owed: DeferredCopy[], source: Link | null, m: Message): number {
   const whole = m.wire ?? m;
   let sent = 0;

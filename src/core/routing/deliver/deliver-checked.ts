@@ -1,6 +1,6 @@
 /**
- * The deliveries that need more than copying bytes: deny lists and tracked replies of a receiver, receivers
- * without headers, subscriptions held by the server itself.
+ * Deliveries that need more than a byte copy: receivers with deny lists or `allow_responses`,
+ * receivers without header support, and the server's internal subscriptions.
  */
 import { isSubset } from "../../subject/subject.ts";
 import { trackReply } from "../replies/reply-permissions.ts";
@@ -13,7 +13,7 @@ import { type Message, replyOf, subjectOf } from "../../model/message.ts";
 import { reconsider } from "../../registry/subscriptions.ts";
 import { copyBytes } from "../../model/flow/outbox.ts";
 
-/** A receiver's own rules: false holds the message back; a reply that it may answer to is remembered. */
+/** Returns whether the receiver's permissions allow `m`. Tracks its reply for `allow_responses`. */
 export function deliverChecked(
   engine: RoutingHost,
   sub: Subscription,
@@ -32,8 +32,9 @@ export function deliverChecked(
 }
 
 /**
- * Whether a receiver's deny list holds a message back that its subscription matches. The subject that JetStream stored counts
- * only where the subscription matches that too: nats-server delivers to an inbox whatever was stored.
+ * Whether the receiver's deny list blocks a message that matches its subscription. The subject that
+ * JetStream stored is checked only if the subscription matches it too, because nats-server delivers
+ * any stored message to an inbox.
  */
 export function holdsBack(
   engine: RoutingHost,
@@ -65,7 +66,7 @@ export function deliverInternal(
 ): number {
   sub.delivered++;
   const { handler, receiver } = sub;
-  // Imports find their way by the subject that a peer sent, not by the one that JetStream stored.
+  // Imports route by the subject on the wire, not by the one that JetStream stored.
   if (receiver !== null) return receiver.receive(source, m.wire ?? m, queue);
   if (handler === null) return 0;
   const headerEnd = m.payloadStart + m.headerLength;
@@ -80,7 +81,9 @@ export function deliverInternal(
   return 1;
 }
 
-/** The message without its header block, for a receiver that does not know headers; `sidPart` null = leaf. */
+/**
+ * Writes the message without headers, for a receiver that lacks support. No `sidPart` means LMSG.
+ */
 export function stripped(
   out: Outbox,
   m: Message,

@@ -1,6 +1,7 @@
 /**
- * One message to thousands of subscriptions that share no frame, such as all those of one client. They get it in turns,
- * and nothing more is taken from who sent it until all of them have it: its messages keep their order.
+ * Delivers one message to thousands of subscriptions that cannot share a frame, such as those of
+ * one client. The delivery runs as a job in steps. The sender's input is paused until it ends,
+ * which keeps message order.
  */
 import type { Task } from "../../contract/task.ts";
 import { askerOf, type Link, type Subscription } from "../../model/link/link.ts";
@@ -14,12 +15,12 @@ import { receiverOf, type Receivers } from "./waiting-receivers.ts";
 import { FRAMES_AT_ONCE, type MatchResult } from "../../model/account/match.ts";
 
 const STEP = 256;
-/** Each of these is a system call once the turn ends. */
+/** The most links written to in one step. Each costs a system call at the next flush. */
 const LINKS_IN_STEP = 32;
-/** A message that waits, and its sender if that has closed. */
+/** The estimated overhead of a waiting message, including its sender if that has closed. */
 const WAITING_BYTES = 4096;
 
-/** The plain subscriptions of clients and of the server itself. A traced message shares no frames. */
+/** Delivers a traced message to the plain local subscriptions, one frame each. */
 export function deliverPlainTraced(
   engine: RoutingHost,
   source: Link | null,
@@ -59,7 +60,7 @@ export function deliverSinglesInTurns(
   );
 }
 
-/** Returns how many get it, about. */
+/** Delivers to `receivers.now` and queues the rest. Returns the approximate number of receivers. */
 function deliverInTurns(
   engine: RoutingHost,
   source: Link,
@@ -70,10 +71,10 @@ function deliverInTurns(
   const { waiting } = engine.router;
   const { now, later } = receivers;
   let delivered = deliverEach(engine, source, m, now);
-  // An import and its receiver are a step each.
+  // The trace records two steps for each receiver: the import and the delivery.
   const steps = m.trace === null ? 0 : 2 * later.length;
   const size = WAITING_BYTES + 2 * (m.frameEnd - m.subjectStart) + steps * TRACE_STEP_BYTES;
-  // One message always may wait, however many get it.
+  // The first message may always wait, however many receivers it has.
   const isFirst = receivers.messages === 0 && !jobs.isBusy(source.account);
   if (!isFirst && !waiting.admits(receivers, size, source.account.name)) {
     const taking = later.filter((sub) => takes(sub, m));
@@ -84,13 +85,13 @@ function deliverInTurns(
   m.trace?.goOn();
   const copy = copyOf(m, engine);
   waiting.enter(receivers, size);
-  // A route speaks for other accounts too, and waits behind nobody.
+  // A route also carries other accounts, so it does not queue behind other senders.
   const line = source.kind.carriesManyAccounts ? [] : receivers.line;
   jobs.addInOrder(source, copies(engine, source, copy, receivers, size), line);
   return delivered;
 }
 
-/** What came in through a service import is no part of a stream. */
+/** A request that came through a service import is not passed on by stream imports. */
 function takes(sub: Subscription, m: Message): boolean {
   return sub.receiver === null || !m.isOfService;
 }
@@ -122,11 +123,11 @@ function* copies(
     m.release();
     if (m.trace !== null && waiting.ends(m.trace)) engine.observer.traced?.(m.trace);
   }
-  // Turns are nobody's input: without this the source would not wait for slow receivers.
+  // A job has no current link, so name the source explicitly for backpressure to apply to it.
   if (engine.scheduler.current === null) flushInTurns(engine, source, [...links]);
 }
 
-/** What is parsed next overwrites the message at hand. */
+/** Copies the message, because the parser reuses its view and buffer. */
 function copyOf(m: Message, engine: RoutingHost): Message {
   const copy = Object.assign(new Message(), m, {
     slab: null,

@@ -1,6 +1,6 @@
 /**
- * HOT PATH (every delivery row of the bench). One frame for one subscription: the head `MSG subject sid `, and
- * then the rest of the incoming frame as it stands. `deliver.ts` says who gets one.
+ * HOT PATH (all delivery benchmarks). Writes one frame for one subscription: `MSG subject sid `,
+ * then the rest of the incoming frame unchanged. `deliver.ts` chooses the receivers.
  */
 import type { Latin1 } from "../../bytes/ascii.ts";
 import type { RoutingHost } from "../host.ts";
@@ -13,11 +13,11 @@ import type { Message } from "../../model/message.ts";
 import { deliverChecked, deliverInternal, stripped } from "./deliver-checked.ts";
 import { autoUnsubscribe } from "../../registry/subscriptions.ts";
 
-/** From here on receivers get a slice of the incoming payload instead of a copy. */
+/** Payloads of at least this size are referenced by receivers instead of copied. */
 export const SLICE_MIN = 32 * 1024;
 /**
- * An outbox of this many ranges (after a chunk with many subjects) joins no further shared batch:
- * each would cost a buffer and a range for a few bytes.
+ * An outbox with this many ranges joins no further shared batch. After a chunk with many subjects,
+ * each batch would cost a buffer and a range for a few bytes.
  */
 export const RANGES_MAX = 64;
 const DOLLAR = 36;
@@ -29,7 +29,7 @@ export const MSG_AND_BLANK = 0x2047534d;
 /** Room for a control line besides subject, sid and the rest: verbs, blanks, numbers. */
 export const LINE_ROOM = 64;
 
-/** One frame of its own for one subscription of a client or the server itself; 1 if it was taken. */
+/** Delivers to one client or internal subscription. Returns 1 if it got the message, else 0. */
 export function deliverToSub(
   engine: RoutingHost,
   source: Link | null,
@@ -87,7 +87,10 @@ export function writeHead(target: Slab, at: number, m: Message, sidPart: Uint8Ar
   return at;
 }
 
-/** `[reply ][header ]size CRLF` by token and then the payload up to `end`, where the line was not canonical. */
+/**
+ * Writes `[reply ][header ]size CRLF` token by token, then the payload up to `end`. Used when the
+ * incoming line had irregular spacing.
+ */
 export function writeRest(target: Slab, at: number, m: Message, end: number): number {
   if (m.replyEnd !== 0) {
     at = copyBytes(target, at, m, m.replyStart, m.replyEnd);
@@ -117,15 +120,17 @@ function writeSliced(engine: RoutingHost, out: Outbox, m: Message, sidPart: Uint
   appendPayload(engine, out, m);
 }
 
-/** Payload and its CRLF as a piece of what the message stands in; it gets a buffer of its own if need be. */
+/**
+ * Appends a reference to the payload and its CRLF, after copying it out of a shared read buffer.
+ */
 export function appendPayload(engine: RoutingHost, out: Outbox, m: Message): void {
   if (!m.owned) m.own(engine.output.pool);
   out.appendPiece(m.bytes.subarray(m.payloadStart, m.frameEnd), m.slab);
 }
 
 /**
- * JetStream's API, which stays on its side of a link between domains, and everything else that starts with `$`, or may do
- * so behind a gateway's prefix.
+ * A quick test for subjects that may be reserved, such as the JetStream API: those that start with
+ * `$` or with a gateway reply prefix.
  */
 export function mayBeReserved({ bytes, subjectStart }: Message): boolean {
   const first = bytes[subjectStart];

@@ -31,11 +31,11 @@ import { chooseMember } from "./queue-group.ts";
 import { hasLongLine } from "../forward/server-frame.ts";
 import { forwardIfLineFits, forwardToServers, forwardUnlessEcho } from "../forward/forward.ts";
 
-/** So many receivers of one message are worth a look at the clock, also if none may have it. */
+/** After a message with more receivers than this, even denied ones, the time slice is checked. */
 const MANY = 256;
-/** So many take about a millisecond. */
+/** Delivering to this many receivers takes about a millisecond. */
 const VERY_MANY = 16_384;
-/** Among so many names of queue groups each is looked for one by one. */
+/** Up to this many queue group names are searched linearly; more go into a set. */
 const FEW_NAMES = 16;
 
 /** Delivers `m` to everyone in `match`. Returns how many got it (a server counts once). */
@@ -64,14 +64,17 @@ export function deliver(
   if (result.queues.length > 0) delivered += deliverToQueues(engine, source, m, match);
   else if (result.servers.length > 0) delivered += forwardToServers(engine, source, m, match);
   m.subjectText = null;
-  // Of a queue group one member is asked, unless they refuse.
+  // A queue group normally costs one check, but costs one per member if all of them refuse.
   const askedMany = isWide || delivered > MANY || (delivered === 0 && result.count > VERY_MANY);
   if (askedMany && source !== null) lookAtTurn(engine, source, result);
   const { owed } = engine.router;
   return owed.length === 0 ? delivered : delivered + sendOwed(owed, source, m);
 }
 
-/** The parser looks after so many operations, of which this one may have cost as much as thousands. */
+/**
+ * Checks the time slice after a large fan-out. The parser checks only every so many operations, and
+ * this one may have cost as much as thousands.
+ */
 function lookAtTurn(
   { world, now, scheduler }: RoutingHost,
   source: Link,
@@ -79,14 +82,14 @@ function lookAtTurn(
 ): void {
   const isOver = world.isTurnOver?.(now) === true;
   if (isOver) source.parse.isDeferred = true;
-  // Its link waits where most copies are made later.
+  // A link whose copies are mostly made by a job is already waiting, and is not slowed down again.
   const isLong = isOver
     ? count > FRAMES_AT_ONCE
     : count > VERY_MANY && !scheduler.deferredInput.has(source);
   if (isLong) scheduler.deferredInput.slowDown(source);
 }
 
-/** One encoded frame for all subscribers of a fan, or one each where that cannot be. */
+/** Encodes one frame for all subscribers of a fan, or one each if they cannot share it. */
 function deliverToFan(engine: RoutingHost, source: Link | null, m: Message, fan: Fan): number {
   const subs = fan.subs;
   if (m.size >= SLICE_MIN || (m.headerEnd !== 0 && !fan.headers) || engine.options.trace) {
@@ -109,7 +112,7 @@ function deliverToFan(engine: RoutingHost, source: Link | null, m: Message, fan:
       (link === source && !link.echo) ||
       (link.full && engine.output.stalls.skips(source, link))
     ) {
-      // What is appended to the batch from now on is not for it.
+      // Detach the outbox from the batch, so that it does not include the frames that follow.
       if (link.out.tail === batch) link.out.settle();
       continue;
     }

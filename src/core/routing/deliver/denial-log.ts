@@ -1,7 +1,7 @@
 /**
- * Tells operators what permissions keep from crossing leaf links, and by which rule: once per subject, for a
- * bounded number of subjects a link. The memory outlives a link, as a hub's violation closes it each time; it holds
- * hashes, since subjects and names of servers are as long as a peer likes.
+ * Logs which subjects the permissions of a leaf link block, and by which rule: once per subject, up
+ * to a limit per peer. The record outlives the link, because a hub closes the link at each
+ * violation. It stores hashes, because the peer controls the length of subjects and server names.
  */
 import { goQuote, type Latin1, latin1Bytes, utf8ToLatin1 } from "../../bytes/ascii.ts";
 import type { Millis } from "../../contract/contract.ts";
@@ -11,16 +11,16 @@ import { receiveRule, type Reason, sendRule } from "../explain/explain-rules.ts"
 import { hashBytes } from "../../subject/hash.ts";
 import type { Link } from "../../model/link/link.ts";
 
-/** The refusals of a peer that was forgotten are logged again. */
+/** The most peers remembered. The denials of an evicted peer are logged again. */
 const PEERS_KEPT = 1024;
-/** So much of their names tells peers apart. */
+/** Peers are identified by this many characters of their name. */
 const MAX_NAME = 128;
-/** After this time subjects are told anew. */
+/** After this time the same subject is logged again. */
 const TOLD_FOR: Millis = 3_600_000;
 
 interface Told {
   readonly since: Millis;
-  /** By hash. */
+  /** The hashes of the subjects that were logged. */
   readonly subjects: Set<number>;
 }
 
@@ -35,14 +35,14 @@ const DENIED = { out: "deliver", in: "publish", interest: "subscribe" } as const
 export class DenialLog {
   readonly #engine: RoutingHost;
   readonly #told = new Map<number, Told>();
-  /** One message may be refused for thousands of links and queue groups. */
+  /** Caches the last hash, since one message may be denied for thousands of links and groups. */
   #last = { subject: "", hash: 0 };
 
   constructor(engine: RoutingHost) {
     this.#engine = engine;
   }
 
-  /** A message (or, `interest`, an interest of the peer's in `subject`) was refused by the link's rules. */
+  /** Records that the link's permissions denied a message, or the peer's interest in `subject`. */
   note(link: Link, what: keyof typeof WORDS, subject: Latin1): void {
     this.#engine.observer.denied?.(link, DENIED[what], subject);
     const told = this.#of(link, what);
@@ -62,7 +62,7 @@ export class DenialLog {
     }
   }
 
-  /** The border of JetStream domains held a message back: no violation, and told once an entry. */
+  /** Records a message stopped at a JetStream domain border. Logged once per rule, as a notice. */
   noteBorder(link: Link, what: "out" | "in", subject: Latin1): void {
     const reason = what === "in" ? receiveRule(link, subject) : sendRule(link, subject);
     const { subjects } = this.#of(link, `${what} border`);

@@ -1,9 +1,9 @@
 /**
- * HOT PATH (bench row 4:4 and all queue groups). One member of a queue group gets a message.
+ * HOT PATH (queue group benchmarks). Chooses the member of a queue group that gets a message.
  *
- * Our own clients and those of the other members of the cluster share by weight. Members behind leaf links, ours or
- * another member's, are asked only if none of those takes the message. A member with room is preferred over one with a
- * backlog, wherever it is.
+ * Clients of this server and of other cluster members are chosen at random by weight. Members
+ * behind leaf links are tried only if none of those takes the message. Any member without a backlog
+ * is preferred to one with a backlog.
  */
 import type { QueueGroup } from "../../model/account/match.ts";
 import type { RoutingHost } from "../host.ts";
@@ -17,8 +17,8 @@ import { mayChoose, mayPassTo } from "../forward/forward.ts";
 const FEW_TRIES = 4;
 
 /**
- * Delivers to a local member and returns it, or returns the member behind another server that must get it (not
- * yet delivered), or null.
+ * Chooses a member. A local one gets the message here; for one behind another server, the caller
+ * forwards it. Returns null if no member takes it.
  */
 export function chooseMember(
   engine: RoutingHost,
@@ -48,7 +48,9 @@ function tryFull(
   );
 }
 
-/** Looks at the members from `from` to `to` that are `full`, or at those that are not, from one drawn by weight on. */
+/**
+ * Tries the members in `[from, to)` whose `link.full` equals `full`, from a weighted random start.
+ */
 function tryMembers(
   engine: RoutingHost,
   source: Link | null,
@@ -64,7 +66,7 @@ function tryMembers(
   if (count > 1) {
     const weight = to === group.near ? group.nearWeight : group.weight - group.nearWeight;
     let point = engine.world.random() * weight;
-    // Mostly each member counts once, and there may be thousands.
+    // Usually every weight is 1, which avoids a scan over thousands of members.
     if (weight === count) start = Math.floor(point);
     else
       while (start < count - 1 && (point -= (subs[from + start] as Subscription).weight) >= 0)
@@ -87,16 +89,19 @@ function tryMembers(
   return null;
 }
 
-/** The first members did not take it, and none of the others may. */
+/**
+ * Prepares for a long search after the first members refused: caches the subject, counts the work.
+ */
 function expectMany(m: Message, count: number): void {
   m.subjectText = subjectOf(m);
   effort.steps += count;
 }
 
 /**
- * Another member of the cluster chose this server for a group whose last member here has left in the meantime: the
- * message goes on to one elsewhere, or back, behind the line that takes the interest back. While some member here is
- * known to others they would only return the message.
+ * Reroutes a message that a cluster member sent for a queue group whose last local member has just
+ * left. The message goes to a member on another server, possibly the sender, after the line that
+ * withdraws the interest. While a local member is still announced, it is not rerouted, since other
+ * servers would return it.
  */
 function passOn(
   engine: RoutingHost,
@@ -108,12 +113,12 @@ function passOn(
   const isElsewhere = ({ link: { route, leaf } }: Subscription): boolean =>
     route !== null || leaf?.isSpoke === true;
   for (const sub of subs) {
-    // One that is revoked leaves as it refuses the message.
+    // A revoked subscription is removed when it refuses the message, so it does not count.
     if (isElsewhere(sub) || (sub.closed && sub.counted === 0)) continue;
     if (origin === "" || sub.link.leaf?.remoteCluster !== origin) return null;
   }
   const others = subs.filter((sub) => isElsewhere(sub) && mayPassTo(engine, source, m, sub));
-  // A server with plain subscribers has given them the message already, and cannot tell that it is the same.
+  // Prefer a server without plain subscribers, which would get the message a second time.
   const had = others[0]?.account.resolve(m).result.servers ?? [];
   const isNew = ({ link }: Subscription): boolean => !had.some((sub) => sub.link === link);
   return others.find(isNew) ?? others[0] ?? null;

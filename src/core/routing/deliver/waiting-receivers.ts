@@ -1,6 +1,6 @@
 /**
- * The receivers of messages that wait for their turns. Messages to the same receivers share one list. A list keeps its
- * subscriptions also once they have gone, so it weighs what they do.
+ * Receiver lists of messages that a job delivers in steps. Messages to the same receivers share one
+ * list. A list keeps removed subscriptions alive, so it is charged for their memory.
  */
 import type { Task } from "../../contract/task.ts";
 import { KIND_CLIENT } from "../../model/link/kinds.ts";
@@ -9,23 +9,29 @@ import type { Link, Subscription } from "../../model/link/link.ts";
 import { MemoryBudget } from "../../contract/memory-budget.ts";
 import type { OutputHost } from "../../runtime/host.ts";
 
-/** The default of `max_waiting_messages`, as a part of `max_subscription_memory`. */
+/** The default of `max_waiting_messages`, as a fraction of `max_subscription_memory`. */
 const DEFAULT_PART = 1 / 4;
 
-/** Who gets the message in the end, in this account or in one that imports it. */
+/** The link that finally gets the message, in this account or in an importing one. */
 export function receiverOf(sub: Subscription): Link {
   return (sub.receiver?.target ?? sub).link;
 }
 
 export class Receivers {
-  /** Another server gets one copy for all behind it, and a service must know who is asking: both get theirs at once. */
+  /**
+   * The receivers served immediately: servers, which get only one copy, and services, which need to
+   * know the requester.
+   */
   readonly now: Subscription[] = [];
   readonly later: Subscription[] = [];
   readonly key: object;
   readonly bytes: number;
-  /** The messages that wait for them. */
+  /** The number of messages that wait for this list. */
   messages = 0;
-  /** They go one after the other: one that has begun holds more, and a flood gets no more turns than one message. */
+  /**
+   * Their jobs, run one at a time: a started job holds more memory, and a flood of messages must
+   * get no more time than a single one.
+   */
   readonly line: Task[] = [];
 
   constructor(key: object, subs: readonly Subscription[]) {

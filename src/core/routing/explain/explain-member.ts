@@ -1,6 +1,6 @@
 /**
- * Why a message does, or does not, reach another member of the cluster. It takes one hop: to the member whose client
- * or leaf node has asked for it, and never on to a third one.
+ * Explains whether a message reaches another cluster member. A message takes one hop, to the member
+ * whose client or leaf node subscribed, and is never forwarded to a third.
  */
 import { goQuote, type Latin1, latin1ToUtf8, quoteText } from "../../bytes/ascii.ts";
 import type { RouteOptions } from "../../contract/options.ts";

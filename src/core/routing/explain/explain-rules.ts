@@ -1,6 +1,7 @@
 /**
- * Which rule stops a subject on a leaf link: the lists of the remote's options, permissions of the user, those
- * that the hub told, or the border of JetStream domains. Filters hold merged lists; here they are told apart.
+ * Finds the rule that blocks a subject on a leaf link: the remote's lists, the user's permissions,
+ * the permissions from the hub, or a JetStream domain border. Filters merge these lists; this file
+ * separates them again.
  */
 import { goQuote, type Latin1, quoteText, utf8ToLatin1 } from "../../bytes/ascii.ts";
 import { parseRule, type SubjectFilter } from "../../model/link/permissions.ts";
@@ -26,14 +27,14 @@ export type RuleName =
   | "deny_imports"
   | "allow_exports"
   | "allow_imports"
-  /** The user of an accepted link. */
+  /** The permissions of an accepted link's user. */
   | "publish"
   | "subscribe"
-  /** What the hub told of our user there. */
+  /** The permissions that the hub announced for our user. */
   | "export"
   | "import";
 
-/** Where a rule stands: options of a remote, a user of this server, the other end. */
+/** Where a rule is defined: in a remote's options, on a local user, or on the peer. */
 type RuleSource =
   | { readonly kind: "remote"; readonly id: string }
   | { readonly kind: "user"; readonly label: string }
@@ -41,7 +42,7 @@ type RuleSource =
 
 export interface Reason {
   readonly rule: RuleName;
-  /** The entry of a list that stops it; "" where it is a missing one. */
+  /** The list entry that blocks the subject; "" if the cause is a missing allow entry. */
   readonly entry: string;
   readonly list: "allow" | "deny" | null;
   readonly source: RuleSource | null;
@@ -54,7 +55,7 @@ export type RemoteLists = Pick<
   "id" | "denyExports" | "denyImports" | "allowExports" | "allowImports"
 >;
 
-/** What a remote's own options say, whether its link is up or not; null = nothing stops it. */
+/** The rule in the remote's options that blocks the subject, or null. Needs no live link. */
 export function remoteRule(
   remote: RemoteLists,
   direction: "out" | "in",
@@ -75,7 +76,7 @@ export function remoteRule(
   return { rule, entry: "", list: "allow", source, text };
 }
 
-/** What stops sending a subject to the peer; null = nothing. */
+/** The rule that blocks sending a subject to the peer, or null. */
 export function sendRule(link: Link, full: Latin1): Reason | null {
   const leaf = link.leaf;
   if (leaf === null) return null;
@@ -86,8 +87,8 @@ export function sendRule(link: Link, full: Latin1): Reason | null {
 }
 
 /**
- * What stops taking a subject from the peer; null = nothing. With `announcing`, `subject` is that of an
- * interest, and JetStream's border counts on both roles.
+ * The rule that blocks receiving a subject from the peer, or null. With `announcing`, the subject
+ * is that of a subscription, and the JetStream domain border applies to hubs too.
  */
 export function receiveRule(link: Link, full: Latin1, announcing = false): Reason | null {
   const leaf = link.leaf;
@@ -102,7 +103,9 @@ export function receiveRule(link: Link, full: Latin1, announcing = false): Reaso
   return quiet === null ? null : domainRule(quiet.rules, subject);
 }
 
-/** What the rules that stop a message speak of: what stands behind a gateway's prefix, or else the prefix. */
+/**
+ * The subject to blame for a denial: the part behind a gateway prefix, or else the whole subject.
+ */
 function judged(filter: SubjectFilter | null, full: Latin1): Latin1 {
   const subject = permittedAs(full);
   return filter === null || !filter.allows(subject) || filter.allows(full) ? subject : full;
@@ -115,7 +118,7 @@ function domainRule(rules: SubjectRules, subject: Latin1): Reason | null {
   return { rule: "jetstream-domain", entry, list: "deny", source: null, text };
 }
 
-/** A filter refused: whose list was it? */
+/** Finds which of the merged lists made a filter deny the subject. */
 function blame(link: Link, direction: "out" | "in", subject: Latin1, merged: SubjectRules): Reason {
   const remote = link.leaf?.remote ?? null;
   if (remote !== null) {

@@ -1,8 +1,8 @@
 /**
- * Why a message does, or does not, cross a leaf link: the same decisions as delivery and interest make, but with
- * every rule that stops it named. For operators and logs; nothing here is on the path of a message.
+ * Explains whether a message crosses a leaf link. It makes the same decisions as delivery and
+ * interest propagation, but names every rule that blocks the message. It is not on the hot path.
  *
- * "out" is a message published here by a client of the account, "in" one published on the other end.
+ * "out" is a message that a local client publishes; "in" is one published at the peer.
  */
 import type { Account } from "../../model/account/account.ts";
 import { goQuote, type Latin1, quoteText } from "../../bytes/ascii.ts";
@@ -14,9 +14,9 @@ import type { InterestEntry } from "../../model/interest/interest.ts";
 
 export interface Verdict {
   readonly crosses: boolean;
-  /** Everything that stops it, what decides first; empty where it crosses. */
+  /** All reasons that block the message, the decisive one first. Empty if it crosses. */
   readonly reasons: readonly Reason[];
-  /** What to know although it crosses, or "". */
+  /** A caveat about a message that crosses, or "". */
   readonly note: string;
 }
 
@@ -75,7 +75,7 @@ function* explainOut(
   return stopped(reasons, note);
 }
 
-/** A link that lost messages since it could not take them in time. */
+/** A note if the link has dropped messages because it was too slow, or "". */
 function slowNote(link: Link): string {
   const dropped = link.paced?.droppedMsgs ?? 0;
   return dropped === 0 ? "" : `the link was too slow at times: ${dropped} messages were dropped`;
@@ -124,7 +124,10 @@ function noInterestThere(link: Link, subject: Latin1): Reason {
   };
 }
 
-/** As `InterestTable.wanted` decides. `denied`: a rule against the subject itself was named already. */
+/**
+ * Why the interest was not announced; mirrors `InterestTable.wanted`. `denied` means that a rule
+ * against the subject was already reported.
+ */
 function whyNotAnnounced(link: Link, entry: InterestEntry, denied: boolean): Reason | null {
   const leaf = link.leaf;
   if (leaf === null) return null;

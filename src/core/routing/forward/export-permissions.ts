@@ -1,4 +1,4 @@
-/** What the permissions of a leaf link or a route let out to its peer. */
+/** Checks outgoing messages against the permissions of a leaf link or route. */
 import { goQuote, type Latin1 } from "../../bytes/ascii.ts";
 import type { Link, Subscription } from "../../model/link/link.ts";
 import type { Match, QueueGroup } from "../../model/account/match.ts";
@@ -6,7 +6,10 @@ import { type Message, replyOf, subjectOf } from "../../model/message.ts";
 import { trackReply } from "../replies/reply-permissions.ts";
 import type { RoutingHost } from "../host.ts";
 
-/** Which of the chosen groups may cross; null if nothing may. An empty list stands for the plain part alone. */
+/**
+ * Returns the queue groups that may cross the leaf link, or null if the message is denied. An empty
+ * list means that it crosses for plain subscribers only.
+ */
 export function permits(
   engine: RoutingHost,
   link: Link,
@@ -60,7 +63,10 @@ export function permitsQueue(
   return true;
 }
 
-/** HOT PATH. What `cluster { permissions { export } }` says: interest in a wildcard may stand for subjects that it denies. */
+/**
+ * HOT PATH. Checks the cluster's export permissions. Each message needs the check, because wildcard
+ * interest may cover denied subjects.
+ */
 export function isExported({ route }: Link, m: Message, queue: Latin1): boolean {
   const filter = route === null ? null : route.exportFilter;
   if (filter === null) return true;

@@ -1,4 +1,6 @@
-/** A program's filter at the border to a remote's server: the message goes on as it is, changed, or not at all. */
+/**
+ * Runs the application's `filter` callback of a remote, which keeps, rewrites or drops a message.
+ */
 import { messageOf } from "../../bytes/error-text.ts";
 import { copyOf, latin1, latin1Bytes } from "../../bytes/ascii.ts";
 import type { RoutingHost } from "../host.ts";
@@ -9,7 +11,9 @@ import { hashBytes } from "../../subject/hash.ts";
 import { isValidLiteral } from "../../subject/subject.ts";
 import { KEEP_REPLY, sameSubject, type SubjectBytes } from "../rewrite/rewrite.ts";
 
-/** Runs `next` with what the link's filter makes of `m`; returns what it returns, and 0 for a dropped message. */
+/**
+ * Calls `next` with the filtered message and returns its result, or 0 if the message is dropped.
+ */
 export function filtered(
   engine: RoutingHost,
   link: Link,
@@ -37,7 +41,7 @@ export function filtered(
   return delivered;
 }
 
-/** What the program says; a filter that fails lets nothing pass. */
+/** Calls the filter. If it throws or returns an invalid subject, the message is dropped. */
 function ask(
   engine: RoutingHost,
   link: Link,

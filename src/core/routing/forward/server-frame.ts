@@ -5,7 +5,10 @@ import type { Message } from "../../model/message.ts";
 import { copyBytes } from "../../model/flow/outbox.ts";
 import { writeRest, writeSizes } from "../deliver/deliver-one.ts";
 
-/** `subject [reply ]size` or, with groups, `subject | q1 size` / `subject + reply q1 size`; then the payload up to `end`. */
+/**
+ * Writes `subject [reply ]size`, or with queue groups `subject | q1 size` or `subject + reply q1
+ * size`, and then the payload up to `end`.
+ */
 export function writeArguments(
   target: Slab,
   at: number,

@@ -137,7 +137,9 @@ function writeIfExported(
   return 1;
 }
 
-/** LMSG, which always says how long the header is, and messages for a peer that knows no headers. */
+/**
+ * The slow path: writes LMSG, which always has a header length, or strips headers for an old peer.
+ */
 function writeSlowly(
   engine: RoutingHost,
   link: Link,

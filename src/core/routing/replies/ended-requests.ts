@@ -1,13 +1,16 @@
 /**
- * The keys of the latest requests through service imports that are over. A second or late answer to one of them is no forgery:
- * subscribers get it, as in nats-server. It may have passed its sender's rules, though, so each key serves only a few times.
+ * Remembers the keys of recently completed service import requests. A duplicate or late reply to
+ * one is genuine and is delivered to subscribers, as in nats-server. Such a reply may have bypassed
+ * its sender's permissions, so each key is accepted only a few times.
  */
 import type { AdvancedLimits } from "../../contract/limits.ts";
 
-/** Chains are short, as keys are random. This ends one that leads into overwritten places, and may circle there. */
+/** Limits a hash chain walk. Chains are short, but one that reaches overwritten slots may loop. */
 const MAX_CHAIN = 16;
 
-/** Keys in the order of their ends; those with the same low bits are chained, the newest first. */
+/**
+ * A ring buffer of keys in completion order. Keys with equal low bits are chained, newest first.
+ */
 class Ring {
   readonly keys: Float64Array;
   readonly served: Uint8Array;
@@ -34,7 +37,7 @@ class Ring {
     newest[chain] = at;
   }
 
-  /** Its place, or -1. */
+  /** Returns the key's index, or -1. */
   find(key: number): number {
     const { keys, older, newest } = this;
     let at = newest[key & (newest.length - 1)] as number;
@@ -51,7 +54,10 @@ class Ring {
   }
 }
 
-/** What becomes of an answer that nobody awaits. A key that is unknown once others were forgotten may be either. */
+/**
+ * The outcome for a reply that no request awaits: accepted, forged, or stopped by the named limit.
+ * Once keys have been evicted, an unknown key may be either late or forged.
+ */
 export type LateAnswer = "taken" | "forged" | "ended_requests" | "late_answers";
 
 export class EndedRequests {
@@ -61,7 +67,7 @@ export class EndedRequests {
     this.#sized(bounds).add(key, 0);
   }
 
-  /** One more answer with this key; it counts if it is taken. */
+  /** Checks a late reply with this key, and counts it if it is accepted. */
   take(key: number, bounds: AdvancedLimits): LateAnswer {
     if (this.#ring.added === 0) return "forged";
     const ring = this.#sized(bounds);

@@ -1,4 +1,4 @@
-/** Which replies a link was given and may answer to: through gateways, and by `allow_responses`. */
+/** Tracks the reply subjects that a link may publish to: gateway replies and `allow_responses`. */
 import { latin1, type Latin1 } from "../../bytes/ascii.ts";
 import { askerOf, type Link } from "../../model/link/link.ts";
 import type { Message } from "../../model/message.ts";
@@ -11,7 +11,7 @@ const UNDERSCORE = 95;
 const UPPER_G = 71;
 
 export function trackReply(engine: RoutingHost, link: Link, m: Message, reply: Latin1): void {
-  // Whoever asks chooses the reply: an answer may not be a request to JetStream.
+  // The requester chooses the reply subject, so it must not grant access to the JetStream API.
   if (isJetStreamRequest(permittedAs(reply))) return;
   link.replies ??= new TrackedReplies(link.account.caches, askerOf(link));
   const expires = link.permissions?.source.responses?.expires ?? -1;
@@ -19,8 +19,8 @@ export function trackReply(engine: RoutingHost, link: Link, m: Message, reply: L
 }
 
 /**
- * HOT PATH. A message of another server: clients here may answer where its reply leads, through a gateway as well. Returns
- * whether it leads through one.
+ * HOT PATH. If a peer's message has a gateway reply subject, allows local clients to publish to it
+ * and returns true.
  */
 export function trackGatewayReply(engine: RoutingHost, link: Link, m: Message): boolean {
   const { bytes, replyStart, replyEnd } = m;
@@ -33,19 +33,19 @@ export function trackGatewayReply(engine: RoutingHost, link: Link, m: Message): 
   return true;
 }
 
-/** `allow_responses`: a reply that was delivered to this client may be answered so many times, so long. */
+/** Whether `allow_responses` permits this reply, within its count and expiry. Counts the reply. */
 export function mayAnswer(engine: RoutingHost, link: Link, subject: Latin1): boolean {
   const rule = link.permissions?.source.responses ?? null;
   const tracked = link.replies?.get(subject);
   if (rule === null || tracked === undefined) return false;
-  // A deny list holds for answers too only where it was given; the reference asks the tracker last.
+  // As in nats-server, a tracked reply is checked last and overrides the deny list.
   const spent = rule.max >= 0 && tracked.count >= rule.max;
   const late = rule.expires >= 0 && engine.now - tracked.at > rule.expires;
   if (spent || late) {
     link.replies?.delete(subject);
     return false;
   }
-  // What is answered makes room: it would push out a slow request that is older.
+  // Delete a used-up entry at once, or it would cause the eviction of an older, slower request.
   if (++tracked.count === rule.max) link.replies?.delete(subject);
   return true;
 }

@@ -1,6 +1,7 @@
 /**
- * Subjects of servers on leaf links: the prefix that gateways put before a reply, and the replies of service imports
- * (`_R_.<account's block>.<request>`). Looking like one gives no rights: only an answer that is awaited has them.
+ * Recognises reply subjects on leaf links: those with a gateway prefix, and those of service
+ * imports (`_R_.<account's block>.<request>`). The form alone grants nothing: only a reply to a
+ * pending request bypasses permissions.
  */
 import type { Latin1 } from "../../bytes/ascii.ts";
 import type { Link, Subscription } from "../../model/link/link.ts";
@@ -9,23 +10,23 @@ import { serversOf } from "../../model/account/match.ts";
 import { summaryOf } from "../../model/account/shared-results.ts";
 import { GATEWAY_REPLIES, permittedAs } from "../../subject/gateway.ts";
 
-/** Where latency is measured, a server's hash and `T` follow. */
+/** With latency tracking, the reply ends in a server hash and `T`. */
 const BLOCK = /^(_R_\.[0-9A-Za-z]{6}\.)[0-9A-Za-z]{6}(?:(?:\.[0-9A-Za-z]{8})?\.T)?$/;
 const UNDERSCORE = 95;
 
-/** An answer to a request through a service import, which may come when nobody awaits it any more. */
+/** Whether the subject has the form of a service import reply, pending or not. */
 export function isAnswer(subject: Latin1): boolean {
   return permittedAs(subject).startsWith("_R_.");
 }
 
-/** Whether a message from `link` answers a request that this server has made, or passed on for another server. */
+/** Whether the subject is the reply to a request that this server made or forwarded. */
 export function isAwaited(link: Link, subject: Latin1): boolean {
   return isAwaitedHere(link, subject) || awaitedBy(link, subject).length > 0;
 }
 
 /**
- * HOT PATH. Whether what another server sends only looks like an answer to this one. A server on the way lets that pass the
- * sender's rules, as it cannot tell. Ask before anything renames the message.
+ * HOT PATH. Whether a peer's message is a forged reply to this server. Intermediate servers cannot
+ * tell, and let it bypass the sender's permissions. Call this before the subject is rewritten.
  */
 export function isDisowned({ account }: Link, m: Message): boolean {
   return m.bytes[m.subjectStart] === UNDERSCORE && account.responses?.disowns(m) === true;
@@ -36,26 +37,27 @@ export function isAwaitedHere(link: Link, subject: Latin1): boolean {
 }
 
 /**
- * The interest of servers that announced the answer's block as a whole: they know their requests, and pass on only answers.
- * Anybody may announce a block, so that nobody else gets what passes for an answer to it.
+ * The subscriptions of servers that announced the reply's whole block. Those servers know their
+ * requests and deliver only genuine replies. Anyone can announce a block, so no other subscriber
+ * may get the message.
  */
 export function awaitedBy(link: Link, full: Latin1): readonly Subscription[] {
   const subject = permittedAs(full);
   const block = BLOCK.exec(subject)?.[1];
   if (block === undefined) return [];
   const servers = interestOf(link, `${block}>` as Latin1);
-  // Before 2.10, nats-server announces each reply by itself. Of any other server that is a client's subscription.
+  // nats-server before 2.10 announces each reply singly. From newer ones, that is a client's SUB.
   const old = interestOf(link, subject).filter((sub) => sub.link.leaf?.announcesReplies === true);
   if (old.length === 0) return servers;
   return [...new Map([...old, ...servers].map((sub) => [sub.link, sub])).values()];
 }
 
-/** The interest of servers that take answers with a prefix towards a gateway. */
+/** The subscriptions of servers that forward prefixed replies to a gateway. */
 export function gatewaysOf(link: Link): readonly Subscription[] {
   return interestOf(link, GATEWAY_REPLIES);
 }
 
-/** The servers other than `link` that want this very pattern. No other pattern is looked at, no queue group and no client. */
+/** The plain subscriptions to exactly this pattern from servers other than `link`. */
 function interestOf(link: Link, pattern: Latin1): Subscription[] {
   const bucket = link.account.sublist.bucket(pattern);
   return bucket === null ? [] : serversOf(summaryOf(bucket)).filter((sub) => sub.link !== link);

@@ -1,6 +1,6 @@
 /**
- * Who asks, on both sides of a leaf link. The account that `Nats-Request-Info` names has another name on a hub, if that
- * told us so; and what comes in over a link speaks for the link's account alone.
+ * Rewrites the account in `Nats-Request-Info` on leaf links. An outgoing request gets the name that
+ * the hub uses for the account. An incoming request may name only the link's own account.
  */
 import { latin1, type Latin1, latin1Bytes, latin1ToUtf8, utf8ToLatin1 } from "../../bytes/ascii.ts";
 import { any, readStruct } from "../../bytes/json-struct.ts";
@@ -12,7 +12,7 @@ import { KEEP_REPLY, sameSubject } from "./rewrite.ts";
 
 const INFO = /^(Nats-Request-Info:.*?"acc":")([^"\\]*)"/m;
 
-/** Makes the message with the account's other name the engine's; null: the message stays as it is. */
+/** Enters a rewritten message with the hub's name for the account. Null if nothing changes. */
 export function enterForPeer(engine: RoutingHost, m: Message): Message | null {
   const header = headerForPeer(engine, m);
   if (header === null) return null;
@@ -22,12 +22,16 @@ export function enterForPeer(engine: RoutingHost, m: Message): Message | null {
 const HEADER = "Nats-Request-Info";
 const NAME = HEADER.toLowerCase();
 const LINES = linesOf(HEADER);
-/** Servers write one such line, with a user's token at most. What is beyond is not read, and goes. */
+/**
+ * Servers write one such header, with at most a user JWT. More or longer ones are removed unread.
+ */
 const MAX_LINES = 2;
 const MAX_INFO = 32 * 1024;
 const [TAB, LF, CR, BLANK] = [9, 10, 13, 32];
 
-/** Binds what a leaf link says of a requester to the link's account; null: there is nothing to change. */
+/**
+ * Enters a rewritten message whose request info names the link's account. Null if nothing changes.
+ */
 export function enterAsAccount(engine: RoutingHost, link: Link, m: Message): Message | null {
   if (!hasInfo(m)) return null;
   const header = latin1(m.bytes, m.payloadStart, m.payloadStart + m.headerLength);
@@ -40,7 +44,7 @@ export function enterAsAccount(engine: RoutingHost, link: Link, m: Message): Mes
   return engine.router.rewriter.enter(m, sameSubject(m), KEEP_REPLY, latin1Bytes(bound));
 }
 
-/** No string is made of headers that say nothing of a requester. */
+/** Whether the headers include `Nats-Request-Info`. Scans the bytes without creating a string. */
 function hasInfo(m: Message): boolean {
   const { bytes } = m;
   const last = m.payloadStart + m.headerLength - NAME.length;
@@ -57,18 +61,18 @@ function hasInfo(m: Message): boolean {
 
 const lowerCase = (c: number = 0): number => (c >= 65 && c <= 90 ? c + 32 : c);
 
-/** What cannot be read says nothing that others could believe, and goes. */
+/** Rewrites one header line to name `account`. A line that cannot be parsed is removed. */
 function boundLine(line: string, value: string, account: string): string {
   const parsed = readStruct(value, any);
   const info = parsed.ok ? parsed.value : null;
   if (typeof info !== "object" || info === null) return "";
-  // Readers in Go take member names in any case.
+  // Go's JSON decoder matches member names case-insensitively.
   const members = Object.entries(info).filter(([name]) => name.toLowerCase() !== "acc");
   const said = Object.entries(info).filter(([name]) => name.toLowerCase() === "acc");
-  // Of a member that comes twice, however it is spelt, some readers take the first.
+  // Some decoders take the first of duplicate members, so look for escaped duplicates too.
   const isOnce = value.split('"acc"').length === 2 && !/\\u00[46][13]/.test(value);
   if (isOnce && said.length === 1 && said[0]?.[0] === "acc" && said[0][1] === account) return line;
-  // Escapes may have stood for characters that are no bytes: they stay escapes.
+  // Characters above U+00FF must stay escaped, because the header is written as Latin-1.
   const json = JSON.stringify({ acc: account, ...Object.fromEntries(members) }).replace(
     /[\u0100-\uffff]/g,
     (c) => `\\u${c.charCodeAt(0).toString(16).padStart(4, "0")}`,

@@ -1,11 +1,11 @@
-/** What a transform makes of subjects, remembered as bytes ready to be written. */
+/** Caches the results of a subject transform, as bytes that are ready to write. */
 import { type Latin1, latin1, latin1Bytes } from "../../bytes/ascii.ts";
 import type { Message } from "../../model/message.ts";
 import type { CacheShare } from "../../subject/cache-budget.ts";
 import { hashBytes, type HashKey } from "../../subject/hash.ts";
 import { MatchCache, type SubjectBytes, type Sized } from "../../subject/match-cache.ts";
 
-/** Two objects and a buffer, besides the text and its bytes. */
+/** The estimated size of an entry's two objects and buffer, without the subject itself. */
 const REWRITTEN_BYTES = 200;
 
 export class RewrittenSubject implements SubjectBytes, Sized {
@@ -32,14 +32,14 @@ export class RewriteCache {
   readonly #key: HashKey;
   readonly #cache: MatchCache<RewrittenSubject>;
 
-  /** `rewrite` must always give the same result for the same subject, or none: "" is not remembered. */
+  /** `rewrite` must be deterministic. It may return "" for no result, which is not cached. */
   constructor(key: HashKey, share: CacheShare, rewrite: (subject: Latin1) => Latin1) {
     this.#rewrite = rewrite;
     this.#key = key;
     this.#cache = new MatchCache(key, share);
   }
 
-  /** What the message's subject becomes. */
+  /** Returns the transformed subject of the message. */
   of(m: Message): RewrittenSubject {
     const known = this.#cache.get(m);
     if (known !== null) return known;

@@ -1,9 +1,9 @@
 /**
- * HOT PATH (bench rows "through a mapping", "through a service import"). A message under another subject, with
- * another reply or header: laid out in a view of its own.
+ * HOT PATH (mapping and service import benchmarks). Builds a copy of a message with another
+ * subject, reply or header.
  *
- * Views are kept by depth (an import may lead to another one) and their buffers are used again, except for
- * payloads that receivers keep slices of: those get a buffer to themselves, once for all receivers.
+ * Rewrites nest, since one import may lead to another, so there is a reused view and buffer for
+ * each depth. A large payload gets its own buffer, which all receivers reference.
  */
 import { copyOf } from "../../bytes/ascii.ts";
 import { type BufferPool, Slab } from "../../bytes/buffer-pool.ts";
@@ -12,24 +12,24 @@ import { copyBytes } from "../../model/flow/outbox.ts";
 import type { ServiceExportSpec } from "../../model/account/exports.ts";
 import { IMPORTED_AS_ANSWER, IMPORTED_AS_REQUEST, Message } from "../../model/message.ts";
 
-/** As for outboxes: from here on receivers keep slices. */
+/** Receivers reference payloads of at least this size instead of copying them. */
 const SLICE_MIN = 32 * 1024;
 const FIRST_SIZE = 4096;
 /** Blanks, CRLF and the digits of two lengths. */
 const LINE_ROOM = 32;
 
-/** A subject as it is written, with its hash. */
+/** A subject as wire bytes, with its hash. */
 export interface SubjectBytes {
   readonly bytes: Uint8Array;
   readonly hash: number;
 }
 
-/** In place of a subject: that of `m`. */
+/** The subject argument for `enter` that keeps the subject of `m`. */
 export function sameSubject(m: Message): SubjectBytes {
   return { bytes: copyOf(m.bytes, m.subjectStart, m.subjectEnd), hash: m.hash };
 }
 
-/** In place of a reply: leave it as it is. */
+/** The reply argument for `enter` that keeps the reply. */
 export const KEEP_REPLY: Uint8Array = new Uint8Array(0);
 
 class View {
@@ -37,7 +37,7 @@ class View {
   slab = new Slab(new Uint8Array(FIRST_SIZE));
   /** The service that the message came through, as a request or as an answer. */
   offer: ServiceExportSpec | null = null;
-  /** What it was made of. */
+  /** The message that this one was rewritten from. */
   source = this.message;
 
   room(length: number): Slab {
@@ -53,7 +53,7 @@ export class Rewriter {
   readonly #host: OutputHost;
   readonly #views: View[] = [];
   #first: Message | null = null;
-  /** How many rewritten messages are being delivered, one inside the other. */
+  /** The number of nested rewritten messages being delivered. */
   depth = 0;
 
   constructor(host: OutputHost) {
@@ -62,8 +62,9 @@ export class Rewriter {
   }
 
   /**
-   * `m` under another subject; null if imports are nested too deep. `reply` null takes the reply off, `header` null
-   * keeps the header block, `offer` is the service through which it changes its account. Must be followed by `leave`.
+   * Returns a rewritten copy of `m`, or null if imports are nested too deep. A null `reply` removes
+   * the reply, and a null `header` keeps the headers. `offer` is the service export that the
+   * message crosses. Call `leave` after delivering the copy.
    */
   enter(
     m: Message,
@@ -100,8 +101,8 @@ export class Rewriter {
   }
 
   /**
-   * Whether the message at hand came through this service already. It does not do so again: an answer would be a
-   * request to whoever gave it.
+   * Whether the current message has already crossed this service. It must not cross again, or a
+   * reply would become a request to the responder.
    */
   cameThrough(offer: ServiceExportSpec): boolean {
     for (let i = 0; i < this.depth; i++) if (this.#views[i]?.offer === offer) return true;
@@ -109,8 +110,9 @@ export class Rewriter {
   }
 
   /**
-   * Counts a service import that `m` comes to, once more for each 4 KiB of its subject. False: one too many, on all ways of the message at hand together. Imports
-   * that branch and meet again double it at each step.
+   * Counts one service import crossing, plus one per 4 KiB of subject. Returns false once all paths
+   * of the current message together exceed the limit. Imports that branch and rejoin double the
+   * paths at each step.
    */
   mayCross(m: Message, most: number): boolean {
     let first = m;
@@ -122,18 +124,18 @@ export class Rewriter {
     return first.crossings <= most;
   }
 
-  /** `enter` would refuse: each import and mapping in a row is a level of the stack. */
+  /** Whether the `import_depth` limit is reached. Each nested import or mapping is one level. */
   get isFull(): boolean {
-    // The bound is 1 at least, and most messages are renamed once.
+    // The limit is at least 1, so the common first rewrite need not read it.
     return this.depth > 0 && this.depth >= this.#host.options.bounds.importDepth;
   }
 
-  /** The message at hand as its sender wrote it, before all mappings and imports. */
+  /** The current message as its sender wrote it, before all mappings and imports. */
   asSent(m: Message): Message {
     return this.depth === 0 ? m : (this.#first ?? m);
   }
 
-  /** Whether the message at hand was the answer of a service somewhere on its way. */
+  /** Whether the current message was a service reply at any depth. */
   get wasAnswer(): boolean {
     return this.#views.some(
       ({ message }, i) => i < this.depth && message.imported === IMPORTED_AS_ANSWER,
@@ -145,7 +147,7 @@ export class Rewriter {
     return this.#views[this.depth - 1]?.message;
   }
 
-  /** The message that was entered last is delivered. */
+  /** Ends the most recent `enter`. */
   leave(): void {
     if (this.depth === 0) throw new Error("no rewritten message is being delivered");
     this.depth--;
@@ -154,7 +156,7 @@ export class Rewriter {
     view.message.release();
   }
 
-  /** After an error nothing is being delivered any more. */
+  /** Leaves all rewritten messages after an exception. */
   reset(): void {
     while (this.depth > 0) this.leave();
   }
@@ -217,7 +219,7 @@ function layOut(
   out[at++] = 10;
   o.payloadStart = at;
   if (header !== null) at = put(out, at, header);
-  // The payload's CRLF comes along.
+  // This includes the payload's CRLF.
   at = copyBytes(target, at, m, bodyStart, m.frameEnd);
   o.frameEnd = at;
   o.bytes = out;

@@ -1,7 +1,8 @@
 /**
- * JetStream deliveries that cross leaf links: their reply carries the subject of the stored message behind an
- * `@`, since the wire's subject is the consumer's. Local receivers get the one and an acknowledgement subject
- * without it; other servers, and imports on the way to them, get the message as it came.
+ * Restores the original subject of JetStream deliveries from other servers. On the wire they have
+ * the consumer's subject, and the stored subject follows an `@` in the reply. Local subscribers get
+ * the stored subject and the reply without that suffix. Other servers and imports get the message
+ * unchanged.
  */
 import { type Match, MatchResult, type QueueGroup, queueGroup } from "../../model/account/match.ts";
 import { copyOf } from "../../bytes/ascii.ts";
@@ -16,13 +17,13 @@ import { deliverOrAnswer } from "../publish.ts";
 
 const DOLLAR = 36;
 
-/** What receivers here see of a message in place of its subject and its reply. */
+/** The subject and reply that local subscribers see. */
 export interface StoredNames {
   readonly subject: SubjectBytes;
   readonly reply: Uint8Array;
 }
 
-/** HOT PATH. The last step for whatever another server sends. Interest that changed is announced before `m` can overtake it. */
+/** HOT PATH. Delivers a message from another server, after announcing pending interest. */
 export function takeFromPeer(engine: RoutingHost, link: Link, m: Message, match: Match): void {
   if (m.replyEnd !== 0 && m.bytes[m.replyStart] === DOLLAR) {
     engine.output.announcer.announceNow();
@@ -30,7 +31,7 @@ export function takeFromPeer(engine: RoutingHost, link: Link, m: Message, match:
   } else deliverOrAnswer(engine, link, m, match);
 }
 
-/** Delivers `m`, which `source` may have sent with the subject that it was stored under. */
+/** Delivers `m`, restoring its stored subject for local subscribers if the reply carries one. */
 export function deliverFromPeer(
   engine: RoutingHost,
   source: Link | null,
@@ -55,13 +56,13 @@ export function deliverFromPeer(
   return delivered + deliver(engine, source, m, wire.shared);
 }
 
-/** Null: the message goes out under its own subject. */
+/** Splits the stored subject off the reply. Null if the reply carries none. */
 export function storedNames(
   engine: RoutingHost,
   source: Link | null,
   m: Message,
 ): StoredNames | null {
-  // Only other servers and this server's own JetStream speak for stored messages.
+  // Only other servers and this server's JetStream may set a stored subject.
   if (source !== null && !source.kind.isServer) return null;
   const at = storedSubjectAt(m.bytes, m.replyStart, m.replyEnd);
   if (at < 0) return null;
@@ -75,7 +76,10 @@ interface Parts {
   readonly wire: MatchResult;
 }
 
-/** Results from this weight on are taken apart once. Their parts share most of their memory, and go with them. */
+/**
+ * The split of a result of at least this size is cached. The parts share most of the result's
+ * memory and are freed with it.
+ */
 const HEAVY_BYTES = 4096;
 const known = new WeakMap<MatchResult, Parts>();
 
@@ -86,7 +90,9 @@ function partsOf(result: MatchResult): Parts {
   return parts;
 }
 
-/** Receivers here, and receivers behind leaf links. A queue group with members here stays here. */
+/**
+ * Splits a result into local receivers and servers. A queue group with local members stays local.
+ */
 function separate(result: MatchResult): Parts {
   const here: QueueGroup[] = [];
   const away: QueueGroup[] = [];

@@ -1,6 +1,6 @@
 /**
- * Delivery of a message that is traced: each receiver by itself, and what became of it noted. Off the hot path:
- * `m.trace` is null for all other messages.
+ * Delivers a traced message receiver by receiver and records each outcome. This is off the hot
+ * path, where `m.trace` is null.
  */
 import { latin1, type Latin1 } from "../../bytes/ascii.ts";
 import type { RoutingHost } from "../host.ts";
@@ -13,10 +13,13 @@ import { deliverToSub } from "../deliver/deliver-one.ts";
 import { TRACE_ERRORS, TRACE_HOP, type TraceError } from "../../model/message-trace.ts";
 import { KEEP_REPLY, sameSubject } from "../rewrite/rewrite.ts";
 
-/** Peers from this level of the protocol between servers on trace what they get. */
+/** The first server protocol version that supports message tracing. */
 const TRACING_PROTO = 3;
 
-/** One subscription of a client or the server itself; 1 if it got the message, or would have. */
+/**
+ * Delivers to one local subscription. Returns 1 if it got the message or, in trace-only mode, would
+ * have.
+ */
 export function deliverTraced(
   engine: RoutingHost,
   source: Link | null,
@@ -27,7 +30,7 @@ export function deliverTraced(
 ): number {
   const { trace } = m;
   const { link } = sub;
-  // Services work also if nobody shall get the message: what they pass on is traced in its turn.
+  // Imports run even in trace-only mode, because the messages that they forward are traced too.
   if (trace === null || link.kind === KIND_INTERNAL) {
     return deliverToSub(engine, source, m, sub, queue);
   }
@@ -54,7 +57,7 @@ function faultOf(
   return isOpen(link) ? "" : TRACE_ERRORS.clientClosed;
 }
 
-/** A server behind a link: it is told its place on the path. `send` sends the message as it is given. */
+/** Sends a traced message to another server through `send`, with a header for its hop number. */
 export function deliverTracedToServer(
   engine: RoutingHost,
   link: Link,
@@ -65,7 +68,7 @@ export function deliverTracedToServer(
   if (trace === null) return send(m);
   const to = { subject: "", queue: "", hop: trace.nextHop() } as const;
   const isSupported = (link.server?.proto ?? 0) >= TRACING_PROTO;
-  // It would deliver what is to be traced only.
+  // A peer without tracing support would deliver a trace-only message.
   if (trace.request.only && !isSupported) {
     trace.delivered(link, to, TRACE_ERRORS.notSupportedOnly);
     return 0;

@@ -1,6 +1,6 @@
 /**
- * Whether a message asks to be traced, and what comes of it. Only messages with headers are looked at: a scan
- * of the bytes finds the few that name one of two headers, and only those are read.
+ * Detects messages that ask for tracing and starts their trace. A quick byte scan looks for the two
+ * header names, and only messages that match have their headers parsed.
  */
 import { goQuote, latin1, type Latin1, latin1Bytes, utf8ToLatin1 } from "../../bytes/ascii.ts";
 import type { RoutingHost } from "../host.ts";
@@ -19,18 +19,18 @@ const ONLY_LINE = /\nNats-Trace-Only:[ \t]*(1|true|on)[ \t]*\r/i;
 const ORIGIN_ACCOUNT = "Nats-Trace-Origin-Account";
 const TOO_LARGE = "maximum payload exceeded";
 
-/** What is looked for in a header block: the last twelve characters of both names, in any case. */
+/** The search patterns: the last twelve characters of both header names, in lower case. */
 const PARENT = latin1Bytes("traceparent:");
 const DEST = latin1Bytes("-trace-dest:");
 const LENGTH = 12;
-/** Set in small letters, and in none of the capitals. */
+/** The ASCII bit that is set in lower-case letters. */
 const SMALL = 32;
-/** How far on a name can end next, by the byte that stands where one could end; 0 = one may end here. */
+/** The Horspool shift for each byte value. 0 means that a pattern may end at that byte. */
 const SHIFTS = shiftsOf(PARENT, DEST);
 
 /**
- * HOT PATH (messages with headers). Whether a name that asks for a trace stands somewhere in the header block.
- * Horspool's search for both names at once, which looks at few of the bytes.
+ * HOT PATH (messages with headers). Whether the headers may contain one of the two names. A
+ * Horspool search for both at once skips most bytes.
  */
 export function mayAskForTrace(m: Message): boolean {
   const { bytes } = m;
@@ -39,13 +39,13 @@ export function mayAskForTrace(m: Message): boolean {
   while (i < end) {
     const shift = SHIFTS[bytes[i] as number] as number;
     if (shift === 0 && (endsWith(PARENT, bytes, i) || endsWith(DEST, bytes, i))) return true;
-    // A colon stands at the end of a name only.
+    // A colon occurs only at the end of a pattern, so skip a whole length.
     i += shift === 0 ? LENGTH : shift;
   }
   return false;
 }
 
-/** Whether a name ends at `last`; it may be taken for one where control characters stand in for it. */
+/** Whether `name` ends at `last`, ignoring case. Control characters may cause a false positive. */
 function endsWith(name: Uint8Array, bytes: Uint8Array, last: number): boolean {
   for (let k = LENGTH - 1, i = last; k >= 0; k--, i--) {
     if (((bytes[i] as number) | SMALL) !== name[k]) return false;
@@ -59,14 +59,15 @@ function shiftsOf(...names: readonly Uint8Array[]): Uint8Array {
     for (const [k, code] of name.entries()) {
       const shift = Math.min(shifts[code] ?? LENGTH, LENGTH - 1 - k);
       shifts[code] = shift;
-      // The same letter as a capital; what this is for other characters only shortens a step.
+      // Also set the upper-case letter. For other characters this only shortens a shift, which is
+      // safe.
       shifts[code & ~SMALL] = Math.min(shifts[code & ~SMALL] ?? LENGTH, shift);
     }
   }
   return shifts;
 }
 
-/** Has a message of `link` accepted, traced if it asks for that and may. */
+/** Passes the message to `accept`, with a trace if it asks for one and is allowed to. */
 export function acceptTraced(
   engine: RoutingHost,
   link: Link,
@@ -94,7 +95,7 @@ export function acceptTraced(
   if (engine.router.waiting.ends(decision)) engine.observer.traced?.(decision);
 }
 
-/** A client's message is refused for its size; as much of its header as there is, up to `end`, may ask for a trace. */
+/** Reports a trace for a message refused as too large, if its headers up to `end` ask for one. */
 export function traceOversized(engine: RoutingHost, link: Link, m: Message, end: number): void {
   const stop = Math.min(end, m.payloadStart + m.headerLength);
   if (stop <= m.payloadStart) return;
@@ -103,7 +104,9 @@ export function traceOversized(engine: RoutingHost, link: Link, m: Message, end:
   if (decision instanceof MessageTrace) engine.observer.traced?.(decision);
 }
 
-/** `ignore`: an ordinary message. `disable`: one that no other server may trace either. */
+/**
+ * `ignore` delivers without a trace. `disable` also keeps other servers from tracing the message.
+ */
 type Decision = "ignore" | "drop" | "disable" | MessageTrace;
 
 function decide(
@@ -124,7 +127,7 @@ function decide(
   const { headers, isExternal } = asked;
   const first = (name: string): Latin1 => headers.get(utf8ToLatin1(name))?.[0] ?? "";
   const only = !isExternal && /^(1|true|on)$/i.test(first(TRACE_ONLY));
-  // What was sent to be traced only is not delivered because it cannot be traced.
+  // A trace-only message that cannot be traced is dropped, not delivered.
   const untraced = only ? "drop" : "ignore";
   const origin = first(ORIGIN_ACCOUNT);
   if (origin !== "") {
@@ -139,7 +142,7 @@ function decide(
     if (link.kind === KIND_CLIENT && !isSampled(engine, msgTrace.sampling)) return "disable";
     destination = utf8ToLatin1(msgTrace.destination);
   }
-  // No client could publish there, and a server that got such a line would end its link.
+  // No client could publish to such a long subject, and a peer would close its link over it.
   if (destination.length > engine.options.maxControlLine) return only ? "drop" : "disable";
   if (!isValidLiteral(destination)) {
     const quoted = goQuote(destination);
@@ -164,7 +167,7 @@ function decide(
   return new MessageTrace(request, link, subject, given.error);
 }
 
-/** What a header block asks for; `isExternal`: by `traceparent` alone. Null: no trace. */
+/** Parses a trace request from headers, or returns null. `isExternal`: only `traceparent` asked. */
 function readAsked(
   entries: readonly (readonly [Latin1, Latin1])[],
 ): { readonly headers: Map<Latin1, Latin1[]>; readonly isExternal: boolean } | null {
@@ -185,7 +188,10 @@ function readAsked(
   return { headers, isExternal: !hasDestination };
 }
 
-/** W3C trace context: four parts, the last one flags with the lowest bit set. As Go's eight-bit numbers: up to 7f. */
+/**
+ * Whether a W3C `traceparent` has four parts and the sampled flag. nats-server parses the flags as
+ * a signed byte, so they must be at most 7f.
+ */
 function isSampledParent(value: string): boolean {
   const parts = value.split("-", 5);
   return parts.length === 4 && /^[0-7+][13579bdf]$/i.test(parts[3] ?? "");
@@ -195,7 +201,7 @@ function isSampled(engine: RoutingHost, percent: number): boolean {
   return percent >= 100 || engine.world.random() * 100 < percent;
 }
 
-/** A trace goes where its sender could publish to. */
+/** Whether the sender is allowed to publish to the trace destination. */
 function mayTraceTo(engine: RoutingHost, link: Link, destination: Latin1): boolean {
   if (isReserved(engine, link, destination)) return false;
   const { leaf } = link;
