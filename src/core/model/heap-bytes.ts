@@ -1,18 +1,18 @@
 /**
- * What plain data takes in memory. It weighs what is kept, not what was sent: a member that is added to a user or a snapshot
- * counts without anybody thinking of it.
+ * Estimates the heap size of plain data. It walks the retained objects, so a field that is added
+ * later is counted automatically.
  */
 
-/** On V8 with 64-bit pointers: the place that holds a value, and the head of a text, a list or an object. */
+/** The sizes of a pointer and of a string, array or object header in 64-bit V8. */
 const SLOT = 8;
 const HEAD = 24;
 const WIDE = /[\u0100-\uffff]/;
 
 /**
- * For values of our own types, whose depth no peer chooses. A text that stands in two places counts twice.
+ * Only for our own types, whose depth a peer cannot choose. A shared string counts once per use.
  *
- * One wide character makes all of a text take two bytes, and so do all texts made of it, with or without that character. Only
- * what `isAsRead`, from JSON or a socket, is known to take one where it can.
+ * Strings count two bytes per character, because V8 keeps any string derived from a two-byte string
+ * in that form. With `isAsRead` (fresh from JSON or a socket), Latin-1 strings count one.
  */
 export function heapBytes(value: unknown, isAsRead = false): number {
   if (value === "") return SLOT;

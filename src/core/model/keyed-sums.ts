@@ -1,4 +1,4 @@
-/** Numbers by key, forgotten when they are 0. Most sums have one key: no map is made for it. */
+/** A map of counters that drops those at 0. Optimised for a single key, which needs no `Map`. */
 export class KeyedSums<K> {
   #key: K | null = null;
   #sum = 0;

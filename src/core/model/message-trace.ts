@@ -1,8 +1,8 @@
 /**
- * A message that is traced: what was asked for, and what was done with the message here. It lives as long as the
- * message is routed (`Message.trace`); then the layer above makes it the message that is sent to `destination`.
+ * The trace of one message: the request, and the steps that the message took on this server. It is
+ * attached as `Message.trace` during routing. The server layer then publishes it to `destination`.
  *
- * There is one time for all steps: that at which the message came.
+ * All steps share one timestamp, the time at which the message arrived.
  */
 import type { Latin1 } from "../bytes/ascii.ts";
 import type { Account } from "./account/account.ts";
@@ -11,12 +11,12 @@ import type { Link } from "./link/link.ts";
 
 export const TRACE_DEST = "Nats-Trace-Dest";
 export const TRACE_HOP = "Nats-Trace-Hop";
-/** In place of a destination: no server traces this message any more. No subject looks like this. */
+/** The destination that stops all servers from tracing a message. It is not a valid subject. */
 export const TRACE_DISABLED = "trace disabled";
 
 export const TRACE_STEP_BYTES = 100;
 
-/** Why a receiver did not get the message, or why nothing more will be heard from it. */
+/** Why a receiver did not get the message, or why it will send no trace. */
 export const TRACE_ERRORS = {
   noEcho: "Not delivered because of no echo",
   publishDenied: "Not delivered because publish denied for this subject",
@@ -31,13 +31,13 @@ export const TRACE_ERRORS = {
 
 export type TraceError = (typeof TRACE_ERRORS)[keyof typeof TRACE_ERRORS];
 
-/** What a trace says of a link. It may wait for its turn, and must not keep links that are closed by then. */
+/** What a trace records of a link. It is a copy, so that a pending trace retains no closed link. */
 export type TracedLink = Pick<Link, "id" | "kind" | "name">;
 
-/** One thing that happened to the message; what does not apply is "". */
+/** One event in a trace. Fields that do not apply are "". */
 export type TraceStep = TraceIngress | TraceMapping | TraceImport | TraceStorage | TraceEgress;
 
-/** How it came in; always the first step, and the only one of a refused message. */
+/** The arrival of the message: always the first step, and the only one if it was refused. */
 interface TraceIngress {
   readonly type: "in";
   readonly link: TracedLink;
@@ -51,7 +51,7 @@ interface TraceMapping {
   readonly to: Latin1;
 }
 
-/** A service that is imported (`si`), or a stream (`se`, where `from` is ""); `account` is where it goes. */
+/** A service import (`si`) or stream export (`se`, with an empty `from`) into `account`. */
 interface TraceImport {
   readonly type: "si" | "se";
   readonly account: string;
@@ -67,13 +67,13 @@ interface TraceStorage {
   readonly error: string;
 }
 
-/** A receiver. */
+/** A delivery to a client or another server. */
 interface TraceEgress {
   readonly type: "eg";
   readonly link: TracedLink;
-  /** The place on the path of the server behind a leaf link. */
+  /** The hop number of the receiving server. */
   readonly hop: string;
-  /** The receiver's account, where it is another one than the message came in. */
+  /** The receiver's account, if it differs from the publisher's. */
   readonly account: string;
   readonly subject: Latin1;
   readonly queue: Latin1;
@@ -84,12 +84,12 @@ export interface TraceRequest {
   /** Bytes of the header block. */
   readonly headerSize: number;
   readonly destination: Latin1;
-  /** Nobody gets the message, other servers only to trace it there. */
+  /** Trace only: the message is not delivered, and goes to other servers only to be traced. */
   readonly only: boolean;
-  /** The place of this server on the path, `1.2`; "" where the message was published. */
+  /** This server's hop number, such as `1.2`; "" on the server where the message was published. */
   readonly hop: string;
   readonly headers: ReadonlyMap<Latin1, readonly Latin1[]>;
-  /** Of the message, with its header block. */
+  /** The size of the message, including headers. */
   readonly size: number;
   readonly at: Millis;
 }
@@ -99,15 +99,15 @@ export class MessageTrace {
   readonly account: Account;
   /** The message came from a hub. */
   readonly isOfHub: boolean;
-  /** What the names of the links in its steps take. */
+  /** The memory of the link names in the steps. */
   #linkBytes = 0;
   readonly #links = new Map<number, TracedLink>();
-  /** Servers that the message was forwarded to. */
+  /** The number of servers that the message was forwarded to. */
   hops = 0;
-  /** Where a server that gets the message now sends its trace: `destination`, or the way back through an import. */
+  /** Where the next server must send its trace: `destination`, or a reply subject of an import. */
   via: Latin1;
   readonly #steps: TraceStep[];
-  /** Deliveries that have not ended: the first one, and those that go on in turns. */
+  /** The number of unfinished deliveries: the first, and those continued by jobs. */
   #open = 1;
 
   constructor(request: TraceRequest, link: Link, subject: Latin1, error: string) {
@@ -124,7 +124,7 @@ export class MessageTrace {
     return this.#steps;
   }
 
-  /** What it takes in memory. Names and values of headers keep the whole block. */
+  /** The estimated memory. Header names and values are slices that retain the whole block. */
   get bytes(): number {
     const { headers, headerSize } = this.request;
     let things = this.#steps.length + this.#links.size + headers.size;
@@ -132,7 +132,7 @@ export class MessageTrace {
     return things * TRACE_STEP_BYTES + headerSize + this.#linkBytes;
   }
 
-  /** Some receivers get the message in later turns. Must be followed by `end`. */
+  /** Keeps the trace open for a delivery that a job continues. Must be followed by `end`. */
   goOn(): void {
     this.#open++;
   }
@@ -165,7 +165,7 @@ export class MessageTrace {
     to: { readonly subject: Latin1; readonly queue: Latin1; readonly hop: string },
     error: TraceError | "",
   ): void {
-    // A route speaks for all accounts.
+    // A route carries all accounts.
     const isSame = link.account === this.account || link.kind.carriesManyAccounts;
     const account = isSame ? "" : link.account.name;
     const { subject, queue, hop } = to;
@@ -181,7 +181,7 @@ export class MessageTrace {
     return known;
   }
 
-  /** The place on the path of the next server that the message goes to. */
+  /** Allocates the hop number of the next server that the message goes to. */
   nextHop(): string {
     const { hop } = this.request;
     this.hops++;

@@ -1,6 +1,6 @@
 /**
- * A message on its way through the engine: its frame, and what is known of its way. Valid only until the next message
- * is parsed; whoever keeps something copies it.
+ * A message being routed: its parsed frame and its routing state. It is valid only until the next
+ * message is parsed, so anything kept longer must be copied.
  */
 import { Frame } from "../protocol/message.ts";
 import type { Match } from "./account/match.ts";
@@ -21,24 +21,27 @@ export type Imported =
 
 export class Message extends Frame {
   declare match: Match | null;
-  /** Kept through every rewrite: what came through an import is bound by other rules against echo. */
+  /** Preserved by every rewrite, because imported messages follow different echo rules. */
   imported: Imported = IMPORTED_NOT;
-  /** What is noted of this message's way; null: it is not traced. */
+  /** The message's trace, or null if it is not traced. */
   trace: MessageTrace | null = null;
-  /** A latency metric. It is never measured itself, or two services could measure each other without end. */
+  /**
+   * Marks a latency metric. Metrics are not measured, or two services could trigger each other
+   * forever.
+   */
   isMetric = false;
-  /** Service imports that it and its copies came to, since its delivery began. */
+  /** The number of service imports that the message and its copies have crossed. */
   crossings = 0;
-  /** The server's own, made at the word of a hub: no import takes it to another one. */
+  /** The server published it on behalf of a hub, so no import may forward it to another hub. */
   isOfHub = false;
-  /** The message as a peer sent it, where this one has the subject that JetStream stored it under. */
+  /** The original message, if this copy shows the subject that JetStream stored. */
   wire: Message | null = null;
 
-  /** Where it shows that stored subject: the one that it was sent to, which receivers' deny lists speak of. */
+  /** In such a copy, the subject on the wire, which receivers' deny lists apply to. */
   sentTo: Latin1 | null = null;
-  /** Who sent it, where it is delivered in later turns: then its link's input is not the one at hand. */
+  /** The sender, set when a job delivers the message and there is no current link. */
   asker: RequesterId | null = null;
-  /** Its subject while it goes to so many that each must not make a text of it again. */
+  /** The subject as a string, cached during a large fan-out. */
   subjectText: Latin1 | null = null;
 
   /** Whether it came through a service import, in either direction. */
@@ -46,7 +49,7 @@ export class Message extends Frame {
     return this.imported >= IMPORTED_AS_REQUEST;
   }
 
-  /** Another chunk comes: nothing is left of what an error may have cut short. */
+  /** Resets the view for a new chunk, clearing any state that an exception left behind. */
   begin(owned: boolean): void {
     this.owned = owned;
     this.imported = IMPORTED_NOT;
@@ -62,7 +65,7 @@ export function subjectOf(m: Message): Latin1 {
 
 let lastReply: Latin1 = "";
 
-/** The same for its reply. All receivers that keep it get one text. */
+/** The reply as a string. The last one is cached, so that all receivers share it. */
 export function replyOf({ bytes, replyStart, replyEnd }: Message): Latin1 {
   if (!isText(lastReply, bytes, replyStart, replyEnd))
     lastReply = latin1(bytes, replyStart, replyEnd);

@@ -1,4 +1,4 @@
-/** What the layers above want to hear of an engine. Called after the engine's own state is right. */
+/** The engine's event callbacks for higher layers. They run after the engine's state is updated. */
 import type { Latin1 } from "../bytes/ascii.ts";
 import type { Account } from "./account/account.ts";
 import type { AuthVerdict } from "../contract/contract.ts";
@@ -10,35 +10,35 @@ import type { MessageTrace } from "./message-trace.ts";
 export interface EngineObserver {
   /** A client passed CONNECT, or a leaf link's handshake is over. */
   ready?(link: Link): void;
-  /** A link is about to close, or to lose its subscriptions before it does: these are still there. May come twice. */
+  /** A link is about to close, and still has its subscriptions. May be called twice. */
   closing?(link: Link): void;
   closed?(link: Link, reason: ClosedState): void;
-  /** A PONG came: `link.rtt` is new. */
+  /** A PONG updated `link.rtt`. */
   measured?(link: Link): void;
-  /** A solicited leaf link heard of its hub's URLs. */
+  /** A solicited leaf link received its hub's URLs. */
   gossip?(link: Link, urls: readonly string[], websocketUrls: readonly string[]): void;
-  /** A hub demands TLS: to be remembered for this remote. */
+  /** A hub requires TLS, which the remote should remember. */
   remoteNeedsTls?(link: Link): void;
   refused?(link: Link, verdict: AuthVerdict): void;
   /** Permissions stopped a message from the link's peer, one to it, or a subscription. */
   denied?(link: Link, what: "publish" | "deliver" | "subscribe", subject: Latin1): void;
-  /** The link does not take what it is sent in time. */
+  /** The link was detected as a slow consumer. */
   slow?(link: Link): void;
-  /** A route takes part; `isFirst`: the member that it leads to was not known before. */
+  /** A route was registered. `isFirst` means that its member is new. */
   routeUp?(link: Link, isFirst: boolean): void;
-  /** `isLast`: no other route leads to that member. */
+  /** A route closed. `isLast` means that no other route leads to its member. */
   routeDown?(link: Link, isLast: boolean): void;
-  /** The same URL is to be dialled once more: for the pool, or for one account. */
+  /** Asks for another connection to the same URL: for the pool, or dedicated to `account`. */
   routeWanted?(link: Link, account: string): void;
-  /** A member speaks of another one. */
+  /** A member sent the INFO of a third member. */
   memberTold?(link: Link, info: MemberInfo): void;
-  /** A member has changed what it says of itself, or is about to leave. */
+  /** A member updated its own INFO, or entered lame duck mode. */
   memberChanged?(link: Link, info: MemberInfo): void;
   memberLameDuck?(link: Link, info: MemberInfo): void;
   clusterRenamed?(name: string, isDynamic: boolean): void;
   accountCreated?(account: Account): void;
-  /** The input of a call is routed and its output is about to be flushed. More may be added to it. */
+  /** Input has been routed and output is about to be flushed. The callback may add more output. */
   flushing?(): void;
-  /** A traced message was routed: the trace is to be sent where it asks for. */
+  /** A trace is complete and should be published to its destination. */
   traced?(trace: MessageTrace): void;
 }

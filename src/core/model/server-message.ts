@@ -6,13 +6,13 @@ import type { Imported } from "./message.ts";
 
 export interface ServerMessage {
   readonly account: Account;
-  /** latin1 strings. */
+  /** The subject and the reply, as Latin-1 strings. */
   readonly subject: Latin1;
   readonly reply: Latin1;
   /** A header block with its final empty line, or null. */
   readonly header: Uint8Array | null;
   readonly payload: Uint8Array;
-  /** On whose behalf; the message is not echoed to a leaf link it came from. */
+  /** The link on whose behalf it is sent. The message is not echoed to that leaf link. */
   readonly source: Link | null;
   /** Queue groups that may be served; null = all. */
   readonly queues: readonly string[] | null;
@@ -20,6 +20,6 @@ export interface ServerMessage {
   readonly imported?: Imported;
   readonly isMetric?: boolean;
   readonly isOfHub?: boolean;
-  /** Told how many got it. */
+  /** Called with the number of receivers. */
   readonly done?: (delivered: number) => void;
 }

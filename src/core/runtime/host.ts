@@ -41,7 +41,7 @@ interface SharedLimits {
   readonly preAuth: PreAuthLimit;
   readonly subscriptions: SubscriptionLimit;
   readonly logins: LoginLimit;
-  /** Counts that a limit took effect, and logs it now and then. */
+  /** Counts that a limit took effect, and logs it at a limited rate. */
   report(limit: LimitName, account: string): void;
   reportClose(link: Link, reason: ClosedState): void;
 }
@@ -71,11 +71,11 @@ interface PreAuthLimit {
 interface InterestAnnouncer {
   /** Something must be announced before this call ends. */
   readonly isPending: boolean;
-  /** Interest may have changed: announced before the next message could overtake it. */
+  /** Marks interest as changed. It is announced before the next message could overtake it. */
   changed(account: Account): void;
   announceNow(): void;
   open(link: Link): void;
-  /** What a link may know has changed. */
+  /** Announces or withdraws interest after the link's permissions changed. */
   tellAgain(link: Link): void;
   finish(link: Link): void;
 }
@@ -134,6 +134,6 @@ export interface OutputHost {
   readonly scheduler: SharedScheduler;
   readonly cluster: Cluster;
   log(level: LogLevel, link: Link | null, text: string): void;
-  /** Ends a link; what is queued goes out first where `flush`. Never throws. */
+  /** Closes a link, after writing its pending output if `flush` is set. Never throws. */
   close(link: Link, reason: ClosedState, flush?: boolean): void;
 }

@@ -30,8 +30,9 @@ export class FrameWalk implements Cuts {
   }
 
   /**
-   * Walks whole frames of `bytes[start, end)` until `budget` bytes are covered; returns the index behind them.
-   * Only payloads continue in the next piece of an output; control lines never do.
+   * Scans whole frames of `bytes[start, end)` until `budget` bytes are covered, and returns the
+   * index after them. A payload may continue in the next piece of output, but a control line never
+   * does.
    */
   advance(bytes: Uint8Array, start: number, end: number, budget: number): number {
     let at = this.#payload(start, end, this.#rest);
@@ -52,7 +53,7 @@ export class FrameWalk implements Cuts {
   }
 }
 
-/** The number that stands before the CRLF whose LF is at `lf`. */
+/** Parses the size at the end of a control line, whose LF is at `lf`. */
 function sizeBefore(bytes: Uint8Array, lf: number): number {
   let size = 0;
   let factor = 1;

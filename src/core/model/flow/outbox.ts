@@ -1,27 +1,27 @@
 /**
- * HOT PATH (every delivery row of the bench). What waits to be written to a link, and to many links at once.
+ * HOT PATH (all delivery benchmarks). The buffers for output that has not been written yet.
  *
- * An `Outbox` is a growing buffer plus finished pieces before it. A `Batch` is a buffer shared by links whose
- * frames are byte-equal: it is written once and each of its links holds only a range of it. Outboxes are
- * emptied once per read chunk; between flushes a link holds no buffer at all.
+ * An `Outbox` belongs to one link: an open buffer, preceded by finished pieces. A `Batch` is a
+ * buffer shared by links that get identical frames: it is encoded once, and each outbox refers to a
+ * range of it. Outboxes are flushed once per read chunk, and an idle link holds no buffer.
  *
- * Invariants: bytes leave in the order they were appended; a buffer handed to the transport with bytes left in
- * it is written again only once the transport has said that it holds nothing any more (`returned`).
+ * Invariants: bytes leave in the order in which they were appended. A buffer that the transport has
+ * not fully written is reused only after the transport has drained (`returned`).
  */
 
 import { type BufferPool, SMALL, type Slab } from "../../bytes/buffer-pool.ts";
 import type { LinkId, Outlet } from "../../contract/contract.ts";
 import type { Cuts } from "./frame-walk.ts";
 
-/** What waits may keep so many times its bytes in memory. */
+/** Waiting output may pin at most this many times its size in buffers before it is compacted. */
 const MAX_PINNED = 4;
-/** Slabs that wait for the transport to let go of them, to be used again. */
+/** The most slab memory that is tracked for reuse while the transport holds it. */
 const LENT_MAX_BYTES = 16 * 1024 * 1024;
 const NO_SLABS: (Slab | null)[] = [];
 /** Up to here copying by words beats `set(subarray())`, which allocates a view (bench/copy.mjs). */
 const WORD_COPY_MAX = 192;
 
-/** What can be copied from: a `Slab`, or the incoming frame. */
+/** The source of a copy: a `Slab` or the incoming frame. */
 export interface Source {
   readonly bytes: Uint8Array;
   readonly view: DataView;
@@ -83,7 +83,7 @@ export class Batch {
     return buffer;
   }
 
-  /** After every link that refers to it was flushed. */
+  /** Releases the buffer. Call it after every link that refers to the batch was flushed. */
   reset(): void {
     const { buffer } = this;
     this.buffer = null;
@@ -99,15 +99,15 @@ export class Outbox {
   #start = 0;
   #length = 0;
   #pieces: Uint8Array[] | null = null;
-  /** The slab that each piece is a part of; null where it is not one of ours. */
+  /** The slab that each piece lies in, or null for memory that is not pooled. */
   #slabs: (Slab | null)[] = NO_SLABS;
   #pieceBytes = 0;
-  /** So many pieces were looked at already when output had to wait. */
+  /** The number of pieces that `#gather` has already examined. */
   #settled = 0;
   /** The shared batch that this outbox ends with, and where its range starts. */
   tail: Batch | null = null;
   #tailStart = 0;
-  /** What the transport was handed a part of and may still hold. */
+  /** The slabs that the transport may still be reading from. */
   #lent: Set<Slab> | null = null;
   #lentBytes = 0;
   /** Little was sent at the last flush: the next one starts with a small slab. */
@@ -150,14 +150,14 @@ export class Outbox {
     this.#length = copyBytes(buffer, this.#length, source, start, end);
   }
 
-  /** Appends a part of `slab`, without copying it; of null: bytes that nobody will ever change. */
+  /** Appends a range of `slab` without copying. With a null slab, the bytes must never change. */
   appendPiece(piece: Uint8Array, slab: Slab | null): void {
     if (this.tail !== null) this.#closeTail();
     this.#closeOwn();
     this.#addPiece(piece, slab);
   }
 
-  /** Makes the end of `batch` this outbox's tail; what is appended to the batch from now on belongs here too. */
+  /** Attaches the outbox to `batch`, so that it includes whatever is appended to the batch next. */
   follow(batch: Batch): void {
     if (this.tail !== null) this.#closeTail();
     this.#closeOwn();
@@ -165,18 +165,18 @@ export class Outbox {
     this.#tailStart = batch.length;
   }
 
-  /** Bytes that are not in the open buffer: non-zero only after much was appended at once. */
+  /** The bytes in finished pieces. Non-zero only after a lot of output was appended at once. */
   get closedBytes(): number {
     return this.#pieceBytes;
   }
 
-  /** This outbox must wait: it keeps no more memory than its bytes need. */
+  /** Compacts output that has to wait, so that it does not pin much larger buffers. */
   settle(): void {
     this.#settleTail();
     this.#gather();
   }
 
-  /** What is appended to the shared batch from now on, or after its reset, is not for this outbox. */
+  /** Detaches the outbox from the shared batch, keeping the range that it already has. */
   detach(): void {
     if (this.tail !== null) this.#closeTail();
   }
@@ -185,7 +185,7 @@ export class Outbox {
   #settleTail(): void {
     const batch = this.tail;
     const length = batch === null ? 0 : batch.length - this.#tailStart;
-    // A small range is copied: it would keep the whole buffer of the batch in memory, one for each read chunk.
+    // Copy a small range, or it would pin one whole batch buffer for each read chunk.
     if (batch === null || batch.buffer === null || length * 2 >= batch.buffer.bytes.length) {
       if (batch !== null) this.#closeTail();
       return;
@@ -196,7 +196,7 @@ export class Outbox {
     this.#length += length;
   }
 
-  /** Puts small pieces of large slabs, added since the last look, together in a buffer of our own. */
+  /** Copies new pieces into the outbox's own buffer if they are small parts of large slabs. */
   #gather(): void {
     const pieces = this.#pieces;
     if (pieces === null || pieces.length === this.#settled) return;
@@ -231,7 +231,7 @@ export class Outbox {
     this.#settled = pieces.length;
   }
 
-  /** Hands everything to the transport and forgets it. Returns what the transport still holds. */
+  /** Writes everything to the transport. Returns the bytes that the transport still buffers. */
   flush(outlet: Outlet, link: LinkId): number {
     const tail = this.tail;
     let queued: number;
@@ -261,8 +261,8 @@ export class Outbox {
   }
 
   /**
-   * Hands over `budget` bytes, up to where the output may be cut, and keeps the rest. Returns what the transport
-   * still holds.
+   * Writes about `budget` bytes, ending where `walk` allows a split, and keeps the rest. Returns
+   * the bytes that the transport still buffers.
    */
   flushSome(outlet: Outlet, link: LinkId, budget: number, walk: Cuts): number {
     this.settle();
@@ -311,7 +311,7 @@ export class Outbox {
     return queued;
   }
 
-  /** The transport holds nothing of this link any more: what it was lent can be used again. */
+  /** Call when the transport has drained. Releases the slabs that it was reading from. */
   returned(): void {
     const lent = this.#lent;
     if (lent === null) return;
@@ -320,7 +320,7 @@ export class Outbox {
     for (const slab of lent) slab.drop();
   }
 
-  /** Forgets everything unsent. What the transport of a closed link holds is never used again. */
+  /** Discards unsent output. Slabs that a closed link's transport still holds are never reused. */
   clear(): void {
     this.#lent = null;
     this.#lentBytes = 0;
@@ -330,7 +330,7 @@ export class Outbox {
   #lend(slab: Slab): void {
     const lent = (this.#lent ??= new Set());
     if (lent.has(slab)) return;
-    // Beyond the bound it is held for good: if the transport made a copy after all, the collector may have it.
+    // Past the limit the slab is never released to the pool; the garbage collector frees it.
     slab.hold();
     this.#lentBytes += slab.bytes.length;
     if (this.#lentBytes <= LENT_MAX_BYTES) lent.add(slab);

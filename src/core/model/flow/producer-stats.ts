@@ -1,22 +1,25 @@
-/** HOT PATH: once a chunk. What a producer sends, and who gets it in time: they wait too if it has to wait for a slow receiver. */
+/**
+ * HOT PATH (once per chunk). Records how much a producer sends and which receivers keep up with it.
+ * Backpressure uses this to tell whether pausing the producer would delay others.
+ */
 import type { LinkId, Millis } from "../../contract/contract.ts";
 
-/** Who got something from a producer within this time waits for its next message. */
+/** A receiver that got a message this recently counts as an active reader of the producer. */
 const HEARD_TIME: Millis = 10_000;
-/** What a message takes at least, besides its payload. */
+/** The minimum size of a message without its payload. */
 const FRAME_BYTES = 16;
 
 export class ProducerStats {
-  /** Bytes of the last chunk of input, with what still came once the producer was paused for it. */
+  /** The size of the last input chunk, plus what arrived after the producer was paused for it. */
   chunk = 0;
   #total = 0;
-  /** The last receiver that kept up, and when another one did. */
+  /** The last two distinct receivers that kept up, and when they did. */
   #latest: LinkId = -1;
   #latestAt: Millis = Number.NEGATIVE_INFINITY;
   #other: LinkId = -1;
   #otherAt: Millis = Number.NEGATIVE_INFINITY;
 
-  /** A chunk was taken; `msgs` and `bytes` count since the link was opened. */
+  /** Records a processed chunk. `msgs` and `bytes` are the link's running totals. */
   sent(msgs: number, bytes: number, isPaused: boolean): void {
     const total = bytes + msgs * FRAME_BYTES;
     this.chunk = (isPaused ? this.chunk : 0) + total - this.#total;
@@ -32,7 +35,10 @@ export class ProducerStats {
     this.#latestAt = now;
   }
 
-  /** Another than this receiver that got something from it a moment ago, be it by other messages; -1 = none did. */
+  /**
+   * A recent receiver other than `receiver`, of any of the producer's messages; -1 if there is
+   * none.
+   */
   hearerBeside(receiver: LinkId, now: Millis): LinkId {
     const isLatest = receiver === this.#latest;
     const at = isLatest ? this.#otherAt : this.#latestAt;

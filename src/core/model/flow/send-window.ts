@@ -1,58 +1,67 @@
 /**
- * How much of what a leaf link was sent its peer has not worked through, and how much that may be. No transport
- * tells: a kernel's send buffer takes megabytes that a slow line needs minutes for, and every PONG of ours waits
- * behind them. So we ask: a PING behind a part of the window, whose PONG acknowledges everything before it,
- * since every NATS peer works through its input in order.
+ * The send window of a leaf link, which limits the bytes that the peer has not processed yet. The
+ * transport cannot report this: a kernel buffers megabytes, which a slow network needs minutes for,
+ * and our PONGs would wait behind them. So a PING follows each part of the window. NATS peers
+ * process input in order, so the PONG acknowledges everything before it.
  *
- * The window follows the rate measured by these PONGs. It starts small and doubles while it is what holds us
- * back; it holds about a second of a slow line's output and a quarter of a second of a fast one's, so that one
- * is never far behind and the other is never waited for.
+ * The window follows the rate that these PONGs measure. It starts small and doubles while it is the
+ * bottleneck. Beyond the round-trip time, it holds up to a second of output on a slow link and a
+ * few milliseconds on a fast one.
  *
- * Pure: bytes and times come in as numbers. PINGs that only keep the link alive are recorded too, as PONGs
- * come in the order of all of them.
+ * The class does no I/O. Keepalive PINGs are recorded too, because PONGs answer all PINGs in order.
  */
 import type { Millis } from "../../contract/contract.ts";
 
 const START_BYTES = 16 * 1024;
 const LEAST_BYTES = 4 * 1024;
-/** Up to here the window may hold `SLOW_TIME` of output, above it `FAST_TIME`. */
+/**
+ * The window may queue `SLOW_BYTES`, but at most `SLOW_TIME` and at least `FAST_TIME` of output.
+ */
 const SLOW_BYTES = 64 * 1024;
 const SLOW_TIME: Millis = 1000;
 const FAST_TIME: Millis = 4;
-/** On a long line more: such a part of its own delay, or what is sent behind one PONG would already look like a queue. */
+/**
+ * A high-latency link may queue this fraction of its delay. With less, the burst after one PONG
+ * would look like congestion.
+ */
 const LONG_PART = 0.5;
-/** A busy machine delays an answer by as much; only one that is later says that the line has become slower. */
+/** A busy machine can delay a PONG this much, so only a later one indicates a slower link. */
 const NOISE: Millis = 25;
-/** A PING goes out behind so much of the window, and on a quieter link behind so many bytes after such a time. */
+/**
+ * A PING follows each quarter of the window, or on a quiet link `PROBE_BYTES` after `PROBE_TIME`.
+ */
 const PARTS = 4;
 const PROBE_BYTES = 1024;
 const PROBE_TIME: Millis = 500;
-/** A PING behind no more than this measures the line's own delay; one behind more measures at most `DELAY_GUESS`. */
+/**
+ * A PING with at most this much in flight measures the base delay. Other PINGs give an estimate,
+ * capped at `DELAY_GUESS`.
+ */
 const SMALL_FLIGHT = 512;
 const DELAY_MAX: Millis = 2000;
 const DELAY_GUESS: Millis = 700;
-/** For so long a rate that was reached is taken for what the line can do. */
+/** A measured rate decays to zero over this time. */
 const RATE_MEMORY: Millis = 10_000;
 const LEAST_TIME: Millis = 0.001;
-/** PINGs of ours that wait for an answer; no more are sent beyond. */
+/** The most unanswered PINGs. */
 const PROBES_MAX = 256;
 
 /** A PING that was sent and not answered. */
 interface Probe {
   at: Millis;
-  /** Bytes sent in all up to and with this PING, and how many of them were unanswered. */
+  /** The total bytes sent up to the end of this PING, and how many of them were unacknowledged. */
   readonly offset: number;
   readonly flight: number;
-  /** What had been received in all. */
+  /** The total bytes received when the PING was sent. */
   readonly received: number;
 }
 
 export class SendWindow {
-  /** Bytes that may be under way. */
+  /** The window size: the most bytes that may be in flight. */
   bytes = START_BYTES;
   /**
-   * Whether a late PONG says that our output is slow. False where the peer's own output may be what delays it
-   * (a nats-server hub that sends more than the line takes): then it proves nothing while data arrives.
+   * Whether a late PONG always means that our output is slow. False for a nats-server hub, whose
+   * PONG may be queued behind its own output. A late PONG is then ignored while data arrives.
    */
   trusted = true;
   #sent = 0;
@@ -62,13 +71,13 @@ export class SendWindow {
   readonly #probes: Probe[] = [];
   /** The window held output back since the last PONG. */
   #limited = false;
-  /** Bytes per millisecond, the most that was reached of late. */
+  /** The highest recent rate, in bytes per millisecond. */
   rate = 0;
   #ratedAt: Millis = 0;
   #leastDelay: Millis = Number.POSITIVE_INFINITY;
   #leastGuess: Millis = DELAY_GUESS;
 
-  /** Bytes that the peer may not have worked through yet. */
+  /** The bytes sent but not yet acknowledged by a PONG. */
   get inFlight(): number {
     return this.#sent - this.#acknowledged;
   }
@@ -77,24 +86,24 @@ export class SendWindow {
     return this.#probes.length;
   }
 
-  /** Bytes were handed to the transport. */
+  /** Records bytes passed to the transport. */
   sent(bytes: number): void {
     this.#sent += bytes;
   }
 
-  /** How many bytes may be handed to the transport; `received`: what came in on this link in all. */
+  /** How many bytes may be sent now. `received` is the total input of the link. */
   room(now: Millis, received: number): number {
     const oldest = this.#probes[0];
     if (oldest !== undefined && now - oldest.at > this.#patience(oldest)) {
       if (this.#isBlind(oldest, received)) return Number.POSITIVE_INFINITY;
-      // The line has become slower than the window was made for: nothing more until it says how slow.
+      // The link has slowed down. Send nothing until the next PONG measures the new rate.
       this.#limited = true;
       return 0;
     }
     return this.bytes - this.inFlight;
   }
 
-  /** Whether a PING is due behind what was handed over; `held`: there is more that must wait. */
+  /** Whether a PING is due. `held` means that more output is waiting. */
   wantsProbe(now: Millis, held: boolean): boolean {
     if (held) this.#limited = true;
     const unprobed = this.#sent - this.#probed;
@@ -113,7 +122,7 @@ export class SendWindow {
     return this.#probes.length < PROBES_MAX;
   }
 
-  /** A PING of `size` bytes was handed over. */
+  /** Records that a PING of `size` bytes was sent. */
   pinged(now: Millis, received: number, size: number): void {
     this.#sent += size;
     this.#probed = this.#sent;
@@ -121,7 +130,7 @@ export class SendWindow {
     this.#probes.push({ at: now, offset: this.#sent, flight: this.inFlight, received });
   }
 
-  /** A PONG came. Returns how long its PING took, or -1 if none was sent. */
+  /** Records a PONG. Returns the round-trip time, or -1 if no PING was outstanding. */
   ponged(now: Millis, received: number): Millis {
     const probe = this.#probes.shift();
     if (probe === undefined) return -1;
@@ -135,36 +144,38 @@ export class SendWindow {
     return time;
   }
 
-  /** We did not read for so long: no answer could be seen. */
+  /** Excludes a pause in reading, during which no PONG could be seen, from the round-trip times. */
   excuse(time: Millis): void {
     for (const probe of this.#probes) probe.at += time;
   }
 
-  /** Bytes per millisecond that the line takes now, as far as an answer that is late tells; 0 = not measured yet. */
+  /**
+   * The current rate in bytes per millisecond, lowered if a PONG is late; 0 if not measured yet.
+   */
   currentRate(now: Millis): number {
     const silence = this.silence(now);
     return silence > NOISE ? Math.min(this.rate, this.inFlight / silence) : this.rate;
   }
 
-  /** For how long an answer has been owed. */
+  /** The age of the oldest unanswered PING. */
   silence(now: Millis): Millis {
     const oldest = this.#probes[0];
     return oldest === undefined ? 0 : now - oldest.at;
   }
 
-  /** How long the line takes for `bytes`, at the rate that was measured. */
+  /** How long sending `bytes` takes at the measured rate. */
   timeFor(bytes: number): Millis {
     return this.rate === 0 ? 0 : bytes / this.rate;
   }
 
-  /** Whether the oldest PING should have been answered, at the rate that was measured or after `most` in any case. */
+  /** Whether the oldest PING is late for the measured rate, or older than `limit`. */
   isLate(now: Millis, most: Millis): boolean {
     const oldest = this.#probes[0];
     if (oldest !== undefined && now - oldest.at > most) return true;
     return oldest === undefined || now - oldest.at > this.#patience(oldest);
   }
 
-  /** Whether the oldest PING should have been answered, at twice the time that was measured. */
+  /** Whether the oldest PING has taken twice as long as the measured rate allows. */
   isOverdue(now: Millis): boolean {
     const oldest = this.#probes[0];
     return oldest === undefined || now - oldest.at > 2 * this.#patience(oldest);
@@ -182,7 +193,7 @@ export class SendWindow {
     this.#ratedAt = now;
     if (time > allowed) {
       if (this.#isBlind(probe, received)) return;
-      // A PING behind next to nothing tells of a delay, hardly of a rate.
+      // A PING with little in flight measures delay, not rate, so at most halve the window.
       const half = probe.flight * PARTS < this.bytes ? this.bytes / 2 : 0;
       this.bytes = Math.max(LEAST_BYTES, half, Math.min(this.bytes, rate * allowed));
     } else if (this.#limited) {
@@ -191,23 +202,25 @@ export class SendWindow {
     this.#limited = false;
   }
 
-  /** How long a PONG may take at this rate. A peer that `isBusy` may delay it by its own output, as much as ours may take. */
+  /**
+   * How long a PONG may take at this rate. A busy peer gets extra time for its own queued output.
+   */
   #allowed(rate: number, isBusy: boolean): Millis {
     const least = Math.max(FAST_TIME, LONG_PART * this.#delay);
     return this.#delay + (isBusy ? SLOW_TIME : clamp(SLOW_BYTES / rate, least, SLOW_TIME));
   }
 
-  /** What a PING behind nothing would take. */
+  /** The base round-trip time, with nothing in flight. */
   get #delay(): Millis {
     return Number.isFinite(this.#leastDelay) ? this.#leastDelay : this.#leastGuess;
   }
 
-  /** How long the answer to a PING may take at the rate that the window was made for. */
+  /** How long this PING's PONG may take at the rate that the window is sized for. */
   #patience(probe: Probe): Millis {
     return (SLOW_TIME + this.#delay) * Math.max(1, probe.flight / this.bytes);
   }
 
-  /** Data that arrived in the meantime may be what the PONG waited behind. */
+  /** Whether the PONG may have been delayed by the peer's own output, and so proves nothing. */
   #isBlind(probe: Probe, received: number): boolean {
     return !this.trusted && received - probe.received >= probe.flight;
   }

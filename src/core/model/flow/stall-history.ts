@@ -1,14 +1,14 @@
 /**
- * For how long clients held others back that are gone: who comes back does not start anew, else one client after the other
- * could slow down a producer for ever.
+ * Remembers the stall time of disconnected clients. Reconnecting does not reset
+ * `max_producer_stall`, or a series of connections could slow a producer down forever.
  */
 import type { Millis } from "../../contract/contract.ts";
 import type { Link } from "../link/link.ts";
 
-/** Who has held nobody back for so long starts anew. */
+/** A client's stall time is reset after this long without a stall. */
 export const FORGET_TIME: Millis = 60_000;
 
-/** For how long producers of others were held back in all, and until when. */
+/** The total time for which a client stalled shared producers, and when the last stall ended. */
 export interface StallRecord {
   readonly time: Millis;
   readonly until: Millis;
@@ -17,14 +17,14 @@ export interface StallRecord {
 export const NO_COST: StallRecord = { time: 0, until: 0 };
 
 export class StallHistory {
-  /** By account, user and address; the latest come last. */
+  /** Keyed by account, user and address, in order of disconnection. */
   readonly #gone = new Map<string, StallRecord>();
 
   of(link: Link): StallRecord {
     return this.#gone.get(keyOf(link)) ?? NO_COST;
   }
 
-  /** A client is gone. */
+  /** Stores the stall time of a client that disconnected. */
   keep(link: Link, cost: StallRecord, now: Millis): void {
     for (const [key, { until }] of this.#gone) {
       if (now - until <= FORGET_TIME) break;

@@ -1,9 +1,10 @@
 /**
- * The weight that each leaf link of an account was told for one key. Nearly all are told the same, so this is a short
- * list of weights, each with a bit for every link's slot. Null: nobody was told anything.
+ * Stores the weight announced to each leaf link for one interest key. Nearly all links get the same
+ * weight, so this is a short list of weights, each with a bitset of link slots. Null is the empty
+ * list.
  */
 
-/** So many fit a small integer of V8. */
+/** The bits per word, chosen so that a word fits a V8 small integer. */
 const BITS = 30;
 
 export interface AnnouncedWeights {
@@ -14,13 +15,13 @@ export interface AnnouncedWeights {
   next: AnnouncedWeights | null;
 }
 
-/** 0: nothing. */
+/** The weight announced to the link in `slot`; 0 if none. */
 export function toldTo(list: AnnouncedWeights | null, slot: number): number {
   for (let told = list; told !== null; told = told.next) if (has(told, slot)) return told.weight;
   return 0;
 }
 
-/** Notes what a link knows from now on; returns what stands in place of `list`. */
+/** Records the weight announced to `slot`. Returns the new head of the list. */
 export function withTold(
   list: AnnouncedWeights | null,
   slot: number,
@@ -42,14 +43,14 @@ export function withTold(
   return first;
 }
 
-/** These slots, for `withoutAll`. */
+/** Builds the bitset of these slots for `withoutAll`. */
 export function maskOf(slots: readonly number[]): readonly number[] {
   const all: AnnouncedWeights = { weight: 0, links: 0, bits: [], next: null };
   for (const slot of slots) flip(all, slot, 1);
   return all.bits;
 }
 
-/** Forgets what many links were told; returns what stands in place of `list`. */
+/** Removes all slots in `mask`. Returns the new head of the list. */
 export function withoutAll(
   list: AnnouncedWeights | null,
   mask: readonly number[],

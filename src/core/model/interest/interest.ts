@@ -1,12 +1,14 @@
 /**
- * What the leaf links of one account announce to each other: for every key (`subject` or `subject queue`) how
- * much interest there is, from whom, and to which links it has been announced.
+ * The interest that an account announces to its leaf links. For each key (`subject` or `subject
+ * queue`) the table records how much interest there is, where it comes from, and which links know
+ * of it.
  *
- * Changes mark a key; marked keys are announced together, before the next message could overtake them and at
- * the latest at the end of the read chunk. Whether a link has a key announced is a bit per link, so that a
- * thousand links cost a thousand bits a key and not a thousand tables.
+ * A change marks its key dirty. Dirty keys are announced together, before the next message could
+ * overtake them and at the latest at the end of the read chunk. Each link costs one bit per key,
+ * not a table of its own.
  *
- * Invariant (checked by the simulator): after `announce`, each link has exactly the keys a fresh link would get.
+ * Invariant (checked by the simulator): after `announce`, each link has exactly the keys that a new
+ * link would get.
  */
 import { type Latin1, latin1Bytes } from "../../bytes/ascii.ts";
 import { KIND_CLIENT, KIND_LEAF, KIND_ROUTE } from "../link/kinds.ts";
@@ -34,25 +36,27 @@ export class InterestEntry {
   readonly key: string;
   readonly subject: Latin1;
   readonly queue: Latin1;
-  /** Finds loops between servers; a queue group's interest does not. */
+  /** Whether this is a loop detection subject (`$LDS.`). A queue subscription never is. */
   readonly isLds: boolean;
   /** Our own clients, internal subscriptions and the account's imports and mappings. */
   local = 0;
-  /** Through leaf links of which we are the hub, and of which we are the spoke. */
+  /** Interest from leaf links on which this server is the hub (`down`) or the spoke (`up`). */
   down = 0;
   up = 0;
   leaves: KeyedSums<Link> | null = null;
-  /** The part of `down` and `up` that importing accounts have. */
+  /** The part of `down` and `up` that comes from importing accounts. */
   imported = 0;
-  /** Told by other members of the cluster: for their clients, and for leaf nodes of these clusters. */
+  /**
+   * Interest from other cluster members: of their clients, and of their leaf nodes by cluster name.
+   */
   near = 0;
   routed: KeyedSums<string> | null = null;
-  /** Sums of the links with a cluster name. */
+  /** The interest of leaf links, summed by their cluster name. */
   clusters: KeyedSums<string> | null = null;
-  /** By slot of the link: what was announced (plain: 1). */
+  /** The weight announced to each link slot; 1 for plain interest. */
   announced: AnnouncedWeights | null = null;
   dirty = false;
-  /** `LS+ subject CRLF`, made when first needed: a snapshot for a thousand links needs it a thousand times. */
+  /** The `LS+` line, cached on first use because every new link needs it. */
   line: Slab | null = null;
 
   constructor(key: string, subject: Latin1, queue: Latin1) {
@@ -62,7 +66,7 @@ export class InterestEntry {
     this.isLds = queue === "" && subject.startsWith("$LDS.") && !hasWildcard(subject);
   }
 
-  /** The weight that the link with this slot knows of; 0 = none. */
+  /** The weight announced to the link in this slot; 0 if none. */
   announcedTo(slot: number): number {
     return toldTo(this.announced, slot);
   }
@@ -71,7 +75,7 @@ export class InterestEntry {
 export type Announce = (link: Link, entry: InterestEntry, weight: number) => void;
 export type AnnounceFailed = (link: Link, error: unknown) => void;
 
-/** The `LS+` or `LS-` line that tells of `weight` (0 = none any more), without its CRLF. */
+/** The `LS+` line for `weight`, or `LS-` for 0, without CRLF. */
 export function announcementText(entry: InterestEntry, weight: number): Latin1 {
   const suffix = entry.queue === "" || weight === 0 ? entry.key : `${entry.key} ${weight}`;
   return `${weight > 0 ? "LS+" : "LS-"} ${suffix}` as Latin1;
@@ -86,22 +90,22 @@ export function announcementLine(entry: InterestEntry, weight: number): Slab {
 }
 
 export class InterestTable {
-  /** The account's own subject that finds loops. */
+  /** The account's own loop detection subject. */
   readonly #lds: Latin1;
-  /** Since the last announcement our own clients changed something: that is told at once. */
+  /** Whether local interest changed since the last announcement. Such changes are never delayed. */
   localChanged = false;
-  /** What other members of the cluster are told; null: there is no cluster. */
+  /** The interest announced to other cluster members; null without a cluster. */
   readonly members: MemberInterest | null;
   readonly #entries = new TextMap<InterestEntry>();
   readonly #dirty: InterestEntry[] = [];
   /** Links by slot; a freed slot is used again. */
   readonly #slots: (Link | null)[] = [];
-  /** Freed, but entries still have what was announced there. */
+  /** Freed slots whose bits have not been cleared from all entries yet. */
   readonly #unclean = new Set<number>();
   #isSweeping = false;
   /**
-   * What other members tell is for leaf links to hear: it is counted from the first of them on. What was told before is
-   * counted little by little; null once all is.
+   * Only leaf links need the interest of cluster members, so counting starts with the first leaf
+   * link. `#uncounted` works through the earlier subscriptions in steps, and is null when done.
    */
   #countsRouted = false;
   #uncounted: Iterator<Subscription> | null = null;
@@ -121,8 +125,8 @@ export class InterestTable {
   }
 
   /**
-   * A subscription adds `weight` to the interest in its subject from now on; 0 takes it back. Said twice it counts
-   * once. `from`: the link behind which the interest is, where the subscription stands for another one.
+   * Sets the weight that a subscription contributes; 0 removes it. Idempotent. For a shadow
+   * subscription, `from` is the link of the original.
    */
   count(sub: Subscription, weight: number, from: Link = sub.link): void {
     const before = Math.abs(sub.counted);
@@ -134,7 +138,8 @@ export class InterestTable {
   }
 
   #count(sub: Subscription, subject: Latin1, weight: number, delta: number, from: Link): void {
-    // Entries are found and marked before any number changes: an error on the way leaves `counted` true.
+    // Find and mark entries before changing any count, so that an exception leaves `counted`
+    // correct.
     const member = this.members?.changing(sub, subject, delta, from) ?? null;
     if (from.kind === KIND_ROUTE) {
       if (!this.#countsRouted) {
@@ -152,11 +157,11 @@ export class InterestTable {
     sub.counted = weight;
   }
 
-  /** Adds (or, negative, takes off) interest of our own. */
+  /** Adds local interest; a negative `delta` removes it. */
   addLocal(subject: Latin1, queue: Latin1, delta: number): void {
     const entry = this.#entry(subject, queue);
     const local = entry.local + delta;
-    // With no leaf link there is nobody to tell; the count alone matters.
+    // Without leaf links there is nothing to announce, so only update the count.
     if (this.#slots.length === 0) {
       entry.local = local;
       this.#dropIfEmpty(entry);
@@ -170,8 +175,8 @@ export class InterestTable {
   }
 
   /**
-   * Interest behind a leaf link of an account that imports from this one. Its cluster does not count: links of this
-   * account to the same cluster have not heard of it.
+   * Adds interest from a leaf link of an importing account. It is not attributed to the link's
+   * cluster, because this account's links to that cluster must learn of it too.
    */
   #addImported({ leaf }: Link, subject: Latin1, queue: Latin1, delta: number): void {
     const entry = this.#entry(subject, queue);
@@ -186,7 +191,7 @@ export class InterestTable {
     const leaf = link.leaf;
     if (leaf === null) return;
     const entry = this.#entry(subject, queue);
-    // Our own clients' plain interest stands announced already, whatever other leaves add to it.
+    // Plain interest that local clients share is already announced.
     if (entry.queue !== "" || entry.local <= 0) this.#mark(entry);
     (entry.leaves ??= new KeyedSums()).add(link, delta);
     if (leaf.isSpoke) entry.up += delta;
@@ -195,13 +200,16 @@ export class InterestTable {
       (entry.clusters ??= new KeyedSums()).add(leaf.remoteCluster, delta);
   }
 
-  /** Gives a link its slot; `tellSome` then tells it of the whole account, whose subscriptions are `subs`. */
+  /**
+   * Gives a new link a slot. `announceSome` then sends it all interest. `subs` are the account's
+   * subscriptions.
+   */
   open(link: Link, subs: Iterable<Subscription>): void {
     const leaf = link.leaf;
     if (leaf === null) return;
     if (!this.#countsRouted) {
       this.#countsRouted = true;
-      // Without a cluster nobody else tells us anything.
+      // Without a cluster there is no routed interest to count.
       if (this.members !== null) this.#uncounted = subs[Symbol.iterator]();
     }
     let free = 0;
@@ -212,7 +220,7 @@ export class InterestTable {
     leaf.untold = this.#all();
   }
 
-  /** First of all what other members told has to be counted. */
+  /** Iterates over all entries, after counting the interest of cluster members. */
   *#all(): Generator<InterestEntry | null> {
     yield* this.#countRouted();
     yield* this.#entries.values();
@@ -231,19 +239,21 @@ export class InterestTable {
     }
   }
 
-  /** `tellSome` tells the link what it should know now, or takes back what it should not. */
+  /**
+   * Restarts the link's walk, so that `announceSome` adds and withdraws interest as now required.
+   */
   reconsider({ leaf }: Link): void {
     if (leaf === null || leaf.slot < 0) return;
     leaf.isToldAgain ||= leaf.untold === null;
     leaf.untold = this.#all();
   }
 
-  /** Tells a link of `most` more keys. What changes in the meantime is told with all other changes. */
+  /** Announces up to `limit` more keys to a link. Changes in the meantime go through `announce`. */
   tellSome(link: Link, announce: Announce, most: number): void {
     const { leaf } = link;
     if (leaf === null || leaf.untold === null) return;
     const { untold, slot } = leaf;
-    // Long lists of permissions make a key cost more.
+    // Also limit the work, since long permission lists make each key more expensive.
     const enough = effort.steps + most * STEPS_A_KEY;
     for (let told = 0; told < most && effort.steps < enough; told++) {
       const next = untold.next();
@@ -255,7 +265,10 @@ export class InterestTable {
     }
   }
 
-  /** Takes away a link at once. What is returned makes the entries forget it; null if such work is under way, or not needed. */
+  /**
+   * Removes a link. Returns a task that clears its slot, or null if none is needed or one is
+   * running.
+   */
   close(link: Link): Task | null {
     const slot = link.leaf?.slot ?? -1;
     if (slot < 0 || this.#slots[slot] !== link) return null;
@@ -272,11 +285,11 @@ export class InterestTable {
     return this.#sweep();
   }
 
-  /** One walk serves all links that left before it began, however fast they come and go. */
+  /** Clears freed slots. One pass serves all links that closed before it began. */
   *#sweep(): Task {
     try {
       while (this.#unclean.size > 0) {
-        // An iterator that rests keeps every table that its Map outgrows.
+        // Finish the paused iterator first: it keeps alive every table that its Map has outgrown.
         yield* each(this.#countRouted(), () => {});
         const slots = [...this.#unclean];
         const mask = maskOf(slots);
@@ -290,7 +303,10 @@ export class InterestTable {
     }
   }
 
-  /** Tells every link what changed since the last call; a link that cannot be told keeps nothing from the others. */
+  /**
+   * Sends the changes since the last call to all links. A failure on one link does not affect
+   * others.
+   */
   announce(announce: Announce, failed: AnnounceFailed): void {
     const dirty = this.#dirty;
     this.localChanged = false;
@@ -311,7 +327,7 @@ export class InterestTable {
     dirty.length = 0;
   }
 
-  /** What a link should have been told of a key; 0 = nothing. */
+  /** The weight that the link should know for a key; 0 if none. */
   wanted(link: Link, entry: InterestEntry): number {
     const leaf = link.leaf;
     if (leaf === null) return 0;
@@ -319,7 +335,7 @@ export class InterestTable {
     if (!leaf.isSpoke)
       n += entry.near + (entry.routed === null ? 0 : routedFor(leaf, entry.routed));
     if (!leaf.isolated) {
-      // Interest learnt from an up-link is not told to other up-links, except for loop detection.
+      // Interest from one hub is not announced to another hub, except for loop detection.
       const includesUp = !leaf.isSpoke || entry.isLds;
       n += entry.down + (includesUp ? entry.up : 0);
       if (leaf.remoteCluster !== "") {
@@ -346,7 +362,9 @@ export class InterestTable {
     return sum;
   }
 
-  /** What is left of `n` where no list lets the subject cross: loops must be found all the same. Clients look for none. */
+  /**
+   * The interest to announce although permissions deny it: only servers' loop detection subjects.
+   */
   #ofLoops(entry: InterestEntry, n: number): number {
     if (entry.subject === this.#lds) return 1;
     return entry.isLds ? n - entry.local : 0;
@@ -390,13 +408,13 @@ export class InterestTable {
   }
 }
 
-/** Adds what another member of the cluster told. */
+/** Adds interest announced by another cluster member. */
 function addRouted(entry: InterestEntry, origin: string, delta: number): void {
   if (origin === "") entry.near += delta;
   else (entry.routed ??= new KeyedSums()).add(origin, delta);
 }
 
-/** Interest of leaf nodes behind other members that a leaf link hears of: not that of its own cluster. */
+/** The interest of leaf nodes behind other members, without that of this link's own cluster. */
 function routedFor(leaf: LeafState, routed: KeyedSums<string>): number {
   let n = 0;
   if (!leaf.isolated)
@@ -407,8 +425,9 @@ function routedFor(leaf: LeafState, routed: KeyedSums<string>): number {
 const UNDERSCORE = 95;
 
 /**
- * Who announces a block of answers, or a gateway's prefix, gets what looks like them past their senders' rules (`routing/replies/reply-prefixes.ts`). That is
- * for servers: such a subscription of anybody else is announced in other words that mean the same. Null: it is none of them.
+ * A server that announces a reply block or the gateway prefix receives matching messages regardless
+ * of their senders' permissions (`routing/replies/reply-prefixes.ts`). If anyone else subscribes to
+ * such a pattern, this returns equivalent patterns to announce instead; otherwise null.
  */
 function disguisesOf({ subject, queue, link }: Subscription, from: Link): readonly Latin1[] | null {
   if (subject.charCodeAt(0) !== UNDERSCORE || queue !== "") return null;

@@ -1,16 +1,16 @@
 /**
- * What one account tells the other members of the cluster: interest of our clients (origin "") and of the leaf nodes
- * behind us, apart by the cluster that they come from. Interest learnt from members, or from a hub of ours, is none of it:
- * every member hears of that itself.
+ * The interest that an account announces to other cluster members: that of local clients (origin
+ * "") and that of leaf nodes, by their cluster name. Interest from members or from a hub is left
+ * out, because every member receives it directly.
  *
- * All members are told the same, so one number a key says what they know; a new one is told what the others know.
+ * All members get the same announcements, so one number per key records what they know.
  */
 import type { Latin1 } from "../../bytes/ascii.ts";
 import { utf8ToLatin1 } from "../../bytes/ascii.ts";
 import { TextMap } from "../../subject/text-map.ts";
 import type { Link, Subscription } from "../link/link.ts";
 
-/** Stands for leaf nodes that are of no cluster. */
+/** The origin of leaf nodes that belong to no cluster. */
 export const NO_CLUSTER = "_";
 
 export interface MemberEntry {
@@ -20,7 +20,7 @@ export interface MemberEntry {
   /** "" for plain interest. */
   readonly queue: Latin1;
   weight: number;
-  /** What members know; plain interest: 1. */
+  /** The weight last announced; 1 for plain interest. */
   told: number;
   isDirty: boolean;
 }
@@ -33,16 +33,20 @@ export class MemberInterest {
     return this.#dirty.length > 0;
   }
 
-  /** Clusters of leaf nodes that want something, and our clients. */
+  /** The number of origins: leaf clusters with interest, plus one for local clients. */
   get origins(): number {
     return this.#byOrigin.size;
   }
 
-  /** The entry of `sub`, as `subject`, behind the link `from`, to whose weight the caller adds `delta`; null: members do not hear of it. */
+  /**
+   * Returns the entry for `sub`, marked dirty if `delta` changes it. The caller then adds `delta`.
+   * Returns null if this interest is not announced to members.
+   */
   changing(sub: Subscription, subject: Latin1, delta: number, from: Link): MemberEntry | null {
     if (!from.kind.isAnnouncedToCluster) return null;
     if (from.leaf?.isSpoke === true || sub.receiver?.isLocal === true) return null;
-    // Interest that comes through an import is news also to the links of its own cluster in this account.
+    // Imported interest has no origin cluster, since this account's links to that cluster need it
+    // too.
     const cluster = from === sub.link ? from.leaf?.remoteCluster : "";
     const origin = from.leaf === null ? "" : utf8ToLatin1(cluster || NO_CLUSTER);
     const entry = this.#entry(origin, subject, sub.queue);
@@ -52,7 +56,7 @@ export class MemberInterest {
     return entry;
   }
 
-  /** Calls `tell` for each key of which members are to know something else than before. */
+  /** Calls `send` for each key whose announced weight must change. */
   announce(tell: (entry: MemberEntry, weight: number) => void): void {
     for (const entry of this.#dirty) {
       entry.isDirty = false;
@@ -66,20 +70,20 @@ export class MemberInterest {
     this.#dirty.length = 0;
   }
 
-  /** Leaf nodes choose the names of their clusters: nothing is kept of one that wants nothing. */
+  /** Deletes an entry, and its origin once empty, because leaf nodes can invent cluster names. */
   #forget(entry: MemberEntry): void {
     const entries = this.#byOrigin.get(entry.origin);
     entries?.delete(keyOf(entry));
     if (entries?.size === 0 && entry.origin !== "") this.#byOrigin.delete(entry.origin);
   }
 
-  /** What the members know. */
+  /** The entries that members currently know of. */
   *told(): IterableIterator<MemberEntry> {
     for (const entries of this.#byOrigin.values())
       for (const entry of entries.values()) if (entry.told > 0) yield entry;
   }
 
-  /** What members know of a key in all the origins that `isMerged` names. */
+  /** The total announced weight of a key over the origins that `isMerged` selects. */
   toldOf(key: MemberEntry, isMerged: (origin: Latin1) => boolean): number {
     let sum = 0;
     for (const [origin, entries] of this.#byOrigin)

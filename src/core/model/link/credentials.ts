@@ -1,11 +1,11 @@
-/** The members of CONNECT that say who the peer is, as the authenticator takes them. */
+/** Extracts the credentials from a CONNECT, in the form that the authenticator takes. */
 import type { Credentials } from "../../contract/contract.ts";
 import type { Fields } from "../../protocol/connect.ts";
 
-/** What the request that carried the link here proved, for members that CONNECT leaves empty. */
+/** Credentials from the WebSocket upgrade request, used for fields that CONNECT leaves empty. */
 export type Cookies = Partial<Pick<Credentials, "user" | "pass" | "authToken" | "jwt">>;
 
-/** The user's name for logs; "" where it is a token: a leaf node sends one as both. */
+/** The user name for logs; "" if it is the token, which a leaf node sends in both fields. */
 export function shownUser({ user, authToken }: Credentials): string {
   return user === authToken ? "" : user;
 }

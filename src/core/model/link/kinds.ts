@@ -24,7 +24,9 @@ export function noCounts(): KindCounts {
   return { clients: 0, routes: 0, gateways: 0, leafs: 0 };
 }
 
-/** The options that each kind has for itself; a `pingInterval` or `pingMax` of 0 stands for the server's. */
+/**
+ * The options that each kind of link has. A `pingInterval` or `pingMax` of 0 means the server's.
+ */
 interface KindOptions {
   readonly pingInterval: Millis;
   readonly pingMax: number;
@@ -58,7 +60,7 @@ export interface LinkKind {
   /** The limit on a control line, as a multiple of `max_control_line`. */
   readonly controlLines: number;
   readonly countedAs: keyof KindCounts;
-  /** Where an account lists its links of this kind; null: it does not. */
+  /** The collection of `Account` that holds links of this kind, if any. */
   readonly listedIn: "clients" | "leaves" | null;
   readonly options: (options: EngineOptions) => KindOptions;
 }
@@ -98,7 +100,7 @@ export const KINDS: Readonly<Record<KindName, LinkKind>> = {
     listedIn: "leaves",
     options: ({ leaf }) => leaf,
   },
-  /** Another member of the cluster; an account's interest lists its routes itself. */
+  /** Another member of the cluster. Routes are listed in `Members`, not in accounts. */
   route: {
     name: "route",
     id: 1,

@@ -1,4 +1,4 @@
-/** What only a leaf link has: its role, what it learnt of its peer, and its permissions in both directions. */
+/** The state of a leaf link: its role, what it knows of the peer, and its permissions. */
 import { detached, type Latin1 } from "../../bytes/ascii.ts";
 import type { InterestEntry } from "../interest/interest.ts";
 import type { Link } from "./link.ts";
@@ -11,48 +11,52 @@ import type { CrossingFilter, RemoteSpec } from "../../contract/remote-spec.ts";
 const MAX_ERROR = 1024;
 
 export class LeafState extends PeerState {
-  /** The peer announces each reply of a service import by itself, not their block. */
+  /** The peer announces each service import reply subject singly, not as one wildcard. */
   announcesReplies = false;
-  /** Looks at every message in both directions; null = nobody does. */
+  /** The application's callback for messages in both directions, or null. */
   readonly filter: CrossingFilter | null;
   /** We dialled (true) or accepted (false). */
   readonly solicited: boolean;
   /** The configured remote of a solicited link. */
   readonly remote: RemoteSpec | null;
-  /** Our role: interest flows up only to a hub, and permissions are enforced by it. */
+  /** Whether this end is the spoke. The hub enforces permissions. */
   isSpoke: boolean;
   isolated = false;
   remoteCluster = "";
   remoteDomain = "";
   /** The account's name on the other side. */
   remoteAccount = "";
-  /** Its server and that account, as `Account.leafPeers` counts them. */
+  /** The peer's server and account, as a key of `Account.leafPeers`. */
   peerKey = "";
-  /** Where the hub and the other members of its cluster take leaf nodes, as it told. */
+  /** The leaf node URLs that the hub advertised for its cluster. */
   hubUrls: readonly string[] = [];
-  /** What may be sent to the peer, and what may be taken from it (and announced to it); null = everything. */
+  /**
+   * The subjects that may be sent, and those that may be received and announced. Null allows all.
+   */
   sendFilter: SubjectFilter | null = null;
   receiveFilter: SubjectFilter | null = null;
-  /** Synthetic denies (JetStream domains), which are no violations on the hub's end. */
+  /**
+   * The implicit deny lists of a JetStream domain border. A match is not a permission violation.
+   */
   quietSend: SubjectFilter | null = null;
   quietReceive: SubjectFilter | null = null;
-  /** Messages that permissions kept from being sent to the peer, and from being taken from it. */
+  /** The number of outgoing and incoming messages that permissions denied. */
   refusedOut = 0;
   refusedIn = 0;
   #lastError = "";
-  /** INFO, as far as the handshake still needs it. */
+  /** The INFO or CONNECT kept while the handshake waits for TLS or authentication. */
   pendingInfo: Fields | null = null;
-  /** Keys of interest that the peer has not been told of yet, as there are many; no message goes there before. */
+  /** The keys not yet announced to the peer. They are all sent before the first message is. */
   untold: Iterator<InterestEntry | null> | null = null;
-  /** It has heard of all once, and only its permissions changed since: messages need not wait. */
+  /** The current walk only follows a permission change, so messages need not wait for it. */
   isToldAgain = false;
-  /** Keys of interest that stand announced to the peer. */
+  /** The number of keys currently announced to the peer. */
   announced = 0;
   /** The link's index in its account's interest table, or -1. */
   slot = -1;
   /** Added to the reconnect interval after this link closes. */
   connectDelay: Millis = 0;
-  /** The link into the same cluster for whose sake this one was refused. */
+  /** If this link was refused as a duplicate, the link to the same cluster that was kept. */
   behind: Link | null = null;
 
   constructor(solicited: boolean, remote: RemoteSpec | null, isSpoke: boolean) {
@@ -73,9 +77,9 @@ export class LeafState extends PeerState {
   }
 }
 
-/** Whether the peer may be told that somebody here wants `subject`: it may send it, or some of it where it is a wildcard. */
+/** Whether interest in `subject` may be announced: the peer may send at least part of it. */
 export function mayBeTold(leaf: LeafState, subject: Latin1): boolean {
-  // What stays in a JetStream domain starts with "$".
+  // All subjects confined to a JetStream domain start with "$".
   if (subject.startsWith("$") && leaf.quietReceive?.coversDenied(subject) === true) return false;
   return leaf.receiveFilter === null || leaf.receiveFilter.allowsAnnouncement(subject);
 }

@@ -86,7 +86,10 @@ export class Deadlines {
   }
 }
 
-/** How a link's connection ends (`TRANSPORT_LIFE`), and what is known of the link afterwards. */
+/**
+ * The state of a link's transport (`TRANSPORT_STATES`), and what is known of the link after
+ * closing.
+ */
 export class Shutdown {
   #transport: TransportPhase = "open";
   #lostBecause: ClosedState | null = null;

@@ -55,13 +55,13 @@ export interface InternalMessage {
   readonly account: Account;
 }
 
-/** What works on messages in place instead of being handed copies: imports and their responses. */
+/** An internal subscriber that reads messages in place, without copies. Imports use it. */
 export interface Receiver {
-  /** Every member of a cluster has the same one: others are not told of it. */
+  /** Every cluster member has the same subscription, so it is not announced on routes. */
   readonly isLocal?: boolean;
   /** It gets the messages of its account's stream imports, as a client does. */
   readonly takesImports?: boolean;
-  /** The one subscription that it passes messages on to, if it stands for one. */
+  /** For a shadow subscription, the subscription that it forwards to. */
   readonly target?: Subscription;
   /** Takes a message; returns how many it was delivered to. */
   receive(source: Link | null, m: Message, queue: Latin1): number;
@@ -71,15 +71,15 @@ export interface SubscriptionNames {
   readonly subject: Latin1;
   readonly queue: Latin1;
   readonly sid: Latin1;
-  /** Of a route, which speaks for many. */
+  /** Set on routes, which carry many accounts. */
   readonly account?: Account;
-  /** The cluster of the leaf node behind another member whose interest this is. */
+  /** The leaf cluster that the interest comes from, if it is behind another member. */
   readonly origin?: Latin1;
 }
 
-/** A CONNECT, an upgrade request or a peer's certificates up to this length are a part of any connection's cost. */
+/** A CONNECT, upgrade request or certificate chain up to this size is not charged separately. */
 export const USUAL_LOGIN = 4096;
-/** What such a login leaves: its texts stand in CONNECT's members, in the user and in a label. */
+/** The memory such a login retains: its strings are in the credentials, the user and the label. */
 export const USUAL_KEPT = 3 * USUAL_LOGIN;
 
 const NOTHING = new Uint8Array(0);
@@ -92,13 +92,13 @@ export class Subscription {
   /** "" for a plain subscription. */
   readonly queue: Latin1;
   readonly sid: Latin1;
-  /** The cluster of the leaf node behind another member that wants it, or "". */
+  /** The leaf cluster that the interest comes from if it is behind another member, else "". */
   readonly origin: Latin1;
-  /** Members behind a leaf link for a queue group, else 1. */
+  /** The number of queue group members behind a server link; otherwise 1. */
   weight: number;
-  /** The weight with which it is in the account's interest now. */
+  /** The weight that it currently contributes to the account's interest table. */
   counted = 0;
-  /** The memory that it is counted for now. */
+  /** The memory that it is currently charged. */
   bytes = 0;
   /** Auto-unsubscribe limit, counted since SUB; 0 = none. */
   max = 0;
@@ -127,7 +127,9 @@ export class Subscription {
     this.receiver = receiver;
   }
 
-  /** ` <sid> `: what stands between the subject and the rest of a MSG line. Most never get a message, and need none. */
+  /**
+   * The bytes ` <sid> ` of a MSG line. Built on first use, as most subscriptions get no message.
+   */
   get sidPart(): Uint8Array {
     return (this.#sidPart ??= this.link.kind.isServer ? NOTHING : latin1Bytes(` ${this.sid} `));
   }
@@ -143,7 +145,7 @@ export interface PeerNames {
 export class Link {
   readonly id: LinkId;
   readonly kind: LinkKind;
-  /** The position in `LINK_LIFE`, and the state that this phase belongs to. `enter` sets both. */
+  /** The phase in `LINK_STATES`, and the state that this phase belongs to. `enter` sets both. */
   readonly phase: LinkPhase = "awaitingConnect";
   readonly state: LinkState = "awaitingConnect";
   /** On a route, the account that the current line is about. */
@@ -279,20 +281,20 @@ export class Link {
     return this.leaf ?? this.route;
   }
 
-  /** What a leaf node has added to the rules of its user. */
+  /** The memory of the deny list that a leaf node added to its user's permissions. */
   get ownFilterBytes(): number {
     const filter = this.leaf?.sendFilter ?? null;
     return filter === null || filter === this.permissions?.subscribe ? 0 : filter.bytes;
   }
 
-  /** What it keeps of all its CONNECTs and of its user, rules aside. */
+  /** The memory retained from the link's CONNECTs and its user, without permissions. */
   get loginBytes(): number {
     const { leaf, user } = this;
     const made = heapBytes([this.label, user && { ...user, permissions: null }]);
     const own = made + heapBytes([this.peer, this.login.credentials], true);
     if (leaf === null) return own;
     const { remoteId, remoteAccount, remoteName, remoteCluster, remoteDomain } = leaf;
-    // A server's names stand in keys too.
+    // A server's names are also copied into map keys.
     return own + 3 * heapBytes([remoteId, remoteAccount, remoteName, remoteCluster, remoteDomain]);
   }
 
@@ -301,7 +303,9 @@ export class Link {
     return this.server?.remoteName || (this.peer?.name ?? "");
   }
 
-  /** A CONNECT was received or sent, or `no_auth_user` stood in for it. Stays true after closing. */
+  /**
+   * Whether CONNECT was received, sent, or replaced by `no_auth_user`. Stays true after closing.
+   */
   get hasConnect(): boolean {
     const phase = this.shutdown.lastPhase ?? this.phase;
     return phase !== "awaitingConnect" && phase !== "anonymous" && phase !== "awaitingInfo";
@@ -312,7 +316,7 @@ export class Link {
     return (this.shutdown.lastPhase ?? this.phase) === "registered";
   }
 
-  /** Moves to the next phase. Throws if `LINK_LIFE` does not allow the event in this phase. */
+  /** Moves to the next phase. Throws if `LINK_STATES` does not allow the event in this phase. */
   enter(event: LinkEvent): void {
     const next = after(LINK_LIFE, this.phase, event, "link");
     if (event === "close") this.shutdown.lastPhase = this.phase;
@@ -320,13 +324,13 @@ export class Link {
   }
 }
 
-/** What the log was told of a link within a minute. */
+/** The log rate limit of one link, for the current minute. */
 export interface LogLines {
   readonly since: Millis;
   written: number;
-  /** What it may not do, and tried: by hash, as subjects are as long as a peer likes. */
+  /** The permission violations already logged, as hashes, since subjects can be long. */
   readonly violations: Set<number>;
-  /** Lines left out. */
+  /** The number of suppressed lines. */
   hidden: number;
 }
 
@@ -353,10 +357,10 @@ export interface LinkOrigin {
 }
 
 const SERVER: RequesterId = { user: "" };
-/** Open requests keep who asked, also when its link has gone. */
+/** Longer identities are hashed, because pending requests retain them after the link closes. */
 const MAX_IDENTITY = 128;
 
-/** `link`: null for the server itself. */
+/** The identity that a link's pending requests are charged to. A null link is the server itself. */
 export function askerOf(link: Link | null): RequesterId {
   if (link === null) return SERVER;
   if (link.asker !== null) return link.asker;

@@ -1,6 +1,6 @@
 /**
- * The other members of the cluster and the routes to them. An account's interest and messages use one connection to
- * each: its own if it has one, else the one at its place in the pool.
+ * The other cluster members and the routes to them. An account uses one route to each member: its
+ * dedicated route if it has one, otherwise the route at its pool index.
  */
 import { utf8Bytes } from "../../bytes/ascii.ts";
 import type { RouteOptions } from "../../contract/options.ts";
@@ -10,12 +10,12 @@ import type { Link } from "./link.ts";
 export class Member {
   readonly id: string;
   name = "";
-  /** By place; without pools there is one connection for everything. */
+  /** The pooled routes by index. A member without pooling has a single one. */
   readonly pool: (Link | null)[] = [];
   isAlone = false;
-  /** Connections of one account alone, by its name. */
+  /** The dedicated routes, by account name. */
   readonly dedicated = new Map<string, Link>();
-  /** Accounts that have connections of their own here, but not at this member. */
+  /** Accounts that use the pool because only this server wants a dedicated route for them. */
   readonly onPool = new Set<string>();
   /** Accounts that this member moved to a dedicated route. Their interest on the pool is stale. */
   readonly leftPool = new Set<string>();
@@ -28,12 +28,12 @@ export class Member {
     return [...this.pool.filter((link) => link !== null), ...this.dedicated.values()];
   }
 
-  /** Whether there is a connection of an account alone, or of "": one that accounts share. */
+  /** Whether the account has a dedicated route; for "", whether there is a pooled route. */
   isJoinedFor(account: string): boolean {
     return account === "" ? this.pool.some((link) => link !== null) : this.dedicated.has(account);
   }
 
-  /** The connection that an account uses; null: it is not there yet. */
+  /** The route that an account uses, or null if it is not connected yet. */
   routeOf(account: Account, options: RouteOptions): Link | null {
     const own = this.dedicated.get(account.name);
     if (own !== undefined) return own;
@@ -42,7 +42,7 @@ export class Member {
     return this.pool[placeOf(account.name, options.poolSize)] ?? null;
   }
 
-  /** Every account has its connection. */
+  /** Whether all pooled and dedicated routes are connected. */
   isComplete({ poolSize, accounts }: RouteOptions): boolean {
     const connections = this.pool.filter((link) => link !== null).length;
     if (this.isAlone) return connections > 0;
@@ -74,7 +74,7 @@ export class Members {
     return this.#byId.get(id);
   }
 
-  /** The member of this id, made when its first route comes. */
+  /** Returns the member with this id, creating it if necessary. */
   of(id: string): Member {
     let member = this.#byId.get(id);
     if (member === undefined) this.#byId.set(id, (member = new Member(id)));
@@ -93,7 +93,7 @@ export class Members {
     return this.#byId.values();
   }
 
-  /** The connections on which members hear of an account. */
+  /** The route to each member that carries this account. */
   routesOf(account: Account, options: RouteOptions | null): Link[] {
     if (options === null) return [];
     return [...this.#byId.values()].flatMap((member) => member.routeOf(account, options) ?? []);
@@ -103,7 +103,7 @@ export class Members {
 const FNV_OFFSET = 2166136261;
 const FNV_PRIME = 16777619;
 
-/** The place of an account in a pool of this size, on which all members agree (FNV-1a). */
+/** The account's pool index. All members compute the same one (FNV-1a). */
 function placeOf(account: string, poolSize: number): number {
   if (poolSize <= 1) return 0;
   let hash = FNV_OFFSET;

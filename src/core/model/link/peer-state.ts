@@ -1,8 +1,8 @@
-/** What is known of the server at the other end of a link, whatever the kind: leaf links and routes add their own. */
+/** What is known of the server at the other end of a link. Leaf links and routes extend it. */
 import type { CompressionMode } from "../../contract/contract.ts";
 
 export abstract class PeerState {
-  /** Its name, or its id where it tells no name. */
+  /** The server's name, or its id if it has no name. */
   remoteName = "";
   remoteId = "";
   /** Its inter-server protocol level. */

@@ -1,9 +1,9 @@
 /**
- * Compiled permissions of a user or a leaf link: allow and deny lists as tries, with nats-server's rules for
- * queue groups and for "the entry is matched as if the subscription's subject were a literal".
+ * Compiles the permissions of a user or leaf link into tries. The rules are nats-server's, for
+ * queue groups and for matching a wildcard subscription as if it were a literal subject.
  *
- * `SubjectFilter` objects are known by their `key` in the match cache, which remembers a filter's answer for
- * each subject; a change of permissions therefore makes new filters and never alters old ones.
+ * The match cache stores each filter's result per subject, under the filter's `key`. A filter must
+ * therefore never change: new permissions create new filters.
  */
 import { type Latin1, trimBlanks, utf8ToLatin1 } from "../../bytes/ascii.ts";
 import type { Permissions, SubjectRules } from "../../contract/contract.ts";
@@ -13,14 +13,14 @@ import { isSubset } from "../../subject/subject.ts";
 import { heapBytes } from "../heap-bytes.ts";
 import { LongTextMap } from "../../subject/long-text-map.ts";
 
-/** One entry of a list, in the core's form. */
+/** One parsed entry of an allow or deny list. */
 interface Rule {
   readonly subject: Latin1;
   /** "" for a plain entry. */
   readonly queue: Latin1;
 }
 
-/** A queue group's name may have empty tokens, and go on behind `>`. A trie takes neither. */
+/** Makes a queue name valid for a trie, which allows no empty tokens and nothing after `>`. */
 function asSubject(queue: Latin1, isPattern: boolean): Latin1 {
   const tokens = queue.split(".").map((token) => token || " ");
   const end = isPattern ? tokens.indexOf(">") + 1 : 0;
@@ -43,9 +43,9 @@ function byQueue(rules: readonly Rule[]): Sublist<DeniedQueue> | null {
   return list;
 }
 
-/** What the deny entries say that match one subject. */
+/** The deny entries that match one subject. */
 class Denial {
-  /** For all receivers, whatever their queue group. */
+  /** Whether the subject is denied regardless of the queue group. */
   readonly isDenied: boolean;
   readonly #rules: readonly Rule[];
   #subjects: ReadonlySet<Latin1> | null = null;
@@ -78,21 +78,21 @@ class Denial {
   }
 }
 
-/** All that one filter says of one subject. */
+/** A filter's result for one subject. */
 interface Judged {
   readonly subject: Latin1;
   readonly isAllowed: boolean;
   readonly denial: Denial;
 }
 
-/** One direction's rules as they are looked up. */
+/** The lookup tries for one direction's rules. */
 class Tries {
   readonly allow: Sublist<Rule> | null;
   /** One entry for each subject, a plain one if there is one. */
   readonly deny: Sublist<Rule> | null;
   /** The entries for queue groups, by their group. */
   readonly deniedQueues: Sublist<DeniedQueue> | null;
-  /** Those for queue groups alone say nothing about a link. */
+  /** The plain allow entries. Entries for queue groups do not apply to leaf links. */
   readonly #allowed: readonly Rule[];
   #announceable: Sublist<Rule> | null = null;
 
@@ -110,7 +110,7 @@ class Tries {
     this.#allowed = allowed.filter(isPlain);
   }
 
-  /** What is allowed, each as a pattern; made when the first link is told of interest. */
+  /** The allow entries as patterns, for overlap tests. Built when interest is first announced. */
   get announceable(): Sublist<Rule> | null {
     return (this.#announceable ??= compile(
       this.#allowed.map((rule) => ({ ...rule, subject: asPattern(rule.subject) })),
@@ -118,29 +118,31 @@ class Tries {
   }
 }
 
-/** One direction's rules. */
+/** The allow and deny lists for one direction: publish or subscribe. */
 export class SubjectFilter {
-  /** As they were given, to be shown. */
+  /** The original rules, for display. */
   readonly rules: SubjectRules;
-  /** Stands for it where its answers are kept, which must not keep its tries. */
+  /** Identifies the filter in caches, without keeping its tries alive. */
   readonly key: object = {};
-  /** What it takes in memory once it is asked. Until then it takes little, so rules can be refused for their weight. */
+  /**
+   * The estimated size once compiled. Compilation is lazy, so oversized rules can be refused first.
+   */
   readonly bytes: number;
   #made: Tries | null = null;
   readonly #nothing: boolean;
   /** A second filter that must allow as well. */
   readonly #also: SubjectFilter | null;
-  /** One message asks once for each of its receivers and queue groups. */
+  /** The last result, since one message is checked once per receiver and queue group. */
   #last: Judged | null = null;
-  /** A message that JetStream stored has two subjects. */
+  /** The result before that, since a JetStream delivery is checked under two subjects. */
   #before: Judged | null = null;
 
-  /** `nothing`: no subject passes at all (allow_responses without a list of its own). */
+  /** `nothing` denies every subject, as `allow_responses` without an allow list does. */
   constructor(rules: SubjectRules, nothing = false, also: SubjectFilter | null = null) {
     this.rules = rules;
     this.#nothing = nothing;
     this.#also = also;
-    // Entries may hold more than their rules.
+    // The original strings are retained too, and may be larger than the parsed rules.
     let bytes = heapBytes(rules);
     for (const rule of (rules.allow ?? []).map(parseRule))
       bytes += ruleBytes(rule) + nodeBytes(asPattern(rule.subject));
@@ -161,8 +163,8 @@ export class SubjectFilter {
   }
 
   /**
-   * Whether a literal subject passes (publishing, or delivery over a leaf link). An entry for queue groups alone speaks
-   * of subscriptions, and lets no message over a link. A gateway's prefix gives no rights, and may be denied by name.
+   * Whether a literal subject may be published or cross a leaf link. Entries for queue groups allow
+   * nothing here. A gateway reply prefix grants no rights, but may itself be denied.
    */
   allows(full: Latin1): boolean {
     return this.#judge(full).isAllowed;
@@ -211,8 +213,8 @@ export class SubjectFilter {
   }
 
   /**
-   * Whether interest may be announced over a leaf link: covered by an allow entry, or a wildcard that has subjects in
-   * common with one (the messages are filtered one by one then); a deny counts only if it covers the whole subject.
+   * Whether interest may be announced over a leaf link. It must overlap an allow entry, and no deny
+   * entry may cover all of it. Messages for a partly allowed wildcard are filtered one by one.
    */
   allowsAnnouncement(subject: Latin1): boolean {
     if (this.#also !== null && !this.#also.allowsAnnouncement(subject)) return false;
@@ -224,15 +226,15 @@ export class SubjectFilter {
 
   /** Whether one deny entry covers everything that `subject` stands for. */
   coversDenied(subject: Latin1): boolean {
-    // The trie takes a `>` for a token like any other, which `*` does not cover.
+    // The trie treats `>` as an ordinary token that `*` matches, so confirm with `isSubset`.
     const covers = (rule: Rule): boolean => isPlain(rule) && isSubset(subject, rule.subject);
     return this.#tries.deny?.match(subject, []).some(covers) === true;
   }
 }
 
-/** A filter keeps no longer subject: there are thousands of filters, and they outlive their links. */
+/** Filters cache no longer subject, because there are thousands and they outlive their links. */
 const MAX_KEPT = 256;
-/** What all filters said of the last two subjects that were longer. */
+/** The results of all filters for the last two subjects longer than `MAX_KEPT`. */
 const longSubjects: { readonly subject: Latin1; readonly by: WeakMap<SubjectFilter, Judged> }[] =
   [];
 
@@ -255,7 +257,7 @@ function ruleBytes({ subject, queue }: Rule): number {
   );
 }
 
-/** With a wildcard in front a literal subject, too, is kept token by token. */
+/** Prefixes a wildcard, so that the sublist stores even a literal subject token by token. */
 function asPattern(subject: Latin1): Latin1 {
   return `*.${subject}` as Latin1;
 }
@@ -271,7 +273,10 @@ function compile(rules: readonly Rule[]): Sublist<Rule> | null {
   return list;
 }
 
-/** `subject` or `subject queue`; only what ends a word on the wire does so here, as subjects may hold other white space. */
+/**
+ * Parses `subject` or `subject queue`. Only protocol whitespace separates them, because subjects
+ * may contain other kinds.
+ */
 export function parseRule(entry: string): Rule {
   const [subject = "", queue = ""] = trimBlanks(utf8ToLatin1(entry)).split(/[ \t\n\r\f]+/);
   return { subject: subject as Latin1, queue: queue as Latin1 };
@@ -294,7 +299,7 @@ export class LinkPermissions {
   readonly source: Permissions;
   readonly publish: SubjectFilter;
   readonly subscribe: SubjectFilter;
-  /** `source` as one text, by which equal ones are found. */
+  /** `source` serialised, as the key for finding equal permissions. */
   readonly #text: string;
   readonly #held: LongTextMap<LinkPermissions>;
   #accounts = 0;
@@ -312,7 +317,7 @@ export class LinkPermissions {
     return this.publish.bytes + this.subscribe.bytes + 2 * this.#text.length;
   }
 
-  /** An account is charged for these rules from now on (1), or no longer (-1). */
+  /** Records that an account starts (1) or stops (-1) being charged for these permissions. */
   charged(more: 1 | -1): void {
     this.#accounts += more;
     if (this.#accounts > 0) this.#held.set(this.#text, this);
@@ -320,7 +325,7 @@ export class LinkPermissions {
   }
 }
 
-/** Not JSON, whose escapes make a text six times as long. */
+/** Serialises permissions. JSON is avoided because its escapes can make text six times as long. */
 function textOf({ publish, subscribe, responses }: Permissions): string {
   const lists = [publish.allow, publish.deny, subscribe.allow, subscribe.deny];
   const lengths = lists.map((list) => list?.map(({ length }) => length));
@@ -331,15 +336,15 @@ const USERS_KEPT = 4096;
 const BYTES_KEPT = 4 * 1024 * 1024;
 
 /**
- * The filters of users, which all connections with the same permissions share: what the match cache keeps of their
- * answers is then kept once, however often a user comes and goes.
+ * Shares compiled permissions among all connections that have equal ones. The match cache then
+ * stores their results once, however often a user reconnects.
  */
 export class PermissionsOfUsers {
   readonly #known = new WeakMap<Permissions, LinkPermissions>();
-  /** By content, since a token makes new permissions at each login. */
+  /** Keyed by content, because a JWT creates a new permissions object at each login. */
   readonly #byText = new LongTextMap<LinkPermissions>();
   #bytes = 0;
-  /** Those that accounts are charged for: however many there are, each is found again. */
+  /** The permissions that accounts are charged for. These are never evicted. */
   readonly #held = new LongTextMap<LinkPermissions>();
 
   of(source: Permissions): LinkPermissions {

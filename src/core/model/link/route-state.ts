@@ -1,4 +1,4 @@
-/** What only a route has: who is on the other side, its place in the pool, and what the peer understands. */
+/** The state of a route: its peer, its pool index and the features that the peer supports. */
 import type { RouteCredentials } from "../../contract/options.ts";
 import type { MemberInfo, RouteSpec } from "../../contract/route-spec.ts";
 import type { Latin1 } from "../../bytes/ascii.ts";
@@ -7,35 +7,42 @@ import type { SubjectFilter } from "./permissions.ts";
 import { PeerState } from "./peer-state.ts";
 
 export class RouteState extends PeerState {
-  /** Whom we dialled; null: the peer dialled us. */
+  /** The dial settings, or null if the peer dialled this server. */
   readonly spec: RouteSpec | null;
-  /** Whom to dial when this route ends: also where another one to the same member was dialled. */
+  /**
+   * What to dial when this route closes. May be inherited from another route to the same member.
+   */
   redial: RouteSpec | null;
   /** The peer's last INFO about itself. */
   info: MemberInfo | null = null;
   poolIndex = 0;
-  /** It speaks for one account, which no line names. */
+  /** Whether the route carries a single account, whose name is then left out of control lines. */
   isDedicated = false;
-  /** The mode that was configured when it was agreed on. */
+  /** The compression mode that was configured at the time of the negotiation. */
   configured = "";
-  /** What the peer wants to be let in with, to be asked about again when that changes. */
+  /** The peer's credentials, kept to check them again after a reload. */
   asked: RouteCredentials | null = null;
   /** CONNECT, as long as the peer's password is being checked. */
   pendingConnect: Fields | null = null;
-  /** LS+ and LMSG name the cluster of a leaf node; LS- too; leaf nodes without one are marked as well. */
+  /**
+   * Peer capabilities: origin clusters in LS+ and LMSG (`lnoc`), in LS- (`lnocu`), and an origin
+   * for leaf nodes without a cluster (`ln`).
+   */
   knowsOrigins = false;
   endsOrigins = false;
   knowsNameless = false;
-  /** The account that interest was first told of: its plain interest is kept by the subject alone. */
+  /**
+   * The first account with interest on this route. Its plain interest is keyed by subject alone.
+   */
   firstAccount: Latin1 = "";
-  /** Where the message at hand came from: the cluster of a leaf node of the peer's, or "". */
+  /** The leaf cluster that the current message came from, or "". */
   origin: Latin1 = "";
-  /** The message at hand is of an account that this server does not know. */
+  /** The current message belongs to an account that this server does not know. */
   isOfUnknown = false;
-  /** What may be announced to members, and what is taken from them; null = everything. */
+  /** The interest that may be announced, and the subjects that may be sent. Null allows all. */
   importFilter: SubjectFilter | null = null;
   exportFilter: SubjectFilter | null = null;
-  /** What waits for the peer's next PONG: the next connection of the pool is dialled then. */
+  /** Runs at the peer's next PONG, for example to dial the next route of the pool. */
   onAnswer: (() => void) | null = null;
 
   constructor(spec: RouteSpec | null) {

@@ -1,6 +1,7 @@
 /**
- * The open requests that count in one account, of both kinds: answers that are awaited through imports, and permissions to
- * answer under `allow_responses`. They share one table, so whoever holds most in all gives way first.
+ * The pending requests charged to one account: replies awaited through imports, and
+ * `allow_responses` entries. Both kinds share one table, so eviction starts with the requester that
+ * holds the most in total.
  */
 import type { Latin1 } from "../../bytes/ascii.ts";
 import type { Millis } from "../../contract/contract.ts";
@@ -11,16 +12,18 @@ import { type RequesterId, type Claim, Requesters } from "./requesters.ts";
 const EXPIRE_AT_ONCE = 512;
 
 export interface OpenRequest {
-  /** There is no room for it, or it has expired. Must call `release`. */
+  /** Called when the request is evicted or expires. Must call `release`. */
   giveUp(): void;
 }
 
-/** One that nothing ends when its time is over: it stays until others come, or room is needed. */
+/**
+ * A request without a timer. After it expires, it is removed when others arrive or memory is short.
+ */
 export interface Expiring extends OpenRequest {
   readonly at: Millis;
-  /** Negative: for ever. */
+  /** Negative means that it never expires. */
   readonly lifetime: Millis;
-  /** Among all of its table that live equally long; null: for ever. */
+  /** Its position in the queue of requests with the same lifetime; null if it never expires. */
   place: Place<Expiring> | null;
 }
 
@@ -29,10 +32,10 @@ export class OpenRequests implements EvictableCache {
   /** The reply of this account's last request to another one. */
   lastAsked: Latin1 = "";
   #isAgeing = false;
-  /** Nothing expires before then. */
+  /** No request expires before this time. */
   #dueAt: Millis = Infinity;
   readonly #requesters = new Requesters<OpenRequest>();
-  /** By their lifetime, the oldest first. */
+  /** One queue for each lifetime, oldest first. */
   readonly #expiring = new Map<Millis, LinkedQueue<Expiring>>();
   readonly #share: CacheShare;
 
@@ -48,7 +51,7 @@ export class OpenRequests implements EvictableCache {
     return this.weight / 2;
   }
 
-  /** What has expired goes before anything that may still be answered. */
+  /** Frees memory and returns how much. Expired requests are evicted before live ones. */
   age(): number {
     const before = this.weight;
     this.#isAgeing = true;
@@ -60,7 +63,7 @@ export class OpenRequests implements EvictableCache {
     return before - this.weight;
   }
 
-  /** It weighs nothing yet: its owner keeps the claim, and then calls `grow`. */
+  /** Adds a request of size 0. The caller stores the claim and then calls `grow`. */
   claim<T extends OpenRequest>(
     from: RequesterId,
     request: T,
@@ -69,7 +72,7 @@ export class OpenRequests implements EvictableCache {
     return this.#requesters.add(from, request, 0, responder) as Claim<T>;
   }
 
-  /** Others may give way now, or this very request. */
+  /** Charges more bytes to a request. This may evict any request, including this one. */
   grow(claim: Claim<OpenRequest>, bytes: number): void {
     this.#requesters.grew(claim, bytes);
     if (!this.#isAgeing) this.#share.grew(this, bytes);
@@ -108,7 +111,7 @@ export class OpenRequests implements EvictableCache {
     return left < EXPIRE_AT_ONCE;
   }
 
-  /** Two of one lifetime; the lifetimes take turns. */
+  /** Removes up to two expired requests of one lifetime, rotating through the lifetimes. */
   expireSome(): void {
     for (const [lifetime, queue] of this.#expiring) {
       if (this.#expiring.size > 1 && this.#expiring.delete(lifetime))
@@ -118,7 +121,7 @@ export class OpenRequests implements EvictableCache {
     }
   }
 
-  /** Forgets at most so many that are older than their `lifetime`; returns how many. */
+  /** Removes up to `limit` expired requests of this lifetime. Returns how many. */
   expire(lifetime: Millis, most: number): number {
     const queue = this.#expiring.get(lifetime);
     let count = 0;

@@ -1,24 +1,25 @@
 /**
- * Open requests by who made them. Where there is no room for all, whoever holds more than others gives up its own oldest
- * ones, a bounded number at a time: everybody waits for it.
+ * Groups pending requests by requester for fair eviction. When memory is short, the largest
+ * requesters lose their oldest requests. Each step evicts a limited number, because it blocks the
+ * server.
  */
 import { type CacheShare, ceilingOf, STEP } from "../../subject/cache-budget.ts";
 import { type Place, LinkedQueue } from "../../contract/linked-queue.ts";
 
-/** How many requests give way in one step at most, unless it took longer to find them. */
+/** The most evictions in one step. A step that had to scan many requesters may make more. */
 const STEP_MOST = 512;
 
-/** One login of a link. */
+/** Identifies one login of a link. */
 export interface RequesterId {
   readonly account?: string;
-  /** Its account's caches. A route has none: it speaks for all accounts. */
+  /** The cache budget of the link's account. Null for a route, which carries all accounts. */
   readonly share?: CacheShare | null;
   readonly user: string;
   readonly network?: string;
   isGone?: boolean;
 }
 
-/** How shares are split, level by level; below them come links. A user's links that have gone are at one place. */
+/** The levels of fair sharing, above single links. A user's closed links count as one network. */
 const LEVELS: readonly ((asker: RequesterId) => unknown)[] = [
   ({ account }) => account,
   ({ user }) => user,
@@ -37,7 +38,7 @@ class Lane<T> extends LinkedQueue<T> {
   }
 }
 
-/** For requests whose responders are not told apart. */
+/** The responder of requests whose responders are not distinguished. */
 const ANYBODY: RequesterId = { user: "" };
 
 interface Holder {
@@ -50,7 +51,7 @@ interface Group<T> {
   weight: number;
 }
 
-/** The heaviest first. */
+/** Groups the holders by their key at `level`, largest group first. */
 function grouped<T extends Holder>(holders: readonly T[], level: number): Group<T>[] {
   const keyOf = LEVELS[level];
   const groups = new Map<unknown, Group<T>>();
@@ -65,8 +66,9 @@ function grouped<T extends Holder>(holders: readonly T[], level: number): Group<
 }
 
 /**
- * Frees `bytes` by cutting the heaviest down to a common weight, level by level (max-min fairness): anyone below it loses nothing.
- * `take` frees at least so many bytes of one holder and says how many; Infinity ends it all.
+ * Frees `bytes` by reducing the largest holders to a common size, level by level (max-min
+ * fairness). Smaller holders lose nothing. `take` frees at least the given bytes from one holder
+ * and returns the amount, or Infinity to stop.
  */
 function cut<T extends Holder>(
   holders: readonly T[],
@@ -111,7 +113,7 @@ class Requester<T> {
     return lane;
   }
 
-  /** Empty lanes stay until they are the majority. */
+  /** Deletes the empty lanes once they are the majority. */
   tidy(): void {
     const lanes = this.#lanes;
     if (lanes === null || lanes.size <= 2 * this.count + 1) return;
@@ -119,7 +121,7 @@ class Requester<T> {
   }
 }
 
-/** An open request, as its requester holds it. */
+/** The accounting record of one pending request. */
 export interface Claim<T> {
   readonly by: Requester<T>;
   readonly lane: Lane<T>;
@@ -130,11 +132,14 @@ export interface Claim<T> {
 export class Requesters<T> {
   /** Bytes of all requests. */
   weight = 0;
-  /** Those without a request stay until they are the majority: V8 is slow with a key that comes and goes (`long-text-map.ts`). */
+  /**
+   * Idle requesters stay until they are the majority, because V8 maps are slow when one key is
+   * repeatedly added and deleted (see `long-text-map.ts`).
+   */
   readonly #all = new Map<RequesterId, Requester<T>>();
   #idle = 0;
 
-  /** Returns what `remove` takes, once. */
+  /** Adds a request. Pass the returned claim to `remove` exactly once. */
   add(
     from: RequesterId,
     request: T,
@@ -151,7 +156,7 @@ export class Requesters<T> {
     return claim;
   }
 
-  /** A request holds so many bytes more. */
+  /** Adds `bytes` to the size of a request. */
   grew(claim: Claim<T>, bytes: number): void {
     claim.weight += bytes;
     claim.lane.weight += bytes;
@@ -174,10 +179,11 @@ export class Requesters<T> {
   }
 
   /**
-   * Frees a part of all, the oldest requests of whoever holds most. `giveUp` removes the request here too.
+   * Evicts the oldest requests of the largest requesters. `evict` must also call `remove`.
    *
-   * Shares are those of accounts first, then of users, networks and links: connecting again, or from elsewhere, gains nothing.
-   * Of a link's requests those go that pile up at a responder, such as a listener that never answers; there too by these levels.
+   * Memory is shared by account, then by user, network and link, so opening more connections gains
+   * nothing. Within one link, the same levels select the responder at which most requests pile up,
+   * such as a subscriber that never replies.
    */
   makeRoom(giveUp: (request: T) => void): void {
     if (this.#idle > 0) this.#sweep();

@@ -1,7 +1,7 @@
 /**
- * `allow_responses`: the reply subjects that were delivered to a link, and how often and how long it may answer them.
- * They count into the caches of an account (`#tableFor`), and give way fairly: whoever asks more than others loses its own oldest
- * request first.
+ * For `allow_responses`: the reply subjects delivered to a link, with their use count and age. They
+ * are charged to an account's cache budget (`#tableFor`). When it is full, the largest requester
+ * loses its oldest entry first.
  */
 import type { Latin1 } from "../../bytes/ascii.ts";
 import type { Millis } from "../../contract/contract.ts";
@@ -12,7 +12,7 @@ import { type Expiring, type OpenRequests, openRequestsOf } from "./open-request
 import type { Place } from "../../contract/linked-queue.ts";
 import type { RequesterId, Claim } from "./requesters.ts";
 
-/** A reply without its subject. */
+/** The estimated size of an entry without its subject. */
 const REPLY_BYTES = 440;
 const FEW = 8;
 
@@ -20,11 +20,14 @@ export interface TrackedReply {
   count: number;
   readonly at: Millis;
   claim: Claim<Kept>;
-  /** Where several requesters named this reply, each has a claim of its own: one that floods takes away no other's answer. */
+  /**
+   * One claim per requester if several used this reply, so that a flood from one cannot evict the
+   * entry of another.
+   */
   claims: Map<RequesterId, Claim<Kept>> | null;
 }
 
-/** One requester's claim to a reply. It expires where it weighs. */
+/** One requester's claim on a reply subject. It expires in the table that it is charged to. */
 class Kept implements Expiring {
   readonly by: TrackedReplies;
   readonly table: OpenRequests;
@@ -54,7 +57,7 @@ export class TrackedReplies {
   readonly #responder: RequesterId;
   readonly #replies = new LongTextMap<TrackedReply>();
 
-  /** `responder`: whose link may answer them. Without one they still give way apart from all others. */
+  /** `responder` identifies the link that may reply. The default is a distinct anonymous one. */
   constructor(share: CacheShare, responder: RequesterId = { user: "" }) {
     this.#responder = responder;
     this.#share = share;
@@ -68,10 +71,10 @@ export class TrackedReplies {
     return this.#replies.get(reply);
   }
 
-  /** `lifetime`: for how long it may be answered; negative = for ever. */
+  /** Allows replies to `reply` for `lifetime`, or forever if that is negative. */
   add(reply: Latin1, from: RequesterId, now: Millis, lifetime: Millis = -1): void {
     const table = this.#tableFor(reply, from);
-    // More go than come.
+    // Expire two for each one added, so that expired entries do not accumulate.
     table.expire(lifetime, 2);
     const known = this.#replies.get(reply);
     const claims = known === undefined ? null : this.#renew(from, known);
@@ -80,13 +83,13 @@ export class TrackedReplies {
     table.watch(kept);
     claims?.set(from, claim);
     this.#replies.set(reply, { count: 0, at: now, claim, claims });
-    // `#replies` may keep an equal text of its own, from when the reply was named before.
+    // Count the subject twice, since `#replies` may hold an earlier copy as its key.
     const weight = REPLY_BYTES + 2 * reply.length;
     this.weight += weight;
     table.grow(claim, weight);
   }
 
-  /** The reply goes, whoever named it. */
+  /** Removes the reply subject and all claims on it. */
   delete(reply: Latin1): void {
     const tracked = this.#replies.get(reply);
     if (tracked === undefined) return;
@@ -95,16 +98,17 @@ export class TrackedReplies {
     else for (const claim of tracked.claims.values()) this.#release(claim);
   }
 
-  /** The link has closed, or is another user now. */
+  /** Removes all entries in steps, after the link closed or changed its user. */
   *clear(): Task {
-    // A work's first step is never put off, and its last is not counted. Hundreds of responders may leave at once.
+    // Yield before and after the work, because a task's first step runs at once and its last is not
+    // counted. Hundreds of responders may close together.
     const isMany = this.size > FEW;
     if (isMany) yield;
     yield* each(this.#replies.values(), ({ claim }) => this.delete(claim.place.item.reply));
     if (isMany) yield;
   }
 
-  /** One requester loses its claim, and the reply goes with the last one. */
+  /** Evicts one requester's claim. The reply subject is removed with its last claim. */
   giveUp({ reply, from }: Kept): void {
     const tracked = this.#replies.get(reply);
     const claims = tracked?.claims ?? null;
@@ -120,8 +124,9 @@ export class TrackedReplies {
   }
 
   /**
-   * A request of another account counts there while that holds little, or an exporter's share would be split among all its importers.
-   * Further copies, which name the same reply, count in ours: our listeners decide how many there are.
+   * Chooses the account to charge. A request from another account is charged there while that
+   * account has few, so that importers do not all share the exporter's budget. Further copies of
+   * the request are charged here, because this account's subscribers cause them.
    */
   #tableFor(reply: Latin1, { share = null }: RequesterId): OpenRequests {
     const own = this.#share;
@@ -133,7 +138,9 @@ export class TrackedReplies {
     return isFirst && share.hasFewRequests ? theirs : openRequestsOf(own);
   }
 
-  /** The reply is named again, and `from` is about to get a new claim. Returns where several are kept. */
+  /**
+   * Releases an earlier claim of `from` on this reply. Returns the claims map, if one is needed.
+   */
   #renew(from: RequesterId, { claim, claims }: TrackedReply): Map<RequesterId, Claim<Kept>> | null {
     const own = claim.by.asker === from ? claim : claims?.get(from);
     if (own !== undefined) this.#release(own);

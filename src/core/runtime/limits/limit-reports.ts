@@ -1,6 +1,6 @@
 /**
- * Which bounds took effect, and in which accounts: counted for monitoring, and logged once in a while.
- * There are as many entries as accounts and bounds, whatever peers do.
+ * Records which limits took effect in which accounts, for monitoring and for rate-limited log
+ * lines. There is at most one entry per account and limit.
  */
 import { quoteText } from "../../bytes/ascii.ts";
 import type { ClosedState } from "../../contract/closed-state.ts";
@@ -9,10 +9,10 @@ import type { OutputHost } from "../host.ts";
 import type { Link } from "../../model/link/link.ts";
 import { type LimitName, LIMIT_NOTICES } from "../../contract/limits.ts";
 
-/** An account may stand at its bound for long. */
+/** The interval between log lines, since an account may stay at a limit for a long time. */
 const TOLD_EVERY: Millis = 600_000;
 
-/** Bounds that end a connection. */
+/** The limit behind each close reason. */
 const CLOSINGS: Partial<Record<ClosedState, LimitName>> = {
   "Maximum Account Connections Exceeded": "connections of the account",
   "Maximum Control Line Exceeded": "max_control_line",
@@ -41,7 +41,7 @@ export class LimitReports {
     return this.#reached.values();
   }
 
-  /** A bound took effect. */
+  /** Records that a limit took effect. */
   report(bound: LimitName, account: string, times = 1): void {
     const engine = this.#engine;
     const entry = this.#count(bound, account, times);
@@ -53,9 +53,9 @@ export class LimitReports {
 
   reportClose(link: Link, reason: ClosedState): void {
     const bound = CLOSINGS[reason];
-    // What waited for a verdict was its input, which has a bound of its own.
+    // A link closed before login exceeded the pre-auth input limit, which is reported separately.
     if (bound === "max_pending" && link.user === null && !link.isRegistered) return;
-    // A leaf node that is one too many is not in its account yet.
+    // A refused leaf node is not bound to its account yet, so use its user's account.
     if (bound !== undefined) this.report(bound, link.user?.account ?? link.account.name);
   }
 

@@ -1,8 +1,10 @@
 /**
- * What clients and leaf nodes weigh once they are in, and who may come in. A count does not bound that on a small heap.
+ * Enforces `max_connection_memory`, the memory of accepted clients and leaf nodes. A limit on their
+ * number would not protect a small heap.
  *
- * A connection with a usual login counts towards `max_connection_memory`. What it keeps beyond that, and large rules, count among
- * the subscriptions of its account: there whoever holds much is refused first. The rules of a user count once for all its links.
+ * An ordinary login is charged to this budget. Any excess, and large permissions, are charged to
+ * the account's subscription memory, which refuses the largest holders first. Equal permissions are
+ * charged once for all links.
  */
 import type { Account } from "../../model/account/account.ts";
 import { type Link, USUAL_KEPT, USUAL_LOGIN } from "../../model/link/link.ts";
@@ -14,7 +16,7 @@ import { LITTLE, type SubscriptionMemory, TIMES_FREE } from "./subscription-memo
 import { MemoryBudget } from "../../contract/memory-budget.ts";
 import type { LoginCharge } from "../../model/link/link-parts.ts";
 
-/** A link with its socket, and nothing that its peer said. Measured on V8 with 64-bit pointers. */
+/** The size of a link and its socket, without peer data. Measured on 64-bit V8. */
 const CONNECTION_BYTES = 6 * 1024;
 
 function chargeFor(link: Link): LoginCharge {
@@ -29,7 +31,7 @@ function chargeFor(link: Link): LoginCharge {
   };
 }
 
-/** What an account would be charged for these rules. */
+/** The additional bytes that the account would be charged for these permissions. */
 function addedBy(rules: LinkPermissions | null, account: Account): number {
   return rules === null || account.weighedRules.has(rules) ? 0 : rules.bytes;
 }
@@ -47,11 +49,13 @@ export class LoginMemory extends MemoryBudget {
     this.#subscriptions = subscriptions;
   }
 
-  /** What to `count` for a link that comes into this account. Null: there is no room, and it was told so and closed. */
+  /**
+   * Returns the charge to pass to `count`. If it does not fit, closes the link and returns null.
+   */
   admit(link: Link, account: Account): LoginCharge | null {
     const engine = this.#engine;
     const login = chargeFor(link);
-    // As with subscriptions, no account takes all.
+    // As with subscriptions, one account cannot use the whole budget.
     const all = this.used + login.usual + account.connectionBytes / TIMES_FREE;
     if ((all >= LITTLE || engine.options.maxConnectionMemory > 0) && all > this.limit) {
       this.report(account.name);
@@ -64,7 +68,7 @@ export class LoginMemory extends MemoryBudget {
     return null;
   }
 
-  /** Admits and counts a link in the account that it is in. False: it was closed. */
+  /** Admits and charges a link in its current account. Returns false if the link was closed. */
   enter(link: Link): boolean {
     this.forget(link);
     const login = this.admit(link, link.account);
@@ -72,7 +76,7 @@ export class LoginMemory extends MemoryBudget {
     return login !== null;
   }
 
-  /** It counts for as long as the link is in its account. */
+  /** Charges the link until it leaves its account. */
   count(link: Link, login: LoginCharge): void {
     const { account } = link;
     const { usual, bytes, rules } = (link.login.charge = login);
@@ -83,11 +87,14 @@ export class LoginMemory extends MemoryBudget {
     const links = account.weighedRules.get(rules) ?? 0;
     account.weighedRules.set(rules, links + 1);
     if (links === 0) this.#countRules(account, rules, 1);
-    // A token's template makes a copy of them at each login.
+    // Share one permissions object, since a JWT template creates a copy at each login.
     if (link.user !== null) link.user = { ...link.user, permissions: rules.source };
   }
 
-  /** A link that is in has another user or other rules. It gets more room than a new one; false: not enough, and it was closed. */
+  /**
+   * Recharges a link whose user or permissions changed. It may use more of the budget than a new
+   * link. Returns false if it still does not fit and was closed.
+   */
   changed(link: Link): boolean {
     const login = chargeFor(link);
     const more = addedBy(login.rules, link.account);

@@ -30,7 +30,7 @@ export class PreAuthMemory {
     );
   }
 
-  /** Charges the certificates, cookies and HTTP headers of a finished handshake. May close a link. */
+  /** Charges the certificates, cookies and HTTP headers of a handshake. May close a link. */
   chargeHandshake(link: Link, headerBytes = 0): void {
     const { login } = link;
     login.handshakeBytes = headerBytes + heapBytes([link.tls, login.cookies], true);

@@ -1,9 +1,9 @@
 /**
- * What subscriptions weigh, and who may have more. A count does not bound that: a pattern has a node for each token, and
- * a subscription has a shadow for each stream import that it takes. A full heap would end the process.
+ * Enforces `max_subscription_memory`. A limit on the count would not protect the heap: a pattern
+ * needs a trie node per token, and a subscription has a shadow for each matching stream import.
  *
- * The less is free, the less one may hold. So nobody takes all: one link stops at four fifths of what others leave, one
- * account at eight ninths, and whoever holds little still finds room.
+ * What a link may hold shrinks with the free memory. One link stops at 4/5 of what others leave and
+ * one account at 8/9, so small users still find room.
  */
 import type { Task } from "../../contract/task.ts";
 import type { Account } from "../../model/account/account.ts";
@@ -19,11 +19,13 @@ import { MemoryBudget } from "../../contract/memory-budget.ts";
 
 /** Measured on V8 with 64-bit pointers; `held-memory.test.ts` compares it with the heap. */
 const SUBSCRIPTION_BYTES = 640;
-/** A link and its account together may hold so many times what is free. */
+/** A link and its account together may hold this many times the free memory. */
 export const TIMES_FREE = 8;
-/** For subscriptions, and again for connections, where their option is not set. */
+/**
+ * The default limit as a fraction of the heap, for subscriptions and separately for connections.
+ */
 const HEAP_PART = 1 / 3;
-/** Every heap has room for so much: most servers never have to ask for its size. */
+/** Usage below this fits any heap, so most servers never need to query the heap size. */
 export const LITTLE = 1024 * 1024;
 
 /** Bytes that a subscription takes in all tables, without its shadows. */
@@ -62,25 +64,30 @@ export class SubscriptionMemory extends MemoryBudget {
     this.count(sub.account, more);
   }
 
-  /** An account holds so many bytes more. */
+  /** Adds `bytes` to the account's charge. */
   count(account: Account, bytes: number): void {
     account.subscriptionBytes += bytes;
     this.charge(bytes);
   }
 
   /**
-   * Whether a link may have one more in this account, or so many bytes `more` at once. If not, the log and `/linkz` tell of it.
+   * Whether the link may add a subscription, or `more` bytes, in this account. Reports the limit if
+   * not.
    */
   admits(link: Link, account: Account, more = 0): boolean {
     if (this.#hasShare(link, account, more)) return true;
     if (this.leaving === 0) return this.#refuse(account);
-    // Who reconnects must not be refused for what its last link held: it gets this one, and waits.
+    // A reconnecting link must not be refused because its old subscriptions are still being
+    // removed. Admit this one, and pause the link until there is room.
     if (!this.admitsChange(account, more)) return false;
     this.#engine.scheduler.jobs.addFor(link, this.#wait(link, account));
     return true;
   }
 
-  /** The same for what is there when imports or rules change. It gets more room: it works, and is to go on. */
+  /**
+   * Like `admits`, for existing subscriptions when imports or permissions change. The threshold is
+   * higher, so that what already works keeps working.
+   */
   admitsChange(account: Account, more = 0): boolean {
     const spare = (account.subscriptionBytes + more) / TIMES_FREE ** 2;
     return this.#hasRoom(more + spare) || this.#refuse(account);
@@ -91,7 +98,7 @@ export class SubscriptionMemory extends MemoryBudget {
   }
 
   #hasShare(link: Link, account: Account, more: number): boolean {
-    // A route speaks for many clients of many accounts.
+    // A route carries many accounts, so it has no per-link share.
     const own = link.kind.carriesManyAccounts ? 0 : link.subscriptionBytes;
     return this.#hasRoom(more + (own + account.subscriptionBytes + 2 * more) / TIMES_FREE);
   }

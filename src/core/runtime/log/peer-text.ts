@@ -1,6 +1,6 @@
 /**
- * What the log shows of texts that peers write of themselves: members that are known to be harmless, of what could be read.
- * Whatever else of them comes into a line passes `loggable`, as all lines do.
+ * Formats a peer's CONNECT, INFO and errors for the log. Only fields known to be harmless are
+ * shown. Like every log line, the result also passes through `loggable`.
  */
 import { goQuote, latin1, type Latin1, latin1ToUtf8 } from "../../bytes/ascii.ts";
 import { loggable, redactedUrl, SECRET_MEMBERS } from "../../bytes/redaction.ts";
@@ -9,7 +9,7 @@ import type { Fields } from "../../protocol/connect.ts";
 import type { OutputHost } from "../host.ts";
 import { traceOperation } from "./protocol-trace.ts";
 
-/** Members that a trace shows as they are. */
+/** The fields that the protocol trace shows unchanged. */
 const OF_CONNECT = namesIn(
   "verbose pedantic tls_required echo headers no_responders user nkey name lang version protocol",
   "server_id domain cluster gateway is_hub isolate jetstream compress_mode deny_pub",
@@ -50,7 +50,7 @@ function describe(
   if (typeof fields === "string") return `${verb} [not readable]`;
   const members = Object.entries(fields.values).flatMap(([name, value]): [string, unknown][] => {
     if (isShown(name)) return [[name, shown(name, value)]];
-    // That there was one helps whoever looks for the cause of a refusal.
+    // Show that a secret was present, which helps to diagnose a refused login.
     return SECRET.has(name) || name === "user" ? [[name, "[REDACTED]"]] : [];
   });
   return `${verb} ${JSON.stringify(Object.fromEntries(members))}`;
@@ -65,8 +65,8 @@ function shown(name: string, value: unknown): unknown {
 const VERB = /^[A-Z]{2,8}(?=[ \t\r\n]|$)/;
 
 /**
- * What a peer sent in place of an operation: a verb, or the byte that tells TLS and the like. What follows may be a login of
- * another protocol, or a payload that was longer than said.
+ * Describes an unknown operation by its verb, or by its first byte if that is binary, as in TLS.
+ * The rest is hidden, because it may be another protocol's login or an overlong payload.
  */
 export function describeUnknown(bytes: Uint8Array, at: number, end: number): string {
   const [verb] = VERB.exec(latin1(bytes, at, Math.min(at + 9, end))) ?? [];
@@ -75,7 +75,7 @@ export function describeUnknown(bytes: Uint8Array, at: number, end: number): str
   return first < 32 || first > 126 ? goQuote(latin1(bytes, at, at + 1)) : '""';
 }
 
-/** A peer's `-ERR`, behind `what`; returns its text as the log shows it. */
+/** Logs a peer's `-ERR` with `what` as a prefix. Returns the logged text. */
 export function logPeerError(
   engine: OutputHost,
   link: Link,

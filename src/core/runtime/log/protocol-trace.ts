@@ -1,4 +1,4 @@
-/** Protocol tracing (`-V`): operations and payloads as the reference prints them. Off the hot path by a flag. */
+/** The protocol trace (`-V`): logs operations and payloads in nats-server's format. */
 import type { QueueGroup } from "../../model/account/match.ts";
 import { goQuote, latin1, type Latin1, latin1ToUtf8, trimBlanks } from "../../bytes/ascii.ts";
 import type { OutputHost } from "../host.ts";
@@ -6,17 +6,17 @@ import type { Message } from "../../model/message.ts";
 import { KIND_INTERNAL } from "../../model/link/kinds.ts";
 import type { Link, Subscription } from "../../model/link/link.ts";
 
-/** What stood on a control line, as the log shows it. */
+/** Decodes the text of a control line for the log. */
 export function traceText(line: Latin1): string {
   return latin1ToUtf8(line);
 }
 
-/** `subject reply hdr size` as it stood on the line. */
+/** The arguments `subject reply hdr size` of the message's control line. */
 function describeMessage(m: Message): string {
   return traceText(trimBlanks(latin1(m.bytes, m.subjectStart, m.payloadStart)));
 }
 
-/** One operation, and where it went. */
+/** Logs one operation with an arrow for its direction. */
 export function traceOperation(
   engine: OutputHost,
   link: Link,
@@ -26,13 +26,15 @@ export function traceOperation(
   engine.world.log("trace", link.label, `${arrow} [${text}]`);
 }
 
-/** A subscription that ends, of a client or a leaf. */
+/** Logs the removal of a client or leaf subscription. */
 export function traceRemoval(engine: OutputHost, { link, sid }: Subscription): void {
   if (link.kind === KIND_INTERNAL || link.kind.carriesManyAccounts) return;
   traceOperation(engine, link, "<->", `DELSUB ${traceText(sid)}`);
 }
 
-/** The frame that a client or another server (`sid` null) was sent; `names`: what a route's has before the subject. */
+/**
+ * Logs an outgoing frame. `sid` is null for a server; `names` is a route's text before the subject.
+ */
 export function traceDelivery(
   engine: OutputHost,
   link: Link,

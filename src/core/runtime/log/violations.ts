@@ -1,6 +1,6 @@
 /**
- * What the log hears of one connection: a bounded number of lines a minute, and of what it is not permitted to do one a
- * subject. Who keeps trying must not fill the disk, nor hide what others do.
+ * Rate-limits the log lines of one connection: a maximum per minute, and each permission violation
+ * once per minute. A misbehaving client must not fill the disk or drown out other lines.
  */
 import { hashText } from "../../bytes/ascii.ts";
 import type { LogLevel, Millis } from "../../contract/contract.ts";
@@ -8,10 +8,10 @@ import { isOpen, type Link, type LogLines } from "../../model/link/link.ts";
 import type { OutputHost } from "../host.ts";
 
 const MINUTE: Millis = 60_000;
-/** Asked for by the operator, who wants all of them; and what ends a connection comes once. */
+/** These levels are not limited, because the operator asked for them. */
 const UNBOUNDED: ReadonlySet<LogLevel> = new Set(["debug", "trace"]);
 
-/** Whether another line about this link is written, at this level. */
+/** Whether another line about this link may be logged. Lines about a closing link always are. */
 export function mayLog(engine: OutputHost, link: Link, level: LogLevel): boolean {
   if (UNBOUNDED.has(level) || !isOpen(link)) return true;
   const lines = linesOf(engine, link);
@@ -36,7 +36,7 @@ function hide(engine: OutputHost, link: Link, lines: LogLines): void {
   engine.limits.report("max_log_lines", link.account.name);
 }
 
-/** Those of the minute that runs. */
+/** The link's counters for the current minute. */
 function linesOf(engine: OutputHost, link: Link): LogLines {
   const { now } = engine;
   const last = link.logLines;
@@ -46,7 +46,9 @@ function linesOf(engine: OutputHost, link: Link): LogLines {
   return link.logLines;
 }
 
-/** Says how many lines were left out: when the next minute begins, and when the link ends. */
+/**
+ * Logs how many lines were suppressed. Called when a new minute starts and when the link closes.
+ */
 export function logHidden(engine: OutputHost, link: Link, lines: LogLines | null): void {
   if (lines !== null && lines.hidden > 0)
     engine.log("error", link, `${lines.hidden} lines like those before were not logged`);

@@ -1,11 +1,12 @@
 /**
- * Back-pressure: who sends faster than a receiver takes is not read until the receiver's backlog has shrunk. Nobody loses
- * a message because somebody else is fast.
+ * Backpressure: stops reading from a producer until the backlog of its slow receiver has shrunk, so
+ * that a fast producer causes no message loss.
  *
- * A producer that others read from too, such as a leaf link, waits only once much is held for the slow one, and in all no
- * longer than `max_producer_stall`. Nobody waits for long on a receiver that takes nothing: two that wait for each other
- * (clients that write without reading, two full directions of one link) go on slowly, and never stop. A client that has
- * been seen to read may rest until `write_deadline`; its producers go on slowly too.
+ * A shared producer, one that also serves other receivers, pauses only at a large backlog, and in
+ * total for at most `max_producer_stall`. A receiver that makes no progress does not pause
+ * producers for long, so two links that wait for each other slow down but never deadlock. A client
+ * that has been seen to read may stop reading for up to `write_deadline`, while its producers
+ * continue slowly.
  */
 import type { Millis } from "../../contract/contract.ts";
 import { Backlog } from "../../model/flow/backlog.ts";
@@ -23,30 +24,37 @@ import {
   waitingFor,
 } from "./leaf-backpressure.ts";
 
-/** What may wait for a client before its only producer does, as long as the client reads. */
+/** The backlog of a reading client at which a producer without other receivers is paused. */
 const ALONE_BYTES = 8 * 1024 * 1024;
-/** What may wait, as a part of `max_pending`, before a producer waits that others read from too. */
+/** The fraction of `max_pending` at which a shared producer is paused. */
 const SHARED_PART = 0.75;
-/** Room for what was read already, where `max_pending` is small. */
+/** Headroom for input that was already read, in case `max_pending` is small. */
 const ROOM = 1024 * 1024;
-/** Such a producer goes on as soon as so little more may wait: the others are to notice as little as can be. */
+/**
+ * A shared producer resumes once the backlog has shrunk this much, which keeps its pauses short.
+ */
 const SHARED_STEP = 256 * 1024;
-/** A producer looks so often whether the receiver that it waits for still moves; one that others read from more often. */
+/** How often a paused producer checks its receiver's progress; a shared one checks more often. */
 const LOOK_TIME: Millis = 100;
 const SHARED_LOOK_TIME: Millis = 20;
-/** How long a receiver may take nothing before it has stopped: if only its own producer waits, or others too. */
+/**
+ * How long a receiver may make no progress before it counts as stuck, if no one else is delayed.
+ */
 const PATIENCE: Millis = 5000;
-/** A client that does something else for a moment may have more waiting: nobody has to wait for it yet. */
+/** The same while the receiver still has room, and the same if a shared producer is waiting. */
 const BUSY_PATIENCE: Millis = 100;
 const SHARED_PATIENCE: Millis = 400;
-/** After one that had, the next ones of the same time get less: those who stall cost the others little in all. */
+/**
+ * For `WARY_TIME` after one stuck receiver, others get only this long, which limits the total
+ * delay.
+ */
 const NEXT_PATIENCE: Millis = 20;
 const WARY_TIME: Millis = 10_000;
-/** More than kernels keep for a client that never read: whoever was sent so much has. */
+/** More than a kernel buffers, so a client that was sent this much has certainly been reading. */
 const PROOF_BYTES = 8 * 1024 * 1024;
-/** How long a client may rest where `write_deadline` sets no time. */
+/** How long a client may stop reading if `write_deadline` is not set. */
 const REST_TIME: Millis = 10_000;
-/** How often a link that waits sends a PING, so that its peer does not take it for dead. */
+/** How often a paused leaf link sends a keepalive, so that its peer does not consider it stale. */
 const SIGN_TIME: Millis = 1000;
 const MINUTE: Millis = 60_000;
 const TOLD_AFTER: Millis = 1000;
@@ -58,14 +66,14 @@ export class Stalls {
   readonly #costs = new StallHistory();
   /** Receivers with a backlog, among those flushed in this call. */
   readonly #behind: Link[] = [];
-  /** When others were last held back for a receiver that had stopped. */
+  /** When a stuck receiver last delayed a shared producer. */
   #waryAt: Millis = Number.NEGATIVE_INFINITY;
 
   constructor(engine: OutputHost) {
     this.#engine = engine;
   }
 
-  /** Output of this link was left over by the flush. */
+  /** Records that a flush left output pending for this link. */
   behind(link: Link): void {
     const backlog = this.#backlogOf(link);
     if (backlog.isOver) backlog.begin(this.#engine.now, this.#progress(link));
@@ -73,7 +81,10 @@ export class Stalls {
     this.#behind.push(link);
   }
 
-  /** All output of a call was flushed: `source`, whose input it was, waits for the slow ones of its `receivers`. */
+  /**
+   * After a flush, pauses `source` if one of its receivers is too far behind. `receivers` is their
+   * count.
+   */
   settle(source: Link | null, receivers: number): void {
     const behind = this.#behind;
     source?.share.sent(source.inMsgs, source.inBytes, source.stalled);
@@ -91,19 +102,21 @@ export class Stalls {
     behind.length = 0;
   }
 
-  /** Another client or link, which has nothing waiting, reads other messages of the same producer. */
+  /** Whether the producer recently served another receiver that has no backlog. */
   #isHeard({ share }: Link, receiver: Link): boolean {
     const { links, now } = this.#engine;
     return links.get(share.hearerBeside(receiver.id, now))?.queued === 0;
   }
 
-  /** With `no_fast_producer_stall` a slow client does without what other clients publish, as in nats-server. */
+  /**
+   * With `no_fast_producer_stall`, a slow client misses other clients' messages, as in nats-server.
+   */
   skips(source: Link | null, receiver: Link): boolean {
     if (!this.#engine.options.noStall || source?.kind !== KIND_CLIENT) return false;
     return receiver.kind === KIND_CLIENT && waitingFor(receiver) > this.#mark(receiver, true);
   }
 
-  /** Enforces the bound on what waits for a link. */
+  /** Enforces `max_pending` on the link's output. */
   check(link: Link): void {
     const engine = this.#engine;
     if (link.paced !== null) {
@@ -113,7 +126,7 @@ export class Stalls {
     const limit = engine.options.maxPending;
     const waiting = waitingFor(link);
     if (waiting <= limit || link.readsAtOnce) return;
-    // As long as it takes output at all.
+    // A receiver that still makes progress gets extra room for input that was already read.
     const isWaitedFor = this.#deserves(link, link.backlog?.isShared === true);
     if (isWaitedFor && waiting <= limit + readAlready(engine, link)) return;
     engine.output.counters.slowConsumers[link.kind.countedAs]++;
@@ -122,16 +135,16 @@ export class Stalls {
     engine.close(link, "Slow Consumer (Pending Bytes)", false);
   }
 
-  /** The transport of a receiver took output. */
+  /** Called when a receiver's transport has written buffered output. */
   drained(receiver: Link): void {
-    // Nothing was added to what waits, so nobody reaches a bound.
+    // No output was added, so no limit needs checking.
     this.#behind.length = 0;
     this.#look(receiver);
     if (receiver.paced !== null) checkPending(this.#engine, receiver);
     this.relieved(receiver);
   }
 
-  /** Less waits for a receiver: whoever waits for it to have no more than that goes on. */
+  /** Called when a receiver's backlog shrank. Resumes the producers whose mark it has reached. */
   relieved(receiver: Link): void {
     const { backlog } = receiver;
     if (backlog === null) return;
@@ -142,7 +155,7 @@ export class Stalls {
       if (waiting <= mark) this.#release(source, receiver);
   }
 
-  /** The time of a paused producer has come: does it wait on? */
+  /** Called by a paused producer's timer. Extends the pause or resumes the producer. */
   look(source: Link): void {
     source.deadlines.resume = 0;
     for (const receiver of source.stalled ? source.waitsFor : []) {
@@ -160,14 +173,14 @@ export class Stalls {
   }
 
   /**
-   * A link that is not read gets no answers: it could be taken for dead, or its line for slow. The +OK says that it is neither;
-   * nats-server takes no notice of one.
+   * Sends +OK to a paused leaf link. Its PINGs go unanswered during the pause, so the peer could
+   * consider the link stale or slow. Frond reads +OK as "paused", and nats-server ignores it.
    */
   #signOfLife(source: Link): void {
     const { now } = this.#engine;
     const { paced } = source;
     if (paced === null) return;
-    // Many short pauses look the same from there as a long one.
+    // Many short pauses add up, since they look like one long pause to the peer.
     if (paced.pausedFor + now - Math.max(source.pingSent, source.stalledAt) < SIGN_TIME) return;
     paced.pausedFor = 0;
     source.pingSent = now;
@@ -185,7 +198,7 @@ export class Stalls {
     engine.outlet.resume(source.id);
   }
 
-  /** A link has closed: it waits for nobody. */
+  /** Clears the link's state as a paused producer. */
   forget(link: Link): void {
     link.deadlines.resume = 0;
     link.stalled = false;
@@ -194,7 +207,7 @@ export class Stalls {
     link.waitsFor.clear();
   }
 
-  /** Nobody waits for this receiver any more, as it closes. */
+  /** Resumes all producers that wait for a closing receiver. */
   releaseAll(receiver: Link): void {
     const { backlog } = receiver;
     if (backlog === null) return;
@@ -206,7 +219,7 @@ export class Stalls {
     return (link.backlog ??= new Backlog(this.#costs.of(link)));
   }
 
-  /** Bytes that may wait for a receiver before its producers do. */
+  /** The backlog at which the receiver's producers are paused. */
   #mark(link: Link, isShared: boolean): number {
     if (link.paced !== null) return pacedMark(link.paced, pendingLimit(this.#engine, link));
     const { maxPending } = this.#engine.options;
@@ -214,7 +227,9 @@ export class Stalls {
     return isShared ? most : Math.min(ALONE_BYTES, most / 2);
   }
 
-  /** Beyond this a link waits on for a receiver, whatever else it carries: halfway from the mark to the bound. */
+  /**
+   * The backlog above which a paused server link stays paused: halfway from the mark to the limit.
+   */
   #most(receiver: Link): number {
     const mark = this.#mark(receiver, true);
     const isPaced = receiver.paced !== null;
@@ -223,13 +238,17 @@ export class Stalls {
     return isPaced ? Math.min(4 * mark, halfway) : halfway;
   }
 
-  /** Makes `source` wait for a receiver if that has too much waiting; returns for how long at first. */
+  /**
+   * Makes `source` wait if the receiver's backlog is too large. Returns the time to the first
+   * check, or 0 for no wait.
+   */
   #hold(source: Link, receiver: Link, isOthers: boolean): Millis {
     const engine = this.#engine;
     const isShared = isOthers || source.kind.isServer;
     const most = this.#mark(receiver, isShared);
     if (waitingFor(receiver) <= most || !mayWaitFor(engine, receiver)) return 0;
-    // One that has stopped reaches its bound soon, at no cost to the others; and one that is busy has room left.
+    // Do not wait for a stuck receiver, which soon reaches its limit, or for a busy one with room
+    // left.
     if ((isOthers || this.#hasRoom(receiver)) && !this.#deserves(receiver, isOthers)) return 0;
     const backlog = this.#backlogOf(receiver);
     const mark = isShared ? Math.max(most / 2, most - SHARED_STEP) : most / 2;
@@ -238,7 +257,7 @@ export class Stalls {
     return isOthers ? SHARED_LOOK_TIME : LOOK_TIME;
   }
 
-  /** It still takes output, or rests, and has not held back others for too long. */
+  /** Whether the receiver is worth waiting for: it is not stuck and has stall time left. */
   #deserves(receiver: Link, isShared: boolean): boolean {
     if (!isShared && this.#hasRoom(receiver)) return !this.#isSilent(receiver, BUSY_PATIENCE);
     if (receiver.paced === null && (!isShared || this.#isReader(receiver)))
@@ -250,7 +269,7 @@ export class Stalls {
     return !isSilent && !this.#isSpent(receiver);
   }
 
-  /** For how long the transport of a link with a backlog has taken nothing. */
+  /** The time since the transport of a backlogged link last made progress. */
   silence(link: Link): Millis {
     this.#look(link);
     return link.backlog?.silence(this.#engine.now) ?? 0;
@@ -260,15 +279,16 @@ export class Stalls {
     return this.#engine.options.writeDeadline || REST_TIME;
   }
 
-  /** Its peer was seen to read, so that a pause says little. */
+  /** Whether the peer has been seen to read, so that a pause does not mean it is dead. */
   #isReader(receiver: Link): boolean {
     if (receiver.backlog?.isReading === true) return true;
     return receiver.outBytes - waitingFor(receiver) > PROOF_BYTES;
   }
 
   /**
-   * As long as no more waits for a receiver, a paused producer goes on again. A link, which others need, waits only if hardly
-   * any room is left. What room a client has left when it rests is to last as long as it may rest.
+   * The backlog up to which a paused producer may resume. A server link stays paused only when
+   * little room is left. While a client is not reading, its room is released gradually over the
+   * time that it may pause.
    */
   #ration({ kind }: Link, receiver: Link): number {
     const from = kind.isServer ? this.#most(receiver) : 0;
@@ -280,8 +300,8 @@ export class Stalls {
   }
 
   /**
-   * What others read too goes on, however slow the client is and whatever waits for it: at a pace at which its room lasts twice
-   * as long as it may rest.
+   * Whether a shared producer has paused long enough. It continues however slow the client is, at a
+   * pace at which the client's room lasts twice the time that it may stop reading.
    */
   #hasWaited(source: Link, { paced, backlog }: Link): boolean {
     if (paced !== null || backlog === null) return false;
@@ -291,7 +311,7 @@ export class Stalls {
     return this.#engine.now - source.stalledAt >= time;
   }
 
-  /** Less waits for it than may wait where a producer has other readers. */
+  /** Whether the backlog is below the mark for shared producers. */
   #hasRoom(receiver: Link): boolean {
     const most =
       receiver.paced === null
@@ -300,15 +320,15 @@ export class Stalls {
     return waitingFor(receiver) <= most;
   }
 
-  /** It takes nothing of what waits for it. */
+  /** Whether the receiver has made no progress for longer than `patience`. */
   #isSilent(receiver: Link, patience: Millis): boolean {
-    // A line that takes nothing is too slow for its traffic before long, and then nobody waits for it.
+    // A stuck leaf link is soon marked as too slow, which ends the wait.
     if (receiver.paced !== null && !this.#hasRoom(receiver)) return false;
     this.#look(receiver);
     return receiver.backlog?.isSilent(this.#engine.now, patience) === true;
   }
 
-  /** Has the transport got rid of something? */
+  /** Records the transport's current progress. */
   #look(link: Link): void {
     link.backlog?.observe(this.#engine.now, this.#progress(link));
   }
@@ -317,7 +337,7 @@ export class Stalls {
     return this.#engine.outlet.progress?.(id) ?? lastDrain;
   }
 
-  /** It has held back others for as long as one may. */
+  /** Whether the receiver has used up its `max_producer_stall`. */
   #isSpent({ backlog }: Link): boolean {
     const { now, options } = this.#engine;
     return backlog !== null && backlog.heldBack(now) > options.maxProducerStall;
@@ -325,7 +345,7 @@ export class Stalls {
 
   #pause(source: Link, time: Millis): void {
     const engine = this.#engine;
-    // As nats-server counts them: at the server and at the receiver.
+    // Like nats-server, count the stall on the server and on the receiver.
     this.count++;
     for (const receiver of source.waitsFor) receiver.stalls++;
     source.deadlines.resume = engine.now + time;
@@ -334,10 +354,10 @@ export class Stalls {
     source.stalled = true;
     source.stalledAt = engine.now;
     this.#signOfLife(source);
-    // What was read of it already waits too.
+    // Input that was already read waits too.
     const { deferredInput } = engine.scheduler;
     if (deferredInput.has(source)) deferredInput.hold(source, this);
-    // Its window has no say as long as we do not read what it would say.
+    // Flush it: its window is ignored during the pause, because its PONGs are not read.
     if (source.paced !== null && !source.dirty) engine.output.markDirty(source);
     engine.outlet.pause(source.id);
   }
@@ -350,7 +370,9 @@ export class Stalls {
     }
   }
 
-  /** One line a minute for a producer that had to wait for more than a second of it. */
+  /**
+   * Adds up the pause, and logs once a minute if the producer was stalled for more than a second.
+   */
   #waited(source: Link): void {
     const { now } = this.#engine;
     const since = source.stalledAt;

@@ -1,18 +1,19 @@
 /**
- * HOT PATH (every bench row). From outboxes to transports: once for each link, when a call ends.
+ * HOT PATH (all benchmarks). Writes outboxes to transports, once per link at the end of a call.
  *
- * What leaves on a leaf link is paced by its window: while the window is full, output is held here, where it is
- * bounded, can be overtaken and can be dropped whole, and not in a kernel, where it can not.
+ * A leaf link's output is paced by its send window. While the window is full, output waits here,
+ * where it can be limited, overtaken or dropped by whole messages. In a kernel buffer it could not.
  *
- * What overtakes held data, and why it may:
- * - PONG acknowledges what we RECEIVED before its PING. It says nothing about our own output, so no message of
- *   ours has to come before it; a spoke that hears no PONG in time closes the link (nats-server #7615).
- * - PING measures what was handed over before it, so that is where it belongs.
- * - LS+ LS- INFO -ERR: interest must stand before the messages that depend on it, never after others. They keep
- *   the order among themselves, so a line stays behind held data only while an older line does.
+ * These may overtake waiting messages:
+ * - PONG, which acknowledges input and so does not depend on our output. A spoke closes the link if
+ *   its PONG is late (nats-server #7615).
+ * - PING, which measures what was written before it.
+ * - LS+, LS-, INFO and -ERR. Interest must precede the messages that depend on it, but need not
+ *   follow any. These lines keep their order, so one stays behind messages only while an older one
+ *   does.
  *
- * Messages keep their order. At a boundary between frames a link can always be interrupted; a frame larger
- * than the window goes out whole.
+ * Messages keep their order. Output is split only between frames, so a frame larger than the window
+ * goes out whole.
  */
 import { Slab } from "../../bytes/buffer-pool.ts";
 import type { Task } from "../../contract/task.ts";
@@ -26,19 +27,21 @@ import { easePressure, waitingFor } from "./leaf-backpressure.ts";
 import { traceOperation } from "../log/protocol-trace.ts";
 import { watchWrite, writeBegan, writeEnded } from "./write-deadline.ts";
 
-/** A client's transport is given no more than this at once. */
+/** The most bytes passed to a client's transport in one write. */
 const MAX_WRITE = 1024 * 1024;
-/** More links than these have their output in turns. */
+/** More links than this are flushed by a job, in steps. */
 const LINKS_AT_ONCE = 256;
 const LINKS_IN_STEP = 32;
-/** So do fewer links, one in each step, if their transports would have to copy more than this. */
+/**
+ * Fewer links are also flushed in steps, one each, if their transports would copy more than this.
+ */
 const BYTES_AT_ONCE = 32 * 1024 * 1024;
 const FEW_LINKS = 16;
 const PONG_BYTES = 6;
 const PONGS = frame("PONG\r\n".repeat(1024));
 const PING = new Slab(frame("PING\r\n"));
 
-/** Sends what this call produced; `source`: the link whose input it was. */
+/** Flushes all output of the current call. `source` is the link whose input produced it. */
 export function flushAll(engine: OutputHost, source: Link | null): void {
   const { output } = engine;
   const links = output.dirtyLinks;
@@ -60,7 +63,7 @@ function isHeavy(links: readonly Link[]): boolean {
   return bytes > BYTES_AT_ONCE;
 }
 
-/** Sends to `links[from, to)`, and to those that this adds. Returns how many others than `source` there were. */
+/** Flushes `links[from, to)`, which may grow meanwhile. Returns their number, without `source`. */
 function flushLinks(
   engine: OutputHost,
   source: Link | null,
@@ -82,10 +85,12 @@ function flushLinks(
   return receivers;
 }
 
-/** A message to thousands of clients takes as many system calls. Nothing more is taken from who sent it until they are made. */
+/**
+ * Flushes many links in steps, since each costs a system call. The source's input waits meanwhile.
+ */
 export function flushInTurns(engine: OutputHost, source: Link, links: readonly Link[]): void {
   const { stalls } = engine.output;
-  // Its own answers are few.
+  // The source's own output is small, so flush it at once.
   flushLinks(engine, source, [source], 0, 1);
   const step = isHeavy(links) ? 1 : LINKS_IN_STEP;
   let at = 0;
@@ -105,12 +110,12 @@ export function flushInTurns(engine: OutputHost, source: Link, links: readonly L
   for (let i = at; i < links.length; i++) {
     const link = links[i] as Link;
     link.out.detach();
-    // Whoever has more for it before its turn comes sends it all.
+    // If the link gets more output before its step, the next flush writes all of it.
     link.dirty = false;
   }
 }
 
-/** One link's output goes to its transport now; before a change of framing. */
+/** Writes one link's output now, ignoring its window. Needed before TLS or compression starts. */
 export function flushNow(engine: OutputHost, link: Link): void {
   if (link.shutdown.isDisconnected) return;
   if (link.paced !== null) handOverAll(engine, link, link.paced, false);
@@ -118,7 +123,7 @@ export function flushNow(engine: OutputHost, link: Link): void {
   if (link.queued > 0 && link.deadlines.write === 0) writeBegan(engine, link);
 }
 
-/** The transport took bytes that it held; it holds `queued` now. */
+/** Called when the transport has written buffered output. `queued` bytes are left. */
 export function drained(engine: OutputHost, link: Link, queued: number): void {
   link.queued = queued;
   link.lastDrain = engine.now;
@@ -133,14 +138,14 @@ export function drained(engine: OutputHost, link: Link, queued: number): void {
   if (link.shutdown.transport === "flushing") endIfSent(engine, link);
 }
 
-/** Closes a link whose peer sends no more, unless something waits for it. */
+/** Closes a half-closed link once its pending output is written. */
 export function endIfSent(engine: OutputHost, link: Link): void {
-  // It waits for no turn any more, and for no PONG: no peer answers the PINGs that pace a link.
+  // Ignore the window: a half-closed peer cannot answer the PINGs that would open it.
   if (link.queued === 0) flushNow(engine, link);
   if (waitingFor(link) === 0) engine.close(link, "Client Closed");
 }
 
-/** What is left unsent is given back. */
+/** Discards unsent output and resumes the producers that wait for the link. */
 export function discardOutput(engine: OutputHost, link: Link): void {
   link.out.clear();
   link.paced?.lane?.clear();
@@ -175,21 +180,21 @@ function flushLink(engine: OutputHost, link: Link): void {
   stalls.behind(link);
 }
 
-/** Much output goes out in parts, so that the transport tells how fast it takes them. */
+/** Writes large output in parts, so that the transport's progress can be observed. */
 function flushParts({ outlet }: OutputHost, link: Link): void {
   const { out } = link;
   while (out.bytes > 0 && link.queued === 0)
     link.queued = out.flushSome(outlet, link.id, MAX_WRITE, ANYWHERE);
 }
 
-/** Hands over what the window has room for. */
+/** Writes as much as the send window allows. */
 function flushPaced(engine: OutputHost, link: Link, output: PacedOutput): void {
   if (output.pongs > 0) sendPongs(engine, link, output);
   const { window } = output;
   const waiting = output.waiting(link);
   if (link.queued > 0) link.out.settle();
   else if (waiting > 0) {
-    // While the link is not read, answers to PINGs are not seen: the transport alone paces it.
+    // A paused link's PONGs are not read, so its window is ignored.
     const isPaced = link.isRegistered && !link.stalled;
     const room = isPaced ? window.room(engine.now, link.inBytes) : Number.POSITIVE_INFINITY;
     if (waiting <= room) handOverAll(engine, link, output, true);
@@ -205,7 +210,7 @@ function flushPaced(engine: OutputHost, link: Link, output: PacedOutput): void {
   engine.output.stalls.relieved(link);
 }
 
-/** Hands over everything, whatever the window says. `mayPing`: one that is due shares the system call. */
+/** Writes everything, ignoring the window. With `mayPing`, a due PING joins the same write. */
 function handOverAll(engine: OutputHost, link: Link, output: PacedOutput, mayPing: boolean): void {
   const { lane, window } = output;
   if (link.queued > 0) output.forcedControl += output.waitingControl(link);
@@ -222,7 +227,7 @@ function handOverAll(engine: OutputHost, link: Link, output: PacedOutput, mayPin
   link.queued = link.out.flush(engine.outlet, link.id);
 }
 
-/** A PING behind each part, so that the line never runs dry while one is on its way. */
+/** Writes in parts with a PING after each, so that PONGs reopen the window before it is empty. */
 function handOverParts(engine: OutputHost, link: Link, output: PacedOutput, room: number): void {
   const { window } = output;
   let left = room;
@@ -250,7 +255,10 @@ function handOverSome(engine: OutputHost, link: Link, output: PacedOutput, room:
   output.handedOver += before - link.out.bytes;
 }
 
-/** Behind what the transport holds they would be no sooner there: they wait for it here, as a number. */
+/**
+ * Writes pending PONGs. While the transport is busy they stay a counter, as they could not leave
+ * sooner.
+ */
 function sendPongs(engine: OutputHost, link: Link, output: PacedOutput): void {
   while (output.pongs > 0 && link.queued === 0) {
     const pongs = PONGS.subarray(0, output.pongs * PONG_BYTES);
@@ -264,7 +272,7 @@ function ping(engine: OutputHost, link: Link, output: PacedOutput, held: boolean
   if (beginPing(engine, link, output, held)) link.queued = engine.outlet.write(link.id, PING.bytes);
 }
 
-/** Whether a PING is due. It counts as sent then. */
+/** Returns whether a PING is due, and if so records it as sent. */
 function beginPing(engine: OutputHost, link: Link, output: PacedOutput, held: boolean): boolean {
   const { window } = output;
   if (!link.isRegistered) return false;
@@ -275,7 +283,7 @@ function beginPing(engine: OutputHost, link: Link, output: PacedOutput, held: bo
   return true;
 }
 
-/** Shared by all links; nobody writes to it. */
+/** Encodes a constant frame. All links share the result, so it must not be modified. */
 function frame(text: string): Uint8Array {
   const bytes = new Uint8Array(text.length);
   for (let i = 0; i < text.length; i++) bytes[i] = text.charCodeAt(i);

@@ -1,8 +1,8 @@
 /**
- * PONGs to clients of this process that wait for leaf links. Such a client may hold connections to several servers
- * of the process, and it is faster than any socket: after `flush()` on one, its request through another would arrive
- * before the interest did. So a PONG that follows new subscriptions goes out when every leaf link has worked through
- * the announcement, which its own PONG says, or after `MAX`.
+ * Delays the PONG to an in-process client until leaf links have processed its new subscriptions.
+ * Such a client may be connected to several servers in the process, and is faster than any socket.
+ * After `flush()` on one server, its request through another could otherwise overtake the interest.
+ * The PONG is sent once every leaf link has answered a PING, or after `MAX_HOLD_TIME`.
  */
 import type { Millis } from "../../contract/contract.ts";
 import type { OutputHost } from "../host.ts";
@@ -10,14 +10,14 @@ import { isOpen, type Link } from "../../model/link/link.ts";
 import type { Timer } from "../../contract/timer-queue.ts";
 
 const MAX: Millis = 1000;
-/** Times are compared that were added to and taken from others. */
+/** The tolerance for floating-point error when times are compared. */
 const ROUNDING: Millis = 0.01;
 
 interface Held {
   readonly client: Link;
   readonly since: Millis;
   readonly send: () => void;
-  /** Leaf links that have not answered a PING behind the announcement. */
+  /** The leaf links that have yet to answer a PING sent after the announcement. */
   readonly leaves: Set<Link>;
 }
 
@@ -31,7 +31,7 @@ export class HeldPongs {
     this.#timer = engine.scheduler.timers.create("held PONG", () => this.#release());
   }
 
-  /** Whether the answer to a client's PING waits; `send` sends it later. */
+  /** Returns whether the client's PONG is delayed. If so, `send` is called later. */
   hold(client: Link, send: () => void): boolean {
     const engine = this.#engine;
     const leaves = new Set<Link>();

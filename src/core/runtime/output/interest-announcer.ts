@@ -1,7 +1,7 @@
 /**
- * When leaf links are told of changed interest: before the next message could overtake it, else at the end of
- * the call. Where many leaf links must be told, what other leaves want waits a moment: in a storm of them it goes
- * out together, and nobody's handshake stands behind it.
+ * Decides when interest changes are announced: before the next message could overtake them, or else
+ * at the end of the call. In accounts with many leaf links, changes from other leaves are briefly
+ * delayed and batched, so that a reconnect storm does not hold up handshakes.
  */
 import { latin1ToUtf8 } from "../../bytes/ascii.ts";
 import type { Account } from "../../model/account/account.ts";
@@ -20,25 +20,27 @@ import {
 import { traceOperation } from "../log/protocol-trace.ts";
 import type { Timer } from "../../contract/timer-queue.ts";
 
-/** From so many leaf links in an account on, interest of leaves is announced in batches, this much later. */
+/**
+ * Above this number of leaf links in an account, their interest changes are batched for `DELAY`.
+ */
 const MANY_LEAVES = 32;
 const DELAY: Millis = 5;
-/** Keys that a new link is told of at once; others have their turn before the next ones. */
+/** The keys announced to a new link in one step. */
 const KEYS_AT_ONCE = 1024;
-/** Links that are told in one turn, if there is time (bench row "1000 leaves storm"). */
+/** The most new links served in one time slice (benchmark "1000 leaves storm"). */
 const LINKS_AT_ONCE = 16;
 const NEXT_TURN: Millis = 1;
 
 export class Announcer {
   /** Set while changed interest waits to be announced in one batch. */
   readonly #batchTimer: Timer;
-  /** Set while new links wait to be told more of the existing interest. */
+  /** Set while new links wait for more of the existing interest. */
   readonly #openingTimer: Timer;
   readonly #engine: OutputHost;
   readonly #dirty = new Set<Account>();
-  /** Links that could not be told, until all others are. */
+  /** Links whose announcement threw. They are closed after all other links are served. */
   readonly #broken = new Map<Link, unknown>();
-  /** Links that have not been told of everything yet. */
+  /** Links that have not received all existing interest yet. */
   readonly #opening = new Set<Link>();
 
   constructor(engine: OutputHost) {
@@ -54,8 +56,8 @@ export class Announcer {
   }
 
   /**
-   * A new link takes part: it is told of all interest, little by little. Before that nothing more is taken from it, so no
-   * message goes there that somebody could answer in vain.
+   * Starts announcing all interest to a new link, in steps. Its input waits until that is done, so
+   * that it causes no request whose reply the peer would drop.
    */
   open(link: Link): void {
     link.account.interest.open(link, link.account.sublist);
@@ -63,13 +65,16 @@ export class Announcer {
     if (this.#opening.has(link)) this.#engine.scheduler.deferredInput.hold(link, this);
   }
 
-  /** What a link may know has changed. */
+  /** Announces or withdraws interest after the link's permissions changed. */
   tellAgain(link: Link): void {
     link.account.interest.reconsider(link);
     this.#tellSome(link, KEYS_AT_ONCE);
   }
 
-  /** A message is about to be sent to the link: what may answer it must be known there. */
+  /**
+   * Announces all remaining interest before a message is sent, so that the peer can route the
+   * reply.
+   */
   finish(link: Link): void {
     this.#tellSome(link, Infinity);
   }
@@ -78,7 +83,7 @@ export class Announcer {
     const { world } = this.#engine;
     let left = Math.min(this.#opening.size, LINKS_AT_ONCE);
     for (const link of this.#opening) {
-      // Behind the others, if there is more.
+      // If keys remain, the link is added again at the end of the queue.
       this.#opening.delete(link);
       this.#tellSome(link, KEYS_AT_ONCE);
       if (--left === 0 || world.isTurnOver?.(now) === true) break;
@@ -127,7 +132,7 @@ export class Announcer {
     for (const [link, error] of broken) failed(this.#engine, link, "announce", error);
   }
 
-  /** At the end of a call: now, or a moment later. */
+  /** Called at the end of a call. Announces changes now, or starts the batch timer. */
   announceSoon(): void {
     if (this.#dirty.size === 0) return;
     for (const account of this.#dirty) {
@@ -140,15 +145,15 @@ export class Announcer {
 
   readonly #failed = (link: Link, error: unknown): void => void this.#broken.set(link, error);
 
-  /** Tells one link of one key; `weight` 0 takes it back. */
+  /** Writes one LS+ line to a link, or LS- if `weight` is 0. */
   readonly tell = (link: Link, entry: InterestEntry, weight: number): void => {
     const engine = this.#engine;
-    // Lines are kept for those who tell them again and again.
+    // Cache the encoded line only if many links will need it.
     const isKept = link.account.leaves.size >= MANY_LEAVES;
     const line = isKept ? announcementLine(entry, weight) : null;
     const text = line === null ? `${announcementText(entry, weight)}\r\n` : "";
     const length = line?.bytes.length ?? text.length;
-    // Long subjects count for more of a turn's keys.
+    // Long subjects use more of the step's work budget.
     effort.steps += length >> 4;
     const output = link.paced;
     const out = output === null ? link.out : output.controlBox(link, engine.output.pool);

@@ -1,26 +1,32 @@
 /**
- * What waits for a leaf link, which is paced. While the line carries its traffic, producers wait for it (`backpressure.ts`) and nothing is
- * lost. A line that would need longer than `max_lag` for what waits is too slow: then up to `max_pending` is kept, and
- * `pending_policy` says what happens beyond: `drop` loses whole messages and counts them, `pause` still makes producers
- * wait, `close` ends the link. Control lines are never dropped; a link that cannot take even those is closed.
+ * Limits the backlog of a leaf link. While the link keeps up, producers pause for it
+ * (`backpressure.ts`) and nothing is lost. A link whose backlog would take longer than `max_lag` is
+ * too slow. It then buffers up to `max_pending`, beyond which `pending_policy` applies: `drop`
+ * discards and counts whole messages, `pause` still pauses producers, and `close` closes the link.
+ * Control lines are never dropped; a link that cannot take them is closed.
  */
 import type { OutputHost } from "../host.ts";
 import type { Millis } from "../../contract/contract.ts";
 import type { PacedOutput } from "../../model/flow/paced-output.ts";
 import type { Link } from "../../model/link/link.ts";
 
-/** So much may always wait before producers do: a line needs it to stay busy. */
+/** The minimum backlog before producers are paused, which keeps the link busy. */
 const LEAST_WAITING = 64 * 1024;
 const EASED_PART = 0.5;
-/** How long a line must seem slow before it counts as slow: a rate measured with little traffic says little. */
+/**
+ * How long a link must appear slow to count as slow, since a rate from little traffic is
+ * unreliable.
+ */
 const PROOF_TIME: Millis = 2500;
-/** A peer that others hold up says so every second. */
+/** How long a peer's "paused" signal is valid. A paused peer repeats it every second. */
 const HELD_UP_TIME: Millis = 5000;
 /** What one chunk of input can add to a backlog, besides the payload that it ends. */
 const CHUNK_BYTES = 512 * 1024;
-/** What a PONG that is owed counts for: more than its bytes, as all of them may have to be sent in one turn. */
+/**
+ * The bytes charged per pending PONG. This exceeds its size, as all may have to be sent at once.
+ */
 const OWED_PONG_BYTES = 64;
-/** Lines about dropping come no more often. */
+/** The minimum interval between log lines about dropped messages. */
 const REPORT_TIME = 60_000;
 const RESTART_TIME = 10_000;
 
@@ -30,7 +36,7 @@ interface PendingRule {
   readonly maxLag: Millis;
 }
 
-/** What waits of messages, held by us and by the transport; interest does not count, as it must be told. */
+/** The message bytes pending here and in the transport. Control lines are not counted. */
 function messageBytes(link: Link, output: PacedOutput): number {
   return link.queued + output.waiting(link) - output.waitingControl(link);
 }
@@ -55,14 +61,14 @@ export function waitingFor(link: Link): number {
   return link.queued + (link.paced?.waiting(link) ?? link.out.bytes);
 }
 
-/** Bytes that may wait for a line before producers do: what it takes within moments, and well below its `limit`. */
+/** The backlog at which producers are paused: about one window, and well below `limit`. */
 export function pacedMark(output: PacedOutput, limit = Number.POSITIVE_INFINITY): number {
   // The next large message is read while the last one is being sent.
   const wanted = Math.max(LEAST_WAITING, output.window.bytes) + 2 * output.largeFrame;
   return Math.max(LEAST_WAITING, Math.min(wanted, limit / 2));
 }
 
-/** Whether producers wait for this receiver: not for a line that is too slow for them. */
+/** Whether producers may be paused for this receiver. A too slow link needs the `pause` policy. */
 export function mayWaitFor(engine: OutputHost, link: Link): boolean {
   const output = link.paced;
   return output === null || !output.isTooSlow || ruleFor(engine, link).policy === "pause";
@@ -74,7 +80,7 @@ export function readAlready({ options }: OutputHost, { backlog }: Link): number 
   return (1 + (backlog?.holds.size ?? 0)) * (CHUNK_BYTES + Math.max(0, options.maxPayload));
 }
 
-/** Whether a message of `frame` bytes may join what is held for a link; if not, it is counted as dropped. */
+/** Whether a frame of this size fits the link's backlog. If not, it is counted as dropped. */
 export function admits(engine: OutputHost, link: Link, frame: number, payload: number): boolean {
   const output = link.paced;
   if (output === null) return true;
@@ -92,17 +98,17 @@ export function admits(engine: OutputHost, link: Link, frame: number, payload: n
   return false;
 }
 
-/** Looks at what waits for a paced link: is the line too slow, and must the link be closed? */
+/** Updates whether a paced link is too slow, and closes it if its backlog exceeds the limit. */
 export function checkPending(engine: OutputHost, link: Link): void {
   const output = link.paced;
   if (output === null) return;
   const { limit, policy, maxLag } = ruleFor(engine, link);
   const waiting = messageBytes(link, output);
-  // While the link is not read, nothing is known of the line.
+  // While the link is paused, its speed cannot be measured.
   if (!link.stalled) output.isTooSlow = isTooSlow(engine.now, link, output, maxLag);
   const most = output.isTooSlow ? limit : limit + readAlready(engine, link);
   const isOver = policy === "close" && waiting > most;
-  // A peer that leaves even what it must be told unread is no better than a dead one.
+  // Control lines cannot be dropped, so a peer that does not read them must be closed.
   const mostControl = Math.max(limit, engine.options.maxPending);
   const control = output.waitingControl(link) + Math.min(output.forcedControl, link.queued);
   if (!isOver && control + output.pongs * OWED_PONG_BYTES <= mostControl) return;
@@ -113,8 +119,8 @@ export function checkPending(engine: OutputHost, link: Link): void {
 }
 
 /**
- * Whether a line that producers wait for would still need longer than `maxLag`, or has said nothing for so long. More than
- * they leave for it may wait where others did not wait: that says nothing of the line.
+ * Whether the link needs longer than `maxLag` for its backlog, or has been silent for that long.
+ * Backlog beyond the pause mark is ignored: it comes from producers that were not paused.
  */
 function isTooSlow(now: Millis, link: Link, output: PacedOutput, maxLag: Millis): boolean {
   if (now - output.heldUpAt < HELD_UP_TIME) {
@@ -123,7 +129,7 @@ function isTooSlow(now: Millis, link: Link, output: PacedOutput, maxLag: Millis)
   }
   const { window } = output;
   const most = output.isTooSlow ? maxLag * EASED_PART : maxLag;
-  // A peer that does not read us for a while, as others have to wait there, says that it lives.
+  // A peer that has paused reading still sends keepalives, so silence means a slow link.
   if (Math.min(window.silence(now), now - link.lastByte) > most) return true;
   const waiting = Math.min(messageBytes(link, output), pacedMark(output) + LEAST_WAITING);
   if (window.timeFor(waiting) <= most) {
