@@ -1,9 +1,10 @@
 /**
- * The façade of the core: one NATS server's data plane as a deterministic machine. Bytes and time come in as
- * arguments, output leaves through the `Outlet`, and `nextDeadline` says when `advance` must be called.
+ * The entry point of the core: the data plane of one NATS server as a deterministic state machine.
+ * Bytes and time are passed in as arguments, output leaves through the `Outlet`, and `nextDeadline`
+ * says when to call `advance`.
  *
- * Invariants: nothing is written to a transport in the middle of a chunk but what must precede a change of
- * framing; every outbox touched is flushed once after the whole chunk; the outlet never calls back in.
+ * Outboxes are flushed once, after the whole chunk, except where a handshake or a bulk announcement
+ * flushes early. The outlet never calls back into the engine.
  */
 import type { Latin1 } from "./bytes/ascii.ts";
 import type { ClosedState } from "./contract/closed-state.ts";
@@ -69,7 +70,7 @@ export class Engine implements LinksHost {
   readonly #input: Input;
   /** The link whose input this call is about. */
   #producer: Link | null = null;
-  /** A call of the driver is under way (`guard.ts`), and the link that it is opening. */
+  /** Whether a driver call is in progress (`guard.ts`), and the link that it is opening. */
   isGuarded = false;
   opening: Link | null = null;
 
@@ -104,12 +105,15 @@ export class Engine implements LinksHost {
     return this.accounts.global;
   }
 
-  /** The account of this name, made when it is first asked for. */
+  /** Returns the account with this name, creating it if necessary. */
   account(name: string): Account {
     return this.accounts.of(name);
   }
 
-  /** A transport is there: one that a peer opened, or one that we dialled to `remote`. Refused, the link is closed. */
+  /**
+   * Creates the link for a new connection: accepted, or dialled to `remote`. A refused link is
+   * returned closed.
+   */
   open(
     kind: WireKind,
     place: LinkPlace,
@@ -130,7 +134,10 @@ export class Engine implements LinksHost {
     return link;
   }
 
-  /** Feeds what a link's peer sent. With `owned`, the chunk's bytes stay as they are after the call. */
+  /**
+   * Processes a link's input. `owned` means that the caller will not overwrite the chunk
+   * afterwards.
+   */
   receive(id: LinkId, chunk: Uint8Array, now: Millis, owned = false): void {
     const link = this.links.get(id);
     if (link === undefined) return;
@@ -138,7 +145,10 @@ export class Engine implements LinksHost {
     this.#take(link, chunk, owned);
   }
 
-  /** The transport took bytes it held for a link, or answered its peer by itself; it holds `queued` now. */
+  /**
+   * Reports that a link's transport now buffers `queued` bytes, after it wrote some or added its
+   * own.
+   */
   drained(id: LinkId, queued: number, now: Millis): void {
     const link = this.links.get(id);
     if (link === undefined) return;
@@ -192,7 +202,9 @@ export class Engine implements LinksHost {
     this.flush();
   }
 
-  /** A TLS handshake on an open link is done: one that `startTls` asked for, or that its listener began. */
+  /**
+   * Reports that a link's TLS handshake is complete, whether `startTls` or the listener began it.
+   */
   tlsEstablished(id: LinkId, tls: Link["tls"], now: Millis): void {
     const link = this.links.get(id);
     if (link === undefined) return;
@@ -219,7 +231,7 @@ export class Engine implements LinksHost {
     if (slice === "input") this.#takeDeferredInput(now);
   }
 
-  /** Work of the driver's own on the engine: at this time, guarded, and with what it produced sent. */
+  /** Runs the driver's own `work` on the engine: sets the time, catches exceptions and flushes. */
   at(now: Millis, work: () => void): void {
     this.#setTime(now);
     work();
@@ -236,14 +248,17 @@ export class Engine implements LinksHost {
     return this.internal.subscribe(this.internal.of(account), subject, queue, handler);
   }
 
-  /** Publishes on behalf of the server; delivered at the end of the current call, or with `flush` at once. */
+  /**
+   * Publishes a message from the server itself. If a link's input is being parsed, it is delivered
+   * after that.
+   */
   publish(message: ServerMessage, now: Millis): void {
     this.#setTime(now);
     this.router.queue.add(message);
     if (this.scheduler.current === null) this.flush();
   }
 
-  /** Gives a paused authentication its verdict. */
+  /** Applies the result of an asynchronous authentication, and processes the buffered input. */
   authenticated(link: Link, verdict: AuthVerdict): void {
     if (link.state !== "authenticating") return;
     const held = this.limits.preAuth.release(link);
@@ -268,19 +283,19 @@ export class Engine implements LinksHost {
     this.#protocolOf(link).userChanged(link, user);
   }
 
-  /** The machine's clock was set, or stood still while the machine slept: dates come sooner or later than thought. */
+  /** Reschedules credential expiry after the system clock was set or the machine slept. */
   clockSet(now: Millis): void {
     this.now = now;
     for (const link of this.links.values()) expireWithUser(this, link);
   }
 
-  /** The limits of a link's account changed. */
+  /** Recomputes a link's limits after those of its account changed. */
   refreshLimits(link: Link): void {
     applyLimits(this, link);
     endOverfull(this, link);
   }
 
-  /** Ends a link; what is queued goes out first where `flush`. Never throws. */
+  /** Closes a link, after writing its pending output if `flush` is set. Never throws. */
   close(link: Link, reason: ClosedState, flush = true): void {
     closeLink(this, link, reason, flush && !link.shutdown.isDisconnected);
     this.#input.forget(link);
@@ -301,14 +316,14 @@ export class Engine implements LinksHost {
   /** Sends out everything that this call produced. */
   flush(): void {
     const { output, router } = this;
-    // A handler that asks for it is inside the flush already.
+    // A handler called this from inside a flush, which will write its output.
     if (router.queue.isDelivering) return;
     do {
       router.queue.deliverAll();
       this.observer.flushing?.();
       output.announcer.announceSoon();
       flushAll(this, this.#producer);
-      // Closing a slow consumer takes its interest away, which others must be told.
+      // Closing a slow consumer removes its interest, which must be announced in turn.
     } while (output.announcer.isPending || !router.queue.isEmpty);
   }
 
@@ -316,7 +331,10 @@ export class Engine implements LinksHost {
     if (link === null || mayLog(this, link, level)) this.world.log(level, link?.label ?? "", text);
   }
 
-  /** For calls that a handler may make in the middle of a link's turn, which is measured from `now`. */
+  /**
+   * Sets the time, except while input is being parsed, because its time slice is measured from
+   * `now`.
+   */
   #setTime(now: Millis): void {
     if (this.scheduler.current === null) this.now = now;
   }
@@ -341,7 +359,7 @@ export class Engine implements LinksHost {
     else if (link.state !== "authenticating" && !link.stalled) this.outlet.resume(link.id);
   }
 
-  /** Feeds input and sends out what it produced; who sent it waits for receivers that are slow. */
+  /** Parses input and flushes the output. The link is paused if its receivers are slow. */
   #take(link: Link, chunk: Uint8Array, owned: boolean): void {
     this.#producer = link;
     this.#input.feed(link, chunk, owned);

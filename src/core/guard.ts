@@ -1,9 +1,9 @@
 /**
- * The one guard between a driver and the engine. Whatever a driver calls goes through it: what is thrown is logged
- * with its place and ends the link whose turn it was, and the others get what is theirs.
+ * Catches exceptions between a driver and the engine. An exception is logged and closes the link
+ * being processed, and the output of other links is still flushed.
  *
- * `DRIVER_CALLS` is put around the methods when the class is made, so that a method cannot forget it; a test holds
- * the list against what the layers above call.
+ * The methods in `DRIVER_CALLS` are wrapped on the prototype, so none can miss the guard. A test
+ * compares the list with what higher layers call.
  */
 import { failed, logFailure } from "./runtime/failure.ts";
 import { Link } from "./model/link/link.ts";
@@ -38,7 +38,7 @@ interface Guarded extends OutputHost {
   flush(): void;
 }
 
-/** Four arguments are the most that any of them has; a list of them would be made at every call. */
+/** Four fixed arguments cover every method. A rest parameter would allocate on each call. */
 type Call = (this: Guarded, a: unknown, b: unknown, c: unknown, d: unknown) => unknown;
 
 export function guardCalls(engine: Record<(typeof DRIVER_CALLS)[number], unknown>): void {
@@ -48,7 +48,7 @@ export function guardCalls(engine: Record<(typeof DRIVER_CALLS)[number], unknown
 
 function guarded(name: string, call: Call): Call {
   return function (this: Guarded, a, b, c, d) {
-    // A call from inside the core: the one that came from outside is guarded.
+    // A nested call is already covered by the outer guard.
     if (this.isGuarded) return call.call(this, a, b, c, d);
     this.isGuarded = true;
     try {
@@ -56,7 +56,7 @@ function guarded(name: string, call: Call): Call {
     } catch (error) {
       const link = this.opening ?? linkOf(this, a);
       recover(this, link, name, error);
-      // Whoever opens a link gets it, closed.
+      // `open` must still return the link, now closed.
       return link;
     } finally {
       this.isGuarded = false;
@@ -65,7 +65,7 @@ function guarded(name: string, call: Call): Call {
   };
 }
 
-/** What is broken may break again here, and must not reach the driver either. */
+/** Closes the link and flushes. A second exception here must not reach the driver either. */
 function recover(engine: Guarded, link: Link | null, place: string, error: unknown): void {
   try {
     failed(engine, link, place, error);

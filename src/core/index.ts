@@ -1,4 +1,4 @@
-/** The pure core: bytes in, bytes out. */
+/** The exports of the core, which is a NATS server without I/O or a clock. */
 
 export type * from "./contract/contract.ts";
 export { CONNECTION_TYPES } from "./contract/contract.ts";

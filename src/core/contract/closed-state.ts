@@ -1,6 +1,6 @@
 /**
- * Why a link ended, in the words that `/connz?state=closed`, logs and advisories print. The texts and their
- * order (numbered from 1) are nats-server's and part of the contract.
+ * The reasons why a link closed, as `/connz?state=closed`, logs and advisories print them. The
+ * texts and their order (numbered from 1) must match nats-server's.
  */
 export const CLOSED_STATES = [
   "Client Closed",

@@ -1,18 +1,18 @@
 /**
- * The core's contract with the world: what a driver gives the engine (randomness, allocation, a log, an
- * outlet for bytes, an authenticator) and the plain values that cross the border.
+ * The interfaces between the core and its driver: randomness, allocation, logging, the outlet for
+ * bytes and the authenticator, and the plain values that they exchange.
  *
- * Time enters as `Millis` numbers, bytes as `Uint8Array`; nothing here names a platform.
+ * Time is passed as `Millis` and bytes as `Uint8Array`, so nothing here depends on a platform.
  */
 import type { ClosedState } from "./closed-state.ts";
 
 /**
- * Milliseconds, fractions allowed: durations, and moments of the clock that drives the engine, which nobody sets and
- * whose zero means nothing. The engine never reads a clock itself.
+ * Milliseconds, possibly fractional: a duration, or a reading of the driver's monotonic clock,
+ * whose zero is arbitrary. The engine never reads a clock itself.
  */
 export type Millis = number;
 
-/** A date: milliseconds since 1970 by the machine's clock, which may be set at any time. Never a plain `Millis`. */
+/** Wall-clock time in milliseconds since 1970, which may jump. A separate type from `Millis`. */
 export type WallTime = number & { readonly [DATE]: true };
 declare const DATE: unique symbol;
 
@@ -26,36 +26,38 @@ export interface World {
   randomBytes(length: number): Uint8Array;
   /** Memory that need not be zeroed; the engine overwrites it before anyone reads it. */
   allocate(length: number): Uint8Array;
-  /** What the machine's clock showed, or will show, at a moment of the engine's clock; as it is set now. */
+  /** Converts an engine time to wall-clock time, by the current setting of the system clock. */
   date(at: Millis): WallTime;
   /**
-   * Whether a call that began at this moment of the engine's clock has lasted for as long as one link may keep the others
-   * waiting. Asked now and then while input is taken; without it, all that was received is taken at once.
+   * Whether a call that began at this engine time has used up its time slice. Checked periodically
+   * during parsing. Without this method, all input is processed at once.
    */
   isTurnOver?(began: Millis): boolean;
-  /** False: debug lines go nowhere. Asked where one would be made for each receiver of a message. */
+  /** Whether debug lines are logged. Checked where a line would be built for each receiver. */
   wantsDebug?(): boolean;
-  /** Bytes that the heap may grow to, where that is known. Asked once at most. */
+  /** The maximum heap size in bytes, if known. */
   heapLimit?(): number;
-  /** One line; `label` is the link's prefix (`127.0.0.1:4222 - cid:5`), or "" for the server's own lines. */
+  /**
+   * Logs one line. `label` is the link's prefix (`127.0.0.1:4222 - cid:5`), or "" for the server.
+   */
   log(level: LogLevel, label: string, text: string): void;
 }
 
 /** Identifies one open link inside one engine: the `cid`/`lid` of logs and monitoring. */
 export type LinkId = number;
 
-/** Where bytes and orders for a link's transport go. It never calls back into the engine. */
+/** The engine's interface to the transports of its links. It never calls back into the engine. */
 export interface Outlet {
   /**
-   * Sends a frame. Returns how many bytes the transport still holds for this link: 0 means all was taken and
-   * the caller may reuse the buffer; otherwise the buffer belongs to the transport.
+   * Writes a frame and returns the bytes that the transport still buffers for this link. At 0 the
+   * caller may reuse the buffer; otherwise the buffer belongs to the transport.
    */
   write(link: LinkId, frame: Uint8Array): number;
-  /** Sends frames in order; answers as `write` does. */
+  /** Writes frames in order. Returns the same as `write`. */
   writev(link: LinkId, frames: readonly Uint8Array[]): number;
   /**
-   * A number that changes whenever bytes of the link leave this machine's memory, be it a part of one frame.
-   * Asked only when a write takes long; without it, what `write` and `drained` told stands.
+   * A number that changes whenever the transport writes any bytes of the link, even part of a
+   * frame. Used only for slow writes. Without it, progress is taken from `write` and `drained`.
    */
   progress?(link: LinkId): number;
   /** Closes the transport; with `flush` what was written before goes out first. */
@@ -63,7 +65,7 @@ export interface Outlet {
   /** Stops and restarts reading from the peer. */
   pause(link: LinkId): void;
   resume(link: LinkId): void;
-  /** Starts the TLS client handshake of a solicited leaf link; the driver answers with `tlsEstablished`. */
+  /** Starts the TLS handshake of a solicited leaf link. The driver then calls `tlsEstablished`. */
   startTls(link: LinkId): void;
   /** From the next written (or received) byte on, this direction is S2-framed. */
   compress(link: LinkId, direction: "write" | "read", mode: CompressionMode): void;
@@ -96,7 +98,7 @@ export interface TlsState {
   readonly cipher: string;
   /** The peer's certificate chain, leaf first; empty if it sent none. */
   readonly peerCertificates: readonly PeerCertificate[];
-  /** Only where a listener verified the peer: PEM texts from its certificate up to the one in `ca_file` that vouches for it. */
+  /** For a verified peer, the PEM chain from its certificate up to the trusted one in `ca_file`. */
   readonly verifiedChain?: () => readonly string[];
 }
 
@@ -139,17 +141,17 @@ export interface AuthRequest {
   readonly nonce: string;
   /** The peer's IP address. */
   readonly host: string;
-  /** False: it has gone, and nobody waits for a verdict. */
+  /** Returns false once the peer has disconnected and the result is no longer needed. */
   readonly isWaiting?: () => boolean;
-  /** It is connected, and asked about again: it may wait, but must not be refused for that. */
+  /** The peer is already connected and is being checked again. It must not be refused for load. */
   readonly isAgain?: boolean;
   readonly tls: TlsState | null;
   readonly now: WallTime;
 }
 
 /**
- * Publish or subscribe rules. `allow: null` allows everything; deny overrides. Entries may be `subject queue`.
- * They are Unicode text, as files, tokens and programs give them; `SubjectFilter` turns them into the core's form.
+ * Publish or subscribe rules. `allow: null` allows everything, and deny overrides allow. An entry
+ * is `subject` or `subject queue`, as an ordinary string; `SubjectFilter` converts it to Latin-1.
  */
 export interface SubjectRules {
   readonly allow: readonly string[] | null;
@@ -172,15 +174,18 @@ export interface UserLimits {
 export interface AcceptedUser {
   readonly ok: true;
   readonly account: string;
-  /** Who the login proved to be: `user:alice`, `nkey:U…`, `jwt:U…`, `token`, or "" for nobody in particular. */
+  /** The proven identity: `user:alice`, `nkey:U…`, `jwt:U…`, `token`, or "" if anonymous. */
   readonly identity: string;
-  /** As logs show the user, in the same form. As in nats-server it may be what CONNECT merely claims: decide nothing by it. */
+  /**
+   * The user as logs show it. As in nats-server, it may be an unverified claim, so never authorize
+   * by it.
+   */
   readonly label: string;
   readonly permissions: Permissions | null;
   readonly limits: UserLimits;
   /** When the link must be closed with `User Authentication Expired`; null = never. */
   readonly expires: WallTime | null;
-  /** What monitoring shows besides; all may be "". */
+  /** Details that only monitoring shows; each may be "". */
   readonly authorizedUser: string;
   readonly jwt: string;
   readonly issuerKey: string;
@@ -197,7 +202,7 @@ export interface RefusedUser {
   readonly reason: ClosedState;
   /** What follows `authentication error` in the log: ` - User "bob"`, or "". */
   readonly who: string;
-  /** After an auth callout: the account that hears of it, and the reason that it is given ("" after a timeout). */
+  /** After an auth callout, the account that gets the event, and its reason ("" for a timeout). */
   readonly eventAccount?: string;
   readonly eventReason?: string;
 }
@@ -208,15 +213,16 @@ export type AuthVerdict = AcceptedUser | RefusedUser;
 export interface Authenticator {
   /** INFO's `auth_required` for this type of connection. */
   required(type: ConnectionType): boolean;
-  /** INFO's `auth_required` is left out although required (a configured `no_auth_user`). */
+  /** Whether INFO shows `auth_required`. False with a `no_auth_user`. */
   advertised(type: ConnectionType): boolean;
   /** Whether the first operation may be something else than CONNECT (`no_auth_user` steps in). */
   admitsWithoutConnect(type: ConnectionType): boolean;
   /** Whether INFO carries a nonce for clients. */
   needsNonce(): boolean;
   /**
-   * Decides now, or returns null and calls `later` once (perhaps not, once `isWaiting` says no), never from inside this call
-   * (bcrypt in a worker, an auth callout, a resolver that asks the network).
+   * Returns the result, or returns null and calls `later` once after this call has returned (for
+   * bcrypt, an auth callout or a network resolver). `later` may be skipped once `isWaiting` is
+   * false.
    */
   authenticate(request: AuthRequest, later: (verdict: AuthVerdict) => void): AuthVerdict | null;
 }

@@ -1,9 +1,10 @@
 /**
- * What comes and goes by the thousand a second, by number, in the order in which it came.
+ * An insertion-ordered map with numeric keys, for entries that are added and removed at a high
+ * rate.
  *
- * A `Map` does not do for that. V8 ties a table that a Map has outgrown to the one that follows it; once one of them is
- * old, all that follow live on until the next full collection, and with them every connection that stood in them: 7 KB
- * for each client that came and went. Here an outgrown table knows nothing of the next.
+ * A `Map` retains too much here. V8 links each outgrown table to its successor, so once one is in
+ * the old generation, all later ones and their values survive until a full collection: 7 KB for
+ * each client that came and went. Here an outgrown table has no reference to the next.
  */
 
 /** Most accounts have few connections. */
@@ -15,11 +16,11 @@ const SPARSE = 2;
 export class IdMap<V extends object> implements Iterable<V> {
   size = 0;
   #ids: number[] = [];
-  /** Null where the value has gone. */
+  /** Null for a deleted row. */
   #values: (V | null)[] = [];
-  /** Rows before this one are gone. */
+  /** All rows before this one are deleted. */
   #first = 0;
-  /** From a hash of the id to its row and one more; 0 where nothing ever stood. */
+  /** An open-addressing table from id to row number plus one; 0 marks an unused slot. */
   #index = new Int32Array(FIRST_ROWS * SPARSE);
 
   get(id: number): V | undefined {
@@ -42,7 +43,7 @@ export class IdMap<V extends object> implements Iterable<V> {
     this.size++;
   }
 
-  /** False: it was not there. */
+  /** Returns false if the id was not present. */
   delete(id: number): boolean {
     const row = this.#row(id);
     if (row < 0) return false;
@@ -53,12 +54,12 @@ export class IdMap<V extends object> implements Iterable<V> {
     return true;
   }
 
-  /** Whoever comes or goes meanwhile may be left out, and nobody who has gone comes up. */
+  /** Entries added during the iteration may be skipped. Deleted entries are never yielded. */
   *values(): IterableIterator<V> {
     const [ids, values] = [this.#ids, this.#values];
     for (let row = this.#first; row < values.length; row++) {
       const value = values[row] ?? null;
-      // The rows may have been outgrown since.
+      // The tables may have been rebuilt since the iteration began.
       if (value !== null && this.get(ids[row] as number) === value) yield value;
     }
   }
@@ -67,11 +68,11 @@ export class IdMap<V extends object> implements Iterable<V> {
     return this.values();
   }
 
-  /** The row of a value that is there, or -1. */
+  /** The row of this id, or -1. */
   #row(id: number): number {
     const index = this.#index;
     const mask = index.length - 1;
-    // Ids are given out one after the other: they spread by themselves.
+    // Ids are sequential, so they need no hash function.
     for (let slot = id & mask; ; slot = (slot + 1) & mask) {
       const row = (index[slot] as number) - 1;
       if (row < 0) return -1;
@@ -88,7 +89,7 @@ export class IdMap<V extends object> implements Iterable<V> {
     this.#values.push(value);
   }
 
-  /** New tables for what is there, and for as much again. */
+  /** Compacts the rows into new tables with room for twice as many. */
   #rebuild(): void {
     const [ids, values] = [this.#ids, this.#values];
     let rows = LATER_ROWS;

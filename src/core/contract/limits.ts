@@ -247,7 +247,7 @@ export const LIMITS = {
   },
 } as const satisfies Record<string, LimitRow>;
 
-/** Limits that few operators change: the options of the `bounds` block. The minimum of each is 1. */
+/** Limits that few operators change: the options of the `bounds` block. Each is at least 1. */
 export const ADVANCED_LIMITS = {
   http_headers: {
     unit: "size",

@@ -1,7 +1,7 @@
 /**
- * The state machines of a link. `LINK_LIFE` follows the protocol from the first byte to the close.
- * `TRANSPORT_LIFE` follows the connection underneath, which can end in any phase while input that
- * was already read is still being parsed.
+ * The state machines of a link. `LINK_STATES` follows the protocol from the first byte to the
+ * close. `TRANSPORT_STATES` follows the connection underneath, which can end in any phase while
+ * input that was already read is still being parsed.
  */
 import type { Life } from "./state-table.ts";
 

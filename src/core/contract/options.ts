@@ -1,6 +1,6 @@
 /**
- * What one engine is told about itself. The server layer makes it from the configuration and replaces members
- * on reload; the engine reads it anew each time and keeps no copies.
+ * The options of an engine. The server builds them from the configuration and replaces fields on
+ * reload, so the engine reads them at each use and keeps no copies.
  */
 import type { Limits } from "./limits.ts";
 import type { Millis, SubjectRules, TlsState } from "./contract.ts";
@@ -45,7 +45,7 @@ export interface EngineOptions extends Limits {
   noStall: boolean;
 }
 
-/** What INFO says to WebSocket clients instead. */
+/** The values that replace the usual ones for WebSocket clients. */
 export interface WebsocketInfo {
   host: string;
   port: number;
@@ -70,53 +70,58 @@ export interface LeafOptions {
   compression: string;
   rttThresholds: readonly number[];
   isolated: boolean;
-  /** 0: the server's. */
+  /** 0 means the server's value. */
   pingInterval: Millis;
   pingMax: number;
-  /** Bytes that may wait for a leaf link, and what happens beyond. */
+  /** The maximum backlog of a leaf link in bytes, and what happens beyond it. */
   maxPending: number;
   pendingPolicy: "drop" | "pause" | "close";
-  /** A line that needs longer for what waits is too slow for its traffic: the policy applies. */
+  /** A link whose backlog would take longer than this is too slow, and the policy applies. */
   maxLag: Millis;
   writeDeadline: Millis;
   writeTimeout: WriteTimeout;
 }
 
-/** Who asks to be let in as a member of the cluster. */
+/** The credentials of a server that wants to join the cluster. */
 export interface RouteCredentials {
   readonly user: string;
   readonly pass: string;
   readonly tls: TlsState | null;
   readonly host: string;
-  /** It has not gone in the meantime. */
+  /** Returns false once the peer has disconnected. */
   readonly isWaiting: () => boolean;
-  /** It is a member already, as in `AuthRequest`. */
+  /** The peer is already a member and is being checked again. */
   readonly isAgain?: boolean;
 }
 
 export interface RouteOptions {
-  /** As other members are told them (advertise applied); `ip` is `nats-route://host:port/`, or "" for the socket's. */
+  /**
+   * The advertised address. `ip` is `nats-route://host:port/`, or "" to use the socket's address.
+   */
   host: string;
   port: number;
   ip: string;
   tlsRequired: boolean;
   tlsVerify: boolean;
   authTimeout: Millis;
-  /** Decides now, or returns null and calls `later` once, never from inside; null: everybody is let in. */
+  /**
+   * Returns the result, or returns null and calls `later` once, asynchronously. A null function
+   * accepts every peer.
+   */
   authorize:
     | ((asked: RouteCredentials, later: (isAllowed: boolean) => void) => boolean | null)
     | null;
-  /** The password is being changed: who is in by now stays, whatever it had. */
+  /** The password is being rotated, so established routes stay whatever password they used. */
   isRotating: boolean;
-  /** The cluster's name was made up, and gives way to a configured one. */
+  /** The cluster name was generated, and a peer's configured name replaces it. */
   isNameDynamic: boolean;
-  /** What this server takes from, and tells to, other members. */
+  /** The subjects that this server may import from and export to other members. */
   permissions: { readonly import: SubjectRules; readonly export: SubjectRules } | null;
-  /** Connections to each other member; negative: one, without pools. */
+  /** The number of pooled routes to each member. Negative disables pooling. */
   poolSize: number;
-  /** Accounts with a connection of their own. */
+  /** The accounts with dedicated routes. */
   accounts: readonly string[];
-  /** Accounts are made when somebody here needs them: what members want in those that are not there yet counts. */
+  /** Accounts are resolved on demand, so a member's interest in an unknown account creates it. */
   accountsComeLater: boolean;
   compression: string;
   rttThresholds: readonly number[];
@@ -132,8 +137,10 @@ export interface RouteOptions {
 }
 
 /**
- * What is done when a write is not over by the deadline. `default`: a client that took none of it is closed, a
- * leaf link is retried. `retry`: the link stays as long as some of it goes. `close`: it is closed, a leaf link
- * only if none of it went, as its output never ends on a busy link.
+ * What happens when a write misses its deadline:
+ * - `default`: a client that made no progress is closed, and a leaf link is retried.
+ * - `retry`: the link stays as long as it makes progress.
+ * - `close`: a client is closed. A leaf link is closed only without progress, because a busy link's
+ *   output never ends.
  */
 export type WriteTimeout = "default" | "close" | "retry";

@@ -1,18 +1,18 @@
-/** What the engine must know of a configured remote; dialling, URLs and back-off are the server's. */
+/** The settings of a leaf remote that the engine needs. The server handles URLs and dialling. */
 import type { Latin1 } from "./latin1.ts";
 import type { Credentials, Millis } from "./contract.ts";
 
-/** A message at the border to the remote's server; texts are in the form of the core. */
+/** A message as a remote's filter sees it. Subject and reply are Latin-1. */
 export interface CrossingMessage {
   readonly direction: "out" | "in";
   readonly subject: Latin1;
   readonly reply: Latin1;
-  /** With its empty line; empty without headers. */
+  /** The header block with its final empty line; empty if there are no headers. */
   readonly header: Uint8Array;
   readonly payload: Uint8Array;
 }
 
-/** Another subject, another header block; null = as it was. */
+/** A filter's new subject and header block. Null keeps the original. */
 export interface Rewritten {
   readonly subject: Latin1 | null;
   readonly header: Uint8Array | null;
@@ -21,7 +21,7 @@ export interface Rewritten {
 export type CrossingFilter = (message: CrossingMessage) => "keep" | "drop" | Rewritten;
 
 export interface RemoteSpec {
-  /** Names it in logs and views: the server's number or text for this remote. */
+  /** Identifies the remote in logs and monitoring. */
   readonly id: string;
   /** `host:port` of the URL that was dialled, for the log. */
   readonly address: string;
@@ -40,19 +40,19 @@ export interface RemoteSpec {
   /** Milliseconds of RTT that separate the levels of `s2_auto`. */
   readonly rttThresholds: readonly number[];
   readonly firstInfoTimeout: number;
-  /** Bytes that may wait for this link and what happens beyond; null = as `EngineOptions.leaf` says. */
+  /** The backlog limit and policy of this link; null uses `EngineOptions.leaf`. */
   readonly maxPending: number | null;
   readonly pendingPolicy: "drop" | "pause" | "close" | null;
   readonly maxLag: Millis | null;
-  /** Looks at every message that crosses the link; null = nobody does. */
+  /** A callback for every message that crosses the link, or null. */
   readonly filter: CrossingFilter | null;
   /** TLS is wanted whatever INFO says (a `tls {}` block, `wss`). */
   readonly tls: boolean;
   /** Whether the transport is a WebSocket, already past its upgrade. */
   readonly websocket: boolean;
   /**
-   * The members of CONNECT that prove who we are, made for this nonce. Throws with a message for the log if
-   * the credentials cannot be read or are malformed.
+   * Returns the credentials for CONNECT, signed for this nonce. Throws an error for the log if they
+   * cannot be read or are malformed.
    */
   credentials(nonce: string): Partial<Credentials>;
 }

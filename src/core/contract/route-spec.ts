@@ -1,7 +1,7 @@
-/** What the engine must know of a route that was dialled, and what it tells of other members of the cluster. */
+/** The types that the engine and the server exchange about routes and cluster members. */
 import type { SubjectRules } from "./contract.ts";
 
-/** What a told member may do with what it hears: `gossip_mode` of INFO. */
+/** The `gossip_mode` of INFO: whether its receiver passes it on to other members. */
 export const GOSSIP = { default: 0, disabled: 1, override: 2 } as const;
 export type GossipMode = (typeof GOSSIP)[keyof typeof GOSSIP];
 
@@ -10,7 +10,7 @@ export interface RouteSpec {
   readonly address: string;
   /** Configured, and not found by gossip. */
   readonly isExplicit: boolean;
-  /** The account that this route is for alone; "" = it is one of the pool. */
+  /** The account of a dedicated route; "" for a pooled one. */
   readonly account: string;
   readonly gossipMode: GossipMode;
   readonly user: string;
@@ -29,11 +29,11 @@ export interface MemberInfo {
   readonly connectUrls: readonly string[];
   readonly websocketUrls: readonly string[];
   readonly leafnodeUrls: readonly string[];
-  /** The account of a dedicated route that it speaks of, or "". */
+  /** The account of the dedicated route that this INFO is about, or "". */
   readonly account: string;
   readonly gossipMode: GossipMode;
   /** The subjects for which it accepts interest; null for all. */
   readonly exportRules: SubjectRules | null;
-  /** All members as they came, to be passed on. */
+  /** All JSON fields as received, for forwarding. */
   readonly members: Readonly<Record<string, unknown>>;
 }

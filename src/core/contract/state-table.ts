@@ -1,12 +1,13 @@
 /**
- * Lives as tables: for each state, the events that may happen in it and where they lead. `docs/lifecycle.md` is made
- * from them. An event that a state does not list is a programmer's error, and throws.
+ * State machines as tables: for each state, the allowed events and their next states.
+ * `docs/lifecycle.md` is generated from them. An event that a state does not list is a bug, and
+ * throws.
  */
 export type Life<State extends string, Event extends string> = Readonly<
   Record<State, Readonly<Partial<Record<Event, State>>>>
 >;
 
-/** Where `event` leads from `state`; `what` is for the error. */
+/** The state that `event` leads to. `what` names the machine in the error. */
 export function after<State extends string, Event extends string>(
   life: Life<State, Event>,
   state: State,

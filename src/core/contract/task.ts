@@ -1,21 +1,21 @@
 /**
- * Long work in small steps. What grows with the number of subscriptions or connections is a generator: at each `yield`
- * others may have their turn. Whoever runs it decides how many steps a turn has (`server/slices.ts`), or that nobody
- * else is there (`finish`).
+ * Tasks: long work written as generators, so that other work can run at each `yield`. Anything that
+ * grows with the number of subscriptions or connections is a task. A `JobRunner` runs tasks in
+ * slices, and `finish` runs one to its end.
  *
- * Rule: between two `yield`s no more than `STEP` things are looked at. A loop whose body is work itself yields once for
- * each item; all other loops over what peers can make long go through `each` and `gather`.
+ * A task examines at most `STEP` items between two yields. A loop whose body is itself a task
+ * yields once per item. Other loops over data that peers can grow use `each` or `gather`.
  */
 import { effort, MUCH_EFFORT } from "./effort.ts";
 
 export type Task<T = void> = Generator<void, T, void>;
 
-/** How many things one step looks at. */
+/** The most items examined in one step. */
 const STEP = 64;
-/** So many are sorted at once. */
+/** The number of items sorted in one step. */
 const RUN = 256;
 
-/** All of it now. */
+/** Runs a task to completion. */
 export function finish<T>(work: Task<T>): T {
   for (;;) {
     const step = work.next();
@@ -23,19 +23,19 @@ export function finish<T>(work: Task<T>): T {
   }
 }
 
-/** What takes the same time however much there is. */
+/** Wraps constant-time work as a task. */
 // eslint-disable-next-line require-yield
 export function* atOnce<T>(make: () => T): Task<T> {
   return make();
 }
 
-/** Whether `test` holds of one of the items; those behind it are not looked at. */
+/** Whether any item passes `test`. Stops at the first that does. */
 export function* some<T>(items: Iterable<T>, test: (item: T) => boolean): Task<boolean> {
   let left = STEP;
   let before = effort.steps;
   for (const item of items) {
     if (test(item)) return true;
-    // One subscription may have thousands of shadows or tokens, and finding it may have cost as much.
+    // Also count the effort, since one subscription may have thousands of shadows or tokens.
     left -= 1 + Math.floor((Math.max(0, effort.steps - before) * STEP) / MUCH_EFFORT);
     if (left <= 0) {
       left = STEP;
@@ -53,7 +53,7 @@ export function* each<T>(items: Iterable<T>, visit: (item: T) => void): Task {
   });
 }
 
-/** A list of what `make` makes of the items; those of which it makes nothing are left out. */
+/** Maps the items with `make`, leaving out undefined results. */
 export function* gather<T, R>(
   items: Iterable<T>,
   make: (item: T) => R | undefined,
@@ -66,7 +66,7 @@ export function* gather<T, R>(
   return made;
 }
 
-/** A new list in this order; equal items stay as they are. */
+/** Returns a stably sorted copy. */
 export function* sorted<T>(items: readonly T[], compare: (a: T, b: T) => number): Task<T[]> {
   let runs: T[][] = [];
   for (let at = 0; at < items.length; at += RUN) {

@@ -1,4 +1,4 @@
-/** The accounts of an engine, each made when it is first asked for. */
+/** The accounts of an engine. Each is created on first use. */
 import { nuidOf, utf8ToLatin1 } from "../bytes/ascii.ts";
 import { Account } from "../model/account/account.ts";
 import { MemberInterest } from "../model/interest/member-interest.ts";
@@ -8,13 +8,13 @@ import type { OutputHost } from "../runtime/host.ts";
 import { CacheBudget } from "../subject/cache-budget.ts";
 import { HASH_KEY_BYTES, type HashKey, hashKey } from "../subject/hash.ts";
 
-/** Where clients are that no configuration puts elsewhere. */
+/** The account of clients that the configuration assigns to no other. */
 export const GLOBAL = "$G";
 
 export class Accounts extends Map<string, Account> {
   readonly hashKey: HashKey;
   readonly caches: CacheBudget;
-  /** Rules that many users share. */
+  /** Compiled permissions, shared among users. */
   readonly permissions = new PermissionsOfUsers();
   readonly #host: OutputHost;
 

@@ -1,6 +1,6 @@
 /**
- * How a link ends: steps that each run whatever became of the ones before. A link that is closed since something
- * broke meets what is broken again; what it held is given back all the same.
+ * Closes links. Each step runs even if an earlier one threw, so that a link closed because of an
+ * exception still releases all its resources.
  */
 import type { RegistryHost } from "./host.ts";
 import type { ClosedState } from "../contract/closed-state.ts";
@@ -45,7 +45,7 @@ const STEPS: readonly Step[] = [
   (_, link) => releaseMemory(link),
 ];
 
-/** Ends a link; what is queued goes out first where `flush`. Never throws. */
+/** Closes a link, after writing its pending output if `flush` is set. Never throws. */
 export function closeLink(
   engine: RegistryHost,
   link: Link,

@@ -1,6 +1,6 @@
 /**
- * A link loses all that it subscribed to, as it closes or becomes another user. Nothing is delivered to it any more; the
- * tables are put right in turns, so that nobody waits for who subscribed to much.
+ * Removes all subscriptions of a link that closes or changes its user. Delivery stops at once. A
+ * job updates the tables in steps, so that a link with many subscriptions delays nobody.
  */
 import { each, type Task } from "../contract/task.ts";
 import type { Link, Subscription } from "../model/link/link.ts";
@@ -14,7 +14,10 @@ export function dropSubscriptions(engine: OutputHost, link: Link): void {
   if (link.subs !== null) engine.scheduler.jobs.add(link.account, takenBack(engine, link));
 }
 
-/** What is left to do, also for what an error left half removed. */
+/**
+ * Marks the subscriptions as closed and returns the task that removes them. The task also cleans up
+ * any that an exception left half removed.
+ */
 export function takenBack(engine: OutputHost, link: Link): Task {
   const subs = link.subs ?? new TextMap<Subscription>();
   link.subs = null;

@@ -1,4 +1,4 @@
-/** What those ask who add and remove links, subscriptions and accounts. */
+/** The part of the engine that the registry of links, subscriptions and accounts depends on. */
 import type { OutputHost } from "../runtime/host.ts";
 import type { Accounts } from "./accounts.ts";
 

@@ -1,4 +1,4 @@
-/** Links and subscriptions of the server itself: services, imports, whatever answers without a connection. */
+/** The server's own links and subscriptions, used by system services and imports. */
 import type { Account } from "../model/account/account.ts";
 import { type Latin1, utf8ToLatin1 } from "../bytes/ascii.ts";
 import type { RegistryHost } from "./host.ts";
@@ -15,14 +15,14 @@ export class InternalLinks {
     this.#engine = engine;
   }
 
-  /** The one that most internal subscriptions of an account stand on. */
+  /** The account's default internal link. */
   of(account: Account): Link {
     let link = this.#links.get(account);
     if (link === undefined) this.#links.set(account, (link = this.#create(account)));
     return link;
   }
 
-  /** One of its own: messages with it as their source do not come back to its subscriptions. */
+  /** Creates a separate internal link with echo off, which does not receive its own messages. */
   quiet(account: Account): Link {
     const link = this.#create(account);
     link.echo = false;
@@ -41,14 +41,14 @@ export class InternalLinks {
     return sub;
   }
 
-  /** A subscription whose messages are worked on in place. */
+  /** Adds a subscription whose receiver reads messages in place, without copies. */
   receive(account: Account, subject: Latin1, receiver: Receiver): Subscription {
     const sub = this.prepare(account, subject, "", receiver);
     addSubscription(this.#engine, sub);
     return sub;
   }
 
-  /** The same, but in no table yet. */
+  /** Like `receive`, but does not add the subscription to the account. */
   prepare(account: Account, subject: Latin1, queue: Latin1, receiver: Receiver): Subscription {
     const id = this.#engine.output.nextSubId();
     return new Subscription(

@@ -1,13 +1,18 @@
-/** The limits of one link: the least of what the server, its account and its user allow. */
+/** Computes a link's limits: the lowest of the server's, the account's and the user's. */
 import type { RegistryHost } from "./host.ts";
 import { KIND_CLIENT } from "../model/link/kinds.ts";
 import { isBeyond, leastOf, NO_LIMIT } from "../model/account/limit.ts";
 import type { Link } from "../model/link/link.ts";
 
-/** As in nats-server, what a client sends on in the meantime is still answered. */
+/**
+ * The milliseconds until such a link is closed. As in nats-server, its input is handled until then.
+ */
 const OVERFULL_GRACE = 20;
 
-/** Sets them anew; after a link was bound, and whenever one of the three changed. */
+/**
+ * Recomputes the limits. Call it after binding a link and whenever one of the three sources
+ * changes.
+ */
 export function applyLimits(engine: RegistryHost, link: Link): void {
   const { options } = engine;
   const user = link.user?.limits;
@@ -20,7 +25,10 @@ export function applyLimits(engine: RegistryHost, link: Link): void {
   );
 }
 
-/** A client that may not subscribe (any more) is closed a little later; so is a leaf node that may have none, or has too many. */
+/**
+ * Schedules the close of a client that may add no subscription, or of a leaf node that may have
+ * none or has too many.
+ */
 export function endOverfull(engine: RegistryHost, link: Link): void {
   const isOverfull =
     link.kind === KIND_CLIENT
@@ -31,7 +39,7 @@ export function endOverfull(engine: RegistryHost, link: Link): void {
   link.deadlines.schedule();
 }
 
-/** `max_subscriptions` knows no "none at all": 0 stands for unlimited there, and for nothing elsewhere. */
+/** The server's `max_subscriptions` uses 0 for unlimited; for accounts and users, 0 allows none. */
 export function serverSubscriptions(configured: number): number {
   return configured === 0 ? NO_LIMIT : configured;
 }

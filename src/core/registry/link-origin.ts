@@ -1,4 +1,6 @@
-/** Where a link's bytes come from, as the driver tells it, and what a new link is made of. */
+/**
+ * Describes where a connection comes from, and builds a new link's log label and initial values.
+ */
 import type { LinkId } from "../contract/contract.ts";
 import type { EngineOptions } from "../contract/options.ts";
 import type { Cookies } from "../model/link/credentials.ts";
@@ -15,16 +17,16 @@ export interface LinkPlace {
   readonly tlsOptional?: boolean;
   /** A PROXY header is awaited: `readdress` may follow. */
   readonly addressPending?: boolean;
-  /** The address that a web proxy gave for its client, for the label; "" = none. */
+  /** The client address that an HTTP proxy reported, for the label; "" if none. */
   readonly forwardedFor?: string;
   readonly cookies?: Cookies;
-  /** Of the upgrade request, where all its headers are kept for the login. */
+  /** The size of the upgrade request's headers, if they are kept for authentication. */
   readonly headerBytes?: number;
   /** permessage-deflate was agreed. */
   readonly deflate?: boolean;
 }
 
-/** `127.0.0.1:4222 - cid:5`: what begins the log lines of a link. */
+/** The prefix of a link's log lines, such as `127.0.0.1:4222 - cid:5`. */
 export function labelOf(place: LinkPlace, kind: LinkKind, id: LinkId): string {
   const ws = place.connectionType === "WEBSOCKET" || place.connectionType === "LEAFNODE_WS";
   const tag = ws ? kind.websocketTag : kind.tag;
@@ -32,7 +34,7 @@ export function labelOf(place: LinkPlace, kind: LinkKind, id: LinkId): string {
   return `${forwarded}${bracketed(place.host)}:${place.port} - ${tag}:${id}`;
 }
 
-/** A PROXY header named a client's true address. */
+/** Replaces a client's address with the one from a PROXY header. */
 export function readdress(link: Link, host: string, port: number): void {
   link.host = host;
   link.port = port;

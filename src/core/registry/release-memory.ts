@@ -1,6 +1,6 @@
 /**
- * Cached results, requests that wait and work under way may keep a closed link for long. They count it as a link of fixed
- * size, so it must keep nothing whose size its peer chose.
+ * Strips a closed link of its variable-size data. Caches, pending requests and jobs may retain the
+ * link for a long time, and they count it at a fixed size.
  */
 import { detached } from "../bytes/ascii.ts";
 import type { Permissions } from "../contract/contract.ts";
@@ -10,10 +10,13 @@ import { SubjectFilter } from "../model/link/permissions.ts";
 const ALL_DENIED = { allow: null, deny: [">"] };
 const NO_RIGHTS: Permissions = { publish: ALL_DENIED, subscribe: ALL_DENIED, responses: null };
 const NOTHING_PASSES = new SubjectFilter({ allow: null, deny: [] }, true);
-/** A usual name stays whole. */
+/** Longer names are truncated. */
 const MAX_NAME = 128;
 
-/** Of a closed link; again when its subscriptions have been taken back, which are counted under its names. */
+/**
+ * Called when the link closes, and again once its subscriptions are removed, since their interest
+ * is counted under the link's names.
+ */
 export function releaseMemory(link: Link): void {
   const { leaf, route, server } = link;
   link.login.cookies = link.login.credentials = link.tls = link.user = link.peer = null;
@@ -29,7 +32,7 @@ export function releaseMemory(link: Link): void {
   leaf.peerKey = "";
 }
 
-/** Of a link that is in no account, where they would count: nothing passes. */
+/** Replaces the permissions of a link that has left its account with shared ones that deny all. */
 export function forgetRules(link: Link): void {
   const { leaf, user } = link;
   link.permissions = null;

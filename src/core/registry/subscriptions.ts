@@ -1,4 +1,4 @@
-/** Links and subscriptions come to an account and leave it; its leaf links hear of the interest. */
+/** Adds links and subscriptions to accounts and removes them, updating the announced interest. */
 import { goQuote, latin1ToUtf8 } from "../bytes/ascii.ts";
 import type { Account } from "../model/account/account.ts";
 import { isOpen, type Link, Subscription, type SubscriptionNames } from "../model/link/link.ts";
@@ -7,7 +7,7 @@ import { sendError } from "../runtime/output/send.ts";
 import { traceRemoval } from "../runtime/log/protocol-trace.ts";
 import { bytesOf } from "../runtime/limits/subscription-memory.ts";
 
-/** Binds a link to an account; limits are the caller's care. */
+/** Binds a link to an account. The caller checks the limits. */
 export function bind(engine: OutputHost, link: Link, account: Account): void {
   unbind(engine, link);
   link.account = account;
@@ -16,7 +16,7 @@ export function bind(engine: OutputHost, link: Link, account: Account): void {
   const { leaf } = link;
   if (leaf !== null) leaf.peerKey = `${leaf.remoteId} ${leaf.remoteAccount}`;
   countPeer(link, 1);
-  // What came along with its CONNECT is input of this account.
+  // Input that followed the CONNECT is now scheduled as this account's.
   if (engine.scheduler.current === link && engine.scheduler.deferredInput.mustDefer(link))
     link.parse.isDeferred = true;
 }
@@ -30,7 +30,7 @@ function countPeer({ account: { leafPeers }, leaf }: Link, more: number): void {
 
 /** Takes a link out of its account. */
 export function unbind(engine: OutputHost, link: Link): void {
-  // What it had as that user in that account.
+  // Drop the state that belongs to the old user and account.
   if (link.replies !== null) engine.scheduler.jobs.add(link.account, link.replies.clear());
   if (link.asker !== null) link.asker.isGone = true;
   link.replies = link.asker = null;
@@ -64,7 +64,8 @@ export function removeSubscription(engine: OutputHost, sub: Subscription): void 
   if (sub.closed) return;
   sub.closed = true;
   withdraw(engine, sub);
-  // Last: what an error leaves half removed is found here when the link closes.
+  // Delete it last, so that closing the link finds a subscription left half removed by an
+  // exception.
   sub.link.subs?.delete(sub.sid);
 }
 
@@ -79,7 +80,7 @@ export function withdraw(engine: OutputHost, sub: Subscription): void {
   account.observer?.removed(sub);
 }
 
-/** A leaf's queue group has another number of members. */
+/** Changes the weight of a peer's queue subscription. */
 export function setWeight(engine: OutputHost, sub: Subscription, weight: number): void {
   const delta = weight - sub.weight;
   if (delta === 0) return;
@@ -91,7 +92,7 @@ export function setWeight(engine: OutputHost, sub: Subscription, weight: number)
   account.observer?.reweighed(sub, delta);
 }
 
-/** Takes a subscription away that its user may not have any more. */
+/** Removes a subscription if the user's permissions no longer allow it. */
 export function reconsider(engine: OutputHost, sub: Subscription): void {
   const { link, subject, queue, sid } = sub;
   if (

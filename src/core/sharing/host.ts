@@ -1,4 +1,4 @@
-/** What accounts ask of the engine to share subjects with each other. */
+/** The part of the engine that imports, exports and mappings depend on. */
 import type { InternalLinks } from "../registry/internal-links.ts";
 import type { RoutingHost } from "../routing/host.ts";
 

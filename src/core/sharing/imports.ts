@@ -1,8 +1,8 @@
 /**
- * What one account shares with others: its imports, the shadows of its subscriptions, and what it exports.
- * `defineAccount` puts a definition in force, at the start as at a reload.
+ * Installs an account's imports, exports and mappings, and maintains the shadow subscriptions of
+ * its stream imports. `defineAccounts` applies definitions, at startup and on reload.
  *
- * Whether an import is permitted is the caller's to check; what is given here is done.
+ * The caller must have checked that each import is permitted.
  */
 import type { SharingHost } from "./host.ts";
 import { KIND_INTERNAL } from "../model/link/kinds.ts";
@@ -19,7 +19,7 @@ import { ServiceImport } from "./service-import.ts";
 import { Shadow, StreamImport } from "./stream-import.ts";
 import { bytesOf } from "../runtime/limits/subscription-memory.ts";
 
-/** Subscriptions and their shadows, some of which may stand in imports that are gone. */
+/** The shadows of each subscription. Some may belong to removed imports. */
 class Shadowed extends Map<Subscription, Shadow[]> {
   isWalked = false;
 }
@@ -31,10 +31,10 @@ class AccountImports implements SubscriptionObserver {
   #streams: readonly StreamImport[] = [];
   /** Counts the changes of `#streams`. */
   #version = 0;
-  /** Imports that are gone, and since which version, as long as subscriptions still have shadows in them. */
+  /** Removed imports that still have shadows, with the version in which they were removed. */
   readonly #retired = new Map<StreamImport, number>();
   readonly #plain = new Shadowed();
-  /** They come first: other servers choose this one for a group's messages as long as an old shadow stands. */
+  /** Queue subscriptions are updated first, since a stale shadow attracts its group's messages. */
   readonly #queued = new Shadowed();
 
   constructor(engine: SharingHost, account: Account) {
@@ -45,7 +45,7 @@ class AccountImports implements SubscriptionObserver {
   define({ imports }: AccountSpec): void {
     const [engine, account] = [this.#engine, this.#account];
     for (const service of this.#services) service.stop();
-    // One that stays is the same: it sends a leaf node one copy, for its old shadows and its new ones.
+    // Reuse unchanged imports, so that a leaf node gets one copy for old and new shadows together.
     const earlier = [...this.#streams, ...this.#retired.keys()];
     const known = new Map(earlier.map((stream) => [JSON.stringify(stream.spec), stream]));
     const services: ServiceImport[] = [];
@@ -83,7 +83,10 @@ class AccountImports implements SubscriptionObserver {
       if (!table.isWalked) this.#engine.scheduler.jobs.add(this.#account, this.#walk(table));
   }
 
-  /** A change does not send it back to its start: however often they come, every subscription has its turn. */
+  /**
+   * Updates all shadows in steps. A new change adds a pass instead of restarting the current one,
+   * so that frequent changes starve no subscription.
+   */
   *#walk(table: Shadowed): Task {
     table.isWalked = true;
     try {
@@ -99,14 +102,14 @@ class AccountImports implements SubscriptionObserver {
     this.#leaveIfIdle();
   }
 
-  /** It loses its old shadows as it gets new ones: no message comes twice. */
+  /** Replaces a subscription's shadows in one step, so that no message is delivered twice. */
   #renew(sub: Subscription): void {
     if (this.#tableOf(sub).get(sub)?.[0]?.version === this.#version) return;
     this.#dropShadows(sub);
     if (this.#engine.limits.subscriptions.admitsChange(this.#account)) this.added(sub);
   }
 
-  /** No subscription has shadows in the imports that were gone by that version. */
+  /** Drops the imports removed up to `version`, which have no shadows any more. */
   #forget(version: number): void {
     for (const [stream, since] of this.#retired) {
       if (since > version) continue;
@@ -125,12 +128,12 @@ class AccountImports implements SubscriptionObserver {
   }
 
   added(sub: Subscription): void {
-    // A walk may come to one that has ended since, and nobody would take its shadows back.
+    // The walk may reach a closed subscription, whose new shadows would never be removed.
     if (this.#streams.length === 0 || sub.closed) return;
     if (sub.link.kind === KIND_INTERNAL && sub.receiver?.takesImports !== true) return;
-    // What another member's clients want they import there.
+    // Other cluster members apply the imports for their own clients.
     if (sub.link.kind.carriesManyAccounts || this.#tableOf(sub).has(sub)) return;
-    // Loop detection is an account's own.
+    // Loop detection does not cross accounts.
     if (sub.subject.startsWith("$LDS.")) return;
     let shadows: Shadow[] | null = null;
     let { bytes } = sub;
@@ -146,7 +149,7 @@ class AccountImports implements SubscriptionObserver {
     if (shadows === null) return;
     this.#tableOf(sub).set(sub, shadows);
     this.#engine.limits.subscriptions.setSize(sub, bytes);
-    // Only what is noted here enters the exporter's tables, and it is noted until it has left them: no error orphans it.
+    // Record the shadows before adding them to the exporter, so that an exception orphans none.
     for (const shadow of shadows) shadow.add();
   }
 
@@ -170,8 +173,8 @@ class AccountImports implements SubscriptionObserver {
 }
 
 /**
- * Puts definitions in force; what other limits mean for live links is the caller's to say. Exports come first, since imports look at them. What is unchanged is left alone;
- * an account that is not named keeps its definition.
+ * Applies account definitions; exports first, since imports refer to them. Unchanged parts and
+ * accounts that are not listed stay as they are. The caller applies new limits to live links.
  */
 export function defineAccounts(engine: SharingHost, specs: readonly AccountSpec[]): void {
   const stale = new Set<Account>();

@@ -1,6 +1,6 @@
 /**
- * Latency of an exported service: which requests are measured, and the metric that is published in the
- * exporting account when the answer has come, or will not come.
+ * Latency tracking for exported services: samples requests, and publishes a metric in the exporting
+ * account when the reply arrives or the request fails.
  */
 import {
   latin1,
@@ -23,7 +23,7 @@ import { clientInfoJson, type InfoDetail } from "./request-info.ts";
 
 const TYPE = "io.nats.server.metric.v1.service_latency";
 
-/** A measurement without its texts. */
+/** The estimated size of a measurement without its strings. */
 const MEASUREMENT_BYTES = 200;
 
 interface Outcome {
@@ -44,7 +44,7 @@ export class Measurement {
   readonly #requestor: string;
   readonly #requestorRtt: Millis;
   readonly #at: Millis;
-  /** The tracing headers that had it measured, as JSON; "" = none. */
+  /** The tracing headers that caused the sampling, as JSON; "" if none. */
   readonly #header: string;
 
   constructor(
@@ -61,7 +61,7 @@ export class Measurement {
     this.#header = by.header;
   }
 
-  /** The texts that it keeps until the answer comes. */
+  /** The estimated memory retained until the reply arrives. */
   get weight(): number {
     return MEASUREMENT_BYTES + this.#requestor.length + this.#header.length;
   }
@@ -74,8 +74,8 @@ export class Measurement {
   }
 
   /**
-   * There is no reply to answer to. Metrics have none themselves: where they are requests in their turn, such a metric
-   * must not go where the request came from, or the two would call each other for ever.
+   * Reports a request without a reply subject. The metric is not sent back over the request's leaf
+   * link: it has no reply either, so two services could trigger each other forever.
    */
   badRequest(engine: SharingHost, from: Link | null): void {
     this.#publish(engine, BAD_REQUEST, "", 0, 0, from?.kind === KIND_LEAF ? from : null);
@@ -136,7 +136,9 @@ function nanos(duration: Millis): number {
   return Math.round(duration * 1e6);
 }
 
-/** Whether a request is measured; the tracing headers that say so as JSON, "" without them, null = not. */
+/**
+ * Returns null if the request is not sampled. Otherwise returns its tracing headers as JSON, or "".
+ */
 export function sampled(engine: SharingHost, spec: LatencySpec, m: Message): string | null {
   if (spec.sampling === "headers") return tracingHeaders(m, engine.options.bounds.tracedHeaders);
   if (spec.sampling >= 100) return "";
@@ -146,7 +148,9 @@ export function sampled(engine: SharingHost, spec: LatencySpec, m: Message): str
 /** None of the headers below has a longer name. */
 const MAX_NAME = 64;
 
-/** Headers of Jaeger, Zipkin and the W3C, if one of them says that the request is traced. */
+/**
+ * The Jaeger, Zipkin or W3C headers as JSON if they mark the request as sampled; otherwise null.
+ */
 function tracingHeaders(m: Message, most: number): string | null {
   if (m.headerEnd === 0) return null;
   const text = latin1(m.bytes, m.payloadStart, m.payloadStart + m.headerLength);

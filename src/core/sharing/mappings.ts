@@ -1,9 +1,9 @@
 /**
- * HOT PATH (bench row "through a mapping"). An account's subject mappings: the first source that matches a
- * published subject decides; its destinations share the messages by weight.
+ * HOT PATH (mapping benchmark). An account's subject mappings. The first source that matches a
+ * subject applies, and its destinations split the messages by weight.
  *
- * What a subject maps to is remembered per subject, so that a message costs a lookup, a random number where
- * there is a choice, and the new frame.
+ * Results are cached per subject, so a message costs one lookup, a random number if there is a
+ * choice, and the new frame.
  */
 import { type Latin1, latin1, latin1ToUtf8, utf8ToLatin1 } from "../bytes/ascii.ts";
 import type { SharingHost } from "./host.ts";
@@ -27,7 +27,7 @@ import { isJetStreamAction } from "../subject/jetstream.ts";
 
 const MAPPED_BYTES = 100;
 
-/** One share of a mapping: messages whose draw is below `upTo`; a null transform keeps the subject. */
+/** A destination, chosen if the random draw is below `upTo`. A null transform keeps the subject. */
 interface WeightedDestination {
   readonly upTo: number;
   readonly transform: SubjectTransform | null;
@@ -38,7 +38,7 @@ interface Mapping {
   readonly shares: readonly WeightedDestination[];
 }
 
-/** What one subject becomes: shares with their results worked out. No mapping: no shares. */
+/** The cached mapping of one subject, with the resulting subject for each destination. */
 class Mapped implements Sized {
   readonly mapping: Mapping | null;
   readonly subject: Latin1;
@@ -61,7 +61,7 @@ export class AccountMappings implements Mappings {
   readonly #engine: SharingHost;
   readonly #account: string;
   readonly #mappings: readonly Mapping[];
-  /** Their places by source. */
+  /** The index of each mapping, by its source pattern. */
   readonly #places = new Sublist<number>();
   readonly #cache: MatchCache<Mapped>;
   /** Acknowledgements that no mapping applies to. */
@@ -83,7 +83,7 @@ export class AccountMappings implements Mappings {
     return this.#mappings.map((mapping) => mapping.source);
   }
 
-  /** The subject that the message goes on under; null if it keeps its own. An empty one matches nothing. */
+  /** The mapped subject, or null if it is unchanged. An empty subject drops the message. */
   choose(subject: SubjectBytes): RewrittenSubject | null {
     return this.#draw(this.#cache.get(subject) ?? this.#find(subject));
   }
@@ -95,7 +95,7 @@ export class AccountMappings implements Mappings {
       if (m.trace !== null) this.#traceKept(m.trace, m);
       return false;
     }
-    // The requester chose where an answer goes.
+    // The requester chose this reply subject, so it must not be mapped to the JetStream API.
     if (link.isAnswering && isJetStreamAction(subject.text)) return true;
     m.trace?.mapped(subject.text);
     if (engine.options.trace) {
@@ -104,7 +104,7 @@ export class AccountMappings implements Mappings {
     }
     const mapped = engine.router.rewriter.enter(m, subject, KEEP_REPLY, null);
     if (mapped === null) return true;
-    // A leaf that named no queue group could not know those of the new subject.
+    // A peer that named no queue group cannot know those of the new subject, so serve them all.
     if (mapped.queues !== null && mapped.queues.length === 0) mapped.queues = null;
     if (link.kind === KIND_CLIENT) admit(engine, link, mapped);
     else takeFromPeer(engine, link, mapped, link.account.resolve(mapped));
@@ -112,7 +112,7 @@ export class AccountMappings implements Mappings {
     return true;
   }
 
-  /** A mapping may have chosen the subject that there was. */
+  /** Traces a mapping that left the subject unchanged. */
   #traceKept(trace: MessageTrace, m: Message): void {
     if ((this.#cache.get(m) ?? this.#find(m)).mapping !== null)
       trace.mapped(latin1(m.bytes, m.subjectStart, m.subjectEnd));
@@ -163,7 +163,7 @@ export class AccountMappings implements Mappings {
       .match(subject, [])
       .toSorted((a, b) => a - b)
       .map((place) => this.#mappings[place])
-      // Wildcards that were published stand for themselves in the trie.
+      // The trie treats a wildcard in a published subject as a literal token, so confirm the match.
       .find((mapping) => mapping !== undefined && isSubset(subject, mapping.source));
     const mapped = new Mapped(first ?? null, subject);
     this.#cache.set(at, mapped);
@@ -172,7 +172,7 @@ export class AccountMappings implements Mappings {
   }
 }
 
-/** The shares in ascending order of weight, as they are drawn; null if the mapping changes nothing. */
+/** Compiles the destinations in ascending order of weight. Null if none applies to this cluster. */
 function compileMapping(spec: MappingSpec, cluster: string): Mapping | null {
   const mine = spec.destinations.filter((one) => cluster !== "" && one.cluster === cluster);
   const used = mine.length > 0 ? mine : spec.destinations.filter((one) => one.cluster === "");
@@ -183,7 +183,8 @@ function compileMapping(spec: MappingSpec, cluster: string): Mapping | null {
     transform: one.subject === spec.source ? null : compiled(spec.source, one.subject),
   }));
   const total = weighted.reduce((sum, one) => sum + one.weight, 0);
-  // What is left over keeps its subject, unless the source itself is listed: then it is lost on purpose.
+  // The remaining percentage keeps its subject. If the source is itself a destination, it is
+  // dropped.
   const lossy = listed.some((one) => one.subject === spec.source);
   if (total < 100 && !lossy) weighted.push({ weight: 100 - total, transform: null });
   weighted.sort((a, b) => a.weight - b.weight);
@@ -203,7 +204,7 @@ export function mappingsOf({ mappings }: Account): AccountMappings | null {
   return mappings instanceof AccountMappings ? mappings : null;
 }
 
-/** Replaces an account's mappings and tells its leaf links which subjects it takes. */
+/** Replaces an account's mappings, and announces their sources to its leaf links as interest. */
 export function setMappings(
   engine: SharingHost,
   account: Account,

@@ -1,6 +1,7 @@
 /**
- * The wildcard subscriptions that have gone since all awaited replies were last looked at. Whoever asked may not listen yet, so
- * a reply without a listener is given up only if one of these was about it.
+ * The wildcard subscriptions removed since pending replies were last checked. A requester may not
+ * have subscribed yet, so a reply without a subscriber is abandoned only if one of these covered
+ * it.
  */
 import type { Latin1 } from "../bytes/ascii.ts";
 import { effort } from "../contract/effort.ts";
@@ -8,14 +9,16 @@ import type { Subscription } from "../model/link/link.ts";
 import type { RequesterId } from "../model/requests/requesters.ts";
 import { isSubset } from "../subject/subject.ts";
 
-/** Each is compared with every reply. */
+/** The most patterns kept, since each is compared with every reply. */
 const MAX_PATTERNS = 8;
-/** Comparing so many characters takes as long as a step in a trie. */
+/** Comparing this many characters counts as one step of work. */
 const STEP_BYTES = 32;
 
 export class RemovedWildcards {
   readonly #patterns: Latin1[] = [];
-  /** Of the wildcards beyond, only their owners are kept: they end the owner's requests, and others expire. */
+  /**
+   * Beyond that limit only the owner is kept. Its requests are checked; the others simply expire.
+   */
   #owners: WeakSet<RequesterId> | null = null;
 
   add({ subject, link: { asker } }: Subscription): void {
@@ -28,10 +31,10 @@ export class RemovedWildcards {
     if (asker !== null) this.#owners.add(asker);
   }
 
-  /** Whether the reply that `from` asked for may have lost its listener. */
+  /** Whether this reply subject of the requester `from` may have lost its subscriber. */
   concerns(reply: Latin1, from: RequesterId): boolean {
     effort.steps += (this.#patterns.length + 1) * Math.floor(reply.length / STEP_BYTES);
-    // A link that has closed is nobody's owner any more.
+    // A closed link is no longer recorded as an owner, so always check its requests.
     if (this.#owners !== null && (from.isGone === true || this.#owners.has(from))) return true;
     return this.#patterns.some((pattern) => isSubset(reply, pattern));
   }

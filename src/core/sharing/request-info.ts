@@ -1,6 +1,6 @@
 /**
- * Who asks: the JSON that a service import puts into the request's `Nats-Request-Info` header, and that
- * latency metrics and advisories name a connection with.
+ * Builds the JSON that describes a client, for the `Nats-Request-Info` header of service imports,
+ * for latency metrics and for advisories.
  */
 import { latin1, type Latin1, latin1ToUtf8, utf8Bytes } from "../bytes/ascii.ts";
 import { rfc3339 } from "../bytes/time.ts";
@@ -16,13 +16,13 @@ const LINES = linesOf(HEADER);
 const FAST_BATCH = ".$FI";
 const DOLLAR = 36;
 
-/** How much of a requester the exporter is shown. */
+/** How much the exporter learns about a requester. */
 export interface InfoDetail {
-  /** The account in between, for a chain of imports; "" = none. */
+  /** The intermediate account in a chain of imports; "" if none. */
   readonly through: string;
   /** Everything (`share`), or only the account and the round-trip time. */
   readonly full: boolean;
-  /** The server's name and cluster even so. */
+  /** Include the server's name and cluster even without `full`. */
   readonly server: boolean;
   readonly hidesToken?: boolean;
 }
@@ -78,7 +78,7 @@ export class RequestInfo {
     this.#detail = detail;
   }
 
-  /** The message's header block with the info of `link` in it, in place of what may stand there. */
+  /** The message's headers with the request info of `link`, replacing any existing one. */
   header(link: Link, m: Message, to: Latin1): Uint8Array {
     const sent = this.#engine.router.rewriter.asSent(m);
     const needsReply = sent.replyEnd !== 0 && (isOfFastBatch(sent) || isPull(to, m));
@@ -88,7 +88,10 @@ export class RequestInfo {
     return replaceLines(old, LINES, latin1(block, VERSION_LINE.length, block.length - 2));
   }
 
-  /** An import replaces the reply. JetStream reads a fast batch's id out of it, and looks whether who pulls still listens there. */
+  /**
+   * Adds the original reply, which the import replaces. JetStream needs it for a fast batch's id
+   * and to check that a pull requester is still subscribed.
+   */
   #withReply(link: Link, m: Message): Uint8Array {
     const reply = JSON.stringify(latin1ToUtf8(latin1(m.bytes, m.replyStart, m.replyEnd)));
     const json = clientInfoJson(this.#engine, link, this.#detail);

@@ -1,10 +1,10 @@
 /**
- * The answers that an account owes to requests from other accounts. Each request with a reply is delivered
- * with a reply subject of this account's own, `_R_.<account's block>.<random>`; a message on it goes back to
- * the requester under the subject that was asked for.
+ * Routes the replies of imported services. Each request is delivered with a reply subject of the
+ * exporting account, `_R_.<account's block>.<random>`. A message on that subject is forwarded to
+ * the requester's original reply subject.
  *
- * Entries are bounded in time: by the first answer, the end of the requester's interest, or the export's
- * threshold. Nothing is subscribed, or announced to leaf links, before the first request.
+ * An entry ends with its reply, when the requester unsubscribes, or at the export's threshold.
+ * Nothing is subscribed or announced before the first request.
  */
 import { copyOf, latin1, type Latin1, latin1Bytes, utf8ToLatin1 } from "../bytes/ascii.ts";
 import type { Millis } from "../contract/contract.ts";
@@ -44,27 +44,30 @@ import { isAckSubject, isJetStreamAction } from "../subject/jetstream.ts";
 import { effort } from "../contract/effort.ts";
 import type { Timer } from "../contract/timer-queue.ts";
 
-/** Replies looked at for a lost wildcard: within the call that loses it, and in each turn after that. */
+/** The replies checked after a wildcard unsubscribe: immediately, and in each later round. */
 const LOOKED_AT_ONCE = 64;
 const LOOKED_AT_LATER = 512;
-/** Many patterns make a look cost more than this: then there are fewer. */
+/** The work allowed per check. If checks cost more, a round makes fewer. */
 const STEPS_A_LOOK = 64;
 const NEXT_TURN: Millis = 2;
 const SLOW_TURN: Millis = 250;
-/** Each request pays for so many looks. Beyond, turns are slow: a lost wildcard costs its owner twenty bytes. */
+/**
+ * Each request earns this many fast checks. Beyond that, checking slows down, because a client can
+ * trigger a full scan with twenty bytes of input.
+ */
 const LOOKS_A_REQUEST = 2;
 const SWEEP_LEAST = 50;
-/** Requests that expire in one turn. */
+/** The most requests that expire in one timer call. */
 const EXPIRE_AT_ONCE = 512;
-/** An awaited answer without its reply subject, which is kept twice. */
+/** The estimated size of a pending response without its reply subject, which is stored twice. */
 const RESPONSE_BYTES = 600;
-/** What is remembered of a trace that came through it. */
+/** The estimated size of the record of one trace that came back through it. */
 const TRACE_BYTES = 600;
 
 export class Response implements OpenRequest {
   readonly owner: Responses;
   readonly key: number;
-  /** Where the answer goes: the requester's account, and the reply it asked for. */
+  /** The requester's account and its original reply subject. */
   readonly importer: Account;
   readonly bytes: Uint8Array;
   readonly hash: number;
@@ -72,10 +75,10 @@ export class Response implements OpenRequest {
   readonly from: RequesterId;
   lastActivity: Millis;
   readonly measurement: Measurement | null;
-  /** Among all that wait equally long, and among all of its requester; null once it is not awaited any more. */
+  /** Its position in the expiry queue, and its memory claim. Null once it is no longer pending. */
   place: Place<Response> | null = null;
   claim: Claim<Response> | null = null;
-  /** Not an answer is awaited but the traces of servers behind the account. */
+  /** Set if this entry waits for the traces of other servers instead of a reply. */
   traces: ExpectedTraces | null = null;
 
   constructor(
@@ -102,12 +105,12 @@ export class Response implements OpenRequest {
     this.measurement = to.measurement;
   }
 
-  /** What it keeps in memory. */
+  /** The estimated memory of the entry. */
   get weight(): number {
     return RESPONSE_BYTES + 2 * this.bytes.length + (this.measurement?.weight ?? 0);
   }
 
-  /** The reply subject that the responder sees, made when it is asked for: many wait, few are looked at. */
+  /** The reply subject that the responder sees. Built on demand to save memory. */
   get subject(): Uint8Array {
     return this.owner.subjectOf(this);
   }
@@ -126,10 +129,10 @@ export class Responses implements Receiver, OwedAnswers {
   readonly #engine: SharingHost;
   readonly #account: Account;
   readonly #prefix: Uint8Array;
-  /** Added to our keys where they stand among those of other accounts. */
+  /** Added to this account's keys in the table that all accounts share. */
   readonly #keyBase: number;
   readonly #entries = new Map<number, Response>();
-  /** By how long they wait: those that wait equally long expire in the order of their last activity. */
+  /** One queue per threshold, each in order of last activity and therefore of expiry. */
   readonly #waiting = new Map<Millis, LinkedQueue<Response>>();
 
   constructor(engine: SharingHost, account: Account) {
@@ -148,7 +151,7 @@ export class Responses implements Receiver, OwedAnswers {
     return this.#entries.size;
   }
 
-  /** Whether a message on this subject would be an answer. */
+  /** Whether the subject is the reply subject of a pending request. */
   awaits(subject: string): boolean {
     const at = this.#prefix.length;
     if (subject.slice(0, at) !== latin1(this.#prefix, 0, at)) return false;
@@ -159,7 +162,7 @@ export class Responses implements Receiver, OwedAnswers {
   }
 
   disowns(m: Message): boolean {
-    // A gateway takes its prefix off before an answer comes back.
+    // A gateway strips its prefix from genuine replies, so a prefixed one is forged.
     if (!subjectHolds(m, 0, this.#prefix)) return isBehindGateway(m, this.#prefix);
     if (this.#answeredBy(m) !== undefined) return false;
     const at = m.subjectStart + this.#prefix.length;
@@ -167,7 +170,7 @@ export class Responses implements Receiver, OwedAnswers {
     if (key < 0) return true;
     const suffix = latin1(m.bytes, at + BLOCK, m.subjectEnd);
     const isOurs = suffix === "" || suffix === this.#measuredSuffix;
-    // Subscribers would get it under a stored subject, which nats-server 2.9 takes from behind any `@`.
+    // Refuse a reply with `@`: nats-server 2.9 would deliver it under the subject that follows.
     if (!isOurs || (m.replyEnd !== 0 && latin1(m.bytes, m.replyStart, m.replyEnd).includes("@")))
       return true;
     const { router, options, limits } = this.#engine;
@@ -176,7 +179,7 @@ export class Responses implements Receiver, OwedAnswers {
     return late !== "taken";
   }
 
-  /** For a message with our prefix. */
+  /** The pending response for a message that has this account's prefix. */
   #answeredBy(m: Message): Response | undefined {
     const at = m.subjectStart + this.#prefix.length;
     const response = this.#entries.get(keyAt(m.bytes, at, m.subjectEnd));
@@ -192,7 +195,7 @@ export class Responses implements Receiver, OwedAnswers {
     return this.#entries.values();
   }
 
-  /** Expects an answer to `m`, to be sent on to `importer`. */
+  /** Registers a pending response to `m`, to be forwarded to `importer`. */
   open(
     importer: Account,
     m: Message,
@@ -203,7 +206,7 @@ export class Responses implements Receiver, OwedAnswers {
     return this.openTo(importer, bytes, offer, measurement);
   }
 
-  /** The same for a reply that is not the message's. */
+  /** Like `open`, with an explicit reply subject. */
   openTo(
     importer: Account,
     bytes: Uint8Array,
@@ -224,13 +227,13 @@ export class Responses implements Receiver, OwedAnswers {
     return response;
   }
 
-  /** No answer is expected any more. Requests made on behalf of this one go with it. */
+  /** Removes a pending response, and the requests that were made on its behalf. */
   remove(response: Response): void {
     const behalf = this.#drop(response);
     if (behalf.length === 0) return;
-    // In turn, not one inside the other: peers make such chains as long as they like.
+    // Iterate instead of recursing, because peers control the length of such chains.
     const end = (one: Response): void => {
-      // Answered, or expired, before it was its turn.
+      // It was answered or expired in the meantime.
       if (one.place === null) return;
       one.measurement?.abandoned(this.#engine);
       for (const next of one.owner.#drop(one)) behalf.push(next);
@@ -238,7 +241,7 @@ export class Responses implements Receiver, OwedAnswers {
     this.#engine.scheduler.jobs.add(this.#account, each(behalf, end));
   }
 
-  /** Forgets one; those that were asked on behalf of it are still there. */
+  /** Removes one response. Returns the requests made on its behalf, which are still pending. */
   #drop(response: Response): Response[] {
     if (!this.#entries.delete(response.key)) return [];
     this.#engine.router.endedKeys.add(this.#keyBase + response.key, this.#engine.options.bounds);
@@ -251,24 +254,27 @@ export class Responses implements Receiver, OwedAnswers {
     return awaited.on(latin1(subject, 0, subject.length));
   }
 
-  /** The requester does not listen any more. */
+  /** Removes a response whose requester no longer listens. */
   abandon(response: Response): void {
     if (response.place === null) return;
     response.measurement?.abandoned(this.#engine);
     this.remove(response);
   }
 
-  /** A responder's answer. What becomes of it is not told: an answer that asks back gets no 503. */
+  /**
+   * Receives a responder's reply. Always returns 1, so a reply that is itself a request gets no
+   * 503.
+   */
   receive(source: Link | null, m: Message, _queue: Latin1): number {
     this.#pass(source, m);
     return 1;
   }
 
-  /** Hands an answer over to the requester. */
+  /** Forwards a reply to the requester. */
   #pass(source: Link | null, m: Message): void {
     const engine = this.#engine;
     const response = this.#answeredBy(m);
-    // Too late, or one too many.
+    // A late or duplicate reply.
     if (response === undefined) return;
     const { importer, offer } = response;
     if (engine.router.rewriter.cameThrough(offer)) return;
@@ -287,19 +293,19 @@ export class Responses implements Receiver, OwedAnswers {
     if (response.traces !== null && !ends) awaitedOf(importer).grew(response, TRACE_BYTES);
     let reply: Uint8Array | null = null;
     if (m.replyEnd !== 0) {
-      // The answer asks back: the way is the same, the other way round.
+      // The reply is itself a request, so open a response in the opposite direction.
       reply = isAck(m)
         ? KEEP_REPLY
         : responsesOf(engine, importer).open(this.#account, m, offer).subject;
     }
-    // Before the delivery, which may end the requester's interest: this request is answered.
+    // Remove it first: the delivery may unsubscribe the requester, which would count as abandoning.
     if (ends) this.remove(response);
     const header = crossing === null ? null : crossing.header(m, null);
     const { bytes, hash } = response;
     const asked = { bytes, subjectStart: 0, subjectEnd: bytes.length, hash };
-    // The requester's mappings hold for answers as for all that comes into its account.
+    // The requester's mappings apply to replies, as to all messages that enter its account.
     const mapped = mappingsOf(importer)?.choose(asked) ?? null;
-    // The requester chose the reply, and may have no right to ask JetStream.
+    // The requester chose the reply subject, so it must not be mapped to the JetStream API.
     const isRequest = mapped !== null && isJetStreamAction(mapped.text);
     const inner = isRequest
       ? null
@@ -319,13 +325,13 @@ export class Responses implements Receiver, OwedAnswers {
     response.measurement?.answered(engine, source);
   }
 
-  /** An answer that is traced itself: it goes on untraced. */
+  /** Records the crossing of a traced reply, which continues untraced. */
   #cross(trace: MessageTrace, m: Message, { importer, bytes }: Response): TraceCrossing {
     const subject = latin1(bytes, 0, bytes.length);
     return new TraceCrossing(trace, m, { to: importer, subject, openWayBack: null });
   }
 
-  /** From now on, behind all others that wait equally long. */
+  /** Restarts the response's timeout by moving it to the end of its queue. */
   #wait(response: Response): void {
     this.#stopWaiting(response);
     const { threshold } = response.offer;
@@ -341,7 +347,7 @@ export class Responses implements Receiver, OwedAnswers {
     response.place = null;
   }
 
-  /** A bounded number of requests expire in one turn. */
+  /** Expires a limited number of requests, and sets the timer for the rest. */
   #expire(now: Millis): void {
     let left = EXPIRE_AT_ONCE;
     let next = Infinity;
@@ -394,12 +400,12 @@ export function responsesOf(engine: SharingHost, account: Account): Responses {
   return (account.responses = new Responses(engine, account));
 }
 
-/** `$JS.ACK.…`: acknowledged where it came from, whatever accounts it crosses. */
+/** Whether the reply is a `$JS.ACK.` subject, which crosses accounts unchanged. */
 export function isAck(m: Message): boolean {
   return isAckSubject(m.bytes, m.replyStart, m.replyEnd);
 }
 
-/** Requests with one reply. */
+/** Several pending requests with the same reply subject. */
 class Sharing extends Set<Response> {
   readonly bytes: Uint8Array;
   readonly from: RequesterId;
@@ -412,16 +418,19 @@ class Sharing extends Set<Response> {
 }
 
 /**
- * The answers that an account's requesters wait for, by the reply they listen on. What one of them does costs the same
- * however many others wait: only a bounded number of replies is looked at in one go.
+ * The responses that an account's requesters wait for, by reply subject. Only a limited number of
+ * replies is checked at once, so an unsubscribe costs the same however many are pending.
  */
 export class Awaited {
   #timer: Timer | null = null;
   readonly #account: Account;
-  /** Mostly there is one response a reply. */
+  /** Most reply subjects have a single response. */
   readonly #responses = new LongTextMap<Response | Sharing>();
   readonly #open: OpenRequests;
-  /** Goes round the replies, `#left` of which may have lost their last listener. Null between rounds: an iterator that rests keeps every table that its Map outgrows. */
+  /**
+   * Cycles through the replies, of which `#left` remain to be checked. Null between rounds, because
+   * a paused iterator keeps alive every table that its Map has outgrown.
+   */
   #round: Iterator<Response | Sharing> | null = null;
   #left = 0;
   #paidFor = 0;
@@ -447,7 +456,7 @@ export class Awaited {
     this.grew(response, response.weight);
   }
 
-  /** One of them holds so many bytes more. */
+  /** Charges more bytes to a response. */
   grew({ claim }: Response, bytes: number): void {
     if (claim !== null) this.#open.grow(claim, bytes);
   }
@@ -463,14 +472,14 @@ export class Awaited {
     this.#open.release(claim);
   }
 
-  /** What is awaited on this reply. */
+  /** The pending responses for this reply subject. */
   on(reply: Latin1): Response[] {
     const known = this.#responses.get(reply);
     if (known === undefined) return [];
     return known instanceof Sharing ? [...known] : [known];
   }
 
-  /** A subscription has gone: replies that nobody listens on any more are given up, now or a little later. */
+  /** After an unsubscribe, abandons the replies that have no subscriber left, now or in steps. */
   lost(engine: SharingHost, sub: Subscription, isLiteral: boolean): void {
     if (isLiteral) {
       this.#check(engine, sub.subject);
@@ -480,7 +489,7 @@ export class Awaited {
     if (this.#left === 0) this.#lost = new RemovedWildcards();
     this.#lost.add(sub);
     this.#left = this.size;
-    // A round that is under way goes on in its own time.
+    // A round in progress continues on its timer.
     if ((this.#timer?.at ?? 0) === 0) this.#look(Math.min(LOOKED_AT_ONCE, this.#paidFor));
   }
 
@@ -511,7 +520,7 @@ export class Awaited {
   #check(engine: SharingHost, reply: Latin1): void {
     const known = this.#responses.get(reply);
     if (known === undefined || this.#account.sublist.buckets(reply).length > 0) return;
-    // Many requests may have the same reply: they are given up in turns, and only once.
+    // Many requests may share the reply subject, so a job abandons them in steps.
     this.#responses.delete(reply);
     const all = known instanceof Sharing ? known : [known];
     engine.scheduler.jobs.add(

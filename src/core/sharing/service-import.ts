@@ -1,6 +1,6 @@
 /**
- * HOT PATH (bench row "through a service import"). A service of another account under a local subject: the
- * importing account holds a subscription of the server's on it, which hands each request over to the exporter.
+ * HOT PATH (service import benchmark). Makes another account's service available under a local
+ * subject. An internal subscription in the importing account forwards each request to the exporter.
  */
 import { latin1, type Latin1, utf8ToLatin1 } from "../bytes/ascii.ts";
 import type { SharingHost } from "./host.ts";
@@ -30,7 +30,7 @@ import { TraceCrossing } from "./trace-crossing.ts";
 import { removeSubscription } from "../registry/subscriptions.ts";
 import { permittedAs } from "../subject/gateway.ts";
 
-/** A message of the server itself has this part of `max_import_crossings`, or so many. */
+/** The server's own messages get 1/64 of `max_import_crossings`, but at least 16. */
 const OWN_PART = 64;
 const OWN_LEAST = 16;
 
@@ -45,7 +45,7 @@ export class ServiceImport implements Receiver {
   readonly #offer: ServiceExportSpec;
   readonly #target: RewrittenSubject | null;
   readonly #targets: RewriteCache | null;
-  /** Bytes that the exporter's subject has more than the local one, at most. */
+  /** The most bytes by which the exporter's subject is longer than the local one. */
   readonly #gain: number;
   readonly #share: boolean;
   readonly #info: RequestInfo;
@@ -89,7 +89,7 @@ export class ServiceImport implements Receiver {
   /** Delivers a request in the exporting account. */
   receive(source: Link | null, m: Message, _queue: Latin1): number {
     const engine = this.#engine;
-    // The member that the request came to has passed it on already.
+    // The cluster member that first received the request has already imported it.
     if (source?.kind.carriesManyAccounts === true && m.imported === IMPORTED_NOT) return 0;
     if (!this.#mayCross(m) || !this.#fits(m)) return 0;
     if (engine.router.rewriter.cameThrough(this.#offer)) return 0;
@@ -141,7 +141,7 @@ export class ServiceImport implements Receiver {
   #mayCross(m: Message): boolean {
     const { options, limits, router } = this.#engine;
     const most = options.maxImportCrossings;
-    // Each crossing may cause a metric or an answer of the server's, and so those have fewer.
+    // Each crossing may make the server publish a message, so its own messages get a lower limit.
     const isOwn = router.queue.isDelivering;
     const may = router.rewriter.mayCross(
       m,
@@ -192,25 +192,25 @@ export class ServiceImport implements Receiver {
 }
 
 /**
- * Whether a message reaches JetStream under a local name by no will of its sender: an answer goes where the
- * requester said, and a delivery where its consumer's maker said.
+ * Whether a message would reach the JetStream API at a subject that its sender did not choose. The
+ * requester chooses the subject of a reply, and a consumer's creator that of its deliveries.
  */
 function isInAnothersName({ router }: SharingHost, source: Link | null, view: Message): boolean {
   if (router.rewriter.wasAnswer) return true;
   const m = router.rewriter.asSent(view);
   const subject = latin1(m.bytes, m.subjectStart, m.subjectEnd);
-  // JetStream's own names are refused as replies and destinations before they come here.
+  // JetStream's own subjects were already refused as replies and delivery subjects.
   if (isJetStreamAction(subject)) return false;
   if (source?.isAnswering === true || subject.startsWith("_R_.")) return true;
   if (source?.kind === KIND_CLIENT) return false;
-  // What JetStream on another server delivers has no reply, or one that acknowledges it.
+  // A delivery from another server's JetStream has no reply, or an ack subject.
   return (
     m.replyEnd === 0 ||
     permittedAs(latin1(m.bytes, m.replyStart, m.replyEnd)).startsWith(JETSTREAM_PREFIX)
   );
 }
 
-/** From the local subject of a request to the exporter's; the import's transform read backwards. */
+/** Maps a local subject to the exporter's, by reversing the import's transform. */
 function targetOf(spec: ServiceImportSpec): (subject: Latin1) => Latin1 {
   if (spec.to === spec.subject) return (subject) => subject;
   const made = compileTransform(spec.subject, numberWildcards(spec.to), true);

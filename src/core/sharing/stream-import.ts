@@ -1,7 +1,7 @@
 /**
- * A stream of another account under local subjects. Every subscription here that takes some of them has a
- * shadow in the exporting account: a subscription of the server's for just those subjects, which passes
- * messages on to the one it stands for, under the local subject.
+ * Makes another account's stream available under local subjects. Each matching local subscription
+ * gets a shadow: an internal subscription in the exporting account that forwards messages to it
+ * under the local subject.
  */
 import { type Latin1, utf8ToLatin1 } from "../bytes/ascii.ts";
 import type { SharingHost } from "./host.ts";
@@ -30,23 +30,25 @@ import type { Account } from "../model/account/account.ts";
 import type { StreamImportSpec } from "../model/account/account-spec.ts";
 import { forwardUnlessEcho } from "../routing/forward/forward.ts";
 
-/** What it costs to make a shadow, or to take it back. */
+/** The work counted for adding or removing a shadow. */
 const SHADOW_STEPS = 32;
-/** So many imports may keep their copy of a large message until all receivers have it. */
+/** This many imports may keep their copy of a large message until all receivers have it. */
 const MAX_KEPT = 16;
-/** Any other keeps it once it has made so many. */
+/** Any further import keeps its copy once it has had to make this many. */
 const MAX_COPIES = 4;
 
-/** What all subscriptions share that take one message through one import. */
+/** The state shared by all subscriptions that get one message through one import. */
 class Passage implements DeferredCopy {
   readonly m: Message;
-  /** Where it stands among what is owed. */
+  /** Its index in the router's deferred copies. */
   readonly at: number;
-  /** That of the message in whose delivery this one began. */
+  /** The passage of the enclosing message, if deliveries are nested. */
   readonly outer: Passage | null;
   /** Each leaf link gets one copy, which names the queue groups that chose a member behind it. */
   readonly leaves = new Map<Link, QueueGroup[]>();
-  /** A large message is laid out once: under the local subject, and under the one that it was stored with. */
+  /**
+   * The cached copies of a large message: under the local subject, and under the stored subject.
+   */
   renamed: Message | null = null;
   stored: Message | null = null;
   #copies = 0;
@@ -61,7 +63,9 @@ class Passage implements DeferredCopy {
     this.at = engine.router.owed.push(this) - 1;
   }
 
-  /** A view that was just entered stays until this is sent, if it has a buffer of its own and there is room. */
+  /**
+   * Keeps a just-entered view for later receivers, if it has its own buffer and the limits allow.
+   */
   keep(as: "renamed" | "stored", view: Message | null): Message | null {
     if (view === null || view.slab === null) return view;
     if (this.at >= MAX_KEPT && ++this.#copies < MAX_COPIES) return view;
@@ -83,22 +87,25 @@ function leave({ router }: SharingHost, m: Message, view: Message): void {
 export class StreamImport {
   readonly exporter: Account;
   readonly spec: StreamImportSpec;
-  /** Once it is gone: the imports that there are now. Its shadows go only little by little, and pass what those would. */
+  /**
+   * For a removed import, the current imports. Its shadows are removed gradually, and meanwhile
+   * forward only what the current imports would.
+   */
   heirs: readonly StreamImport[] | null = null;
   #overlap: { readonly of: unknown; readonly is: boolean } | null = null;
-  /** One message asks for each of thousands of shadows. */
+  /** Caches the last `heirFor` result, since one message may reach thousands of shadows. */
   #asked: {
     readonly subject: Latin1;
     readonly of: unknown;
     readonly heir: StreamImport | undefined;
   } | null = null;
-  /** Local subjects as local subscriptions see them. */
+  /** The tokens of the local subject pattern. */
   readonly #pattern: readonly string[];
   readonly #from: Latin1;
   readonly #allowTrace: boolean;
   readonly #transform: SubjectTransform | null;
   readonly #rewrite: RewriteCache | null;
-  /** What was made of a subject of `length`; null, and told, if it is too long. */
+  /** Returns the renamed subject, or reports the limit and returns null if it is too long. */
   readonly #fitting: (renamed: Latin1 | null, length: number) => Latin1 | null;
   #passage: Passage | null = null;
 
@@ -125,7 +132,7 @@ export class StreamImport {
     };
     const rewrite = (text: Latin1): Latin1 => {
       const bound = engine.options.bounds.renamedSubject;
-      // Imports know no `{{random}}`.
+      // Imports cannot use `{{random}}`.
       const renamed =
         this.#transform === null ? local : this.#transform.apply(text, () => 0, bound);
       return this.#fitting(renamed, text.length) ?? "";
@@ -138,7 +145,7 @@ export class StreamImport {
     this.#rewrite?.clear();
   }
 
-  /** Whether an import of today may give some of its subjects the same local ones. */
+  /** Whether a current import may map some of this one's subjects to the same local subjects. */
   get isInherited(): boolean {
     if (this.#overlap?.of === this.heirs) return this.#overlap.is;
     const own = this.#from.split(".");
@@ -150,7 +157,7 @@ export class StreamImport {
     return this.#overlap.is;
   }
 
-  /** The import of today that gives a message the same local subject. */
+  /** The current import that gives the message the same local subject. */
   heirFor(m: Message): StreamImport | undefined {
     const subject = subjectOf(m);
     if (this.#asked?.subject === subject && this.#asked.of === this.heirs) return this.#asked.heir;
@@ -172,11 +179,11 @@ export class StreamImport {
     if (common === null) return null;
     if (this.#rewrite === null) return common;
     const theirs = this.#transform === null ? this.#from : this.#transform.reverse(common);
-    // The exporter's links are told of it.
+    // Check the length, because this subject is announced to the exporter's links.
     return theirs === null ? null : this.#fitting(theirs, common.length);
   }
 
-  /** Passes a message of the exporting account on to the subscription of ours that `shadow` stands for. */
+  /** Forwards a message of the exporting account to the subscription that `shadow` stands for. */
   pass(
     engine: SharingHost,
     source: Link | null,
@@ -223,12 +230,15 @@ export class StreamImport {
 
   #passageOf(engine: SharingHost, m: Message): Passage {
     const last = this.#passage;
-    // After an error nothing is owed any more.
+    // An exception clears the deferred copies, which makes the last passage stale.
     const open = last !== null && engine.router.owed[last.at] === last ? last : null;
     return open?.m === m ? open : (this.#passage = new Passage(engine, m, this, open));
   }
 
-  /** A leaf link gets its copy when all queue groups have chosen. 1 if it is such a choice and holds. */
+  /**
+   * Defers a leaf link's copy until all queue groups have chosen. Returns 1 for an accepted queue
+   * member.
+   */
   #owe(engine: SharingHost, source: Link | null, m: Message, target: Subscription): number {
     const { link, queue } = target;
     if (queue !== "" && !this.#mayCross(engine, source, m, target)) return 0;
@@ -253,7 +263,9 @@ export class StreamImport {
     return may;
   }
 
-  /** All receivers are known. Returns how many leaf links got the message that are not counted yet. */
+  /**
+   * Sends the deferred leaf copies. Returns the number of receivers that were not counted before.
+   */
   finish(engine: SharingHost, source: Link | null, passage: Passage): number {
     this.#passage = passage.outer;
     const delivered = passage.leaves.size === 0 ? 0 : this.#passToLeaves(engine, source, passage);
@@ -280,7 +292,9 @@ export class StreamImport {
     return delivered;
   }
 
-  /** Unless the import allows it, the trace ends here, and what is to be traced only is not passed on. */
+  /**
+   * Forwards a traced message. Without `allowTrace` the trace ends, and a trace-only message stops.
+   */
   #passTraced(
     engine: SharingHost,
     source: Link | null,
@@ -300,7 +314,7 @@ export class StreamImport {
   }
 }
 
-/** Stands for one subscription of the importing account. */
+/** An internal subscription in the exporting account, standing for one in the importing account. */
 export class Shadow implements Receiver {
   readonly target: Subscription;
   /** Which version of the account's stream imports made it. */
@@ -331,11 +345,12 @@ export class Shadow implements Receiver {
   }
 
   receive(source: Link | null, m: Message, queue: Latin1): number {
-    // What came in through a service import is no part of the stream.
+    // Messages that came through a service import are not exported as a stream.
     if (m.isOfService || this.target.closed) return 0;
     const from = this.#from.heirs === null ? this.#from : this.#from.heirFor(m);
     if (from !== undefined) return from.pass(this.#engine, source, m, this, queue);
-    // Other servers would go on choosing it for their messages. One that may still pass others stays until its turn.
+    // Remove a stale queue shadow now, or other servers keep choosing it. One that may still match
+    // a current import stays until the job replaces it.
     if (queue !== "" && !(this.#from.isInherited && hasWildcard(this.subject))) this.remove();
     return 0;
   }
@@ -360,7 +375,7 @@ export class Shadow implements Receiver {
     this.#count(this.#sub.weight);
   }
 
-  /** Leaf links of the exporting account are told of the interest as of the target's own. */
+  /** Announces the shadow to the exporter's leaf links as if it were the target's own interest. */
   #count(weight: number): void {
     const { exporter } = this.#from;
     exporter.interest.count(this.#sub, weight, this.target.link);

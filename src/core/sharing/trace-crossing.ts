@@ -1,7 +1,7 @@
 /**
- * A traced message on its way through a service import. Where the export allows it, the exporting account traces
- * on, and servers behind it send their traces back through a reply subject of that account, as answers go; else
- * the message goes on untraced, here and there.
+ * Carries a message trace across a service import. If the export allows tracing, the trace
+ * continues in the exporting account, and other servers send their traces back through a reply
+ * subject of that account. Otherwise the message continues untraced.
  */
 import { latin1, type Latin1, latin1Bytes, latin1ToUtf8 } from "../bytes/ascii.ts";
 import { int, listOf, mapOf, readStruct, string, struct } from "../bytes/json-struct.ts";
@@ -15,22 +15,22 @@ import {
 } from "../model/message-trace.ts";
 import type { Account } from "../model/account/account.ts";
 
-/** Bounds on what is remembered of one path. */
+/** Limits on the servers and hop numbers remembered for one trace. */
 const MAX_SERVERS = 1024;
 const HOP_LONGEST = 256;
 
-/** A reply subject that the traces of servers behind an account come to. */
+/** A reply subject that receives the traces of other servers for the importing account. */
 interface WayBack {
   readonly subject: Uint8Array;
   traces: ExpectedTraces | null;
   remove(): void;
 }
 
-/** From one account to another, under which subject. */
+/** The account and subject that a message crosses to. */
 export interface Crossing {
   readonly to: Account;
   readonly subject: Latin1;
-  /** Opens a way back for traces to `via`; null: the message is not traced there. */
+  /** Opens a return path for traces to `via`. Null if the message is not traced in that account. */
   readonly openWayBack: ((via: Uint8Array) => WayBack) | null;
 }
 
@@ -41,7 +41,7 @@ export class TraceCrossing {
   readonly #isAllowed: boolean;
   #wayBack: WayBack | null = null;
 
-  /** Notes that `m` crosses. Must be followed by `leave`. */
+  /** Records that `m` crosses. Must be followed by `leave`. */
   constructor(trace: MessageTrace, m: Message, { to, subject, openWayBack }: Crossing) {
     this.#trace = trace;
     this.#via = trace.via;
@@ -53,22 +53,24 @@ export class TraceCrossing {
     trace.via = latin1(this.#wayBack.subject, 0, this.#wayBack.subject.length);
   }
 
-  /** The trace of the message as it goes on. */
+  /** The trace to attach to the forwarded message, if any. */
   get onward(): MessageTrace | null {
     return this.#isAllowed ? this.#trace : null;
   }
 
-  /** Nothing is to be delivered, and nothing more to be seen. */
+  /** Whether the message stops here: it is trace-only and may not be traced further. */
   get ends(): boolean {
     return !this.#isAllowed && this.#trace.request.only;
   }
 
-  /** Nobody gets the message, so nobody answers it. */
+  /** Whether no reply will come, because the message is trace-only. */
   get isUnanswered(): boolean {
     return this.#trace.request.only;
   }
 
-  /** The header block (that of `m` where it is not rewritten otherwise) as it goes on. */
+  /**
+   * The headers of the forwarded message: `block`, or those of `m`, with the new trace destination.
+   */
   header(m: Message, block: Uint8Array | null): Uint8Array {
     const text =
       block === null
@@ -89,20 +91,22 @@ export class TraceCrossing {
 }
 
 /**
- * The traces of other servers that come through one way back. Each says how many servers it sent the message on
- * to; they come in any order.
+ * Counts the traces that come back through one return path. Each states how many servers the
+ * message was forwarded to. They arrive in any order.
  */
 export class ExpectedTraces {
-  /** How many servers a place on the path sent the message to, by its own word. */
+  /** For each hop number, how many servers it says it forwarded to. */
   readonly #sent = new Map<string, number>();
-  /** From how many of them a trace came. */
+  /** For each hop number, how many of those servers' traces have arrived. */
   readonly #heard = new Map<string, number>();
 
   constructor(hop: string, hops: number) {
     this.#sent.set(hop, hops);
   }
 
-  /** Takes a trace as it passes; true once all have come. What cannot be read is waited for in vain. */
+  /**
+   * Records a trace, and returns true once all have arrived. An unreadable trace is not counted.
+   */
   came(m: Message): boolean {
     const said = readTrace(m);
     if (said === null || this.#sent.has(said.hop)) return false;
@@ -121,7 +125,7 @@ const TRACE = struct("server.MsgTraceEvent", {
   hops: int,
 });
 
-/** The place on the path and the hops in a trace; null if it cannot be read, being compressed for one. */
+/** Parses a trace's hop number and hop count. Null if it is unreadable, for example compressed. */
 function readTrace(m: Message): { readonly hop: string; readonly hops: number } | null {
   const start = m.payloadStart + m.headerLength;
   const read = readStruct(latin1ToUtf8(latin1(m.bytes, start, m.payloadStart + m.size)), TRACE);

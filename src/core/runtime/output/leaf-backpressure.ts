@@ -140,7 +140,7 @@ function isTooSlow(now: Millis, link: Link, output: PacedOutput, maxLag: Millis)
   return output.isTooSlow || now - output.slowSince > PROOF_TIME;
 }
 
-/** Output was handed over. */
+/** Logs the recovery of a link that was dropping messages, once its backlog has halved. */
 export function easePressure(engine: OutputHost, link: Link, output: PacedOutput): void {
   if (messageBytes(link, output) > ruleFor(engine, link).limit * EASED_PART) return;
   output.isDropping = false;

@@ -41,7 +41,7 @@ export class Output implements SharedOutput {
     return ++this.#subId;
   }
 
-  /** The link has something to send: it is flushed when the call ends. */
+  /** Marks the link to be flushed at the end of the current call. */
   markDirty(link: Link): void {
     link.dirty = true;
     this.dirtyLinks.push(link);

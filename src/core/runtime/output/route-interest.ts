@@ -1,4 +1,4 @@
-/** The lines that tell other members of the cluster what is wanted here. */
+/** Writes the RS+, RS-, LS+ and LS- lines that announce local interest to other cluster members. */
 import { type Latin1, latin1ToUtf8 } from "../../bytes/ascii.ts";
 import type { OutputHost } from "../host.ts";
 import type { Account } from "../../model/account/account.ts";
@@ -16,7 +16,7 @@ import { send } from "./send.ts";
 
 const READ_AT_ONCE = 64 * 1024;
 
-/** Tells every member what has changed in an account. */
+/** Announces an account's changed interest to every member. */
 export function tellMembers(engine: OutputHost, account: Account): void {
   const { members } = account.interest;
   if (members === null) return;
@@ -26,7 +26,7 @@ export function tellMembers(engine: OutputHost, account: Account): void {
   });
 }
 
-/** Tells a new route, or one whose rules have changed, of all that an account wants. */
+/** Announces all interest of an account on one route. */
 export function tellEverything(engine: OutputHost, link: Link, account: Account): void {
   announceWhere(engine, link, account, () => true);
 }
@@ -43,14 +43,14 @@ export function announceWhere(
   for (const [entry, origin, weight] of known(link, members)) {
     if (!passes(entry.subject)) continue;
     tell(engine, link, account, entry, origin, weight);
-    // The member reads the first of many while the others are written.
+    // Flush early, so that the member can start reading while the rest is being encoded.
     if (link.out.bytes > READ_AT_ONCE) flushNow(engine, link);
   }
 }
 
 /**
- * The same for a route that joins, little by little. Before it is `done` nothing more is taken from it, so no message goes
- * there that somebody could answer in vain.
+ * Announces the interest of these accounts to a new route, in steps, and then calls `done`. The
+ * route's input waits meanwhile, so that it causes no request whose reply the peer would drop.
  */
 export function introduce(
   engine: OutputHost,
@@ -68,7 +68,7 @@ export function introduce(
   engine.scheduler.jobs.addFor(link, work());
 }
 
-/** All that a route is to be told, and null for each account. */
+/** Yields a writer for each line of a new route's interest, and null at each account. */
 function* knownOf(
   link: Link,
   accounts: readonly Account[],
@@ -82,14 +82,14 @@ function* knownOf(
   }
 }
 
-/** Takes back all that a route was told of an account. */
+/** Withdraws all interest of an account from one route. */
 export function takeBack(engine: OutputHost, link: Link, account: Account): void {
   const { members } = account.interest;
   if (members === null) return;
   for (const [entry, origin] of known(link, members)) tell(engine, link, account, entry, origin, 0);
 }
 
-/** Tells a route what other permissions have added to what it may know, and takes back the rest. */
+/** After a permission change, announces what is now allowed and withdraws what is now denied. */
 export function tellDifference(
   engine: OutputHost,
   link: Link,
@@ -105,7 +105,7 @@ export function tellDifference(
   }
 }
 
-/** What members know, as this one is told it: a key, its origin there, and its weight. */
+/** The announced interest as this route sees it: each key with its origin and weight. */
 function* known(
   link: Link,
   members: MemberInterest,
@@ -136,7 +136,7 @@ function tellChange(
   if (!isTold) tell(engine, link, account, entry, "", after);
 }
 
-/** The origins that a peer does not tell from our clients. */
+/** Selects the origins that this peer cannot distinguish from local clients. */
 function mergedFor({ route }: Link, { origins }: MemberInterest): (origin: Latin1) => boolean {
   if (origins === 1) return () => false;
   if (route?.knowsNameless === true) return (origin) => origin === "";
@@ -144,7 +144,9 @@ function mergedFor({ route }: Link, { origins }: MemberInterest): (origin: Latin
   return () => true;
 }
 
-/** Of a key that several merged origins have, one entry speaks for all. */
+/**
+ * Whether this is the first entry of its key among the merged origins, which stands for them all.
+ */
 function isFirst(
   members: MemberInterest,
   entry: MemberEntry,

@@ -1,4 +1,4 @@
-/** Control lines: appended to a link's outbox, and flushed with everything else when the call ends. */
+/** Appends control lines to a link's outbox. They are flushed at the end of the current call. */
 import { utf8ToLatin1 } from "../../bytes/ascii.ts";
 import type { ClosedState } from "../../contract/closed-state.ts";
 import type { Link } from "../../model/link/link.ts";
@@ -6,7 +6,7 @@ import { WIRE_ERRORS, type WireErrorName } from "../../protocol/errors.ts";
 import type { OutputHost } from "../host.ts";
 import { traceOperation } from "../log/protocol-trace.ts";
 
-/** Sends latin1 text. Of a hundred thousand lines the parts are not put together first. */
+/** Sends Latin-1 text. It can be passed in three parts, which saves concatenation in bulk sends. */
 export function send(
   { output }: OutputHost,
   link: Link,
@@ -26,7 +26,7 @@ export function send(
   if (!link.dirty) output.markDirty(link);
 }
 
-/** Part of a line to a client; leaf links are paced by whole lines. */
+/** Sends part of a line. For clients only, because leaf links are paced by whole lines. */
 export function sendBytes({ output }: OutputHost, link: Link, part: Uint8Array): void {
   const { out } = link;
   const { bytes } = out.reserve(part.length);
@@ -35,30 +35,30 @@ export function sendBytes({ output }: OutputHost, link: Link, part: Uint8Array):
   if (!link.dirty) output.markDirty(link);
 }
 
-/** Returns where the text ends. */
+/** Writes the text and returns the position after it. */
 function put(bytes: Uint8Array, at: number, text: string): number {
   for (let i = 0; i < text.length; i++) bytes[at + i] = text.charCodeAt(i);
   return at + text.length;
 }
 
-/** The same for text that may hold any Unicode. */
+/** Sends text as UTF-8. */
 export function sendUtf8(engine: OutputHost, link: Link, text: string): void {
   send(engine, link, utf8ToLatin1(text));
 }
 
-/** `-ERR`; the text may hold any Unicode. */
+/** Sends `-ERR` with the text as UTF-8. */
 export function sendError(engine: OutputHost, link: Link, text: string): void {
   sendUtf8(engine, link, `-ERR '${text}'\r\n`);
   if (engine.options.trace) traceOperation(engine, link, "->>", `-ERR ${text}`);
 }
 
-/** `-ERR`, and the end of the link. */
+/** Sends `-ERR` and closes the link. */
 export function fail(engine: OutputHost, link: Link, text: string, reason: ClosedState): void {
   sendError(engine, link, text);
   engine.close(link, reason);
 }
 
-/** One of the table's errors: logged, sent and the end of the link as its row says. */
+/** Sends an error from `WIRE_ERRORS`, and logs it and closes the link as its row says. */
 export function refuse(engine: OutputHost, link: Link, error: WireErrorName): void {
   const { text, closes, logs } = WIRE_ERRORS[error];
   if (logs !== null) engine.log(logs, link, text);
@@ -66,7 +66,7 @@ export function refuse(engine: OutputHost, link: Link, error: WireErrorName): vo
   if (closes !== null) engine.close(link, closes);
 }
 
-/** What a verbose client is told. */
+/** Sends the +OK of verbose mode. */
 export function sendOk(engine: OutputHost, link: Link): void {
   send(engine, link, "+OK\r\n");
   if (engine.options.trace) traceOperation(engine, link, "->>", "OK");

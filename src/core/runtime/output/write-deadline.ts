@@ -1,6 +1,6 @@
 /**
- * How long the transport may take over what a link is sent. The time runs from the moment it holds bytes back
- * until it has taken all of them, and starts anew whenever some went out, unless the policy is `close`.
+ * Enforces `write_deadline`. The time runs from when the transport starts to buffer output until it
+ * has written all of it. Progress restarts it, unless the policy is `close`.
  */
 import type { Millis } from "../../contract/contract.ts";
 import type { OutputHost } from "../host.ts";
@@ -8,12 +8,15 @@ import { formatDuration } from "../../bytes/time.ts";
 import { KIND_CLIENT } from "../../model/link/kinds.ts";
 import type { Link } from "../../model/link/link.ts";
 
-/** A silent peer behind a slow line is given this many deadlines. */
+/** A silent peer on a slow link gets this many deadlines. */
 const PATIENCE = 2;
-/** So is one that takes nothing but says that it lives: it may wait for others. A stranger may hold us up no longer. */
+/**
+ * A server that reads nothing but sends keepalives gets this many. It may be paused for its own
+ * receivers, but an untrusted peer must not block us forever.
+ */
 const REST = 10;
 
-/** The transport holds back what it was just given. */
+/** Starts the deadline when the transport could not write everything. */
 export function writeBegan(engine: OutputHost, link: Link): void {
   const { writeDeadline } = link.kind.options(engine.options);
   if (writeDeadline <= 0 || link.readsAtOnce) return;
@@ -23,7 +26,7 @@ export function writeBegan(engine: OutputHost, link: Link): void {
   link.deadlines.schedule();
 }
 
-/** The transport has taken everything. */
+/** Clears the deadline when the transport has written everything. */
 export function writeEnded(engine: OutputHost, link: Link): void {
   link.deadlines.write = 0;
   if (!link.slow) return;
@@ -36,17 +39,17 @@ export function writeEnded(engine: OutputHost, link: Link): void {
   );
 }
 
-/** The same for a leaf link, whose output may also wait here for its window: `held`. */
+/** Starts or clears a leaf link's deadline. `held` means that output waits for the send window. */
 export function watchWrite(engine: OutputHost, link: Link, held: boolean): void {
   if (link.queued > 0 || held) {
     if (link.deadlines.write === 0) writeBegan(engine, link);
   } else if (link.deadlines.write > 0) writeEnded(engine, link);
 }
 
-/** The deadline has come. Returns whether it closed the link. */
+/** Handles an expired write deadline. Returns whether it closed the link. */
 export function checkWrite(engine: OutputHost, link: Link): boolean {
   const { writeDeadline, writeTimeout } = link.kind.options(engine.options);
-  // A reload has taken the deadline away.
+  // A reload has disabled the deadline.
   if (writeDeadline <= 0) {
     link.deadlines.write = 0;
     return false;
@@ -59,7 +62,7 @@ export function checkWrite(engine: OutputHost, link: Link): boolean {
   const isClient = link.kind === KIND_CLIENT;
   if (moved && !(isClient && writeTimeout !== "default")) return false;
   if (!isClient || link.state === "active") report(engine, link, writeDeadline);
-  // A retried write has taken some in the beginning, or it would not be under way.
+  // The first miss counts as progress, since the transport took part of the write at its start.
   const isRetried = writeTimeout === "retry" || (writeTimeout === "default" && !isClient);
   if (isRetried && (moved || !link.slow || isResting(engine, link, since))) {
     link.slow = true;
@@ -70,8 +73,8 @@ export function checkWrite(engine: OutputHost, link: Link): boolean {
 }
 
 /**
- * A leaf link whose transport has taken everything, and whose window is what holds output back: its peer is given
- * the time that the line was seen to need, and any byte from it is a sign of life.
+ * Whether a leaf link whose output only waits for its window counts as making progress: the peer
+ * has sent something, or its PONG is not yet late for the measured rate.
  */
 function isExcused(engine: OutputHost, link: Link, since: Millis): boolean {
   const output = link.paced;
@@ -80,7 +83,9 @@ function isExcused(engine: OutputHost, link: Link, since: Millis): boolean {
   return link.lastByte > since || !output.window.isLate(engine.now, PATIENCE * writeDeadline);
 }
 
-/** A server does not read a link while those behind it have too much waiting; a sign of life says so. */
+/**
+ * Whether a peer server has paused reading for its own slow receivers but still sends keepalives.
+ */
 function isResting(engine: OutputHost, link: Link, since: Millis): boolean {
   const { writeDeadline } = link.kind.options(engine.options);
   const time = engine.now - link.lastDrain;

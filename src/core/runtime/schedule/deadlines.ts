@@ -1,6 +1,6 @@
 /**
- * What happens to links when time passes: authentication and handshake limits, pings and staleness, the end
- * of a producer's pause, the expiry of credentials.
+ * Handles a link's deadlines: authentication and handshake timeouts, pings and stale connections,
+ * the end of a producer's pause, and credential expiry.
  */
 import type { OutputHost } from "../host.ts";
 import { WIRE_ERRORS } from "../../protocol/errors.ts";
@@ -12,7 +12,7 @@ import { send, fail, refuse } from "../output/send.ts";
 import { traceOperation } from "../log/protocol-trace.ts";
 
 const HOUR = 3_600_000;
-/** A deadline met this much later than it was set for means that the driver is overloaded. */
+/** A timer that fires this much too late means that the server is overloaded. */
 const LATE = 100;
 const OVERLOAD_GRACE = 1000;
 const MAX_OVERLOAD = 30_000;
@@ -38,7 +38,7 @@ function fire(engine: OutputHost, link: Link): void {
   if (link.deadlines.resume > 0 && link.deadlines.resume <= now) engine.output.stalls.look(link);
   if (link.deadlines.write > 0 && link.deadlines.write <= now && checkWrite(engine, link)) return;
   if (link.deadlines.auth > 0 && link.deadlines.auth <= now) {
-    // A server that is late itself has not read what the peer sent in time: in a storm that is no peer's fault.
+    // An overloaded server may not have read the CONNECT yet, so extend the timeout.
     if (now - link.deadlines.auth > LATE && now - link.opened < MAX_OVERLOAD) {
       link.deadlines.auth = now + OVERLOAD_GRACE;
       return;
@@ -58,7 +58,7 @@ function fire(engine: OutputHost, link: Link): void {
   }
   if (link.deadlines.expire > 0 && link.deadlines.expire <= now) {
     expireWithUser(engine, link);
-    // The clock was set back in the meantime: not yet.
+    // The system clock was set back, so the credentials have not expired yet.
     if (link.deadlines.expire > now) return;
     link.deadlines.expire = 0;
     refuse(engine, link, "userExpired");
@@ -74,7 +74,7 @@ function fire(engine: OutputHost, link: Link): void {
   if (link.deadlines.ping > 0 && link.deadlines.ping <= now) pingTimer(engine, link);
 }
 
-/** Sets the end of a link's credentials: a date, and so anew whenever the machine's clock was set. */
+/** Schedules the expiry of a link's credentials. Call it again when the system clock changes. */
 export function expireWithUser(engine: OutputHost, link: Link): void {
   const expires = link.user?.expires ?? null;
   const left = expires === null ? 0 : expires - engine.world.date(engine.now);
@@ -82,12 +82,15 @@ export function expireWithUser(engine: OutputHost, link: Link): void {
   if (link.deadlines.expire > 0) link.deadlines.schedule();
 }
 
-/** As nats-server's processPingTimer, except that any byte received from a leaf proves it alive. */
+/**
+ * Sends a keepalive PING or closes a stale link. Unlike in nats-server, any byte from a peer server
+ * proves it alive.
+ */
 function pingTimer(engine: OutputHost, link: Link): void {
   const now = engine.now;
   const interval = pingInterval(engine, link);
   link.deadlines.ping = now + interval;
-  // We do not read what a producer sends while it is paused, so it cannot answer either.
+  // A paused producer is not read, so its PONG could not be seen.
   if (link.stalled) return;
   if (link.route !== null && !link.isRegistered) {
     staleLink(engine, link);
@@ -103,20 +106,21 @@ function pingTimer(engine: OutputHost, link: Link): void {
   const heard = link.kind.isServer && link.pingSent > 0 && link.lastByte > link.pingSent;
   if (heard) {
     const output = link.paced;
-    // The PONG of a nats-server hub is stuck behind its own output, and so are its PINGs: we answer them unseen.
+    // A nats-server hub's PONGs and PINGs are stuck behind its own output. Send a PONG in advance,
+    // so that it does not close the link.
     if (output?.window.trusted === false && link.pingsOut > 0) {
       link.deadlines.ping = now + interval / 2;
       output.pongs++;
     }
     link.pingsOut = 0;
   }
-  // Its PONG is behind input that waits for a turn.
+  // Its PONG may be in the deferred input.
   if (engine.scheduler.deferredInput.has(link)) link.pingsOut = 0;
-  // A client's PINGs wait behind its backlog: as long as it takes that, it lives.
+  // Our PINGs are queued behind the client's backlog, so progress on that proves it alive.
   if (link.paced === null && link.queued > 0 && engine.output.stalls.silence(link) < interval)
     link.pingsOut = 0;
   if (link.pingsOut + 1 > pingMax(engine, link)) {
-    // No answer is owed before the peer had the time to work through what is ahead of the PING.
+    // Give the peer time to process the output that precedes the PING.
     if (link.paced?.window.isOverdue(now) === false) return;
     staleLink(engine, link);
     return;
@@ -139,7 +143,7 @@ function sendPing(engine: OutputHost, link: Link): void {
     if (!link.dirty) engine.output.markDirty(link);
     return;
   }
-  // It could not answer.
+  // A half-closed peer cannot answer.
   if (link.shutdown.transport === "flushing") return;
   send(engine, link, "PING\r\n");
   if (engine.options.trace) traceOperation(engine, link, "->>", "PING");
@@ -157,25 +161,27 @@ function pingMax(engine: OutputHost, link: Link): number {
   return link.kind.options(engine.options).pingMax || engine.options.pingMax;
 }
 
-/** The short first ping, which measures the RTT: at most `most` ms plus up to 20 %. */
+/**
+ * Schedules the early first ping that measures the RTT: within `limit` ms plus up to 20 % jitter.
+ */
 export function firstPing(engine: OutputHost, link: Link, most: number): void {
   const base = Math.min(pingInterval(engine, link), most);
   link.deadlines.ping = engine.now + base + engine.world.random() * 0.2 * base;
   link.deadlines.schedule();
 }
 
-/** PONG came. */
+/** Handles a PONG: resets the stale check and measures the RTT. */
 export function gotPong(engine: OutputHost, link: Link): void {
   link.pingsOut = 0;
   const output = link.paced;
   if (output !== null) {
     const time = output.window.ponged(engine.now, link.inBytes);
     engine.output.heldPongs.answered(link, engine.now - time);
-    // A busy link's PINGs are many; what is shown and acted upon need not change more often.
+    // A busy link sends many PINGs, so update the reported RTT at most once a second.
     if (time >= 0 && engine.now - link.rttAt >= RTT_TIME) measured(engine, link, time);
     return;
   }
-  // A microsecond at least, so that "measured" and "0s" stay apart.
+  // At least a microsecond, because 0 means not measured.
   if (link.pingSent > 0) measured(engine, link, Math.max(engine.now - link.pingSent, 0.001));
 }
 

@@ -1,6 +1,7 @@
 /**
- * Input that waits for its turn. When a link's input takes longer than one time slice, the rest is
- * kept here and the link is not read. Waiting links then continue in turns, account by account.
+ * Holds input that has to wait. When a link's input takes longer than one time slice, the rest is
+ * kept here and the link is not read. Waiting links then continue round-robin by account, one turn
+ * (time slice) each.
  *
  * A link can also be held: it gets no turn until every holder has released it.
  */

@@ -42,7 +42,7 @@ export class Jobs {
     this.addInOrder(link, task, []);
   }
 
-  /** The same, after the earlier tasks of `sequence`, which starts out empty and runs as one job. */
+  /** Like `addFor`, but runs after the earlier tasks of `sequence`, an initially empty queue. */
   addInOrder(link: Link, task: Task, sequence: Task[]): void {
     this.#causes.set(task, link);
     const isFirst = sequence.push(task) === 1;
