@@ -3,13 +3,13 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { describeOptions } from "../dist/src/config/index.js";
 import {
-  LINK_LIFE,
+  LINK_STATES,
   LINK_PHASES,
-  TRANSPORT_LIFE,
+  TRANSPORT_STATES,
   TRANSPORT_PHASES,
 } from "../dist/src/core/contract/link-state.js";
 import { ADVANCED_LIMITS, LIMITS } from "../dist/src/core/contract/limits.js";
-import { DIALLER_LIFE } from "../dist/src/core/links/dialler.js";
+import { DIALLER_STATES } from "../dist/src/core/links/dialler.js";
 import { SOCKET_LIFE } from "../dist/src/transports/node/tcp/socket-wire.js";
 import { optionsInput } from "./options-input.mjs";
 
@@ -101,7 +101,7 @@ it is \`active\`.
 
 ${table(["phase", "state", "meaning"], phases)}
 
-${drawing(LINK_LIFE)}
+${drawing(LINK_STATES)}
 
 ${table(["link", "usual phases"], usualPhases)}
 
@@ -112,13 +112,13 @@ processed, so a message sent just before a disconnect is still delivered. \`link
 
 ${table(["phase", "meaning"], transportPhases)}
 
-${drawing(TRANSPORT_LIFE)}
+${drawing(TRANSPORT_STATES)}
 
 ## A remote
 
 A leaf node connection that this server wants, whether it is up or not (\`src/core/links/dialler.ts\`).
 
-${drawing(DIALLER_LIFE)}
+${drawing(DIALLER_STATES)}
 
 ## A socket
 

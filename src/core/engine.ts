@@ -39,7 +39,13 @@ import { refuse, sendUtf8 } from "./runtime/output/send.ts";
 import { mayLog } from "./runtime/log/violations.ts";
 import type { WireErrorName } from "./protocol/errors.ts";
 import { Accounts, GLOBAL } from "./registry/accounts.ts";
-import { closeLink, closeOnceSent, cutOff, getsLastTurns, isUnfinished } from "./registry/close.ts";
+import {
+  closeLink,
+  closeOnceSent,
+  cutOff,
+  keepsLastInput,
+  isUnfinished,
+} from "./registry/close.ts";
 import { InternalLinks } from "./registry/internal-links.ts";
 import { applyLimits, endOverfull } from "./registry/link-limits.ts";
 import { labelOf, type LinkPlace, originOf } from "./registry/link-origin.ts";
@@ -165,7 +171,7 @@ export class Engine implements LinksHost {
     const { shutdown } = link;
     const wasOrderly = shutdown.transport === "halfClosed" || shutdown.transport === "flushing";
     shutdown.connectionLost("disconnect", wasOrderly ? "Client Closed" : reason);
-    if (getsLastTurns(this, link)) cutOff(this, link);
+    if (keepsLastInput(this, link)) cutOff(this, link);
     else this.close(link, shutdown.disconnectReason);
     this.flush();
   }

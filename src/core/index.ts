@@ -3,8 +3,8 @@
 export type * from "./contract/contract.ts";
 export { CONNECTION_TYPES } from "./contract/contract.ts";
 export { CLOSED_STATES, type ClosedState } from "./contract/closed-state.ts";
-export { after, type Life } from "./contract/state-table.ts";
-export { LINK_LIFE } from "./contract/link-state.ts";
+export { nextState, type StateTable } from "./contract/state-table.ts";
+export { LINK_STATES } from "./contract/link-state.ts";
 export { IdMap } from "./contract/id-map.ts";
 export { atOnce, each, finish, gather, some, sorted, type Task } from "./contract/task.ts";
 export { FairQueue } from "./contract/fair-queue.ts";
@@ -88,11 +88,11 @@ export {
 export { formatDuration, rfc3339, wallTime } from "./bytes/time.ts";
 export { WIRE_ERRORS, type WireErrorName } from "./protocol/errors.ts";
 export { asyncInfo } from "./links/client/client-info.ts";
-export { anyone } from "./links/client/anonymous-user.ts";
+export { anonymousUser } from "./links/client/anonymous-user.ts";
 export {
   Dialler,
   type DialHost,
-  DIALLER_LIFE,
+  DIALLER_STATES,
   type DialPolicy,
   type DialState,
   type DialUrl,

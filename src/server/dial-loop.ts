@@ -132,7 +132,7 @@ export class DialLoop<Url extends DialUrl> {
 
   /** Makes no more attempts, but leaves the state of a live link as it is. */
   pause(): void {
-    this.dialler.rest();
+    this.dialler.suspend();
     this.#cancel();
   }
 

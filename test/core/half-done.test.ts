@@ -68,7 +68,7 @@ function tables(rig: Rig): unknown {
       (one) => one.local !== 0 || one.down !== 0 || one.imported !== 0,
     );
     const entries = counted.map((one) => `${one.key} ${one.local} ${one.down}`);
-    const told = [...(interest.members?.told() ?? [])].map((one) => one.subject);
+    const told = [...(interest.members?.announced() ?? [])].map((one) => one.subject);
     const subjects = [...sublist].map((sub) => sub.subject);
     return [
       sublist.count,

@@ -3,7 +3,7 @@
  * connects to the hub through memory, and a message crosses that link.
  */
 import { type OptionsInput, optionsFromObject } from "../../src/config/index.ts";
-import { anyone, Engine, type Link, wallTime } from "../../src/core/index.ts";
+import { anonymousUser, Engine, type Link, wallTime } from "../../src/core/index.ts";
 import { now, systemClock } from "../../src/server/clock.ts";
 import { Connection, ConnectionHub } from "../../src/server/connection.ts";
 import { engineOptions } from "../../src/server/engine-options.ts";
@@ -28,7 +28,7 @@ const EVERYONE = {
   advertised: () => false,
   admitsWithoutConnect: () => true,
   needsNonce: () => false,
-  authenticate: () => anyone(null),
+  authenticate: () => anonymousUser(null),
 };
 
 function server(input: OptionsInput, platform: Platform) {

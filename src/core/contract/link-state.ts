@@ -3,7 +3,7 @@
  * close. `TRANSPORT_STATES` follows the connection underneath, which can end in any phase while
  * input that was already read is still being parsed.
  */
-import type { Life } from "./state-table.ts";
+import type { StateTable } from "./state-table.ts";
 
 export type LinkPhase =
   | "awaitingConnect"
@@ -39,7 +39,7 @@ export type LinkEvent =
 const CLOSES = { close: "closing" } as const;
 const VERDICTS = { admit: "awaitingInfo", accept: "accepted" } as const;
 
-export const LINK_LIFE: Life<LinkPhase, LinkEvent> = {
+export const LINK_STATES: StateTable<LinkPhase, LinkEvent> = {
   awaitingConnect: {
     dial: "awaitingInfo",
     connect: "checkingConnect",
@@ -116,7 +116,7 @@ export type TransportEvent =
 
 const LOSSES = { unpack: "unpacking", disconnect: "disconnected" } as const;
 
-export const TRANSPORT_LIFE: Life<TransportPhase, TransportEvent> = {
+export const TRANSPORT_STATES: StateTable<TransportPhase, TransportEvent> = {
   open: { halfClose: "halfClosed", flush: "flushing", ...LOSSES },
   halfClosed: { flush: "flushing", ...LOSSES },
   flushing: LOSSES,

@@ -109,7 +109,7 @@ export interface RouteOptions {
    * accepts every peer.
    */
   authorize:
-    | ((asked: RouteCredentials, later: (isAllowed: boolean) => void) => boolean | null)
+    | ((credentials: RouteCredentials, later: (isAllowed: boolean) => void) => boolean | null)
     | null;
   /** The password is being rotated, so established routes stay whatever password they used. */
   isRotating: boolean;

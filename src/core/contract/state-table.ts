@@ -3,18 +3,18 @@
  * `docs/lifecycle.md` is generated from them. An event that a state does not list is a bug, and
  * throws.
  */
-export type Life<State extends string, Event extends string> = Readonly<
+export type StateTable<State extends string, Event extends string> = Readonly<
   Record<State, Readonly<Partial<Record<Event, State>>>>
 >;
 
 /** The state that `event` leads to. `what` names the machine in the error. */
-export function after<State extends string, Event extends string>(
-  life: Life<State, Event>,
+export function nextState<State extends string, Event extends string>(
+  table: StateTable<State, Event>,
   state: State,
   event: Event,
   what: string,
 ): State {
-  const next: State | undefined = life[state][event];
+  const next: State | undefined = table[state][event];
   if (next === undefined) throw new Error(`a ${what} that is ${state} cannot "${event}"`);
   return next;
 }

@@ -55,7 +55,7 @@ export abstract class BaseProtocol {
   /**
    * Adds a peer server's interest, or updates its queue weight. `names.sid` is the key for removal.
    */
-  protected interested(link: Link, names: SubscriptionNames, weight: number): void {
+  protected addPeerInterest(link: Link, names: SubscriptionNames, weight: number): void {
     const engine = this.#engine;
     if (link.shutdown.isDisconnected) return;
     link.subs ??= new TextMap();
@@ -69,12 +69,12 @@ export abstract class BaseProtocol {
       return;
     }
     if (!isValidInterest(subject) || names.queue.length > engine.options.bounds.queueNameLength) {
-      const bound = boundBeyond(engine, names);
-      if (bound !== null) engine.limits.report(bound, account.name);
+      const limit = exceededLimit(engine, names);
+      if (limit !== null) engine.limits.report(limit, account.name);
       engine.log("error", link, "Could not insert subscription: sublist: invalid subject");
       // Send no -ERR to a route for a limit that only Frond has: the peer would close the route,
       // reconnect and send the same subscription again.
-      if (bound === null || !link.kind.carriesManyAccounts)
+      if (limit === null || !link.kind.carriesManyAccounts)
         refuse(engine, link, "invalidSubscription");
       return;
     }
@@ -98,7 +98,7 @@ export abstract class BaseProtocol {
 }
 
 /** The limit that makes a subscription invalid, or null if it exceeds none. */
-export function boundBeyond(
+export function exceededLimit(
   { options }: OutputHost,
   { subject, queue }: SubscriptionNames,
 ): LimitName | null {

@@ -4,7 +4,7 @@
  * the outcome.
  */
 import type { Millis } from "../contract/contract.ts";
-import { after, type Life } from "../contract/state-table.ts";
+import { nextState, type StateTable } from "../contract/state-table.ts";
 
 export type DialState = "disabled" | "waiting" | "connecting" | "handshake" | "up" | "stopped";
 
@@ -13,7 +13,7 @@ type DialEvent = "start" | "dial" | "failed" | "connected" | "up" | "down" | "st
 const ENDS = { stop: "disabled", end: "stopped" } as const;
 
 /** The state table of an outgoing link. */
-export const DIALLER_LIFE: Life<DialState, DialEvent> = {
+export const DIALLER_STATES: StateTable<DialState, DialEvent> = {
   disabled: { ...ENDS, start: "waiting" },
   waiting: { ...ENDS, dial: "connecting" },
   connecting: { ...ENDS, connected: "handshake", failed: "waiting" },
@@ -54,8 +54,8 @@ export interface DialHost<Url extends DialUrl> {
 
 const MAX_DISCOVERED = 256;
 /** The number of failures after which the jitter starts to double. */
-const PATIENCE = 4;
-const DOUBLINGS_MAX = 16;
+const FAILURES_BEFORE_BACKOFF = 4;
+const MAX_DOUBLINGS = 16;
 
 export class Dialler<Url extends DialUrl> {
   state: DialState = "disabled";
@@ -82,8 +82,8 @@ export class Dialler<Url extends DialUrl> {
   #tlsName = "";
   #deadline: Millis | null = null;
   /** The next attempt is made without a delay. */
-  #hurries = false;
-  #rests = false;
+  #skipsDelay = false;
+  #isSuspended = false;
 
   /** At least one URL; with `shuffle` they are dialled in random order. */
   constructor(host: DialHost<Url>, urls: readonly [Url, ...Url[]], shuffle: boolean, now: Millis) {
@@ -106,13 +106,13 @@ export class Dialler<Url extends DialUrl> {
 
   /** When `dial` must be called next, or null if no attempt is scheduled. */
   nextDeadline(): Millis | null {
-    return this.state === "waiting" && !this.#rests ? this.#deadline : null;
+    return this.state === "waiting" && !this.#isSuspended ? this.#deadline : null;
   }
 
   /** Schedules the first attempt after `delay`. */
   start(now: Millis, delay: Millis = 0): void {
     this.#enter("start", now);
-    this.#rests = false;
+    this.#isSuspended = false;
     this.#deadline = now + delay;
   }
 
@@ -124,7 +124,7 @@ export class Dialler<Url extends DialUrl> {
     const wasTried = this.wasEverUp || this.attempts > 0;
     if (wasTried && urls[0] === this.currentUrl) urls.push(urls.shift() as Url);
     this.currentUrl = urls[0] ?? this.currentUrl;
-    this.#hurries = false;
+    this.#skipsDelay = false;
     this.#enter("dial", now);
     return this.currentUrl;
   }
@@ -148,7 +148,7 @@ export class Dialler<Url extends DialUrl> {
     this.#enter("up", now);
     this.attempts = 0;
     this.wasEverUp = true;
-    this.#hurries = false;
+    this.#skipsDelay = false;
   }
 
   /**
@@ -157,13 +157,13 @@ export class Dialler<Url extends DialUrl> {
   down(now: Millis, error: string, delay: Millis): void {
     const wasUp = this.state === "up";
     // A close that this server asked for is not recorded as an error.
-    if (!this.#hurries && !this.#rests) this.#note(now, error);
+    if (!this.#skipsDelay && !this.#isSuspended) this.#note(now, error);
     this.#enter("down", now);
     if (!wasUp) {
       this.#tryAgain(now, delay);
       return;
     }
-    if (!this.#hurries) this.flaps++;
+    if (!this.#skipsDelay) this.flaps++;
     const { lossDelay, lossJitter } = this.#host.policy;
     this.#pause(now, delay + lossDelay + this.#host.random() * lossJitter);
   }
@@ -171,13 +171,13 @@ export class Dialler<Url extends DialUrl> {
   /** Makes the next attempt immediate. The driver closes the current link, if there is one. */
   redial(now: Millis): void {
     if (this.state === "disabled" || this.state === "stopped") return;
-    this.#hurries = true;
+    this.#skipsDelay = true;
     if (this.state === "waiting") this.#deadline = now;
   }
 
   /** Stops further attempts but leaves the current link open. */
-  rest(): void {
-    this.#rests = true;
+  suspend(): void {
+    this.#isSuspended = true;
   }
 
   /** Disables dialling until `start` is called. */
@@ -233,17 +233,17 @@ export class Dialler<Url extends DialUrl> {
       this.#enter("end", now);
       return;
     }
-    const doublings = Math.max(0, Math.min(this.attempts - PATIENCE, DOUBLINGS_MAX));
+    const doublings = Math.max(0, Math.min(this.attempts - FAILURES_BEFORE_BACKOFF, MAX_DOUBLINGS));
     const jitter = Math.min(jitterMax, base * 2 ** doublings);
     this.#pause(now, delay + base + this.#host.random() * jitter);
   }
 
   #pause(now: Millis, delay: Millis): void {
-    this.#deadline = this.#hurries ? now : now + delay;
+    this.#deadline = this.#skipsDelay ? now : now + delay;
   }
 
   #enter(event: DialEvent, now: Millis): void {
-    const next = after(DIALLER_LIFE, this.state, event, "dialler");
+    const next = nextState(DIALLER_STATES, this.state, event, "dialler");
     if (next !== this.state) this.since = now;
     this.state = next;
   }

@@ -67,7 +67,7 @@ export class Input {
 }
 
 /** Extra bytes allowed for the verb, the line end, and the PING that clients send with CONNECT. */
-const BESIDE_THE_LINE = 64;
+const LINE_OVERHEAD = 64;
 
 /**
  * The maximum size to which the link's next compressed block or message may inflate, after
@@ -80,7 +80,7 @@ export function roomFor(engine: LinksHost, link: Link, unpacked: number): number
   // Only WebSocket compression inflates whole messages, which the current `max_payload` limits.
   if (link.state !== "awaitingConnect")
     return link.deflate && link.maxPayload > 0 ? link.maxPayload : Infinity;
-  const line = engine.options.maxControlLine * link.kind.controlLines + BESIDE_THE_LINE;
+  const line = engine.options.maxControlLine * link.kind.controlLines + LINE_OVERHEAD;
   if (!link.kind.isServer && engine.authenticator.admitsWithoutConnect(link.connectionType))
     return Infinity;
   return Math.max(1, Math.min(line, 2 * line - unpacked));

@@ -133,7 +133,7 @@ export class MessageTrace {
   }
 
   /** Keeps the trace open for a delivery that a job continues. Must be followed by `end`. */
-  goOn(): void {
+  keepOpen(): void {
     this.#open++;
   }
 

@@ -40,7 +40,7 @@ export class Message extends Frame {
   /** In such a copy, the subject on the wire, which receivers' deny lists apply to. */
   sentTo: Latin1 | null = null;
   /** The sender, set when a job delivers the message and there is no current link. */
-  asker: RequesterId | null = null;
+  requester: RequesterId | null = null;
   /** The subject as a string, cached during a large fan-out. */
   subjectText: Latin1 | null = null;
 

@@ -31,7 +31,7 @@ export interface EngineObserver {
   /** Asks for another connection to the same URL: for the pool, or dedicated to `account`. */
   routeWanted?(link: Link, account: string): void;
   /** A member sent the INFO of a third member. */
-  memberTold?(link: Link, info: MemberInfo): void;
+  memberGossiped?(link: Link, info: MemberInfo): void;
   /** A member updated its own INFO, or entered lame duck mode. */
   memberChanged?(link: Link, info: MemberInfo): void;
   memberLameDuck?(link: Link, info: MemberInfo): void;

@@ -3,7 +3,7 @@ import { nuidOf, utf8ToLatin1 } from "../bytes/ascii.ts";
 import { Account } from "../model/account/account.ts";
 import { MemberInterest } from "../model/interest/member-interest.ts";
 import { InterestTable } from "../model/interest/interest.ts";
-import { PermissionsOfUsers } from "../model/link/permissions.ts";
+import { PermissionsCache } from "../model/link/permissions.ts";
 import type { OutputHost } from "../runtime/host.ts";
 import { CacheBudget } from "../subject/cache-budget.ts";
 import { HASH_KEY_BYTES, type HashKey, hashKey } from "../subject/hash.ts";
@@ -15,7 +15,7 @@ export class Accounts extends Map<string, Account> {
   readonly hashKey: HashKey;
   readonly caches: CacheBudget;
   /** Compiled permissions, shared among users. */
-  readonly permissions = new PermissionsOfUsers();
+  readonly permissions = new PermissionsCache();
   readonly #host: OutputHost;
 
   constructor(host: OutputHost) {

@@ -8,7 +8,7 @@ import { logFailure } from "../runtime/failure.ts";
 import { KIND_CLIENT } from "../model/link/kinds.ts";
 import { isOpen, type Link } from "../model/link/link.ts";
 import { discardOutput, endIfSent, flushNow } from "../runtime/output/flush.ts";
-import { dropSubscriptions, takenBack } from "./drop-subscriptions.ts";
+import { dropSubscriptions, dropSubscriptionsTask } from "./drop-subscriptions.ts";
 import { unbind } from "./subscriptions.ts";
 import { logHidden } from "../runtime/log/violations.ts";
 import { releaseMemory } from "./release-memory.ts";
@@ -86,7 +86,7 @@ export function isUnfinished({ scheduler }: RegistryHost, link: Link): boolean {
 }
 
 /** Whether a link that loses its connection has input left to process, and that input fits. */
-export function getsLastTurns(engine: RegistryHost, link: Link): boolean {
+export function keepsLastInput(engine: RegistryHost, link: Link): boolean {
   return isUnfinished(engine, link) && engine.scheduler.deferredInput.chargeLastInput(link, 0);
 }
 
@@ -96,7 +96,7 @@ export function cutOff(engine: RegistryHost, link: Link): void {
   discardOutput(engine, link);
   link.queued = link.deadlines.write = 0;
   engine.observer.closing?.(link);
-  engine.scheduler.jobs.addFor(link, takenBack(engine, link));
+  engine.scheduler.jobs.addFor(link, dropSubscriptionsTask(engine, link));
 }
 
 function countTotals({ output }: RegistryHost, link: Link): void {

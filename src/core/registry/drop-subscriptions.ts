@@ -11,14 +11,15 @@ import { releaseMemory } from "./release-memory.ts";
 import { withdraw } from "./subscriptions.ts";
 
 export function dropSubscriptions(engine: OutputHost, link: Link): void {
-  if (link.subs !== null) engine.scheduler.jobs.add(link.account, takenBack(engine, link));
+  if (link.subs !== null)
+    engine.scheduler.jobs.add(link.account, dropSubscriptionsTask(engine, link));
 }
 
 /**
  * Marks the subscriptions as closed and returns the task that removes them. The task also cleans up
  * any that an exception left half removed.
  */
-export function takenBack(engine: OutputHost, link: Link): Task {
+export function dropSubscriptionsTask(engine: OutputHost, link: Link): Task {
   const subs = link.subs ?? new TextMap<Subscription>();
   link.subs = null;
   link.shutdown.cleanupJobs++;
@@ -27,10 +28,10 @@ export function takenBack(engine: OutputHost, link: Link): Task {
     isWhole &&= !sub.closed;
     sub.closed = true;
   }
-  return takeBack(engine, link, subs, isWhole);
+  return withdrawEach(engine, link, subs, isWhole);
 }
 
-function* takeBack(
+function* withdrawEach(
   engine: OutputHost,
   link: Link,
   subs: TextMap<Subscription>,

@@ -32,8 +32,8 @@ function countPeer({ account: { leafPeers }, leaf }: Link, more: number): void {
 export function unbind(engine: OutputHost, link: Link): void {
   // Drop the state that belongs to the old user and account.
   if (link.replies !== null) engine.scheduler.jobs.add(link.account, link.replies.clear());
-  if (link.asker !== null) link.asker.isGone = true;
-  link.replies = link.asker = null;
+  if (link.requester !== null) link.requester.isGone = true;
+  link.replies = link.requester = null;
   engine.limits.logins.forget(link);
   const { account, kind } = link;
   if (kind.listedIn === null || !account[kind.listedIn].delete(link.id) || !kind.isServer) return;
@@ -86,10 +86,10 @@ export function setWeight(engine: OutputHost, sub: Subscription, weight: number)
   if (delta === 0) return;
   const { account } = sub;
   sub.weight = weight;
-  account.reweighed(sub);
+  account.weightChanged(sub);
   account.interest.count(sub, weight);
   engine.output.announcer.changed(account);
-  account.observer?.reweighed(sub, delta);
+  account.observer?.weightChanged(sub, delta);
 }
 
 /** Removes a subscription if the user's permissions no longer allow it. */

@@ -17,7 +17,7 @@ interface SharedRouter {
   readonly incoming: Message;
   readonly rewriter: Rewriter;
   readonly run: Repeats;
-  readonly owed: DeferredCopy[];
+  readonly deferredCopies: DeferredCopy[];
   readonly waiting: WaitingReceivers;
   readonly queue: { readonly isDelivering: boolean; add(message: ServerMessage): void };
   readonly refusals: {

@@ -13,7 +13,7 @@ import { isOpen, type Link, type Subscription } from "../model/link/link.ts";
 import { Slab } from "../bytes/buffer-pool.ts";
 import { type Batch, copyBytes, type Outbox } from "../model/flow/outbox.ts";
 import type { Message } from "../model/message.ts";
-import { SLICE_MIN } from "./deliver/deliver-one.ts";
+import { MIN_SLICE_SIZE } from "./deliver/deliver-one.ts";
 import { isExported } from "./forward/export-permissions.ts";
 
 const DOLLAR = 36;
@@ -45,7 +45,7 @@ export class RepeatedPublish {
   open(source: Link, m: Message): void {
     const match = source.account.known(m);
     const sole = match?.result.sole ?? null;
-    if (match === null || sole === null || !this.#suits(source, m, match)) return;
+    if (match === null || sole === null || !this.#isEligible(source, m, match)) return;
     const { result } = match;
     const single = "batch" in sole ? null : sole;
     const fan = "batch" in sole ? sole : null;
@@ -107,7 +107,7 @@ export class RepeatedPublish {
   /**
    * Whether the message and its sender need none of the per-message processing that a run skips.
    */
-  #suits(source: Link, m: Message, match: Match): boolean {
+  #isEligible(source: Link, m: Message, match: Match): boolean {
     const first = m.bytes[m.subjectStart];
     const filter = source.publishFilter;
     return (
@@ -115,7 +115,7 @@ export class RepeatedPublish {
       m.headerEnd === 0 &&
       // A JetStream ack subject as the reply may change the subject that receivers see.
       (m.replyEnd === 0 || m.bytes[m.replyStart] !== DOLLAR) &&
-      m.size < SLICE_MIN &&
+      m.size < MIN_SLICE_SIZE &&
       first !== DOLLAR &&
       first !== UNDERSCORE &&
       !this.#engine.options.trace &&

@@ -17,7 +17,7 @@ export class Router {
   /** The messages that the server itself publishes. */
   readonly queue: PublishQueue;
   readonly refusals: DenialLog;
-  readonly owed: DeferredCopy[] = [];
+  readonly deferredCopies: DeferredCopy[] = [];
   readonly endedKeys = new EndedRequests();
   readonly waiting: WaitingReceivers;
 
@@ -32,6 +32,6 @@ export class Router {
   /** Clears the delivery state after an exception. */
   reset(): void {
     this.rewriter.reset();
-    this.owed.length = 0;
+    this.deferredCopies.length = 0;
   }
 }

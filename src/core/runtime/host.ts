@@ -76,7 +76,7 @@ interface InterestAnnouncer {
   announceNow(): void;
   open(link: Link): void;
   /** Announces or withdraws interest after the link's permissions changed. */
-  tellAgain(link: Link): void;
+  reannounce(link: Link): void;
   finish(link: Link): void;
 }
 
@@ -117,7 +117,7 @@ interface BackPressure {
   drained(receiver: Link): void;
   relieved(receiver: Link): void;
   silence(link: Link): Millis;
-  look(source: Link): void;
+  recheck(source: Link): void;
   forget(link: Link): void;
   releaseAll(receiver: Link): void;
 }

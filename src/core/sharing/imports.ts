@@ -159,8 +159,8 @@ class AccountImports implements SubscriptionObserver {
     if (awaited.size > 0) awaited.lost(this.#engine, sub, !hasWildcard(sub.subject));
   }
 
-  reweighed(sub: Subscription, delta: number): void {
-    for (const shadow of this.#tableOf(sub).get(sub) ?? []) shadow.reweigh(delta);
+  weightChanged(sub: Subscription, delta: number): void {
+    for (const shadow of this.#tableOf(sub).get(sub) ?? []) shadow.addWeight(delta);
   }
 
   #dropShadows(sub: Subscription): void {

@@ -151,11 +151,11 @@ const MAX_NAME = 64;
 /**
  * The Jaeger, Zipkin or W3C headers as JSON if they mark the request as sampled; otherwise null.
  */
-function tracingHeaders(m: Message, most: number): string | null {
+function tracingHeaders(m: Message, limit: number): string | null {
   if (m.headerEnd === 0) return null;
   const text = latin1(m.bytes, m.payloadStart, m.payloadStart + m.headerLength);
   const headers = new Map<string, string>();
-  for (const line of text.split("\r\n", most + 1).slice(1)) {
+  for (const line of text.split("\r\n", limit + 1).slice(1)) {
     const colon = line.indexOf(":");
     if (colon > 0 && colon < MAX_NAME)
       headers.set(

@@ -21,14 +21,14 @@ export class RemovedWildcards {
    */
   #owners: WeakSet<RequesterId> | null = null;
 
-  add({ subject, link: { asker } }: Subscription): void {
+  add({ subject, link: { requester } }: Subscription): void {
     if (this.#patterns.includes(subject)) return;
     if (this.#patterns.length < MAX_PATTERNS) {
       this.#patterns.push(subject);
       return;
     }
     this.#owners ??= new WeakSet();
-    if (asker !== null) this.#owners.add(asker);
+    if (requester !== null) this.#owners.add(requester);
   }
 
   /** Whether this reply subject of the requester `from` may have lost its subscriber. */

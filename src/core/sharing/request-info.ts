@@ -7,7 +7,7 @@ import { rfc3339 } from "../bytes/time.ts";
 import type { SharingHost } from "./host.ts";
 import { linesOf, replaceLines, VERSION_LINE } from "../protocol/header-block.ts";
 import { KIND_LEAF } from "../model/link/kinds.ts";
-import { askerOf, type Link } from "../model/link/link.ts";
+import { requesterOf, type Link } from "../model/link/link.ts";
 import type { RequesterId } from "../model/requests/requesters.ts";
 import type { Message } from "../model/message.ts";
 
@@ -69,7 +69,7 @@ export class RequestInfo {
   readonly #engine: SharingHost;
   readonly #detail: InfoDetail;
   #known: WeakMap<RequesterId, { readonly rtt: number; readonly block: Uint8Array }> | null = null;
-  #asker: RequesterId | null = null;
+  #requester: RequesterId | null = null;
   #rtt = 0;
   #block: Uint8Array = new Uint8Array(0);
 
@@ -99,16 +99,16 @@ export class RequestInfo {
   }
 
   #blockOf(link: Link): Uint8Array {
-    const asker = askerOf(link);
-    if (asker === this.#asker && link.rtt === this.#rtt) return this.#block;
+    const requester = requesterOf(link);
+    if (requester === this.#requester && link.rtt === this.#rtt) return this.#block;
     this.#known ??= new WeakMap();
-    let known = this.#known.get(asker);
+    let known = this.#known.get(requester);
     if (known === undefined || known.rtt !== link.rtt) {
       const json = clientInfoJson(this.#engine, link, this.#detail);
       known = { rtt: link.rtt, block: blockWith(json) };
-      this.#known.set(asker, known);
+      this.#known.set(requester, known);
     }
-    this.#asker = asker;
+    this.#requester = requester;
     this.#rtt = known.rtt;
     return (this.#block = known.block);
   }

@@ -10,7 +10,7 @@ import { copyOf, latin1, type Latin1, latin1Bytes, utf8ToLatin1 } from "../bytes
 import type { Millis } from "../contract/contract.ts";
 import { each } from "../contract/task.ts";
 import type { SharingHost } from "./host.ts";
-import { askerOf, type Link, type Receiver, type Subscription } from "../model/link/link.ts";
+import { requesterOf, type Link, type Receiver, type Subscription } from "../model/link/link.ts";
 import { deliverFromPeer } from "../routing/rewrite/stored-subject.ts";
 import { IMPORTED_AS_ANSWER, type Message } from "../model/message.ts";
 import type { MessageTrace } from "../model/message-trace.ts";
@@ -23,7 +23,7 @@ import {
 import type { RequesterId, Claim } from "../model/requests/requesters.ts";
 import { KEEP_REPLY } from "../routing/rewrite/rewrite.ts";
 import { hashBytes } from "../subject/hash.ts";
-import type { Account, OwedAnswers } from "../model/account/account.ts";
+import type { Account, PendingResponses } from "../model/account/account.ts";
 import type { ServiceExportSpec } from "../model/account/exports.ts";
 import type { Measurement } from "./latency.ts";
 import { mappingsOf } from "./mappings.ts";
@@ -45,18 +45,18 @@ import { effort } from "../contract/effort.ts";
 import type { Timer } from "../contract/timer-queue.ts";
 
 /** The replies checked after a wildcard unsubscribe: immediately, and in each later round. */
-const LOOKED_AT_ONCE = 64;
-const LOOKED_AT_LATER = 512;
+const CHECKS_AT_ONCE = 64;
+const CHECKS_PER_ROUND = 512;
 /** The work allowed per check. If checks cost more, a round makes fewer. */
-const STEPS_A_LOOK = 64;
+const STEPS_PER_CHECK = 64;
 const NEXT_TURN: Millis = 2;
 const SLOW_TURN: Millis = 250;
 /**
  * Each request earns this many fast checks. Beyond that, checking slows down, because a client can
  * trigger a full scan with twenty bytes of input.
  */
-const LOOKS_A_REQUEST = 2;
-const SWEEP_LEAST = 50;
+const CHECKS_PER_REQUEST = 2;
+const MIN_SWEEP_INTERVAL = 50;
 /** The most requests that expire in one timer call. */
 const EXPIRE_AT_ONCE = 512;
 /** The estimated size of a pending response without its reply subject, which is stored twice. */
@@ -119,12 +119,12 @@ export class Response implements OpenRequest {
     this.owner.remove(this);
   }
 
-  giveUp(): void {
+  evict(): void {
     this.owner.abandon(this);
   }
 }
 
-export class Responses implements Receiver, OwedAnswers {
+export class Responses implements Receiver, PendingResponses {
   readonly #timer: Timer;
   readonly #engine: SharingHost;
   readonly #account: Account;
@@ -161,7 +161,7 @@ export class Responses implements Receiver, OwedAnswers {
     return latin1(bytes, 0, bytes.length) === subject;
   }
 
-  disowns(m: Message): boolean {
+  isForged(m: Message): boolean {
     // A gateway strips its prefix from genuine replies, so a prefixed one is forged.
     if (!subjectHolds(m, 0, this.#prefix)) return isBehindGateway(m, this.#prefix);
     if (this.#answeredBy(m) !== undefined) return false;
@@ -191,7 +191,7 @@ export class Responses implements Receiver, OwedAnswers {
       : undefined;
   }
 
-  owed(): IterableIterator<Response> {
+  pending(): IterableIterator<Response> {
     return this.#entries.values();
   }
 
@@ -217,7 +217,7 @@ export class Responses implements Receiver, OwedAnswers {
     let key = randomKey(engine);
     while (this.#entries.has(key)) key = randomKey(engine);
     const hash = hashBytes(engine.accounts.hashKey, bytes, 0, bytes.length);
-    const to = { importer, bytes, hash, from: askerOf(engine.scheduler.current), measurement };
+    const to = { importer, bytes, hash, from: requesterOf(engine.scheduler.current), measurement };
     const response = new Response(this, key, to, offer, engine.now);
     this.#entries.set(key, response);
     this.#wait(response);
@@ -363,7 +363,7 @@ export class Responses implements Receiver, OwedAnswers {
       else next = Math.min(next, oldest.lastActivity + threshold);
     }
     if (next === Infinity) return;
-    const soonest = now + (left > 0 ? SWEEP_LEAST : NEXT_TURN);
+    const soonest = now + (left > 0 ? MIN_SWEEP_INTERVAL : NEXT_TURN);
     this.#timer.set(Math.max(next, soonest));
   }
 
@@ -406,7 +406,7 @@ export function isAck(m: Message): boolean {
 }
 
 /** Several pending requests with the same reply subject. */
-class Sharing extends Set<Response> {
+class ResponseSet extends Set<Response> {
   readonly bytes: Uint8Array;
   readonly from: RequesterId;
 
@@ -425,15 +425,15 @@ export class Awaited {
   #timer: Timer | null = null;
   readonly #account: Account;
   /** Most reply subjects have a single response. */
-  readonly #responses = new LongTextMap<Response | Sharing>();
+  readonly #responses = new LongTextMap<Response | ResponseSet>();
   readonly #open: OpenRequests;
   /**
    * Cycles through the replies, of which `#left` remain to be checked. Null between rounds, because
    * a paused iterator keeps alive every table that its Map has outgrown.
    */
-  #round: Iterator<Response | Sharing> | null = null;
+  #round: Iterator<Response | ResponseSet> | null = null;
   #left = 0;
-  #paidFor = 0;
+  #credit = 0;
   #lost = new RemovedWildcards();
   #engine: SharingHost | null = null;
 
@@ -449,9 +449,9 @@ export class Awaited {
   add(reply: Latin1, response: Response): void {
     const known = this.#responses.get(reply);
     if (known === undefined) this.#responses.set(reply, response);
-    else if (known instanceof Sharing) known.add(response);
-    else this.#responses.set(reply, new Sharing(known).add(response));
-    this.#paidFor = Math.min(this.#paidFor + LOOKS_A_REQUEST, this.size * LOOKS_A_REQUEST);
+    else if (known instanceof ResponseSet) known.add(response);
+    else this.#responses.set(reply, new ResponseSet(known).add(response));
+    this.#credit = Math.min(this.#credit + CHECKS_PER_REQUEST, this.size * CHECKS_PER_REQUEST);
     response.claim = this.#open.claim(response.from, response);
     this.grew(response, response.weight);
   }
@@ -463,8 +463,8 @@ export class Awaited {
 
   remove(reply: Latin1, response: Response): void {
     const known = this.#responses.get(reply);
-    if (known instanceof Sharing) known.delete(response);
-    if (known === response || (known instanceof Sharing && known.size === 0))
+    if (known instanceof ResponseSet) known.delete(response);
+    if (known === response || (known instanceof ResponseSet && known.size === 0))
       this.#responses.delete(reply);
     const { claim } = response;
     if (claim === null) return;
@@ -476,7 +476,7 @@ export class Awaited {
   on(reply: Latin1): Response[] {
     const known = this.#responses.get(reply);
     if (known === undefined) return [];
-    return known instanceof Sharing ? [...known] : [known];
+    return known instanceof ResponseSet ? [...known] : [known];
   }
 
   /** After an unsubscribe, abandons the replies that have no subscriber left, now or in steps. */
@@ -490,31 +490,31 @@ export class Awaited {
     this.#lost.add(sub);
     this.#left = this.size;
     // A round in progress continues on its timer.
-    if ((this.#timer?.at ?? 0) === 0) this.#look(Math.min(LOOKED_AT_ONCE, this.#paidFor));
+    if ((this.#timer?.at ?? 0) === 0) this.#checkSome(Math.min(CHECKS_AT_ONCE, this.#credit));
   }
 
-  #lookLater({ scheduler, now }: SharingHost): void {
-    this.#timer ??= scheduler.timers.create("lost reply", () => this.#look(LOOKED_AT_LATER));
-    if (this.#timer.at === 0) this.#timer.set(now + (this.#paidFor > 0 ? NEXT_TURN : SLOW_TURN));
+  #scheduleChecks({ scheduler, now }: SharingHost): void {
+    this.#timer ??= scheduler.timers.create("lost reply", () => this.#checkSome(CHECKS_PER_ROUND));
+    if (this.#timer.at === 0) this.#timer.set(now + (this.#credit > 0 ? NEXT_TURN : SLOW_TURN));
   }
 
-  #look(most: number): void {
+  #checkSome(limit: number): void {
     const engine = this.#engine;
     if (engine === null) return;
-    const enough = effort.steps + most * STEPS_A_LOOK;
-    for (let i = 0; i < most && this.#left > 0 && this.size > 0 && effort.steps < enough; i++) {
+    const enough = effort.steps + limit * STEPS_PER_CHECK;
+    for (let i = 0; i < limit && this.#left > 0 && this.size > 0 && effort.steps < enough; i++) {
       let next = (this.#round ??= this.#responses.values()).next();
       if (next.done === true) next = (this.#round = this.#responses.values()).next();
       this.#left--;
-      this.#paidFor = Math.max(0, this.#paidFor - 1);
+      this.#credit = Math.max(0, this.#credit - 1);
       if (next.done === true) continue;
       const { bytes, from } = next.value;
       const reply = latin1(bytes, 0, bytes.length);
       if (this.#lost.concerns(reply, from)) this.#check(engine, reply);
     }
-    if (effort.steps >= enough) this.#paidFor = 0;
+    if (effort.steps >= enough) this.#credit = 0;
     if (this.#left === 0 || this.size === 0) this.#round = null;
-    else this.#lookLater(engine);
+    else this.#scheduleChecks(engine);
   }
 
   #check(engine: SharingHost, reply: Latin1): void {
@@ -522,10 +522,10 @@ export class Awaited {
     if (known === undefined || this.#account.sublist.buckets(reply).length > 0) return;
     // Many requests may share the reply subject, so a job abandons them in steps.
     this.#responses.delete(reply);
-    const all = known instanceof Sharing ? known : [known];
+    const all = known instanceof ResponseSet ? known : [known];
     engine.scheduler.jobs.add(
       this.#account,
-      each(all, (response) => response.giveUp()),
+      each(all, (response) => response.evict()),
     );
   }
 }

@@ -32,7 +32,7 @@ import { permittedAs } from "../subject/gateway.ts";
 
 /** The server's own messages get 1/64 of `max_import_crossings`, but at least 16. */
 const OWN_PART = 64;
-const OWN_LEAST = 16;
+const MIN_OWN_CROSSINGS = 16;
 
 export class ServiceImport implements Receiver {
   /** The local subjects that are imported. */
@@ -96,7 +96,7 @@ export class ServiceImport implements Receiver {
     const exporter = this.#exporter;
     let subject = this.#target ?? (this.#targets as RewriteCache).of(m);
     subject = mappingsOf(exporter)?.choose(subject) ?? subject;
-    if (isJetStreamAction(subject.text) && isInAnothersName(engine, source, m)) return 0;
+    if (isJetStreamAction(subject.text) && isRedirected(engine, source, m)) return 0;
     if (this.#isSystem && isServedInAccount(subject.text)) return 0;
     const { latency } = this.#offer;
     const traced = latency === null || m.isMetric ? null : sampled(engine, latency, m);
@@ -140,12 +140,12 @@ export class ServiceImport implements Receiver {
 
   #mayCross(m: Message): boolean {
     const { options, limits, router } = this.#engine;
-    const most = options.maxImportCrossings;
+    const limit = options.maxImportCrossings;
     // Each crossing may make the server publish a message, so its own messages get a lower limit.
     const isOwn = router.queue.isDelivering;
     const may = router.rewriter.mayCross(
       m,
-      isOwn ? Math.min(most, Math.max(OWN_LEAST, most / OWN_PART)) : most,
+      isOwn ? Math.min(limit, Math.max(MIN_OWN_CROSSINGS, limit / OWN_PART)) : limit,
     );
     if (may && !router.rewriter.isFull) return true;
     limits.report(may ? "import_depth" : "max_import_crossings", this.#importer.name);
@@ -195,7 +195,7 @@ export class ServiceImport implements Receiver {
  * Whether a message would reach the JetStream API at a subject that its sender did not choose. The
  * requester chooses the subject of a reply, and a consumer's creator that of its deliveries.
  */
-function isInAnothersName({ router }: SharingHost, source: Link | null, view: Message): boolean {
+function isRedirected({ router }: SharingHost, source: Link | null, view: Message): boolean {
   if (router.rewriter.wasAnswer) return true;
   const m = router.rewriter.asSent(view);
   const subject = latin1(m.bytes, m.subjectStart, m.subjectEnd);

@@ -10,7 +10,7 @@ import type { Link, Receiver, Subscription } from "../model/link/link.ts";
 import { type StoredNames, storedNames } from "../routing/rewrite/stored-subject.ts";
 import { IMPORTED_AS_STREAM, Message, subjectOf } from "../model/message.ts";
 import { isLeafEcho } from "../routing/forward/to-leaf.ts";
-import { deliverToSub, SLICE_MIN } from "../routing/deliver/deliver-one.ts";
+import { deliverToSub, MIN_SLICE_SIZE } from "../routing/deliver/deliver-one.ts";
 import { deliverTraced } from "../routing/trace/deliver-traced.ts";
 import type { DeferredCopy } from "../routing/deliver/deferred-copies.ts";
 import { permitsQueue } from "../routing/forward/export-permissions.ts";
@@ -60,7 +60,7 @@ class Passage implements DeferredCopy {
     this.#from = from;
     this.m = m;
     this.outer = outer;
-    this.at = engine.router.owed.push(this) - 1;
+    this.at = engine.router.deferredCopies.push(this) - 1;
   }
 
   /**
@@ -131,10 +131,10 @@ export class StreamImport {
       return null;
     };
     const rewrite = (text: Latin1): Latin1 => {
-      const bound = engine.options.bounds.renamedSubject;
+      const limit = engine.options.bounds.renamedSubject;
       // Imports cannot use `{{random}}`.
       const renamed =
-        this.#transform === null ? local : this.#transform.apply(text, () => 0, bound);
+        this.#transform === null ? local : this.#transform.apply(text, () => 0, limit);
       return this.#fitting(renamed, text.length) ?? "";
     };
     this.#rewrite =
@@ -192,7 +192,7 @@ export class StreamImport {
     queue: Latin1,
   ): number {
     const { target } = shadow;
-    if (target.link.kind === KIND_LEAF) return this.#owe(engine, source, m, target);
+    if (target.link.kind === KIND_LEAF) return this.#deferToLeaf(engine, source, m, target);
     const stored = storedNames(engine, source, m);
     const view = stored === null ? this.#enter(engine, m) : this.#enterStored(engine, m, stored);
     if (view === null) return 0;
@@ -207,7 +207,7 @@ export class StreamImport {
   /** `m` under the local subject. Must be followed by `leave`. */
   #enter(engine: SharingHost, m: Message, known: Passage | null = null): Message | null {
     if (this.#rewrite === null) return m;
-    const passage = m.size < SLICE_MIN ? null : (known ?? this.#passageOf(engine, m));
+    const passage = m.size < MIN_SLICE_SIZE ? null : (known ?? this.#passageOf(engine, m));
     if (passage !== null && passage.renamed !== null) return passage.renamed;
     const local = this.#rewrite.of(m);
     if (local.subjectEnd === 0) return null;
@@ -223,7 +223,7 @@ export class StreamImport {
       if (view !== null) view.sentTo = sentTo;
       return view;
     };
-    if (m.size < SLICE_MIN) return enter();
+    if (m.size < MIN_SLICE_SIZE) return enter();
     const passage = this.#passageOf(engine, m);
     return passage.stored ?? passage.keep("stored", enter());
   }
@@ -231,7 +231,7 @@ export class StreamImport {
   #passageOf(engine: SharingHost, m: Message): Passage {
     const last = this.#passage;
     // An exception clears the deferred copies, which makes the last passage stale.
-    const open = last !== null && engine.router.owed[last.at] === last ? last : null;
+    const open = last !== null && engine.router.deferredCopies[last.at] === last ? last : null;
     return open?.m === m ? open : (this.#passage = new Passage(engine, m, this, open));
   }
 
@@ -239,7 +239,7 @@ export class StreamImport {
    * Defers a leaf link's copy until all queue groups have chosen. Returns 1 for an accepted queue
    * member.
    */
-  #owe(engine: SharingHost, source: Link | null, m: Message, target: Subscription): number {
+  #deferToLeaf(engine: SharingHost, source: Link | null, m: Message, target: Subscription): number {
     const { link, queue } = target;
     if (queue !== "" && !this.#mayCross(engine, source, m, target)) return 0;
     const { leaves } = this.#passageOf(engine, m);
@@ -368,10 +368,10 @@ export class Shadow implements Receiver {
     this.#count(0);
   }
 
-  reweigh(delta: number): void {
+  addWeight(delta: number): void {
     if (this.#sub.closed) return;
     this.#sub.weight += delta;
-    this.#from.exporter.reweighed(this.#sub);
+    this.#from.exporter.weightChanged(this.#sub);
     this.#count(this.#sub.weight);
   }
 

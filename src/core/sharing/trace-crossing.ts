@@ -17,10 +17,10 @@ import type { Account } from "../model/account/account.ts";
 
 /** Limits on the servers and hop numbers remembered for one trace. */
 const MAX_SERVERS = 1024;
-const HOP_LONGEST = 256;
+const MAX_HOP_LENGTH = 256;
 
 /** A reply subject that receives the traces of other servers for the importing account. */
-interface WayBack {
+interface ReturnPath {
   readonly subject: Uint8Array;
   traces: ExpectedTraces | null;
   remove(): void;
@@ -31,7 +31,7 @@ export interface Crossing {
   readonly to: Account;
   readonly subject: Latin1;
   /** Opens a return path for traces to `via`. Null if the message is not traced in that account. */
-  readonly openWayBack: ((via: Uint8Array) => WayBack) | null;
+  readonly openWayBack: ((via: Uint8Array) => ReturnPath) | null;
 }
 
 export class TraceCrossing {
@@ -39,7 +39,7 @@ export class TraceCrossing {
   readonly #via: Latin1;
   readonly #hops: number;
   readonly #isAllowed: boolean;
-  #wayBack: WayBack | null = null;
+  #wayBack: ReturnPath | null = null;
 
   /** Records that `m` crosses. Must be followed by `leave`. */
   constructor(trace: MessageTrace, m: Message, { to, subject, openWayBack }: Crossing) {
@@ -98,7 +98,7 @@ export class ExpectedTraces {
   /** For each hop number, how many servers it says it forwarded to. */
   readonly #sent = new Map<string, number>();
   /** For each hop number, how many of those servers' traces have arrived. */
-  readonly #heard = new Map<string, number>();
+  readonly #received = new Map<string, number>();
 
   constructor(hop: string, hops: number) {
     this.#sent.set(hop, hops);
@@ -113,9 +113,9 @@ export class ExpectedTraces {
     if (this.#sent.size >= MAX_SERVERS) return true;
     this.#sent.set(said.hop, said.hops);
     const parent = said.hop.slice(0, Math.max(0, said.hop.lastIndexOf(".")));
-    this.#heard.set(parent, (this.#heard.get(parent) ?? 0) + 1);
-    for (const hop of this.#heard.keys()) if (!this.#sent.has(hop)) return false;
-    for (const [hop, hops] of this.#sent) if ((this.#heard.get(hop) ?? 0) < hops) return false;
+    this.#received.set(parent, (this.#received.get(parent) ?? 0) + 1);
+    for (const hop of this.#received.keys()) if (!this.#sent.has(hop)) return false;
+    for (const [hop, hops] of this.#sent) if ((this.#received.get(hop) ?? 0) < hops) return false;
     return true;
   }
 }
@@ -132,6 +132,6 @@ function readTrace(m: Message): { readonly hop: string; readonly hops: number } 
   if (!read.ok) return null;
   const { request, hops = 0 } = read.value;
   const [hop, ...others] = request?.header?.[TRACE_HOP] ?? [];
-  if (hop === undefined || others.length > 0 || hop.length > HOP_LONGEST) return null;
+  if (hop === undefined || others.length > 0 || hop.length > MAX_HOP_LENGTH) return null;
   return { hop, hops };
 }

@@ -74,7 +74,7 @@ export function* accountDetail(state: MonitorState, account: Account): Task<Json
 /** The requests from other accounts that still wait for a response. */
 function pendingResponses({ responses }: Account): (readonly [string, JsonObject])[] {
   const shown: (readonly [string, JsonObject])[] = [];
-  for (const { subject, importer, bytes } of responses?.owed() ?? []) {
+  for (const { subject, importer, bytes } of responses?.pending() ?? []) {
     if (shown.length === MAX_LISTED_RESPONSES) break;
     const from = latin1ToUtf8(latin1(subject, 0, subject.length));
     const to = latin1ToUtf8(latin1(bytes, 0, bytes.length));

@@ -6,7 +6,7 @@
 import { checkSignature, decodeAs, readUser, type Crypto } from "../../auth/index.ts";
 import { readPermissions, type PermissionsInput } from "../../config/index.ts";
 import {
-  anyone,
+  anonymousUser,
   WIRE_ERRORS,
   type AcceptedUser,
   type Authenticator,
@@ -166,7 +166,7 @@ export class ProgramUsers {
     const until = expires instanceof Date ? expires.getTime() : (expires ?? null);
     if (until !== null && !Number.isFinite(until)) throw new Error("expires: expected a date");
     const label = name === "" ? "" : `user:${name}`;
-    const user = { ...anyone(null), account, identity: label, label, authorizedUser: name };
+    const user = { ...anonymousUser(null), account, identity: label, label, authorizedUser: name };
     return { ...user, permissions: rules, expires: until as WallTime | null };
   }
 
@@ -229,7 +229,7 @@ class ProgramAuthenticator implements Authenticator {
     const { kind, connectionType } = request;
     if (this.#users.check === null) {
       if (kind === "client" && !this.#inner.required(connectionType)) {
-        return anyone(request.credentials);
+        return anonymousUser(request.credentials);
       }
       return this.#inner.authenticate(request, later);
     }

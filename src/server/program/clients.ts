@@ -1,5 +1,5 @@
 /** Holds the program's own clients, one for each account that it uses. */
-import { nuidOf, anyone } from "../../core/index.ts";
+import { nuidOf, anonymousUser } from "../../core/index.ts";
 import { hasAccount } from "../login/callout.ts";
 import type { FrondServer } from "../server.ts";
 import { type ClientHost, ProgramClient } from "./client.ts";
@@ -25,7 +25,7 @@ export class ProgramClients {
       throw new MessageError("NO_ACCOUNT", `there is no account "${account}"`);
     }
     const host: ClientHost = {
-      open: (wire) => server.openInProcess(wire, { ...anyone(null), account }),
+      open: (wire) => server.openInProcess(wire, { ...anonymousUser(null), account }),
       newInbox: () => `_INBOX.${nuidOf(engine.world.randomBytes(22))}`,
       get isBusy() {
         return engine.isGuarded;

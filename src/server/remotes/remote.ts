@@ -223,7 +223,7 @@ export class Remote {
 
   linkClosed(link: Link): void {
     this.link = null;
-    this.#standbyFor = link.leaf?.behind ?? null;
+    this.#standbyFor = link.leaf?.duplicateOf ?? null;
     this.#droppedBefore += link.paced?.droppedMsgs ?? 0;
     const error = link.leaf?.lastError || this.#handshake?.error || (link.shutdown.reason ?? "");
     this.#handshake = null;

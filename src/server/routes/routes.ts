@@ -84,7 +84,7 @@ export class Routes {
       const spec = link.route?.spec ?? null;
       if (spec !== null) this.#dialAgain({ ...spec, account }, 0);
     },
-    memberTold: (link, info) => this.#onGossip(link, info),
+    memberGossiped: (link, info) => this.#onGossip(link, info),
     memberChanged: (link, info) => this.#changed(link, info),
     memberLameDuck: (link) => this.#addresses.retire(link.route?.remoteId ?? ""),
     clusterRenamed: (name, isDynamic) => {
@@ -419,7 +419,7 @@ export class Routes {
     for (const member of cluster.members) {
       if (member.id === info.serverId || (info.account !== "" && member.isAlone)) continue;
       const to = member.dedicated.get(info.account) ?? member.pool.find((one) => one !== null);
-      if (to != null) protocols.route.tellOf(to, info, modeFor(to, spec));
+      if (to != null) protocols.route.forwardInfo(to, info, modeFor(to, spec));
     }
   }
 

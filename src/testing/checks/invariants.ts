@@ -171,7 +171,7 @@ function checkMembers(sender: SimServer, receiver: SimServer, faults: string[]):
 export function announcedToMembers({ accounts }: Engine): Announced {
   const announced: Announced = new Map();
   for (const { name, interest } of accounts.values())
-    for (const { origin, subject, queue, told: weight } of interest.members?.told() ?? [])
+    for (const { origin, subject, queue, announced: weight } of interest.members?.announced() ?? [])
       announced.set([name, origin, subject, queue].join("|"), weight);
   return announced;
 }

@@ -133,7 +133,7 @@ test("a dialler that rests keeps its link and makes no attempt; one that was sto
   one.dial(0);
   one.connected(0);
   one.up(0);
-  one.rest();
+  one.suspend();
   assert.equal(one.state, "up");
   one.down(5, "Server Shutdown", 0);
   assert.equal(one.nextDeadline(), null);

@@ -89,7 +89,7 @@ test("leaves that come together share their turns, a few at a time", () => {
   const subjects = Array.from({ length: 1500 }, (_, i) => `SUB many.${i} ${i}\r\n`).join("");
   rig.send(client, `CONNECT {"user":"a","verbose":false}\r\n${subjects}`);
   const leaves = Array.from({ length: 40 }, () => accepted(rig));
-  const done = (): number => leaves.filter(({ leaf }) => leaf?.untold === null).length;
+  const done = (): number => leaves.filter(({ leaf }) => leaf?.unannounced === null).length;
   assert.equal(done(), 0);
   rig.engine.advance((rig.now += 1));
   assert.ok(done() > 4 && done() < leaves.length, `${done()} in one turn`);
@@ -101,7 +101,7 @@ test("a turn tells a leaf of fewer subjects where they are long", () => {
     const client = rig.engine.open("client", PLACE, rig.now);
     rig.send(client, 'CONNECT {"user":"a","verbose":false}\r\n');
     for (let i = 0; i < 600; i++) rig.send(client, `SUB ${"x".repeat(length)}.${i} ${i}\r\n`);
-    return accepted(rig).leaf?.untold === null;
+    return accepted(rig).leaf?.unannounced === null;
   };
   assert.deepEqual([10, 4000].map(isToldAtOnce), [true, false]);
 });

@@ -451,7 +451,7 @@ slowTest("the rules of users count as subscriptions do, once for all links of a 
   assert.deepEqual([states[0], states.at(-1)], ["active", "closed"]);
   for (let i = 0; i < 100; i++) assert.equal(client(rig, "0", "", "").state, "active");
   for (const { id } of rig.engine.links.values()) rig.engine.closed(id, "Read Error", rig.now);
-  assert.equal(rig.engine.account("A").weighedRules.size, 0);
+  assert.equal(rig.engine.account("A").chargedRules.size, 0);
   assert.ok(rig.engine.limits.subscriptions.used < 10_000);
 });
 

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { utf8ToLatin1 } from "../../../src/core/bytes/ascii.ts";
-import { PermissionsOfUsers, SubjectFilter } from "../../../src/core/model/link/permissions.ts";
+import { PermissionsCache, SubjectFilter } from "../../../src/core/model/link/permissions.ts";
 import { isTextSubset, textsCollide } from "../../../src/core/subject/subject.ts";
 import { countWork, Random } from "../../../src/testing/index.ts";
 
@@ -32,7 +32,7 @@ test("entries that have nothing to do with it are not looked at", () => {
 });
 
 test("only equal permissions share their filters", () => {
-  const users = new PermissionsOfUsers();
+  const users = new PermissionsCache();
   const of = (allow: string[] | null, deny: string[], other: string[] = []): object =>
     users.of({
       publish: { allow, deny },

@@ -51,7 +51,7 @@ slowTest("the count of a cluster's interest for a leaf node that has left", () =
   const client = here.client(Array.from({ length: 20_000 }, (_, i) => `SUB s ${i}\r\n`).join(""));
   const leaf = here.engine.open("leaf", PLACE, 0);
   here.feed(leaf, 'CONNECT {"name":"l"}\r\n');
-  ok(leaf.leaf?.untold, "the walk has begun");
+  ok(leaf.leaf?.unannounced, "the walk has begun");
   here.engine.close(leaf, "Client Closed");
   while (!here.engine.scheduler.jobs.isEmpty) here.engine.advance(here.engine.now);
   leavesNothing(() => here.send(client, "SUB s x\r\nUNSUB x\r\n".repeat(20)));

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import {
   type AnnouncedWeights,
-  toldTo,
-  withTold,
+  weightOf,
+  withWeight,
 } from "../../../src/core/model/interest/announced-weights.ts";
 import { Random } from "../../../src/testing/simulator/random.ts";
 
@@ -15,16 +15,16 @@ test("each link has the weight that it was told last, and nothing stays of what 
   for (let i = 0; i < 3000; i++) {
     const [slot, weight] = [random.pick(slots), random.below(5)];
     plain.set(slot, weight);
-    list = withTold(list, slot, weight);
-    for (const one of slots) assert.equal(toldTo(list, one), plain.get(one) ?? 0);
+    list = withWeight(list, slot, weight);
+    for (const one of slots) assert.equal(weightOf(list, one), plain.get(one) ?? 0);
   }
-  for (const slot of slots) list = withTold(list, slot, 0);
+  for (const slot of slots) list = withWeight(list, slot, 0);
   assert.equal(list, null);
 });
 
 test("a thousand links that are told the same take a bit each", () => {
   let list: AnnouncedWeights | null = null;
   for (const weight of [1, 2])
-    for (let slot = 0; slot < 1000; slot++) list = withTold(list, slot, weight);
+    for (let slot = 0; slot < 1000; slot++) list = withWeight(list, slot, weight);
   assert.deepEqual([list?.bits.length, list?.next], [34, null]);
 });

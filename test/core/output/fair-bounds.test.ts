@@ -9,7 +9,7 @@ import {
   utf8ToLatin1,
 } from "../../../src/core/index.ts";
 import { type EvictableCache, CacheBudget } from "../../../src/core/subject/cache-budget.ts";
-import { askerOf } from "../../../src/core/model/link/link.ts";
+import { requesterOf } from "../../../src/core/model/link/link.ts";
 import { TrackedReplies } from "../../../src/core/model/requests/tracked-replies.ts";
 import { type RequesterId, Requesters } from "../../../src/core/model/requests/requesters.ts";
 import { awaitedOf } from "../../../src/core/sharing/responses.ts";
@@ -63,7 +63,7 @@ slowTest(
       replies.add(utf8ToLatin1(`flood.${i}`), asker(2 + (i % 3)), 0);
     assert.ok(replies.size > 1000 && budget.used <= 2 * 1024 * 1024);
     assert.equal(replies.weight, budget.used);
-    assert.equal(replies.get(utf8ToLatin1("honest"))?.claim.by.asker, asker(1));
+    assert.equal(replies.get(utf8ToLatin1("honest"))?.claim.by.id, asker(1));
     assert.ok(replies.get(utf8ToLatin1("flood.99999")) !== undefined);
     for (let i = 0; i < 100_000; i++) replies.delete(utf8ToLatin1(`flood.${i}`));
     assert.equal(replies.size, 1);
@@ -86,7 +86,7 @@ slowTest(
     const rounds = values.mock.callCount();
     assert.ok(rounds > 0 && rounds < 1000, `${rounds} rounds`);
     assert.ok(replies.size < 10_000);
-    assert.equal(replies.get(utf8ToLatin1("one.0"))?.claim.by.asker, asker(0));
+    assert.equal(replies.get(utf8ToLatin1("one.0"))?.claim.by.id, asker(0));
   },
 );
 
@@ -344,7 +344,7 @@ slowTest("users whose long names differ only at the end have a share each", () =
   const users = [...names, ...names].map((user) => {
     const link = rig.engine.open("client", PLACE, rig.now);
     rig.send(link, `CONNECT {"user":"${user}"}\r\n`);
-    return askerOf(link).user;
+    return requesterOf(link).user;
   });
   assert.ok(new Set(users).size === 2 && users.every(({ length }) => length < 200));
 });
@@ -470,7 +470,7 @@ for (const order of ["fh", "hf", "fhf", "hfh"])
       for (const who of order.split("")) replies.add(honest, who === "f" ? flooder : asker(0), 0);
       for (let i = 0; i < 5000; i++) replies.add(utf8ToLatin1(`flood.${i}`), flooder, 0);
       assert.ok(replies.size < 5000);
-      assert.equal(replies.get(honest)?.claim.by.asker, asker(0));
+      assert.equal(replies.get(honest)?.claim.by.id, asker(0));
     },
   );
 
@@ -528,8 +528,8 @@ slowTest("a request that is delivered in later turns is still its sender's", () 
   const service = join("service", "SUB service 1\r\n");
   const asking = join("asking", "PUB service box 0\r\n\r\n");
   rig.takeTurns();
-  assert.equal(service.replies?.get(utf8ToLatin1("box"))?.claim.by.asker, asking.asker);
-  assert.notEqual(asking.asker, null);
+  assert.equal(service.replies?.get(utf8ToLatin1("box"))?.claim.by.id, asking.requester);
+  assert.notEqual(asking.requester, null);
 });
 
 slowTest("nobody gives way while another holds more, whoever came first", () => {

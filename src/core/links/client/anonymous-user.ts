@@ -5,7 +5,7 @@
 import type { AcceptedUser, Credentials } from "../../contract/contract.ts";
 import { shownUser } from "../../model/link/credentials.ts";
 
-export function anyone(claimed: Credentials | null): AcceptedUser {
+export function anonymousUser(claimed: Credentials | null): AcceptedUser {
   const { label, name } = claimedUser(claimed);
   return {
     ok: true,

@@ -1,7 +1,7 @@
 /** The client protocol: a handler for each client operation. Only `accept` is on the hot path. */
 import { goQuote, latin1, type Latin1, latin1ToUtf8, parseSize } from "../../bytes/ascii.ts";
 import type { AcceptedUser, AuthVerdict } from "../../contract/contract.ts";
-import { BaseProtocol, boundBeyond } from "../base-protocol.ts";
+import { BaseProtocol, exceededLimit } from "../base-protocol.ts";
 import type { LinksHost } from "../host.ts";
 import { INFO } from "../../protocol/connect.ts";
 import type { Message } from "../../model/message.ts";
@@ -246,11 +246,11 @@ export class ClientProtocol extends BaseProtocol implements Protocol {
       const isLong =
         queue.length > engine.options.bounds.queueNameLength || sid.length > MAX_HASHED;
       if (!isValidInterest(subject) || isLong) {
-        const bound =
+        const limit =
           sid.length > MAX_HASHED
             ? "queue_name_length"
-            : boundBeyond(engine, { subject, queue, sid });
-        if (bound !== null) engine.limits.report(bound, link.account.name);
+            : exceededLimit(engine, { subject, queue, sid });
+        if (limit !== null) engine.limits.report(limit, link.account.name);
         refuse(engine, link, "invalidSubject");
         return;
       }

@@ -11,7 +11,7 @@ import { WIRE_ERRORS } from "../../protocol/errors.ts";
 import { CLIENT_CONNECT, type Fields } from "../../protocol/connect.ts";
 import { readFields } from "../peer-fields.ts";
 import { TextMap } from "../../subject/text-map.ts";
-import { anyone } from "./anonymous-user.ts";
+import { anonymousUser } from "./anonymous-user.ts";
 import { credentialsOf } from "../../model/link/credentials.ts";
 import { expireWithUser, firstPing } from "../../runtime/schedule/deadlines.ts";
 import { each, type Task } from "../../contract/task.ts";
@@ -98,7 +98,7 @@ export class ClientLogin {
   reauthorize(link: Link): void {
     const engine = this.#engine;
     if (!engine.authenticator.required(link.connectionType)) {
-      this.#reauthorized(link, anyone(link.login.credentials));
+      this.#reauthorized(link, anonymousUser(link.login.credentials));
       return;
     }
     const later = (verdict: AuthVerdict): void => {
@@ -228,7 +228,7 @@ export class ClientLogin {
       ? authenticator.authenticate(this.#request(link), (later) =>
           engine.authenticated(link, later),
         )
-      : anyone(link.login.credentials);
+      : anonymousUser(link.login.credentials);
     if (verdict !== null) this.decided(link, verdict);
     else {
       awaitVerdict(engine, link);
@@ -264,9 +264,9 @@ export class ClientLogin {
       if (name) client += client === "" ? name : `:${name}`;
     const who =
       user !== null && user.label !== ""
-        ? ` - ${quoteText(`${link.account.label}/${cut(user.label)}`)}`
+        ? ` - ${quoteText(`${link.account.label}/${truncateLabel(user.label)}`)}`
         : "";
-    link.label = `${base}${client === "" ? "" : ` - ${quoteText(cut(client))}`}${who}`;
+    link.label = `${base}${client === "" ? "" : ` - ${quoteText(truncateLabel(client))}`}${who}`;
   }
 }
 
@@ -274,7 +274,7 @@ export class ClientLogin {
  * Truncates a client's name for log lines. Secrets are redacted first, because a truncated secret
  * would no longer be recognised.
  */
-function cut(name: string): string {
+function truncateLabel(name: string): string {
   return name.length > MAX_LABEL ? `${loggable(name).slice(0, MAX_LABEL)}...` : name;
 }
 

@@ -7,15 +7,15 @@ import { logViolation } from "../../runtime/log/violations.ts";
 import { WIRE_ERRORS } from "../../protocol/errors.ts";
 import { hasAllSubscriptions } from "../../registry/link-limits.ts";
 
-interface Asked {
+interface SubscribeRequest {
   readonly subject: Latin1;
   readonly queue: Latin1;
   readonly sid: Latin1;
 }
 
 /** Returns null if the SUB is allowed. Otherwise logs the refusal and returns its -ERR text. */
-export function refusalOf(engine: LinksHost, link: Link, asked: Asked): string | null {
-  const { subject, queue, sid } = asked;
+export function refusalOf(engine: LinksHost, link: Link, request: SubscribeRequest): string | null {
+  const { subject, queue, sid } = request;
   const permitted = link.permissions?.subscribe.allowsSubscription(subject, queue) ?? true;
   if (!permitted || queue === "_sys_") {
     engine.observer.denied?.(link, "subscribe", subject);

@@ -35,8 +35,8 @@ import { traceOperation } from "../../runtime/log/protocol-trace.ts";
 import { sendUtf8, sendError, fail, refuse } from "../../runtime/output/send.ts";
 import { flushNow } from "../../runtime/output/flush.ts";
 import { bind, unbind } from "../../registry/subscriptions.ts";
-import { takenBack } from "../../registry/drop-subscriptions.ts";
-import { cutOff, getsLastTurns } from "../../registry/close.ts";
+import { dropSubscriptionsTask } from "../../registry/drop-subscriptions.ts";
+import { cutOff, keepsLastInput } from "../../registry/close.ts";
 import { forgetRules } from "../../registry/release-memory.ts";
 import { awaitVerdict } from "../base-protocol.ts";
 
@@ -93,7 +93,7 @@ export class LeafAcceptor {
    * counted under the identity from the previous CONNECT.
    */
   *#connectAgain(link: Link, leaf: LeafState, fields: Fields): Task {
-    yield* takenBack(this.#engine, link);
+    yield* dropSubscriptionsTask(this.#engine, link);
     if (link.phase === "registered") link.enter("unregister");
     unbind(this.#engine, link);
     forgetRules(link);
@@ -275,7 +275,7 @@ export class LeafAcceptor {
   #replace(old: Link, by: Link): void {
     const engine = this.#engine;
     engine.log("warn", by, "Replacing connection from same server");
-    if (!getsLastTurns(engine, old)) {
+    if (!keepsLastInput(engine, old)) {
       refuse(engine, old, "duplicateLeaf");
       return;
     }

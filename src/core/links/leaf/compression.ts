@@ -13,10 +13,10 @@ export function levelForRtt(rtt: number, thresholds: readonly number[]): Compres
   const levels: readonly CompressionMode[] = ["s2_uncompressed", "s2_fast", "s2_better", "s2_best"];
   let last = 0;
   for (let i = 0; i < thresholds.length; i++) {
-    const bound = thresholds[i] ?? 0;
-    if (bound === 0) continue;
+    const threshold = thresholds[i] ?? 0;
+    if (threshold === 0) continue;
     last = i;
-    if (rtt <= bound) return levels[i] ?? "s2_best";
+    if (rtt <= threshold) return levels[i] ?? "s2_best";
   }
   return thresholds.length < 3 ? (levels[last] ?? "s2_best") : "s2_best";
 }

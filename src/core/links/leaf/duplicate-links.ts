@@ -12,18 +12,18 @@ const LONG_DELAY = 30_000;
  * Closes the newer of two links to one cluster, and returns whether that was `link`. Runs after the
  * handshake and on each topology update. An established link always wins over one in its handshake.
  */
-export function endsSecondLink(engine: LinksHost, link: Link): boolean {
+export function closeDuplicateLink(engine: LinksHost, link: Link): boolean {
   for (const other of link.account.leaves) {
-    if (other === link || !areJoined(link, other)) continue;
+    if (other === link || !leadToSameCluster(link, other)) continue;
     const isNewer = !link.isRegistered || other.id < link.id;
     const [first, second] = isNewer ? [other, link] : [link, other];
-    refuseBehind(engine, second, first);
+    refuseDuplicate(engine, second, first);
     if (second === link) return true;
   }
   return false;
 }
 
-function areJoined({ leaf: one }: Link, { leaf: other }: Link): boolean {
+function leadToSameCluster({ leaf: one }: Link, { leaf: other }: Link): boolean {
   if (one?.solicited !== true || other?.solicited !== true) return false;
   if (!one.isSpoke || !other.isSpoke || one.remoteCluster === "") return false;
   if (one.remoteCluster !== other.remoteCluster) return false;
@@ -33,12 +33,12 @@ function areJoined({ leaf: one }: Link, { leaf: other }: Link): boolean {
   return isSilent || one.hubUrls.some((url) => other.hubUrls.includes(url));
 }
 
-function refuseBehind(engine: LinksHost, link: Link, first: Link): void {
+function refuseDuplicate(engine: LinksHost, link: Link, first: Link): void {
   const { leaf, account } = link;
   if (leaf === null) return;
   const through = `account "${account.label}" has one through "${first.leaf?.remoteName ?? ""}"`;
   const text = `Second link to cluster "${leaf.remoteCluster}" refused, as messages would arrive twice`;
-  leaf.behind = first;
+  leaf.duplicateOf = first;
   leaf.connectDelay = LONG_DELAY;
   failHandshake(engine, link, `${text}: ${through}`, "Duplicate Remote LeafNode Connection");
 }

@@ -48,9 +48,9 @@ import { LeafSolicitor } from "./solicitor.ts";
 import {
   awaitedBy,
   gatewaysOf,
-  isAnswer,
+  isServiceReply,
   isAwaitedHere,
-  isDisowned,
+  isForgedReply,
 } from "../../routing/replies/reply-prefixes.ts";
 import { loopText, reactToError } from "./errors.ts";
 import { hasAllSubscriptions } from "../../registry/link-limits.ts";
@@ -117,17 +117,17 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
    * route.
    */
   override maxControlLine(link: Link): number {
-    const most = super.maxControlLine(link);
+    const limit = super.maxControlLine(link);
     const room = this.#roomOnRoutes(link);
-    return room > most / 2 && this.#engine.options.maxControlLine >= USUAL_LINE ? most : room;
+    return room > limit / 2 && this.#engine.options.maxControlLine >= USUAL_LINE ? limit : room;
   }
 
   #roomOnRoutes(link: Link): number {
-    const most = super.maxControlLine(link);
-    if (this.#engine.options.route === null || link.leaf === null || !link.hasConnect) return most;
+    const limit = super.maxControlLine(link);
+    if (this.#engine.options.route === null || link.leaf === null || !link.hasConnect) return limit;
     // A character takes three bytes at most.
     const names = 3 * link.leaf.remoteCluster.length + link.account.wireName.length;
-    return Math.max(0, most - LINE_ROOM - names);
+    return Math.max(0, limit - LINE_ROOM - names);
   }
 
   checkSize(link: Link, size: number): boolean {
@@ -148,9 +148,9 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
       m.replyEnd !== 0 &&
       account.name !== this.#engine.options.systemAccount
     ) {
-      const bound = enterAsAccount(this.#engine, link, m);
-      if (bound !== null) {
-        this.#acceptAny(link, bound);
+      const rewritten = enterAsAccount(this.#engine, link, m);
+      if (rewritten !== null) {
+        this.#acceptAny(link, rewritten);
         this.#engine.router.rewriter.leave();
         return;
       }
@@ -181,7 +181,7 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
     const found = isFiltered ? account.resolveForFilters(m) : account.resolve(m);
     const match = isFiltered ? this.#receivers(link, m, found) : found;
     if (match === null) return;
-    if (!isDisowned(link, m)) {
+    if (!isForgedReply(link, m)) {
       if (leaf.filter === null) this.#deliver(link, m, match, match !== found);
       else this.#deliverFiltered(link, m, match, match !== found);
     }
@@ -213,7 +213,7 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
    */
   #awaitsAnswers(link: Link): void {
     const names = { subject: GATEWAY_REPLIES, queue: "", sid: GATEWAY_REPLIES } as const;
-    if (link.subs?.has(GATEWAY_REPLIES) !== true) this.interested(link, names, 1);
+    if (link.subs?.has(GATEWAY_REPLIES) !== true) this.addPeerInterest(link, names, 1);
   }
 
   line(link: Link, verb: Verb, bytes: Uint8Array, start: number, end: number): boolean {
@@ -327,7 +327,8 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
       this.#engine.router.refusals.noteBorder(link, "in", text);
     else this.#engine.router.refusals.note(link, "in", text);
     // If only the gateway prefix is denied, the peer could not have known, so it is no violation.
-    if (leaf.isSpoke || isAnswer(text) || filter?.allows(permittedAs(text)) === true) return null;
+    if (leaf.isSpoke || isServiceReply(text) || filter?.allows(permittedAs(text)) === true)
+      return null;
     const quoted = goQuote(text);
     engine.log("error", link, `Publish Violation on ${quoted} - Check other side configuration`);
     if (leaf.solicited) leaf.connectDelay = LOOP_DELAY;
@@ -395,7 +396,7 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
       refuse(engine, link, "maxSubscriptions");
       return;
     }
-    this.interested(link, { subject, queue, sid: key }, weight);
+    this.addPeerInterest(link, { subject, queue, sid: key }, weight);
   }
 
   #unsubscribe(link: Link, key: Latin1): void {

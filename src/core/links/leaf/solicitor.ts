@@ -14,7 +14,7 @@ import { infoLine } from "../../protocol/info.ts";
 import { hashedEntries } from "../../subject/account-hash.ts";
 import { S2_MODES, selectCompression } from "./compression.ts";
 import { loopText } from "./errors.ts";
-import { endsSecondLink } from "./duplicate-links.ts";
+import { closeDuplicateLink } from "./duplicate-links.ts";
 import {
   clusterFault,
   endHandshake,
@@ -54,8 +54,8 @@ export class LeafSolicitor {
     leaf.isolated = remote.isolated || engine.options.leaf.isolated;
     link.deadlines.handshake = engine.now + remote.firstInfoTimeout;
     link.deadlines.schedule();
-    const whither = `${link.account.label} (${remote.address})`;
-    engine.log("notice", link, `Leafnode connection created for account: ${whither} `);
+    const target = `${link.account.label} (${remote.address})`;
+    engine.log("notice", link, `Leafnode connection created for account: ${target} `);
   }
 
   info(link: Link, fields: Fields): void {
@@ -64,7 +64,7 @@ export class LeafSolicitor {
       this.#secondInfo(link, fields);
     else {
       gossip(this.#engine, link, fields);
-      if (!link.isRegistered || endsSecondLink(this.#engine, link)) return;
+      if (!link.isRegistered || closeDuplicateLink(this.#engine, link)) return;
       this.#newPermissions(link, fields);
     }
   }
@@ -251,7 +251,7 @@ export class LeafSolicitor {
       fail(engine, link, text, "Protocol Violation");
       return;
     }
-    if (endsSecondLink(engine, link)) return;
+    if (closeDuplicateLink(engine, link)) return;
     // Process the previous link's buffered input first, so that a reconnect keeps message order.
     for (const other of account.leaves) {
       const isBefore = other.id < link.id && other.leaf?.remote?.id === remote.id;
@@ -274,7 +274,7 @@ export class LeafSolicitor {
     if (leaf.receiveFilter === before && leaf.sendFilter === wasSent) return;
     account.forgetResults();
     if (JSON.stringify(leaf.receiveFilter?.rules) !== JSON.stringify(before?.rules))
-      this.#engine.output.announcer.tellAgain(link);
+      this.#engine.output.announcer.reannounce(link);
   }
 
   /**

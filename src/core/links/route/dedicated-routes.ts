@@ -10,9 +10,9 @@ import { removeSubscription } from "../../registry/subscriptions.ts";
 import type { LinksHost } from "../host.ts";
 import type { Timer } from "../../contract/timer-queue.ts";
 
-const PATIENCE: Millis = 2000;
+const CONFIRM_TIMEOUT: Millis = 2000;
 
-interface Question {
+interface PinRequest {
   readonly id: string;
   readonly accounts: readonly string[];
   readonly done: (isConfirmed: boolean) => void;
@@ -22,7 +22,7 @@ interface Question {
 export class Pinning {
   readonly #timer: Timer;
   readonly #engine: LinksHost;
-  #open: Question | null = null;
+  #open: PinRequest | null = null;
 
   constructor(engine: LinksHost) {
     this.#engine = engine;
@@ -38,7 +38,7 @@ export class Pinning {
   ): void {
     const { accounts: known, options, now, cluster } = this.#engine;
     this.#end(false);
-    const question: Question = { id, accounts, done, answers: 0 };
+    const request: PinRequest = { id, accounts, done, answers: 0 };
     for (const name of accounts) {
       for (const member of cluster.members) {
         const account = known.get(name);
@@ -47,16 +47,16 @@ export class Pinning {
             ? null
             : member.routeOf(account, options.route);
         if (link === null) continue;
-        question.answers++;
+        request.answers++;
         ask(link, name);
       }
     }
-    if (question.answers === 0) {
+    if (request.answers === 0) {
       done(true);
       return;
     }
-    this.#open = question;
-    this.#timer.set(now + PATIENCE);
+    this.#open = request;
+    this.#timer.set(now + CONFIRM_TIMEOUT);
   }
 
   answered(id: string): void {
@@ -64,17 +64,17 @@ export class Pinning {
   }
 
   #end(isConfirmed: boolean): void {
-    const question = this.#open;
-    if (question === null) return;
+    const request = this.#open;
+    if (request === null) return;
     this.#open = null;
     const { cluster } = this.#engine;
     this.#timer.cancel();
     if (isConfirmed) {
-      for (const account of question.accounts)
+      for (const account of request.accounts)
         for (const member of cluster.members)
           if (!member.isAlone) forgetPooled(this.#engine, member, account);
     }
-    question.done(isConfirmed);
+    request.done(isConfirmed);
   }
 }
 

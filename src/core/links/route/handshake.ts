@@ -9,7 +9,8 @@
  *                                           <-   INFO {place in the pool}
  *     RS+ …                                <->   RS+ …
  *
- * Each side takes the route into the cluster on reading the other's INFO; `join.ts` decides about that.
+ * Each side takes the route into the cluster on reading the other's INFO; `join.ts` decides about
+ * that.
  */
 import type { AuthVerdict } from "../../contract/contract.ts";
 import {
@@ -28,11 +29,11 @@ import { traceOperation } from "../../runtime/log/protocol-trace.ts";
 import { readFields } from "../peer-fields.ts";
 import { type Fields, INFO, parseFields, ROUTE_CONNECT } from "../../protocol/connect.ts";
 import { WIRE_ERRORS } from "../../protocol/errors.ts";
-import { anyone } from "../client/anonymous-user.ts";
+import { anonymousUser } from "../client/anonymous-user.ts";
 import { makeNonce } from "../nonce.ts";
 import { levelForRtt, needsCompression, S2_MODES, selectCompression } from "../leaf/compression.ts";
 import { failHandshake } from "../leaf/handshake-common.ts";
-import { type InfoOccasion, connectLine, memberInfo, ownInfo, passedOn } from "./info.ts";
+import { type InfoOccasion, connectLine, memberInfo, ownInfo, forwardedInfo } from "./info.ts";
 import { joinCluster } from "./join.ts";
 import { OneSidedAccounts } from "./one-sided-accounts.ts";
 import { Pinning } from "./dedicated-routes.ts";
@@ -42,8 +43,8 @@ import { refuse, sendUtf8 } from "../../runtime/output/send.ts";
 import { flushNow } from "../../runtime/output/flush.ts";
 import { awaitVerdict } from "../base-protocol.ts";
 
-const LET_IN: AuthVerdict = anyone(null);
-const TURNED_AWAY: AuthVerdict = {
+const ACCEPTED: AuthVerdict = anonymousUser(null);
+const REFUSED: AuthVerdict = {
   ok: false,
   error: WIRE_ERRORS.authorization.text,
   reason: "Authentication Failure",
@@ -70,7 +71,7 @@ export class RouteHandshake {
       link.deadlines.auth = engine.now + options.authTimeout;
       link.deadlines.schedule();
     }
-    this.#say(link, { compression: options?.compression ?? "" });
+    this.#writeInfo(link, { compression: options?.compression ?? "" });
   }
 
   /** Starts the handshake of a route that this server dialled. */
@@ -84,7 +85,7 @@ export class RouteHandshake {
     const line = connectLine(engine, link, route);
     sendUtf8(engine, link, line);
     engine.log("debug", link, "Route connect msg sent");
-    if (!isInfoDelayed(options, spec)) this.#say(link, { compression: options.compression });
+    if (!isInfoDelayed(options, spec)) this.#writeInfo(link, { compression: options.compression });
   }
 
   /** The setup shared by accepted and dialled routes. */
@@ -124,7 +125,7 @@ export class RouteHandshake {
       host: link.host,
       isWaiting: () => isOpen(link),
     };
-    route.asked = engine.options.route?.isRotating === true ? null : asked;
+    route.credentials = engine.options.route?.isRotating === true ? null : asked;
     const allowed = this.#authorize(link, asked);
     if (allowed === null) awaitVerdict(engine, link);
     else this.decided(link, allowed);
@@ -138,7 +139,7 @@ export class RouteHandshake {
     return authorize(asked, (late) => {
       const isStale = late && engine.options.route?.authorize !== authorize;
       const allowed = isStale ? this.#authorize(link, asked) : late;
-      if (allowed !== null) engine.authenticated(link, allowed ? LET_IN : TURNED_AWAY);
+      if (allowed !== null) engine.authenticated(link, allowed ? ACCEPTED : REFUSED);
     });
   }
 
@@ -248,11 +249,11 @@ export class RouteHandshake {
     }
     route.agreedCompression = mode;
     if (!S2_MODES.includes(mode)) return false;
-    const compression = this.#modeToSay(route, options);
-    if (route.spec !== null) this.#say(link, { compression });
+    const compression = this.#announcedMode(route, options);
+    if (route.spec !== null) this.#writeInfo(link, { compression });
     flushNow(engine, link);
     engine.outlet.compress(link.id, "write", mode);
-    if (route.spec === null) this.#say(link, { compression });
+    if (route.spec === null) this.#writeInfo(link, { compression });
     engine.outlet.compress(link.id, "read", mode);
     return true;
   }
@@ -262,8 +263,8 @@ export class RouteHandshake {
     const { route } = link;
     const options = this.#engine.options.route;
     if (route === null || options === null) return;
-    this.#say(link, {
-      compression: this.#modeToSay(route, options),
+    this.#writeInfo(link, {
+      compression: this.#announcedMode(route, options),
       poolIndex: route.poolIndex,
       account: route.isDedicated ? link.account.name : "",
       gossipMode: route.spec?.gossipMode ?? GOSSIP.default,
@@ -292,8 +293,8 @@ export class RouteHandshake {
       if (link.route !== null) reconfigure(engine, link, options, () => this.sendInfo(link));
   }
 
-  tellOf(to: Link, about: MemberInfo, gossipMode: GossipMode): void {
-    const line = passedOn(about, gossipMode);
+  forwardInfo(to: Link, about: MemberInfo, gossipMode: GossipMode): void {
+    const line = forwardedInfo(about, gossipMode);
     sendUtf8(this.#engine, to, line);
     if (!this.#engine.options.trace) return;
     const fields = parseFields(line.slice("INFO ".length), INFO);
@@ -318,12 +319,12 @@ export class RouteHandshake {
     engine.outlet.compress(link.id, "write", mode);
   }
 
-  #modeToSay(route: RouteState, options: RouteOptions): string {
+  #announcedMode(route: RouteState, options: RouteOptions): string {
     if (options.compression === "s2_auto" && S2_MODES.includes(route.compression)) return "s2_auto";
     return route.agreedCompression ?? options.compression;
   }
 
-  #say(link: Link, say: Partial<InfoOccasion> & Pick<InfoOccasion, "compression">): void {
+  #writeInfo(link: Link, say: Partial<InfoOccasion> & Pick<InfoOccasion, "compression">): void {
     const engine = this.#engine;
     const account = say.account ?? link.route?.spec?.account ?? "";
     const line = ownInfo(engine, link, {

@@ -101,7 +101,7 @@ export function memberInfo(fields: Fields, host: string): MemberInfo {
 }
 
 /** The INFO line that introduces one member to another. */
-export function passedOn(about: MemberInfo, gossipMode: GossipMode): string {
+export function forwardedInfo(about: MemberInfo, gossipMode: GossipMode): string {
   const { nonce: _, gossip_mode: __, ...members } = about.members;
   const mode = gossipMode === GOSSIP.default ? {} : { gossip_mode: gossipMode };
   return `INFO ${JSON.stringify({ ...members, ...mode })}\r\n`;

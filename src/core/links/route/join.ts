@@ -10,7 +10,7 @@ import type { Member } from "../../model/link/members.ts";
 import type { Link } from "../../model/link/link.ts";
 import type { RouteState } from "../../model/link/route-state.ts";
 import { firstPing } from "../../runtime/schedule/deadlines.ts";
-import { introduce } from "../../runtime/output/route-interest.ts";
+import { announceInSteps } from "../../runtime/output/route-interest.ts";
 import { leavePool } from "./one-sided-accounts.ts";
 import { accountsOn } from "./reconfigure.ts";
 import type { Fields } from "../../protocol/connect.ts";
@@ -49,7 +49,7 @@ export function joinCluster(
   member.name = route.remoteName;
   const isPlaced =
     account === ""
-      ? takePlace(engine, link, route, member, hasPool ? { index, size } : null)
+      ? takePoolSlot(engine, link, route, member, hasPool ? { index, size } : null)
       : dedicate(engine, link, route, member, account);
   if (!isPlaced) {
     engine.log("debug", link, `Detected duplicate remote route "${route.remoteId}"`);
@@ -66,27 +66,26 @@ export function joinCluster(
   const isGrowing = account === "" && hasPool && route.spec !== null;
   const takesPart = (): void => {
     if (account !== "") useFor(engine, link, member, account);
-    tellOf(engine, link);
+    sendInterest(engine, link);
     if (isGrowing && member.pool.filter((one) => one !== null).length < size)
-      onceAnswered(engine, link, route, () => engine.observer.routeWanted?.(link, ""));
+      afterPong(engine, link, route, () => engine.observer.routeWanted?.(link, ""));
     engine.observer.routeUp?.(link, isFirst);
   };
   // This member had no dedicated route for the account and may refuse this one, so wait for a PONG.
-  if (route.spec !== null && member.onPool.has(account))
-    onceAnswered(engine, link, route, takesPart);
+  if (route.spec !== null && member.onPool.has(account)) afterPong(engine, link, route, takesPart);
   else takesPart();
 }
 
 /** Sends a PING and runs `work` at the PONG, which proves that the peer accepted the route. */
-function onceAnswered(engine: LinksHost, link: Link, route: RouteState, work: () => void): void {
+function afterPong(engine: LinksHost, link: Link, route: RouteState, work: () => void): void {
   route.onAnswer = work;
   link.pingSent = engine.now;
   send(engine, link, "PING\r\n");
 }
 
-function tellOf(engine: LinksHost, link: Link): void {
+function sendInterest(engine: LinksHost, link: Link): void {
   engine.output.announcer.announceNow();
-  introduce(engine, link, accountsOn(engine, link), () => {
+  announceInSteps(engine, link, accountsOn(engine, link), () => {
     engine.log("debug", link, "Sent local subscriptions to route");
     firstPing(engine, link, MAX_FIRST_PING);
   });
@@ -98,7 +97,7 @@ function useFor(engine: LinksHost, link: Link, member: Member, account: string):
   member.dedicated.set(account, link);
 }
 
-interface Asked {
+interface RouteRequest {
   readonly account: string;
   readonly hasPool: boolean;
   readonly index: number;
@@ -111,7 +110,7 @@ function faultOf(
   engine: LinksHost,
   route: RouteState,
   options: RouteOptions,
-  asked: Asked,
+  asked: RouteRequest,
 ): string {
   const { account, hasPool, index } = asked;
   if (account !== "" && !engine.accounts.has(account))
@@ -146,7 +145,7 @@ function dedicate(
 }
 
 /** Puts the route into a pool slot; false if it is taken. A null `pool` means a single route. */
-function takePlace(
+function takePoolSlot(
   engine: LinksHost,
   link: Link,
   route: RouteState,

@@ -7,12 +7,12 @@ import type { Millis } from "../../contract/contract.ts";
 import type { RouteOptions } from "../../contract/options.ts";
 import type { Account } from "../../model/account/account.ts";
 import type { Member } from "../../model/link/members.ts";
-import { takeBack, tellEverything } from "../../runtime/output/route-interest.ts";
+import { withdrawAll, announceAll } from "../../runtime/output/route-interest.ts";
 import type { LinksHost } from "../host.ts";
 import type { Timer } from "../../contract/timer-queue.ts";
 
 /** How long both sides have to set up the account's dedicated route. */
-const PATIENCE: Millis = 2000;
+const SETUP_TIMEOUT: Millis = 2000;
 
 export class OneSidedAccounts {
   readonly #timer: Timer;
@@ -38,7 +38,7 @@ export class OneSidedAccounts {
       }
       // A member ignores that interest until it has seen the close, so the next check repeats it.
       this.#returned.add(name);
-      this.#timer.set(engine.now + PATIENCE);
+      this.#timer.set(engine.now + SETUP_TIMEOUT);
     }
   }
 
@@ -47,14 +47,14 @@ export class OneSidedAccounts {
     const account = accounts.get(name);
     if (account === undefined || options.route === null || member.isAlone) return;
     const link = member.routeOf(account, options.route);
-    if (link !== null) tellEverything(this.#engine, link, account);
+    if (link !== null) announceAll(this.#engine, link, account);
   }
 
   /** Call when a pool connection has opened or a dedicated route has closed. */
   watch(): void {
     const { now, options } = this.#engine;
     if (this.#timer.at === 0 && (options.route?.accounts.length ?? 0) > 0)
-      this.#timer.set(now + PATIENCE);
+      this.#timer.set(now + SETUP_TIMEOUT);
   }
 
   #checkMembers(now: Millis): void {
@@ -62,7 +62,7 @@ export class OneSidedAccounts {
     if (options.route === null) return;
     for (const member of cluster.members) {
       for (const name of this.#returned) this.#announce(member, name);
-      const isNew = member.pool.some((link) => link !== null && link.opened + PATIENCE > now);
+      const isNew = member.pool.some((link) => link !== null && link.opened + SETUP_TIMEOUT > now);
       if (isNew) this.watch();
       else if (!member.isAlone) this.#check(member, options.route);
     }
@@ -81,7 +81,7 @@ export class OneSidedAccounts {
       if (link === null) continue;
       const text = `Account "${name}" has no connection of its own to "${member.name}"`;
       engine.log("warn", link, `${text}: list it in the cluster's accounts there too`);
-      tellEverything(engine, link, account);
+      announceAll(engine, link, account);
     }
   }
 }
@@ -91,6 +91,6 @@ export function leavePool(engine: LinksHost, member: Member, account: Account): 
   const { route } = engine.options;
   if (route === null || !member.onPool.has(account.name)) return;
   const link = member.routeOf(account, route);
-  if (link !== null) takeBack(engine, link, account);
+  if (link !== null) withdrawAll(engine, link, account);
   member.onPool.delete(account.name);
 }

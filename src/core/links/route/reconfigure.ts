@@ -6,7 +6,7 @@ import type { Link } from "../../model/link/link.ts";
 import { SubjectFilter } from "../../model/link/permissions.ts";
 import type { RouteState } from "../../model/link/route-state.ts";
 import { flushNow } from "../../runtime/output/flush.ts";
-import { tellDifference } from "../../runtime/output/route-interest.ts";
+import { announceDifference } from "../../runtime/output/route-interest.ts";
 import { refuse } from "../../runtime/output/send.ts";
 import { removeSubscription } from "../../registry/subscriptions.ts";
 import { levelForRtt, needsCompression, S2_MODES } from "../leaf/compression.ts";
@@ -33,10 +33,10 @@ function authorizeAgain(
   route: RouteState,
   { authorize, isRotating }: RouteOptions,
 ): void {
-  const { asked } = route;
+  const { credentials: asked } = route;
   if (asked === null || authorize === null) return;
   const decide = (isAllowed: boolean | null): void => {
-    if (isAllowed === true && isRotating) route.asked = null;
+    if (isAllowed === true && isRotating) route.credentials = null;
     if (isAllowed === false && link.state === "active") refuse(engine, link, "authorization");
   };
   const later = (isAllowed: boolean): void => {
@@ -84,7 +84,7 @@ function changePermissions(
     return;
   setPermissions(route, permissions);
   sayInfo();
-  for (const account of accountsOn(engine, link)) tellDifference(engine, link, account, before);
+  for (const account of accountsOn(engine, link)) announceDifference(engine, link, account, before);
   const { exportFilter } = route;
   for (const sub of link.subs?.values() ?? [])
     if (exportFilter?.allowsSubscription(sub.subject, "") === false)

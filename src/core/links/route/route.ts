@@ -33,7 +33,7 @@ import { describeFault, NO_QUEUES, readMessageLine } from "../../protocol/messag
 import { ROUTE_VERBS, type Verb } from "../../protocol/verbs.ts";
 import { trackGatewayReply } from "../../routing/replies/reply-permissions.ts";
 import { acceptTraced, mayAskForTrace } from "../../routing/trace/trace-request.ts";
-import { isDisowned } from "../../routing/replies/reply-prefixes.ts";
+import { isForgedReply } from "../../routing/replies/reply-prefixes.ts";
 import { takeFromPeer } from "../../routing/rewrite/stored-subject.ts";
 import { RouteHandshake } from "./handshake.ts";
 import type { OneSidedAccounts } from "./one-sided-accounts.ts";
@@ -71,8 +71,8 @@ export class RouteProtocol extends BaseProtocol implements Protocol {
   }
 
   /** Sends a third member's INFO over the route `to`. */
-  tellOf(to: Link, about: MemberInfo, gossipMode: MemberInfo["gossipMode"]): void {
-    this.#handshake.tellOf(to, about, gossipMode);
+  forwardInfo(to: Link, about: MemberInfo, gossipMode: MemberInfo["gossipMode"]): void {
+    this.#handshake.forwardInfo(to, about, gossipMode);
   }
 
   /** Applies reloaded cluster options to all routes. */
@@ -126,7 +126,7 @@ export class RouteProtocol extends BaseProtocol implements Protocol {
     const { route } = link;
     if (route === null) return;
     m.queues ??= NO_QUEUES;
-    if (route.isOfUnknown) route.isOfUnknown = false;
+    if (route.isUnknownAccount) route.isUnknownAccount = false;
     else if (m.headerEnd !== 0 && mayAskForTrace(m))
       acceptTraced(this.#engine, link, m, (from, view) => this.#deliver(from, view));
     else this.#deliver(link, m);
@@ -139,7 +139,7 @@ export class RouteProtocol extends BaseProtocol implements Protocol {
     link.inBytes += m.size;
     link.lastActivity = engine.now;
     if (engine.options.trace) traceMessage(engine, link, m, this.#namesOf(link, m));
-    if (isDisowned(link, m)) return;
+    if (isForgedReply(link, m)) return;
     const match = link.account.resolve(m);
     if (m.replyEnd !== 0) trackGatewayReply(engine, link, m);
     takeFromPeer(engine, link, m, match);
@@ -217,18 +217,18 @@ export class RouteProtocol extends BaseProtocol implements Protocol {
       return this.violation(link, `processRoutedMsgArgs ${fault ?? "Parse Error"}: ${text}`);
     }
     route.origin = verb === "LMSG" ? this.#token(bytes, 0) : "";
-    if (!route.isDedicated) this.#speakFor(link, route, this.#token(bytes, first - 1));
+    if (!route.isDedicated) this.#switchAccount(link, route, this.#token(bytes, first - 1));
     return true;
   }
 
   /** Switches the route to the account that the current message names. */
-  #speakFor(link: Link, route: RouteState, name: Latin1): void {
-    route.isOfUnknown = false;
+  #switchAccount(link: Link, route: RouteState, name: Latin1): void {
+    route.isUnknownAccount = false;
     if (name === link.account.wireName && link.parse.fastVerb !== null) return;
     const engine = this.#engine;
     const account = engine.accounts.get(latin1ToUtf8(name));
     if (account === undefined) {
-      route.isOfUnknown = true;
+      route.isUnknownAccount = true;
       const { bytes, subjectStart, subjectEnd } = this.message;
       const subject = goQuote(latin1(bytes, subjectStart, subjectEnd));
       const text = `Unknown account ${goQuote(name)} for routed message on subject: ${subject}`;
@@ -273,7 +273,7 @@ export class RouteProtocol extends BaseProtocol implements Protocol {
       queue === ""
         ? 1
         : Math.max(1, parseSize(bytes, tokens.starts[count - 1] ?? 0, tokens.ends[count - 1] ?? 0));
-    this.interested(link, { subject, queue, sid: key, account, origin }, weight);
+    this.addPeerInterest(link, { subject, queue, sid: key, account, origin }, weight);
   }
 
   #unsubscribe(

@@ -27,7 +27,7 @@ export function processUpdate(
     return;
   }
   if (info.serverId !== route.remoteId) {
-    engine.observer.memberTold?.(link, info);
+    engine.observer.memberGossiped?.(link, info);
     return;
   }
   if (fields.bool("ldm") === true) {

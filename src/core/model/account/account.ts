@@ -26,9 +26,9 @@ const DOLLAR = 36;
  * The estimated size of a removed subscription without its strings, plus the remains of its closed
  * link (see `release-memory.ts`).
  */
-const GONE_BYTES = 4096;
+const REMOVED_SUB_BYTES = 4096;
 /** The match cache is aged after this many removals, so that client churn alone never fills it. */
-const MAX_GONE = 2048;
+const REMOVALS_PER_AGEING = 2048;
 
 export interface AccountLimits {
   /** -1 = unlimited. */
@@ -74,7 +74,7 @@ export class Account {
   /** The memory that its links are charged towards `max_connection_memory`. */
   connectionBytes = 0;
   /** The permission sets included in `connectionBytes`, with the number of links that use each. */
-  readonly weighedRules = new Map<{ readonly bytes: number }, number>();
+  readonly chargedRules = new Map<{ readonly bytes: number }, number>();
   limits: AccountLimits = NO_LIMITS;
   /** The account's connections on other servers, which count towards its limits. */
   elsewhere: { readonly clients: number; readonly leaves: number } = { clients: 0, leaves: 0 };
@@ -90,7 +90,7 @@ export class Account {
   /** Services that others may import. */
   exports: readonly ServiceExportSpec[] = [];
   /** Pending requests: those that this account must answer, and those that it waits for. */
-  responses: OwedAnswers | null = null;
+  responses: PendingResponses | null = null;
   awaited: { readonly size: number } | null = null;
   /**
    * The reply subjects of requests that came through a gateway. Local clients may publish to these,
@@ -155,7 +155,8 @@ export class Account {
     // keep the removed subscription alive, so charge the cache for it.
     if (this.#cache.count === 0 || !hasWildcard(sub.subject)) return;
     this.#cache.grow(keptBy(sub.receiver?.target ?? sub));
-    if (++this.#gone % MAX_GONE === 0) this.caches.shrank(this.#cache, this.#cache.age());
+    if (++this.#gone % REMOVALS_PER_AGEING === 0)
+      this.caches.shrank(this.#cache, this.#cache.age());
   }
 
   /** Removes a link's closed subscriptions by a full scan, after `remove` threw. */
@@ -165,7 +166,7 @@ export class Account {
   }
 
   /** Call when the weight of a peer's queue subscription changed. */
-  reweighed(sub: Subscription): void {
+  weightChanged(sub: Subscription): void {
     this.sublist.touch(sub.subject);
     this.touch(sub);
   }
@@ -231,7 +232,7 @@ export class Account {
 
 /** The memory that a cached result retains by holding this removed subscription. */
 function keptBy({ subject, queue, sid, origin }: Subscription): number {
-  return GONE_BYTES + 2 * (subject.length + queue.length + sid.length + origin.length);
+  return REMOVED_SUB_BYTES + 2 * (subject.length + queue.length + sid.length + origin.length);
 }
 
 function remember(m: Message, match: Match, cache: MatchCache<Match>): Match {
@@ -247,17 +248,17 @@ export interface Mappings {
   take(link: Link, m: Message): boolean;
 }
 
-export interface OwedAnswers {
+export interface PendingResponses {
   readonly size: number;
   /** Whether the subject is the reply subject of a pending request. */
   awaits(subject: string): boolean;
   /** Whether the message is a forged reply to this account on this server. */
-  disowns(m: Message): boolean;
+  isForged(m: Message): boolean;
   /** The pending requests, oldest first. */
-  owed(): IterableIterator<OwedAnswer>;
+  pending(): IterableIterator<PendingResponse>;
 }
 
-interface OwedAnswer {
+interface PendingResponse {
   /** The reply subject that the responder was given. */
   readonly subject: Uint8Array;
   /** The requester's account and its original reply subject. */
@@ -269,5 +270,5 @@ export interface SubscriptionObserver {
   added(sub: Subscription): void;
   removed(sub: Subscription): void;
   /** The weight of a peer's queue subscription changed by `delta`. */
-  reweighed(sub: Subscription, delta: number): void;
+  weightChanged(sub: Subscription, delta: number): void;
 }

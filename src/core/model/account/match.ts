@@ -64,7 +64,7 @@ const MATCH_BYTES = 72;
 const ANSWER_BYTES = 48;
 
 /** A message that needs more frames than this is delivered by a job, in steps. */
-export const FRAMES_AT_ONCE = 4096;
+export const MAX_FRAMES_AT_ONCE = 4096;
 
 export class MatchResult {
   readonly singles: readonly Subscription[];

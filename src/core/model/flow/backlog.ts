@@ -4,7 +4,7 @@
  * buffers output.
  */
 import type { Millis } from "../../contract/contract.ts";
-import { FORGET_TIME, NO_COST, type StallRecord } from "./stall-history.ts";
+import { FORGET_TIME, NO_STALLS, type StallRecord } from "./stall-history.ts";
 import type { Link } from "../link/link.ts";
 
 /**
@@ -49,7 +49,7 @@ export class Backlog {
   #shared = 0;
 
   /** `before` is the stall time of earlier connections of the same client. */
-  constructor(before: StallRecord = NO_COST) {
+  constructor(before: StallRecord = NO_STALLS) {
     this.#heldBack = before.time;
     this.#heldUntil = before.until;
   }
@@ -128,7 +128,7 @@ export interface Waits {
   last: Millis;
   time: Millis;
   /** Whether the stall has been logged. */
-  told: boolean;
+  isLogged: boolean;
   /** The receiver that it waited for last. */
   by: string;
 }

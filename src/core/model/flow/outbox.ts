@@ -16,10 +16,10 @@ import type { Cuts } from "./frame-walk.ts";
 /** Waiting output may pin at most this many times its size in buffers before it is compacted. */
 const MAX_PINNED = 4;
 /** The most slab memory that is tracked for reuse while the transport holds it. */
-const LENT_MAX_BYTES = 16 * 1024 * 1024;
+const MAX_LENT_BYTES = 16 * 1024 * 1024;
 const NO_SLABS: (Slab | null)[] = [];
 /** Up to here copying by words beats `set(subarray())`, which allocates a view (bench/copy.mjs). */
-const WORD_COPY_MAX = 192;
+const MAX_WORD_COPY = 192;
 
 /** The source of a copy: a `Slab` or the incoming frame. */
 export interface Source {
@@ -35,7 +35,7 @@ export function copyBytes(
   start: number,
   end: number,
 ): number {
-  if (end - start > WORD_COPY_MAX) {
+  if (end - start > MAX_WORD_COPY) {
     target.bytes.set(source.bytes.subarray(start, end), at);
     return at + end - start;
   }
@@ -333,7 +333,7 @@ export class Outbox {
     // Past the limit the slab is never released to the pool; the garbage collector frees it.
     slab.hold();
     this.#lentBytes += slab.bytes.length;
-    if (this.#lentBytes <= LENT_MAX_BYTES) lent.add(slab);
+    if (this.#lentBytes <= MAX_LENT_BYTES) lent.add(slab);
   }
 
   #release(queued: number): void {

@@ -49,7 +49,7 @@ export class PacedOutput {
 
   /** Excludes a pause in reading from the measurements of the link's speed. */
   wasPaused(time: Millis): void {
-    this.window.excuse(time);
+    this.window.excludePause(time);
     this.slowSince += time;
     this.pausedFor += time;
   }

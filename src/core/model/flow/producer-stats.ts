@@ -5,7 +5,7 @@
 import type { LinkId, Millis } from "../../contract/contract.ts";
 
 /** A receiver that got a message this recently counts as an active reader of the producer. */
-const HEARD_TIME: Millis = 10_000;
+const ACTIVE_TIME: Millis = 10_000;
 /** The minimum size of a message without its payload. */
 const FRAME_BYTES = 16;
 
@@ -26,7 +26,7 @@ export class ProducerStats {
     this.#total = total;
   }
 
-  heardBy(receiver: LinkId, now: Millis): void {
+  recordReceiver(receiver: LinkId, now: Millis): void {
     if (receiver !== this.#latest) {
       this.#other = this.#latest;
       this.#otherAt = this.#latestAt;
@@ -39,10 +39,10 @@ export class ProducerStats {
    * A recent receiver other than `receiver`, of any of the producer's messages; -1 if there is
    * none.
    */
-  hearerBeside(receiver: LinkId, now: Millis): LinkId {
+  otherReceiver(receiver: LinkId, now: Millis): LinkId {
     const isLatest = receiver === this.#latest;
     const at = isLatest ? this.#otherAt : this.#latestAt;
-    if (now - at >= HEARD_TIME) return -1;
+    if (now - at >= ACTIVE_TIME) return -1;
     return isLatest ? this.#other : this.#latest;
   }
 }

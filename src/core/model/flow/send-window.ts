@@ -13,7 +13,7 @@
 import type { Millis } from "../../contract/contract.ts";
 
 const START_BYTES = 16 * 1024;
-const LEAST_BYTES = 4 * 1024;
+const MIN_BYTES = 4 * 1024;
 /**
  * The window may queue `SLOW_BYTES`, but at most `SLOW_TIME` and at least `FAST_TIME` of output.
  */
@@ -38,13 +38,13 @@ const PROBE_TIME: Millis = 500;
  * capped at `DELAY_GUESS`.
  */
 const SMALL_FLIGHT = 512;
-const DELAY_MAX: Millis = 2000;
+const MAX_DELAY: Millis = 2000;
 const DELAY_GUESS: Millis = 700;
 /** A measured rate decays to zero over this time. */
 const RATE_MEMORY: Millis = 10_000;
-const LEAST_TIME: Millis = 0.001;
+const MIN_TIME: Millis = 0.001;
 /** The most unanswered PINGs. */
-const PROBES_MAX = 256;
+const MAX_PROBES = 256;
 
 /** A PING that was sent and not answered. */
 interface Probe {
@@ -94,7 +94,7 @@ export class SendWindow {
   /** How many bytes may be sent now. `received` is the total input of the link. */
   room(now: Millis, received: number): number {
     const oldest = this.#probes[0];
-    if (oldest !== undefined && now - oldest.at > this.#patience(oldest)) {
+    if (oldest !== undefined && now - oldest.at > this.#timeout(oldest)) {
       if (this.#isBlind(oldest, received)) return Number.POSITIVE_INFINITY;
       // The link has slowed down. Send nothing until the next PONG measures the new rate.
       this.#limited = true;
@@ -107,7 +107,7 @@ export class SendWindow {
   wantsProbe(now: Millis, held: boolean): boolean {
     if (held) this.#limited = true;
     const unprobed = this.#sent - this.#probed;
-    if (this.#probes.length >= PROBES_MAX) return false;
+    if (this.#probes.length >= MAX_PROBES) return false;
     if (unprobed >= this.bytes / PARTS) return true;
     if (held && this.#probes.length === 0) return true;
     return unprobed >= PROBE_BYTES && now - this.#probedAt >= PROBE_TIME;
@@ -119,7 +119,7 @@ export class SendWindow {
   }
 
   get mayPing(): boolean {
-    return this.#probes.length < PROBES_MAX;
+    return this.#probes.length < MAX_PROBES;
   }
 
   /** Records that a PING of `size` bytes was sent. */
@@ -134,18 +134,18 @@ export class SendWindow {
   ponged(now: Millis, received: number): Millis {
     const probe = this.#probes.shift();
     if (probe === undefined) return -1;
-    const time = Math.max(now - probe.at, LEAST_TIME);
+    const time = Math.max(now - probe.at, MIN_TIME);
     this.#acknowledged = Math.max(this.#acknowledged, probe.offset);
     this.#leastGuess = Math.min(this.#leastGuess, time);
     if (probe.flight <= SMALL_FLIGHT) {
-      this.#leastDelay = Math.min(this.#leastDelay, time, DELAY_MAX);
+      this.#leastDelay = Math.min(this.#leastDelay, time, MAX_DELAY);
     }
     this.#follow(probe, now, received);
     return time;
   }
 
   /** Excludes a pause in reading, during which no PONG could be seen, from the round-trip times. */
-  excuse(time: Millis): void {
+  excludePause(time: Millis): void {
     for (const probe of this.#probes) probe.at += time;
   }
 
@@ -169,22 +169,22 @@ export class SendWindow {
   }
 
   /** Whether the oldest PING is late for the measured rate, or older than `limit`. */
-  isLate(now: Millis, most: Millis): boolean {
+  isLate(now: Millis, limit: Millis): boolean {
     const oldest = this.#probes[0];
-    if (oldest !== undefined && now - oldest.at > most) return true;
-    return oldest === undefined || now - oldest.at > this.#patience(oldest);
+    if (oldest !== undefined && now - oldest.at > limit) return true;
+    return oldest === undefined || now - oldest.at > this.#timeout(oldest);
   }
 
   /** Whether the oldest PING has taken twice as long as the measured rate allows. */
   isOverdue(now: Millis): boolean {
     const oldest = this.#probes[0];
-    return oldest === undefined || now - oldest.at > 2 * this.#patience(oldest);
+    return oldest === undefined || now - oldest.at > 2 * this.#timeout(oldest);
   }
 
   #follow(probe: Probe, now: Millis, received: number): void {
-    const time = Math.max(now - probe.at, LEAST_TIME);
+    const time = Math.max(now - probe.at, MIN_TIME);
     const sample = probe.flight / time;
-    const isBusy = received - probe.received >= LEAST_BYTES;
+    const isBusy = received - probe.received >= MIN_BYTES;
     const memory = this.rate * Math.max(0, 1 - (now - this.#ratedAt) / RATE_MEMORY);
     let rate = Math.max(sample, memory);
     if (time > 2 * Math.max(this.#allowed(rate, isBusy), NOISE)) rate = sample;
@@ -195,7 +195,7 @@ export class SendWindow {
       if (this.#isBlind(probe, received)) return;
       // A PING with little in flight measures delay, not rate, so at most halve the window.
       const half = probe.flight * PARTS < this.bytes ? this.bytes / 2 : 0;
-      this.bytes = Math.max(LEAST_BYTES, half, Math.min(this.bytes, rate * allowed));
+      this.bytes = Math.max(MIN_BYTES, half, Math.min(this.bytes, rate * allowed));
     } else if (this.#limited) {
       this.bytes = Math.max(this.bytes, Math.min(2 * this.bytes, rate * allowed));
     }
@@ -216,7 +216,7 @@ export class SendWindow {
   }
 
   /** How long this PING's PONG may take at the rate that the window is sized for. */
-  #patience(probe: Probe): Millis {
+  #timeout(probe: Probe): Millis {
     return (SLOW_TIME + this.#delay) * Math.max(1, probe.flight / this.bytes);
   }
 
@@ -226,6 +226,6 @@ export class SendWindow {
   }
 }
 
-function clamp(value: number, least: number, most: number): number {
-  return Math.min(Math.max(value, least), most);
+function clamp(value: number, least: number, limit: number): number {
+  return Math.min(Math.max(value, least), limit);
 }

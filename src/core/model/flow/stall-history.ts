@@ -14,14 +14,14 @@ export interface StallRecord {
   readonly until: Millis;
 }
 
-export const NO_COST: StallRecord = { time: 0, until: 0 };
+export const NO_STALLS: StallRecord = { time: 0, until: 0 };
 
 export class StallHistory {
   /** Keyed by account, user and address, in order of disconnection. */
   readonly #gone = new Map<string, StallRecord>();
 
   of(link: Link): StallRecord {
-    return this.#gone.get(keyOf(link)) ?? NO_COST;
+    return this.#gone.get(keyOf(link)) ?? NO_STALLS;
   }
 
   /** Stores the stall time of a client that disconnected. */

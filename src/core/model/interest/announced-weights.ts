@@ -16,13 +16,13 @@ export interface AnnouncedWeights {
 }
 
 /** The weight announced to the link in `slot`; 0 if none. */
-export function toldTo(list: AnnouncedWeights | null, slot: number): number {
-  for (let told = list; told !== null; told = told.next) if (has(told, slot)) return told.weight;
+export function weightOf(list: AnnouncedWeights | null, slot: number): number {
+  for (let node = list; node !== null; node = node.next) if (has(node, slot)) return node.weight;
   return 0;
 }
 
 /** Records the weight announced to `slot`. Returns the new head of the list. */
-export function withTold(
+export function withWeight(
   list: AnnouncedWeights | null,
   slot: number,
   weight: number,
@@ -30,12 +30,12 @@ export function withTold(
   let first = list;
   let before: AnnouncedWeights | null = null;
   let same: AnnouncedWeights | null = null;
-  for (let told = list; told !== null; told = told.next) {
-    if (has(told, slot)) flip(told, slot, -1);
-    if (told.weight === weight) same = told;
-    if (told.links > 0 || told === same) before = told;
-    else if (before === null) first = told.next;
-    else before.next = told.next;
+  for (let node = list; node !== null; node = node.next) {
+    if (has(node, slot)) flip(node, slot, -1);
+    if (node.weight === weight) same = node;
+    if (node.links > 0 || node === same) before = node;
+    else if (before === null) first = node.next;
+    else before.next = node.next;
   }
   if (weight === 0) return first;
   if (same === null) first = same = { weight, links: 0, bits: [0], next: first };
@@ -57,16 +57,16 @@ export function withoutAll(
 ): AnnouncedWeights | null {
   let first = list;
   let before: AnnouncedWeights | null = null;
-  for (let told = list; told !== null; told = told.next) {
-    const { bits } = told;
+  for (let node = list; node !== null; node = node.next) {
+    const { bits } = node;
     for (let word = Math.min(bits.length, mask.length) - 1; word >= 0; word--) {
       let gone = (bits[word] as number) & (mask[word] as number);
       bits[word] = (bits[word] as number) ^ gone;
-      for (; gone !== 0; gone &= gone - 1) told.links--;
+      for (; gone !== 0; gone &= gone - 1) node.links--;
     }
-    if (told.links > 0) before = told;
-    else if (before === null) first = told.next;
-    else before.next = told.next;
+    if (node.links > 0) before = node;
+    else if (before === null) first = node.next;
+    else before.next = node.next;
   }
   return first;
 }
@@ -75,10 +75,10 @@ function has({ bits }: AnnouncedWeights, slot: number): boolean {
   return (((bits[Math.floor(slot / BITS)] ?? 0) >> (slot % BITS)) & 1) === 1;
 }
 
-function flip(told: AnnouncedWeights, slot: number, links: 1 | -1): void {
-  const { bits } = told;
+function flip(node: AnnouncedWeights, slot: number, links: 1 | -1): void {
+  const { bits } = node;
   const word = Math.floor(slot / BITS);
   while (bits.length <= word) bits.push(0);
   bits[word] = (bits[word] as number) ^ (1 << (slot % BITS));
-  told.links += links;
+  node.links += links;
 }

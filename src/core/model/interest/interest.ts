@@ -12,7 +12,7 @@
  */
 import { type Latin1, latin1Bytes } from "../../bytes/ascii.ts";
 import { KIND_CLIENT, KIND_LEAF, KIND_ROUTE } from "../link/kinds.ts";
-import { type LeafState, mayBeTold } from "../link/leaf-state.ts";
+import { type LeafState, mayAnnounceTo } from "../link/leaf-state.ts";
 import type { Link, Subscription } from "../link/link.ts";
 import type { MemberInterest } from "./member-interest.ts";
 import { each, type Task } from "../../contract/task.ts";
@@ -23,9 +23,9 @@ import { KeyedSums } from "../keyed-sums.ts";
 import {
   maskOf,
   type AnnouncedWeights,
-  toldTo,
+  weightOf,
   withoutAll,
-  withTold,
+  withWeight,
 } from "./announced-weights.ts";
 import { effort } from "../../contract/effort.ts";
 
@@ -68,7 +68,7 @@ export class InterestEntry {
 
   /** The weight announced to the link in this slot; 0 if none. */
   announcedTo(slot: number): number {
-    return toldTo(this.announced, slot);
+    return weightOf(this.announced, slot);
   }
 }
 
@@ -132,9 +132,9 @@ export class InterestTable {
     const before = Math.abs(sub.counted);
     const delta = weight - before;
     if (delta === 0) return;
-    const disguises = disguisesOf(sub, from);
-    if (disguises === null) this.#count(sub, sub.subject, weight, delta, from);
-    else for (const subject of disguises) this.#count(sub, subject, weight, delta, from);
+    const patterns = equivalentPatterns(sub, from);
+    if (patterns === null) this.#count(sub, sub.subject, weight, delta, from);
+    else for (const subject of patterns) this.#count(sub, subject, weight, delta, from);
   }
 
   #count(sub: Subscription, subject: Latin1, weight: number, delta: number, from: Link): void {
@@ -217,7 +217,7 @@ export class InterestTable {
     while (this.#slots.length < free) this.#slots.push(null);
     leaf.slot = free;
     this.#slots[free] = link;
-    leaf.untold = this.#all();
+    leaf.unannounced = this.#all();
   }
 
   /** Iterates over all entries, after counting the interest of cluster members. */
@@ -244,24 +244,24 @@ export class InterestTable {
    */
   reconsider({ leaf }: Link): void {
     if (leaf === null || leaf.slot < 0) return;
-    leaf.isToldAgain ||= leaf.untold === null;
-    leaf.untold = this.#all();
+    leaf.isReannouncing ||= leaf.unannounced === null;
+    leaf.unannounced = this.#all();
   }
 
   /** Announces up to `limit` more keys to a link. Changes in the meantime go through `announce`. */
-  tellSome(link: Link, announce: Announce, most: number): void {
+  announceSome(link: Link, announce: Announce, limit: number): void {
     const { leaf } = link;
-    if (leaf === null || leaf.untold === null) return;
-    const { untold, slot } = leaf;
+    if (leaf === null || leaf.unannounced === null) return;
+    const { unannounced, slot } = leaf;
     // Also limit the work, since long permission lists make each key more expensive.
-    const enough = effort.steps + most * STEPS_A_KEY;
-    for (let told = 0; told < most && effort.steps < enough; told++) {
-      const next = untold.next();
+    const enough = effort.steps + limit * STEPS_A_KEY;
+    for (let count = 0; count < limit && effort.steps < enough; count++) {
+      const next = unannounced.next();
       if (next.done === true) {
-        leaf.untold = null;
+        leaf.unannounced = null;
         return;
       }
-      if (next.value !== null) this.#tell(link, slot, next.value, announce);
+      if (next.value !== null) this.#announceTo(link, slot, next.value, announce);
     }
   }
 
@@ -277,7 +277,7 @@ export class InterestTable {
     if (link.leaf !== null) {
       link.leaf.slot = -1;
       link.leaf.announced = 0;
-      link.leaf.untold = null;
+      link.leaf.unannounced = null;
     }
     this.#unclean.add(slot);
     if (this.#isSweeping) return null;
@@ -317,7 +317,7 @@ export class InterestTable {
         const link = this.#slots[slot] ?? null;
         if (link === null) continue;
         try {
-          this.#tell(link, slot, entry, announce);
+          this.#announceTo(link, slot, entry, announce);
         } catch (error) {
           failed(link, error);
         }
@@ -344,7 +344,7 @@ export class InterestTable {
           : this.#downOfCluster(entry, leaf.remoteCluster);
       } else if (!leaf.isSpoke || includesUp) n -= entry.leaves?.of(link) ?? 0;
     }
-    if (n > 0 && !mayBeTold(leaf, entry.subject)) n = this.#ofLoops(entry, n);
+    if (n > 0 && !mayAnnounceTo(leaf, entry.subject)) n = this.#ofLoops(entry, n);
     if (n <= 0) return 0;
     return entry.queue === "" ? 1 : n;
   }
@@ -370,11 +370,11 @@ export class InterestTable {
     return entry.isLds ? n - entry.local : 0;
   }
 
-  #tell(link: Link, slot: number, entry: InterestEntry, announce: Announce): void {
+  #announceTo(link: Link, slot: number, entry: InterestEntry, announce: Announce): void {
     const had = entry.announcedTo(slot);
     const want = this.wanted(link, entry);
     if (had === want) return;
-    entry.announced = withTold(entry.announced, slot, want);
+    entry.announced = withWeight(entry.announced, slot, want);
     if (link.leaf !== null) link.leaf.announced += Number(want > 0) - Number(had > 0);
     announce(link, entry, want);
   }
@@ -429,7 +429,10 @@ const UNDERSCORE = 95;
  * of their senders' permissions (`routing/replies/reply-prefixes.ts`). If anyone else subscribes to
  * such a pattern, this returns equivalent patterns to announce instead; otherwise null.
  */
-function disguisesOf({ subject, queue, link }: Subscription, from: Link): readonly Latin1[] | null {
+function equivalentPatterns(
+  { subject, queue, link }: Subscription,
+  from: Link,
+): readonly Latin1[] | null {
   if (subject.charCodeAt(0) !== UNDERSCORE || queue !== "") return null;
   if (from.kind !== KIND_CLIENT && from === link) return null;
   if (!/^(?:_R_\.\w{6}|_GR_)\.>$/.test(subject)) return null;

@@ -21,7 +21,7 @@ export interface MemberEntry {
   readonly queue: Latin1;
   weight: number;
   /** The weight last announced; 1 for plain interest. */
-  told: number;
+  announced: number;
   isDirty: boolean;
 }
 
@@ -50,20 +50,20 @@ export class MemberInterest {
     const cluster = from === sub.link ? from.leaf?.remoteCluster : "";
     const origin = from.leaf === null ? "" : utf8ToLatin1(cluster || NO_CLUSTER);
     const entry = this.#entry(origin, subject, sub.queue);
-    if (entry.isDirty || wanted(entry, delta) === entry.told) return entry;
+    if (entry.isDirty || wanted(entry, delta) === entry.announced) return entry;
     this.#dirty.push(entry);
     entry.isDirty = true;
     return entry;
   }
 
   /** Calls `send` for each key whose announced weight must change. */
-  announce(tell: (entry: MemberEntry, weight: number) => void): void {
+  announce(send: (entry: MemberEntry, weight: number) => void): void {
     for (const entry of this.#dirty) {
       entry.isDirty = false;
       const weight = wanted(entry, 0);
-      if (weight !== entry.told) {
-        tell(entry, weight);
-        entry.told = weight;
+      if (weight !== entry.announced) {
+        send(entry, weight);
+        entry.announced = weight;
       }
       if (entry.weight === 0) this.#forget(entry);
     }
@@ -78,16 +78,16 @@ export class MemberInterest {
   }
 
   /** The entries that members currently know of. */
-  *told(): IterableIterator<MemberEntry> {
+  *announced(): IterableIterator<MemberEntry> {
     for (const entries of this.#byOrigin.values())
-      for (const entry of entries.values()) if (entry.told > 0) yield entry;
+      for (const entry of entries.values()) if (entry.announced > 0) yield entry;
   }
 
   /** The total announced weight of a key over the origins that `isMerged` selects. */
-  toldOf(key: MemberEntry, isMerged: (origin: Latin1) => boolean): number {
+  announcedWeight(key: MemberEntry, isMerged: (origin: Latin1) => boolean): number {
     let sum = 0;
     for (const [origin, entries] of this.#byOrigin)
-      if (isMerged(origin)) sum += entries.get(keyOf(key))?.told ?? 0;
+      if (isMerged(origin)) sum += entries.get(keyOf(key))?.announced ?? 0;
     return sum;
   }
 
@@ -97,7 +97,7 @@ export class MemberInterest {
     const key = keyOf({ subject, queue });
     let entry = entries.get(key);
     if (entry === undefined) {
-      entry = { origin, subject, queue, weight: 0, told: 0, isDirty: false };
+      entry = { origin, subject, queue, weight: 0, announced: 0, isDirty: false };
       entries.add(key, entry);
     }
     return entry;

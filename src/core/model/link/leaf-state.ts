@@ -47,9 +47,9 @@ export class LeafState extends PeerState {
   /** The INFO or CONNECT kept while the handshake waits for TLS or authentication. */
   pendingInfo: Fields | null = null;
   /** The keys not yet announced to the peer. They are all sent before the first message is. */
-  untold: Iterator<InterestEntry | null> | null = null;
+  unannounced: Iterator<InterestEntry | null> | null = null;
   /** The current walk only follows a permission change, so messages need not wait for it. */
-  isToldAgain = false;
+  isReannouncing = false;
   /** The number of keys currently announced to the peer. */
   announced = 0;
   /** The link's index in its account's interest table, or -1. */
@@ -57,7 +57,7 @@ export class LeafState extends PeerState {
   /** Added to the reconnect interval after this link closes. */
   connectDelay: Millis = 0;
   /** If this link was refused as a duplicate, the link to the same cluster that was kept. */
-  behind: Link | null = null;
+  duplicateOf: Link | null = null;
 
   constructor(solicited: boolean, remote: RemoteSpec | null, isSpoke: boolean) {
     super();
@@ -78,7 +78,7 @@ export class LeafState extends PeerState {
 }
 
 /** Whether interest in `subject` may be announced: the peer may send at least part of it. */
-export function mayBeTold(leaf: LeafState, subject: Latin1): boolean {
+export function mayAnnounceTo(leaf: LeafState, subject: Latin1): boolean {
   // All subjects confined to a JetStream domain start with "$".
   if (subject.startsWith("$") && leaf.quietReceive?.coversDenied(subject) === true) return false;
   return leaf.receiveFilter === null || leaf.receiveFilter.allowsAnnouncement(subject);

@@ -2,10 +2,10 @@
 import type { ByteAccumulator } from "../../bytes/byte-accumulator.ts";
 import type { ClosedState } from "../../contract/closed-state.ts";
 import type { Credentials, Millis } from "../../contract/contract.ts";
-import { after } from "../../contract/state-table.ts";
+import { nextState } from "../../contract/state-table.ts";
 import {
   type LinkPhase,
-  TRANSPORT_LIFE,
+  TRANSPORT_STATES,
   type TransportEvent,
   type TransportPhase,
 } from "../../contract/link-state.ts";
@@ -125,6 +125,6 @@ export class Shutdown {
   }
 
   #enter(event: TransportEvent): void {
-    this.#transport = after(TRANSPORT_LIFE, this.#transport, event, "transport");
+    this.#transport = nextState(TRANSPORT_STATES, this.#transport, event, "transport");
   }
 }

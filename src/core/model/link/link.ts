@@ -4,9 +4,9 @@
  * set in one order, so that the hot path stays monomorphic. The rest is in `link-parts.ts`.
  */
 import type { Account } from "../account/account.ts";
-import { after } from "../../contract/state-table.ts";
+import { nextState } from "../../contract/state-table.ts";
 import {
-  LINK_LIFE,
+  LINK_STATES,
   LINK_PHASES,
   type LinkEvent,
   type LinkPhase,
@@ -206,7 +206,7 @@ export class Link {
   rttAt: Millis = 0;
 
   // Backpressure on the link as a producer.
-  readonly share = new ProducerStats();
+  readonly producerStats = new ProducerStats();
   /** Reading is paused because a receiver is slower. */
   stalled = false;
   stalledAt: Millis = 0;
@@ -240,7 +240,7 @@ export class Link {
   user: AcceptedUser | null = null;
   peer: PeerNames | null = null;
   /** The identity that the link's pending requests are charged to; made for the first one. */
-  asker: RequesterId | null = null;
+  requester: RequesterId | null = null;
   logLines: LogLines | null = null;
 
   readonly login: Login;
@@ -318,7 +318,7 @@ export class Link {
 
   /** Moves to the next phase. Throws if `LINK_STATES` does not allow the event in this phase. */
   enter(event: LinkEvent): void {
-    const next = after(LINK_LIFE, this.phase, event, "link");
+    const next = nextState(LINK_STATES, this.phase, event, "link");
     if (event === "close") this.shutdown.lastPhase = this.phase;
     setPhase(this, next);
   }
@@ -361,11 +361,11 @@ const SERVER: RequesterId = { user: "" };
 const MAX_IDENTITY = 128;
 
 /** The identity that a link's pending requests are charged to. A null link is the server itself. */
-export function askerOf(link: Link | null): RequesterId {
+export function requesterOf(link: Link | null): RequesterId {
   if (link === null) return SERVER;
-  if (link.asker !== null) return link.asker;
+  if (link.requester !== null) return link.requester;
   const identity = link.user?.identity ?? "";
-  return (link.asker = {
+  return (link.requester = {
     account: link.account.name,
     share: link.kind.carriesManyAccounts ? null : link.account.caches,
     user: identity.length > MAX_IDENTITY ? sha256(utf8Bytes(identity)).join() : identity,

@@ -39,7 +39,7 @@ export class Member {
     if (own !== undefined) return own;
     if (this.isAlone) return this.pool[0] ?? null;
     if (options.accounts.includes(account.name) && !this.onPool.has(account.name)) return null;
-    return this.pool[placeOf(account.name, options.poolSize)] ?? null;
+    return this.pool[poolIndexOf(account.name, options.poolSize)] ?? null;
   }
 
   /** Whether all pooled and dedicated routes are connected. */
@@ -104,7 +104,7 @@ const FNV_OFFSET = 2166136261;
 const FNV_PRIME = 16777619;
 
 /** The account's pool index. All members compute the same one (FNV-1a). */
-function placeOf(account: string, poolSize: number): number {
+function poolIndexOf(account: string, poolSize: number): number {
   if (poolSize <= 1) return 0;
   let hash = FNV_OFFSET;
   for (const byte of utf8Bytes(account)) hash = Math.imul(hash ^ byte, FNV_PRIME);

@@ -332,14 +332,14 @@ function textOf({ publish, subscribe, responses }: Permissions): string {
   return [JSON.stringify([responses, lengths]), ...lists.map((list) => list?.join(""))].join("");
 }
 
-const USERS_KEPT = 4096;
-const BYTES_KEPT = 4 * 1024 * 1024;
+const MAX_CACHED_USERS = 4096;
+const MAX_CACHED_BYTES = 4 * 1024 * 1024;
 
 /**
  * Shares compiled permissions among all connections that have equal ones. The match cache then
  * stores their results once, however often a user reconnects.
  */
-export class PermissionsOfUsers {
+export class PermissionsCache {
   readonly #known = new WeakMap<Permissions, LinkPermissions>();
   /** Keyed by content, because a JWT creates a new permissions object at each login. */
   readonly #byText = new LongTextMap<LinkPermissions>();
@@ -359,8 +359,8 @@ export class PermissionsOfUsers {
   }
 
   #keep(text: string, made: LinkPermissions): void {
-    if (made.bytes > BYTES_KEPT) return;
-    if (this.#byText.size >= USERS_KEPT || this.#bytes > BYTES_KEPT) {
+    if (made.bytes > MAX_CACHED_BYTES) return;
+    if (this.#byText.size >= MAX_CACHED_USERS || this.#bytes > MAX_CACHED_BYTES) {
       this.#byText.clear();
       this.#bytes = 0;
     }

@@ -21,7 +21,7 @@ export class RouteState extends PeerState {
   /** The compression mode that was configured at the time of the negotiation. */
   configured = "";
   /** The peer's credentials, kept to check them again after a reload. */
-  asked: RouteCredentials | null = null;
+  credentials: RouteCredentials | null = null;
   /** CONNECT, as long as the peer's password is being checked. */
   pendingConnect: Fields | null = null;
   /**
@@ -38,7 +38,7 @@ export class RouteState extends PeerState {
   /** The leaf cluster that the current message came from, or "". */
   origin: Latin1 = "";
   /** The current message belongs to an account that this server does not know. */
-  isOfUnknown = false;
+  isUnknownAccount = false;
   /** The interest that may be announced, and the subjects that may be sent. Null allows all. */
   importFilter: SubjectFilter | null = null;
   exportFilter: SubjectFilter | null = null;

@@ -13,7 +13,7 @@ const EXPIRE_AT_ONCE = 512;
 
 export interface OpenRequest {
   /** Called when the request is evicted or expires. Must call `release`. */
-  giveUp(): void;
+  evict(): void;
 }
 
 /**
@@ -30,7 +30,7 @@ export interface Expiring extends OpenRequest {
 export class OpenRequests implements EvictableCache {
   readonly holdsRequests = true;
   /** The reply of this account's last request to another one. */
-  lastAsked: Latin1 = "";
+  lastReply: Latin1 = "";
   #isAgeing = false;
   /** No request expires before this time. */
   #dueAt: Millis = Infinity;
@@ -56,7 +56,7 @@ export class OpenRequests implements EvictableCache {
     const before = this.weight;
     this.#isAgeing = true;
     try {
-      if (!this.dropExpired()) this.#requesters.makeRoom((request) => request.giveUp());
+      if (!this.dropExpired()) this.#requesters.makeRoom((request) => request.evict());
     } finally {
       this.#isAgeing = false;
     }
@@ -122,13 +122,13 @@ export class OpenRequests implements EvictableCache {
   }
 
   /** Removes up to `limit` expired requests of this lifetime. Returns how many. */
-  expire(lifetime: Millis, most: number): number {
+  expire(lifetime: Millis, limit: number): number {
     const queue = this.#expiring.get(lifetime);
     let count = 0;
-    for (; count < most; count++) {
+    for (; count < limit; count++) {
       const oldest = queue?.oldest;
       if (oldest === undefined || this.#share.now - oldest.at <= lifetime) break;
-      oldest.giveUp();
+      oldest.evict();
     }
     return count;
   }

@@ -7,7 +7,7 @@ import { type CacheShare, ceilingOf, STEP } from "../../subject/cache-budget.ts"
 import { type Place, LinkedQueue } from "../../contract/linked-queue.ts";
 
 /** The most evictions in one step. A step that had to scan many requesters may make more. */
-const STEP_MOST = 512;
+const MAX_EVICTIONS = 512;
 
 /** Identifies one login of a link. */
 export interface RequesterId {
@@ -20,7 +20,7 @@ export interface RequesterId {
 }
 
 /** The levels of fair sharing, above single links. A user's closed links count as one network. */
-const LEVELS: readonly ((asker: RequesterId) => unknown)[] = [
+const LEVELS: readonly ((id: RequesterId) => unknown)[] = [
   ({ account }) => account,
   ({ user }) => user,
   ({ network, isGone }) => isGone === true || network,
@@ -29,12 +29,12 @@ const LEVELS: readonly ((asker: RequesterId) => unknown)[] = [
 /** The requests of one requester that one responder holds, the oldest first. */
 class Lane<T> extends LinkedQueue<T> {
   /** The responder's login. */
-  readonly asker: RequesterId;
+  readonly id: RequesterId;
   weight = 0;
 
   constructor(responder: RequesterId) {
     super();
-    this.asker = responder;
+    this.id = responder;
   }
 }
 
@@ -42,7 +42,7 @@ class Lane<T> extends LinkedQueue<T> {
 const ANYBODY: RequesterId = { user: "" };
 
 interface Holder {
-  readonly asker: RequesterId;
+  readonly id: RequesterId;
   readonly weight: number;
 }
 
@@ -56,7 +56,7 @@ function grouped<T extends Holder>(holders: readonly T[], level: number): Group<
   const keyOf = LEVELS[level];
   const groups = new Map<unknown, Group<T>>();
   for (const holder of holders) {
-    const key = keyOf === undefined ? holder : keyOf(holder.asker);
+    const key = keyOf === undefined ? holder : keyOf(holder.id);
     let group = groups.get(key);
     if (group === undefined) groups.set(key, (group = { members: [], weight: 0 }));
     group.members.push(holder);
@@ -91,14 +91,14 @@ function cut<T extends Holder>(
 }
 
 class Requester<T> {
-  readonly asker: RequesterId;
+  readonly id: RequesterId;
   weight = 0;
   count = 0;
   readonly #lane = new Lane<T>(ANYBODY);
   #lanes: Map<RequesterId, Lane<T>> | null = null;
 
-  constructor(asker: RequesterId) {
-    this.asker = asker;
+  constructor(id: RequesterId) {
+    this.id = id;
   }
 
   get lanes(): Lane<T>[] {
@@ -174,7 +174,7 @@ export class Requesters<T> {
   }
 
   #sweep(): void {
-    for (const { asker, count } of this.#all.values()) if (count === 0) this.#all.delete(asker);
+    for (const { id, count } of this.#all.values()) if (count === 0) this.#all.delete(id);
     this.#idle = 0;
   }
 
@@ -185,20 +185,20 @@ export class Requesters<T> {
    * nothing. Within one link, the same levels select the responder at which most requests pile up,
    * such as a subscriber that never replies.
    */
-  makeRoom(giveUp: (request: T) => void): void {
+  makeRoom(evict: (request: T) => void): void {
     if (this.#idle > 0) this.#sweep();
-    let looked = this.#all.size;
+    let scanned = this.#all.size;
     let given = 0;
     const fromLane = (lane: Lane<T>, bytes: number): number => {
       const before = lane.weight;
       while (before - lane.weight < bytes && !lane.isEmpty) {
-        if (given++ >= Math.max(STEP_MOST, 4 * looked * STEP)) return Infinity;
-        giveUp(lane.oldest as T);
+        if (given++ >= Math.max(MAX_EVICTIONS, 4 * scanned * STEP)) return Infinity;
+        evict(lane.oldest as T);
       }
       return before - lane.weight;
     };
     cut([...this.#all.values()], this.weight * STEP, ({ lanes }, bytes) => {
-      looked = Math.max(looked, lanes.length);
+      scanned = Math.max(scanned, lanes.length);
       return cut(lanes, bytes, fromLane);
     });
   }

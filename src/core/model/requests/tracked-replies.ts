@@ -19,16 +19,16 @@ const FEW = 8;
 export interface TrackedReply {
   count: number;
   readonly at: Millis;
-  claim: Claim<Kept>;
+  claim: Claim<ReplyClaim>;
   /**
    * One claim per requester if several used this reply, so that a flood from one cannot evict the
    * entry of another.
    */
-  claims: Map<RequesterId, Claim<Kept>> | null;
+  claims: Map<RequesterId, Claim<ReplyClaim>> | null;
 }
 
 /** One requester's claim on a reply subject. It expires in the table that it is charged to. */
-class Kept implements Expiring {
+class ReplyClaim implements Expiring {
   readonly by: TrackedReplies;
   readonly table: OpenRequests;
   readonly reply: Latin1;
@@ -37,7 +37,7 @@ class Kept implements Expiring {
   readonly lifetime: Millis;
   place: Place<Expiring> | null = null;
 
-  constructor(of: Omit<Kept, "place" | "giveUp">) {
+  constructor(of: Omit<ReplyClaim, "place" | "evict">) {
     this.by = of.by;
     this.table = of.table;
     this.reply = of.reply;
@@ -46,8 +46,8 @@ class Kept implements Expiring {
     this.lifetime = of.lifetime;
   }
 
-  giveUp(): void {
-    this.by.giveUp(this);
+  evict(): void {
+    this.by.evict(this);
   }
 }
 
@@ -78,7 +78,7 @@ export class TrackedReplies {
     table.expire(lifetime, 2);
     const known = this.#replies.get(reply);
     const claims = known === undefined ? null : this.#renew(from, known);
-    const kept = new Kept({ by: this, table, reply, from, at: now, lifetime });
+    const kept = new ReplyClaim({ by: this, table, reply, from, at: now, lifetime });
     const claim = table.claim(from, kept, this.#responder);
     table.watch(kept);
     claims?.set(from, claim);
@@ -109,7 +109,7 @@ export class TrackedReplies {
   }
 
   /** Evicts one requester's claim. The reply subject is removed with its last claim. */
-  giveUp({ reply, from }: Kept): void {
+  evict({ reply, from }: ReplyClaim): void {
     const tracked = this.#replies.get(reply);
     const claims = tracked?.claims ?? null;
     const own = claims?.get(from);
@@ -133,21 +133,24 @@ export class TrackedReplies {
     if (share === null || share === own) return openRequestsOf(own);
     const theirs = openRequestsOf(share);
     theirs.expireSome();
-    const isFirst = theirs.lastAsked !== reply;
-    theirs.lastAsked = reply;
+    const isFirst = theirs.lastReply !== reply;
+    theirs.lastReply = reply;
     return isFirst && share.hasFewRequests ? theirs : openRequestsOf(own);
   }
 
   /**
    * Releases an earlier claim of `from` on this reply. Returns the claims map, if one is needed.
    */
-  #renew(from: RequesterId, { claim, claims }: TrackedReply): Map<RequesterId, Claim<Kept>> | null {
-    const own = claim.by.asker === from ? claim : claims?.get(from);
+  #renew(
+    from: RequesterId,
+    { claim, claims }: TrackedReply,
+  ): Map<RequesterId, Claim<ReplyClaim>> | null {
+    const own = claim.by.id === from ? claim : claims?.get(from);
     if (own !== undefined) this.#release(own);
-    return claims ?? (own === undefined ? new Map([[claim.by.asker, claim]]) : null);
+    return claims ?? (own === undefined ? new Map([[claim.by.id, claim]]) : null);
   }
 
-  #release(claim: Claim<Kept>): void {
+  #release(claim: Claim<ReplyClaim>): void {
     this.weight -= claim.weight;
     const kept = claim.place.item;
     kept.table.unwatch(kept);

@@ -12,11 +12,15 @@ export interface DeferredCopy {
 }
 
 /** Sends the deferred copies of `m`. Those of enclosing messages stay on the stack. */
-export function sendOwed(owed: DeferredCopy[], source: Link | null, m: Message): number {
+export function sendDeferredCopies(
+  copies: DeferredCopy[],
+  source: Link | null,
+  m: Message,
+): number {
   const whole = m.wire ?? m;
   let sent = 0;
-  for (let last = owed.at(-1); last?.m === whole; last = owed.at(-1)) {
-    owed.pop();
+  for (let last = copies.at(-1); last?.m === whole; last = copies.at(-1)) {
+    copies.pop();
     sent += last.send(source);
   }
   return sent;

@@ -23,7 +23,7 @@ export function deliverChecked(
   const { link } = sub;
   const permissions = link.permissions;
   if (permissions === null) return true;
-  if (holdsBack(engine, sub, m, queue)) return false;
+  if (isDeliveryDenied(engine, sub, m, queue)) return false;
   if (permissions.source.responses !== null && m.replyEnd !== 0) {
     const reply = replyOf(m);
     if (!permissions.publish.allows(reply)) trackReply(engine, link, m, reply);
@@ -36,7 +36,7 @@ export function deliverChecked(
  * JetStream stored is checked only if the subscription matches it too, because nats-server delivers
  * any stored message to an inbox.
  */
-export function holdsBack(
+export function isDeliveryDenied(
   engine: RoutingHost,
   sub: Subscription,
   m: Message,
@@ -84,7 +84,7 @@ export function deliverInternal(
 /**
  * Writes the message without headers, for a receiver that lacks support. No `sidPart` means LMSG.
  */
-export function stripped(
+export function writeWithoutHeaders(
   out: Outbox,
   m: Message,
   sidPart: Uint8Array | null,

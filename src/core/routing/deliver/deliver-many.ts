@@ -4,15 +4,15 @@
  * which keeps message order.
  */
 import type { Task } from "../../contract/task.ts";
-import { askerOf, type Link, type Subscription } from "../../model/link/link.ts";
+import { requesterOf, type Link, type Subscription } from "../../model/link/link.ts";
 import { Message } from "../../model/message.ts";
 import { TRACE_STEP_BYTES } from "../../model/message-trace.ts";
-import { flushInTurns } from "../../runtime/output/flush.ts";
+import { flushInSteps } from "../../runtime/output/flush.ts";
 import { deliverTraced } from "../trace/deliver-traced.ts";
 import type { RoutingHost } from "../host.ts";
-import { sendOwed } from "./deferred-copies.ts";
+import { sendDeferredCopies } from "./deferred-copies.ts";
 import { receiverOf, type Receivers } from "./waiting-receivers.ts";
-import { FRAMES_AT_ONCE, type MatchResult } from "../../model/account/match.ts";
+import { MAX_FRAMES_AT_ONCE, type MatchResult } from "../../model/account/match.ts";
 
 const STEP = 256;
 /** The most links written to in one step. Each costs a system call at the next flush. */
@@ -30,8 +30,8 @@ export function deliverPlainTraced(
   const { singles, fans } = result;
   const subs = (): Subscription[] => singles.concat(fans.flatMap((fan) => fan.subs));
   const count = fans.reduce((sum, fan) => sum + fan.subs.length, singles.length);
-  if (count > FRAMES_AT_ONCE && source === engine.scheduler.current && source !== null)
-    return deliverInTurns(engine, source, m, engine.router.waiting.of(result, subs));
+  if (count > MAX_FRAMES_AT_ONCE && source === engine.scheduler.current && source !== null)
+    return deliverInSteps(engine, source, m, engine.router.waiting.of(result, subs));
   return deliverEach(engine, source, m, subs());
 }
 
@@ -46,13 +46,13 @@ function deliverEach(
   return delivered;
 }
 
-export function deliverSinglesInTurns(
+export function deliverSinglesInSteps(
   engine: RoutingHost,
   source: Link,
   m: Message,
   singles: readonly Subscription[],
 ): number {
-  return deliverInTurns(
+  return deliverInSteps(
     engine,
     source,
     m,
@@ -61,7 +61,7 @@ export function deliverSinglesInTurns(
 }
 
 /** Delivers to `receivers.now` and queues the rest. Returns the approximate number of receivers. */
-function deliverInTurns(
+function deliverInSteps(
   engine: RoutingHost,
   source: Link,
   m: Message,
@@ -82,11 +82,11 @@ function deliverInTurns(
   }
   if (later.some((sub) => takes(sub, m) && !sub.closed && (sub.link !== source || source.echo)))
     delivered += later.length;
-  m.trace?.goOn();
+  m.trace?.keepOpen();
   const copy = copyOf(m, engine);
   waiting.enter(receivers, size);
   // A route also carries other accounts, so it does not queue behind other senders.
-  const line = source.kind.carriesManyAccounts ? [] : receivers.line;
+  const line = source.kind.carriesManyAccounts ? [] : receivers.jobQueue;
   jobs.addInOrder(source, copies(engine, source, copy, receivers, size), line);
   return delivered;
 }
@@ -105,33 +105,33 @@ function* copies(
 ): Task {
   const links = new Set<Link>();
   const { dirtyLinks } = engine.output;
-  const { owed, waiting } = engine.router;
-  let most = dirtyLinks.length + LINKS_IN_STEP;
+  const { deferredCopies, waiting } = engine.router;
+  let maxDirty = dirtyLinks.length + LINKS_IN_STEP;
   try {
     for (const [i, sub] of receivers.later.entries()) {
       if (takes(sub, m)) deliverTraced(engine, source, m, sub, "");
       links.add(receiverOf(sub));
-      if (i % STEP > 0 && dirtyLinks.length < most) continue;
-      sendOwed(owed, source, m);
+      if (i % STEP > 0 && dirtyLinks.length < maxDirty) continue;
+      sendDeferredCopies(deferredCopies, source, m);
       yield;
-      most = dirtyLinks.length + LINKS_IN_STEP;
+      maxDirty = dirtyLinks.length + LINKS_IN_STEP;
     }
   } finally {
     waiting.leave(receivers, size);
-    sendOwed(owed, source, m);
+    sendDeferredCopies(deferredCopies, source, m);
     m.wire?.release();
     m.release();
     if (m.trace !== null && waiting.ends(m.trace)) engine.observer.traced?.(m.trace);
   }
   // A job has no current link, so name the source explicitly for backpressure to apply to it.
-  if (engine.scheduler.current === null) flushInTurns(engine, source, [...links]);
+  if (engine.scheduler.current === null) flushInSteps(engine, source, [...links]);
 }
 
 /** Copies the message, because the parser reuses its view and buffer. */
 function copyOf(m: Message, engine: RoutingHost): Message {
   const copy = Object.assign(new Message(), m, {
     slab: null,
-    asker: askerOf(engine.scheduler.current),
+    asker: requesterOf(engine.scheduler.current),
   });
   copy.own(engine.output.pool);
   if (m.wire !== null) copy.wire = copyOf(m.wire, engine);

@@ -10,16 +10,16 @@ import { copyBytes, type Outbox } from "../../model/flow/outbox.ts";
 import { traceDelivery } from "../../runtime/log/protocol-trace.ts";
 import type { Slab } from "../../bytes/buffer-pool.ts";
 import type { Message } from "../../model/message.ts";
-import { deliverChecked, deliverInternal, stripped } from "./deliver-checked.ts";
+import { deliverChecked, deliverInternal, writeWithoutHeaders } from "./deliver-checked.ts";
 import { autoUnsubscribe } from "../../registry/subscriptions.ts";
 
 /** Payloads of at least this size are referenced by receivers instead of copied. */
-export const SLICE_MIN = 32 * 1024;
+export const MIN_SLICE_SIZE = 32 * 1024;
 /**
  * An outbox with this many ranges joins no further shared batch. After a chunk with many subjects,
  * each batch would cost a buffer and a range for a few bytes.
  */
-export const RANGES_MAX = 64;
+export const MAX_RANGES = 64;
 const DOLLAR = 36;
 const UNDERSCORE = 95;
 const UPPER_G = 71;
@@ -61,10 +61,10 @@ export function countOut(engine: RoutingHost, link: Link, size: number): void {
 function writeMsg(engine: RoutingHost, link: Link, m: Message, sidPart: Uint8Array): void {
   const out = link.out;
   if (m.headerEnd !== 0 && !link.headers) {
-    stripped(out, m, sidPart);
+    writeWithoutHeaders(out, m, sidPart);
     return;
   }
-  if (m.size >= SLICE_MIN) {
+  if (m.size >= MIN_SLICE_SIZE) {
     writeSliced(engine, out, m, sidPart);
     return;
   }

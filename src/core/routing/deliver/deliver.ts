@@ -7,7 +7,7 @@
  */
 import {
   type Fan,
-  FRAMES_AT_ONCE,
+  MAX_FRAMES_AT_ONCE,
   type Match,
   type MatchResult,
   type QueueGroup,
@@ -17,16 +17,16 @@ import type { Link, Subscription } from "../../model/link/link.ts";
 import { copyBytes } from "../../model/flow/outbox.ts";
 import { type Message, subjectOf } from "../../model/message.ts";
 import { effort } from "../../contract/effort.ts";
-import { sendOwed } from "./deferred-copies.ts";
+import { sendDeferredCopies } from "./deferred-copies.ts";
 import {
   deliverToSub,
   LINE_ROOM,
-  RANGES_MAX,
-  SLICE_MIN,
+  MAX_RANGES,
+  MIN_SLICE_SIZE,
   writeHead,
   writeRest,
 } from "./deliver-one.ts";
-import { deliverSinglesInTurns, deliverPlainTraced } from "./deliver-many.ts";
+import { deliverSinglesInSteps, deliverPlainTraced } from "./deliver-many.ts";
 import { chooseMember } from "./queue-group.ts";
 import { hasLongLine } from "../forward/server-frame.ts";
 import { forwardIfLineFits, forwardToServers, forwardUnlessEcho } from "../forward/forward.ts";
@@ -52,8 +52,12 @@ export function deliver(
   let delivered = 0;
   if (m.trace === null) {
     const { singles, fans } = result;
-    if (singles.length > FRAMES_AT_ONCE && source === engine.scheduler.current && source !== null) {
-      delivered = deliverSinglesInTurns(engine, source, m, singles);
+    if (
+      singles.length > MAX_FRAMES_AT_ONCE &&
+      source === engine.scheduler.current &&
+      source !== null
+    ) {
+      delivered = deliverSinglesInSteps(engine, source, m, singles);
     } else {
       for (let i = 0; i < singles.length; i++)
         delivered += deliverToSub(engine, source, m, singles[i] as Subscription, "");
@@ -66,16 +70,18 @@ export function deliver(
   m.subjectText = null;
   // A queue group normally costs one check, but costs one per member if all of them refuse.
   const askedMany = isWide || delivered > MANY || (delivered === 0 && result.count > VERY_MANY);
-  if (askedMany && source !== null) lookAtTurn(engine, source, result);
-  const { owed } = engine.router;
-  return owed.length === 0 ? delivered : delivered + sendOwed(owed, source, m);
+  if (askedMany && source !== null) checkTimeSlice(engine, source, result);
+  const { deferredCopies } = engine.router;
+  return deferredCopies.length === 0
+    ? delivered
+    : delivered + sendDeferredCopies(deferredCopies, source, m);
 }
 
 /**
  * Checks the time slice after a large fan-out. The parser checks only every so many operations, and
  * this one may have cost as much as thousands.
  */
-function lookAtTurn(
+function checkTimeSlice(
   { world, now, scheduler }: RoutingHost,
   source: Link,
   { count }: MatchResult,
@@ -84,7 +90,7 @@ function lookAtTurn(
   if (isOver) source.parse.isDeferred = true;
   // A link whose copies are mostly made by a job is already waiting, and is not slowed down again.
   const isLong = isOver
-    ? count > FRAMES_AT_ONCE
+    ? count > MAX_FRAMES_AT_ONCE
     : count > VERY_MANY && !scheduler.deferredInput.has(source);
   if (isLong) scheduler.deferredInput.slowDown(source);
 }
@@ -92,9 +98,9 @@ function lookAtTurn(
 /** Encodes one frame for all subscribers of a fan, or one each if they cannot share it. */
 function deliverToFan(engine: RoutingHost, source: Link | null, m: Message, fan: Fan): number {
   const subs = fan.subs;
-  if (m.size >= SLICE_MIN || (m.headerEnd !== 0 && !fan.headers) || engine.options.trace) {
+  if (m.size >= MIN_SLICE_SIZE || (m.headerEnd !== 0 && !fan.headers) || engine.options.trace) {
     // A large payload is kept once, for all of them.
-    if (!m.owned && m.size >= SLICE_MIN) m.own(engine.output.pool);
+    if (!m.owned && m.size >= MIN_SLICE_SIZE) m.own(engine.output.pool);
     let delivered = 0;
     for (let i = 0; i < subs.length; i++) {
       delivered += deliverToSub(engine, source, m, subs[i] as Subscription, "");
@@ -117,7 +123,7 @@ function deliverToFan(engine: RoutingHost, source: Link | null, m: Message, fan:
       continue;
     }
     if (link.out.tail !== batch) {
-      if (link.out.chunks >= RANGES_MAX) {
+      if (link.out.chunks >= MAX_RANGES) {
         alone += deliverToSub(engine, source, m, sub, "");
         continue;
       }

@@ -12,13 +12,13 @@ import { hashBytes } from "../../subject/hash.ts";
 import type { Link } from "../../model/link/link.ts";
 
 /** The most peers remembered. The denials of an evicted peer are logged again. */
-const PEERS_KEPT = 1024;
+const MAX_PEERS = 1024;
 /** Peers are identified by this many characters of their name. */
 const MAX_NAME = 128;
 /** After this time the same subject is logged again. */
-const TOLD_FOR: Millis = 3_600_000;
+const LOG_AGAIN_AFTER: Millis = 3_600_000;
 
-interface Told {
+interface LoggedSubjects {
   readonly since: Millis;
   /** The hashes of the subjects that were logged. */
   readonly subjects: Set<number>;
@@ -34,7 +34,7 @@ const DENIED = { out: "deliver", in: "publish", interest: "subscribe" } as const
 
 export class DenialLog {
   readonly #engine: RoutingHost;
-  readonly #told = new Map<number, Told>();
+  readonly #logged = new Map<number, LoggedSubjects>();
   /** Caches the last hash, since one message may be denied for thousands of links and groups. */
   #last = { subject: "", hash: 0 };
 
@@ -45,19 +45,19 @@ export class DenialLog {
   /** Records that the link's permissions denied a message, or the peer's interest in `subject`. */
   note(link: Link, what: keyof typeof WORDS, subject: Latin1): void {
     this.#engine.observer.denied?.(link, DENIED[what], subject);
-    const told = this.#of(link, what);
+    const logged = this.#of(link, what);
     if (subject !== this.#last.subject) this.#last = { subject, hash: this.#hash(subject) };
     const { hash } = this.#last;
-    if (told.subjects.has(hash)) return;
+    if (logged.subjects.has(hash)) return;
     const { loggedRefusals } = this.#engine.options.bounds;
-    if (told.subjects.size > loggedRefusals) {
+    if (logged.subjects.size > loggedRefusals) {
       this.#engine.limits.report("logged_refusals", link.account.name);
       return;
     }
     const reason = what === "in" ? receiveRule(link, subject) : sendRule(link, subject);
-    told.subjects.add(hash);
+    logged.subjects.add(hash);
     this.#log("warn", link, what, subject, reason);
-    if (told.subjects.size > loggedRefusals) {
+    if (logged.subjects.size > loggedRefusals) {
       this.#engine.log("warn", link, "More subjects like this follow, which are not logged");
     }
   }
@@ -88,17 +88,17 @@ export class DenialLog {
     return hashBytes(this.#engine.accounts.hashKey, bytes, 0, bytes.length);
   }
 
-  #of(link: Link, what: string): Told {
+  #of(link: Link, what: string): LoggedSubjects {
     const name = `${what} ${link.account.name} ${link.name.slice(0, MAX_NAME)}`;
     const key = this.#hash(utf8ToLatin1(name));
     const { now } = this.#engine;
-    let told = this.#told.get(key);
-    if (told === undefined || now - told.since > TOLD_FOR) {
-      const [oldest] = this.#told.keys();
-      if (this.#told.size >= PEERS_KEPT && oldest !== undefined) this.#told.delete(oldest);
-      told = { since: now, subjects: new Set() };
-      this.#told.set(key, told);
+    let logged = this.#logged.get(key);
+    if (logged === undefined || now - logged.since > LOG_AGAIN_AFTER) {
+      const [oldest] = this.#logged.keys();
+      if (this.#logged.size >= MAX_PEERS && oldest !== undefined) this.#logged.delete(oldest);
+      logged = { since: now, subjects: new Set() };
+      this.#logged.set(key, logged);
     }
-    return told;
+    return logged;
   }
 }

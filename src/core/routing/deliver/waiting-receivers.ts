@@ -32,7 +32,7 @@ export class Receivers {
    * Their jobs, run one at a time: a started job holds more memory, and a flood of messages must
    * get no more time than a single one.
    */
-  readonly line: Task[] = [];
+  readonly jobQueue: Task[] = [];
 
   constructor(key: object, subs: readonly Subscription[]) {
     this.key = key;

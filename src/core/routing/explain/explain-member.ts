@@ -65,14 +65,14 @@ function* explainOut(account: Account, subject: Latin1, member: Member, link: Li
 }
 
 function* explainIn(account: Account, subject: Latin1, member: Member, link: Link): Task<Verdict> {
-  const told = yield* gather(account.interest.members?.told() ?? [], (entry) =>
+  const announced = yield* gather(account.interest.members?.announced() ?? [], (entry) =>
     isSubset(subject, entry.subject) ? entry : undefined,
   );
   const filter = link.route?.importFilter ?? null;
-  if (yield* some(told, (entry) => filter?.allowsSubscription(entry.subject, "") !== false)) {
+  if (yield* some(announced, (entry) => filter?.allowsSubscription(entry.subject, "") !== false)) {
     return { crosses: true, reasons: [], note: "" };
   }
-  if (told.length > 0) {
+  if (announced.length > 0) {
     const text = `cluster { permissions { import } } keeps it from ${quoteText(member.name)}`;
     return stopped("import", `there is interest here, but ${text}`);
   }

@@ -9,7 +9,7 @@ import type { Batch } from "../../model/flow/outbox.ts";
 import type { ServerKind } from "../../model/link/kinds.ts";
 import type { Link, Subscription } from "../../model/link/link.ts";
 import type { Message } from "../../model/message.ts";
-import { countOut, LINE_ROOM, RANGES_MAX, SLICE_MIN } from "../deliver/deliver-one.ts";
+import { countOut, LINE_ROOM, MAX_RANGES, MIN_SLICE_SIZE } from "../deliver/deliver-one.ts";
 import type { RoutingHost } from "../host.ts";
 import type { ChosenGroups, Forwarder } from "./forwarder.ts";
 import { hasLongLine, USUAL_LINE } from "./server-frame.ts";
@@ -36,7 +36,7 @@ export function forwardToServers(
   const { servers, leafBatch } = match.result;
   if (
     leafBatch !== null &&
-    m.size < SLICE_MIN &&
+    m.size < MIN_SLICE_SIZE &&
     m.trace === null &&
     !engine.options.trace &&
     canShareLeafFrame(source, m, servers)
@@ -65,7 +65,7 @@ function forwardSharedFrame(
   for (let i = 0; i < servers.length; i++) {
     const { link } = servers[i] as Subscription;
     if (link === source || link.state !== "active") continue;
-    const isScattered = link.out.tail !== batch && link.out.chunks >= RANGES_MAX;
+    const isScattered = link.out.tail !== batch && link.out.chunks >= MAX_RANGES;
     // Output that has to wait gets its own copy, so that it does not pin the shared buffer.
     if (isScattered || link.paced?.isHeld === true) {
       alone += forwardUnlessEcho(engine, source, m, match, link, null);

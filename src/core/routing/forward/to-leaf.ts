@@ -12,14 +12,14 @@ import type { Link, Subscription } from "../../model/link/link.ts";
 import { IMPORTED_NOT, type Message } from "../../model/message.ts";
 import { traceDelivery } from "../../runtime/log/protocol-trace.ts";
 import { admits } from "../../runtime/output/leaf-backpressure.ts";
-import { stripped } from "../deliver/deliver-checked.ts";
+import { writeWithoutHeaders } from "../deliver/deliver-checked.ts";
 import {
   appendPayload,
   countOut,
   LINE_ROOM,
   mayBeReserved,
   MSG_AND_BLANK,
-  SLICE_MIN,
+  MIN_SLICE_SIZE,
   UPPER_H,
 } from "../deliver/deliver-one.ts";
 import type { RoutingHost } from "../host.ts";
@@ -92,7 +92,8 @@ export function canShareLeafFrame(
   for (let i = 0; i < servers.length; i++) {
     const { link } = servers[i] as Subscription;
     const { leaf } = link;
-    if (leaf === null || !link.headers || link.checksDelivery || leaf.untold !== null) return false;
+    if (leaf === null || !link.headers || link.checksDelivery || leaf.unannounced !== null)
+      return false;
     if (link !== source && isLeafEcho(source, m, link)) return false;
     if (named && leaf.solicited) return false;
   }
@@ -168,7 +169,7 @@ function writeIfPermitted(
 ): number {
   const leaf = link.leaf as LeafState;
   // The peer must know all interest first, or it could drop the answer to this message.
-  if (leaf.untold !== null && !leaf.isToldAgain) engine.output.announcer.finish(link);
+  if (leaf.unannounced !== null && !leaf.isReannouncing) engine.output.announcer.finish(link);
   let named = groups;
   if (link.checksDelivery || mayBeReserved(m)) {
     const kept = permits(engine, link, m, match, groups);
@@ -188,10 +189,10 @@ function writeIfPermitted(
 function writeLeafFrame(engine: RoutingHost, m: Message, link: Link, groups: ChosenGroups): void {
   const { out } = link;
   if (m.headerEnd !== 0 && !link.headers) {
-    stripped(out, m, null, groups);
+    writeWithoutHeaders(out, m, null, groups);
     return;
   }
-  const isSliced = m.size >= SLICE_MIN;
+  const isSliced = m.size >= MIN_SLICE_SIZE;
   let room = (isSliced ? m.payloadStart : m.frameEnd) - m.subjectStart + LINE_ROOM;
   if (groups !== null) for (const group of groups) room += group.name.length + 1;
   const target = out.reserve(room);

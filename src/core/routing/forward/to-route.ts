@@ -18,7 +18,7 @@ import {
   countOut,
   LINE_ROOM,
   MSG_AND_BLANK,
-  SLICE_MIN,
+  MIN_SLICE_SIZE,
 } from "../deliver/deliver-one.ts";
 import { writeArguments } from "./server-frame.ts";
 import { isExported } from "./export-permissions.ts";
@@ -110,7 +110,7 @@ function writeIfExported(
   if (origin !== "" || (m.headerEnd !== 0 && !link.headers)) {
     writeSlowly(engine, link, m, account, origin, groups);
   } else {
-    const isSliced = m.size >= SLICE_MIN;
+    const isSliced = m.size >= MIN_SLICE_SIZE;
     const name = route.isDedicated ? "" : account.wireName;
     let room = (isSliced ? m.payloadStart : m.frameEnd) - m.subjectStart + LINE_ROOM + name.length;
     if (groups !== null) for (const group of groups) room += group.name.length + 1;
@@ -159,7 +159,7 @@ function writeSlowly(
   if (origin !== "") parts.push(String(m.headerLength - skipped));
   parts.push(String(m.size - skipped));
   const line = `${parts.join(" ")}\r\n`;
-  const isSliced = m.size >= SLICE_MIN && skipped === 0;
+  const isSliced = m.size >= MIN_SLICE_SIZE && skipped === 0;
   const from = m.payloadStart + skipped;
   const slab = out.reserve(line.length + (isSliced ? 0 : m.frameEnd - from));
   let at = out.position;

@@ -63,17 +63,17 @@ export type LateAnswer = "taken" | "forged" | "ended_requests" | "late_answers";
 export class EndedRequests {
   #ring = new Ring(1);
 
-  add(key: number, bounds: AdvancedLimits): void {
-    this.#sized(bounds).add(key, 0);
+  add(key: number, limits: AdvancedLimits): void {
+    this.#sized(limits).add(key, 0);
   }
 
   /** Checks a late reply with this key, and counts it if it is accepted. */
-  take(key: number, bounds: AdvancedLimits): LateAnswer {
+  take(key: number, limits: AdvancedLimits): LateAnswer {
     if (this.#ring.added === 0) return "forged";
-    const ring = this.#sized(bounds);
+    const ring = this.#sized(limits);
     const [at, { served }] = [ring.find(key), ring];
     if (at < 0) return ring.hasForgotten ? "ended_requests" : "forged";
-    if ((served[at] as number) >= bounds.lateAnswers) return "late_answers";
+    if ((served[at] as number) >= limits.lateAnswers) return "late_answers";
     served[at] = (served[at] as number) + 1;
     return "taken";
   }

@@ -1,6 +1,6 @@
 /** Tracks the reply subjects that a link may publish to: gateway replies and `allow_responses`. */
 import { latin1, type Latin1 } from "../../bytes/ascii.ts";
-import { askerOf, type Link } from "../../model/link/link.ts";
+import { requesterOf, type Link } from "../../model/link/link.ts";
 import type { Message } from "../../model/message.ts";
 import { TrackedReplies } from "../../model/requests/tracked-replies.ts";
 import { permittedAs } from "../../subject/gateway.ts";
@@ -13,9 +13,14 @@ const UPPER_G = 71;
 export function trackReply(engine: RoutingHost, link: Link, m: Message, reply: Latin1): void {
   // The requester chooses the reply subject, so it must not grant access to the JetStream API.
   if (isJetStreamRequest(permittedAs(reply))) return;
-  link.replies ??= new TrackedReplies(link.account.caches, askerOf(link));
+  link.replies ??= new TrackedReplies(link.account.caches, requesterOf(link));
   const expires = link.permissions?.source.responses?.expires ?? -1;
-  link.replies.add(reply, m.asker ?? askerOf(engine.scheduler.current), engine.now, expires);
+  link.replies.add(
+    reply,
+    m.requester ?? requesterOf(engine.scheduler.current),
+    engine.now,
+    expires,
+  );
 }
 
 /**
@@ -29,7 +34,7 @@ export function trackGatewayReply(engine: RoutingHost, link: Link, m: Message): 
   if (permittedAs(reply) === reply) return false;
   const { account } = link;
   account.gatewayReplies ??= new TrackedReplies(account.caches);
-  account.gatewayReplies.add(reply, askerOf(link), engine.now);
+  account.gatewayReplies.add(reply, requesterOf(link), engine.now);
   return true;
 }
 

@@ -15,7 +15,7 @@ const BLOCK = /^(_R_\.[0-9A-Za-z]{6}\.)[0-9A-Za-z]{6}(?:(?:\.[0-9A-Za-z]{8})?\.T
 const UNDERSCORE = 95;
 
 /** Whether the subject has the form of a service import reply, pending or not. */
-export function isAnswer(subject: Latin1): boolean {
+export function isServiceReply(subject: Latin1): boolean {
   return permittedAs(subject).startsWith("_R_.");
 }
 
@@ -28,8 +28,8 @@ export function isAwaited(link: Link, subject: Latin1): boolean {
  * HOT PATH. Whether a peer's message is a forged reply to this server. Intermediate servers cannot
  * tell, and let it bypass the sender's permissions. Call this before the subject is rewritten.
  */
-export function isDisowned({ account }: Link, m: Message): boolean {
-  return m.bytes[m.subjectStart] === UNDERSCORE && account.responses?.disowns(m) === true;
+export function isForgedReply({ account }: Link, m: Message): boolean {
+  return m.bytes[m.subjectStart] === UNDERSCORE && account.responses?.isForged(m) === true;
 }
 
 export function isAwaitedHere(link: Link, subject: Latin1): boolean {

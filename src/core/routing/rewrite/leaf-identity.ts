@@ -37,11 +37,11 @@ export function enterAsAccount(engine: RoutingHost, link: Link, m: Message): Mes
   const header = latin1(m.bytes, m.payloadStart, m.payloadStart + m.headerLength);
   const name = utf8ToLatin1(link.account.name);
   let lines = 0;
-  const bound = header.replace(LINES, (line, value: string) =>
-    ++lines > MAX_LINES || value.length > MAX_INFO ? "" : boundLine(line, value, name),
+  const rewritten = header.replace(LINES, (line, value: string) =>
+    ++lines > MAX_LINES || value.length > MAX_INFO ? "" : lineWithAccount(line, value, name),
   );
-  if (bound === header) return null;
-  return engine.router.rewriter.enter(m, sameSubject(m), KEEP_REPLY, latin1Bytes(bound));
+  if (rewritten === header) return null;
+  return engine.router.rewriter.enter(m, sameSubject(m), KEEP_REPLY, latin1Bytes(rewritten));
 }
 
 /** Whether the headers include `Nats-Request-Info`. Scans the bytes without creating a string. */
@@ -62,7 +62,7 @@ function hasInfo(m: Message): boolean {
 const lowerCase = (c: number = 0): number => (c >= 65 && c <= 90 ? c + 32 : c);
 
 /** Rewrites one header line to name `account`. A line that cannot be parsed is removed. */
-function boundLine(line: string, value: string, account: string): string {
+function lineWithAccount(line: string, value: string, account: string): string {
   const parsed = readStruct(value, any);
   const info = parsed.ok ? parsed.value : null;
   if (typeof info !== "object" || info === null) return "";

@@ -13,7 +13,7 @@ import type { ServiceExportSpec } from "../../model/account/exports.ts";
 import { IMPORTED_AS_ANSWER, IMPORTED_AS_REQUEST, Message } from "../../model/message.ts";
 
 /** Receivers reference payloads of at least this size instead of copying them. */
-const SLICE_MIN = 32 * 1024;
+const MIN_SLICE_SIZE = 32 * 1024;
 const FIRST_SIZE = 4096;
 /** Blanks, CRLF and the digits of two lengths. */
 const LINE_ROOM = 32;
@@ -86,7 +86,7 @@ export class Rewriter {
     out.trace = m.trace;
     out.isMetric = m.isMetric;
     out.isOfHub = m.isOfHub;
-    out.asker = m.asker;
+    out.requester = m.requester;
     out.wire = out.sentTo = out.subjectText = null;
     return out;
   }
@@ -114,14 +114,14 @@ export class Rewriter {
    * of the current message together exceed the limit. Imports that branch and rejoin double the
    * paths at each step.
    */
-  mayCross(m: Message, most: number): boolean {
+  mayCross(m: Message, limit: number): boolean {
     let first = m;
     for (let i = this.depth - 1; i >= 0; i--) {
       const { offer, source } = this.#views[i] as View;
       if (offer !== null) first = source;
     }
     first.crossings += 1 + ((m.subjectEnd - m.subjectStart) >> 12);
-    return first.crossings <= most;
+    return first.crossings <= limit;
   }
 
   /** Whether the `import_depth` limit is reached. Each nested import or mapping is one level. */
@@ -178,7 +178,7 @@ function layOut(
   const size = m.size - m.headerLength + headerLength;
   const room = subject.bytes.length + replyLength + size + LINE_ROOM;
   let target: Slab;
-  if (size >= SLICE_MIN) {
+  if (size >= MIN_SLICE_SIZE) {
     target = pool.fit(room);
     o.slab = target;
     o.owned = true;

@@ -8,7 +8,7 @@ import { KIND_INTERNAL } from "../../model/link/kinds.ts";
 import { isOpen, type Link, type Subscription } from "../../model/link/link.ts";
 import { withHeader } from "../../protocol/header-block.ts";
 import type { Message } from "../../model/message.ts";
-import { holdsBack } from "../deliver/deliver-checked.ts";
+import { isDeliveryDenied } from "../deliver/deliver-checked.ts";
 import { deliverToSub } from "../deliver/deliver-one.ts";
 import { TRACE_ERRORS, TRACE_HOP, type TraceError } from "../../model/message-trace.ts";
 import { KEEP_REPLY, sameSubject } from "../rewrite/rewrite.ts";
@@ -50,7 +50,7 @@ function faultOf(
   const { link } = sub;
   if (link === source && !link.echo) return TRACE_ERRORS.noEcho;
   if (link.full && engine.output.stalls.skips(source, link)) return TRACE_ERRORS.slowConsumer;
-  if (link.checksDelivery && holdsBack(engine, sub, m, queue)) {
+  if (link.checksDelivery && isDeliveryDenied(engine, sub, m, queue)) {
     return TRACE_ERRORS.subscriptionDenied;
   }
   if (sub.closed) return TRACE_ERRORS.subscriptionClosed;

@@ -115,14 +115,14 @@ function decide(
   m: Message,
   given: { readonly block: Latin1; readonly error: string },
 ): Decision {
-  const most = engine.options.bounds.tracedHeaders;
-  const entries = headerEntries(given.block, most) ?? [];
+  const limit = engine.options.bounds.tracedHeaders;
+  const entries = headerEntries(given.block, limit) ?? [];
   // Other servers must not trace to a destination that was not checked here.
-  if (entries.length > most) {
+  if (entries.length > limit) {
     engine.limits.report("traced_headers", link.account.name);
     return ONLY_LINE.test(given.block) ? "drop" : "disable";
   }
-  const asked = readAsked(entries);
+  const asked = parseTraceHeaders(entries);
   if (asked === null) return "ignore";
   const { headers, isExternal } = asked;
   const first = (name: string): Latin1 => headers.get(utf8ToLatin1(name))?.[0] ?? "";
@@ -168,7 +168,7 @@ function decide(
 }
 
 /** Parses a trace request from headers, or returns null. `isExternal`: only `traceparent` asked. */
-function readAsked(
+function parseTraceHeaders(
   entries: readonly (readonly [Latin1, Latin1])[],
 ): { readonly headers: Map<Latin1, Latin1[]>; readonly isExternal: boolean } | null {
   const headers = new Map<Latin1, Latin1[]>();

@@ -10,7 +10,7 @@ import type { Link } from "../../model/link/link.ts";
 import { type LimitName, LIMIT_NOTICES } from "../../contract/limits.ts";
 
 /** The interval between log lines, since an account may stay at a limit for a long time. */
-const TOLD_EVERY: Millis = 600_000;
+const LOG_INTERVAL: Millis = 600_000;
 
 /** The limit behind each close reason. */
 const CLOSINGS: Partial<Record<ClosedState, LimitName>> = {
@@ -21,23 +21,23 @@ const CLOSINGS: Partial<Record<ClosedState, LimitName>> = {
   "Slow Consumer (Write Deadline)": "write_deadline",
 };
 
-export interface Reached {
+export interface LimitReport {
   readonly bound: string;
   readonly account: string;
   times: number;
   last: Millis;
-  toldAt: Millis;
+  loggedAt: Millis;
 }
 
 export class LimitReports {
   readonly #engine: OutputHost;
-  readonly #reached = new Map<string, Reached>();
+  readonly #reached = new Map<string, LimitReport>();
 
   constructor(engine: OutputHost) {
     this.#engine = engine;
   }
 
-  get reached(): Iterable<Reached> {
+  get reached(): Iterable<LimitReport> {
     return this.#reached.values();
   }
 
@@ -45,8 +45,8 @@ export class LimitReports {
   report(bound: LimitName, account: string, times = 1): void {
     const engine = this.#engine;
     const entry = this.#count(bound, account, times);
-    if (engine.now - entry.toldAt < TOLD_EVERY) return;
-    entry.toldAt = engine.now;
+    if (engine.now - entry.loggedAt < LOG_INTERVAL) return;
+    entry.loggedAt = engine.now;
     const text = `Account ${quoteText(account)} reached ${bound}: ${LIMIT_NOTICES[bound]}`;
     engine.log("notice", null, text);
   }
@@ -59,11 +59,11 @@ export class LimitReports {
     if (bound !== undefined) this.report(bound, link.user?.account ?? link.account.name);
   }
 
-  #count(bound: LimitName, account: string, times: number): Reached {
+  #count(bound: LimitName, account: string, times: number): LimitReport {
     const key = `${bound} ${account}`;
     let entry = this.#reached.get(key);
     if (entry === undefined) {
-      entry = { bound, account, times: 0, last: 0, toldAt: -Infinity };
+      entry = { bound, account, times: 0, last: 0, loggedAt: -Infinity };
       this.#reached.set(key, entry);
     }
     entry.times += times;

@@ -12,7 +12,7 @@ import type { LinkPermissions } from "../../model/link/permissions.ts";
 import { WIRE_ERRORS } from "../../protocol/errors.ts";
 import type { OutputHost } from "../host.ts";
 import { fail } from "../output/send.ts";
-import { LITTLE, type SubscriptionMemory, TIMES_FREE } from "./subscription-memory.ts";
+import { ALWAYS_FITS, type SubscriptionMemory, TIMES_FREE } from "./subscription-memory.ts";
 import { MemoryBudget } from "../../contract/memory-budget.ts";
 import type { LoginCharge } from "../../model/link/link-parts.ts";
 
@@ -33,7 +33,7 @@ function chargeFor(link: Link): LoginCharge {
 
 /** The additional bytes that the account would be charged for these permissions. */
 function addedBy(rules: LinkPermissions | null, account: Account): number {
-  return rules === null || account.weighedRules.has(rules) ? 0 : rules.bytes;
+  return rules === null || account.chargedRules.has(rules) ? 0 : rules.bytes;
 }
 
 export class LoginMemory extends MemoryBudget {
@@ -57,7 +57,7 @@ export class LoginMemory extends MemoryBudget {
     const login = chargeFor(link);
     // As with subscriptions, one account cannot use the whole budget.
     const all = this.used + login.usual + account.connectionBytes / TIMES_FREE;
-    if ((all >= LITTLE || engine.options.maxConnectionMemory > 0) && all > this.limit) {
+    if ((all >= ALWAYS_FITS || engine.options.maxConnectionMemory > 0) && all > this.limit) {
       this.report(account.name);
       fail(engine, link, WIRE_ERRORS.maxConnections.text, "Maximum Connections Exceeded");
       return null;
@@ -84,8 +84,8 @@ export class LoginMemory extends MemoryBudget {
     account.connectionBytes += usual;
     this.#subscriptions.count(account, bytes);
     if (rules === null) return;
-    const links = account.weighedRules.get(rules) ?? 0;
-    account.weighedRules.set(rules, links + 1);
+    const links = account.chargedRules.get(rules) ?? 0;
+    account.chargedRules.set(rules, links + 1);
     if (links === 0) this.#countRules(account, rules, 1);
     // Share one permissions object, since a JWT template creates a copy at each login.
     if (link.user !== null) link.user = { ...link.user, permissions: rules.source };
@@ -115,9 +115,9 @@ export class LoginMemory extends MemoryBudget {
     account.connectionBytes -= usual;
     this.#subscriptions.count(account, -bytes);
     if (rules === null) return;
-    const links = (account.weighedRules.get(rules) ?? 1) - 1;
-    if (links > 0) account.weighedRules.set(rules, links);
-    else if (account.weighedRules.delete(rules)) this.#countRules(account, rules, -1);
+    const links = (account.chargedRules.get(rules) ?? 1) - 1;
+    if (links > 0) account.chargedRules.set(rules, links);
+    else if (account.chargedRules.delete(rules)) this.#countRules(account, rules, -1);
   }
 
   #countRules(account: Account, rules: LinkPermissions, more: 1 | -1): void {

@@ -26,7 +26,7 @@ export const TIMES_FREE = 8;
  */
 const HEAP_PART = 1 / 3;
 /** Usage below this fits any heap, so most servers never need to query the heap size. */
-export const LITTLE = 1024 * 1024;
+export const ALWAYS_FITS = 1024 * 1024;
 
 /** Bytes that a subscription takes in all tables, without its shadows. */
 export function bytesOf({ subject, queue, sid, origin = "" }: SubscriptionNames): number {
@@ -105,7 +105,9 @@ export class SubscriptionMemory extends MemoryBudget {
 
   #hasRoom(bytes: number): boolean {
     const all = this.used + bytes;
-    return (all < LITTLE && this.#engine.options.maxSubscriptionMemory <= 0) || all < this.limit;
+    return (
+      (all < ALWAYS_FITS && this.#engine.options.maxSubscriptionMemory <= 0) || all < this.limit
+    );
   }
 
   #refuse({ name }: Account): false {

@@ -9,11 +9,11 @@ import type { OutputHost } from "../host.ts";
 
 const MINUTE: Millis = 60_000;
 /** These levels are not limited, because the operator asked for them. */
-const UNBOUNDED: ReadonlySet<LogLevel> = new Set(["debug", "trace"]);
+const UNLIMITED_LEVELS: ReadonlySet<LogLevel> = new Set(["debug", "trace"]);
 
 /** Whether another line about this link may be logged. Lines about a closing link always are. */
 export function mayLog(engine: OutputHost, link: Link, level: LogLevel): boolean {
-  if (UNBOUNDED.has(level) || !isOpen(link)) return true;
+  if (UNLIMITED_LEVELS.has(level) || !isOpen(link)) return true;
   const lines = linesOf(engine, link);
   if (++lines.written <= engine.options.maxLogLines) return true;
   hide(engine, link, lines);

@@ -35,35 +35,35 @@ const ROOM = 1024 * 1024;
  */
 const SHARED_STEP = 256 * 1024;
 /** How often a paused producer checks its receiver's progress; a shared one checks more often. */
-const LOOK_TIME: Millis = 100;
-const SHARED_LOOK_TIME: Millis = 20;
+const CHECK_INTERVAL: Millis = 100;
+const SHARED_CHECK_INTERVAL: Millis = 20;
 /**
  * How long a receiver may make no progress before it counts as stuck, if no one else is delayed.
  */
-const PATIENCE: Millis = 5000;
+const STUCK_AFTER: Millis = 5000;
 /** The same while the receiver still has room, and the same if a shared producer is waiting. */
-const BUSY_PATIENCE: Millis = 100;
-const SHARED_PATIENCE: Millis = 400;
+const BUSY_STUCK_AFTER: Millis = 100;
+const SHARED_STUCK_AFTER: Millis = 400;
 /**
  * For `WARY_TIME` after one stuck receiver, others get only this long, which limits the total
  * delay.
  */
-const NEXT_PATIENCE: Millis = 20;
+const WARY_STUCK_AFTER: Millis = 20;
 const WARY_TIME: Millis = 10_000;
 /** More than a kernel buffers, so a client that was sent this much has certainly been reading. */
 const PROOF_BYTES = 8 * 1024 * 1024;
 /** How long a client may stop reading if `write_deadline` is not set. */
 const REST_TIME: Millis = 10_000;
 /** How often a paused leaf link sends a keepalive, so that its peer does not consider it stale. */
-const SIGN_TIME: Millis = 1000;
+const KEEPALIVE_INTERVAL: Millis = 1000;
 const MINUTE: Millis = 60_000;
-const TOLD_AFTER: Millis = 1000;
+const LOG_AFTER: Millis = 1000;
 
 export class Stalls {
   /** How often a producer had to wait. */
   count = 0;
   readonly #engine: OutputHost;
-  readonly #costs = new StallHistory();
+  readonly #history = new StallHistory();
   /** Receivers with a backlog, among those flushed in this call. */
   readonly #behind: Link[] = [];
   /** When a stuck receiver last delayed a shared producer. */
@@ -87,7 +87,7 @@ export class Stalls {
    */
   settle(source: Link | null, receivers: number): void {
     const behind = this.#behind;
-    source?.share.sent(source.inMsgs, source.inBytes, source.stalled);
+    source?.producerStats.sent(source.inMsgs, source.inBytes, source.stalled);
     if (behind.length === 0) return;
     if (source?.shutdown.isDisconnected === false && !this.#engine.options.noStall) {
       const isShared = receivers > behind.length - (behind.includes(source) ? 1 : 0);
@@ -95,7 +95,10 @@ export class Stalls {
       // A client may be a slow reader of its own messages.
       for (const link of behind)
         if (link !== source || !source.kind.isServer)
-          time = Math.max(time, this.#hold(source, link, isShared || this.#isHeard(source, link)));
+          time = Math.max(
+            time,
+            this.#hold(source, link, isShared || this.#hasOtherReader(source, link)),
+          );
       if (time > 0) this.#pause(source, time);
     }
     for (const link of behind) if (isOpen(link)) this.check(link);
@@ -103,9 +106,9 @@ export class Stalls {
   }
 
   /** Whether the producer recently served another receiver that has no backlog. */
-  #isHeard({ share }: Link, receiver: Link): boolean {
+  #hasOtherReader({ producerStats }: Link, receiver: Link): boolean {
     const { links, now } = this.#engine;
-    return links.get(share.hearerBeside(receiver.id, now))?.queued === 0;
+    return links.get(producerStats.otherReceiver(receiver.id, now))?.queued === 0;
   }
 
   /**
@@ -127,7 +130,7 @@ export class Stalls {
     const waiting = waitingFor(link);
     if (waiting <= limit || link.readsAtOnce) return;
     // A receiver that still makes progress gets extra room for input that was already read.
-    const isWaitedFor = this.#deserves(link, link.backlog?.isShared === true);
+    const isWaitedFor = this.#isWorthWaitingFor(link, link.backlog?.isShared === true);
     if (isWaitedFor && waiting <= limit + readAlready(engine, link)) return;
     engine.output.counters.slowConsumers[link.kind.countedAs]++;
     engine.observer.slow?.(link);
@@ -139,7 +142,7 @@ export class Stalls {
   drained(receiver: Link): void {
     // No output was added, so no limit needs checking.
     this.#behind.length = 0;
-    this.#look(receiver);
+    this.#observeProgress(receiver);
     if (receiver.paced !== null) checkPending(this.#engine, receiver);
     this.relieved(receiver);
   }
@@ -156,17 +159,18 @@ export class Stalls {
   }
 
   /** Called by a paused producer's timer. Extends the pause or resumes the producer. */
-  look(source: Link): void {
+  recheck(source: Link): void {
     source.deadlines.resume = 0;
     for (const receiver of source.stalled ? source.waitsFor : []) {
       const isShared = receiver.backlog?.holds.get(source)?.isShared === true;
       if (!mayWaitFor(this.#engine, receiver)) continue;
-      if (!this.#deserves(receiver, isShared)) continue;
-      if (waitingFor(receiver) <= this.#ration(source, receiver)) continue;
+      if (!this.#isWorthWaitingFor(receiver, isShared)) continue;
+      if (waitingFor(receiver) <= this.#resumeMark(source, receiver)) continue;
       if (isShared && this.#hasWaited(source, receiver)) continue;
-      source.deadlines.resume = this.#engine.now + (isShared ? SHARED_LOOK_TIME : LOOK_TIME);
+      source.deadlines.resume =
+        this.#engine.now + (isShared ? SHARED_CHECK_INTERVAL : CHECK_INTERVAL);
       source.deadlines.schedule();
-      this.#signOfLife(source);
+      this.#sendKeepalive(source);
       return;
     }
     this.resume(source);
@@ -176,12 +180,13 @@ export class Stalls {
    * Sends +OK to a paused leaf link. Its PINGs go unanswered during the pause, so the peer could
    * consider the link stale or slow. Frond reads +OK as "paused", and nats-server ignores it.
    */
-  #signOfLife(source: Link): void {
+  #sendKeepalive(source: Link): void {
     const { now } = this.#engine;
     const { paced } = source;
     if (paced === null) return;
     // Many short pauses add up, since they look like one long pause to the peer.
-    if (paced.pausedFor + now - Math.max(source.pingSent, source.stalledAt) < SIGN_TIME) return;
+    if (paced.pausedFor + now - Math.max(source.pingSent, source.stalledAt) < KEEPALIVE_INTERVAL)
+      return;
     paced.pausedFor = 0;
     source.pingSent = now;
     paced.pingWanted = paced.window.mayPing;
@@ -212,25 +217,28 @@ export class Stalls {
     const { backlog } = receiver;
     if (backlog === null) return;
     for (const source of backlog.holds.keys()) this.#release(source, receiver);
-    if (receiver.kind === KIND_CLIENT) this.#costs.keep(receiver, backlog.cost, this.#engine.now);
+    if (receiver.kind === KIND_CLIENT) this.#history.keep(receiver, backlog.cost, this.#engine.now);
   }
 
   #backlogOf(link: Link): Backlog {
-    return (link.backlog ??= new Backlog(this.#costs.of(link)));
+    return (link.backlog ??= new Backlog(this.#history.of(link)));
   }
 
   /** The backlog at which the receiver's producers are paused. */
   #mark(link: Link, isShared: boolean): number {
     if (link.paced !== null) return pacedMark(link.paced, pendingLimit(this.#engine, link));
     const { maxPending } = this.#engine.options;
-    const most = Math.max(maxPending / 4, Math.min(maxPending * SHARED_PART, maxPending - ROOM));
-    return isShared ? most : Math.min(ALONE_BYTES, most / 2);
+    const highMark = Math.max(
+      maxPending / 4,
+      Math.min(maxPending * SHARED_PART, maxPending - ROOM),
+    );
+    return isShared ? highMark : Math.min(ALONE_BYTES, highMark / 2);
   }
 
   /**
    * The backlog above which a paused server link stays paused: halfway from the mark to the limit.
    */
-  #most(receiver: Link): number {
+  #serverMark(receiver: Link): number {
     const mark = this.#mark(receiver, true);
     const isPaced = receiver.paced !== null;
     const { maxPending } = this.#engine.options;
@@ -245,33 +253,34 @@ export class Stalls {
   #hold(source: Link, receiver: Link, isOthers: boolean): Millis {
     const engine = this.#engine;
     const isShared = isOthers || source.kind.isServer;
-    const most = this.#mark(receiver, isShared);
-    if (waitingFor(receiver) <= most || !mayWaitFor(engine, receiver)) return 0;
+    const highMark = this.#mark(receiver, isShared);
+    if (waitingFor(receiver) <= highMark || !mayWaitFor(engine, receiver)) return 0;
     // Do not wait for a stuck receiver, which soon reaches its limit, or for a busy one with room
     // left.
-    if ((isOthers || this.#hasRoom(receiver)) && !this.#deserves(receiver, isOthers)) return 0;
+    if ((isOthers || this.#hasRoom(receiver)) && !this.#isWorthWaitingFor(receiver, isOthers))
+      return 0;
     const backlog = this.#backlogOf(receiver);
-    const mark = isShared ? Math.max(most / 2, most - SHARED_STEP) : most / 2;
+    const mark = isShared ? Math.max(highMark / 2, highMark - SHARED_STEP) : highMark / 2;
     backlog.hold(source, { mark, isShared: isOthers }, engine.now);
     source.waitsFor.add(receiver);
-    return isOthers ? SHARED_LOOK_TIME : LOOK_TIME;
+    return isOthers ? SHARED_CHECK_INTERVAL : CHECK_INTERVAL;
   }
 
   /** Whether the receiver is worth waiting for: it is not stuck and has stall time left. */
-  #deserves(receiver: Link, isShared: boolean): boolean {
-    if (!isShared && this.#hasRoom(receiver)) return !this.#isSilent(receiver, BUSY_PATIENCE);
+  #isWorthWaitingFor(receiver: Link, isShared: boolean): boolean {
+    if (!isShared && this.#hasRoom(receiver)) return !this.#isSilent(receiver, BUSY_STUCK_AFTER);
     if (receiver.paced === null && (!isShared || this.#isReader(receiver)))
       return this.silence(receiver) < this.#restTime && !(isShared && this.#isSpent(receiver));
-    if (!isShared) return !this.#isSilent(receiver, PATIENCE);
+    if (!isShared) return !this.#isSilent(receiver, STUCK_AFTER);
     const isWary = this.#engine.now - this.#waryAt < WARY_TIME;
-    const isSilent = this.#isSilent(receiver, isWary ? NEXT_PATIENCE : SHARED_PATIENCE);
+    const isSilent = this.#isSilent(receiver, isWary ? WARY_STUCK_AFTER : SHARED_STUCK_AFTER);
     if (isSilent && !isWary) this.#waryAt = this.#engine.now;
     return !isSilent && !this.#isSpent(receiver);
   }
 
   /** The time since the transport of a backlogged link last made progress. */
   silence(link: Link): Millis {
-    this.#look(link);
+    this.#observeProgress(link);
     return link.backlog?.silence(this.#engine.now) ?? 0;
   }
 
@@ -290,10 +299,10 @@ export class Stalls {
    * little room is left. While a client is not reading, its room is released gradually over the
    * time that it may pause.
    */
-  #ration({ kind }: Link, receiver: Link): number {
-    const from = kind.isServer ? this.#most(receiver) : 0;
+  #resumeMark({ kind }: Link, receiver: Link): number {
+    const from = kind.isServer ? this.#serverMark(receiver) : 0;
     const silence = receiver.paced === null ? this.silence(receiver) : 0;
-    if (silence <= SHARED_PATIENCE) return from;
+    if (silence <= SHARED_STUCK_AFTER) return from;
     const least = Math.max(from, this.#mark(receiver, true));
     const room = this.#engine.options.maxPending - least;
     return least + room * Math.min(1, silence / this.#restTime);
@@ -307,29 +316,29 @@ export class Stalls {
     if (paced !== null || backlog === null) return false;
     const { maxPending } = this.#engine.options;
     const room = maxPending * (1 - SHARED_PART);
-    const time = (source.share.chunk * backlog.holds.size * 2 * this.#restTime) / room;
+    const time = (source.producerStats.chunk * backlog.holds.size * 2 * this.#restTime) / room;
     return this.#engine.now - source.stalledAt >= time;
   }
 
   /** Whether the backlog is below the mark for shared producers. */
   #hasRoom(receiver: Link): boolean {
-    const most =
+    const highMark =
       receiver.paced === null
         ? this.#mark(receiver, true)
         : SHARED_PART * pendingLimit(this.#engine, receiver);
-    return waitingFor(receiver) <= most;
+    return waitingFor(receiver) <= highMark;
   }
 
   /** Whether the receiver has made no progress for longer than `patience`. */
   #isSilent(receiver: Link, patience: Millis): boolean {
     // A stuck leaf link is soon marked as too slow, which ends the wait.
     if (receiver.paced !== null && !this.#hasRoom(receiver)) return false;
-    this.#look(receiver);
+    this.#observeProgress(receiver);
     return receiver.backlog?.isSilent(this.#engine.now, patience) === true;
   }
 
   /** Records the transport's current progress. */
-  #look(link: Link): void {
+  #observeProgress(link: Link): void {
     link.backlog?.observe(this.#engine.now, this.#progress(link));
   }
 
@@ -353,7 +362,7 @@ export class Stalls {
     if (source.stalled) return;
     source.stalled = true;
     source.stalledAt = engine.now;
-    this.#signOfLife(source);
+    this.#sendKeepalive(source);
     // Input that was already read waits too.
     const { deferredInput } = engine.scheduler;
     if (deferredInput.has(source)) deferredInput.hold(source, this);
@@ -379,12 +388,12 @@ export class Stalls {
     const [receiver] = source.waitsFor;
     let waits = source.waits;
     if (waits === null || now - waits.since > MINUTE)
-      waits = source.waits = { since, last: now, time: 0, told: false, by: "" };
+      waits = source.waits = { since, last: now, time: 0, isLogged: false, by: "" };
     waits.time += now - since;
     waits.last = now;
     if (receiver !== undefined) waits.by = receiver.label;
-    if (waits.time <= TOLD_AFTER || waits.told) return;
-    waits.told = true;
+    if (waits.time <= LOG_AFTER || waits.isLogged) return;
+    waits.isLogged = true;
     const total = (waits.time / 1000).toFixed(1);
     const text = `Producer was stalled for a total of ${total}s within a minute, by the slower ${waits.by}`;
     this.#engine.log("warn", source, text);

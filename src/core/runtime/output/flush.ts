@@ -46,7 +46,7 @@ export function flushAll(engine: OutputHost, source: Link | null): void {
   const { output } = engine;
   const links = output.dirtyLinks;
   if (source !== null && (links.length > LINKS_AT_ONCE || isHeavy(links)))
-    flushInTurns(engine, source, links.splice(0));
+    flushInSteps(engine, source, links.splice(0));
   const receivers = flushLinks(engine, source, links, 0, Infinity);
   links.length = 0;
   output.stalls.settle(source, receivers);
@@ -72,23 +72,24 @@ function flushLinks(
   to: number,
 ): number {
   let receivers = 0;
-  let hearer: Link | null = null;
+  let reader: Link | null = null;
   for (let i = from; i < to && i < links.length; i++) {
     const link = links[i] as Link;
     link.dirty = false;
     if (isOpen(link)) flushSafely(engine, link);
     if (link === source) continue;
     receivers++;
-    if (link.queued === 0) hearer = link;
+    if (link.queued === 0) reader = link;
   }
-  if (source !== null && hearer !== null) source.share.heardBy(hearer.id, engine.now);
+  if (source !== null && reader !== null)
+    source.producerStats.recordReceiver(reader.id, engine.now);
   return receivers;
 }
 
 /**
  * Flushes many links in steps, since each costs a system call. The source's input waits meanwhile.
  */
-export function flushInTurns(engine: OutputHost, source: Link, links: readonly Link[]): void {
+export function flushInSteps(engine: OutputHost, source: Link, links: readonly Link[]): void {
   const { stalls } = engine.output;
   // The source's own output is small, so flush it at once.
   flushLinks(engine, source, [source], 0, 1);

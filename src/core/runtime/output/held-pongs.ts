@@ -9,7 +9,7 @@ import type { OutputHost } from "../host.ts";
 import { isOpen, type Link } from "../../model/link/link.ts";
 import type { Timer } from "../../contract/timer-queue.ts";
 
-const MAX: Millis = 1000;
+const MAX_HOLD_TIME: Millis = 1000;
 /** The tolerance for floating-point error when times are compared. */
 const ROUNDING: Millis = 0.01;
 
@@ -48,7 +48,7 @@ export class HeldPongs {
       if (!link.dirty) engine.output.markDirty(link);
     }
     this.#held.push({ client, since: engine.now, send, leaves });
-    this.#timer.set((this.#held[0] as Held).since + MAX);
+    this.#timer.set((this.#held[0] as Held).since + MAX_HOLD_TIME);
     return true;
   }
 
@@ -63,7 +63,8 @@ export class HeldPongs {
     const engine = this.#engine;
     const waiting = new Set<Link>();
     this.#held = this.#held.filter(({ client, since, send, leaves }) => {
-      const isDue = engine.now - since >= MAX || [...leaves].every((leaf) => !isOpen(leaf));
+      const isDue =
+        engine.now - since >= MAX_HOLD_TIME || [...leaves].every((leaf) => !isOpen(leaf));
       if (!isOpen(client)) return false;
       if (isDue && !waiting.has(client)) {
         send();
@@ -73,6 +74,6 @@ export class HeldPongs {
       return true;
     });
     const [first] = this.#held;
-    this.#timer.set(first === undefined ? 0 : first.since + MAX);
+    this.#timer.set(first === undefined ? 0 : first.since + MAX_HOLD_TIME);
   }
 }

@@ -8,7 +8,7 @@ import type { Account } from "../../model/account/account.ts";
 import type { Millis } from "../../contract/contract.ts";
 import { effort } from "../../contract/effort.ts";
 import type { OutputHost } from "../host.ts";
-import { tellMembers } from "./route-interest.ts";
+import { announceToMembers } from "./route-interest.ts";
 import { failed } from "../failure.ts";
 import type { Link } from "../../model/link/link.ts";
 import { copyBytes } from "../../model/flow/outbox.ts";
@@ -61,14 +61,14 @@ export class Announcer {
    */
   open(link: Link): void {
     link.account.interest.open(link, link.account.sublist);
-    this.#tellSome(link, KEYS_AT_ONCE);
+    this.#announceSome(link, KEYS_AT_ONCE);
     if (this.#opening.has(link)) this.#engine.scheduler.deferredInput.hold(link, this);
   }
 
   /** Announces or withdraws interest after the link's permissions changed. */
-  tellAgain(link: Link): void {
+  reannounce(link: Link): void {
     link.account.interest.reconsider(link);
-    this.#tellSome(link, KEYS_AT_ONCE);
+    this.#announceSome(link, KEYS_AT_ONCE);
   }
 
   /**
@@ -76,7 +76,7 @@ export class Announcer {
    * reply.
    */
   finish(link: Link): void {
-    this.#tellSome(link, Infinity);
+    this.#announceSome(link, Infinity);
   }
 
   #continueOpening(now: Millis): void {
@@ -85,22 +85,22 @@ export class Announcer {
     for (const link of this.#opening) {
       // If keys remain, the link is added again at the end of the queue.
       this.#opening.delete(link);
-      this.#tellSome(link, KEYS_AT_ONCE);
+      this.#announceSome(link, KEYS_AT_ONCE);
       if (--left === 0 || world.isTurnOver?.(now) === true) break;
     }
     if (this.#opening.size > 0) this.#openingTimer.set(now + NEXT_TURN);
   }
 
-  #tellSome(link: Link, most: number): void {
+  #announceSome(link: Link, limit: number): void {
     const engine = this.#engine;
     try {
-      link.account.interest.tellSome(link, this.tell, most);
+      link.account.interest.announceSome(link, this.writeInterest, limit);
     } catch (error) {
       this.#opening.delete(link);
       failed(engine, link, "announce", error);
       return;
     }
-    if ((link.leaf?.untold ?? null) === null) {
+    if ((link.leaf?.unannounced ?? null) === null) {
       this.#opening.delete(link);
       engine.scheduler.deferredInput.release(link, this);
     } else {
@@ -122,8 +122,8 @@ export class Announcer {
     if (this.#dirty.size === 0) return;
     this.#batchTimer.cancel();
     for (const account of this.#dirty) {
-      account.interest.announce(this.tell, this.#failed);
-      if (account.interest.members?.isDirty === true) tellMembers(this.#engine, account);
+      account.interest.announce(this.writeInterest, this.#failed);
+      if (account.interest.members?.isDirty === true) announceToMembers(this.#engine, account);
     }
     this.#dirty.clear();
     if (this.#broken.size === 0) return;
@@ -146,7 +146,7 @@ export class Announcer {
   readonly #failed = (link: Link, error: unknown): void => void this.#broken.set(link, error);
 
   /** Writes one LS+ line to a link, or LS- if `weight` is 0. */
-  readonly tell = (link: Link, entry: InterestEntry, weight: number): void => {
+  readonly writeInterest = (link: Link, entry: InterestEntry, weight: number): void => {
     const engine = this.#engine;
     // Cache the encoded line only if many links will need it.
     const isKept = link.account.leaves.size >= MANY_LEAVES;

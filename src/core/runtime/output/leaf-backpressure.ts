@@ -11,7 +11,7 @@ import type { PacedOutput } from "../../model/flow/paced-output.ts";
 import type { Link } from "../../model/link/link.ts";
 
 /** The minimum backlog before producers are paused, which keeps the link busy. */
-const LEAST_WAITING = 64 * 1024;
+const MIN_BACKLOG = 64 * 1024;
 const EASED_PART = 0.5;
 /**
  * How long a link must appear slow to count as slow, since a rate from little traffic is
@@ -25,7 +25,7 @@ const CHUNK_BYTES = 512 * 1024;
 /**
  * The bytes charged per pending PONG. This exceeds its size, as all may have to be sent at once.
  */
-const OWED_PONG_BYTES = 64;
+const PENDING_PONG_BYTES = 64;
 /** The minimum interval between log lines about dropped messages. */
 const REPORT_TIME = 60_000;
 const RESTART_TIME = 10_000;
@@ -64,8 +64,8 @@ export function waitingFor(link: Link): number {
 /** The backlog at which producers are paused: about one window, and well below `limit`. */
 export function pacedMark(output: PacedOutput, limit = Number.POSITIVE_INFINITY): number {
   // The next large message is read while the last one is being sent.
-  const wanted = Math.max(LEAST_WAITING, output.window.bytes) + 2 * output.largeFrame;
-  return Math.max(LEAST_WAITING, Math.min(wanted, limit / 2));
+  const wanted = Math.max(MIN_BACKLOG, output.window.bytes) + 2 * output.largeFrame;
+  return Math.max(MIN_BACKLOG, Math.min(wanted, limit / 2));
 }
 
 /** Whether producers may be paused for this receiver. A too slow link needs the `pause` policy. */
@@ -106,12 +106,12 @@ export function checkPending(engine: OutputHost, link: Link): void {
   const waiting = messageBytes(link, output);
   // While the link is paused, its speed cannot be measured.
   if (!link.stalled) output.isTooSlow = isTooSlow(engine.now, link, output, maxLag);
-  const most = output.isTooSlow ? limit : limit + readAlready(engine, link);
-  const isOver = policy === "close" && waiting > most;
+  const allowed = output.isTooSlow ? limit : limit + readAlready(engine, link);
+  const isOver = policy === "close" && waiting > allowed;
   // Control lines cannot be dropped, so a peer that does not read them must be closed.
-  const mostControl = Math.max(limit, engine.options.maxPending);
+  const controlLimit = Math.max(limit, engine.options.maxPending);
   const control = output.waitingControl(link) + Math.min(output.forcedControl, link.queued);
-  if (!isOver && control + output.pongs * OWED_PONG_BYTES <= mostControl) return;
+  if (!isOver && control + output.pongs * PENDING_PONG_BYTES <= controlLimit) return;
   engine.output.counters.slowConsumers[link.kind.countedAs]++;
   engine.observer.slow?.(link);
   engine.log("notice", link, `Slow Consumer Detected: MaxPending of ${limit} Exceeded`);
@@ -128,11 +128,11 @@ function isTooSlow(now: Millis, link: Link, output: PacedOutput, maxLag: Millis)
     return false;
   }
   const { window } = output;
-  const most = output.isTooSlow ? maxLag * EASED_PART : maxLag;
+  const allowed = output.isTooSlow ? maxLag * EASED_PART : maxLag;
   // A peer that has paused reading still sends keepalives, so silence means a slow link.
-  if (Math.min(window.silence(now), now - link.lastByte) > most) return true;
-  const waiting = Math.min(messageBytes(link, output), pacedMark(output) + LEAST_WAITING);
-  if (window.timeFor(waiting) <= most) {
+  if (Math.min(window.silence(now), now - link.lastByte) > allowed) return true;
+  const waiting = Math.min(messageBytes(link, output), pacedMark(output) + MIN_BACKLOG);
+  if (window.timeFor(waiting) <= allowed) {
     output.slowSince = Number.POSITIVE_INFINITY;
     return false;
   }

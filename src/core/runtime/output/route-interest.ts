@@ -17,17 +17,17 @@ import { send } from "./send.ts";
 const READ_AT_ONCE = 64 * 1024;
 
 /** Announces an account's changed interest to every member. */
-export function tellMembers(engine: OutputHost, account: Account): void {
+export function announceToMembers(engine: OutputHost, account: Account): void {
   const { members } = account.interest;
   if (members === null) return;
   const links = engine.cluster.members.routesOf(account, engine.options.route);
   members.announce((entry, weight) => {
-    for (const link of links) tellChange(engine, link, account, members, entry, weight);
+    for (const link of links) announceChange(engine, link, account, members, entry, weight);
   });
 }
 
 /** Announces all interest of an account on one route. */
-export function tellEverything(engine: OutputHost, link: Link, account: Account): void {
+export function announceAll(engine: OutputHost, link: Link, account: Account): void {
   announceWhere(engine, link, account, () => true);
 }
 
@@ -42,7 +42,7 @@ export function announceWhere(
   if (members === null) return;
   for (const [entry, origin, weight] of known(link, members)) {
     if (!passes(entry.subject)) continue;
-    tell(engine, link, account, entry, origin, weight);
+    writeIfImported(engine, link, account, entry, origin, weight);
     // Flush early, so that the member can start reading while the rest is being encoded.
     if (link.out.bytes > READ_AT_ONCE) flushNow(engine, link);
   }
@@ -52,15 +52,15 @@ export function announceWhere(
  * Announces the interest of these accounts to a new route, in steps, and then calls `done`. The
  * route's input waits meanwhile, so that it causes no request whose reply the peer would drop.
  */
-export function introduce(
+export function announceInSteps(
   engine: OutputHost,
   link: Link,
   accounts: readonly Account[],
   done: () => void,
 ): void {
   function* work(): Task {
-    const isGone = yield* some(knownOf(link, accounts), (tellOne) => {
-      if (isOpen(link)) tellOne?.(engine);
+    const isGone = yield* some(knownOf(link, accounts), (writeLine) => {
+      if (isOpen(link)) writeLine?.(engine);
       return !isOpen(link);
     });
     if (!isGone) done();
@@ -78,19 +78,20 @@ function* knownOf(
     const { members } = account.interest;
     if (members === null) continue;
     for (const [entry, origin, weight] of known(link, members))
-      yield (engine) => tell(engine, link, account, entry, origin, weight);
+      yield (engine) => writeIfImported(engine, link, account, entry, origin, weight);
   }
 }
 
 /** Withdraws all interest of an account from one route. */
-export function takeBack(engine: OutputHost, link: Link, account: Account): void {
+export function withdrawAll(engine: OutputHost, link: Link, account: Account): void {
   const { members } = account.interest;
   if (members === null) return;
-  for (const [entry, origin] of known(link, members)) tell(engine, link, account, entry, origin, 0);
+  for (const [entry, origin] of known(link, members))
+    writeIfImported(engine, link, account, entry, origin, 0);
 }
 
 /** After a permission change, announces what is now allowed and withdraws what is now denied. */
-export function tellDifference(
+export function announceDifference(
   engine: OutputHost,
   link: Link,
   account: Account,
@@ -111,13 +112,14 @@ function* known(
   members: MemberInterest,
 ): IterableIterator<[MemberEntry, Latin1, number]> {
   const isMerged = mergedFor(link, members);
-  for (const entry of members.told()) {
-    if (!isMerged(entry.origin)) yield [entry, entry.origin, entry.told];
-    else if (isFirst(members, entry, isMerged)) yield [entry, "", members.toldOf(entry, isMerged)];
+  for (const entry of members.announced()) {
+    if (!isMerged(entry.origin)) yield [entry, entry.origin, entry.announced];
+    else if (isFirst(members, entry, isMerged))
+      yield [entry, "", members.announcedWeight(entry, isMerged)];
   }
 }
 
-function tellChange(
+function announceChange(
   engine: OutputHost,
   link: Link,
   account: Account,
@@ -127,13 +129,13 @@ function tellChange(
 ): void {
   const isMerged = mergedFor(link, members);
   if (!isMerged(entry.origin)) {
-    tell(engine, link, account, entry, entry.origin, weight);
+    writeIfImported(engine, link, account, entry, entry.origin, weight);
     return;
   }
-  const before = members.toldOf(entry, isMerged);
-  const after = before - entry.told + weight;
-  const isTold = entry.queue === "" && before > 0 && after > 0;
-  if (!isTold) tell(engine, link, account, entry, "", after);
+  const before = members.announcedWeight(entry, isMerged);
+  const after = before - entry.announced + weight;
+  const isKnown = entry.queue === "" && before > 0 && after > 0;
+  if (!isKnown) writeIfImported(engine, link, account, entry, "", after);
 }
 
 /** Selects the origins that this peer cannot distinguish from local clients. */
@@ -153,14 +155,14 @@ function isFirst(
   isMerged: (origin: Latin1) => boolean,
 ): boolean {
   let isPast = false;
-  const before = members.toldOf(entry, (origin) => {
+  const before = members.announcedWeight(entry, (origin) => {
     isPast ||= origin === entry.origin;
     return !isPast && isMerged(origin);
   });
   return before === 0;
 }
 
-function tell(
+function writeIfImported(
   engine: OutputHost,
   link: Link,
   account: Account,

@@ -9,12 +9,12 @@ import { KIND_CLIENT } from "../../model/link/kinds.ts";
 import type { Link } from "../../model/link/link.ts";
 
 /** A silent peer on a slow link gets this many deadlines. */
-const PATIENCE = 2;
+const SLOW_PEER_DEADLINES = 2;
 /**
  * A server that reads nothing but sends keepalives gets this many. It may be paused for its own
  * receivers, but an untrusted peer must not block us forever.
  */
-const REST = 10;
+const PAUSED_PEER_DEADLINES = 10;
 
 /** Starts the deadline when the transport could not write everything. */
 export function writeBegan(engine: OutputHost, link: Link): void {
@@ -64,7 +64,7 @@ export function checkWrite(engine: OutputHost, link: Link): boolean {
   if (!isClient || link.state === "active") report(engine, link, writeDeadline);
   // The first miss counts as progress, since the transport took part of the write at its start.
   const isRetried = writeTimeout === "retry" || (writeTimeout === "default" && !isClient);
-  if (isRetried && (moved || !link.slow || isResting(engine, link, since))) {
+  if (isRetried && (moved || !link.slow || isPeerPaused(engine, link, since))) {
     link.slow = true;
     return false;
   }
@@ -80,16 +80,20 @@ function isExcused(engine: OutputHost, link: Link, since: Millis): boolean {
   const output = link.paced;
   if (output === null || link.queued > 0) return false;
   const { writeDeadline } = link.kind.options(engine.options);
-  return link.lastByte > since || !output.window.isLate(engine.now, PATIENCE * writeDeadline);
+  return (
+    link.lastByte > since || !output.window.isLate(engine.now, SLOW_PEER_DEADLINES * writeDeadline)
+  );
 }
 
 /**
  * Whether a peer server has paused reading for its own slow receivers but still sends keepalives.
  */
-function isResting(engine: OutputHost, link: Link, since: Millis): boolean {
+function isPeerPaused(engine: OutputHost, link: Link, since: Millis): boolean {
   const { writeDeadline } = link.kind.options(engine.options);
   const time = engine.now - link.lastDrain;
-  return link.kind.isServer && link.lastByte > since && time < REST * writeDeadline;
+  return (
+    link.kind.isServer && link.lastByte > since && time < PAUSED_PEER_DEADLINES * writeDeadline
+  );
 }
 
 function report(engine: OutputHost, link: Link, writeDeadline: Millis): void {

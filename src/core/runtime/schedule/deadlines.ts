@@ -35,7 +35,7 @@ export function watchDeadlines(engine: OutputHost, link: Link): void {
 
 function fire(engine: OutputHost, link: Link): void {
   const now = engine.now;
-  if (link.deadlines.resume > 0 && link.deadlines.resume <= now) engine.output.stalls.look(link);
+  if (link.deadlines.resume > 0 && link.deadlines.resume <= now) engine.output.stalls.recheck(link);
   if (link.deadlines.write > 0 && link.deadlines.write <= now && checkWrite(engine, link)) return;
   if (link.deadlines.auth > 0 && link.deadlines.auth <= now) {
     // An overloaded server may not have read the CONNECT yet, so extend the timeout.
@@ -103,8 +103,8 @@ function pingTimer(engine: OutputHost, link: Link): void {
     engine.log("debug", link, `Delaying PING due to remote client data or ping ${idle}ms ago`);
     return;
   }
-  const heard = link.kind.isServer && link.pingSent > 0 && link.lastByte > link.pingSent;
-  if (heard) {
+  const hasInput = link.kind.isServer && link.pingSent > 0 && link.lastByte > link.pingSent;
+  if (hasInput) {
     const output = link.paced;
     // A nats-server hub's PONGs and PINGs are stuck behind its own output. Send a PONG in advance,
     // so that it does not close the link.
@@ -164,8 +164,8 @@ function pingMax(engine: OutputHost, link: Link): number {
 /**
  * Schedules the early first ping that measures the RTT: within `limit` ms plus up to 20 % jitter.
  */
-export function firstPing(engine: OutputHost, link: Link, most: number): void {
-  const base = Math.min(pingInterval(engine, link), most);
+export function firstPing(engine: OutputHost, link: Link, limit: number): void {
+  const base = Math.min(pingInterval(engine, link), limit);
   link.deadlines.ping = engine.now + base + engine.world.random() * 0.2 * base;
   link.deadlines.schedule();
 }

@@ -12,10 +12,10 @@ import type { Server, Socket } from "node:net";
 import { Socket as NetSocket } from "node:net";
 import {
   plainAddress,
-  after,
+  nextState,
   type ClosedState,
   type CompressionMode,
-  type Life,
+  type StateTable,
   type TlsState,
 } from "../../../core/index.ts";
 import { type SendQueue, watchSendQueue } from "./send-queues.ts";
@@ -49,7 +49,7 @@ type SocketEvent = "read" | "lend" | "return" | "end" | "close";
 
 const ENDS = { end: "ending", close: "closed" } as const;
 
-export const SOCKET_LIFE: Life<SocketState, SocketEvent> = {
+export const SOCKET_LIFE: StateTable<SocketState, SocketEvent> = {
   idle: { ...ENDS, read: "open", lend: "lent" },
   open: { ...ENDS, lend: "lent" },
   lent: { ...ENDS, return: "idle" },
@@ -239,7 +239,7 @@ export class SocketWire implements Wire, SendQueue {
   }
 
   #enter(event: SocketEvent): void {
-    this.#state = after(SOCKET_LIFE, this.#state, event, "socket");
+    this.#state = nextState(SOCKET_LIFE, this.#state, event, "socket");
   }
 
   #own(socket: OwnedSocket): void {
