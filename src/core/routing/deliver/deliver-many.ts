@@ -131,7 +131,7 @@ function* copies(
 function copyOf(m: Message, engine: RoutingHost): Message {
   const copy = Object.assign(new Message(), m, {
     slab: null,
-    asker: requesterOf(engine.scheduler.current),
+    requester: requesterOf(engine.scheduler.current),
   });
   copy.own(engine.output.pool);
   if (m.wire !== null) copy.wire = copyOf(m.wire, engine);
