@@ -8,6 +8,7 @@ const NAMES = {
   options: "OptionsInput",
   leafnodes: "LeafNodesInput",
   "leafnodes.remotes": "RemoteOptionsInput",
+  "gateway.gateways": "RemoteGatewayInput",
   websocket: "WebSocketInput",
   "websocket.authorization": "WebSocketAuthorizationInput",
 };

@@ -267,6 +267,40 @@ export interface ClusterInput {
   readonly writeTimeout?: "default" | "close" | "retry" | undefined;
 }
 
+export interface GatewayInput {
+  /** The address to listen on. Sets both `host` and `port`. */
+  readonly listen?: number | string | undefined;
+  /** The name of this cluster. It must equal `cluster.name`, if set. */
+  readonly name?: string | null | undefined;
+  /** The interface that accepts gateways. Default: `127.0.0.1`. */
+  readonly host?: string | undefined;
+  /** The port for gateways, usually 7222. -1 picks a free port. Default: `0`. */
+  readonly port?: number | undefined;
+  /**
+   * The user name and password that other clusters must send. They are also sent to URLs that have
+   * none.
+   */
+  readonly authorization?: AuthorizationInput | null | undefined;
+  /** TLS settings for gateways. Both sides verify the other's certificate. */
+  readonly tls?: ClusterTlsInput | null | undefined;
+  /** The `host[:port]` advertised to other clusters. */
+  readonly advertise?: string | null | undefined;
+  /** Number of retries when connecting to a discovered cluster. Default: `0`. */
+  readonly connectRetries?: number | undefined;
+  /** Double the delay after each failed attempt, up to 30 s. Default: `false`. */
+  readonly connectBackoff?: boolean | undefined;
+  /** The clusters to connect to. An entry for this cluster is ignored. */
+  readonly gateways?: readonly RemoteGatewayInput[] | undefined;
+  /** Refuse clusters that are not in `gateways`. Default: `false`. */
+  readonly rejectUnknownCluster?: boolean | undefined;
+  /** Timeout for a write to a gateway. */
+  readonly writeDeadline?: number | string | null | undefined;
+  /**
+   * Whether to close a gateway or retry when a write exceeds `write_deadline`. Default: `default`.
+   */
+  readonly writeTimeout?: "default" | "close" | "retry" | undefined;
+}
+
 export interface BoundsInput {
   /** Maximum header size of a monitoring request or a WebSocket upgrade. Default: `65536`. */
   readonly httpHeaders?: number | undefined;
@@ -520,6 +554,17 @@ export interface ClusterTlsInput {
    * to a client that has not started it by then.
    */
   readonly handshakeFirst?: boolean | string | undefined;
+}
+
+export interface RemoteGatewayInput {
+  /** One more URL of that cluster. */
+  readonly url?: string | ServerAddress | readonly (string | ServerAddress)[] | undefined;
+  /** The name of the other cluster. */
+  readonly name?: string | undefined;
+  /** Gateway URLs of its servers. One is enough, as the others are discovered. */
+  readonly urls?: string | ServerAddress | readonly (string | ServerAddress)[] | undefined;
+  /** TLS settings for connections to it, in place of those of the `gateway` block. */
+  readonly tls?: ClusterTlsInput | null | undefined;
 }
 
 export interface LeafnodesUserInput {

@@ -9,6 +9,7 @@ import type {
   AuthorizationInput,
   BoundsInput,
   ClusterInput,
+  GatewayInput,
   LeafNodesInput,
   ProxiesInput,
   TlsInput,
@@ -126,8 +127,8 @@ export interface OptionsInput {
   readonly websocket?: WebSocketInput | null | undefined;
   /** Routes to the other servers of a cluster. */
   readonly cluster?: ClusterInput | null | undefined;
-  /** Not supported yet. An empty block is accepted. */
-  readonly gateway?: Readonly<Record<string, never>> | null | undefined;
+  /** Gateways to the other clusters of a super-cluster. */
+  readonly gateway?: GatewayInput | null | undefined;
   /** Streams, consumers, key-value and object stores. */
   readonly jetstream?: boolean | "enabled" | "disabled" | JetstreamInput | undefined;
   /** Not supported yet. A block without a port is accepted. */

@@ -403,4 +403,24 @@ export interface ClusterOptions {
 
 export interface GatewayOptions {
   readonly name: string | null;
+  readonly host: string;
+  /** 0 disables gateways. */
+  readonly port: number;
+  readonly authorization: AuthorizationOptions | null;
+  readonly tls: TlsOptions | null;
+  readonly advertise: string | null;
+  readonly connectRetries: number;
+  readonly connectBackoff: boolean;
+  readonly gateways: readonly RemoteGatewayOptions[];
+  readonly rejectUnknownCluster: boolean;
+  /** null uses the top-level value. */
+  readonly writeDeadline: Millis | null;
+  readonly writeTimeout: WriteTimeoutPolicy;
+}
+
+export interface RemoteGatewayOptions {
+  readonly name: string;
+  readonly urls: readonly ServerUrl[];
+  /** null uses the settings of the `gateway` block. */
+  readonly tls: TlsOptions | null;
 }

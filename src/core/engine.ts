@@ -20,10 +20,9 @@ import type {
 } from "./contract/contract.ts";
 import { IdMap } from "./contract/id-map.ts";
 import type { EngineOptions } from "./contract/options.ts";
-import type { RemoteSpec } from "./contract/remote-spec.ts";
-import type { RouteSpec } from "./contract/route-spec.ts";
+
 import { guardCalls } from "./guard.ts";
-import type { LinksHost } from "./links/host.ts";
+import type { DialledSpec, LinksHost } from "./links/host.ts";
 import { Input } from "./links/input.ts";
 import { type LinkProtocol, protocolOf, type Protocols, protocolsOf } from "./links/protocols.ts";
 import type { Account } from "./model/account/account.ts";
@@ -56,6 +55,7 @@ import { Scheduler } from "./runtime/schedule/scheduler.ts";
 import { Limits } from "./runtime/limits/limits.ts";
 import { Members } from "./model/link/members.ts";
 import type { Cluster } from "./runtime/host.ts";
+import { Gateways } from "./model/link/gateway-state.ts";
 
 export class Engine implements LinksHost {
   readonly options: EngineOptions;
@@ -68,7 +68,7 @@ export class Engine implements LinksHost {
   readonly scheduler: Scheduler;
   readonly limits: Limits;
   readonly output: Output;
-  readonly cluster: Cluster = { members: new Members() };
+  readonly cluster: Cluster = { members: new Members(), gateways: new Gateways() };
   readonly accounts: Accounts;
   readonly router: Router;
   readonly internal: InternalLinks;
@@ -120,15 +120,10 @@ export class Engine implements LinksHost {
    * Creates the link for a new connection: accepted, or dialled to `remote`. A refused link is
    * returned closed.
    */
-  open(
-    kind: WireKind,
-    place: LinkPlace,
-    now: Millis,
-    remote: RemoteSpec | RouteSpec | null = null,
-  ): Link {
+  open(kind: WireKind, place: LinkPlace, now: Millis, remote: DialledSpec | null = null): Link {
     this.now = now;
     const id = this.output.nextLinkId();
-    const account = this.accounts.of(remote?.account || GLOBAL);
+    const account = this.accounts.of((remote && "account" in remote && remote.account) || GLOBAL);
     const origin = originOf(place, labelOf(place, KINDS[kind], id), this.options);
     const link = new Link(id, KINDS[kind], account, this.output.pool, origin, now);
     this.opening = link;

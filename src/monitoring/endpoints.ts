@@ -4,7 +4,7 @@
  */
 import { atOnce, type Task } from "../core/index.ts";
 import { accountz, accountzOptions, accstatz, accstatzOptions } from "./endpoints/accountz.ts";
-import { checkGatewayzQuery, gatewayz } from "./endpoints/gatewayz.ts";
+import { gatewayz, gatewayzOptions } from "./endpoints/gatewayz.ts";
 import { jsz, jszOptions } from "./endpoints/jsz.ts";
 import { connz, connzOptions } from "./endpoints/connz.ts";
 import { explainOptions, explainz } from "./endpoints/explainz.ts";
@@ -51,10 +51,7 @@ const ENDPOINTS: Readonly<Record<string, Endpoint>> = {
   "/varz": json("/varz", (state) => varz(state)),
   "/connz": json("/connz", (state, query) => connz(state, connzOptions(query))),
   "/routez": json("/routez", (state, query) => routez(state, routezOptions(query))),
-  "/gatewayz": json("/gatewayz", (state, query) => {
-    checkGatewayzQuery(query);
-    return atOnce(() => gatewayz(state));
-  }),
+  "/gatewayz": json("/gatewayz", (state, query) => gatewayz(state, gatewayzOptions(query))),
   "/leafz": json("/leafz", (state, query) => leafz(state, leafzOptions(query))),
   "/explainz": json("/explainz", (state, query) => explainz(state, explainOptions(query))),
   "/linkz": json("/linkz", (state, query) => linkz(state, linkzOptions(query))),

@@ -41,6 +41,8 @@ export type {
   ConfigFacts,
   CredentialsKind,
   ExportFacts,
+  GatewayFacts,
+  GatewayView,
   ImportFacts,
   LeafRemoteFacts,
   ListenerView,

@@ -63,7 +63,14 @@ const SERVICES = {
       filterSubject: options.text("filter_subject"),
     }),
   ROUTEZ: (state) => routez(state),
-  GATEWAYZ: (state) => atOnce(() => gatewayz(state)),
+  GATEWAYZ: (state, options) =>
+    gatewayz(state, {
+      name: options.text("name"),
+      accounts: options.flag("accounts"),
+      account: options.text("account_name"),
+      subscriptions: options.flag("subscriptions"),
+      detail: options.flag("subscriptions_detail"),
+    }),
   LEAFZ: (state, options) =>
     leafz(state, {
       subscriptions: options.flag("subscriptions"),

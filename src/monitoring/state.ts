@@ -38,6 +38,8 @@ export interface MonitorState {
   readonly remotes: readonly RemoteView[];
   /** The outgoing routes that are still connecting. */
   readonly routeDials: readonly RouteDialView[];
+  /** The other clusters that this server dials. */
+  readonly gateways: readonly GatewayView[];
   /** Logins so far that named an account outside `resolver_pinned_accounts`. */
   readonly pinnedAccountFails: number;
   /** An account's configuration or JWT details, or null if there are none. */
@@ -74,6 +76,7 @@ export interface ConfigFacts {
   readonly writeTimeout: string;
   /** On a leaf node, the block may hold only the cluster name. */
   readonly cluster: ClusterFacts | null;
+  readonly gateway: GatewayFacts | null;
   readonly leaf: LeafFacts | null;
   readonly leafRemotes: readonly LeafRemoteFacts[];
   readonly websocket: WebSocketFacts | null;
@@ -242,4 +245,27 @@ export interface ImportFacts {
   readonly type: "stream" | "service";
   readonly share: boolean;
   readonly invalid: boolean;
+}
+
+export interface GatewayFacts {
+  readonly host: string;
+  readonly port: number;
+  readonly advertise: string;
+  readonly tlsTimeout: Millis;
+  readonly tlsCertNotAfter: WallTime | null;
+  readonly connectRetries: number;
+  readonly rejectsUnknown: boolean;
+  /** The names in the `gateways` list. */
+  readonly remotes: readonly string[];
+}
+
+export interface GatewayView {
+  readonly name: string;
+  readonly isConfigured: boolean;
+  readonly state: DialState;
+  readonly since: Millis;
+  /** The configured and discovered addresses, as `host:port`. */
+  readonly urls: readonly string[];
+  readonly attempts: number;
+  readonly lastError: string;
 }

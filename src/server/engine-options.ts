@@ -60,12 +60,13 @@ export function engineOptions(
     websocket: websocketInfo(options, bound),
     leaf: leafOptions(options, bound),
     route: null,
+    gateway: null,
     defaultJsDomain: new Map(Object.entries(options.defaultJsDomain)),
     noStall: options.noFastProducerStall,
   };
 }
 
-function authTimeout(
+export function authTimeout(
   configured: number | null,
   tls: number | null | undefined,
   hasTls: boolean,
@@ -78,7 +79,7 @@ function authTimeout(
  * As in nats-server, a server with remotes but no cluster uses its own name as the cluster name.
  */
 function clusterName(options: Options): string {
-  const own = options.cluster?.name ?? "";
+  const own = options.cluster?.name ?? options.gateway?.name ?? "";
   if (own !== "") return own;
   return options.leafnodes.remotes.length > 0 ? (options.serverName ?? "") : "";
 }
@@ -130,7 +131,7 @@ function leafOptions(options: Options, bound: BoundPorts): EngineOptions["leaf"]
   };
 }
 
-function splitAdvertise(advertise: string | null, host: string, port: number): Advertised {
+export function splitAdvertise(advertise: string | null, host: string, port: number): Advertised {
   if (advertise === null || advertise === "") return { host, port };
   const parsed = parseAdvertise(advertise, port);
   return typeof parsed === "string" ? { host, port } : parsed;

@@ -100,6 +100,11 @@ export class Server {
     return this.inner.ports().cluster[0] ?? "";
   }
 
+  /** The URL for gateways of other clusters; "" without a gateway listener. */
+  get gatewayUrl(): string {
+    return this.inner.listeners.urls("gateways")[0] ?? "";
+  }
+
   /** The URL for WebSocket clients; "" without a WebSocket listener. */
   get websocketUrl(): string {
     return this.inner.ports().websocket[0] ?? "";

@@ -54,6 +54,7 @@ import { Slices } from "./slices.ts";
 import { logInternal } from "./background.ts";
 import { Routes } from "./routes/routes.ts";
 import type { IncomingHttpHeaders } from "node:http";
+import { Gateways } from "./gateways/gateways.ts";
 
 export interface ServerDeps {
   /** The Node platform by default. */
@@ -100,6 +101,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
   readonly unauthenticated = new Unauthenticated(this);
   readonly listeners = new Listeners(this);
   readonly routes: Routes;
+  readonly gateways = new Gateways(this);
   readonly system: System;
   readonly jetstream: JetStreamSlot;
   /** The source of `server.events()`. */
@@ -160,6 +162,15 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
       flushing: () => this.jetstream.service?.host.scheduler.flushing(),
       traced: (trace) => publishTrace(this.system.bus, trace),
       ...this.routes.observer,
+      ...this.gateways.observer,
+      gatewayUp: (link) => {
+        this.#settle(link);
+        this.gateways.observer.gatewayUp?.(link);
+      },
+      routeUp: (link, isFirst) => {
+        this.#settle(link);
+        this.routes.observer.routeUp?.(link, isFirst);
+      },
       routeDown: (link, isLast) => {
         this.routes.observer.routeDown?.(link, isLast);
         if (isLast) this.system.peers.lost(link.route?.remoteId ?? "");
@@ -208,6 +219,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
       await this.prepare();
       this.authentication.operator?.start();
       this.listeners.loadTls(this.options);
+      this.gateways.loadTls(this.options.gateway);
       this.system.serve();
       await this.#monitoring.start();
       await this.jetstream.follow();
@@ -220,6 +232,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
     }
     this.#unwatchClock = watchClock(() => this.#clockSet(), machineUptime);
     this.#applyOptions();
+    this.gateways.start();
     this.listeners.announce();
     this.system.start();
     for (const remote of this.options.leafnodes.remotes) this.remotes.add(remote);
@@ -353,7 +366,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
     const what = `${KINDS[kind].tlsName} handshake error`;
     const label = link?.label ?? where;
     // Load balancers probe client and leaf ports. Nothing should probe a route port.
-    const isProbe = kind !== "route" && isQuiet(error);
+    const isProbe = !KINDS[kind].carriesManyAccounts && isQuiet(error);
     this.log(isProbe ? "debug" : "error", label, `${what}: ${text}${certificates}`);
     if (link !== null) this.transportFailed(link, "TLS Handshake Failure");
   }
@@ -430,6 +443,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
 
   /** Installs the options of a reload. `reload.ts` then updates the open links. */
   useOptions(options: Options, origin: OptionsOrigin | null, check: Authenticate | null): void {
+    this.gateways.loadTls(options.gateway);
     this.listeners.loadTls(options);
     // Keep the old hook if none is given, so that forgetting it in a reload does not open the
     // server.
@@ -454,7 +468,14 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
 
   #engineOptions(): EngineOptions {
     const options = engineOptions(this.serverId, this.options, this.listeners.bound);
-    return this.routes.amend({ ...options, xkey: this.authentication.curve.publicKey });
+    const xkey = this.authentication.curve.publicKey;
+    return this.gateways.amend(this.routes.amend({ ...options, xkey }));
+  }
+
+  /** A registered route or gateway no longer counts towards `max_unauthenticated`. */
+  #settle(link: Link): void {
+    const connection = this.hub.get(link.id);
+    if (connection !== undefined) this.unauthenticated.settle(connection);
   }
 
   #ready(link: Link): void {
@@ -473,7 +494,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
   }
 
   #closed(link: Link, reason: ClosedState): void {
-    if (link.route === null) {
+    if (!link.kind.carriesManyAccounts) {
       this.#monitoring.closed.closed(link, reason, this.engine.now);
       this.events.closed(link, reason);
       this.system.events.closed(link, reason);
@@ -481,6 +502,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
     const { level, text } = closingLine(link, reason);
     this.log(level, link.label, text);
     this.routes.closed(link);
+    this.gateways.closed(link);
     this.authentication.program.forget(link.id);
     this.remotes.closed(link);
   }
@@ -502,6 +524,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
     this.slices.stop();
     this.#lameDuck?.cancel();
     this.routes.stop();
+    this.gateways.stop();
     for (const remote of this.remotes.all) remote.stop("Server Shutdown", true);
     await this.listeners.close();
     this.unauthenticated.close();

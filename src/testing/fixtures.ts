@@ -55,6 +55,7 @@ export function engineOptions(input: EngineOptionsInput = {}): EngineOptions {
     systemAccount: "$SYS",
     websocket: null,
     route: null,
+    gateway: null,
     defaultJsDomain: new Map(),
     noStall: false,
     ...rest,

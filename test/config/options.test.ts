@@ -301,11 +301,11 @@ test("one remote may mix plain, TLS and WebSocket URLs", () => {
 
 const UNSUPPORTED = [
   "mqtt { port: 1883 }",
-  "gateway { name: x }",
+
   "ocsp: true",
   "ocsp { mode: never, MODE: always }",
   "ocsp_cache { type: none, typo: local }",
-  'gateway { name: "eu:0" }',
+
   'ocsp { url: "http://x" }',
   "ocsp_cache { type: local }",
   'mqtt { listen: ":1880" }',

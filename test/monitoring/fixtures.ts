@@ -184,6 +184,7 @@ export class Fixture {
         writeDeadline: 10_000,
         writeTimeout: "",
         cluster: null,
+        gateway: null,
         leaf: null,
         leafRemotes: [],
         websocket: null,
@@ -199,6 +200,7 @@ export class Fixture {
       listeners: [{ name: "server", up: true, error: "" }],
       remotes: [],
       routeDials: [],
+      gateways: [],
       account: () => null,
       place: () => "",
     };

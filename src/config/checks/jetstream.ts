@@ -72,7 +72,7 @@ function clusteringFault(options: Options): string | null {
   const refusal = (what: string): string =>
     `jetstream cannot be combined with ${what}: Frond does not replicate streams. ${ALTERNATIVE}`;
   if ((cluster?.port ?? 0) !== 0) return refusal("cluster routes (a cluster port)");
-  if (gateway !== null && "port" in gateway && gateway.port !== 0) return refusal("gateways");
+  if ((gateway?.port ?? 0) !== 0) return refusal("gateways");
   const system = options.systemAccount ?? DEFAULT_SYSTEM;
   const extendsHub =
     jetstream.extensionHint === "will_extend" &&

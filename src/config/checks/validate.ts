@@ -21,6 +21,7 @@ import { snakeCase } from "../tables/rows.ts";
 import { remoteName } from "../tables/remotes.ts";
 import { GLOBAL_ACCOUNT } from "../tables/authorization.ts";
 import { quote } from "../language/value.ts";
+import { gatewayFault } from "./gateway.ts";
 
 const SYSTEM_ACCOUNT = "$SYS";
 
@@ -53,6 +54,7 @@ export function validateOptions(options: Options): readonly string[] {
     sizeFault(options),
     operatorFault(options),
     leafNodesFault(options),
+    gatewayFault(options),
     noAuthUserFault(options, options.noAuthUser),
     options.cluster && clusterFault(options.cluster),
     options.websocket && webSocketFault(options, options.websocket),

@@ -7,12 +7,13 @@ import type { LeafAuthorizationOptions, Options, SimpleAuthorizationOptions } fr
 
 /** Replaces each port of -1 with the port that the running server is bound to. */
 export function keepPorts(options: Options, old: Options): Options {
-  const { cluster, leafnodes, websocket } = options;
+  const { cluster, gateway, leafnodes, websocket } = options;
   return {
     ...options,
     port: kept(options.port, old.port),
     httpPort: kept(options.httpPort, old.httpPort),
     cluster: cluster && { ...cluster, port: kept(cluster.port, old.cluster?.port) },
+    gateway: gateway && { ...gateway, port: kept(gateway.port, old.gateway?.port) },
     leafnodes: { ...leafnodes, port: kept(leafnodes.port, old.leafnodes.port) },
     websocket: websocket && { ...websocket, port: kept(websocket.port, old.websocket?.port) },
   };
@@ -26,8 +27,7 @@ export function effective(options: Options): Options {
   return {
     ...options,
     httpHost: httpHost ?? host,
-    // Only a gateway block without effect can be loaded.
-    gateway: null,
+
     leafnodes: { ...leafnodes, authorization: unlessEmpty(leafnodes.authorization) },
     websocket:
       websocket === null || websocket.port === 0

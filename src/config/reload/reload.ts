@@ -16,6 +16,7 @@ import { snakeCase } from "../tables/rows.ts";
 import { OPTIONS } from "../tables/schema.ts";
 import { allNkeys } from "../checks/validate.ts";
 import { quote } from "../language/value.ts";
+import { diffGateway } from "./gateway.ts";
 
 type Member = keyof Options;
 
@@ -67,6 +68,7 @@ const SPECIAL = new Set<Member>([
   "tls",
   "leafnodes",
   "cluster",
+  "gateway",
   "jetstream",
   "storeDir",
   "websocket",
@@ -97,7 +99,11 @@ export function diffOptions(old: Options, next: Options): OptionsDiff {
   for (const refusal of leafnodes.refusals) {
     diff.refusals.push(`config reload not supported for LeafNode: ${refusal}`);
   }
-  for (const block of [diffCluster(before, after), diffJetStream(before, after)]) {
+  for (const block of [
+    diffCluster(before, after),
+    diffGateway(before, after),
+    diffJetStream(before, after),
+  ]) {
     diff.changes.push(...block.changes);
     diff.refusals.push(...block.refusals);
   }

@@ -23,23 +23,24 @@ const clusterName: Kind<string> = {
   },
 };
 
-const clusterAuthorization: Kind<AuthorizationOptions> = {
+/** The single user of routes or gateways. `what` names the block in errors. */
+export const serverAuthorization = (what: "Cluster" | "Gateway"): Kind<AuthorizationOptions> => ({
   ...block(AUTHORIZATION),
   read(node, reading) {
     const auth = readBlock(AUTHORIZATION, node, reading);
     if (auth === undefined) return undefined;
     const refuse = (text: string): undefined =>
-      reading.error(node, `Cluster authorization does not ${text}`);
+      reading.error(node, `${what} authorization does not ${text}`);
     if (hasKey(node, "users")) return refuse("allow multiple users");
     if (auth.token !== "") return refuse("support tokens");
     if (auth.authCallout !== null) return refuse("support callouts");
-    if (auth.defaultPermissions !== null) {
+    if (what === "Cluster" && auth.defaultPermissions !== null) {
       const deprecated = `setting "permissions" within cluster authorization block is deprecated`;
       reading.warn(node, "authorization", deprecated);
     }
     return auth;
   },
-};
+});
 
 function hasKey(node: ConfigNode, name: string): boolean {
   if (node.value.kind !== "map") return false;
@@ -102,7 +103,7 @@ const CLUSTER = defineSchema<ClusterOptions>({
       reload: "restart",
     },
     authorization: row(
-      clusterAuthorization,
+      serverAuthorization("Cluster"),
       null,
       "The user name and password that routes authenticate with.",
     ),

@@ -23,7 +23,8 @@ import { BOUNDS, LIMIT_ROWS } from "./limits.ts";
 import { cluster } from "./cluster.ts";
 import { keyList, operators, preload, resolver, trustedKeys } from "./resolver.ts";
 import { tlsRow } from "./tls.ts";
-import { gateway, mqtt } from "./unsupported-listeners.ts";
+import { gateway } from "./gateway.ts";
+import { mqtt } from "./unsupported-listeners.ts";
 import { jetstream, JETSTREAM_OFF } from "./jetstream.ts";
 import { onlyOff } from "./unsupported.ts";
 import { WEBSOCKET } from "./websocket.ts";
@@ -321,10 +322,7 @@ export const OPTIONS = defineSchema<Options, "httpHost">({
       "ws",
     ),
     cluster: row(cluster, null, "hot", "Routes to the other servers of a cluster."),
-    gateway: {
-      ...row(gateway, null, "restart", "Not supported yet. An empty block is accepted."),
-      unsupported: true,
-    },
+    gateway: row(gateway, null, "restart", "Gateways to the other clusters of a super-cluster."),
     jetstream: {
       ...row(jetstream, JETSTREAM_OFF, "hot", "Streams, consumers, key-value and object stores."),
       also(draft, { storeDir }) {

@@ -155,6 +155,7 @@ export const SHAPES: Readonly<Record<string, Shape>> = {
   "block without a port": block,
   "list of users": list(block),
   "list of remotes": list(block),
+  "list of gateways": list(block),
   "list of `{user, password, account, proxy_required}`": list(block),
   "list of names, or map of name to account": either(list(text), map(block)),
 };

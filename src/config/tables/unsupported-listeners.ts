@@ -1,9 +1,8 @@
 /** The listeners that Frond does not implement. Their blocks are accepted if they open no port. */
 import { type ConfigNode, typeName } from "../language/value.ts";
-import type { GatewayOptions } from "../options.ts";
 import { parseInteger, splitHostPort } from "./kinds.ts";
 import type { Kind } from "./rows.ts";
-import { TLS_BETWEEN_SERVERS, tlsBlock, tlsBlockOf } from "./tls.ts";
+import { tlsBlock } from "./tls.ts";
 import { isOff, refuse } from "./unsupported.ts";
 
 /** Accepts a listener block that has no port. Its TLS files are still checked. */
@@ -38,10 +37,3 @@ function hasNoPort(name: string, { value }: ConfigNode): boolean {
 }
 
 export const mqtt: Kind<null> = listenerOnly("mqtt", null, tlsBlock);
-
-export const gateway: Kind<GatewayOptions> = listenerOnly(
-  "gateway",
-  { name: null },
-  tlsBlockOf(TLS_BETWEEN_SERVERS),
-  ["name", "gateways"],
-);

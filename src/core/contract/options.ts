@@ -40,6 +40,8 @@ export interface EngineOptions extends Limits {
   leaf: LeafOptions;
   /** null = no cluster. */
   route: RouteOptions | null;
+  /** Null without gateways. */
+  gateway: GatewayOptions | null;
   /** Account name -> domain, as `default_js_domain`. */
   defaultJsDomain: ReadonlyMap<string, string>;
   noStall: boolean;
@@ -144,3 +146,21 @@ export interface RouteOptions {
  *   output never ends.
  */
 export type WriteTimeout = "default" | "close" | "retry";
+
+export interface GatewayOptions {
+  /** The name of this cluster in the super-cluster. */
+  readonly name: string;
+  /** The advertised address, and the same as `host:port`. */
+  readonly host: string;
+  readonly port: number;
+  readonly url: string;
+  readonly tlsRequired: boolean;
+  readonly authTimeout: Millis;
+  readonly authorize: RouteOptions["authorize"];
+  /** Whether a cluster of this name may connect, or be dialled after another cluster's gossip. */
+  readonly accepts: (cluster: string) => boolean;
+  readonly pingInterval: Millis;
+  readonly pingMax: number;
+  readonly writeDeadline: Millis;
+  readonly writeTimeout: WriteTimeout;
+}

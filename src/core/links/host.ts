@@ -2,6 +2,9 @@
 import type { Authenticator, AuthVerdict } from "../contract/contract.ts";
 import type { Link } from "../model/link/link.ts";
 import type { SharingHost } from "../sharing/host.ts";
+import type { GatewaySpec } from "../contract/gateway-spec.ts";
+import type { RemoteSpec } from "../contract/remote-spec.ts";
+import type { RouteSpec } from "../contract/route-spec.ts";
 
 export interface LinksHost extends SharingHost {
   readonly authenticator: Authenticator;
@@ -10,3 +13,6 @@ export interface LinksHost extends SharingHost {
   /** Writes output that was produced outside a call from the driver. */
   flush(): void;
 }
+
+/** What is known of the peer of a link that this server dialled. */
+export type DialledSpec = RemoteSpec | RouteSpec | GatewaySpec;

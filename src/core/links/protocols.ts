@@ -1,8 +1,6 @@
 /** The interface of a link protocol, and the table that has one protocol for each kind of link. */
 import type { AcceptedUser, AuthVerdict } from "../contract/contract.ts";
-import type { RemoteSpec } from "../contract/remote-spec.ts";
-import type { RouteSpec } from "../contract/route-spec.ts";
-import type { LinksHost } from "./host.ts";
+import type { DialledSpec, LinksHost } from "./host.ts";
 import type { WireKind } from "../model/link/kinds.ts";
 import type { Link } from "../model/link/link.ts";
 import type { LinkPlace } from "../registry/link-origin.ts";
@@ -10,10 +8,11 @@ import type { Protocol } from "../protocol/parser.ts";
 import { ClientProtocol } from "./client/client.ts";
 import { LeafProtocol } from "./leaf/leaf.ts";
 import { RouteProtocol } from "./route/route.ts";
+import { GatewayProtocol } from "./gateway/gateway.ts";
 
 export interface LinkProtocol extends Protocol {
   /** Called when the transport is connected. `remote` is null if the peer dialled this server. */
-  opened(link: Link, place: LinkPlace, remote: RemoteSpec | RouteSpec | null): void;
+  opened(link: Link, place: LinkPlace, remote: DialledSpec | null): void;
   /** The TLS handshake that the protocol asked for is done. */
   tlsEstablished(link: Link): void;
   /** Applies the result of authentication, whether it came synchronously or later. */
@@ -26,6 +25,7 @@ export interface Protocols extends Readonly<Record<WireKind, LinkProtocol>> {
   readonly client: ClientProtocol;
   readonly leaf: LeafProtocol;
   readonly route: RouteProtocol;
+  readonly gateway: GatewayProtocol;
 }
 
 export function protocolsOf(engine: LinksHost): Protocols {
@@ -33,6 +33,7 @@ export function protocolsOf(engine: LinksHost): Protocols {
     client: new ClientProtocol(engine),
     leaf: new LeafProtocol(engine),
     route: new RouteProtocol(engine),
+    gateway: new GatewayProtocol(engine),
   };
 }
 

@@ -37,6 +37,10 @@ export interface EngineObserver {
   memberLameDuck?(link: Link, info: MemberInfo): void;
   clusterRenamed?(name: string, isDynamic: boolean): void;
   accountCreated?(account: Account): void;
+  /** The handshake of a gateway connection is complete. */
+  gatewayUp?(link: Link): void;
+  /** A peer announced addresses of another cluster. `isComplete`: that cluster has no others. */
+  gatewayHeard?(cluster: string, urls: readonly string[], isComplete: boolean): void;
   /** Input has been routed and output is about to be flushed. The callback may add more output. */
   flushing?(): void;
   /** A trace is complete and should be published to its destination. */

@@ -119,6 +119,7 @@ export const INFO = struct("server.Info", {
   gateway_urls: strings,
   gateway_url: string,
   gateway_cmd: uint8,
+  gateway_cmd_payload: string,
   gateway_nrp: bool,
   gateway_iom: bool,
   leafnode_urls: strings,

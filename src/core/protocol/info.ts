@@ -45,7 +45,13 @@ export interface InfoFields {
   lnoc?: boolean | undefined;
   lnocu?: boolean | undefined;
   ln?: boolean | undefined;
+  gateway?: string | undefined;
+  gateway_urls?: readonly string[] | undefined;
   gateway_url?: string | undefined;
+  gateway_cmd?: number | undefined;
+  gateway_cmd_payload?: string | undefined;
+  gateway_nrp?: boolean | undefined;
+  gateway_iom?: boolean | undefined;
   route_pool_size?: number | undefined;
   route_pool_idx?: number | undefined;
   route_account?: string | undefined;
@@ -102,7 +108,13 @@ const ORDER: readonly (keyof InfoFields)[] = [
   "lnoc",
   "lnocu",
   "ln",
+  "gateway",
+  "gateway_urls",
   "gateway_url",
+  "gateway_cmd",
+  "gateway_cmd_payload",
+  "gateway_nrp",
+  "gateway_iom",
   "route_pool_size",
   "route_pool_idx",
   "route_account",

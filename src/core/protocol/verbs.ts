@@ -52,6 +52,10 @@ export const ROUTE_VERBS: readonly VerbForm[] = (
   ["RS+", "RS-", "LS+", "LS-", ...COMMON, "RMSG", "HMSG", "LMSG", "A+", "A-"] as const
 ).map(form);
 
+export const GATEWAY_VERBS: readonly VerbForm[] = (
+  ["RS+", "RS-", ...COMMON, "RMSG", "HMSG", "A+", "A-"] as const
+).map(form);
+
 export const VERB_UNKNOWN = -1;
 export const VERB_NEEDS_MORE = -2;
 

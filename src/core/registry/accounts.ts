@@ -7,6 +7,8 @@ import { PermissionsCache } from "../model/link/permissions.ts";
 import type { OutputHost } from "../runtime/host.ts";
 import { CacheBudget } from "../subject/cache-budget.ts";
 import { HASH_KEY_BYTES, type HashKey, hashKey } from "../subject/hash.ts";
+import { GatewayInterest } from "../model/interest/gateway-interest.ts";
+import { MappedReplies } from "../model/requests/mapped-replies.ts";
 
 /** The account of clients that the configuration assigns to no other. */
 export const GLOBAL = "$G";
@@ -36,12 +38,16 @@ export class Accounts extends Map<string, Account> {
   of(name: string): Account {
     let account = this.get(name);
     if (account === undefined) {
-      const { observer, options, output, world } = this.#host;
+      const { cluster, observer, options, output, scheduler, world } = this.#host;
       const lds = utf8ToLatin1(`$LDS.${nuidOf(world.randomBytes(22))}`);
-      const table = new InterestTable(lds, options.route === null ? null : new MemberInterest());
+      const members = options.route && new MemberInterest();
+      const table = new InterestTable(lds, members, options.gateway && new GatewayInterest());
       account = new Account(name, this.hashKey, this.caches.share(name), output.pool, lds, table);
       this.set(name, account);
+      account.mappedReplies =
+        options.gateway && new MappedReplies(account.caches, scheduler.timers);
       observer.accountCreated?.(account);
+      cluster.gateways.onAccount?.(account);
     }
     return account;
   }

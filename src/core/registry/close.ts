@@ -18,6 +18,7 @@ type Step = (engine: RegistryHost, link: Link, reason: ClosedState, flush: boole
 const STEPS: readonly Step[] = [
   (engine, link) => engine.output.stalls.forget(link),
   (engine, link) => engine.observer.closing?.(link),
+  (engine, link) => engine.cluster.gateways.remove(link),
   dropSubscriptions,
   (engine, link, _, flush) => {
     if (flush) flushNow(engine, link);

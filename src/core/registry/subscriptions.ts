@@ -55,6 +55,7 @@ export function addSubscription(engine: OutputHost, sub: Subscription): void {
   const { account } = sub;
   engine.limits.subscriptions.setSize(sub, bytesOf(sub));
   account.insert(sub);
+  account.interest.gateways?.subscribed(sub, engine.now);
   account.interest.count(sub, sub.weight);
   engine.output.announcer.changed(account);
   account.observer?.added(sub);

@@ -8,6 +8,7 @@ import { IMPORTED_NOT, Message } from "../model/message.ts";
 import { hashBytes } from "../subject/hash.ts";
 import { failed } from "../runtime/failure.ts";
 import { deliver } from "./deliver/deliver.ts";
+import { answerThroughGateway } from "./replies/gateway-answers.ts";
 
 export class PublishQueue {
   /** The number of messages delivered so far. */
@@ -60,8 +61,10 @@ export class PublishQueue {
     m.imported = message.imported ?? IMPORTED_NOT;
     m.isMetric = message.isMetric === true;
     m.isOfHub = message.isOfHub === true;
-    const match = message.account.resolve(m);
-    const delivered = deliver(engine, message.source, m, match);
+    const { account, source } = message;
+    const isAnswer =
+      account.mappedReplies !== null && answerThroughGateway(engine, source, account, m);
+    const delivered = isAnswer ? 1 : deliver(engine, source, m, account.resolve(m));
     m.release();
     message.done?.(delivered);
   }

@@ -15,6 +15,8 @@ import { type Batch, copyBytes, type Outbox } from "../model/flow/outbox.ts";
 import type { Message } from "../model/message.ts";
 import { MIN_SLICE_SIZE } from "./deliver/deliver-one.ts";
 import { isExported } from "./forward/export-permissions.ts";
+import { hasReplyPrefix } from "../subject/gateway.ts";
+import { mappedSubject } from "./replies/gateway-answers.ts";
 
 const DOLLAR = 36;
 const UNDERSCORE = 95;
@@ -46,10 +48,12 @@ export class RepeatedPublish {
     const match = source.account.known(m);
     const sole = match?.result.sole ?? null;
     if (match === null || sole === null || !this.#isEligible(source, m, match)) return;
+    if (source.account.mappedReplies !== null && mayBeMapped(this.#engine, source, m, match))
+      return;
     const { result } = match;
     const single = "batch" in sole ? null : sole;
     const fan = "batch" in sole ? sole : null;
-    const isRouted = single !== null && single.link.route !== null;
+    const isRouted = single !== null && single.link.kind.carriesManyAccounts;
     // A leaf's message needs its origin on the route, and a route's message crosses no second
     // route.
     if (isRouted && source.kind.isServer) return;
@@ -168,11 +172,18 @@ export class RepeatedPublish {
 /** `MSG subject sid …` to a client, `RMSG account subject …` to another member of the cluster. */
 function lineLengthFor({ link, sidPart, account }: Subscription, m: Message): number {
   const rest = m.subjectEnd - m.subjectStart + m.payloadStart - m.restStart;
-  if (link.route === null) return 4 + rest + sidPart.length;
-  return 6 + rest + (link.route.isDedicated ? 0 : account.wireName.length + 1);
+  if (!link.kind.carriesManyAccounts) return 4 + rest + sidPart.length;
+  return 6 + rest + (link.route?.isDedicated === true ? 0 : account.wireName.length + 1);
 }
 
 function takes(sub: Subscription, source: Link): boolean {
   const { link } = sub;
   return !sub.closed && sub.max === 0 && !link.checksDelivery && (link !== source || link.echo);
+}
+
+/** Whether a gateway prefix may be added to or removed from the subject or the reply. */
+function mayBeMapped(engine: RoutingHost, source: Link, m: Message, { result }: Match): boolean {
+  if (m.replyEnd !== 0 && result.servers.some(({ link }) => link.gateway !== null)) return true;
+  if (hasReplyPrefix(m.bytes, m.replyStart, m.replyEnd)) return true;
+  return mappedSubject(engine, source, source.account, m) !== null;
 }

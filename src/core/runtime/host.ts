@@ -18,6 +18,7 @@ import type { Counters } from "../model/counters.ts";
 import type { TimerQueue } from "../contract/timer-queue.ts";
 import type { LimitName } from "../contract/limits.ts";
 import type { LoginCharge } from "../model/link/link-parts.ts";
+import type { Gateways } from "../model/link/gateway-state.ts";
 
 /** Buffers, backpressure and the list of links to flush (`output/output.ts`). */
 export interface SharedOutput {
@@ -58,6 +59,7 @@ interface SharedScheduler {
 /** What this server knows of its cluster. */
 export interface Cluster {
   readonly members: Members;
+  readonly gateways: Gateways;
 }
 
 interface PreAuthLimit {

@@ -1,5 +1,6 @@
 /** The prefix that gateways add to a reply subject to route the response back to its server. */
 import type { Latin1 } from "../contract/latin1.ts";
+import { accountHash } from "./account-hash.ts";
 
 /** A server with gateways subscribes to this subject on every leaf link. */
 export const GATEWAY_REPLIES = "_GR_.>" as Latin1;
@@ -23,4 +24,28 @@ export function hasGatewayPrefix(subject: Latin1): boolean {
     (subject.length > GATEWAY_PREFIX.length && subject.startsWith(GATEWAY_PREFIX)) ||
     (subject.length > OLD_PREFIX.length && subject.startsWith(OLD_PREFIX))
   );
+}
+
+const HASH_LENGTH = 6;
+const SERVER_HASH_AT = GATEWAY_PREFIX.length + HASH_LENGTH + 1;
+
+/** The hash that stands for a cluster name or a server id in a prefix. */
+export function shortHash(name: string): string {
+  return accountHash(name).slice(0, HASH_LENGTH);
+}
+
+export function clusterHashIn(prefixed: Latin1): string {
+  return prefixed.slice(GATEWAY_PREFIX.length, GATEWAY_PREFIX.length + HASH_LENGTH);
+}
+
+export function serverHashIn(prefixed: Latin1): string {
+  return prefixed.slice(SERVER_HASH_AT, SERVER_HASH_AT + HASH_LENGTH);
+}
+
+/** HOT PATH. Whether the subject in `[start, end)` has a whole prefix and something after it. */
+export function hasReplyPrefix(bytes: Uint8Array, start: number, end: number): boolean {
+  if (end - start <= GATEWAY_PREFIX_LENGTH) return false;
+  for (let i = 0; i < GATEWAY_PREFIX.length; i++)
+    if (bytes[start + i] !== GATEWAY_PREFIX.charCodeAt(i)) return false;
+  return true;
 }

@@ -11,6 +11,7 @@ import { membersView } from "../members.ts";
 import { type Query, queryText } from "../query.ts";
 import type { MonitorState, RemoteView } from "../state.ts";
 import { leafLinks } from "../traffic.ts";
+import { gatewaysView } from "./gatewayz.ts";
 
 const MINUTE: Millis = 60_000;
 
@@ -50,6 +51,7 @@ export function* linkz(state: MonitorState, options: LinkzOptions = {}): Task<Js
     held_back: held,
     remotes: remotes.map((remote) => remoteEntry(state, remote)),
     cluster: membersView(state),
+    gateways: gatewaysView(state),
     accepted,
     sourcing: state.jetstream === null ? undefined : yield* sourcingEntries(state, account),
   };

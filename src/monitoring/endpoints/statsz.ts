@@ -7,6 +7,7 @@ import type { MonitorState } from "../state.ts";
 import { routeStats } from "./routez.ts";
 import { serverTraffic, subscriptionCount, sumOf } from "../traffic.ts";
 import { FEATURE_FLAGS } from "./varz.ts";
+import { gatewayStats } from "./gatewayz.ts";
 
 /** The capability bits of a nats-server with JetStream. */
 const JETSTREAM_FLAGS = 7;
@@ -39,7 +40,8 @@ export function* statsz(state: MonitorState): Task<JsonObject> {
     stale_connection_stats: byKind(stale),
     stalled_clients: omit(engine.output.stalls.count),
     routes: omit(routeStats(engine)),
-    active_servers: 1 + engine.cluster.members.size,
+    gateways: omit(gatewayStats(engine)),
+    active_servers: 1 + engine.cluster.members.size + engine.cluster.gateways.remoteServers,
     jetstream: omit(jetStreamBlock(state.jetstream, false)),
     gomaxprocs: process.cores,
   };

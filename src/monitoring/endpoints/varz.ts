@@ -62,8 +62,8 @@ function configuration(state: MonitorState): JsonObject {
     max_control_line: options.maxControlLine,
     max_payload: options.maxPayload,
     max_pending: options.maxPending,
-    cluster: clusterBlock(config.cluster, options.clusterName),
-    gateway: writeLimits(config.cluster),
+    cluster: clusterBlock(config.cluster, options.clusterName, options.gateway !== null),
+    gateway: gatewayBlock(state),
     leaf: leafBlock(config),
     mqtt: {},
     websocket: config.websocket === null ? {} : websocketBlock(config.websocket),
@@ -135,9 +135,13 @@ function expiry(at: WallTime | null): string | undefined {
   return at === null ? undefined : rfc3339(at);
 }
 
-function clusterBlock(cluster: ClusterFacts | null, name: string): JsonObject {
+function clusterBlock(
+  cluster: ClusterFacts | null,
+  name: string,
+  hasGateways: boolean,
+): JsonObject {
   if (cluster === null || cluster.port === 0) {
-    return { name: omit(cluster?.name ?? ""), ...writeLimits(cluster) };
+    return { name: omit(hasGateways ? name : (cluster?.name ?? "")), ...writeLimits(cluster) };
   }
   return {
     name: omit(name),
@@ -159,6 +163,30 @@ function writeLimits(cluster: ClusterFacts | null): JsonObject {
   return {
     write_deadline: omit(nanoseconds(cluster?.writeDeadline ?? 0)),
     write_timeout: omit(cluster?.writeTimeout ?? ""),
+  };
+}
+
+function gatewayBlock({ engine, config, gateways }: MonitorState): JsonObject {
+  const [options, facts] = [engine.options.gateway, config.gateway];
+  if (options === null || facts === null) return writeLimits(config.cluster);
+  const remotes = facts.remotes.map((name) => ({
+    name,
+    urls: gateways.find((remote) => remote.name === name)?.urls,
+  }));
+  return {
+    name: options.name,
+    host: facts.host,
+    port: facts.port,
+    auth_timeout: omit(seconds(options.authTimeout)),
+    tls_timeout: omit(seconds(facts.tlsTimeout)),
+    tls_required: omit(options.tlsRequired),
+    tls_verify: omit(options.tlsRequired),
+    advertise: omit(facts.advertise),
+    connect_retries: omit(facts.connectRetries),
+    gateways: omit(remotes),
+    reject_unknown: omit(facts.rejectsUnknown),
+    ...writeLimits(config.cluster),
+    tls_cert_not_after: expiry(facts.tlsCertNotAfter),
   };
 }
 

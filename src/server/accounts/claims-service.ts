@@ -95,7 +95,8 @@ export class ClaimsResponder {
    */
   get others(): number {
     const behindLeaves = (this.#link?.account.leaves.size ?? 0) > 0 ? 1 : 0;
-    return this.#host.engine.cluster.members.size + behindLeaves;
+    const { members, gateways } = this.#host.engine.cluster;
+    return members.size + gateways.remoteServers + behindLeaves;
   }
 
   /** Asks the other servers for an account; `later` is called once. */

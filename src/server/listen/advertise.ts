@@ -33,7 +33,13 @@ export function parseAdvertise(text: string, defaultPort: number): Advertised | 
 }
 
 /** Throws a StartError if an advertised address is invalid. */
-export function checkAdvertised({ clientAdvertise, leafnodes, websocket, cluster }: Options): void {
+export function checkAdvertised({
+  clientAdvertise,
+  leafnodes,
+  websocket,
+  cluster,
+  gateway,
+}: Options): void {
   const fault = (text: string | null, inUse: boolean): string => {
     return text === null || text === "" || !inUse ? "" : faultOf(text);
   };
@@ -48,6 +54,11 @@ export function checkAdvertised({ clientAdvertise, leafnodes, websocket, cluster
   if (ofRoutes !== "") {
     const value = `Cluster.Advertise value of ${shown(cluster?.advertise ?? null)}`;
     throw bad(`Error setting route INFO with ${value}, err=${ofRoutes}`);
+  }
+  const ofGateways = fault(gateway?.advertise ?? null, (gateway?.port ?? 0) !== 0);
+  if (ofGateways !== "") {
+    const value = `Gateway.Advertise value of ${shown(gateway?.advertise ?? null)}`;
+    throw bad(`Error setting gateway INFO with ${value}, err=${ofGateways}`);
   }
   const ofClients = fault(clientAdvertise, true);
   if (ofClients !== "") {

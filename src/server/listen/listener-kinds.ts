@@ -52,6 +52,19 @@ const TLS_FIRST = { enabled: true, fallback: null };
 
 /** In the order of opening. Routes come last, because other servers then send clients here. */
 export const LISTENERS = {
+  gateways: {
+    endpoint: ({ options }) => ifEnabled(options.gateway),
+    tls: ({ gateway }) => (gateway?.tls == null ? null : { ...gateway.tls, verify: true }),
+    schemes: NATS_SCHEMES,
+    health: { name: "gateway", rank: 2 },
+    listenError: ({ port }, reason) => `Error listening on gateway port: ${port} - ${reason}`,
+    acceptor: (host) => ({
+      accept(wire, tls) {
+        const usual = rules("gateway", tls, host.options.gateway?.tls ?? null);
+        accept(host, wire, { ...usual, handshakeFirst: TLS_FIRST });
+      },
+    }),
+  },
   websocket: {
     endpoint: ({ options }) => ifEnabled(options.websocket),
     tls: ({ websocket }) => websocket?.tls ?? null,

@@ -10,6 +10,7 @@ interface ChangedPins {
   readonly clients: Pins | null;
   readonly websocket: Pins | null;
   readonly leaves: Pins | null;
+  readonly gateways: Pins | null;
 }
 
 /**
@@ -24,6 +25,7 @@ export function recheckPinnedCerts(
   const pins: ChangedPins = {
     clients: changed(before.tls?.pinnedCerts, after.tls?.pinnedCerts),
     websocket: changed(before.websocket?.tls?.pinnedCerts, after.websocket?.tls?.pinnedCerts),
+    gateways: changed(before.gateway?.tls?.pinnedCerts, after.gateway?.tls?.pinnedCerts),
     leaves: changed(before.leafnodes.tls?.pinnedCerts, after.leafnodes.tls?.pinnedCerts),
   };
   const refused = [...engine.links.values()].filter((link) => isRefused(link, pins));
@@ -49,6 +51,7 @@ function isRefused(link: Link, pins: ChangedPins): boolean {
 
 function pinsFor(link: Link, pins: ChangedPins): Pins | null {
   if (link.kind === KIND_LEAF) return pins.leaves;
+  if (link.gateway !== null) return pins.gateways;
   if (link.kind !== KIND_CLIENT) return null;
   if (link.connectionType === "WEBSOCKET") return pins.websocket;
   return link.connectionType === "STANDARD" ? pins.clients : null;

@@ -89,6 +89,7 @@ export class Monitoring {
         leafPort: listeners.port("leaves"),
         leafAuthTimeout: engine.options.leaf.authTimeout,
         routePort: listeners.port("routes"),
+        gatewayPort: listeners.port("gateways"),
         routeAuthTimeout: engine.options.route?.authTimeout ?? 0,
         websocketPort: listeners.port("websocket"),
         websocketAuthTimeout: options.websocket?.authorization?.timeout ?? 0,
@@ -96,12 +97,14 @@ export class Monitoring {
         leafTls: listeners.tls("leaves"),
         websocketTls: listeners.tls("websocket"),
         routeTls: listeners.tls("routes"),
+        gatewayTls: listeners.tls("gateways"),
       }),
       closed: this.closed,
       jetstream: this.#server.jetstream.service?.view ?? null,
       listeners: listeners.views,
       remotes: remotes.all,
       routeDials: this.#server.routes.dials,
+      gateways: this.#server.gateways.views,
       pinnedAccountFails: operator?.accounts.pinnedFails ?? 0,
       account: (name) =>
         operator === null

@@ -1,6 +1,7 @@
 /** Converts the options and the state of the listeners into the configuration data of `/varz`. */
 import type {
   ClusterOptions,
+  GatewayOptions,
   LeafRemoteOptions,
   Options,
   WebSocketOptions,
@@ -9,6 +10,7 @@ import { type Millis, wallTime, type WallTime } from "../../core/index.ts";
 import type {
   ClusterFacts,
   ConfigFacts,
+  GatewayFacts,
   LeafRemoteFacts,
   WebSocketFacts,
 } from "../../monitoring/index.ts";
@@ -22,6 +24,7 @@ export interface BoundFacts {
   readonly leafPort: number;
   readonly leafAuthTimeout: Millis;
   readonly routePort: number;
+  readonly gatewayPort: number;
   readonly routeAuthTimeout: Millis;
   readonly websocketPort: number;
   readonly websocketAuthTimeout: Millis;
@@ -29,6 +32,7 @@ export interface BoundFacts {
   readonly leafTls: ServerTls | null;
   readonly websocketTls: ServerTls | null;
   readonly routeTls: ServerTls | null;
+  readonly gatewayTls: ServerTls | null;
 }
 
 export function configFacts(options: Options, bound: BoundFacts): ConfigFacts {
@@ -39,6 +43,7 @@ export function configFacts(options: Options, bound: BoundFacts): ConfigFacts {
     writeDeadline: options.writeDeadline,
     writeTimeout: options.writeTimeout === "default" ? "" : options.writeTimeout,
     cluster: options.cluster && clusterFacts(options.cluster, bound),
+    gateway: options.gateway && gatewayFacts(options.gateway, bound),
     leaf:
       leaf.port === 0
         ? null
@@ -79,6 +84,21 @@ function clusterFacts(cluster: ClusterOptions, bound: BoundFacts): ClusterFacts 
     poolSize,
     writeDeadline: writeDeadline ?? 0,
     writeTimeout: writeTimeout === "default" ? "" : writeTimeout,
+  };
+}
+
+function gatewayFacts(gateway: GatewayOptions, bound: BoundFacts): GatewayFacts {
+  const { host, advertise, tls, connectRetries, gateways, rejectUnknownCluster } = gateway;
+  const tlsTimeout = tls?.timeout ?? TLS_TIMEOUT;
+  return {
+    host,
+    port: bound.gatewayPort,
+    advertise: advertise ?? "",
+    tlsTimeout,
+    tlsCertNotAfter: expiry(bound.gatewayTls),
+    connectRetries,
+    rejectsUnknown: rejectUnknownCluster,
+    remotes: gateways.map(({ name }) => name),
   };
 }
 

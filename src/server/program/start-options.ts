@@ -119,7 +119,7 @@ const LOOPBACK = "127.0.0.1";
 /** Applies the defaults of an embedded server: the loopback address and a free client port. */
 function locally(loaded: LoadedOptions): LoadedOptions {
   const { explicit } = loaded.origin;
-  const { port, leafnodes, websocket, cluster } = loaded.options;
+  const { port, leafnodes, websocket, cluster, gateway } = loaded.options;
   const hostOf = (path: string, host: string): string => (explicit.has(path) ? host : LOOPBACK);
   const options: Options = {
     ...loaded.options,
@@ -127,6 +127,7 @@ function locally(loaded: LoadedOptions): LoadedOptions {
     port: explicit.has("port") ? port : -1,
     leafnodes: { ...leafnodes, host: hostOf("leafnodes.host", leafnodes.host) },
     cluster: cluster && { ...cluster, host: hostOf("cluster.host", cluster.host) },
+    gateway: gateway && { ...gateway, host: hostOf("gateway.host", gateway.host) },
     websocket: websocket && { ...websocket, host: hostOf("websocket.host", websocket.host) },
   };
   return { ...loaded, options };

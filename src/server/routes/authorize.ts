@@ -5,7 +5,7 @@ import type { RouteCredentials, RouteOptions } from "../../core/index.ts";
 
 /** Returns null if routes need no authentication. */
 export function routeAuthorizer(
-  cluster: ClusterOptions,
+  cluster: Pick<ClusterOptions, "authorization" | "tls" | "routes" | "previousPassword">,
   crypto: Crypto,
 ): RouteOptions["authorize"] {
   const { authorization, tls, routes, previousPassword } = cluster;

@@ -14,7 +14,7 @@ export interface RoutesHost {
   readonly listeners: Listeners;
   readonly takesClients: boolean;
   log(level: LogLevel, label: string, text: string): void;
-  tlsFailed(kind: "route", link: Link | null, where: string, error: unknown): void;
+  tlsFailed(kind: "route" | "gateway", link: Link | null, where: string, error: unknown): void;
   closeLink(link: Link, reason: ClosedState): void;
   /** Runs `work` inside an engine call at the current time. */
   drive(work: () => void): void;

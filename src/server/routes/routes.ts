@@ -97,12 +97,12 @@ export class Routes {
   amend(options: EngineOptions): EngineOptions {
     const cluster = this.options;
     if (cluster === null) return options;
-    if (cluster.name === null)
-      this.#dynamicName ??= nuidOf(this.#host.platform.crypto.randomBytes(22));
-    const clusterName = cluster.name ?? this.#dynamicName ?? "";
+    const name = cluster.name ?? this.#host.options.gateway?.name ?? null;
+    if (name === null) this.#dynamicName ??= nuidOf(this.#host.platform.crypto.randomBytes(22));
+    const clusterName = name ?? this.#dynamicName ?? "";
     const route = routeOptions(this.#host.options, cluster, {
       port: this.#host.listeners.port("routes") || cluster.port,
-      isNameDynamic: cluster.name === null && this.#isNameDynamic,
+      isNameDynamic: name === null && this.#isNameDynamic,
       urls: this.#addresses.own,
       authorize: routeAuthorizer(cluster, this.#host.platform.crypto),
       accountsComeLater: this.#host.authentication.operator?.accountsComeLater ?? false,
@@ -305,6 +305,7 @@ export class Routes {
     this.#dialOf(link)?.end();
     const { route } = link;
     if (route === null || route.info === null) return;
+    this.#engine.protocols.gateway.membersChanged(link);
     if (isFirst) this.#addresses.set(route.remoteId, route.info);
     const { pool = [] } = this.#engine.cluster.members.get(route.remoteId) ?? {};
     const isFirstOfPool = pool.filter((one) => one !== null).length === 1;
@@ -313,6 +314,7 @@ export class Routes {
   }
 
   #down({ route }: Link, isLast: boolean): void {
+    if (isLast && !this.#isEnding) this.#engine.protocols.gateway.membersChanged(null);
     // If this server is stopping, its clients and leaf nodes must keep the other addresses.
     if (isLast && !this.#isEnding) this.#addresses.leave(route?.remoteId ?? "");
     // The member may have returned the account to the pool.

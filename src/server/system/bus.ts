@@ -199,7 +199,10 @@ export class SystemBus {
     { accepted, bytes }: { readonly accepted: string; readonly bytes: number },
     make: () => Task<Json>,
   ): void {
-    if (this.account === null || account.sublist.buckets(subject).length === 0) return;
+    if (this.account === null) return;
+    // An answer to another cluster needs no interest.
+    const isMapped = (account.mappedReplies?.get(subject, this.engine.now) ?? null) !== null;
+    if (!isMapped && account.sublist.buckets(subject).length === 0) return;
     function* work(): Task<Answer> {
       return { body: yield* make(), isEncoded: true };
     }

@@ -95,6 +95,11 @@ export class SystemEvents {
     if (before !== undefined && before !== account) this.#connections(before);
     if (before !== account) this.#connections(account);
     if (account.clients.size + account.leaves.size === 1) this.#peers.requestCounts(account);
+    // Older servers in other clusters switch the account to interest-only mode at this event.
+    if (link.kind === KIND_LEAF && this.#engine.options.gateway !== null) {
+      const body = (): JsonObject => ({ server: this.#bus.info(), acc: account.name });
+      this.#bus.publish(`$SYS.ACCOUNT.${account.name}.LEAFNODE.CONNECT`, body);
+    }
     this.#bus.publish(`$SYS.ACCOUNT.${account.name}.CONNECT`, () => ({
       ...this.#bus.head(this.#bus.state(), CONNECT),
       client: clientJson(this.#bus.state(), link, null),

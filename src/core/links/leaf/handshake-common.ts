@@ -7,6 +7,7 @@ import { firstPing } from "../../runtime/schedule/deadlines.ts";
 import { isOpen, type Link } from "../../model/link/link.ts";
 import { fail, refuse } from "../../runtime/output/send.ts";
 import { WIRE_ERRORS, type WireErrorName } from "../../protocol/errors.ts";
+import { endLoopWithPeer } from "../gateway/loops.ts";
 
 /** The server protocol version. Version 3 supports message tracing. */
 export const LEAF_PROTO = 3;
@@ -59,6 +60,8 @@ export function register(engine: LinksHost, link: Link): void {
   const leaf = link.leaf;
   // A write during the handshake may have closed the link.
   if (leaf === null || !isOpen(link)) return;
+  if (engine.options.gateway !== null) endLoopWithPeer(engine, link);
+  if (!isOpen(link)) return;
   link.enter("register");
   logDomainBorder(engine, link, leaf);
   engine.output.announcer.announceNow();

@@ -64,6 +64,7 @@ import { removeSubscription } from "../../registry/subscriptions.ts";
 import { readFields } from "../peer-fields.ts";
 import { INFO } from "../../protocol/connect.ts";
 import { flushNow } from "../../runtime/output/flush.ts";
+import { checkHubInterest } from "../gateway/loops.ts";
 
 const LOOP_DELAY = 30_000;
 const PONG_BYTES = 6;
@@ -124,7 +125,8 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
 
   #roomOnRoutes(link: Link): number {
     const limit = super.maxControlLine(link);
-    if (this.#engine.options.route === null || link.leaf === null || !link.hasConnect) return limit;
+    const { route, gateway } = this.#engine.options;
+    if ((route ?? gateway) === null || link.leaf === null || !link.hasConnect) return limit;
     // A character takes three bytes at most.
     const names = 3 * link.leaf.remoteCluster.length + link.account.wireName.length;
     return Math.max(0, limit - LINE_ROOM - names);
@@ -386,6 +388,7 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
       this.#loop(link);
       return;
     }
+    if (queue === "" && checkHubInterest(engine, link, subject)) return;
     if (!this.#mayAnnounce(link, subject)) return;
     if (end - start > this.#roomOnRoutes(link)) {
       engine.limits.report("server_line", link.account.name);

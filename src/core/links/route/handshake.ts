@@ -43,8 +43,8 @@ import { refuse, sendUtf8 } from "../../runtime/output/send.ts";
 import { flushNow } from "../../runtime/output/flush.ts";
 import { awaitVerdict } from "../base-protocol.ts";
 
-const ACCEPTED: AuthVerdict = anonymousUser(null);
-const REFUSED: AuthVerdict = {
+export const ACCEPTED: AuthVerdict = anonymousUser(null);
+export const REFUSED: AuthVerdict = {
   ok: false,
   error: WIRE_ERRORS.authorization.text,
   reason: "Authentication Failure",

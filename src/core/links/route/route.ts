@@ -40,9 +40,10 @@ import type { OneSidedAccounts } from "./one-sided-accounts.ts";
 import { NO_DEDICATED_ROUTE } from "./join.ts";
 import { removeSubscription } from "../../registry/subscriptions.ts";
 import { refuse, send } from "../../runtime/output/send.ts";
+import { takePrefixed } from "../../routing/replies/gateway-prefixes.ts";
 
 /** The largest `max_payload` that a member can have, plus room for the headers that it adds. */
-const MAX_PAYLOAD = 65 * 1024 * 1024;
+export const MAX_PAYLOAD = 65 * 1024 * 1024;
 const CAPITAL_C = 67;
 const SMALL_C = 99;
 const IRREGULAR_BLANKS = /[\t\r]| {2}/;
@@ -139,6 +140,7 @@ export class RouteProtocol extends BaseProtocol implements Protocol {
     link.inBytes += m.size;
     link.lastActivity = engine.now;
     if (engine.options.trace) traceMessage(engine, link, m, this.#namesOf(link, m));
+    if (link.account.mappedReplies !== null && takePrefixed(engine, link, m)) return;
     if (isForgedReply(link, m)) return;
     const match = link.account.resolve(m);
     if (m.replyEnd !== 0) trackGatewayReply(engine, link, m);

@@ -19,7 +19,12 @@ export function processUpdate(
   pinning: Pinning,
 ): void {
   const { route } = link;
-  if (route === null || fields.string("gateway") !== "") return;
+  if (route === null) return;
+  const cluster = fields.string("gateway");
+  if (cluster !== "") {
+    engine.observer.gatewayHeard?.(cluster, fields.strings("gateway_urls") ?? [], false);
+    return;
+  }
   const request = fields.string("route_acc_add_reqid");
   if (request !== "") {
     if (info.account === "") pinning.answered(request);

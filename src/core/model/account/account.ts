@@ -20,6 +20,7 @@ import type { AccountSpec } from "./account-spec.ts";
 import { Match, type MatchResult } from "./match.ts";
 import type { TrackedReplies } from "../requests/tracked-replies.ts";
 import { SharedResults } from "./shared-results.ts";
+import type { MappedReplies } from "../requests/mapped-replies.ts";
 
 const DOLLAR = 36;
 /**
@@ -97,6 +98,8 @@ export class Account {
    * and to no other subject with a gateway prefix.
    */
   gatewayReplies: TrackedReplies | null = null;
+  /** The replies whose gateway prefix was removed here. Null on a server without gateways. */
+  mappedReplies: MappedReplies | null = null;
   /** Notified of each client or leaf subscription, on behalf of the account's imports. */
   observer: SubscriptionObserver | null = null;
   /** Called with the subject of each subscription that enters or leaves the sublist. */

@@ -30,10 +30,14 @@ export interface QueueGroup {
   readonly nearWeight: number;
   /** Some member is behind another server. */
   readonly remote: boolean;
+  /** The members in other clusters, which are not in `subs`. */
+  readonly gateways: readonly Subscription[];
 }
 
 /** `members` must not change afterwards. */
-export function queueGroup(name: Latin1, members: readonly Subscription[]): QueueGroup {
+export function queueGroup(name: Latin1, all: readonly Subscription[]): QueueGroup {
+  const gateways = all.some(isOfGateway) ? all.filter(isOfGateway) : NONE;
+  const members = gateways === NONE ? all : all.filter((sub) => !isOfGateway(sub));
   let weight = 0;
   let near = 0;
   let nearWeight = 0;
@@ -47,8 +51,11 @@ export function queueGroup(name: Latin1, members: readonly Subscription[]): Queu
   }
   const isMixed = near > 0 && near < members.length;
   const subs = isMixed ? [...members.filter(isNear), ...members.filter(isFar)] : members;
-  return { name, subs, weight, near, nearWeight, remote };
+  return { name, subs, weight, near, nearWeight, remote, gateways };
 }
+
+const NONE: readonly Subscription[] = [];
+const isOfGateway = ({ link }: Subscription): boolean => link.gateway !== null;
 
 const isFar = (sub: Subscription): boolean => !isNear(sub);
 
@@ -102,6 +109,7 @@ export class MatchResult {
     this.queues = queues;
     this.shared = new Match(this, null);
     this.count = singles.length + servers.length + sizes(fans) + sizes(queues);
+    for (const { gateways } of queues) this.count += gateways.length;
     this.weight =
       RESULT_BYTES + GROUP_BYTES * (fans.length + queues.length) + PLACE_BYTES * this.count;
     this.isFiltered =
@@ -117,7 +125,7 @@ export class MatchResult {
       this.sole = fan;
     } else if (others === 1 && singles.length === 0 && fans.length === 0) {
       const [server] = servers;
-      if (server !== undefined && server.link.route !== null) this.sole = server;
+      if (server !== undefined && server.link.kind.carriesManyAccounts) this.sole = server;
     }
   }
 
@@ -305,7 +313,8 @@ function joined(name: Latin1, groups: readonly QueueGroup[]): QueueGroup {
   const near = subs.length;
   for (const group of groups)
     for (let i = group.near; i < group.subs.length; i++) subs.push(group.subs[i] as Subscription);
-  return { name, subs, weight, near, nearWeight, remote };
+  const gateways = groups.flatMap((group) => group.gateways);
+  return { name, subs, weight, near, nearWeight, remote, gateways };
 }
 
 function shareable(sub: Subscription): boolean {

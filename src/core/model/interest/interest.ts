@@ -11,7 +11,7 @@
  * link would get.
  */
 import { type Latin1, latin1Bytes } from "../../bytes/ascii.ts";
-import { KIND_CLIENT, KIND_LEAF, KIND_ROUTE } from "../link/kinds.ts";
+import { KIND_CLIENT, KIND_LEAF } from "../link/kinds.ts";
 import { type LeafState, mayAnnounceTo } from "../link/leaf-state.ts";
 import type { Link, Subscription } from "../link/link.ts";
 import type { MemberInterest } from "./member-interest.ts";
@@ -28,6 +28,8 @@ import {
   withWeight,
 } from "./announced-weights.ts";
 import { effort } from "../../contract/effort.ts";
+import { GATEWAY_REPLIES } from "../../subject/gateway.ts";
+import type { GatewayInterest } from "./gateway-interest.ts";
 
 const STEPS_A_KEY = 32;
 
@@ -96,6 +98,8 @@ export class InterestTable {
   localChanged = false;
   /** The interest announced to other cluster members; null without a cluster. */
   readonly members: MemberInterest | null;
+  /** What other clusters are told. Null without gateways. */
+  readonly gateways: GatewayInterest | null;
   readonly #entries = new TextMap<InterestEntry>();
   readonly #dirty: InterestEntry[] = [];
   /** Links by slot; a freed slot is used again. */
@@ -110,14 +114,23 @@ export class InterestTable {
   #countsRouted = false;
   #uncounted: Iterator<Subscription> | null = null;
 
-  constructor(lds: Latin1, members: MemberInterest | null) {
+  constructor(
+    lds: Latin1,
+    members: MemberInterest | null,
+    gateways: GatewayInterest | null = null,
+  ) {
     this.#lds = lds;
     this.members = members;
+    this.gateways = gateways;
     this.addLocal(lds, "", 1);
+    // Leaf nodes send answers with a gateway prefix to whoever subscribes to it.
+    if (gateways !== null) this.addLocal(GATEWAY_REPLIES, "", 1);
   }
 
   get isDirty(): boolean {
-    return this.#dirty.length > 0 || this.members?.isDirty === true;
+    return (
+      this.#dirty.length > 0 || this.members?.isDirty === true || this.gateways?.isDirty === true
+    );
   }
 
   get size(): number {
@@ -141,7 +154,8 @@ export class InterestTable {
     // Find and mark entries before changing any count, so that an exception leaves `counted`
     // correct.
     const member = this.members?.changing(sub, subject, delta, from) ?? null;
-    if (from.kind === KIND_ROUTE) {
+    this.gateways?.count(sub, subject, delta, from);
+    if (from.kind.carriesManyAccounts) {
       if (!this.#countsRouted) {
         sub.counted = -weight;
         return;
@@ -209,8 +223,9 @@ export class InterestTable {
     if (leaf === null) return;
     if (!this.#countsRouted) {
       this.#countsRouted = true;
-      // Without a cluster there is no routed interest to count.
-      if (this.members !== null) this.#uncounted = subs[Symbol.iterator]();
+      // Without routes and gateways there is no routed interest to count.
+      if (this.members !== null || this.gateways !== null)
+        this.#uncounted = subs[Symbol.iterator]();
     }
     let free = 0;
     while ((this.#slots[free] ?? null) !== null || this.#unclean.has(free)) free++;
@@ -367,6 +382,7 @@ export class InterestTable {
    */
   #ofLoops(entry: InterestEntry, n: number): number {
     if (entry.subject === this.#lds) return 1;
+    if (entry.subject === GATEWAY_REPLIES && this.gateways !== null) return 1;
     return entry.isLds ? n - entry.local : 0;
   }
 

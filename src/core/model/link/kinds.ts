@@ -7,7 +7,7 @@ import type { Millis } from "../../contract/contract.ts";
 import type { EngineOptions, WriteTimeout } from "../../contract/options.ts";
 
 /** Kinds whose peer is another server. */
-export type ServerKind = "leaf" | "route";
+export type ServerKind = "leaf" | "route" | "gateway";
 export type KindName = "client" | ServerKind | "internal";
 /** Kinds with a transport. Internal links are the server's own. */
 export type WireKind = Exclude<KindName, "internal">;
@@ -38,7 +38,7 @@ export interface LinkKind {
   readonly name: KindName;
   /** The number that message traces show, and the name in logs and monitoring. */
   readonly id: number;
-  readonly shownAs: "Client" | "Leafnode" | "Router" | "System";
+  readonly shownAs: "Client" | "Leafnode" | "Router" | "Gateway" | "System";
   /** A server gets one copy of a message, however many subscriptions are behind it. */
   readonly isServer: boolean;
   /**
@@ -118,6 +118,24 @@ export const KINDS: Readonly<Record<KindName, LinkKind>> = {
     listedIn: null,
     options: (options) => options.route ?? options,
   },
+  /** A server of another cluster of the super-cluster. */
+  gateway: {
+    name: "gateway",
+    id: 2,
+    shownAs: "Gateway",
+    isServer: true,
+    carriesManyAccounts: true,
+    isQueueFallback: true,
+    isAnnouncedToCluster: false,
+    isPaced: false,
+    tag: "gid",
+    websocketTag: "gid",
+    tlsName: "TLS gateway",
+    controlLines: 16,
+    countedAs: "gateways",
+    listedIn: null,
+    options: (options) => options.gateway ?? options,
+  },
   /** Held by the server itself: services, shadow subscriptions of imports. */
   internal: {
     name: "internal",
@@ -141,4 +159,5 @@ export const KINDS: Readonly<Record<KindName, LinkKind>> = {
 export const KIND_CLIENT = KINDS.client;
 export const KIND_LEAF = KINDS.leaf;
 export const KIND_ROUTE = KINDS.route;
+export const KIND_GATEWAY = KINDS.gateway;
 export const KIND_INTERNAL = KINDS.internal;

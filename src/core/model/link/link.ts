@@ -40,6 +40,7 @@ import { PacedOutput } from "../flow/paced-output.ts";
 import type { TrackedReplies } from "../requests/tracked-replies.ts";
 import type { RequesterId } from "../requests/requesters.ts";
 import { Deadlines, Login, Shutdown } from "./link-parts.ts";
+import type { GatewayState } from "./gateway-state.ts";
 
 /** Called for each message that reaches an internal subscription. */
 export type InternalHandler = (message: InternalMessage) => void;
@@ -189,6 +190,7 @@ export class Link {
   hasNewInterest = false;
   leaf: LeafState | null = null;
   route: RouteState | null = null;
+  gateway: GatewayState | null = null;
 
   // Traffic and keepalive.
   inMsgs = 0;
@@ -278,7 +280,7 @@ export class Link {
 
   /** What is known of the server at the other end; null for clients and the server's own links. */
   get server(): PeerState | null {
-    return this.leaf ?? this.route;
+    return this.leaf ?? this.route ?? this.gateway;
   }
 
   /** The memory of the deny list that a leaf node added to its user's permissions. */

@@ -6,9 +6,12 @@ import { utf8Bytes } from "../../bytes/ascii.ts";
 import type { RouteOptions } from "../../contract/options.ts";
 import type { Account } from "../account/account.ts";
 import type { Link } from "./link.ts";
+import { shortHash } from "../../subject/gateway.ts";
 
 export class Member {
   readonly id: string;
+  /** Stands for the member in gateway reply prefixes. */
+  readonly hash: string;
   name = "";
   /** The pooled routes by index. A member without pooling has a single one. */
   readonly pool: (Link | null)[] = [];
@@ -22,6 +25,7 @@ export class Member {
 
   constructor(id: string) {
     this.id = id;
+    this.hash = shortHash(id);
   }
 
   get routes(): Link[] {

@@ -15,6 +15,7 @@ import type { ChosenGroups, Forwarder } from "./forwarder.ts";
 import { hasLongLine, USUAL_LINE } from "./server-frame.ts";
 import { canShareLeafFrame, TO_LEAF, writeLmsg } from "./to-leaf.ts";
 import { TO_ROUTE } from "./to-route.ts";
+import { TO_GATEWAY } from "./to-gateway.ts";
 
 /** A switch, because a lookup by name is slower once a message goes to links of two kinds. */
 function forwarderOf({ kind }: Link): Forwarder {
@@ -23,6 +24,8 @@ function forwarderOf({ kind }: Link): Forwarder {
       return TO_LEAF;
     case "route":
       return TO_ROUTE;
+    case "gateway":
+      return TO_GATEWAY;
   }
 }
 
@@ -151,7 +154,7 @@ function groupsThatFit(
   groups: readonly QueueGroup[],
 ): readonly QueueGroup[] | null {
   const limit = Math.max(USUAL_LINE, engine.options.maxControlLine) * link.kind.controlLines;
-  const { account } = groups[0]?.subs[0] ?? source ?? link;
+  const { account } = groups[0]?.subs[0] ?? groups[0]?.gateways[0] ?? source ?? link;
   const prefix = forwarderOf(link).prefixLength(source, account);
   let room =
     limit - LINE_ROOM - prefix - (m.subjectEnd - m.subjectStart) - (m.replyEnd - m.replyStart);

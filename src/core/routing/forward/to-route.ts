@@ -77,11 +77,23 @@ function sendToRoute(
   // All subscriptions of a result belong to the account of the message.
   const sub = (groups?.[0]?.subs ?? match.result.servers)[0];
   if (sub === undefined) return 0;
-  if (m.trace !== null) return writeTraced(engine, source, m, sub.account, link, groups);
-  return writeIfExported(engine, source, m, sub.account, link, groups);
+  return sendInAccount(engine, source, m, sub.account, link, groups);
 }
 
-/** Separate from `sendToRoute`, where the closure would allocate a context for every message. */
+/** Sends `m` over a route or a gateway, whatever interest the peer has announced. */
+export function sendInAccount(
+  engine: RoutingHost,
+  source: Link | null,
+  m: Message,
+  account: Account,
+  link: Link,
+  groups: ChosenGroups,
+): number {
+  if (m.trace !== null) return writeTraced(engine, source, m, account, link, groups);
+  return writeIfExported(engine, source, m, account, link, groups);
+}
+
+/** Separate from `sendInAccount`, where the closure would allocate a context for every message. */
 function writeTraced(
   engine: RoutingHost,
   source: Link | null,
@@ -105,13 +117,15 @@ function writeIfExported(
   groups: ChosenGroups,
 ): number {
   const { route, out } = link;
-  if (route === null || !isExported(link, m, "")) return 0;
-  const origin = m.imported === IMPORTED_NOT && route.knowsOrigins ? originOf(source) : "";
+  if (!isExported(link, m, "")) return 0;
+  const isDedicated = route !== null && route.isDedicated;
+  const origin =
+    m.imported === IMPORTED_NOT && route?.knowsOrigins === true ? originOf(source) : "";
   if (origin !== "" || (m.headerEnd !== 0 && !link.headers)) {
     writeSlowly(engine, link, m, account, origin, groups);
   } else {
     const isSliced = m.size >= MIN_SLICE_SIZE;
-    const name = route.isDedicated ? "" : account.wireName;
+    const name = isDedicated ? "" : account.wireName;
     let room = (isSliced ? m.payloadStart : m.frameEnd) - m.subjectStart + LINE_ROOM + name.length;
     if (groups !== null) for (const group of groups) room += group.name.length + 1;
     const slab = out.reserve(room);
@@ -131,7 +145,7 @@ function writeIfExported(
   if (engine.options.trace) {
     const verb = m.headerEnd !== 0 && link.headers ? "HMSG" : "RMSG";
     const names = [origin === "" ? verb : `LMSG ${origin}`];
-    if (!route.isDedicated) names.push(account.wireName);
+    if (!isDedicated) names.push(account.wireName);
     traceDelivery(engine, link, m, null, groups, names.join(" "));
   }
   return 1;

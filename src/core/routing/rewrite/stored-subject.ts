@@ -83,7 +83,7 @@ interface Parts {
 const HEAVY_BYTES = 4096;
 const known = new WeakMap<MatchResult, Parts>();
 
-function partsOf(result: MatchResult): Parts {
+export function partsOf(result: MatchResult): Parts {
   if (result.weight < HEAVY_BYTES) return separate(result);
   const parts = known.get(result) ?? separate(result);
   known.set(result, parts);

@@ -19,10 +19,11 @@ const OF_INFO = namesIn(
   "server_id server_name version go proto host port headers auth_required tls_required max_payload",
   "client_id cluster cluster_dynamic domain jetstream gateway compression connect_info remote_account acc_is_sys",
   "info_on_connect lnoc lnocu ln route_pool_size route_pool_idx route_account route_acc_add_reqid gossip_mode ldm",
+  "gateway_cmd gateway_cmd_payload gateway_nrp gateway_iom gateway_urls",
   "import export ip gateway_url connect_urls ws_connect_urls leafnode_urls",
 );
 const SECRET: ReadonlySet<string> = new Set(SECRET_MEMBERS);
-const URLS = namesIn("ip gateway_url connect_urls ws_connect_urls leafnode_urls");
+const URLS = namesIn("ip gateway_url gateway_urls connect_urls ws_connect_urls leafnode_urls");
 
 function namesIn(...lines: readonly string[]): ReadonlySet<string> {
   return new Set(lines.flatMap((line) => line.split(" ")));
@@ -79,7 +80,7 @@ export function describeUnknown(bytes: Uint8Array, at: number, end: number): str
 export function logPeerError(
   engine: OutputHost,
   link: Link,
-  what: "Client" | "Leafnode" | "Route",
+  what: "Client" | "Leafnode" | "Route" | "Gateway",
   bytes: Uint8Array,
   start: number,
   end: number,

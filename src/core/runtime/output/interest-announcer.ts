@@ -19,6 +19,7 @@ import {
 } from "../../model/interest/interest.ts";
 import { traceOperation } from "../log/protocol-trace.ts";
 import type { Timer } from "../../contract/timer-queue.ts";
+import { announceToGateways } from "./gateway-interest.ts";
 
 /**
  * Above this number of leaf links in an account, their interest changes are batched for `DELAY`.
@@ -124,6 +125,7 @@ export class Announcer {
     for (const account of this.#dirty) {
       account.interest.announce(this.writeInterest, this.#failed);
       if (account.interest.members?.isDirty === true) announceToMembers(this.#engine, account);
+      if (account.interest.gateways?.isDirty === true) announceToGateways(this.#engine, account);
     }
     this.#dirty.clear();
     if (this.#broken.size === 0) return;

@@ -92,11 +92,11 @@ function pingTimer(engine: OutputHost, link: Link): void {
   link.deadlines.ping = now + interval;
   // A paused producer is not read, so its PONG could not be seen.
   if (link.stalled) return;
-  if (link.route !== null && !link.isRegistered) {
+  if (link.kind.carriesManyAccounts && !link.isRegistered) {
     staleLink(engine, link);
     return;
   }
-  const isAlwaysAsked = link.leaf?.isSpoke === true || link.route !== null;
+  const isAlwaysAsked = link.leaf?.isSpoke === true || link.kind.carriesManyAccounts;
   const idle = now - link.lastActivity;
   const measured = link.rtt > 0 && now - link.rttAt < HOUR;
   if (!isAlwaysAsked && idle < interval && measured) {
