@@ -17,7 +17,6 @@ export { MemoryDisk } from "./memory-disk.ts";
 export { folderName, isFolderName, nameOfFolder } from "./names.ts";
 export type { Cipher, Encryption } from "./pack.ts";
 export { RecordView } from "./reader.ts";
-export type { ScannedFrame } from "./scan.ts";
 export { OWNER_COLUMN } from "./segment.ts";
 export { pause, readFile, replaceFile, runSteps, type Steps } from "./steps.ts";
 export { SimulatedDisk } from "./simulated-disk.ts";
