@@ -157,3 +157,9 @@ test("an account with tiers needs the tier R1", () => {
   h.addStream();
   equal(h.api("INFO").tiers.R1.streams, 1);
 });
+
+test("a rollup on a subject with wildcards removes every subject that it matches", () => {
+  const h = filled({ allow_rollup_hdrs: true }, ["k.a", "k.b", "other"]);
+  h.publish("s.k.*", "", { "Nats-Rollup": "sub" });
+  deepEqual(h.seqs(), [3, 4]);
+});

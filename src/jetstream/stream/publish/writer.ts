@@ -1,5 +1,5 @@
 /** Checks and stores one message, and does everything that follows from storing it. */
-import { latin1Bytes, wallTime } from "../../../core/index.ts";
+import { hasWildcard, latin1Bytes, wallTime } from "../../../core/index.ts";
 import { NANOS_PER_SECOND } from "../../constants.ts";
 import { type ApiError, apiError } from "../../errors.ts";
 import { appendHeader, removeHeader } from "../../headers.ts";
@@ -207,7 +207,10 @@ export class Writer {
     if (!stream.config.allow_rollup_hdrs || stream.config.deny_purge) return;
     const rollup = headers.rollup.toLowerCase();
     if (rollup === "all") stream.purge({ keep });
-    if (rollup === "sub") {
+    if (rollup === "sub" && hasWildcard(view.subject())) {
+      // Clients purge several keys at once by publishing to a subject with wildcards.
+      stream.purge({ filter: view.subject(), keep });
+    } else if (rollup === "sub") {
       const subject = view.subjectBytes.subarray(view.subjectStart, view.subjectEnd);
       trimSubject(stream, subject, keep, "rollup");
     }
