@@ -92,6 +92,13 @@ test("no_wait is refused when waiting requests want more than there is", () => {
   deepEqual(seen(f.pull({ batch: 1, no_wait: true })), ["408 Requests Pending"]);
 });
 
+test("a no_wait request that max_ack_pending holds up ends at its first heartbeat", () => {
+  const f = new Fixture().fill(3).add({ max_ack_pending: 2 });
+  const inbox = f.pull({ batch: 9, no_wait: true, expires: SECOND, idle_heartbeat: 100 * MS });
+  f.advance(1000);
+  deepEqual(seen(inbox), [1, 2, "404 No Messages"]);
+});
+
 test("max_bytes counts subject, ack subject and body", () => {
   const f = new Fixture().fill(6).add();
   const size = 6 + (f.fetch(1)[0]?.reply.length ?? 0);

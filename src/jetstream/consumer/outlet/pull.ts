@@ -293,6 +293,13 @@ export class PullOutlet implements Outlet {
     return now - waiter.receivedAt < INTEREST_GRACE && this.#consumer.stream.bus.hasLeafLinks();
   }
 
+  /** A partly served `no_wait` request that `max_ack_pending` holds up ends at its heartbeat. */
+  #isHeldByAcks({ request, messagesLeft }: Waiter): boolean {
+    const { config, state } = this.#consumer;
+    const isFull = config.max_ack_pending > 0 && state.pending.size >= config.max_ack_pending;
+    return isFull && request.no_wait && messagesLeft < request.batch;
+  }
+
   /** Ends expired requests, drops abandoned ones, and sends the heartbeats that are due. */
   #sweep(): void {
     if (this.#waiters.length === 0) return;
@@ -307,6 +314,10 @@ export class PullOutlet implements Outlet {
       }
       if (!this.#hasInterest(waiter) && !this.#mayGainInterest(waiter, now)) return false;
       if (now >= waiter.nextDeadline) {
+        if (this.#isHeldByAcks(waiter)) {
+          sendStatus(waiter.target, "404 No Messages");
+          return false;
+        }
         consumer.sendHeartbeat(waiter.target, []);
         waiter.lastSentAt = now;
       }
