@@ -1076,7 +1076,7 @@ interface OptionsInput {
     readonly reconnectErrorReports?: number | undefined;
 }
 
-/** Who we are at the hub: a credentials file, an nkey seed (`SU…`), a user, or a token. */
+/** The credentials for the hub: a credentials file, an nkey seed (`SU…`), a user, or a token. */
 type RemoteCredentials = {
     readonly credentials: string;
 } | {
@@ -1087,7 +1087,7 @@ type RemoteCredentials = {
 } | {
     readonly token: string;
 };
-/** A remote at one moment. Numbers of a link are null while there is none. */
+/** The state of a remote at one moment. `link` is null while it is not connected. */
 interface RemoteSnapshot {
     readonly id: number;
     readonly account: string;
@@ -1099,7 +1099,7 @@ interface RemoteSnapshot {
     readonly url: string;
     readonly urls: readonly string[];
     readonly credentials: CredentialsKind;
-    /** Why the last attempt failed or the last link ended, "" for never. */
+    /** Why the last attempt failed or the last link closed; "" if neither has happened. */
     readonly lastError: string;
     readonly lastErrorAt: Millis | null;
     /** Failed attempts since the link was last up. */
@@ -1146,62 +1146,67 @@ declare class Remotes implements Iterable<RemoteSnapshot> {
     [Symbol.iterator](): Iterator<RemoteSnapshot>;
     list(): RemoteSnapshot[];
     get(id: number): RemoteSnapshot | null;
-    /** Joins another server. Throws a `ConfigError`, or a `StartError` for what cannot be here. */
+    /**
+     * Adds a remote and starts dialling it. Throws a `ConfigError` for invalid options, or a
+     * `StartError` if they conflict with the server's.
+     */
     add(input: RemoteOptionsInput): RemoteSnapshot;
-    /** Ends a link for good. One of the configuration is back after the next reload that still names it. */
+    /** Closes a remote's link and removes it. A reload restores a remote that is still configured. */
     remove(id: number): void;
-    /** Uses other credentials from now on: the link is closed and dialled anew at once, no other is touched. */
+    /** Changes a remote's credentials and reconnects it at once. Other remotes are not affected. */
     rotate(id: number, credentials: RemoteCredentials): void;
-    /** Ends the link and its attempts until `enable`. */
+    /** Closes a remote's link and stops dialling until `enable` is called. */
     disable(id: number): void;
     enable(id: number): void;
 }
 
-/** Who wants to connect. Members that were not sent are "". */
+/** A login attempt. Fields that the peer did not send are "". */
 interface ConnectRequest {
     readonly kind: "client" | "leaf";
     readonly user: string;
     readonly pass: string;
     readonly token: string;
-    /** A user's token. Its bearer has proven to own its key; who issued it is yours to check. */
+    /**
+     * A user JWT. The peer has proven that it owns the JWT's key. You must check the issuer yourself.
+     */
     readonly jwt: string;
-    /** A public user key whose owner has proven to be one. */
+    /** A public user nkey. The peer has proven that it owns this key. */
     readonly nkey: string;
     /** The name that the client gave itself. */
     readonly name: string;
     /** The peer's IP address. */
     readonly address: string;
-    /** Of the upgrade request, in lower case; null where the connection is no WebSocket. */
+    /** The headers of the WebSocket upgrade request, with lower-case names; otherwise null. */
     readonly headers: HttpHeaders | null;
 }
 type HttpHeaders = Readonly<Record<string, string | readonly string[] | undefined>>;
-/** Who somebody is, and what they may do. */
+/** The user that a connection logs in as, and its permissions. */
 interface Identity {
-    /** `$G` by default. */
+    /** The user's account; `$G` by default. */
     readonly account?: string | undefined;
-    /** As monitoring and logs show the user. */
+    /** The user name for monitoring and logs. */
     readonly name?: string | undefined;
-    /** Everything by default. */
+    /** What the user may publish and subscribe to; everything by default. */
     readonly permissions?: PermissionsInput | null | undefined;
-    /** When the connection ends: a date, or milliseconds since the epoch. */
+    /** When the server closes the connection: a date, or milliseconds since the epoch. */
     readonly expires?: Date | number | undefined;
 }
 type Decision = Identity | boolean | null | undefined;
 /**
- * Returns who somebody is, or true for nobody in particular. Null, undefined or false refuses them, and so does an
- * error, which is logged.
+ * Decides a login. Return an identity, or true for an anonymous user. Return null, undefined or
+ * false to reject the login. A thrown error is logged and also rejects it.
  */
 type Authenticate = (request: ConnectRequest) => Decision | Promise<Decision>;
 
-/** A client or a leaf link, as events name it. */
+/** The client or leaf link that an event is about. */
 interface EventConnection {
     readonly kind: "client" | "leaf";
-    /** `cid` or `lid` of logs and monitoring. */
+    /** The `cid` or `lid` in logs and monitoring. */
     readonly id: number;
     readonly account: string;
-    /** As monitoring shows it; "" without one. */
+    /** The user name as monitoring shows it; "" if there is none. */
     readonly user: string;
-    /** The client's name, or that of the server behind the link. */
+    /** The name of the client, or of the server at the other end of the link. */
     readonly name: string;
     readonly address: string;
 }
@@ -1224,80 +1229,82 @@ type ServerEvent = At & ({
     readonly connection: EventConnection;
     readonly reason: string;
 } | {
-    /** Permissions stopped a message from the connection, one to it, or a subscription. */
+    /** Permissions blocked a publish, a delivery or a subscription. */
     readonly type: "denied";
     readonly connection: EventConnection;
     readonly operation: "publish" | "deliver" | "subscribe";
     readonly subject: string;
 }
-/** The connection does not take in time what it is sent. */
+/** The connection is a slow consumer. */
  | {
     readonly type: "slow";
     readonly connection: EventConnection;
 } | {
     readonly type: "reloaded";
 }
-/** You read too slowly: so many events are missing here. */
+/** `count` events were dropped here, because you read them too slowly. */
  | {
     readonly type: "missed";
     readonly count: number;
 });
 
-/** A server of `node:http` or `node:https`, or what has its upgrade events. */
+/** A `node:http` or `node:https` server, or any object that emits the same upgrade events. */
 interface UpgradeSource {
     on(event: "upgrade", listener: (...upgrade: unknown[]) => void): unknown;
     off(event: "upgrade", listener: (...upgrade: unknown[]) => void): unknown;
     emit(event: "upgrade", ...upgrade: unknown[]): boolean;
     listeners(event: "upgrade"): readonly unknown[];
 }
-/** What a check may read of an upgrade request; Node's `IncomingMessage` in full. */
+/** The request passed to `authenticate`. At run time it is Node's full `IncomingMessage`. */
 interface UpgradeRequest {
     readonly url?: string | undefined;
     readonly headers: HttpHeaders;
 }
-/** A method's type, so that a function of Node's `IncomingMessage` is one too. */
+/** Declared as a method, so that a function that takes Node's `IncomingMessage` is assignable. */
 type UpgradeCheck = {
     check(request: UpgradeRequest): UpgradeDecision | Promise<UpgradeDecision>;
 }["check"];
 interface AttachOptions {
-    /** Where NATS is, as the requests name it: behind a proxy that keeps its prefix, with that. `/nats` by default. */
+    /** The request path of NATS; `/nats` by default. Include any prefix that a proxy passes on. */
     readonly path?: string | undefined;
     /**
-     * Your own check of the upgrade request, by its cookies or headers. `true` lets it pass to the users of the NATS
-     * server, an identity makes it that user without further questions, anything else is answered with 401. Browsers send
-     * cookies from any page: with them, set `websocket: { sameOrigin: true }` or `allowedOrigins` too.
+     * Checks the upgrade request, for example by its cookies or headers. Return `true` to continue
+     * with the NATS server's own authentication, or an identity to log the connection in as that
+     * user. Any other result is answered with 401. Browsers send cookies from any page, so if you use
+     * cookies, also set `websocket: { sameOrigin: true }` or `allowedOrigins`.
      */
     readonly authenticate?: UpgradeCheck | undefined;
 }
 type UpgradeDecision = Identity | boolean | null | undefined;
 
-/** What a message carries: text is sent as UTF-8. */
+/** A message payload. A string is sent as UTF-8. */
 type Data = string | Uint8Array;
-/** A message that a subscription or a request got. */
+/** A message received by a subscription, or the reply to a request. */
 declare class Message {
     #private;
     readonly subject: string;
-    /** Where an answer is expected; "" if nowhere. */
+    /** The reply subject; "" if there is none. */
     readonly reply: string;
     private constructor();
     get data(): Uint8Array;
     get headers(): Headers;
-    /** The number behind `NATS/1.0`, such as 503 where nobody answers a request; 0 without one. */
+    /** The status code in the header block, such as 503 for no responders; 0 if there is none. */
     get status(): number;
-    /** The data as text. */
+    /** The payload decoded as UTF-8. */
     string(): string;
-    /** The data as the value that its JSON stands for. */
+    /** The payload parsed as JSON. Throws a `SyntaxError` if it is not valid JSON. */
     json<T = unknown>(): T;
     /**
-     * Answers a request. False: no answer was sent, as none is expected, the reply subject is not valid, the answer is larger than
-     * `maxPayload`, or receivers are too far behind. A requester can cause these, so they do not throw.
+     * Replies to a request. Returns false if nothing was sent: the reply subject is missing or
+     * invalid, the reply exceeds `maxPayload`, or too much output is pending. A requester can cause
+     * these cases, so they do not throw.
      */
     respond(data?: Data, options?: {
         readonly headers?: HeadersInput;
     }): boolean;
 }
 
-/** Why a program's message could not go out, or a request got no answer. Codes are listed in docs/errors.md. */
+/** The errors of `publish`, `subscribe` and `request`. The codes are listed in docs/errors.md. */
 type MessageErrorCode = "BAD_SUBJECT" | "BAD_ARGUMENT" | "NO_ACCOUNT" | "MAX_PAYLOAD" | "MAX_PENDING" | "NO_RESPONDERS" | "TIMEOUT" | "REFUSED" | "STOPPED";
 declare class MessageError extends Error {
     readonly code: MessageErrorCode;
@@ -1323,16 +1330,16 @@ interface ProgramSubscription extends Disposable {
 
 type LogSink = (level: LogLevel, text: string) => void;
 interface StartOptions extends Omit<OptionsInput, "port"> {
-    /** The port for clients; any free one when absent, none when `null`. */
+    /** The client port. By default a free port is chosen; `null` opens none. */
     readonly port?: number | null | undefined;
     /** Read this configuration file first; the other options override it. */
     readonly configFile?: string | undefined;
     /**
-     * Decides who may connect, as a client or as a leaf node, when no configured user matches. Returns who it is; nothing,
-     * or an error, refuses the connection.
+     * Decides logins of clients and leaf nodes that match no configured user. Return an identity to
+     * accept the connection. Returning nothing, or throwing, rejects it.
      */
     readonly authenticate?: Authenticate | undefined;
-    /** Gets the log's lines. Without it there is no log. */
+    /** Receives the log lines. Without it nothing is logged. */
     readonly log?: LogSink | undefined;
 }
 /** Every member of a block may be left out, or be `null`. Lists and functions are given whole. */
@@ -1342,65 +1349,66 @@ type Changes<T> = T extends readonly unknown[] | ((...args: never[]) => unknown)
 /** What `server.update` takes. */
 type OptionChanges = Changes<OptionsInput> & Pick<StartOptions, "authenticate" | "log">;
 
-/** What `startServer` and a `Server` reject with: one clear line, and a code for programs (docs/errors.md). */
+/**
+ * The error that `startServer` and `Server` methods reject with. docs/errors.md lists the codes.
+ */
 type StartErrorCode = "PORT_IN_USE" | "LISTEN_FAILED" | "BAD_TLS" | "BAD_OPTIONS" | "STORE_FAILED" | "LINKS_DOWN" | "MEMBERS_MISSING" | "NO_INTEREST" | "NEEDS_RESTART" | "STOPPED";
 declare class StartError extends Error {
     readonly code: StartErrorCode;
     constructor(code: StartErrorCode, message: string, cause?: unknown);
 }
 
-/**
- * Two versions: the one that NATS peers and tools read, which says whose behaviour this server has, and
- * Frond's own.
- */
+/** The version constants: the nats-server version that peers and tools see, and Frond's own. */
 declare const NATS_VERSION = "2.15.3";
 declare const FROND_VERSION = "0.1.0";
 
 interface InAccount {
-    /** `$G` by default. */
+    /** The account to use; `$G` by default. */
     readonly account?: string | undefined;
 }
 interface ReadyOptions {
     /** Wait until every leaf link that is not disabled is up. */
     readonly links?: boolean | undefined;
-    /** Wait until the cluster has this many servers, this one included, with all their connections up. */
+    /**
+     * Wait until the cluster has this many servers, this one included, with all their connections up.
+     */
     readonly members?: number | undefined;
-    /** Wait until somebody behind a leaf link, or at another member of the cluster, subscribes to this subject. */
+    /** Wait until this subject has a subscriber behind a leaf link or on another cluster member. */
     readonly interest?: string | undefined;
-    /** The account that `interest` is about; `$G` by default. */
+    /** The account in which `interest` is checked; `$G` by default. */
     readonly account?: string | undefined;
-    /** Milliseconds to wait before it rejects; 10,000 by default. */
+    /** The timeout in milliseconds; 10,000 by default. */
     readonly timeout?: number | undefined;
 }
 /** A running server inside this process. */
 declare class Server {
     #private;
-    /** The servers this one joins as a leaf: each link's truth, and changes to one of them. */
+    /** This server's outgoing leaf links: read their state, or add, remove and change them. */
     readonly remotes: Remotes;
     private constructor();
-    /** Where clients connect, `nats://127.0.0.1:4222`; "" without a client listener. */
+    /** The URL for clients, such as `nats://127.0.0.1:4222`; "" without a client listener. */
     get clientUrl(): string;
-    /** Where leaf nodes connect; "" without a leaf listener. */
+    /** The URL for leaf nodes; "" without a leaf node listener. */
     get leafUrl(): string;
-    /** Where other members of its cluster connect; "" without a listener for routes. */
+    /** The URL for other cluster members; "" without a cluster listener. */
     get routeUrl(): string;
-    /** Where WebSocket clients connect; "" without such a listener. */
+    /** The URL for WebSocket clients; "" without a WebSocket listener. */
     get websocketUrl(): string;
-    /** Where `/varz`, `/healthz` and the others are; "" without a monitoring port. */
+    /** The base URL of `/varz`, `/healthz` and the other endpoints; "" without a monitoring port. */
     get monitoringUrl(): string;
     get serverId(): string;
-    /** Resolves once the server takes connections and, where asked for, its links are up or interest has come. */
+    /** Resolves when the server accepts connections and all conditions in `options` are met. */
     ready(options?: ReadyOptions): Promise<void>;
     /**
-     * Puts NATS on the port of your HTTP server (of `node:http` or `node:https`, so of Express, Fastify, Hono, Next):
-     * WebSocket clients at `path`, leaf nodes at `leafnode` below it. Other upgrade handlers keep working. Returns a
-     * function that takes it off again.
+     * Serves NATS on the port of your `node:http` or `node:https` server, including those of Express,
+     * Fastify, Hono and Next. WebSocket clients connect at `path`, and leaf nodes at `path/leafnode`.
+     * Other upgrade handlers keep working. Returns a function that detaches NATS again.
      *
      * Closing the HTTP server (or Fastify) also closes the NATS connections that came through it. The
      * NATS server keeps running until `stop()`.
      */
     attach(httpServer: UpgradeSource, options?: AttachOptions): () => void;
-    /** Closes everything; nothing of this server keeps the process alive afterwards. */
+    /** Closes all listeners and connections. The server then no longer keeps the process alive. */
     stop(): Promise<void>;
     [Symbol.asyncDispose](): Promise<void>;
     /**
@@ -1423,41 +1431,49 @@ declare class Server {
      */
     update(changes: OptionChanges): Promise<void>;
     /**
-     * Whether a message published here on `subject` would cross each leaf link of an account (`$G` by default) and reach
-     * each other member of the cluster, in each direction, and if not everything that stops it.
+     * Explains whether a message on `subject` would cross each leaf link of an account (`$G` by
+     * default) and reach each other cluster member, in both directions. Lists every rule that blocks
+     * it.
      */
     explain(subject: string, options?: {
         readonly account?: string;
     }): Explanation;
     /**
-     * Publishes without a client connection. Returns false while receivers are behind; `await flush()` then waits for
-     * them. Text is sent as UTF-8.
+     * Publishes a message without a client connection. A string is sent as UTF-8. Returns false under
+     * backpressure from slow subscribers; `await flush()` then waits for them to catch up.
      */
     publish(subject: string, data?: Data, options?: PublishOptions & InAccount): boolean;
-    /** Calls `handler` for each message on `subject`; with `queue`, for its share of them. */
+    /** Calls `handler` for each message on `subject`. With `queue`, it joins that queue group. */
     subscribe(subject: string, handler: MessageHandler, options?: {
         readonly queue?: string | undefined;
     } & InAccount): ProgramSubscription;
-    /** Resolves with the first answer. Rejects with `NO_RESPONDERS`, or with `TIMEOUT` after a second. */
+    /**
+     * Sends a request and resolves with the first reply. Rejects with `NO_RESPONDERS`, or with
+     * `TIMEOUT` (after one second by default).
+     */
     request(subject: string, data?: Data, options?: RequestOptions & InAccount): Promise<Message>;
     /**
-     * Resolves when everything this program published has been routed, and the servers behind leaf links know of its
-     * subscriptions.
+     * Resolves when everything this program published has been routed, and the servers behind leaf
+     * links have received its subscriptions.
      */
     flush(options?: InAccount): Promise<void>;
-    /** What happens from now on: `for await (const event of server.events())`. Ends when the server stops. */
+    /**
+     * Yields the server's events from now until it stops: `for await (const event of
+     * server.events())`.
+     */
     events(): AsyncIterableIterator<ServerEvent>;
     /**
-     * An official client connection to this server without a socket. Who publishes much waits with `await
-     * connection.flush()` now and then: it resolves when receivers have caught up.
+     * Connects an official NATS client to this server without a socket. If you publish many messages,
+     * call `await connection.flush()` regularly: it resolves when subscribers have caught up.
      */
     connect(options?: ConnectionOptions): Promise<NatsConnection>;
 }
 /**
- * Starts a NATS server inside this program. Options are those of `nats-server`'s configuration files in camelCase;
- * durations are milliseconds. It listens on 127.0.0.1, at any free port, unless told otherwise.
+ * Starts a NATS server inside this program. The options are those of a `nats-server` configuration
+ * file in camelCase, with durations in milliseconds. By default the server listens on a free port
+ * of 127.0.0.1.
  *
- * Rejects with a `ConfigError` for options that are wrong, with a `StartError` for what went wrong later.
+ * Rejects with a `ConfigError` for invalid options, and with a `StartError` if the start fails.
  */
 declare function startServer(options?: StartOptions): Promise<Server>;
 

@@ -713,7 +713,9 @@ interface TraceDestination {
     readonly sampling: number;
 }
 
-/** A source of time and callbacks. Each scheduling method returns a function that cancels the call. */
+/**
+ * A source of time and callbacks. Each scheduling method returns a function that cancels the call.
+ */
 interface Clock {
     now(): Millis;
     /** Calls `fire` at `deadline`, never synchronously. With `mayExit` the process need not wait. */
@@ -771,7 +773,7 @@ declare class Random {
     fork(): Random;
 }
 
-/** Time and chance: all that timers and dial loops depend on. */
+/** A clock and a random source, which is all that timers and dial loops depend on. */
 interface Runtime {
     readonly clock: Clock;
     /** A uniform number in [0, 1), not for secrets. */

@@ -14,7 +14,9 @@ import {
   unref,
 } from "../transports/timers.ts";
 
-/** A source of time and callbacks. Each scheduling method returns a function that cancels the call. */
+/**
+ * A source of time and callbacks. Each scheduling method returns a function that cancels the call.
+ */
 export interface Clock {
   now(): Millis;
   /** Calls `fire` at `deadline`, never synchronously. With `mayExit` the process need not wait. */

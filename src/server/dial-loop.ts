@@ -69,8 +69,8 @@ export class DialLoop<Url extends DialUrl> {
   }
 
   /**
-   * Waits for the connection of the current attempt and reports the result to the loop. Resolves with
-   * null if there is nothing to use. `opening` resolves with null to end the loop.
+   * Waits for the connection of the current attempt and reports the result to the loop. Resolves
+   * with null if there is nothing to use. `opening` resolves with null to end the loop.
    */
   async connect(
     opening: Promise<Outgoing | null>,

@@ -56,7 +56,9 @@ export interface InAccount {
 export interface ReadyOptions {
   /** Wait until every leaf link that is not disabled is up. */
   readonly links?: boolean | undefined;
-  /** Wait until the cluster has this many servers, this one included, with all their connections up. */
+  /**
+   * Wait until the cluster has this many servers, this one included, with all their connections up.
+   */
   readonly members?: number | undefined;
   /** Wait until this subject has a subscriber behind a leaf link or on another cluster member. */
   readonly interest?: string | undefined;

@@ -45,8 +45,8 @@ export interface ConnectorSettings {
 /** Opens connections to other servers with one set of TLS and proxy settings. */
 export interface Connector {
   /**
-   * Rejects with an error whose message is fit for the log. Resolves with null if the host name leads
-   * only to addresses in `avoid`.
+   * Rejects with an error whose message is fit for the log. Resolves with null if the host name
+   * leads only to addresses in `avoid`.
    */
   connect(url: ServerUrl, options: ConnectOptions): Promise<Outgoing | null>;
 }

@@ -48,7 +48,7 @@ export interface LastInput {
 
 /** Whether a connection was closed because its peer exceeded the limit `tls_records`. */
 export const isTlsRecordsError = (error: Error | null): boolean =>
-  error !== null && "bound" in error && error.bound === "tls_records";
+  error !== null && "limit" in error && error.limit === "tls_records";
 
 /** Ignores all events: the handler of a wire that has no owner yet. */
 export const NO_HANDLER: WireHandler = { data: () => {}, drained: () => {}, closed: () => {} };

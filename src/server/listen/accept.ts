@@ -182,7 +182,7 @@ function open(
  */
 export function reportHandshakeLimit(host: AcceptHost, error: unknown): void {
   if (error instanceof TlsHandshakeError && error.timedOut) host.reached("handshake_timeout");
-  if (error instanceof WebSocketHandshakeError && error.bound !== null) host.reached(error.bound);
+  if (error instanceof WebSocketHandshakeError && error.limit !== null) host.reached(error.limit);
 }
 
 export function isQuiet(error: unknown): boolean {

@@ -104,9 +104,9 @@ function watchReader(options: MonitorOptions, socket: Socket): void {
 }
 
 /** The monitor has no account, so its limits are reported for the system account. */
-function report(options: MonitorOptions, bound: LimitName): void {
+function report(options: MonitorOptions, limit: LimitName): void {
   const { engine } = options.state();
-  engine.limits.report(bound, engine.options.systemAccount || "$G");
+  engine.limits.report(limit, engine.options.systemAccount || "$G");
 }
 
 /** The pipelined requests of one connection. */

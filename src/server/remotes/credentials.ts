@@ -1,6 +1,6 @@
 /**
- * The credentials that a leaf remote sends to its hub: a credentials file (read at each attempt), an
- * nkey seed, and the user, password or token in its URL.
+ * The credentials that a leaf remote sends to its hub: a credentials file (read at each attempt),
+ * an nkey seed, and the user, password or token in its URL.
  */
 import { parseCredentials, publicKeyOfSeed, signNonce, type Crypto } from "../../auth/index.ts";
 import type { LeafRemoteOptions, ServerUrl } from "../../config/index.ts";

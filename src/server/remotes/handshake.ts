@@ -65,7 +65,9 @@ export class Handshake {
     this.#upgrade = upgrade;
   }
 
-  /** Runs what comes before the first INFO (TLS first, the WebSocket upgrade), then starts reading. */
+  /**
+   * Runs what comes before the first INFO (TLS first, the WebSocket upgrade), then starts reading.
+   */
   async beforeInfo(): Promise<void> {
     const connection = this.#connection;
     const { link } = connection;

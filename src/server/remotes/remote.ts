@@ -1,6 +1,6 @@
 /**
- * One leaf remote: dials its hub and hands each connection to the engine. It keeps the state and the
- * history that monitoring shows, whether the link is up or not.
+ * One leaf remote: dials its hub and hands each connection to the engine. It keeps the state and
+ * the history that monitoring shows, whether the link is up or not.
  */
 import {
   type LeafRemoteOptions,

@@ -343,7 +343,9 @@ export class Routes {
     else dial.refused(link.shutdown.reason ?? "");
   }
 
-  /** A member without pools may come back with them, so its dedicated routes get one new attempt. */
+  /**
+   * A member without pools may come back with them, so its dedicated routes get one new attempt.
+   */
   #accountsToRedial({ account }: RouteSpec, info: MemberInfo | null): readonly string[] {
     const cluster = this.options;
     const hadPool = Number(info?.members["route_pool_size"] ?? 0) > 0;

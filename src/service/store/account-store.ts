@@ -125,7 +125,9 @@ export class AccountStore {
     return (await this.#disk.listAccounts()).filter((account) => !this.#rows.has(account));
   }
 
-  /** Resolves when the change is on the disk; rejects with a `StoreError` if it cannot be written. */
+  /**
+   * Resolves when the change is on the disk; rejects with a `StoreError` if it cannot be written.
+   */
   commit(record: JournalRecord): Promise<void> {
     return new Promise((resolve, reject) => {
       this.#waiting.push({ record, resolve, reject });

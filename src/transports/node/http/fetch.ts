@@ -1,4 +1,6 @@
-/** A small `fetch` that trusts the machine's certificate authorities, which the global one ignores. */
+/**
+ * A small `fetch` that trusts the machine's certificate authorities, which the global one ignores.
+ */
 import { request as requestHttp } from "node:http";
 import { request as requestHttps } from "node:https";
 import { Readable } from "node:stream";

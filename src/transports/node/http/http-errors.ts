@@ -15,7 +15,7 @@ export class NoSniffResponse extends ServerResponse {
 
 type ParserLimit = "http_headers" | "http_header_timeout";
 
-const PARSER_ERRORS: Readonly<Record<string, readonly [status: number, bound: ParserLimit]>> = {
+const PARSER_ERRORS: Readonly<Record<string, readonly [status: number, limit: ParserLimit]>> = {
   HPE_HEADER_OVERFLOW: [431, "http_headers"],
   ERR_HTTP_REQUEST_TIMEOUT: [408, "http_header_timeout"],
 };
@@ -23,8 +23,8 @@ const PARSER_ERRORS: Readonly<Record<string, readonly [status: number, bound: Pa
 /** Answers requests that the parser rejects, and closes their connections. */
 export function rejectUnparsable(server: Server, reached: (limit: ParserLimit) => void): void {
   server.on("clientError", ({ code = "" }: NodeJS.ErrnoException, socket: Socket) => {
-    const [status, bound] = PARSER_ERRORS[code] ?? [400];
-    if (bound !== undefined) reached(bound);
+    const [status, limit] = PARSER_ERRORS[code] ?? [400];
+    if (limit !== undefined) reached(limit);
     const headers = "Connection: close\r\nX-Content-Type-Options: nosniff";
     if (socket.writable)
       socket.write(`HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\n${headers}\r\n\r\n`);

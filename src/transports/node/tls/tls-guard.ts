@@ -10,7 +10,7 @@ import { memberOf } from "../tcp/tcp-handle.ts";
 
 /** The peer sent more than one handshake, or too many records without data. */
 class TlsRecordsError extends Error {
-  readonly bound = "tls_records";
+  readonly limit = "tls_records";
 }
 
 /**

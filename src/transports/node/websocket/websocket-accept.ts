@@ -88,7 +88,7 @@ export class WebSocketHandshakeError extends Error {
   }
 
   /** The limit that caused the failure, if any. */
-  get bound(): LimitName | null {
+  get limit(): LimitName | null {
     if (this.message === EVICTED) return "http_open_requests";
     if (this.status === HEADERS_TOO_LARGE) return "http_headers";
     if (this.message.startsWith("tls: ")) return "tls_records";
@@ -136,7 +136,7 @@ export class WebSocketAcceptor {
       this.#pending
         .get(socket)
         ?.refused(
-          new WebSocketHandshakeError(status, "bound" in error ? error.message : "", false),
+          new WebSocketHandshakeError(status, "limit" in error ? error.message : "", false),
         );
     });
   }

@@ -1,4 +1,6 @@
-/** The doctor's checks of JetStream: its store, its accounts, and the domains at the ends of links. */
+/**
+ * The doctor's checks of JetStream: its store, its accounts, and the domains at the ends of links.
+ */
 import type { Options } from "../../../../config/index.ts";
 import type { Examination } from "./finding.ts";
 
