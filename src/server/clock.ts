@@ -56,7 +56,7 @@ const origin = Date.now() - performanceNow();
 /** `Date.now` has whole milliseconds, so a smaller change in the offset is treated as noise. */
 const MIN_STEP = 5;
 let ahead = 0;
-/** How often the system clock is checked. A jump below the next constant is ignored. */
+/** How often the system clock is checked. A jump below `MIN_JUMP` is ignored. */
 const WATCH_EVERY = 1000;
 const MIN_JUMP = 100;
 /** The shortest sleep that is detected, because the uptime may have only whole seconds. */

@@ -66,7 +66,7 @@ slowTest(
     const before = await person.nsc("describe user -a A -n ann --json");
     const edit = await person.attempt(frondCli, "auth", "user", "edit", "ann", "A", "--bearer");
     equal(edit.code, 1);
-    match(edit.err, /the role reader says what ann may/);
+    match(edit.err, /the role reader sets the permissions of ann/);
     equal(await person.nsc("describe user -a A -n ann --json"), before);
 
     await person.nsc("add operator Strict");

@@ -15,6 +15,6 @@ test("a service cannot have a token, a nonce or another account's challenge sign
   challenges.redeem(proof, account.key, "edit");
   const token = accountJwt(account).split(".").slice(0, 2).join(".");
   for (const text of ["", "PXoWU7zWAMt75FY", token, challenges.make(other.key, "edit").challenge]) {
-    throws(() => signChallenge(account, text), /no challenge/);
+    throws(() => signChallenge(account, text), /not a challenge/);
   }
 });

@@ -143,7 +143,7 @@ slowTest("an init that cannot work says so in one line and leaves nothing behind
     [["/proc/new/service"], /proc/],
     [["new", "--nats", "70000"], /--nats must be a port/],
     [["new", "--http", "4222"], /only once/],
-    [["new", "--tls-cert", "x"], /go together/],
+    [["new", "--tls-cert", "x"], /must be used together/],
     [["new", "--tls-cert", "x", "--tls-key", "x"], /--tls-cert/],
     [["new", "--tls-cert", "file", "--tls-key", "file"], /--tls-cert/],
     [["new", "--plans", "file"], /holds no plans/],

@@ -53,7 +53,7 @@ const BAD: readonly BadPost[] = [
     jwt: () => own({ iat: crypto.seconds + 90_000 }),
     words: /clock/,
   },
-  { what: "another account's token", jwt: () => accountJwt(other), words: /another account/ },
+  { what: "another account's token", jwt: () => accountJwt(other), words: /different account/ },
   { what: "a token signed by another account", jwt: () => own({}, other), words: /account's key/ },
   {
     what: "a token signed by another operator",
