@@ -108,11 +108,11 @@ export class ExpectedTraces {
    * Records a trace, and returns true once all have arrived. An unreadable trace is not counted.
    */
   came(m: Message): boolean {
-    const said = readTrace(m);
-    if (said === null || this.#sent.has(said.hop)) return false;
+    const trace = readTrace(m);
+    if (trace === null || this.#sent.has(trace.hop)) return false;
     if (this.#sent.size >= MAX_SERVERS) return true;
-    this.#sent.set(said.hop, said.hops);
-    const parent = said.hop.slice(0, Math.max(0, said.hop.lastIndexOf(".")));
+    this.#sent.set(trace.hop, trace.hops);
+    const parent = trace.hop.slice(0, Math.max(0, trace.hop.lastIndexOf(".")));
     this.#received.set(parent, (this.#received.get(parent) ?? 0) + 1);
     for (const hop of this.#received.keys()) if (!this.#sent.has(hop)) return false;
     for (const [hop, hops] of this.#sent) if ((this.#received.get(hop) ?? 0) < hops) return false;

@@ -324,13 +324,16 @@ export class RouteHandshake {
     return route.agreedCompression ?? options.compression;
   }
 
-  #writeInfo(link: Link, say: Partial<InfoOccasion> & Pick<InfoOccasion, "compression">): void {
+  #writeInfo(
+    link: Link,
+    occasion: Partial<InfoOccasion> & Pick<InfoOccasion, "compression">,
+  ): void {
     const engine = this.#engine;
-    const account = say.account ?? link.route?.spec?.account ?? "";
+    const account = occasion.account ?? link.route?.spec?.account ?? "";
     const line = ownInfo(engine, link, {
       poolIndex: 0,
       gossipMode: GOSSIP.default,
-      ...say,
+      ...occasion,
       account,
     });
     sendUtf8(engine, link, line);

@@ -23,14 +23,14 @@ const MAX_POOL = 256;
 /** How a server without pools refuses a dedicated route. Dialling again would not help. */
 export const NO_DEDICATED_ROUTE = "Not possible to have a dedicated route";
 
-/** Registers the route or closes it. `sayInfo` sends the pool index before any interest is sent. */
+/** Registers the route or closes it. `sendInfo` sends the pool index before any interest is sent. */
 export function joinCluster(
   engine: LinksHost,
   link: Link,
   route: RouteState,
   options: RouteOptions,
   fields: Fields,
-  sayInfo: () => void,
+  sendInfo: () => void,
 ): void {
   const theirs = fields.int("route_pool_size");
   const hasPool = theirs > 0 && options.poolSize > 0;
@@ -62,7 +62,7 @@ export function joinCluster(
   link.enter("accept");
   engine.limits.preAuth.releaseLogin(link);
   link.enter("register");
-  sayInfo();
+  sendInfo();
   const isGrowing = account === "" && hasPool && route.spec !== null;
   const takesPart = (): void => {
     if (account !== "") useFor(engine, link, member, account);
@@ -175,10 +175,10 @@ function takePoolSlot(
 }
 
 /** Passes the reconnect settings of a duplicate route to the route that stays. */
-function inherit({ route }: Link, gone: RouteState): void {
-  if (route === null || gone.redial === null) return;
-  if (route.redial === null || (gone.redial.isExplicit && !route.redial.isExplicit))
-    route.redial = gone.redial;
+function inherit({ route }: Link, duplicate: RouteState): void {
+  if (route === null || duplicate.redial === null) return;
+  if (route.redial === null || (duplicate.redial.isExplicit && !route.redial.isExplicit))
+    route.redial = duplicate.redial;
 }
 
 /** Copies the reconnect settings to all routes of the pool, so that one side redials them all. */

@@ -12,18 +12,18 @@ import { removeSubscription } from "../../registry/subscriptions.ts";
 import { levelForRtt, needsCompression, S2_MODES } from "../leaf/compression.ts";
 import type { LinksHost } from "../host.ts";
 
-/** `sayInfo` sends the changed permissions to the peer. */
+/** `sendInfo` sends the changed permissions to the peer. */
 export function reconfigure(
   engine: LinksHost,
   link: Link,
   options: RouteOptions,
-  sayInfo: () => void,
+  sendInfo: () => void,
 ): void {
   const { route } = link;
   if (route === null || !link.isRegistered) return;
   authorizeAgain(engine, link, route, options);
   changeCompression(engine, link, route, options);
-  if (link.state === "active") changePermissions(engine, link, route, options, sayInfo);
+  if (link.state === "active") changePermissions(engine, link, route, options, sendInfo);
 }
 
 /** Closes the route if its credentials are no longer valid. */
@@ -73,7 +73,7 @@ function changePermissions(
   link: Link,
   route: RouteState,
   { permissions }: RouteOptions,
-  sayInfo: () => void,
+  sendInfo: () => void,
 ): void {
   const before = route.importFilter;
   const rules = [before?.rules ?? null, route.exportFilter?.rules ?? null];
@@ -83,7 +83,7 @@ function changePermissions(
   )
     return;
   setPermissions(route, permissions);
-  sayInfo();
+  sendInfo();
   for (const account of accountsOn(engine, link)) announceDifference(engine, link, account, before);
   const { exportFilter } = route;
   for (const sub of link.subs?.values() ?? [])

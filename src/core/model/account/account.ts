@@ -107,7 +107,7 @@ export class Account {
   readonly #cache: MatchCache<Match>;
   readonly #acks = new AckCache<MatchResult>();
   readonly #results: SharedResults;
-  #gone = 0;
+  #removals = 0;
 
   constructor(
     name: string,
@@ -158,7 +158,7 @@ export class Account {
     // keep the removed subscription alive, so charge the cache for it.
     if (this.#cache.count === 0 || !hasWildcard(sub.subject)) return;
     this.#cache.grow(keptBy(sub.receiver?.target ?? sub));
-    if (++this.#gone % REMOVALS_PER_AGEING === 0)
+    if (++this.#removals % REMOVALS_PER_AGEING === 0)
       this.caches.shrank(this.#cache, this.#cache.age());
   }
 

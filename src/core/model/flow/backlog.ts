@@ -85,9 +85,9 @@ export class Backlog {
     return now - this.#movedAt;
   }
 
-  /** Whether the receiver is stuck. Every reader may pause for at least `patience`. */
-  isSilent(now: Millis, patience: Millis): boolean {
-    return now - this.#movedAt > Math.min(Math.max(patience, GAPS * this.#gap), MAX_SILENT);
+  /** Whether the receiver is stuck. Every reader may pause for at least `timeout`. */
+  isSilent(now: Millis, timeout: Millis): boolean {
+    return now - this.#movedAt > Math.min(Math.max(timeout, GAPS * this.#gap), MAX_SILENT);
   }
 
   hold(producer: Link, hold: Hold, now: Millis): void {

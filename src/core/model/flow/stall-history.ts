@@ -18,22 +18,22 @@ export const NO_STALLS: StallRecord = { time: 0, until: 0 };
 
 export class StallHistory {
   /** Keyed by account, user and address, in order of disconnection. */
-  readonly #gone = new Map<string, StallRecord>();
+  readonly #records = new Map<string, StallRecord>();
 
   of(link: Link): StallRecord {
-    return this.#gone.get(keyOf(link)) ?? NO_STALLS;
+    return this.#records.get(keyOf(link)) ?? NO_STALLS;
   }
 
   /** Stores the stall time of a client that disconnected. */
   keep(link: Link, cost: StallRecord, now: Millis): void {
-    for (const [key, { until }] of this.#gone) {
+    for (const [key, { until }] of this.#records) {
       if (now - until <= FORGET_TIME) break;
-      this.#gone.delete(key);
+      this.#records.delete(key);
     }
     const key = keyOf(link);
     if (cost.time === 0 || cost.time < this.of(link).time) return;
-    this.#gone.delete(key);
-    this.#gone.set(key, cost);
+    this.#records.delete(key);
+    this.#records.set(key, cost);
   }
 }
 

@@ -68,10 +68,11 @@ function lineWithAccount(line: string, value: string, account: string): string {
   if (typeof info !== "object" || info === null) return "";
   // Go's JSON decoder matches member names case-insensitively.
   const members = Object.entries(info).filter(([name]) => name.toLowerCase() !== "acc");
-  const said = Object.entries(info).filter(([name]) => name.toLowerCase() === "acc");
+  const accounts = Object.entries(info).filter(([name]) => name.toLowerCase() === "acc");
   // Some decoders take the first of duplicate members, so look for escaped duplicates too.
   const isOnce = value.split('"acc"').length === 2 && !/\\u00[46][13]/.test(value);
-  if (isOnce && said.length === 1 && said[0]?.[0] === "acc" && said[0][1] === account) return line;
+  if (isOnce && accounts.length === 1 && accounts[0]?.[0] === "acc" && accounts[0][1] === account)
+    return line;
   // Characters above U+00FF must stay escaped, because the header is written as Latin-1.
   const json = JSON.stringify({ acc: account, ...Object.fromEntries(members) }).replace(
     /[\u0100-\uffff]/g,
@@ -90,7 +91,7 @@ function headerForPeer(engine: RoutingHost, m: Message): Uint8Array | null {
   return latin1Bytes(header.replace(whole, () => `${head}${remote}"`));
 }
 
-/** What the hub of some link of this account calls it; "" if nobody said. */
+/** What the hub of some link of this account calls it; "" if nobody accounts. */
 function remoteName(engine: RoutingHost, account: string): string {
   for (const link of engine.accounts.get(account)?.leaves ?? []) {
     if (link.leaf?.solicited === true && link.leaf.remoteAccount !== "")

@@ -22,6 +22,7 @@ const CLOSINGS: Partial<Record<ClosedState, LimitName>> = {
 };
 
 export interface LimitReport {
+  /** The name of the limit. */
   readonly bound: string;
   readonly account: string;
   times: number;
@@ -42,28 +43,28 @@ export class LimitReports {
   }
 
   /** Records that a limit took effect. */
-  report(bound: LimitName, account: string, times = 1): void {
+  report(limit: LimitName, account: string, times = 1): void {
     const engine = this.#engine;
-    const entry = this.#count(bound, account, times);
+    const entry = this.#count(limit, account, times);
     if (engine.now - entry.loggedAt < LOG_INTERVAL) return;
     entry.loggedAt = engine.now;
-    const text = `Account ${quoteText(account)} reached ${bound}: ${LIMIT_NOTICES[bound]}`;
+    const text = `Account ${quoteText(account)} reached ${limit}: ${LIMIT_NOTICES[limit]}`;
     engine.log("notice", null, text);
   }
 
   reportClose(link: Link, reason: ClosedState): void {
-    const bound = CLOSINGS[reason];
+    const limit = CLOSINGS[reason];
     // A link closed before login exceeded the pre-auth input limit, which is reported separately.
-    if (bound === "max_pending" && link.user === null && !link.isRegistered) return;
-    // A refused leaf node is not bound to its account yet, so use its user's account.
-    if (bound !== undefined) this.report(bound, link.user?.account ?? link.account.name);
+    if (limit === "max_pending" && link.user === null && !link.isRegistered) return;
+    // A refused leaf node is not limit to its account yet, so use its user's account.
+    if (limit !== undefined) this.report(limit, link.user?.account ?? link.account.name);
   }
 
-  #count(bound: LimitName, account: string, times: number): LimitReport {
-    const key = `${bound} ${account}`;
+  #count(limit: LimitName, account: string, times: number): LimitReport {
+    const key = `${limit} ${account}`;
     let entry = this.#reached.get(key);
     if (entry === undefined) {
-      entry = { bound, account, times: 0, last: 0, loggedAt: -Infinity };
+      entry = { bound: limit, account, times: 0, last: 0, loggedAt: -Infinity };
       this.#reached.set(key, entry);
     }
     entry.times += times;

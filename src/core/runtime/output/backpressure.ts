@@ -329,12 +329,12 @@ export class Stalls {
     return waitingFor(receiver) <= highMark;
   }
 
-  /** Whether the receiver has made no progress for longer than `patience`. */
-  #isSilent(receiver: Link, patience: Millis): boolean {
+  /** Whether the receiver has made no progress for longer than `timeout`. */
+  #isSilent(receiver: Link, timeout: Millis): boolean {
     // A stuck leaf link is soon marked as too slow, which ends the wait.
     if (receiver.paced !== null && !this.#hasRoom(receiver)) return false;
     this.#observeProgress(receiver);
-    return receiver.backlog?.isSilent(this.#engine.now, patience) === true;
+    return receiver.backlog?.isSilent(this.#engine.now, timeout) === true;
   }
 
   /** Records the transport's current progress. */
