@@ -14,7 +14,7 @@ import { SubjectSet } from "./stream/subject-set.ts";
 import { type ApiStats, UsageByKind } from "./usage.ts";
 
 /** A stored stream that this server cannot serve. Its data stays until it is deleted. */
-export interface OfflineStream {
+interface OfflineStream {
   readonly reason: string;
   destroy(): void;
 }

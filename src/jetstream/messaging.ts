@@ -2,7 +2,7 @@
 import { latin1, latin1Bytes, type Latin1, latin1ToUtf8, utf8Bytes } from "../core/index.ts";
 import { type Bus, type Inbound, Outbound } from "./host.ts";
 
-export interface SendOptions {
+interface SendOptions {
   /** A complete header block, one byte per character. */
   readonly header?: string | undefined;
   readonly reply?: Latin1 | undefined;

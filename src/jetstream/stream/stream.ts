@@ -19,13 +19,13 @@ import { Ingest } from "./publish/ingest.ts";
 import { Writer } from "./publish/writer.ts";
 import { type StateDetails, streamState } from "./state.ts";
 
-export interface PurgeOptions {
+interface PurgeOptions {
   readonly filter?: Latin1;
   readonly below?: number;
   readonly keep?: number;
 }
 
-export interface InfoOptions extends StateDetails {
+interface InfoOptions extends StateDetails {
   /** Lists show neither the domain's cluster nor the server's version in the metadata. */
   readonly isListed?: boolean;
   readonly cluster?: JsonObject;

@@ -4,7 +4,7 @@ import { REQUIRED_API_LEVEL } from "../../headers.ts";
 import { type MessageStore, MessageView } from "../../store/index.ts";
 
 /** Each value is empty if its header is missing. */
-export class PublishHeaders {
+class PublishHeaders {
   msgId: Latin1 = "";
   expectedStream: Latin1 = "";
   expectedLastSeq: Latin1 = "";
