@@ -118,9 +118,6 @@ export class Cursor {
   #startOf(config: ConsumerConfig): number {
     const store = this.#store;
     switch (config.deliver_policy) {
-      case "all":
-      case "last_per_subject":
-        return store.firstSeq;
       case "last":
         return store.previousSeq(this.filter, store.lastSeq);
       case "new":
@@ -129,6 +126,8 @@ export class Cursor {
         return Math.min(config.opt_start_seq, Number.MAX_SAFE_INTEGER);
       case "by_start_time":
         return sequenceAtTime(store, config.opt_start_time);
+      default:
+        return store.firstSeq;
     }
   }
 }
