@@ -3,7 +3,7 @@
  *
  *     accepting                                  dialling
  *     INFO {nonce, compression, pool size}  ->
- *                                           <-   CONNECT {…}          at once, without having read INFO
+ *                                           <-   CONNECT {…}          before reading INFO
  *     [                                     <-   INFO {compression}   S2 from here on
  *     INFO                                  ->  ]
  *                                           <-   INFO {place in the pool}

@@ -23,7 +23,9 @@ const MAX_POOL = 256;
 /** How a server without pools refuses a dedicated route. Dialling again would not help. */
 export const NO_DEDICATED_ROUTE = "Not possible to have a dedicated route";
 
-/** Registers the route or closes it. `sendInfo` sends the pool index before any interest is sent. */
+/**
+ * Registers the route or closes it. `sendInfo` sends the pool index before any interest is sent.
+ */
 export function joinCluster(
   engine: LinksHost,
   link: Link,

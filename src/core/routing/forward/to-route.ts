@@ -1,7 +1,9 @@
 /**
  * HOT PATH (bench rows over routes). The forwarding rules and the frames of a route:
  *
- *     RMSG account subject …      HMSG account subject …      LMSG origin account subject … (from a leaf node)
+ *     RMSG account subject …
+ *     HMSG account subject …
+ *     LMSG origin account subject … (from a leaf node)
  *
  * A route that is dedicated to one account omits the account's name.
  */
