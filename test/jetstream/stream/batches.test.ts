@@ -116,3 +116,13 @@ test("a fast batch needs a valid reply subject and the stream's permission", () 
   deepEqual(fast("ok", ["2.0", "1.1", "1.5", "2.1"]), [10206, 10206, 10206, 10208]);
   deepEqual(fast("ok", ["1.0"], { allow_batched: false }), [10205]);
 });
+
+test("a fast batch through a service import is recognised by its original reply", () => {
+  const h = new Harness();
+  h.addStream({ allow_batched: true });
+  const responses = h.subscribe("_R_.x");
+  const info = JSON.stringify({ acc: "B", reply: "inbox.b.2.ok.1.2.$FI" });
+  h.send("s.a", "x", { "Nats-Request-Info": info }, "_R_.x");
+  h.advance(10);
+  equal(responses[0]?.body, '{"stream":"S","seq":1,"batch":"b","count":1}');
+});

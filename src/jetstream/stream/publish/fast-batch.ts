@@ -2,8 +2,9 @@
  * Fast batches (ADR-50): members are stored as they arrive, and acknowledged in groups. The batch
  * is described by the reply subject, `<prefix>.<id>.<flow>.<gap mode>.<seq>.<operation>.$FI`.
  */
-import { type Latin1, latin1ToUtf8, parseJson, utf8ToLatin1 } from "../../../core/index.ts";
-import { type ApiError, apiError } from "../../errors.ts";
+import { type Latin1, latin1ToUtf8, utf8ToLatin1 } from "../../../core/index.ts";
+import { decode, record, text } from "../../api/codec.ts";
+import { ApiError, apiError } from "../../errors.ts";
 import type { Inbound } from "../../host.ts";
 import { replyOf } from "../../messaging.ts";
 import type { Stream } from "../stream.ts";
@@ -18,6 +19,7 @@ import type { Publication } from "./publication.ts";
 import type { Responses } from "./responses.ts";
 
 const SUFFIX = ".$FI";
+const CLIENT_INFO = record("ClientInfo", { reply: text });
 const OPERATIONS = ["start", "append", "commit", "end", "ping"] as const;
 const DEFAULT_FLOW = 10;
 /** Unacknowledged messages that the open batches of a stream share. */
@@ -58,9 +60,14 @@ export function fastBatchReply(message: Inbound, requestInfo: Latin1): Latin1 {
 
 /** A service import replaces the reply subject and keeps the original in the client info. */
 function originalReply(requestInfo: Latin1): Latin1 {
-  const info = requestInfo.includes(SUFFIX) ? parseJson(latin1ToUtf8(requestInfo)) : null;
-  const reply = info?.ok === true ? (info.value as { reply?: unknown } | null)?.reply : null;
-  return typeof reply === "string" && reply.endsWith(SUFFIX) ? utf8ToLatin1(reply) : "";
+  if (!requestInfo.includes(SUFFIX)) return "";
+  try {
+    const { reply } = decode(latin1ToUtf8(requestInfo), CLIENT_INFO);
+    return reply.endsWith(SUFFIX) ? utf8ToLatin1(reply) : "";
+  } catch (cause) {
+    if (cause instanceof ApiError) return "";
+    throw cause;
+  }
 }
 
 function parseMember(reply: Latin1): Member | null {
