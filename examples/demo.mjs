@@ -1,6 +1,7 @@
 /**
- * A hub and a leaf node in this process: a request through the leaf is answered by a service at the hub. Then both
- * stay up to play with, until Ctrl-C. `npm run demo`
+ * A hub and a leaf node in this process. A service at the hub answers a request through the leaf.
+ * Then the link is cut, messages are published, and they arrive after it returns. Both servers stay
+ * up until Ctrl-C. `npm run demo`
  */
 import { connect } from "@nats-io/transport-node";
 import { StartError, startServer } from "frond";
@@ -31,13 +32,31 @@ await service.flush();
 const leaf = await start({
   port: 4111,
   leafnodes: {
-    remotes: [{ required: true, url: hub.leafUrl.replace("nats://", `nats://${token}@`) }],
+    remotes: [
+      {
+        required: true,
+        url: hub.leafUrl.replace("nats://", `nats://${token}@`),
+        spool: { subjects: ["telemetry.>"], store: "memory" },
+      },
+    ],
   },
 });
 await leaf.ready({ links: true });
 
 const client = await connect({ servers: leaf.clientUrl });
 const answer = await client.request("q");
+
+const readings = service.subscribe("telemetry.>", { max: 3 });
+await service.flush();
+const id = leaf.remotes.list()[0]?.id ?? 0;
+leaf.remotes.disable(id);
+for (const degrees of ["20.5", "21.0", "21.5"]) client.publish("telemetry.temperature", degrees);
+await client.flush();
+const waiting = leaf.spools[0]?.msgs;
+leaf.remotes.enable(id);
+const arrived = [];
+for await (const message of readings) arrived.push(message.string());
+
 const hubUrl = hub.clientUrl.replace("nats://", `nats://${token}@`);
 
 console.log(`
@@ -45,6 +64,9 @@ console.log(`
          <----- ${answer.string()} ------
 
 The answer that came through the leaf: ${answer.string()}
+
+The link was cut, and 3 readings were published. The leaf's spool kept ${waiting}.
+The link returned, and the hub received: ${arrived.join(", ")}
 
 Both servers are up; any NATS client works with them:
 

@@ -16,7 +16,7 @@ import { fileURLToPath } from "node:url";
 
 const WITH_OTHERS = ["interop", "reference", "walk-through"];
 /** These start no programs and keep no global state, so many files share one warmed-up process. */
-const SHARING = /^(auth|config|core|jetstream|monitoring|server|sim|storage|wire)\//;
+const SHARING = /^(auth|config|core|jetstream|monitoring|server|sim|spool|storage|wire)\//;
 /** These depend on real time, so they run after all others. */
 const ALONE = /^interop\/slow-line/;
 

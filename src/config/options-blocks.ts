@@ -128,6 +128,8 @@ export interface LeafNodesInput {
   readonly authorization?: LeafnodesAuthorizationInput | null | undefined;
   /** The servers to which this server connects as a leaf node. */
   readonly remotes?: readonly RemoteOptionsInput[] | undefined;
+  /** Spools for incoming leaf nodes, which store messages while those are away. Only Frond. */
+  readonly spools?: readonly LeafnodesSpoolsInput[] | undefined;
   /** The initial delay between attempts to connect to a remote. Default: `1s`. */
   readonly reconnect?: number | string | undefined;
   /** Timeout for connecting to a remote. Default: `1s`. */
@@ -495,10 +497,58 @@ export interface RemoteOptionsInput {
    */
   readonly maxLag?: number | string | null | undefined;
   /**
+   * Stores messages on some subjects until the remote has them, also while the link is down. Only
+   * Frond.
+   */
+  readonly spool?: LeafnodesSpoolInput | null | undefined;
+  /**
    * A function that keeps, drops or changes each message on the link. Not available in
    * configuration files.
    */
   readonly filter?: LinkFilter | null | undefined;
+}
+
+export interface LeafnodesSpoolsInput {
+  /** The user name or public nkey of the leaf node's login. */
+  readonly user?: string | null | undefined;
+  /** The leaf node's `server_name`. */
+  readonly name?: string | null | undefined;
+  /**
+   * The account that the leaf node binds to. Defaults to that of `user`, or else to the default
+   * account of leaf nodes.
+   */
+  readonly account?: string | null | undefined;
+  /** The subjects to store and forward. Required. */
+  readonly subjects?: string | readonly string[] | undefined;
+  /** Where the messages are kept. Default: `file`. */
+  readonly store?: "file" | "memory" | undefined;
+  /**
+   * The directory, which several spools may share. Defaults to `spool` in `store_dir`, or in the
+   * working directory.
+   */
+  readonly dir?: string | null | undefined;
+  /** Maximum stored size. 0 means no limit. Default: `1073741824`. */
+  readonly maxBytes?: number | undefined;
+  /** Maximum number of stored messages. 0 means no limit. Default: `0`. */
+  readonly maxMsgs?: number | undefined;
+  /** Older messages are discarded. 0 means no limit. Default: `24h0m0s`. */
+  readonly maxAge?: number | string | undefined;
+  /** Which messages a full spool discards. Default: `old`. */
+  readonly discard?: "old" | "new" | undefined;
+  /**
+   * How often files are synced to disk; `always` syncs before a publisher's flush returns. Default:
+   * `2m0s`.
+   */
+  readonly sync?: number | string | undefined;
+  /** Messages per second at which a backlog is sent. 0 means no limit. Default: `0`. */
+  readonly rate?: number | undefined;
+  /**
+   * How long a message waits for a subscriber at the other end while the link is up. Default:
+   * `keep`.
+   */
+  readonly noInterest?: number | string | undefined;
+  /** Also spool messages that have a reply subject. Default: `false`. */
+  readonly requests?: boolean | undefined;
 }
 
 export interface WebSocketAuthorizationInput {
@@ -589,4 +639,38 @@ export interface ProxyInput {
   readonly timeout?: number | string | undefined;
   /** TLS settings for the connection to an `https` proxy. */
   readonly tls?: TlsInput | null | undefined;
+}
+
+export interface LeafnodesSpoolInput {
+  /** The subjects to store and forward. Required. */
+  readonly subjects?: string | readonly string[] | undefined;
+  /** Where the messages are kept. Default: `file`. */
+  readonly store?: "file" | "memory" | undefined;
+  /**
+   * The directory, which several spools may share. Defaults to `spool` in `store_dir`, or in the
+   * working directory.
+   */
+  readonly dir?: string | null | undefined;
+  /** Maximum stored size. 0 means no limit. Default: `1073741824`. */
+  readonly maxBytes?: number | undefined;
+  /** Maximum number of stored messages. 0 means no limit. Default: `0`. */
+  readonly maxMsgs?: number | undefined;
+  /** Older messages are discarded. 0 means no limit. Default: `24h0m0s`. */
+  readonly maxAge?: number | string | undefined;
+  /** Which messages a full spool discards. Default: `old`. */
+  readonly discard?: "old" | "new" | undefined;
+  /**
+   * How often files are synced to disk; `always` syncs before a publisher's flush returns. Default:
+   * `2m0s`.
+   */
+  readonly sync?: number | string | undefined;
+  /** Messages per second at which a backlog is sent. 0 means no limit. Default: `0`. */
+  readonly rate?: number | undefined;
+  /**
+   * How long a message waits for a subscriber at the other end while the link is up. Default:
+   * `keep`.
+   */
+  readonly noInterest?: number | string | undefined;
+  /** Also spool messages that have a reply subject. Default: `false`. */
+  readonly requests?: boolean | undefined;
 }

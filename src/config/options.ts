@@ -16,6 +16,7 @@ import type {
 import type { Limits } from "../core/contract/limits.ts";
 import type { AccountJetStreamOptions, JetStreamOptions } from "./jetstream-options.ts";
 import type { LinkFilter } from "./link-filter.ts";
+import type { LeafSpoolOptions, SpoolOptions } from "./spool-options.ts";
 
 /** All options of a server, with defaults applied. */
 export interface Options extends Readonly<Limits> {
@@ -247,6 +248,7 @@ export interface LeafNodesOptions {
   readonly port: number;
   readonly authorization: LeafAuthorizationOptions | null;
   readonly remotes: readonly LeafRemoteOptions[];
+  readonly spools: readonly LeafSpoolOptions[];
   readonly reconnect: Millis;
   readonly dialTimeout: Millis;
   readonly tls: TlsOptions | null;
@@ -322,6 +324,7 @@ export interface LeafRemoteOptions {
   /** null uses the value in `leafnodes`. */
   readonly maxLag: Millis | null;
   readonly filter: LinkFilter | null;
+  readonly spool: SpoolOptions | null;
 }
 
 export interface HttpProxyOptions {

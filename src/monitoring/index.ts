@@ -56,3 +56,4 @@ export { accountJetStream, SERVICE_NAMES, serviceData } from "./services.ts";
 export { serverInfo, statsz } from "./endpoints/statsz.ts";
 export { subsz } from "./endpoints/subsz.ts";
 export type * from "./jetstream-view.ts";
+export type { SpoolView } from "./spools.ts";

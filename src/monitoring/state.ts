@@ -15,6 +15,7 @@ import type {
 import type { ClosedConnections } from "./connection-snapshot.ts";
 import type { JetStreamView } from "./jetstream-view.ts";
 import type { Json } from "./json.ts";
+import type { SpoolView } from "./spools.ts";
 
 export interface MonitorState {
   readonly engine: Engine;
@@ -36,6 +37,7 @@ export interface MonitorState {
   readonly listeners: readonly ListenerView[];
   /** Every configured remote, up or down, in the configuration's order. */
   readonly remotes: readonly RemoteView[];
+  readonly spools: readonly SpoolView[];
   /** The outgoing routes that are still connecting. */
   readonly routeDials: readonly RouteDialView[];
   /** The other clusters that this server dials. */

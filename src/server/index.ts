@@ -16,6 +16,7 @@ import { ProgramLog } from "./program/log.ts";
 import type { Data, Message } from "./program/message.ts";
 import type { RequestOptions } from "./program/requests.ts";
 import { interestReady, linksReady, membersReady } from "./program/ready.ts";
+import { type ProgramSpool, programSpools } from "./program/spools.ts";
 import { StartError } from "./start-error.ts";
 import { Reconfiguration } from "./program/reconfigure.ts";
 import { checkStart, type OptionChanges, type StartOptions } from "./program/start-options.ts";
@@ -30,7 +31,9 @@ export type {
 } from "./listen/attach.ts";
 export type { Authenticate, ConnectRequest, Identity } from "./program/authenticate.ts";
 export { MessageError, type MessageErrorCode } from "./program/errors.ts";
-export type { EventConnection, ServerEvent } from "./program/events.ts";
+export type { EventConnection, EventSpool, ServerEvent } from "./program/events.ts";
+export type { ProgramSpool } from "./program/spools.ts";
+export type { DiscardReason, SpooledMessage, SpoolEvent, SpoolState } from "../spool/types.ts";
 export type * from "../config/link-filter.ts";
 export type * from "../config/server-address.ts";
 export type { Data, Message } from "./program/message.ts";
@@ -117,6 +120,11 @@ export class Server {
     return this.inner.ports().monitoring[0] ?? "";
   }
 
+  /** The spools of this server's remotes and, at a hub, those for its leaf nodes. */
+  get spools(): ProgramSpool[] {
+    return programSpools(this.inner);
+  }
+
   get serverId(): string {
     return this.inner.serverId;
   }
@@ -125,6 +133,7 @@ export class Server {
   async ready(options: ReadyOptions = {}): Promise<void> {
     this.inner.checkRunning();
     const { links = false, members = 1, interest, account = "$G", timeout = 10_000 } = options;
+    await this.inner.spools.settled;
     if (links) await linksReady(this.inner, timeout);
     if (members > 1) await membersReady(this.inner, members, timeout);
     if (interest !== undefined) {

@@ -39,18 +39,20 @@ export async function applyReload(
   // `useOptions` reads the certificates first, so that a bad file changes nothing.
   const certificates = fingerprints(server);
   await server.routes.askToPin(options);
-  server.checkRunning();
-  server.useOptions(options, origin, check);
-  if (before.jetstream.enabled !== options.jetstream.enabled) redefineLoadedAccounts(server);
-  const lines = diff.changes.flatMap((change) => change.log);
-  const renewed = "Reloaded: tls = enabled";
-  const isRenewed =
-    before.tls !== null && options.tls !== null && certificates !== fingerprints(server);
-  if (isRenewed && !lines.includes(renewed)) lines.unshift(renewed);
-  for (const line of lines) server.log("notice", "", line);
-  recheckPinnedCerts(server.engine, before, options, (text) => server.log("notice", "", text));
-  // `update` passes the same list, so that remotes which a program disabled or removed stay so.
-  if (options.leafnodes.remotes !== before.leafnodes.remotes) reloadRemotes(server, options);
+  await server.spools.reload(options, () => {
+    server.checkRunning();
+    server.useOptions(options, origin, check);
+    if (before.jetstream.enabled !== options.jetstream.enabled) redefineLoadedAccounts(server);
+    const lines = diff.changes.flatMap((change) => change.log);
+    const renewed = "Reloaded: tls = enabled";
+    const isRenewed =
+      before.tls !== null && options.tls !== null && certificates !== fingerprints(server);
+    if (isRenewed && !lines.includes(renewed)) lines.unshift(renewed);
+    for (const line of lines) server.log("notice", "", line);
+    recheckPinnedCerts(server.engine, before, options, (text) => server.log("notice", "", text));
+    // `update` passes the same list, so that remotes which a program disabled or removed stay so.
+    if (options.leafnodes.remotes !== before.leafnodes.remotes) reloadRemotes(server, options);
+  });
   server.routes.reloaded(before.cluster);
   if (server.authentication.operator !== null) await waitForTokens(server);
   reauthorize(server, calloutInputsChanged(before, options));

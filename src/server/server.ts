@@ -42,6 +42,7 @@ import { operatorSettings, withOperator } from "./accounts/operator-settings.ts"
 import { machineUptime } from "./node/world.ts";
 import { Events } from "./program/events.ts";
 import { LeafRemotes } from "./remotes/leaf-remotes.ts";
+import { SpoolSlot } from "./spool/slot.ts";
 import { StartError } from "./start-error.ts";
 import { publishTrace } from "./system/trace-events.ts";
 import { Unauthenticated, type UnauthenticatedHost } from "./listen/unauthenticated.ts";
@@ -104,6 +105,9 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
   readonly gateways = new Gateways(this);
   readonly system: System;
   readonly jetstream: JetStreamSlot;
+  readonly spools = new SpoolSlot(this, async (directory) =>
+    (await import("../storage/node/index.ts")).openNodeDisk(directory),
+  );
   /** The source of `server.events()`. */
   readonly events = new Events();
   /**
@@ -159,7 +163,10 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
         remote?.discovered(websocketUrls, true);
       },
       remoteNeedsTls: (link) => this.remotes.of(link)?.needsTls(),
-      flushing: () => this.jetstream.service?.host.scheduler.flushing(),
+      flushing: () => {
+        this.jetstream.service?.host.scheduler.flushing();
+        this.spools.service?.flushing();
+      },
       traced: (trace) => publishTrace(this.system.bus, trace),
       ...this.routes.observer,
       ...this.gateways.observer,
@@ -222,11 +229,13 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
       this.gateways.loadTls(this.options.gateway);
       this.system.serve();
       await this.#monitoring.start();
+      await this.spools.start();
       await this.jetstream.follow();
       this.checkRunning();
       await this.listeners.open();
     } catch (error) {
       await this.jetstream.stop();
+      await this.spools.stop();
       await this.listeners.close();
       throw error;
     }
@@ -488,6 +497,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
     if (link.kind === KIND_LEAF) {
       this.remotes.of(link)?.ready();
       this.jetstream.service?.linkUp(link);
+      this.spools.service?.linkUp(link);
     }
     this.system.events.connected(link);
     this.events.connected(link);
@@ -505,6 +515,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
     this.gateways.closed(link);
     this.authentication.program.forget(link.id);
     this.remotes.closed(link);
+    if (link.leaf !== null) this.spools.service?.linkClosed(link);
   }
 
   /** Re-evaluates everything that expires at a date, after the system clock has changed. */
@@ -534,6 +545,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
     this.drive(() => {
       for (const link of this.engine.links.values()) this.engine.close(link, "Server Shutdown");
     });
+    await this.spools.stop();
     this.#timer.stop();
     await Promise.all([this.crypto.close(), this.hub.allClosed()]);
     this.events.end();

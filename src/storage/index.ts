@@ -10,6 +10,7 @@ export {
 } from "./bytes.ts";
 export { openDataKey } from "./data-key.ts";
 export { StorageError, type Completion, type Disk, type StorageHost } from "./disk.ts";
+export { HEADER_BYTES as FRAME_HEADER_BYTES, MAX_RECORD_BYTES } from "./frame.ts";
 export { Log } from "./log.ts";
 export type { LogIndex } from "./log-index.ts";
 export type { LogOptions, LogOwner } from "./log-state.ts";

@@ -162,6 +162,7 @@ export class Fixture {
 
   #makeState(): MonitorState {
     return {
+      spools: [],
       engine: this.engine,
       jetstream: null,
       now: START,

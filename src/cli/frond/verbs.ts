@@ -13,6 +13,7 @@ import { addReply } from "./commands/reply.ts";
 import { addRequest } from "./commands/request.ts";
 import { addRtt } from "./commands/rtt.ts";
 import { addService } from "./commands/service/service.ts";
+import { addSpool } from "./commands/spool/spool.ts";
 import { addSub } from "./commands/sub/sub.ts";
 
 export const VERBS: readonly ((program: Command) => void)[] = [
@@ -29,5 +30,6 @@ export const VERBS: readonly ((program: Command) => void)[] = [
   addRtt,
   addCheck,
   addService,
+  addSpool,
   addSub,
 ];

@@ -40,6 +40,7 @@ export function diffLeafNodes(before: LeafNodesOptions, after: LeafNodesOptions)
   for (const member of ["maxPending", "pendingPolicy", "maxLag"] as const)
     if (before[member] !== after[member])
       log.push(`Reloaded: LeafNode ${goName(member)} value is: ${showMember(member, after)}`);
+  if (!same(before.spools, after.spools)) log.push("Reloaded: LeafNode Spools");
   const remotes = diffRemotes(before.remotes, after.remotes);
   if (log.length > 0 || after.tls !== null) changes.push({ name: "leafnodes", log });
   return {
@@ -83,6 +84,7 @@ function remoteLines(old: LeafRemoteOptions, next: LeafRemoteOptions, name: stri
   if (!same(old.compression, next.compression)) {
     lines.push(`${prefix} Compression value is: ${showCompression(next.compression)}`);
   }
+  if (!same(old.spool, next.spool)) lines.push(`${prefix} Spool`);
   if (old.disabled !== next.disabled) lines.push(`${prefix} Disabled value is: ${next.disabled}`);
   for (const member of REMOTE.members.keys()) {
     if (CUSTOM_LOGGED.has(member) || same(old[member], next[member])) continue;
@@ -92,7 +94,13 @@ function remoteLines(old: LeafRemoteOptions, next: LeafRemoteOptions, name: stri
 }
 
 /** Members without a generic log line: they have their own, or contain a password (`proxy`). */
-const CUSTOM_LOGGED = new Set<keyof LeafRemoteOptions>(["tls", "compression", "disabled", "proxy"]);
+const CUSTOM_LOGGED = new Set<keyof LeafRemoteOptions>([
+  "tls",
+  "compression",
+  "disabled",
+  "proxy",
+  "spool",
+]);
 
 /** The options that are fixed when a link is set up, so changing one needs a reconnect. */
 const NEEDS_RECONNECT: readonly (keyof LeafRemoteOptions)[] = [

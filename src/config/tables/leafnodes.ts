@@ -22,6 +22,7 @@ import type {
 import { type Directive, type Kind, block, defineSchema, readBlock } from "./rows.ts";
 import { GLOBAL_ACCOUNT, singleUser } from "./authorization.ts";
 import { pendingPolicy, remotes } from "./remotes.ts";
+import { leafSpools } from "./spool.ts";
 import { tlsRow } from "./tls.ts";
 import { displayUser, quote, typeName } from "../language/value.ts";
 
@@ -225,6 +226,13 @@ export const LEAFNODES = defineSchema<LeafNodesOptions>({
       fallback: [],
       reload: "hot",
       doc: "The servers to which this server connects as a leaf node.",
+    },
+    spools: {
+      aliases: [],
+      kind: leafSpools,
+      fallback: [],
+      reload: "hot",
+      doc: "Spools for incoming leaf nodes, which store messages while those are away. Only Frond.",
     },
     reconnect: {
       aliases: ["reconnect_delay", "reconnect_interval"],

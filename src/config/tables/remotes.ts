@@ -12,6 +12,7 @@ import { type Kind, block, defineSchema, readBlock, snakeCase } from "./rows.ts"
 import { GLOBAL_ACCOUNT } from "./authorization.ts";
 import { TLS, tlsBlock, tlsRow } from "./tls.ts";
 import { parseServerUrl } from "./server-url.ts";
+import { spool, spoolExportFault } from "./spool.ts";
 import { serverUrls } from "./url-list.ts";
 import { type ConfigNode, display, quote, typeName } from "../language/value.ts";
 
@@ -367,6 +368,13 @@ export const REMOTE = defineSchema<LeafRemoteOptions>({
       reload: "hot",
       doc: "The backlog time above which this link counts as slow. Defaults to the value in `leafnodes`. Only Frond.",
     },
+    spool: {
+      aliases: [],
+      kind: spool,
+      fallback: null,
+      reload: "hot",
+      doc: "Stores messages on some subjects until the remote has them, also while the link is down. Only Frond.",
+    },
     filter: {
       aliases: [],
       kind: linkFilter,
@@ -384,6 +392,8 @@ export const REMOTE = defineSchema<LeafRemoteOptions>({
       const place = lastNamed(node, ["nkey", "seed", "creds", "credentials"]);
       reading.error(place, "Remote leafnode can not have both creds and nkey defined");
     }
+    const spoolFault = spoolExportFault(draft);
+    if (spoolFault !== null) reading.error(lastNamed(node, ["spool"]), spoolFault);
     const secured = draft.urls.find((url) => url.scheme === "wss");
     if (draft.proxy?.url && secured !== undefined && draft.tls === null) {
       reading.error(

@@ -36,6 +36,8 @@ export interface EngineObserver {
   memberChanged?(link: Link, info: MemberInfo): void;
   memberLameDuck?(link: Link, info: MemberInfo): void;
   clusterRenamed?(name: string, isDynamic: boolean): void;
+  /** A client or leaf link sent a PING. If this returns true, the observer calls `send` later. */
+  holdsPong?(link: Link, send: () => void): boolean;
   accountCreated?(account: Account): void;
   /** The handshake of a gateway connection is complete. */
   gatewayUp?(link: Link): void;

@@ -23,6 +23,7 @@ import { dated } from "../formats.ts";
 import { type JsonObject, omit } from "../json.ts";
 import { remoteAddress } from "./linkz.ts";
 import { MonitorError, type Query, queryText } from "../query.ts";
+import { spoolNote } from "../spools.ts";
 import type { MonitorState, RemoteView } from "../state.ts";
 
 export interface ExplainOptions {
@@ -120,6 +121,7 @@ export function* explainSubject(state: MonitorState, options: ExplainOptions): T
   yield* each(up, (live) => {
     if (!ofRemotes.has(live.link)) links.push(linkEntry(state, live.link, live));
   });
+  const spools = state.spools.filter((spool) => spool.account === name && spool.covers(subject));
   const advice = domainAdvice(state, name, options.subject);
   return {
     account: name,
@@ -128,7 +130,11 @@ export function* explainSubject(state: MonitorState, options: ExplainOptions): T
     accountKnown: account !== undefined || remotes.length > 0,
     links,
     members: account === undefined ? [] : yield* members(state, account, subject),
-    notes: [...notes(state, name, links), ...(advice === null ? [] : [advice])],
+    notes: [
+      ...spools.map(spoolNote),
+      ...notes(state, name, links),
+      ...(advice === null ? [] : [advice]),
+    ],
   };
 }
 

@@ -9,13 +9,14 @@ import {
 import { isDown, remoteAddress } from "./linkz.ts";
 import { membersFault } from "../members.ts";
 import { type Query, queryBool, queryInt, queryText } from "../query.ts";
+import { spoolFault, type SpoolView } from "../spools.ts";
 import type { MonitorState, RemoteView } from "../state.ts";
 
 export interface HealthzOptions extends JetStreamHealthOptions {
   readonly details?: boolean;
   /** Fail if any remote that is not disabled is disconnected. */
   readonly leafRemotesConnected?: boolean;
-  /** Fail if a `required` remote is down. Frond only. */
+  /** Fail if a `required` remote is down, or a spool is full or cannot be written. Frond only. */
   readonly links?: boolean;
   /** Fail if the cluster has fewer servers than this. Frond only. */
   readonly members?: number;
@@ -89,7 +90,9 @@ export function healthz(state: MonitorState, options: HealthzOptions = {}): Heal
   }
   const missing =
     options.links === true ? state.remotes.filter((one) => one.required && isDown(one)) : [];
-  if (missing.length > 0) return failed(503, details, missing.map(linkProblem));
+  const spools = options.links === true ? state.spools.flatMap(spoolProblems) : [];
+  const ofLinks = [...missing.map(linkProblem), ...spools];
+  if (ofLinks.length > 0) return failed(503, details, ofLinks);
   const missingMembers = membersFault(state, options.members ?? 0);
   if (missingMembers !== null) {
     return failed(503, details, [{ type: "CONNECTION", account: "", error: missingMembers }]);
@@ -138,6 +141,11 @@ function notConnected({ account, configuredUrls }: RemoteView): HealthProblem {
   const urls = configuredUrls.map(quoteText).join(" ");
   const error = `leafnode remote for account ${quoteText(account)} (urls=[${urls}]) is not connected`;
   return { type: "CONNECTION", account: "", error };
+}
+
+function spoolProblems(spool: SpoolView): HealthProblem[] {
+  const error = spoolFault(spool);
+  return error === null ? [] : [{ type: "LINK", account: spool.account, error }];
 }
 
 function linkProblem(remote: RemoteView): HealthProblem {

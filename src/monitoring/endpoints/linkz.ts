@@ -9,6 +9,7 @@ import { roundTrip, dated, uptime } from "../formats.ts";
 import { type JsonObject, omit } from "../json.ts";
 import { membersView } from "../members.ts";
 import { type Query, queryText } from "../query.ts";
+import { spoolJson } from "../spools.ts";
 import type { MonitorState, RemoteView } from "../state.ts";
 import { leafLinks } from "../traffic.ts";
 import { gatewaysView } from "./gatewayz.ts";
@@ -53,6 +54,7 @@ export function* linkz(state: MonitorState, options: LinkzOptions = {}): Task<Js
     cluster: membersView(state),
     gateways: gatewaysView(state),
     accepted,
+    spools: omit(hubSpools(state, account)),
     sourcing: state.jetstream === null ? undefined : yield* sourcingEntries(state, account),
   };
 }
@@ -69,7 +71,20 @@ function acceptedEntry(state: MonitorState, link: Link): JsonObject {
       refused: link.leaf?.refusedOut ?? 0,
       dropped: link.paced?.droppedMsgs ?? 0,
     },
+    spool: spoolJson(state.spools.find((spool) => spool.link === link)),
   };
+}
+
+/** The spools for incoming leaf nodes, whether those are connected or not. */
+function hubSpools({ spools }: MonitorState, account: string): JsonObject[] {
+  return spools
+    .filter((one) => one.remoteId === null && (account === "" || one.account === account))
+    .map((one) => ({
+      peer: one.peer,
+      account: one.account,
+      link_id: one.link?.id ?? null,
+      spool: spoolJson(one),
+    }));
 }
 
 /** The memory used under `max_cache_size`, and each account's evictions. */
@@ -134,6 +149,7 @@ function remoteEntry(state: MonitorState, remote: RemoteView): JsonObject {
       refused: link?.leaf?.refusedOut ?? null,
       dropped: remote.dropped,
     },
+    spool: spoolJson(state.spools.find((spool) => spool.remoteId === remote.id)),
   };
 }
 

@@ -103,6 +103,7 @@ export class Monitoring {
       jetstream: this.#server.jetstream.service?.view ?? null,
       listeners: listeners.views,
       remotes: remotes.all,
+      spools: this.#server.spools.service?.views() ?? [],
       routeDials: this.#server.routes.dials,
       gateways: this.#server.gateways.views,
       pinnedAccountFails: operator?.accounts.pinnedFails ?? 0,

@@ -7,6 +7,7 @@ import {
   type Latin1,
   type Link,
 } from "../../core/index.ts";
+import type { SpoolEvent } from "../../spool/types.ts";
 import { dateNow } from "../../transports/timers.ts";
 
 /** The client or leaf link that an event is about. */
@@ -20,6 +21,15 @@ export interface EventConnection {
   /** The name of the client, or of the server at the other end of the link. */
   readonly name: string;
   readonly address: string;
+}
+
+/** A spool, as events and `server.spools` name it. */
+export interface EventSpool {
+  /** The ID of the spool's remote, or null for a hub's spool. */
+  readonly remoteId: number | null;
+  readonly account: string;
+  /** The remote's address, or the user or name of a leaf node. */
+  readonly peer: string;
 }
 
 interface At {
@@ -46,6 +56,7 @@ export type ServerEvent = At &
       }
     /** The connection is a slow consumer. */
     | { readonly type: "slow"; readonly connection: EventConnection }
+    | (SpoolEvent & { readonly spool: EventSpool })
     | { readonly type: "reloaded" }
     /** `count` events were dropped here, because you read them too slowly. */
     | { readonly type: "missed"; readonly count: number }
@@ -88,6 +99,10 @@ export class Events {
 
   slow(link: Link): void {
     if (this.#readers.size > 0) this.#emit({ type: "slow", ...of(link) });
+  }
+
+  spool(event: SpoolEvent, spool: EventSpool): void {
+    if (this.#readers.size > 0) this.#emit({ ...event, spool });
   }
 
   reloaded(): void {

@@ -12,6 +12,8 @@ import {
 } from "../../config/index.ts";
 import type { DialState, Millis } from "../../core/index.ts";
 import { roundTripStats, type CredentialsKind } from "../../monitoring/index.ts";
+import type { SpoolState } from "../../spool/types.ts";
+import type { SpoolSlot } from "../spool/slot.ts";
 import type { LeafRemotes } from "./leaf-remotes.ts";
 import type { Remote, RemoteHost } from "./remote.ts";
 import { StartError } from "../start-error.ts";
@@ -49,6 +51,8 @@ export interface RemoteSnapshot {
     readonly p99: Millis | null;
   };
   readonly link: RemoteLink | null;
+  /** Null if the remote has no spool. */
+  readonly spool: SpoolState | null;
 }
 
 export interface RemoteLink {
@@ -70,6 +74,7 @@ export interface RemoteLink {
 
 interface RemotesServer extends Pick<RemoteHost, "options" | "platform"> {
   readonly remotes: LeafRemotes;
+  readonly spools: SpoolSlot;
 }
 
 export class Remotes implements Iterable<RemoteSnapshot> {
@@ -81,7 +86,7 @@ export class Remotes implements Iterable<RemoteSnapshot> {
   }
 
   *[Symbol.iterator](): Iterator<RemoteSnapshot> {
-    for (const remote of this.#server.remotes.all) yield snapshot(remote);
+    for (const remote of this.#server.remotes.all) yield this.#snapshot(remote);
   }
 
   list(): RemoteSnapshot[] {
@@ -90,7 +95,7 @@ export class Remotes implements Iterable<RemoteSnapshot> {
 
   get(id: number): RemoteSnapshot | null {
     const remote = this.#server.remotes.all.find((one) => one.id === id);
-    return remote === undefined ? null : snapshot(remote);
+    return remote === undefined ? null : this.#snapshot(remote);
   }
 
   /**
@@ -110,12 +115,16 @@ export class Remotes implements Iterable<RemoteSnapshot> {
       leafnodes: { ...leafnodes, remotes: [options] },
     });
     if (faults.length > 0) throw new StartError("BAD_OPTIONS", faults.join("\n"));
-    return snapshot(server.remotes.addByProgram(options));
+    const remote = server.remotes.addByProgram(options);
+    if (options.spool !== null) server.spools.remotesChanged();
+    return this.#snapshot(remote);
   }
 
   /** Closes a remote's link and removes it. A reload restores a remote that is still configured. */
   remove(id: number): void {
-    this.#server.remotes.remove(this.#find(id));
+    const remote = this.#find(id);
+    this.#server.remotes.remove(remote);
+    if (remote.options.spool !== null) this.#server.spools.remotesChanged();
   }
 
   /** Changes a remote's credentials and reconnects it at once. Other remotes are not affected. */
@@ -138,6 +147,11 @@ export class Remotes implements Iterable<RemoteSnapshot> {
     if (remote.state !== "disabled") return;
     remote.replaceOptions({ ...remote.options, disabled: false });
     remote.start();
+  }
+
+  #snapshot(remote: Remote): RemoteSnapshot {
+    const spool = this.#server.spools.service?.views().find((one) => one.remoteId === remote.id);
+    return { ...snapshot(remote), spool: spool?.state ?? null };
   }
 
   #find(id: number): Remote {
@@ -186,7 +200,7 @@ const bracketed = (host: string): string => (host.includes(":") ? `[${host}]` : 
 const addressOf = (scheme: string, host: string, port: number): string =>
   `${scheme}://${host.includes(":") && !/[@\]]/.test(host) ? `[${host}]` : host}:${port}`;
 
-function snapshot(remote: Remote): RemoteSnapshot {
+function snapshot(remote: Remote): Omit<RemoteSnapshot, "spool"> {
   const { link, currentUrl } = remote;
   const { leaf = null, tls = null } = link ?? {};
   return {

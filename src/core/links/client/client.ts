@@ -179,7 +179,10 @@ export class ClientProtocol extends BaseProtocol implements Protocol {
     const engine = this.#engine;
     link.lastActivity = engine.now;
     const pong = (): void => this.#pong(link);
-    if (link.connectionType !== "IN_PROCESS" || !engine.output.heldPongs.hold(link, pong)) pong();
+    const answer = (): void => {
+      if (link.connectionType !== "IN_PROCESS" || !engine.output.heldPongs.hold(link, pong)) pong();
+    };
+    if (engine.observer.holdsPong?.(link, answer) !== true) answer();
   }
 
   #pong(link: Link): void {

@@ -252,7 +252,7 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
       this.#adaptCompression(link);
     } else if (verb === "PING") {
       link.lastActivity = engine.now;
-      this.#pong(link);
+      if (engine.observer.holdsPong?.(link, () => this.#pong(link)) !== true) this.#pong(link);
       if (engine.options.trace) traceOperation(engine, link, "->>", "PONG");
     } else if (verb === "+OK" && link.paced !== null) link.paced.heldUpAt = engine.now;
   }
@@ -400,6 +400,7 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
       return;
     }
     this.addPeerInterest(link, { subject, queue, sid: key }, weight);
+    leaf.relay?.subscribed(subject);
   }
 
   #unsubscribe(link: Link, key: Latin1): void {

@@ -141,6 +141,7 @@ export class LeafSolicitor {
     leaf.remoteDomain = fields.string("domain");
     setDomainBorder(this.#engine, link);
     leaf.proto = fields.int("proto");
+    leaf.peerMaxPayload = Math.max(0, fields.int("max_payload"));
     if (link.paced !== null)
       link.paced.window.trusted = remote.hub || !fields.string("go").startsWith("go");
     gossip(engine, link, fields);

@@ -54,6 +54,8 @@ interface Probe {
   readonly flight: number;
   /** The total bytes received when the PING was sent. */
   readonly received: number;
+  /** The position in the link's outbox up to which output went before this PING. */
+  readonly position: number;
 }
 
 export class SendWindow {
@@ -64,6 +66,8 @@ export class SendWindow {
    * PONG may be queued behind its own output. A late PONG is then ignored while data arrives.
    */
   trusted = true;
+  /** The peer has processed the link's outbox up to this position. -1 before its first PONG. */
+  confirmed = -1;
   #sent = 0;
   #acknowledged = 0;
   #probed = 0;
@@ -123,11 +127,11 @@ export class SendWindow {
   }
 
   /** Records that a PING of `size` bytes was sent. */
-  pinged(now: Millis, received: number, size: number): void {
+  pinged(now: Millis, received: number, size: number, position = 0): void {
     this.#sent += size;
     this.#probed = this.#sent;
     this.#probedAt = now;
-    this.#probes.push({ at: now, offset: this.#sent, flight: this.inFlight, received });
+    this.#probes.push({ at: now, offset: this.#sent, flight: this.inFlight, received, position });
   }
 
   /** Records a PONG. Returns the round-trip time, or -1 if no PING was outstanding. */
@@ -135,6 +139,7 @@ export class SendWindow {
     const probe = this.#probes.shift();
     if (probe === undefined) return -1;
     const time = Math.max(now - probe.at, MIN_TIME);
+    this.confirmed = probe.position;
     this.#acknowledged = Math.max(this.#acknowledged, probe.offset);
     this.#leastGuess = Math.min(this.#leastGuess, time);
     if (probe.flight <= SMALL_FLIGHT) {

@@ -4,6 +4,7 @@ import type { InterestEntry } from "../interest/interest.ts";
 import type { Link } from "./link.ts";
 import type { SubjectFilter } from "./permissions.ts";
 import { PeerState } from "./peer-state.ts";
+import type { Relay } from "./relay.ts";
 import type { Millis } from "../../contract/contract.ts";
 import type { Fields } from "../../protocol/connect.ts";
 import type { CrossingFilter, RemoteSpec } from "../../contract/remote-spec.ts";
@@ -22,6 +23,10 @@ export class LeafState extends PeerState {
   /** Whether this end is the spoke. The hub enforces permissions. */
   isSpoke: boolean;
   isolated = false;
+  /** Sends some subjects over this link in place of routing. */
+  relay: Relay | null = null;
+  /** The `max_payload` that a hub announced, or 0. */
+  peerMaxPayload = 0;
   remoteCluster = "";
   remoteDomain = "";
   /** The account's name on the other side. */

@@ -37,7 +37,8 @@ const VERB_LENGTH = 5;
 export const TO_LEAF: Forwarder = {
   isEcho: isLeafEcho,
   permitsMember: (engine, _, m, sub) =>
-    !(sub.link.checksDelivery || mayBeReserved(m)) || permitsQueue(engine, sub.link, m, sub),
+    sub.link.leaf?.relay?.claims(m) !== true &&
+    (!(sub.link.checksDelivery || mayBeReserved(m)) || permitsQueue(engine, sub.link, m, sub)),
   prefixLength: () => 0,
   send: sendToLeaf,
 };
@@ -95,7 +96,7 @@ export function canShareLeafFrame(
     if (leaf === null || !link.headers || link.checksDelivery || leaf.unannounced !== null)
       return false;
     if (link !== source && isLeafEcho(source, m, link)) return false;
-    if (named && leaf.solicited) return false;
+    if (leaf.relay !== null || (named && leaf.solicited)) return false;
   }
   return true;
 }
@@ -110,6 +111,7 @@ function sendToLeaf(
   groups: ChosenGroups,
 ): number {
   const leaf = link.leaf as LeafState;
+  if (leaf.relay !== null && leaf.relay.claims(m)) return 0;
   if (leaf.filter !== null) return applyFilter(engine, m, match, link, groups);
   if (m.headerEnd !== 0 && m.replyEnd !== 0 && leaf.solicited && leaf.remoteAccount !== "") {
     const renamed = enterForPeer(engine, m);
@@ -178,7 +180,8 @@ function writeIfPermitted(
   }
   // A dropped message counts as delivered: the receiver exists, and a 503 would deny that.
   const frameLength = m.frameEnd - m.subjectStart + VERB_LENGTH;
-  if (link.paced?.isHeld === true && !admits(engine, link, frameLength, m.size)) return 1;
+  const mayDrop = link.paced?.isHeld === true && leaf.relay?.isSending !== true;
+  if (mayDrop && !admits(engine, link, frameLength, m.size)) return 1;
   writeLeafFrame(engine, m, link, named);
   countOut(engine, link, m.size);
   if (engine.options.trace) traceDelivery(engine, link, m, null, named);

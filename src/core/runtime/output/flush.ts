@@ -279,7 +279,7 @@ function beginPing(engine: OutputHost, link: Link, output: PacedOutput, held: bo
   if (!link.isRegistered) return false;
   if (!window.wantsProbe(engine.now, held) && !output.pingWanted) return false;
   output.pingWanted = false;
-  window.pinged(engine.now, link.inBytes, PING.bytes.length);
+  window.pinged(engine.now, link.inBytes, PING.bytes.length, output.handedOver);
   if (engine.options.trace) traceOperation(engine, link, "->>", "PING");
   return true;
 }

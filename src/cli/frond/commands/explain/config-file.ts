@@ -5,10 +5,12 @@
 import { readFileSync } from "node:fs";
 import type { ConnectionOptions } from "node:tls";
 import { type LoadedOptions, loadConfig, type Options } from "../../../../config/index.ts";
-import { finish } from "../../../../core/index.ts";
+import { finish, utf8Bytes } from "../../../../core/index.ts";
 import { encodeJson, explainz, normalBasePath } from "../../../../monitoring/index.ts";
 import { nodeHost } from "../../../../server/node/host.ts";
 import { FrondServer } from "../../../../server/server.ts";
+import { Selection } from "../../../../server/spool/selection.ts";
+import { wantedSpools } from "../../../../server/spool/wanted.ts";
 import { hostPort, type Target } from "../../client/connect.ts";
 import type { Answer, Question, Verdict } from "./explainz-types.ts";
 import { ask, askMonitor, Unreachable } from "./query-server.ts";
@@ -83,8 +85,17 @@ function fromFile(file: string, loaded: LoadedOptions, question: Question, why: 
     ),
     from_file: true,
     notes: [
+      ...spoolNotes(options, question),
       `the server was not asked: ${why}`,
       "only the file's rules were checked, not the links, subscriptions or the other side's rules",
     ],
   };
+}
+
+function spoolNotes(options: Options, { account, subject }: Question): string[] {
+  const bytes = utf8Bytes(subject);
+  return wantedSpools(options, options.leafnodes.remotes)
+    .filter((one) => one.owner.account === account)
+    .filter((one) => new Selection(one).indexOfSubject(bytes, 0, bytes.length) >= 0)
+    .map(({ peer }) => `the spool for ${peer} keeps messages on this subject until they can cross`);
 }

@@ -1,0 +1,139 @@
+/** Finds spools on the disk, reads them without a lock, and purges them with or without a server. */
+import { existsSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { basename, dirname, join, resolve } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { loadConfig } from "../../../../config/index.ts";
+import { nodeHost as configHost } from "../../../../server/node/host.ts";
+import { wantedSpools } from "../../../../server/spool/wanted.ts";
+import {
+  type FolderEntry,
+  PURGE_FILE,
+  readFolders,
+  type SpoolHost,
+  SpoolQueue,
+} from "../../../../spool/index.ts";
+import { type Completion, isFolderName, StorageError } from "../../../../storage/index.ts";
+import { NodeDisk, nodeHost, openNodeDisk } from "../../../../storage/node/index.ts";
+import { CliError } from "../../errors.ts";
+
+const PURGE_TIMEOUT = 30_000;
+const PURGE_POLL_INTERVAL = 50;
+const READ_ATTEMPTS = 3;
+
+export interface Place {
+  readonly config?: string;
+  readonly peer?: string;
+}
+
+const ignore = (): void => {};
+const CLOCKS = { now: () => performance.now(), date: Date.now };
+/** A reader runs no tasks. A running server's last write may look torn, so it logs nothing. */
+const READER_HOST: SpoolHost = {
+  ...CLOCKS,
+  defer: ignore,
+  after: () => ignore,
+  random: Math.random,
+  log: ignore,
+};
+
+/** Drops all changes, such as the repairs that opening a log makes. */
+class ReadOnlyDisk extends NodeDisk {
+  override write(): void {}
+  override truncate(): void {}
+  override rename(): void {}
+  override remove(_path: string, done: Completion): void {
+    done(null);
+  }
+}
+
+export class StoredSpool {
+  readonly peer: string;
+  readonly account: string;
+  readonly path: string;
+  readonly #directory: string;
+  readonly #folder: string;
+
+  constructor(directory: string, { folder, owner }: FolderEntry) {
+    this.peer = owner?.peers.join(", ") ?? "unknown";
+    this.account = owner?.account ?? "";
+    this.path = join(directory, folder);
+    this.#directory = directory;
+    this.#folder = folder;
+  }
+
+  /** A snapshot. A running server may delete a file while it is read, so that is tried again. */
+  read(): SpoolQueue {
+    for (let attempt = 1; ; attempt++) {
+      const disk = new ReadOnlyDisk(this.#directory, ignore);
+      try {
+        return new SpoolQueue(READER_HOST, { disk, folder: this.#folder, label: this.path });
+      } catch (error) {
+        if (!(error instanceof StorageError) || attempt === READ_ATTEMPTS) throw error;
+      }
+    }
+  }
+
+  /** Returns the number of messages removed. */
+  async purge(subject: string): Promise<number> {
+    const disk = await openNodeDisk(this.#directory).catch((error: unknown) => {
+      if (error instanceof StorageError && error.code === "locked") return null;
+      throw error;
+    });
+    if (disk === null) return this.#askServer(subject);
+    try {
+      const host = { ...nodeHost(ignore), ...CLOCKS };
+      const queue = new SpoolQueue(host, { disk, folder: this.#folder, label: this.path });
+      const count = queue.purge(subject);
+      const error = await new Promise((done) => queue.log.close(done));
+      if (error instanceof Error) throw error;
+      return count;
+    } finally {
+      disk.close();
+    }
+  }
+
+  /** The server looks for the request while the spool has messages, and removes it when done. */
+  async #askServer(subject: string): Promise<number> {
+    const count = this.read().countOf(subject);
+    if (count === 0) return 0;
+    const request = join(this.path, PURGE_FILE);
+    writeFileSync(`${request}.tmp`, subject);
+    renameSync(`${request}.tmp`, request);
+    for (const end = performance.now() + PURGE_TIMEOUT; existsSync(request);) {
+      await sleep(PURGE_POLL_INTERVAL);
+      if (performance.now() < end) continue;
+      rmSync(request, { force: true });
+      throw new CliError(
+        `the server that uses ${this.#directory} did not purge ${this.path}; ` +
+          "if no link uses this spool, delete its folder",
+      );
+    }
+    return count;
+  }
+}
+
+export function findSpools(dir: string | undefined, { config, peer = "" }: Place): StoredSpool[] {
+  const given = dir === undefined ? null : resolve(dir);
+  const only = given !== null && isFolderName(basename(given)) ? basename(given) : null;
+  const directories = given === null ? configured(config) : [only ? dirname(given) : given];
+  return directories
+    .flatMap((directory) => {
+      if (!existsSync(directory)) {
+        const hint = "name the spool's dir, or the server's configuration with -c";
+        throw new CliError(`there is no spool directory ${directory}; ${hint}`);
+      }
+      return readFolders(new ReadOnlyDisk(directory, ignore))
+        .filter(({ folder }) => only === null || folder === only)
+        .map((entry) => new StoredSpool(directory, entry));
+    })
+    .filter((spool) => ` ${spool.peer},`.includes(peer === "" ? "" : ` ${peer},`));
+}
+
+function configured(file: string | undefined): string[] {
+  if (file === undefined) return [resolve("spool")];
+  const { options } = loadConfig(configHost(), file);
+  const spools = wantedSpools(options, options.leafnodes.remotes);
+  const directories = spools.flatMap(({ directory }) => (directory ? [resolve(directory)] : []));
+  if (directories.length > 0) return [...new Set(directories)];
+  throw new CliError(`${file} has no spool with store: file; /linkz shows spools in memory`);
+}

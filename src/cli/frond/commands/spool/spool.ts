@@ -1,0 +1,113 @@
+/** `frond spool ls|peek|purge`: shows and empties spools, whether their server runs or not. */
+import type { Command } from "commander";
+import { formatDuration, isValidSubject, printable, utf8ToLatin1 } from "../../../../core/index.ts";
+import type { SpooledMessage } from "../../../../spool/index.ts";
+import { CliError } from "../../errors.ts";
+import { countOf } from "../../flags.ts";
+import { bytes, commas, outLine, renderTable, toJson } from "../../text/output.ts";
+import type { Place, StoredSpool } from "./files.ts";
+
+interface Flags extends Place {
+  readonly json?: boolean;
+  readonly subject?: string;
+  readonly count?: number;
+}
+
+export function addSpool(program: Command): void {
+  const spool = program
+    .command("spool")
+    .description("Show and empty the spools that keep messages for leaf links");
+  const verb = (name: string, description: string): Command =>
+    spool
+      .command(name)
+      .description(description)
+      .argument("[dir]", "A spool directory, or the folder of one spool (default: ./spool)")
+      .option("-c, --config <file>", "Use the spool directories of this configuration file")
+      .option("--peer <text>", "Only the spool of this remote address, leaf user or leaf name")
+      .option("-j, --json", "Produce JSON output");
+  verb("ls", "List spools with their size and oldest message").alias("list").action(list);
+  verb("peek", "Show the oldest messages without removing them")
+    .option("--subject <subject>", "Only messages on this subject, which may have wildcards")
+    .option("-n, --count <number>", "How many messages to show", countOf, 10)
+    .action(peek);
+  verb("purge", "Remove messages, so that they are never sent")
+    .option("--subject <subject>", "Only messages on this subject, which may have wildcards")
+    .option("-f, --force", "Purge every spool that is found, if there are several")
+    .action(purge);
+}
+
+/** The import is dynamic, so that other verbs do not load the storage. */
+async function find(dir: string | undefined, flags: Flags): Promise<StoredSpool[]> {
+  if (!isValidSubject(utf8ToLatin1(flags.subject ?? ">"))) {
+    throw new CliError(`"${flags.subject}" is not a valid subject`);
+  }
+  return (await import("./files.ts")).findSpools(dir, flags);
+}
+
+const age = (millis: number): string => formatDuration(Math.floor(millis / 1000) * 1000);
+
+async function list(dir: string | undefined, flags: Flags): Promise<void> {
+  const spools = (await find(dir, flags)).map((spool) => {
+    const queue = spool.read();
+    const { peer, account, path } = spool;
+    const size = { msgs: queue.count, bytes: queue.bytes };
+    return { peer, account, ...size, oldest_age: age(queue.oldestAge), path };
+  });
+  if (flags.json === true) return outLine(toJson(spools));
+  if (spools.length === 0) return outLine("No spools found");
+  const rows = spools.map((one) => [
+    printable(one.peer),
+    printable(one.account),
+    commas(one.msgs),
+    bytes(one.bytes),
+    one.oldest_age,
+    one.path,
+  ]);
+  const headings = ["Peer", "Account", "Messages", "Size", "Oldest", "Folder"];
+  outLine(renderTable({ title: "Spools", headings, rows }));
+}
+
+async function peek(dir: string | undefined, flags: Flags): Promise<void> {
+  const found = (await find(dir, flags)).flatMap((spool) =>
+    spool
+      .read()
+      .peek(flags.count ?? 10, flags.subject)
+      .map((message) => ({ peer: spool.peer, message })),
+  );
+  if (flags.json === true) return outLine(toJson(found.map(messageJson)));
+  if (found.length === 0) outLine("No messages found");
+  for (const { peer, message } of found) {
+    const reply = message.reply === "" ? "" : ` with reply "${message.reply}"`;
+    const title = `[#${message.seq}] "${message.subject}"${reply} for ${peer}`;
+    const headers = message.header.split("\r\n").slice(1, -2);
+    const body = textOf(message).split("\n");
+    for (const line of [`${title}, ${age(message.age)} old`, ...headers, "", ...body, ""]) {
+      outLine(printable(line));
+    }
+  }
+}
+
+const textOf = ({ payload }: SpooledMessage): string => Buffer.from(payload).toString("utf8");
+
+function messageJson({ peer, message }: { peer: string; message: SpooledMessage }): object {
+  const { seq, subject, reply, header, payload } = message;
+  const data = Buffer.from(payload).toString("base64");
+  return { peer, seq, subject, reply, age: age(message.age), header, text: textOf(message), data };
+}
+
+async function purge(dir: string | undefined, flags: Flags & { force?: boolean }): Promise<void> {
+  const spools = await find(dir, flags);
+  if (spools.length === 0) throw new CliError("no spools found");
+  if (spools.length > 1 && flags.force !== true) {
+    const peers = spools.map(({ peer }) => peer).join("; ");
+    throw new CliError(`found spools for ${peers}: choose one with --peer, or all with --force`);
+  }
+  const results = [];
+  for (const spool of spools) {
+    results.push({ peer: spool.peer, purged: await spool.purge(flags.subject ?? ">") });
+  }
+  if (flags.json === true) return outLine(toJson(results));
+  for (const { peer, purged } of results) {
+    outLine(`Purged ${commas(purged)} messages from the spool for ${printable(peer)}`);
+  }
+}

@@ -1,0 +1,161 @@
+/** The option tables of a remote's `spool` and of a hub's `leafnodes.spools`. */
+import { isTextSubset, type Millis, textsCollide } from "../../core/index.ts";
+import { type ConfigNode, display, quote } from "../language/value.ts";
+import type { LeafRemoteOptions } from "../options.ts";
+import type { LeafSpoolOptions, SpoolOptions } from "../spool-options.ts";
+import { flag, integer, size, strictDuration, text } from "./kinds.ts";
+import { subjectList } from "./permissions.ts";
+import { block, defineSchema, type Kind, type Reading, type Row, type Rows } from "./rows.ts";
+
+/** A smaller spool could not hold a single message with its generated ID. */
+const MIN_BYTES = 128;
+
+/** Reports wrong types in plain words instead of Go's. */
+const plainly = <T>(kind: Kind<T>): Kind<T> => ({
+  ...kind,
+  read(node, reading, key) {
+    const before = reading.isOurs;
+    reading.isOurs = true;
+    const value = kind.read(node, reading, key);
+    reading.isOurs = before;
+    return value;
+  },
+});
+
+const amount = (kind: Kind<number>, min = 1): Kind<number> => ({
+  ...kind,
+  read(node, reading, key) {
+    const wanted = `spool ${key} must be 0 for no limit, or a number of at least ${min}`;
+    const value = node.value.kind === "integer" ? Number(node.value.value) : -1;
+    if (value === 0 || value >= min) return value;
+    return reading.error(node, `${wanted}, got ${display(node)}`);
+  },
+});
+
+/** One of `words` in any letter case. */
+function wordOf<T extends string>({ value }: ConfigNode, words: readonly T[]): T | undefined {
+  return words.find((word) => value.kind === "string" && value.text.toLowerCase() === word);
+}
+
+const choice = <T extends string>(...words: readonly T[]): Kind<T> => ({
+  label: words.map((word) => `\`${word}\``).join(" or "),
+  read: (node, reading, key) =>
+    wordOf(node, words) ??
+    reading.error(node, `spool ${key} must be ${words.join(" or ")}, got ${display(node)}`),
+});
+
+/** A duration, or one of `words`. Without words, 0 is allowed and means no limit. */
+const timeOr = <T extends string>(...words: readonly T[]): Kind<Millis | T> => ({
+  label: ["duration", ...words.map((word) => `\`${word}\``)].join(" or "),
+  read(node, reading, key) {
+    const word = wordOf(node, words);
+    if (word !== undefined) return word;
+    const wanted = `spool ${key} must be ${[...words, 'a duration such as "2m"'].join(" or ")}`;
+    const { value } = node;
+    if (value.kind === "integer" && Number(value.value) === 0 && words.length === 0) return 0;
+    // In a file, an unquoted 2m is the number 2,000,000.
+    if (value.kind !== "string" && node.path === null) {
+      return reading.error(node, `${wanted}, in quotes; got ${display(node)}`);
+    }
+    const time = strictDuration((fault) => `${wanted}: ${fault}`).read(node, reading, key);
+    if (time === undefined || time > 0 || (time === 0 && words.length === 0)) return time;
+    return reading.error(node, `${wanted}, above 0; got ${display(node)}`);
+  },
+});
+
+const row = <T>(kind: Kind<T>, fallback: T, doc: string): Row<T, SpoolOptions> => ({
+  aliases: [],
+  kind,
+  fallback,
+  reload: "hot",
+  doc,
+});
+
+const ROWS: Rows<SpoolOptions> = {
+  subjects: row(subjectList, [], "The subjects to store and forward. Required."),
+  store: row(choice("file", "memory"), "file", "Where the messages are kept."),
+  dir: row<string | null>(
+    text,
+    null,
+    "The directory, which several spools may share. Defaults to `spool` in `store_dir`, or in the working directory.",
+  ),
+  max_bytes: row(amount(size, MIN_BYTES), 2 ** 30, "Maximum stored size. 0 means no limit."),
+  max_msgs: row(amount(integer), 0, "Maximum number of stored messages. 0 means no limit."),
+  max_age: row(timeOr<never>(), 24 * 3_600_000, "Older messages are discarded. 0 means no limit."),
+  discard: row(choice("old", "new"), "old", "Which messages a full spool discards."),
+  sync: row(
+    timeOr("always"),
+    120_000,
+    "How often files are synced to disk; `always` syncs before a publisher's flush returns.",
+  ),
+  rate: row(
+    amount(integer),
+    0,
+    "Messages per second at which a backlog is sent. 0 means no limit.",
+  ),
+  no_interest: row(
+    timeOr("keep", "drop"),
+    "keep",
+    "How long a message waits for a subscriber at the other end while the link is up.",
+  ),
+  requests: row(flag, false, "Also spool messages that have a reply subject."),
+};
+
+function checkSubjects({ subjects }: SpoolOptions, node: ConfigNode, reading: Reading): void {
+  if (subjects.length > 0) return;
+  reading.error(node, 'a spool needs subjects, such as subjects: ["telemetry.>"]');
+}
+
+export const spool: Kind<SpoolOptions> = plainly(
+  block(defineSchema({ name: "leafnodes.spool", computed: {}, rows: ROWS, finish: checkSubjects })),
+);
+
+const LEAF_SPOOL = defineSchema<LeafSpoolOptions>({
+  name: "leafnodes.spools",
+  computed: {},
+  rows: {
+    user: row<string | null>(text, null, "The user name or public nkey of the leaf node's login."),
+    name: row<string | null>(text, null, "The leaf node's `server_name`."),
+    account: row<string | null>(
+      text,
+      null,
+      "The account that the leaf node binds to. Defaults to that of `user`, or else to the default account of leaf nodes.",
+    ),
+    ...ROWS,
+  },
+  finish(draft, node, reading) {
+    checkSubjects(draft, node, reading);
+    if (draft.user !== null || draft.name !== null) return;
+    reading.error(node, "a spool for a leaf node needs its user or its name");
+  },
+});
+
+export const leafSpools = plainly<readonly LeafSpoolOptions[]>({
+  label: "list of spools",
+  schema: LEAF_SPOOL,
+  read(node, reading, key) {
+    if (node.value.kind !== "array") return reading.wrongType(node, "[]interface {}");
+    const spools = new Map<string, LeafSpoolOptions>();
+    for (const item of node.value.items) {
+      const one = block(LEAF_SPOOL).read(item, reading, key);
+      if (one === undefined) continue;
+      const leaf = JSON.stringify([one.user, one.name, one.account]);
+      if (spools.has(leaf)) reading.error(item, "duplicate spool for the same leaf node");
+      spools.set(leaf, one);
+    }
+    return [...spools.values()];
+  },
+});
+
+/** Names a spooled subject of which the remote may export nothing. */
+export function spoolExportFault(remote: LeafRemoteOptions): string | null {
+  for (const subject of remote.spool?.subjects ?? []) {
+    const start = `spool subject ${quote(subject)} cannot be exported`;
+    const denied = remote.denyExports.find((entry) => isTextSubset(subject, entry));
+    if (denied !== undefined) return `${start}: deny_exports has ${quote(denied)}`;
+    if (remote.allowExports?.some((entry) => textsCollide(subject, entry)) === false) {
+      return `${start}: it is not in allow_exports`;
+    }
+  }
+  return null;
+}

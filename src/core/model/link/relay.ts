@@ -1,0 +1,12 @@
+/** The hook by which a layer above the core sends some messages over a leaf link itself. */
+import type { Latin1 } from "../../bytes/ascii.ts";
+import type { Message } from "../message.ts";
+
+export interface Relay {
+  /** The message being sent is the relay's own. It paces those itself, so none is dropped. */
+  readonly isSending: boolean;
+  /** HOT PATH. Whether the relay sends this message later, so that routing must not send it now. */
+  claims(m: Message): boolean;
+  /** The peer subscribed to a subject. */
+  subscribed(subject: Latin1): void;
+}

@@ -1,0 +1,59 @@
+/** What monitoring shows of spools. */
+import type { Latin1, Link, Millis } from "../core/index.ts";
+import { formatDuration } from "../core/index.ts";
+import { type JsonObject, omit } from "./json.ts";
+
+export interface SpoolView {
+  /** The ID of the spool's remote, or null for a hub's spool. */
+  readonly remoteId: number | null;
+  readonly account: string;
+  /** The remote's address, or the user or name of a leaf node. */
+  readonly peer: string;
+  /** "" for a spool in memory. */
+  readonly path: string;
+  readonly link: Link | null;
+  readonly state: {
+    readonly msgs: number;
+    readonly bytes: number;
+    readonly oldestAge: Millis;
+    readonly inFlight: number;
+    readonly resent: number;
+    readonly discarded: Readonly<Record<"maxBytes" | "maxMsgs" | "maxAge" | "noInterest", number>>;
+    readonly damaged: number;
+    readonly isFull: boolean;
+    readonly error: string;
+  };
+  /** Whether the spool takes messages on this subject. */
+  covers(subject: Latin1): boolean;
+}
+
+export function spoolJson(view: SpoolView | undefined): JsonObject | undefined {
+  if (view === undefined) return undefined;
+  const { state } = view;
+  const { maxBytes, maxMsgs, maxAge, noInterest } = state.discarded;
+  return {
+    msgs: state.msgs,
+    bytes: state.bytes,
+    oldest_age: formatDuration(Math.ceil(state.oldestAge)),
+    in_flight: state.inFlight,
+    resent: state.resent,
+    discarded: { max_bytes: maxBytes, max_msgs: maxMsgs, max_age: maxAge, no_interest: noInterest },
+    damaged: state.damaged,
+    full: state.isFull,
+    error: omit(state.error),
+    path: omit(view.path),
+  };
+}
+
+/** Why a spool cannot take messages without loss, or null. */
+export function spoolFault({ peer, account, state }: SpoolView): string | null {
+  const spool = `the spool for ${peer} (account ${account})`;
+  if (state.error !== "") return `${spool} cannot be written: ${state.error}`;
+  return state.isFull ? `${spool} is full: ${state.msgs} messages, ${state.bytes} bytes` : null;
+}
+
+/** The line that `explain` shows for a subject that the spool takes. */
+export function spoolNote({ peer, state }: SpoolView): string {
+  const waiting = `${state.msgs} waiting${state.isFull ? ", full" : ""}`;
+  return `the spool for ${peer} keeps messages on this subject until they can cross (${waiting})`;
+}

@@ -1,0 +1,166 @@
+/** HOT PATH (bench rows with a spool). One leaf link, as the sender of a spool sees it. */
+import { type Engine, goQuote, hashBytes, type LeafState, type Link } from "../../core/index.ts";
+import type { Match, QueueGroup } from "../../core/model/account/match.ts";
+import type { PacedOutput } from "../../core/model/flow/paced-output.ts";
+import type { SubjectFilter } from "../../core/model/link/permissions.ts";
+import { Message, subjectOf } from "../../core/model/message.ts";
+import { forwardIfLineFits } from "../../core/routing/forward/forward.ts";
+import { pendingLimit, waitingFor } from "../../core/runtime/output/leaf-backpressure.ts";
+import type { Peer, SpoolRecord, Verdict } from "../../spool/index.ts";
+
+/** The most that waits behind a full window, and so in front of live traffic. */
+const MAX_WAITING_BYTES = 32 * 1024;
+const MAX_BATCH_BYTES = 1024 * 1024;
+
+export class LinkPeer implements Peer {
+  readonly link: Link;
+  isSending = false;
+  /** The size of the largest message sent. */
+  largest = 0;
+  readonly #engine: Engine;
+  readonly #leaf: LeafState;
+  readonly #output: PacedOutput;
+  readonly #label: string;
+  readonly #maxPayload: number;
+  readonly #message = new Message();
+  readonly #logged = new Set<string>();
+  #match: Match | null = null;
+  #groups: QueueGroup[] | null = null;
+  #sendFilter: SubjectFilter | null;
+
+  /** `maxPayload` is a limit that earlier links revealed, or Infinity. */
+  constructor(engine: Engine, link: Link, label: string, maxPayload: number) {
+    this.link = link;
+    this.#engine = engine;
+    this.#leaf = link.leaf as LeafState;
+    this.#output = link.paced as PacedOutput;
+    this.#label = label;
+    this.#maxPayload = maxPayload;
+    this.#sendFilter = this.#leaf.sendFilter;
+    this.#message.owned = true;
+  }
+
+  get position(): number {
+    return this.#output.handedOver + this.link.out.bytes;
+  }
+
+  get confirmed(): number {
+    return this.#output.window.confirmed;
+  }
+
+  /** Whether the link's permissions have changed since the last call. */
+  hasNewRules(): boolean {
+    const before = this.#sendFilter;
+    this.#sendFilter = this.#leaf.sendFilter;
+    return before !== this.#sendFilter;
+  }
+
+  room(): number {
+    const { link } = this;
+    if (link.state !== "active") return 0;
+    const { bytes, inFlight } = this.#output.window;
+    // A little more than the window takes makes it grow.
+    const extra = Math.min(bytes / 4, MAX_WAITING_BYTES, pendingLimit(this.#engine, link) / 2);
+    return Math.min(Math.max(0, bytes - inFlight) + extra, MAX_BATCH_BYTES) - waitingFor(link);
+  }
+
+  judge(record: SpoolRecord): Verdict {
+    const { link } = this;
+    const { sendFilter, quietSend, peerMaxPayload } = this.#leaf;
+    const m = this.#point(record);
+    const { account } = link;
+    const match = sendFilter === null ? account.resolve(m) : account.resolveForFilters(m);
+    const isPermitted =
+      (sendFilter === null || match.allows(sendFilter, this.#subject)) &&
+      (quietSend === null || !record.isReserved || quietSend.allows(record.subject));
+    if (!isPermitted) return this.#blocked("the link's permissions do not allow it");
+    const limit = Math.min(peerMaxPayload || this.#engine.options.maxPayload, this.#maxPayload);
+    if (link.headers && record.size > limit && record.addedBytes > 0) {
+      this.#point(record.withoutId());
+      if (m.size <= limit) this.#log("warn", "sends", "without Nats-Msg-Id, to fit max_payload");
+    }
+    if (m.size - (link.headers ? 0 : m.headerLength) > limit) {
+      return this.#blocked(`it is above the other end's max_payload of ${limit}`);
+    }
+    this.#match = match;
+    this.#groups = null;
+    const { servers, queues } = match.result;
+    const verdict = queues.length > 0 ? this.#chooseGroups(record, queues) : "unwanted";
+    for (const sub of servers) if (sub.link === link) return "wanted";
+    return verdict;
+  }
+
+  send(): void {
+    const m = this.#message;
+    if (m.size > this.largest) this.largest = m.size;
+    // Interest in a reply subject must reach the peer before the request does.
+    if (m.replyEnd !== 0) this.#engine.output.announcer.announceNow();
+    this.isSending = true;
+    try {
+      forwardIfLineFits(this.#engine, null, m, this.#match as Match, this.link, this.#groups);
+    } finally {
+      this.isSending = false;
+    }
+  }
+
+  askToConfirm(): void {
+    const { link } = this;
+    if (this.#output.window.unanswered > 0 || link.state !== "active") return;
+    this.#output.pingWanted = true;
+    if (!link.dirty) this.#engine.output.markDirty(link);
+  }
+
+  /** Names each queue group behind the link that has not had the message. */
+  #chooseGroups(record: SpoolRecord, queues: readonly QueueGroup[]): Verdict {
+    const filter = this.#leaf.sendFilter;
+    let verdict: Verdict = "unwanted";
+    for (const group of queues) {
+      if (!group.remote || !group.subs.some(this.#isBehindLink)) continue;
+      if (record.wasServed(group.name)) verdict = "served";
+      else if (filter?.denies(record.subject, group.name) !== true) {
+        (this.#groups ??= []).push(group);
+      }
+    }
+    return this.#groups === null ? verdict : "wanted";
+  }
+
+  readonly #isBehindLink = (sub: { readonly link: Link }): boolean => sub.link === this.link;
+  readonly #subject = (): ReturnType<typeof subjectOf> => subjectOf(this.#message);
+
+  #blocked(why: string): Verdict {
+    this.#log("error", "keeps", `but cannot send it: ${why}`);
+    return "blocked";
+  }
+
+  /** Each kind of problem is logged once per link. */
+  #log(level: "warn" | "error", verb: string, problem: string): void {
+    if (this.#logged.has(problem)) return;
+    this.#logged.add(problem);
+    const label = this.#label.replace(/^t/, "T");
+    const text = `${label} ${verb} a message on ${goQuote(this.#subject())} ${problem}`;
+    this.#engine.world.log(level, this.link.label, text);
+  }
+
+  /** A record holds a whole frame, so the message is routed in place. */
+  #point(record: SpoolRecord): Message {
+    const m = this.#message;
+    m.bytes = record.bytes;
+    m.view = record.view;
+    m.subjectStart = record.subjectStart;
+    m.subjectEnd = record.subjectEnd;
+    m.hash = hashBytes(this.#engine.accounts.hashKey, m.bytes, m.subjectStart, m.subjectEnd);
+    m.matchedIn = null;
+    m.restStart = record.subjectEnd + 1;
+    m.replyStart = record.replyStart;
+    m.replyEnd = record.replyEnd;
+    m.headerStart = record.headerStart;
+    m.headerEnd = record.headerEnd;
+    m.headerLength = record.headerLength;
+    m.sizeStart = record.sizeStart;
+    m.sizeEnd = record.payloadStart - 2;
+    m.size = record.size;
+    m.payloadStart = record.payloadStart;
+    m.frameEnd = record.end;
+    return m;
+  }
+}

@@ -1,0 +1,217 @@
+/**
+ * HOT PATH (bench rows with a spool). Connects one spool to the engine: subscribes to its subjects,
+ * keeps routing from sending them over the link, and gives the link to the spool's sender.
+ */
+import {
+  type Account,
+  type Engine,
+  KIND_LEAF,
+  type Latin1,
+  latin1Bytes,
+  Link,
+  Subscription,
+  utf8ToLatin1,
+} from "../../core/index.ts";
+import type { QueueGroup } from "../../core/model/account/match.ts";
+import { LeafState } from "../../core/model/link/leaf-state.ts";
+import type { Relay } from "../../core/model/link/relay.ts";
+import type { Message } from "../../core/model/message.ts";
+import { originOf } from "../../core/registry/link-origin.ts";
+import { removeSubscription } from "../../core/registry/subscriptions.ts";
+import { isLeafEcho } from "../../core/routing/forward/to-leaf.ts";
+import type { SpoolView } from "../../monitoring/index.ts";
+import type { Spool, SpoolState } from "../../spool/index.ts";
+import { LinkPeer } from "./link-peer.ts";
+import { Selection } from "./selection.ts";
+import type { WantedSpool } from "./wanted.ts";
+
+const EVERYTHING = ">" as Latin1;
+
+export const labelOf = ({ peer }: WantedSpool): string => `the spool for ${peer}`;
+
+export class LinkSpool implements Relay, SpoolView {
+  readonly spool: Spool;
+  /** The spool's folder, or "" in memory. */
+  readonly path: string;
+  wanted: WantedSpool;
+  /** The ID of the remote, or null at a hub. */
+  remoteId: number | null = null;
+  /** The spool has been configured, and so was part of a running configuration. */
+  wasUsed = false;
+  readonly #engine: Engine;
+  readonly #account: Account;
+  #selection: Selection;
+  #subscriptions: Subscription[] = [];
+  /** The spool's interest, counted as the peer's own so that it is not announced to the peer. */
+  #interest: Subscription[] = [];
+  /** Stands for the link while it is down, in the rules for interest and echoes. */
+  readonly #absentLink: Link;
+  #peer: LinkPeer | null = null;
+  /** A `max_payload` that the peer did not announce, but closed a link for. */
+  #maxPayload = Infinity;
+  /** The last sequence that each link has stored. `#writer` has stored the newest. */
+  readonly #written = new WeakMap<Link, number>();
+  #writer: Link | null = null;
+
+  constructor(engine: Engine, spool: Spool, path: string, wanted: WantedSpool) {
+    this.#engine = engine;
+    this.spool = spool;
+    this.path = path;
+    this.wanted = wanted;
+    this.#selection = new Selection(wanted);
+    this.#account = engine.account(wanted.owner.account);
+    const place = { host: "", port: 0, connectionType: "LEAFNODE" } as const;
+    const origin = originOf(place, "", engine.options);
+    const { pool } = engine.output;
+    this.#absentLink = new Link(0, KIND_LEAF, this.#account, pool, origin, engine.now);
+  }
+
+  get link(): Link | null {
+    return this.#peer?.link ?? null;
+  }
+
+  get account(): string {
+    return this.#account.name;
+  }
+
+  get peer(): string {
+    return this.wanted.peer;
+  }
+
+  get state(): SpoolState {
+    return this.spool.state;
+  }
+
+  get isSending(): boolean {
+    return this.#peer?.isSending === true;
+  }
+
+  covers(subject: Latin1): boolean {
+    return this.#selection.indexOfSubject(latin1Bytes(subject), 0, subject.length) >= 0;
+  }
+
+  /** Starts to take messages, or applies new options. */
+  configure(wanted: WantedSpool): void {
+    const engine = this.#engine;
+    const account = this.#account;
+    this.#unsubscribe();
+    this.wanted = wanted;
+    this.wasUsed = true;
+    this.#selection = new Selection(wanted);
+    this.#maxPayload = Infinity;
+    this.spool.configure(wanted.options);
+    const { remote, leaf, options } = wanted;
+    const before = this.#absentLink.leaf;
+    const absent = new LeafState(remote !== null, null, remote?.options.hub === false);
+    absent.remoteCluster = before?.remoteCluster ?? leaf?.name ?? "";
+    this.#absentLink.leaf = absent;
+    this.#subscriptions = options.subjects.map((text, index) => {
+      const subject = utf8ToLatin1(text);
+      const receive = (source: Link | null, m: Message): number => this.#take(source, m, index);
+      const sub = engine.internal.prepare(account, subject, "", { takesImports: true, receive });
+      account.insert(sub);
+      account.observer?.added(sub);
+      return sub;
+    });
+    this.#announce();
+  }
+
+  /** The link has completed its handshake. It replaces an older one. */
+  connect(link: Link): void {
+    this.disconnect();
+    const { leaf } = link;
+    const absent = this.#absentLink.leaf;
+    if (leaf === null || absent === null) return;
+    leaf.relay = this;
+    this.#peer = new LinkPeer(this.#engine, link, labelOf(this.wanted), this.#maxPayload);
+    this.#announce();
+    absent.remoteCluster = leaf.remoteCluster;
+    this.spool.connect(this.#peer);
+  }
+
+  disconnect(): void {
+    const peer = this.#peer;
+    if (peer === null) return;
+    this.spool.disconnect();
+    this.#peer = null;
+    const { leaf } = peer.link;
+    if (leaf !== null) leaf.relay = null;
+    // An account's limit is not in INFO. Without this, one message would close every new link.
+    if (/maximum payload/i.test(leaf?.lastError ?? "") && peer.largest > 0) {
+      this.#maxPayload = peer.largest - 1;
+    }
+    this.#announce();
+  }
+
+  /** Takes no more messages. */
+  detach(): void {
+    this.disconnect();
+    this.#unsubscribe();
+  }
+
+  run(): void {
+    if (this.#peer?.hasNewRules() === true) this.spool.reconsider(EVERYTHING);
+    this.spool.run();
+  }
+
+  /** The last sequence that came from this link, or 0. */
+  writtenBy(link: Link): number {
+    return link === this.#writer ? this.spool.queue.log.lastSeq : (this.#written.get(link) ?? 0);
+  }
+
+  claims(m: Message): boolean {
+    return !this.isSending && this.#selection.indexOf(m) >= 0;
+  }
+
+  subscribed(subject: Latin1): void {
+    // Inboxes come and go all the time, and each could start a rescan.
+    if (!subject.startsWith("_INBOX.") || this.covers(subject)) this.spool.reconsider(subject);
+  }
+
+  #take(source: Link | null, m: Message, index: number): number {
+    // Of overlapping subjects, only the first stores the message.
+    if (this.#selection.indexOf(m) !== index) return 0;
+    if (isLeafEcho(source, m, this.#peer?.link ?? this.#absentLink)) return 0;
+    if (source !== this.#writer) {
+      if (this.#writer !== null) this.#written.set(this.#writer, this.spool.queue.log.lastSeq);
+      this.#writer = source;
+    }
+    const { queues } = this.#account.resolve(m).result;
+    return Number(this.spool.add(m, queues.length === 0 ? "" : servedGroups(source, m, queues)));
+  }
+
+  /** Other leaf nodes and cluster members send the spool's subjects here while the peer is away. */
+  #announce(): void {
+    const { interest } = this.#account;
+    const link = this.#peer?.link ?? this.#absentLink;
+    const before = this.#interest;
+    this.#interest = this.#subscriptions.map(
+      ({ subject }) => new Subscription(0, link, { subject, queue: "", sid: subject }),
+    );
+    for (const sub of this.#interest) interest.count(sub, 1);
+    for (const sub of before) interest.count(sub, 0);
+    this.#engine.output.announcer.changed(this.#account);
+  }
+
+  #unsubscribe(): void {
+    for (const sub of this.#subscriptions.splice(0)) removeSubscription(this.#engine, sub);
+    this.#announce();
+  }
+}
+
+/** The queue groups that get the message now, or got it before it came here. */
+function servedGroups(source: Link | null, m: Message, queues: readonly QueueGroup[]): string {
+  let served = "";
+  for (const { name, subs } of queues) {
+    let isServed = m.queues !== null && !m.queues.includes(name);
+    for (let i = 0; i < subs.length && !isServed; i++) {
+      const { link } = subs[i] as Subscription;
+      isServed =
+        link.leaf === null
+          ? link !== source || link.echo
+          : link.leaf.relay?.claims(m) !== true && !isLeafEcho(source, m, link);
+    }
+    if (isServed) served = served === "" ? name : `${served} ${name}`;
+  }
+  return served;
+}

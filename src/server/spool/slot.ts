@@ -1,0 +1,109 @@
+/**
+ * A server's place for spools. Their code is loaded when an option first asks for one, so other
+ * servers start no slower.
+ */
+import type { Options } from "../../config/index.ts";
+import { type Engine, type LogLevel, messageOf } from "../../core/index.ts";
+import type { Disk } from "../../storage/index.ts";
+import type { Platform } from "../platform.ts";
+import type { Events } from "../program/events.ts";
+import type { LeafRemotes } from "../remotes/leaf-remotes.ts";
+import { StartError } from "../start-error.ts";
+import type { SpoolService } from "./service.ts";
+import { type WantedSpool, wantedSpools } from "./wanted.ts";
+
+export interface SpoolServer {
+  readonly engine: Engine;
+  readonly options: Options;
+  readonly platform: Platform;
+  readonly remotes: LeafRemotes;
+  readonly events: Events;
+  log(level: LogLevel, label: string, text: string): void;
+  drive(work: () => void): void;
+}
+
+export interface LockedDisk extends Disk {
+  close(): void;
+}
+
+/** Creates and locks a directory. Rejects with an error whose message is fit for the log. */
+export type OpenDisk = (directory: string) => Promise<LockedDisk>;
+
+export class SpoolSlot {
+  /** Null until a spool is configured. */
+  service: SpoolService | null = null;
+  readonly #server: SpoolServer;
+  readonly #openDisk: OpenDisk;
+  /** Changes happen one after the other. */
+  #lastChange: Promise<unknown> = Promise.resolve();
+  #isStopped = false;
+
+  constructor(server: SpoolServer, openDisk: OpenDisk) {
+    this.#server = server;
+    this.#openDisk = openDisk;
+  }
+
+  /** Opens the configured spools. Rejects with a StartError. */
+  start(): Promise<void> {
+    const { options } = this.#server;
+    return this.#change(
+      () => wantedSpools(options, options.leafnodes.remotes),
+      () => {},
+    );
+  }
+
+  /**
+   * Opens the spools of `options`, calls `apply` to reload the server, and switches to them in the
+   * same turn, so that no message is missed. Rejects, and changes nothing, if one cannot be opened.
+   */
+  reload(options: Options, apply: () => void): Promise<void> {
+    const server = this.#server;
+    return this.#change(() => {
+      const { remotes } = options.leafnodes;
+      const isSameList = remotes === server.options.leafnodes.remotes;
+      const kept = server.remotes.all.filter((remote) => isSameList || remote.addedByProgram);
+      return wantedSpools(options, [...(isSameList ? [] : remotes), ...kept]);
+    }, apply);
+  }
+
+  /** A program added or removed a remote. A failure is logged, and `settled` rejects with it. */
+  remotesChanged(): void {
+    const server = this.#server;
+    const wanted = (): WantedSpool[] => wantedSpools(server.options, server.remotes.all);
+    const change = this.#change(wanted, () => {});
+    this.settled = change;
+    change.catch((error: unknown) => server.log("error", "", messageOf(error)));
+  }
+
+  /** Resolves when the spools of remotes that a program added are open. */
+  settled: Promise<void> = Promise.resolve();
+
+  /** Resolves when all messages are on the disk and the directories are unlocked. */
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    await this.#lastChange;
+    await this.service?.stop();
+    this.service = null;
+  }
+
+  #change(wanted: () => WantedSpool[], apply: () => void): Promise<void> {
+    const change = this.#lastChange.then(() => this.#switchTo(wanted(), apply));
+    this.#lastChange = change.catch(() => {});
+    return change;
+  }
+
+  async #switchTo(wanted: readonly WantedSpool[], apply: () => void): Promise<void> {
+    if (this.#isStopped || (wanted.length === 0 && this.service === null)) return apply();
+    const { SpoolService } = await import("./service.ts");
+    const service = (this.service ??= new SpoolService(this.#server, this.#openDisk));
+    try {
+      const plan = await service.prepare(wanted).catch((error: unknown) => {
+        throw new StartError("STORE_FAILED", `Can't open the spool: ${messageOf(error)}`, error);
+      });
+      apply();
+      service.commit(plan);
+    } finally {
+      await service.closeUnused();
+    }
+  }
+}

@@ -1,0 +1,74 @@
+/** Lists the spools that a configuration asks for, each with the peer that it belongs to. */
+import {
+  allNkeys,
+  allUsers,
+  type LeafRemoteOptions,
+  type LeafSpoolOptions,
+  type Options,
+  remoteIdentity,
+  spoolDirectory,
+  type SpoolOptions,
+} from "../../config/index.ts";
+import type { SpoolOwner } from "../../spool/index.ts";
+import { joinHostPort } from "../../transports/address.ts";
+
+export interface WantedSpool {
+  readonly options: SpoolOptions;
+  readonly owner: SpoolOwner;
+  /** "" for a spool in memory. */
+  readonly directory: string;
+  /** The peer, as logs and monitoring name it. */
+  readonly peer: string;
+  /** Set for the spool of a remote. */
+  readonly remote: IdentifiedRemote | null;
+  /** Set for a hub's spool. */
+  readonly leaf: LeafSpoolOptions | null;
+}
+
+interface IdentifiedRemote {
+  readonly identity: string;
+  readonly options: LeafRemoteOptions;
+}
+
+export function wantedSpools(
+  all: Options,
+  remotes: readonly (LeafRemoteOptions | IdentifiedRemote)[],
+): WantedSpool[] {
+  const common = { server: all.serverName ?? "", removed: false };
+  const directoryOf = (options: SpoolOptions): string =>
+    options.store === "memory" ? "" : spoolDirectory(options, all.storeDir);
+  const wanted = new Map<unknown, WantedSpool>();
+  for (const one of remotes) {
+    const remote = "identity" in one ? one : { identity: remoteIdentity(one), options: one };
+    const { spool: options, account, urls, credentials } = remote.options;
+    if (options === null || wanted.has(remote.identity)) continue;
+    const peers = urls.map((url) => joinHostPort(url.host, url.port));
+    // A user without a password is a token, which must not be written to the disk.
+    const login = credentials ?? urls.find((url) => url.password !== null)?.user ?? "";
+    const owner = { ...common, kind: "remote", account, peers, login } as const;
+    const place = { directory: directoryOf(options), peer: peers[0] ?? "" };
+    wanted.set(remote.identity, { options, owner, ...place, remote, leaf: null });
+  }
+  for (const leaf of all.leafnodes.spools) {
+    const peers = [leaf.user && `user ${leaf.user}`, leaf.name && `leaf ${leaf.name}`].flatMap(
+      (name) => name ?? [],
+    );
+    const account = accountOf(leaf, all);
+    const owner = { ...common, kind: "leaf", account, peers, login: "" } as const;
+    const place = { directory: directoryOf(leaf), peer: peers.join(", ") };
+    wanted.set(leaf, { options: leaf, owner, ...place, remote: null, leaf });
+  }
+  return [...wanted.values()];
+}
+
+function accountOf({ account, user }: LeafSpoolOptions, options: Options): string {
+  const { authorization } = options.leafnodes;
+  const users = [...(authorization?.users ?? []), ...allUsers(options)];
+  return (
+    account ??
+    users.find((one) => one.user === user)?.account ??
+    allNkeys(options).find((one) => one.nkey === user)?.account ??
+    authorization?.account ??
+    "$G"
+  );
+}

@@ -1,0 +1,53 @@
+/** Finds the existing spool of each configured one, after URLs or credentials may have changed. */
+import type { SpoolOwner } from "./folder.ts";
+
+interface Claim {
+  readonly owner: SpoolOwner;
+}
+
+type Rule = (wanted: SpoolOwner, found: SpoolOwner) => boolean;
+
+const samePeers: Rule = (a, b) => a.peers.toSorted().join() === b.peers.toSorted().join();
+const sharePeer: Rule = (a, b) => a.kind === "remote" && a.peers.some((p) => b.peers.includes(p));
+
+/** The best match comes first. */
+const RULES: readonly Rule[] = [
+  (a, b) => samePeers(a, b) && a.login === b.login,
+  (a, b) => sharePeer(a, b) && a.login === b.login,
+  (a, b) => !b.removed && sharePeer(a, b),
+  sharePeer,
+];
+
+/**
+ * Pairs wanted spools with existing ones of the same account. If exactly one remote and one spool
+ * are left, the hub has moved, and they are paired too.
+ */
+export function assign<W extends Claim, F extends Claim>(
+  wanted: readonly W[],
+  found: readonly F[],
+): Map<W, F> {
+  const pairs = new Map<W, F>();
+  const free = new Set(found);
+  const candidates = (one: W): F[] => [...free].filter((other) => isAlike(one, other));
+  const pair = (one: W, other: F | undefined): void => {
+    if (other !== undefined && free.delete(other)) pairs.set(one, other);
+  };
+  const unpaired = (): W[] => wanted.filter((one) => !pairs.has(one));
+  for (const rule of RULES) {
+    for (const one of unpaired()) {
+      const match = candidates(one).find((other) => rule(one.owner, other.owner));
+      pair(one, match);
+    }
+  }
+  const remotes = unpaired().filter(({ owner }) => owner.kind === "remote");
+  for (const one of remotes) {
+    const left = candidates(one).filter(({ owner }) => !owner.removed);
+    const rivals = remotes.filter((other) => isAlike(one, other));
+    if (left.length === 1 && rivals.length === 1) pair(one, left[0]);
+  }
+  return pairs;
+}
+
+function isAlike({ owner: a }: Claim, { owner: b }: Claim): boolean {
+  return a.kind === b.kind && a.account === b.account;
+}

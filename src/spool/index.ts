@@ -1,0 +1,15 @@
+/** Store and forward for one link: a durable queue, and the sender that empties it. */
+export { assign } from "./assign.ts";
+export {
+  type FolderEntry,
+  newFolderName,
+  PURGE_FILE,
+  readFolders,
+  type SpoolOwner,
+  writeOwner,
+} from "./folder.ts";
+export { type SpoolHost, SpoolQueue } from "./queue.ts";
+export { type Incoming, SpoolRecord } from "./record.ts";
+export type { Peer, Verdict } from "./sender.ts";
+export type * from "./types.ts";
+export { Spool } from "./spool.ts";

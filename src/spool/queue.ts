@@ -1,0 +1,206 @@
+/** HOT PATH. The stored messages of a spool: a log, its size, and the clock that ages them. */
+import {
+  formatDuration,
+  latin1,
+  latin1ToUtf8,
+  matchesBytes,
+  type Millis,
+  utf8Bytes,
+} from "../core/index.ts";
+import {
+  type Disk,
+  FRAME_HEADER_BYTES,
+  Log,
+  MAX_RECORD_BYTES,
+  type StorageHost,
+} from "../storage/index.ts";
+import { type Incoming, RecordWriter, SpoolRecord } from "./record.ts";
+import type { SpooledMessage } from "./types.ts";
+
+/** The note with the difference between the date and the spool's clock. */
+const CLOCK_NOTE = "clock";
+/** A smaller change of that difference is drift, not a jump. */
+const MIN_CLOCK_JUMP: Millis = 2000;
+/** The spool syncs by its own setting, which a reload can change. This is only the log's backstop. */
+const LOG_SYNC_INTERVAL: Millis = 24 * 3_600_000;
+
+/** The host must call `Spool.run` after each of its tasks and timers. */
+export interface SpoolHost extends StorageHost {
+  /** A clock that never jumps. */
+  now(): Millis;
+  /** The date in milliseconds since the epoch, which may jump. */
+  date(): number;
+}
+
+export interface QueuePlace {
+  readonly disk: Disk;
+  readonly folder: string;
+  /** What log lines call the spool, such as `the spool for hub:7422`. */
+  readonly label: string;
+  readonly segmentBytes?: number;
+}
+
+export class SpoolQueue {
+  readonly log: Log;
+  /** The size of all records, with their framing. */
+  bytes = 0;
+  readonly #host: SpoolHost;
+  readonly #label: string;
+  readonly #writer: RecordWriter;
+  readonly #record = new SpoolRecord();
+  /** The spool's clock is the host's steady clock plus this. */
+  readonly #clockBase: Millis;
+  #dateOffset: Millis;
+  #clockCheckedAt: Millis;
+
+  /** Throws a `StorageError` if the files cannot be read. */
+  constructor(host: SpoolHost, place: QueuePlace) {
+    this.#host = host;
+    this.#label = place.label;
+    this.#writer = new RecordWriter(() => host.random());
+    this.log = new Log({ ...place, host, syncInterval: LOG_SYNC_INTERVAL });
+    this.#recount();
+    this.#dateOffset = Number(this.log.getNote(CLOCK_NOTE)) || 0;
+    const newest = this.log.index.previous(this.log.lastSeq);
+    const newestTime = this.read(newest, this.#record) ? this.#record.time : -Infinity;
+    // The date tells how long the server was down, unless it has gone back.
+    this.#clockCheckedAt = host.now();
+    this.#clockBase = Math.max(host.date() - this.#dateOffset, newestTime) - host.now();
+    this.checkClock();
+  }
+
+  get count(): number {
+    return this.log.index.count;
+  }
+
+  /** The spool's clock. It follows the date between runs, and never jumps during one. */
+  get time(): Millis {
+    return this.#clockBase + this.#host.now();
+  }
+
+  get oldestAge(): Millis {
+    return this.next(0, this.#record) ? Math.max(0, this.time - this.#record.time) : 0;
+  }
+
+  /** Records a jump of the date, so that the next run does not mistake it for downtime. */
+  checkClock(): void {
+    const offset = this.#host.date() - this.time;
+    const jump = offset - this.#dateOffset;
+    if (Math.abs(jump) < MIN_CLOCK_JUMP) return;
+    this.#dateOffset = offset;
+    this.log.setNote(CLOCK_NOTE, String(Math.round(offset)));
+    const change = `${jump > 0 ? "forward" : "back"} by ${formatDuration(Math.round(Math.abs(jump)))}`;
+    this.#host.log("warn", `The clock jumped ${change}; ages in ${this.#label} are not affected`);
+  }
+
+  /** What a message would add to `bytes`, or Infinity. Call it right before `append`. */
+  measure(m: Incoming, served: string): number {
+    const length = this.#writer.measure(m, served);
+    return length > MAX_RECORD_BYTES ? Infinity : FRAME_HEADER_BYTES + length;
+  }
+
+  append(m: Incoming, served: string, size: number): void {
+    const { log } = this;
+    const now = this.#host.now();
+    if (now - this.#clockCheckedAt > MIN_CLOCK_JUMP) {
+      this.#clockCheckedAt = now;
+      this.checkClock();
+    }
+    const at = log.begin(size - FRAME_HEADER_BYTES);
+    this.#writer.write(m, served, this.#clockBase + now, log.buffer, at);
+    log.end();
+    this.bytes += size;
+  }
+
+  read(seq: number, into: SpoolRecord): boolean {
+    if (!this.log.read(seq, into)) {
+      // The log removes a record that turns out to be damaged.
+      this.#recount();
+      return false;
+    }
+    into.seq = seq;
+    into.parse();
+    return true;
+  }
+
+  /**
+   * Reads the first message at or after `from`. False if there is none, or if the disk cannot be
+   * read now: skipping such a message would change the order.
+   */
+  next(from: number, into: SpoolRecord): boolean {
+    const { index } = this.log;
+    for (let seq = index.next(from); seq !== 0; seq = index.next(seq + 1)) {
+      if (this.read(seq, into)) return true;
+      if (index.seek(seq)) return false;
+    }
+    return false;
+  }
+
+  remove(seq: number): boolean {
+    const { index } = this.log;
+    if (!index.seek(seq)) return false;
+    this.bytes -= FRAME_HEADER_BYTES + index.length;
+    return this.log.remove(seq);
+  }
+
+  /** Removes the messages in `[from, to]`. */
+  removeRange(from: number, to: number): void {
+    const { index } = this.log;
+    if (index.next(0) >= from) {
+      this.log.removeBelow(to + 1);
+      this.#recount();
+      return;
+    }
+    for (let seq = index.next(from); seq !== 0 && seq <= to; seq = index.next(seq + 1)) {
+      this.remove(seq);
+    }
+  }
+
+  /** Removes all messages, or those on a subject that may have wildcards. Returns their number. */
+  purge(subject = ">"): number {
+    const before = this.count;
+    if (subject === ">") this.removeRange(0, this.log.lastSeq);
+    else for (const record of this.#matching(subject)) this.remove(record.seq);
+    return before - this.count;
+  }
+
+  countOf(subject: string): number {
+    if (subject === ">") return this.count;
+    let count = 0;
+    for (const records = this.#matching(subject); records.next().done !== true;) count++;
+    return count;
+  }
+
+  /** Copies of the oldest messages on a subject that may have wildcards. */
+  peek(count: number, subject = ">"): SpooledMessage[] {
+    const found: SpooledMessage[] = [];
+    for (const record of this.#matching(subject)) {
+      if (found.length >= count) break;
+      const { bytes, payloadStart } = record;
+      const bodyStart = payloadStart + record.headerLength;
+      found.push({
+        seq: record.seq,
+        subject: latin1ToUtf8(record.subject),
+        reply: latin1ToUtf8(latin1(bytes, record.replyStart, record.replyEnd)),
+        age: Math.max(0, this.time - record.time),
+        header: latin1ToUtf8(latin1(bytes, payloadStart, bodyStart)),
+        payload: new Uint8Array(bytes.subarray(bodyStart, payloadStart + record.size)),
+      });
+    }
+    return found;
+  }
+
+  *#matching(subject: string): Generator<SpoolRecord> {
+    const pattern = utf8Bytes(subject);
+    const record = new SpoolRecord();
+    while (this.next(record.seq + 1, record)) {
+      if (matchesBytes(pattern, record.bytes, record.subjectStart, record.subjectEnd)) yield record;
+    }
+  }
+
+  #recount(): void {
+    let bytes = 0;
+    for (const segment of this.log.index.segments) bytes += segment.liveBytes;
+    this.bytes = bytes;
+  }
+}

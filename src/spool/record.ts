@@ -1,0 +1,236 @@
+/**
+ * HOT PATH (bench rows with a spool). The stored form of a message: a fixed head, the names of the
+ * queue groups that already have it, and the message as it follows the verb on a leaf link.
+ * docs/spool.md describes the format.
+ */
+import { type Latin1, latin1, latin1Bytes, type Millis } from "../core/index.ts";
+import { type ByteWriter, Copier, copyBytes, RecordView } from "../storage/index.ts";
+
+const TIME = 0;
+const HEADER_LENGTH = 8;
+const SUBJECT_LENGTH = 12;
+const REPLY_LENGTH = 14;
+const SERVED_LENGTH = 16;
+const ID_LENGTH = 18;
+const HEAD_BYTES = 19;
+const MAX_FIELD_BYTES = 0xffff;
+
+const [LF, CR, BLANK, DOLLAR, ZERO, NINE, UNDERSCORE] = [10, 13, 32, 36, 48, 57, 95];
+const STATUS_LINE = "NATS/1.0\r\n";
+const ID_NAME = "Nats-Msg-Id:";
+const ID_NAME_BYTES = latin1Bytes(ID_NAME);
+const ID_ALPHABET = "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";
+const ID_PREFIX_LENGTH = 12;
+const ID_DIGITS = 10;
+const ID_LINE_BYTES = ID_NAME.length + 1 + ID_PREFIX_LENGTH + ID_DIGITS + 2;
+
+/** A message as ranges of one buffer. The header block is the start of the payload. */
+export interface Incoming {
+  readonly bytes: Uint8Array;
+  readonly subjectStart: number;
+  readonly subjectEnd: number;
+  readonly replyStart: number;
+  readonly replyEnd: number;
+  readonly payloadStart: number;
+  readonly headerLength: number;
+  readonly size: number;
+}
+
+/** A stored message. The offsets refer to `bytes`, and are valid after `parse`. */
+export class SpoolRecord extends RecordView implements Incoming {
+  seq = 0;
+  subjectStart = 0;
+  subjectEnd = 0;
+  replyStart = 0;
+  replyEnd = 0;
+  /** The range of the digits of `headerLength`; 0 and 0 without headers. */
+  headerStart = 0;
+  headerEnd = 0;
+  sizeStart = 0;
+  payloadStart = 0;
+  headerLength = 0;
+  size = 0;
+
+  /** When the message was stored, by the spool's clock. */
+  get time(): Millis {
+    return this.view.getFloat64(this.start + TIME, true);
+  }
+
+  get subject(): Latin1 {
+    return latin1(this.bytes, this.subjectStart, this.subjectEnd);
+  }
+
+  /** Whether the subject starts with `$` or `_`. */
+  get isReserved(): boolean {
+    const first = this.bytes[this.subjectStart];
+    return first === DOLLAR || first === UNDERSCORE;
+  }
+
+  /** The number of header bytes that the spool added. */
+  get addedBytes(): number {
+    return this.bytes[this.start + ID_LENGTH] as number;
+  }
+
+  parse(): void {
+    const { bytes, view, start } = this;
+    this.subjectStart = start + HEAD_BYTES + view.getUint16(start + SERVED_LENGTH, true);
+    this.subjectEnd = this.subjectStart + view.getUint16(start + SUBJECT_LENGTH, true);
+    const replyLength = view.getUint16(start + REPLY_LENGTH, true);
+    let at = this.subjectEnd + 1;
+    this.replyStart = replyLength === 0 ? 0 : at;
+    this.replyEnd = replyLength === 0 ? 0 : at + replyLength;
+    if (replyLength > 0) at += replyLength + 1;
+    this.headerLength = view.getUint32(start + HEADER_LENGTH, true);
+    this.headerStart = this.headerLength === 0 ? 0 : at;
+    this.headerEnd = this.headerLength === 0 ? 0 : at + digitsOf(this.headerLength);
+    if (this.headerLength > 0) at = this.headerEnd + 1;
+    this.sizeStart = at;
+    while (at < this.end && bytes[at] !== CR) at++;
+    this.payloadStart = at + 2;
+    this.size = this.end - 2 - this.payloadStart;
+  }
+
+  /** Whether a member of this queue group got the message when it was published. */
+  wasServed(group: Latin1): boolean {
+    const from = this.start + HEAD_BYTES;
+    if (from === this.subjectStart) return false;
+    return latin1(this.bytes, from, this.subjectStart).split(" ").includes(group);
+  }
+
+  /** A copy without the generated `Nats-Msg-Id`. */
+  withoutId(): SpoolRecord {
+    const { bytes, payloadStart, addedBytes } = this;
+    const headerLength = this.headerLength - addedBytes;
+    const lengths = `${headerLength === 0 ? "" : `${headerLength} `}${this.size - addedBytes}\r\n`;
+    const line = bytes.subarray(this.start, this.headerStart);
+    const header = bytes.subarray(payloadStart, payloadStart + Math.max(0, headerLength - 2));
+    const rest = bytes.subarray(payloadStart + header.length + addedBytes, this.end);
+    const copy = new SpoolRecord();
+    copy.bytes = new Uint8Array(line.length + lengths.length + header.length + rest.length);
+    for (const part of [line, latin1Bytes(lengths), header, rest]) {
+      copy.bytes.set(part, copy.end);
+      copy.end += part.length;
+    }
+    copy.view = new DataView(copy.bytes.buffer);
+    copy.view.setUint32(HEADER_LENGTH, headerLength, true);
+    copy.bytes[ID_LENGTH] = 0;
+    copy.seq = this.seq;
+    copy.parse();
+    return copy;
+  }
+}
+
+/** Writes records, and gives each message without a `Nats-Msg-Id` a new one. */
+export class RecordWriter {
+  readonly #random: () => number;
+  readonly #copier = new Copier();
+  readonly #idCopier = new Copier();
+  /** A whole header block with the last ID: a random prefix and a counter. */
+  #idBlock: Uint8Array;
+  /** The header bytes to add to the message that was measured last. */
+  #added = 0;
+
+  constructor(random: () => number) {
+    this.#random = random;
+    this.#idBlock = this.#newIdBlock();
+  }
+
+  /** The length of the message's record, or Infinity if the format cannot hold it. */
+  measure(m: Incoming, served: string): number {
+    const subject = m.subjectEnd - m.subjectStart;
+    const reply = m.replyEnd - m.replyStart;
+    if (Math.max(subject, reply, served.length) > MAX_FIELD_BYTES) return Infinity;
+    const added = m.headerLength === 0 ? this.#idBlock.length : needsId(m) ? ID_LINE_BYTES : 0;
+    this.#added = added;
+    const size = m.size + added;
+    const numbers = digitsOf(m.headerLength + added) + 1 + digitsOf(size);
+    const line = subject + 1 + (reply === 0 ? 0 : reply + 1) + numbers + 2;
+    return HEAD_BYTES + served.length + line + size + 2;
+  }
+
+  /** Writes the message that was measured last at `to.bytes[start]`. */
+  write(m: Incoming, served: string, time: Millis, to: ByteWriter, start: number): void {
+    const { bytes, view } = to;
+    const added = this.#added;
+    view.setFloat64(start + TIME, time, true);
+    view.setUint32(start + HEADER_LENGTH, m.headerLength + added, true);
+    view.setUint16(start + SUBJECT_LENGTH, m.subjectEnd - m.subjectStart, true);
+    view.setUint16(start + REPLY_LENGTH, m.replyEnd - m.replyStart, true);
+    view.setUint16(start + SERVED_LENGTH, served.length, true);
+    bytes[start + ID_LENGTH] = added;
+    let at = start + HEAD_BYTES;
+    for (let i = 0; i < served.length; i++) bytes[at++] = served.charCodeAt(i);
+    at = copyBytes(m.bytes, m.subjectStart, m.subjectEnd, bytes, at);
+    bytes[at++] = BLANK;
+    if (m.replyEnd > m.replyStart) {
+      at = copyBytes(m.bytes, m.replyStart, m.replyEnd, bytes, at);
+      bytes[at++] = BLANK;
+    }
+    at = putNumber(bytes, at, m.headerLength + added);
+    bytes[at++] = BLANK;
+    at = putNumber(bytes, at, m.size + added);
+    bytes[at++] = CR;
+    bytes[at++] = LF;
+    let from = m.payloadStart;
+    if (added > 0) {
+      const block = this.#nextId();
+      const hasHeaders = m.headerLength > 0;
+      // The ID becomes the last header, in front of the empty line.
+      if (hasHeaders) at = this.#copier.copy(m.bytes, from, (from += m.headerLength - 2), to, at);
+      const idStart = hasHeaders ? STATUS_LINE.length : 0;
+      at = this.#idCopier.copy(block, idStart, idStart + added, to, at);
+    }
+    at = this.#copier.copy(m.bytes, from, m.payloadStart + m.size, to, at);
+    bytes[at] = CR;
+    bytes[at + 1] = LF;
+  }
+
+  #nextId(): Uint8Array {
+    const block = this.#idBlock;
+    const last = block.length - "\r\n\r\n".length - 1;
+    for (let at = last; at > last - ID_DIGITS; at--) {
+      if (block[at] !== NINE) {
+        block[at] = (block[at] as number) + 1;
+        return block;
+      }
+      block[at] = ZERO;
+    }
+    return (this.#idBlock = this.#newIdBlock());
+  }
+
+  /** The prefix is new at each start, so an ID is never reused, whatever a crash has lost. */
+  #newIdBlock(): Uint8Array {
+    const letter = (): string =>
+      ID_ALPHABET.charAt(Math.floor(this.#random() * ID_ALPHABET.length));
+    const prefix = Array.from({ length: ID_PREFIX_LENGTH }, letter).join("");
+    return latin1Bytes(`${STATUS_LINE}${ID_NAME} ${prefix}${"0".repeat(ID_DIGITS)}\r\n\r\n`);
+  }
+}
+
+/** False if the header block has an ID, or is malformed and must stay as it is. */
+function needsId({ bytes, payloadStart, headerLength }: Incoming): boolean {
+  const end = payloadStart + headerLength;
+  if (headerLength < STATUS_LINE.length + 2) return false;
+  if (bytes[end - 3] !== LF || bytes[end - 2] !== CR || bytes[end - 1] !== LF) return false;
+  for (let at = payloadStart; at < end - ID_NAME.length; at++) {
+    if (bytes[at] !== LF) continue;
+    let same = 0;
+    while (same < ID_NAME.length && bytes[at + 1 + same] === ID_NAME_BYTES[same]) same++;
+    if (same === ID_NAME.length) return false;
+  }
+  return true;
+}
+
+function digitsOf(value: number): number {
+  let digits = 1;
+  for (let power = 10; value >= power; power *= 10) digits++;
+  return digits;
+}
+
+function putNumber(to: Uint8Array, at: number, value: number): number {
+  const end = at + digitsOf(value);
+  for (let i = end - 1, rest = value; i >= at; i--, rest = (rest / 10) | 0) {
+    to[i] = ZERO + (rest % 10);
+  }
+  return end;
+}

@@ -1,0 +1,56 @@
+/** The settings, state and events of a spool. */
+import type { Millis } from "../core/index.ts";
+
+/** A limit or rate of 0 means none. */
+export interface SpoolSettings {
+  readonly maxBytes: number;
+  readonly maxMsgs: number;
+  readonly maxAge: Millis;
+  readonly discard: "old" | "new";
+  readonly sync: Millis | "always";
+  /** Messages per second. */
+  readonly rate: number;
+  readonly noInterest: Millis | "keep" | "drop";
+}
+
+export type DiscardReason = "maxBytes" | "maxMsgs" | "maxAge" | "noInterest";
+
+/** A spool at one moment. Counters start at 0 when the spool is opened. */
+export interface SpoolState {
+  /** Stored messages, including those in flight. */
+  readonly msgs: number;
+  readonly bytes: number;
+  /** In milliseconds; 0 if the spool is empty. */
+  readonly oldestAge: number;
+  /** Messages that were sent and are not acknowledged yet. */
+  readonly inFlight: number;
+  /** Messages that were sent again after a link was lost. */
+  readonly resent: number;
+  readonly discarded: Readonly<Record<DiscardReason, number>>;
+  /** Messages that were lost to damaged files. */
+  readonly damaged: number;
+  /** A limit is reached, so new messages cause discards. */
+  readonly isFull: boolean;
+  /** Why the disk cannot be written, or "". */
+  readonly error: string;
+}
+
+export type SpoolEvent =
+  /** A limit was reached. */
+  | { readonly type: "spool.full" }
+  /** Sent for the first discard of a kind, and again after a minute without one. */
+  | { readonly type: "spool.discarding"; readonly reason: DiscardReason }
+  /** The backlog that waited for the link is gone. */
+  | { readonly type: "spool.drained" };
+
+/** A copy of a stored message. */
+export interface SpooledMessage {
+  readonly seq: number;
+  readonly subject: string;
+  readonly reply: string;
+  /** In milliseconds. */
+  readonly age: number;
+  /** The header block as it is sent. */
+  readonly header: string;
+  readonly payload: Uint8Array;
+}

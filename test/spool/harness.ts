@@ -1,0 +1,150 @@
+/** A spool on virtual time and a simulated disk, with a scripted peer. */
+import { latin1, latin1Bytes, type Latin1 } from "../../src/core/index.ts";
+import {
+  type Peer,
+  Spool,
+  type SpoolEvent,
+  type SpoolRecord,
+  type SpoolSettings,
+  type Verdict,
+} from "../../src/spool/index.ts";
+import { SimulatedDisk } from "../../src/storage/index.ts";
+import { Random, VirtualHost } from "../storage/virtual-host.ts";
+
+const DEFAULTS: SpoolSettings = {
+  maxBytes: 0,
+  maxMsgs: 0,
+  maxAge: 0,
+  discard: "old",
+  sync: 120_000,
+  rate: 0,
+  noInterest: "keep",
+};
+
+export interface Sent {
+  subject: string;
+  header: string;
+  body: string;
+}
+
+/** Positions count messages. `process` plays the hub, and `confirm` its PONG. */
+export class ScriptedPeer implements Peer {
+  readonly sent: Sent[] = [];
+  readonly wanted = new Set<string>();
+  confirmed = -1;
+  window = 1000;
+  isAsked = false;
+
+  get position(): number {
+    return this.sent.length;
+  }
+
+  get bodies(): string[] {
+    return this.sent.map(({ body }) => body);
+  }
+
+  room(): number {
+    return this.window - (this.position - this.confirmed);
+  }
+
+  judge(record: SpoolRecord): Verdict {
+    return this.wanted.has(record.subject) ? "wanted" : "unwanted";
+  }
+
+  send({ subject, bytes, payloadStart, headerLength, size }: SpoolRecord): void {
+    const header = latin1(bytes, payloadStart, payloadStart + headerLength);
+    const body = latin1(bytes, payloadStart + headerLength, payloadStart + size);
+    this.sent.push({ subject, header, body });
+  }
+
+  askToConfirm(): void {
+    this.isAsked = true;
+  }
+}
+
+export class Harness {
+  readonly random: Random;
+  readonly disk: SimulatedDisk;
+  readonly events: SpoolEvent[] = [];
+  settings: SpoolSettings;
+  host: VirtualHost;
+  spool: Spool;
+  peer = new ScriptedPeer();
+  /** The date at the host's time 0. */
+  epoch = 1_800_000_000_000;
+
+  constructor(settings: Partial<SpoolSettings> = {}, seed = 1) {
+    this.random = new Random(seed);
+    this.settings = { ...DEFAULTS, ...settings };
+    this.host = new VirtualHost(this.random);
+    this.disk = new SimulatedDisk(this.host);
+    this.spool = this.#open();
+  }
+
+  publish(subject: string, body: string, header = ""): boolean {
+    const bytes = latin1Bytes(subject + header + body);
+    const end = subject.length;
+    const ranges = { subjectStart: 0, subjectEnd: end, replyStart: 0, replyEnd: 0 };
+    const payload = { payloadStart: end, headerLength: header.length, size: bytes.length - end };
+    return this.spool.add({ bytes, ...ranges, ...payload }, "");
+  }
+
+  connect(...wanted: string[]): ScriptedPeer {
+    this.peer = new ScriptedPeer();
+    for (const subject of wanted) this.peer.wanted.add(subject);
+    this.spool.connect(this.peer);
+    this.advance();
+    return this.peer;
+  }
+
+  subscribe(subject: string): void {
+    this.peer.wanted.add(subject);
+    this.spool.reconsider(subject as Latin1);
+    this.advance();
+  }
+
+  /** Answers the spool's PING, if it has sent one. */
+  confirm(position = this.peer.position): void {
+    this.advance();
+    if (this.peer.isAsked) this.peer.confirmed = position;
+    this.peer.isAsked = false;
+    this.advance();
+  }
+
+  advance(time = 0): void {
+    this.spool.run();
+    this.host.run(time);
+  }
+
+  restart(how: "stop" | "kill" | "powerOff", downFor = 0, meanwhile = (): void => {}): void {
+    if (how === "stop") this.host.wait((done) => this.spool.close(done));
+    this.epoch += this.host.now + downFor;
+    this.host = new VirtualHost(this.random);
+    if (how === "powerOff") this.disk.powerOff(this.host);
+    else this.disk.kill(this.host);
+    meanwhile();
+    this.spool = this.#open();
+    this.advance();
+  }
+
+  #open(): Spool {
+    const { host, disk } = this;
+    const andRun = (task: () => void) => (): void => {
+      task();
+      this.spool.run();
+    };
+    return new Spool(
+      {
+        defer: (task) => host.defer(andRun(task)),
+        after: (delay, task) => host.after(delay, andRun(task)),
+        random: () => host.random(),
+        log: (level, text) => host.log(level, text),
+        now: () => host.now,
+        date: () => this.epoch + host.now,
+      },
+      { disk, folder: "s", label: "the spool", segmentBytes: 2048 },
+      this.settings,
+      (event) => this.events.push(event),
+    );
+  }
+}
