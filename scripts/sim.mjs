@@ -6,10 +6,12 @@
  *   --first N       the first seed (1)
  *   --bursts        fast publishers and slower receivers, in place of faults
  *   --large         with --bursts: messages up to 1 MB, long fast lines, any max_pending
+ *   --gateways      super-clusters of two to four clusters, with crashes and partitions
  *   --replay JSON   one history as a failure printed it, with the servers' logs
  */
 import { parseArgs } from "node:util";
 import { runFlow } from "../dist/src/testing/checks/flow.js";
+import { runSuperCluster } from "../dist/src/testing/swarm/super-cluster.js";
 import { playSwarm, runSwarm } from "../dist/src/testing/swarm/swarm.js";
 
 const { values } = parseArgs({
@@ -18,6 +20,7 @@ const { values } = parseArgs({
     first: { type: "string", default: "1" },
     bursts: { type: "boolean", default: false },
     large: { type: "boolean", default: false },
+    gateways: { type: "boolean", default: false },
     replay: { type: "string" },
   },
 });
@@ -35,7 +38,7 @@ const count = Number(values.count);
 const failed = [];
 let certain = 0;
 const play = (/** @type {number} */ seed) =>
-  values.bursts
+  values.gateways ? runSuperCluster(seed) : values.bursts
     ? runFlow({ seed, large: values.large }).messages
     : runSwarm({ seed, shape: SHAPES[seed % SHAPES.length] ?? "tree" }).certain;
 for (let seed = first; seed < first + count; seed++) {

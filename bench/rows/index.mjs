@@ -1,6 +1,7 @@
 /** All rows, in the table's order. */
 import { accountRows } from "./accounts.mjs";
 import { burstRows } from "./bursts.mjs";
+import { gatewayRows } from "./gateways.mjs";
 import { jetStreamRows } from "./jetstream.mjs";
 import { latencyRows } from "./latency.mjs";
 import { leafRows } from "./leaf.mjs";
@@ -14,6 +15,7 @@ export const rows = [
   ...messageRows,
   ...leafRows,
   ...routeRows,
+  ...gatewayRows,
   ...latencyRows,
   ...burstRows,
   ...jetStreamRows,

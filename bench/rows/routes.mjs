@@ -6,6 +6,7 @@ import { percentiles, rate } from "./row.mjs";
  * @typedef {import("./row.mjs").Row} Row
  * @typedef {import("./row.mjs").Context} Context
  * @typedef {import("../lib/servers.mjs").Server} Server
+ * @typedef {(context: Context) => Promise<[Server, Server]>} StartPair
  */
 
 const SUBSCRIPTIONS = 100_000;
@@ -35,14 +36,15 @@ async function startMembers({ start }) {
  * @param {string} name
  * @param {number} atLeast
  * @param {object} job
+ * @param {StartPair} startPair
  * @returns {Row}
  */
-function across(name, atLeast, job) {
+export function across(name, atLeast, job, startPair = startMembers) {
   return {
     name,
     metrics: rate(name, atLeast),
     run: async (context) => {
-      const [one, two] = await startMembers(context);
+      const [one, two] = await startPair(context);
       const pids = [one.pid, two.pid];
       return context.load("throughput", {
         publishPort: one.port,
@@ -54,21 +56,30 @@ function across(name, atLeast, job) {
   };
 }
 
+/**
+ * @param {string} name
+ * @param {StartPair} startPair
+ * @returns {Row}
+ */
+export function roundTripAcross(name, startPair) {
+  return {
+    name,
+    metrics: percentiles(name),
+    run: async (context) => {
+      const [one, two] = await startPair(context);
+      const shape = { payloadBytes: 16, seconds: 5, warmupSeconds: 8 };
+      const ports = { requestPort: one.port, respondPort: two.port };
+      return context.load("latency", { ...ports, pids: [one.pid, two.pid], ...shape });
+    },
+  };
+}
+
 /** @type {Row[]} */
 export const routeRows = [
   across("across a route, 16 B", 3, { payloadBytes: 16 }),
   across("across a route, 128 B", 2.5, {}),
   across("across a route, 1:4, 128 B", 2.5, { subscribers: 4 }),
-  {
-    name: "request-reply across a route",
-    metrics: percentiles("request-reply across a route"),
-    run: async (context) => {
-      const [one, two] = await startMembers(context);
-      const shape = { payloadBytes: 16, seconds: 5, warmupSeconds: 8 };
-      const ports = { requestPort: one.port, respondPort: two.port };
-      return context.load("latency", { ...ports, pids: [one.pid, two.pid], ...shape });
-    },
-  },
+  roundTripAcross("request-reply across a route", startMembers),
   {
     name: "join a cluster",
     metrics: {

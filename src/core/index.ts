@@ -160,3 +160,4 @@ export { TRACE_DEST, TRACE_DISABLED } from "./model/message-trace.ts";
 export { friendlyBytes } from "./bytes/size.ts";
 export type { GatewaySpec } from "./contract/gateway-spec.ts";
 export type { GatewayState } from "./model/link/gateway-state.ts";
+export { explainGateway } from "./routing/explain/explain-gateway.ts";

@@ -24,6 +24,7 @@ export { roundTrip, dated, uptime } from "./formats.ts";
 export {
   explainSubject,
   explainz,
+  type ExplainedGateway,
   type ExplainedLink,
   type ExplainedMember,
   type ExplainedReason,

@@ -15,7 +15,7 @@ import type { ServerEvent } from "./program/events.ts";
 import { ProgramLog } from "./program/log.ts";
 import type { Data, Message } from "./program/message.ts";
 import type { RequestOptions } from "./program/requests.ts";
-import { interestReady, linksReady, membersReady } from "./program/ready.ts";
+import { clustersReady, interestReady, linksReady, membersReady } from "./program/ready.ts";
 import { type ProgramSpool, programSpools } from "./program/spools.ts";
 import { StartError } from "./start-error.ts";
 import { Reconfiguration } from "./program/reconfigure.ts";
@@ -44,6 +44,7 @@ export type * from "../config/options-input.ts";
 export { ConfigError, type ConfigProblem } from "../config/index.ts";
 export type {
   ExplainedLink,
+  ExplainedGateway,
   ExplainedMember,
   ExplainedReason,
   ExplainedVerdict,
@@ -63,6 +64,8 @@ export interface ReadyOptions {
    * Wait until the cluster has this many servers, this one included, with all their connections up.
    */
   readonly members?: number | undefined;
+  /** Wait until gateways reach this many clusters, this one included. */
+  readonly clusters?: number | undefined;
   /** Wait until this subject has a subscriber behind a leaf link or on another cluster member. */
   readonly interest?: string | undefined;
   /** The account in which `interest` is checked; `$G` by default. */
@@ -136,6 +139,7 @@ export class Server {
     await this.inner.spools.settled;
     if (links) await linksReady(this.inner, timeout);
     if (members > 1) await membersReady(this.inner, members, timeout);
+    await clustersReady(this.inner, options.clusters ?? 1, timeout);
     if (interest !== undefined) {
       await interestReady(this.inner, { account, subject: interest }, timeout);
     }

@@ -3,6 +3,7 @@ export {
   testCluster,
   testLeaf,
   testServer,
+  testSuperCluster,
   type After,
   type TestLeafOptions,
   type TestLink,

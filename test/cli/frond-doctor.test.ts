@@ -305,3 +305,23 @@ test("JetStream domains of a hub and its leaf that do not fit", () => {
   assert.match(problems('default_js_domain { "$G": cloud }'), /names "cloud".*the domain "hub"/);
   assert.doesNotMatch(problems('default_js_domain { "$G": hub }'), /default_js_domain/);
 });
+
+test("the files of a super-cluster are checked against each other", () => {
+  const problems = (west: string): string[] => {
+    const files = Object.entries({ east: "authorization { user: u, password: p }", west }).map(
+      ([name, more]) => {
+        const file = join(directory(), `${name}.conf`);
+        const cluster = `cluster { name: ${name}, listen: "127.0.0.1:6222" }`;
+        const gateway = `gateway { name: ${name}, listen: "127.0.0.1:7222"\n${more} }`;
+        writeFileSync(file, `server_name: ${name}\n${cluster}\n${gateway}`);
+        return file;
+      },
+    );
+    return examine(files).flatMap(({ severity, problem }) => (severity === "error" ? problem : []));
+  };
+  const east = (login: string): string => `gateways: [{ name: east, url: "nats://${login}@e:7222" }]`;
+  assert.deepEqual(problems(east("u:p")), []);
+  assert.match(problems(east("u:wrong")).join(), /does not accept this server's gateway credentials/);
+  const strict = "reject_unknown: true, authorization { user: u, password: p }";
+  assert.match(problems(strict).join(), /cluster "east" .* is not in the list/);
+});

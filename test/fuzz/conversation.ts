@@ -9,6 +9,7 @@ import {
   type Role,
 } from "./grammar.ts";
 import { routeGreeting, routeOperation } from "./route-grammar.ts";
+import { gatewayGreeting, inboundOperation, outboundOperation } from "./gateway-grammar.ts";
 
 const OPERATIONS: Readonly<Record<Role, (random: Random) => string>> = {
   client: clientOperation,
@@ -16,6 +17,8 @@ const OPERATIONS: Readonly<Record<Role, (random: Random) => string>> = {
   hub: leafOperation,
   member: routeOperation,
   seed: routeOperation,
+  inbound: inboundOperation,
+  outbound: outboundOperation,
 };
 
 /** A whole conversation from the peer's side. */
@@ -24,6 +27,7 @@ export function conversation(random: Random, role: Role): string {
   if (random.chance(0.95)) {
     if (role === "client") text += clientConnect(random);
     else if (role === "leaf") text += leafConnect(random);
+    else if (role === "inbound" || role === "outbound") text += gatewayGreeting(random, role);
     else if (role !== "hub") text += routeGreeting(random, role);
     else text += hubInfo(random, false) + (random.chance(0.9) ? hubInfo(random, true) : "");
   }

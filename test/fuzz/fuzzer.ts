@@ -8,7 +8,6 @@
  * everything. A batch is replayed from its seed alone.
  */
 import {
-  KIND_ROUTE,
   isOpen,
   Engine,
   type Link,
@@ -28,6 +27,8 @@ import { Random } from "../../src/testing/simulator/random.ts";
 import { conversation } from "./conversation.ts";
 import { garbage, mutate, type Role } from "./grammar.ts";
 import { wrongOutput } from "./output.ts";
+import { gatewayOptions } from "../../src/testing/simulator/sim-gateways.ts";
+import { OTHER, OWN } from "./gateway-grammar.ts";
 
 export const BATCH = 100;
 
@@ -36,6 +37,7 @@ const MAX_PAYLOAD = 1024;
 const ROUTE_PAYLOAD = 1024 * 1024;
 const MAX_CONTROL_LINE = 512;
 const MAX_PENDING = 256 * 1024;
+const GATEWAY = { gateway: OTHER, address: "h:1", isExplicit: true, user: "u", pass: "p" };
 const PERMISSIONS = {
   publish: { allow: null, deny: ["b.>"] },
   subscribe: { allow: null, deny: ["bar"] },
@@ -90,6 +92,7 @@ class Batch {
         minVersion: random.pick(["", "", "2.10.0"]),
         isolated: random.chance(0.2),
       },
+      gateway: seed % 2 === 0 ? gatewayOptions(OWN, "own") : null,
       route: routeOptions({
         poolSize: random.pick([-1, 1, 3]),
         accounts: random.pick([[], [], ["A"]]),
@@ -142,7 +145,7 @@ class Batch {
   /** Runs one conversation; what went wrong, or null. */
   run(index: number): Failure | null {
     const random = this.random;
-    const role = random.pick<Role>(["client", "client", "leaf", "hub", "member", "seed"]);
+    const role = random.pick<Role>(["client", "client", "leaf", "hub", "member", "seed", ...(this.engine.options.gateway === null ? [] : (["inbound", "outbound"] as const))]);
     const kind = random.below(10);
     let sent = kind === 0 ? garbage(random) : conversation(random, role);
     if (kind > 4) sent = mutate(random, sent);
@@ -196,6 +199,8 @@ class Batch {
     if (role === "client") link = engine.open("client", place, this.#now);
     else if (role === "leaf") link = engine.open("leaf", place, this.#now);
     else if (role === "member") link = engine.open("route", place, this.#now);
+    else if (role === "inbound") link = engine.open("gateway", place, this.#now);
+    else if (role === "outbound") link = engine.open("gateway", place, this.#now, GATEWAY);
     else if (role === "seed") link = engine.open("route", place, this.#now, routeSpec(random));
     else link = engine.open("leaf", place, this.#now, this.#remote(random));
     this.#opening = null;
@@ -284,7 +289,7 @@ class Batch {
 
   #checkMemory(link: Link): void {
     const carry = link.parse.carry?.bytes.length ?? 0;
-    const payload = link.kind === KIND_ROUTE ? ROUTE_PAYLOAD : MAX_PAYLOAD;
+    const payload = link.kind.carriesManyAccounts ? ROUTE_PAYLOAD : MAX_PAYLOAD;
     const limit = 2 * (payload + 16 * MAX_CONTROL_LINE) + 65_536;
     if (carry > limit) this.#problem ??= `carries ${carry} bytes of a unit`;
     const held = link.login.bufferedInput?.memory ?? 0;

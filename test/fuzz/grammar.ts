@@ -5,7 +5,7 @@
 import type { Random } from "../../src/testing/simulator/random.ts";
 
 /** Whom the peer plays: `member` dials us as another member of the cluster, `seed` is one that we dialled. */
-export type Role = "client" | "leaf" | "hub" | "member" | "seed";
+export type Role = "client" | "leaf" | "hub" | "member" | "seed" | "inbound" | "outbound";
 
 const TOKENS = [
   "foo",

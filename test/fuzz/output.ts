@@ -27,6 +27,7 @@ const ERRORS = [
   "Stale Leaf Node Connection - Closing",
   'unsupported route compression mode "weird"',
   "attempted to connect to route port",
+  "attempted to connect to gateway port",
 ];
 const ERROR_PATTERNS = [
   /^Permissions Violation for (Publish to|Publish with Reply of|Subscription to) "/,
@@ -38,6 +39,9 @@ const ERROR_PATTERNS = [
   /^Unable to lookup account ".*": account missing$/,
   /^Not possible to have a dedicated route for account ".*" between those servers$/,
   /^No route for account ".*"$/,
+  /^Attempt to connect to gateway ".*" using wrong port$/,
+  /^Connection from ".*" rejected, wanted to connect to ".*", this is ".*"$/,
+  /^Account absent from receive-all-subscriptions-(start|complete) command$/,
   /^Invalid route pool index: -?\d+ - pool size is -?\d+$/,
   /^Route pool index should not be set but is set to -?\d+$/,
   /^unsupported route compression mode ".*"$/,
@@ -63,7 +67,7 @@ export function wrongOutput(text: string, role: Role): string | null {
         break;
       case "INFO":
       case "CONNECT":
-        if (verb === "CONNECT" && role !== "hub" && role !== "seed")
+        if (verb === "CONNECT" && role !== "hub" && role !== "seed" && role !== "outbound")
           return "CONNECT from an accepting side";
         if (!isJson(line.slice(space + 1))) return `JSON of ${line}`;
         break;
@@ -74,6 +78,9 @@ export function wrongOutput(text: string, role: Role): string | null {
       case "RS-":
         if (!isOfCluster(role)) return `${verb} on a ${role} link`;
         if (!/^RS[+-]( [^ \t]+){1,3}( \d+)?$/.test(line)) return `arguments of ${line}`;
+        break;
+      case "A-":
+        if (role !== "inbound" || !/^A- [^ \t]+$/.test(line)) return `${line} on a ${role} link`;
         break;
       case "LS+":
       case "LS-":
@@ -101,7 +108,7 @@ export function wrongOutput(text: string, role: Role): string | null {
   return null;
 }
 
-const isOfCluster = (role: Role): boolean => role === "member" || role === "seed";
+const isOfCluster = (role: Role): boolean => ["member", "seed", "inbound", "outbound"].includes(role);
 
 function mayCarry(role: Role, verb: string): boolean {
   if (verb === "HMSG") return true;

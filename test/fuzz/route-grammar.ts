@@ -5,7 +5,7 @@ import { anyPeer, join, json, maybe, message, SIZES, subject } from "./grammar.t
 /** Ours is in the middle: some are without pools, and some want more than there is. */
 const POOLS = [undefined, undefined, 1, 3, 5, -1, 1e9, 2 ** 40];
 
-function account(random: Random): string {
+export function account(random: Random): string {
   return random.pick(["$G", "$G", "$G", "A", "A", "$SYS", "none", "\xff", "|", "+"]);
 }
 
@@ -28,7 +28,7 @@ function connect(random: Random): string {
 }
 
 /** Mostly something that a real member could say; of a name that comes twice the last counts. */
-function say(
+export function say(
   random: Random,
   members: Readonly<Record<string, unknown>>,
   known: Readonly<Record<string, unknown>>,
@@ -68,7 +68,7 @@ function info(random: Random, isFirst: boolean): string {
   return `INFO ${say(random, members, isFirst ? known : {})}\r\n`;
 }
 
-function names(random: Random): string[] {
+export function names(random: Random): string[] {
   const all = [...maybe(random, () => account(random), 0.95), subject(random)];
   const kind = random.below(6);
   if (kind < 2) all.push(...maybe(random, () => subject(random)));

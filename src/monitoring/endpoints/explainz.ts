@@ -5,6 +5,7 @@
 import {
   each,
   explain,
+  explainGateway,
   explainMember,
   gather,
   isValidLiteral,
@@ -64,6 +65,14 @@ export interface ExplainedMember {
   readonly in: ExplainedVerdict;
 }
 
+/** Whether a message would cross the gateway to another cluster. */
+export interface ExplainedGateway {
+  /** The name of the other cluster. */
+  readonly name: string;
+  readonly out: ExplainedVerdict;
+  readonly in: ExplainedVerdict;
+}
+
 export interface ExplainedVerdict {
   readonly crosses: boolean;
   readonly reasons: readonly ExplainedReason[];
@@ -88,6 +97,7 @@ export interface Explanation {
   readonly accountKnown: boolean;
   readonly links: readonly ExplainedLink[];
   readonly members: readonly ExplainedMember[];
+  readonly gateways: readonly ExplainedGateway[];
   readonly notes: readonly string[];
 }
 
@@ -130,6 +140,7 @@ export function* explainSubject(state: MonitorState, options: ExplainOptions): T
     accountKnown: account !== undefined || remotes.length > 0,
     links,
     members: account === undefined ? [] : yield* members(state, account, subject),
+    gateways: account === undefined ? [] : yield* gateways(state, account, subject),
     notes: [
       ...spools.map(spoolNote),
       ...notes(state, name, links),
@@ -167,6 +178,7 @@ export function* explainz(state: MonitorState, options: ExplainOptions): Task<Js
       out: verdictJson(member.out),
       in: verdictJson(member.in),
     })),
+    gateways: omit(found.gateways.map((one) => ({ name: one.name, out: verdictJson(one.out), in: verdictJson(one.in) }))),
     notes: omit(found.notes),
   };
 }
@@ -186,6 +198,16 @@ function* members(state: MonitorState, account: Account, subject: Latin1): Task<
       in: verdict(state, found.in),
     });
     yield;
+  }
+  return explained;
+}
+
+function* gateways(state: MonitorState, account: Account, subject: Latin1): Task<ExplainedGateway[]> {
+  const explained: ExplainedGateway[] = [];
+  for (const { name, lastError } of state.gateways) {
+    const remote = { cluster: name, down: lastError };
+    const found = yield* explainGateway(account, subject, state.engine.cluster.gateways, remote);
+    explained.push({ name, out: verdict(state, found.out), in: verdict(state, found.in) });
   }
   return explained;
 }

@@ -29,6 +29,18 @@ export function membersReady(server: FrondServer, wanted: number, timeout: numbe
   );
 }
 
+/** Resolves when outbound gateways reach `wanted` clusters, this one included. */
+export function clustersReady(server: FrondServer, wanted: number, timeout: number): Promise<void> {
+  return until(server, timeout, "LINKS_DOWN", () => {
+    const count = server.engine.cluster.gateways.outbound.size + 1;
+    if (count >= wanted) return null;
+    const down = server.gateways.views
+      .filter(({ state }) => state !== "up")
+      .map(({ name, lastError, state }) => `; no gateway to ${name} (${lastError || state})`);
+    return `the super-cluster has ${count} of ${wanted} clusters${down.join("")}`;
+  });
+}
+
 /** Resolves when `subject` has a subscriber behind a leaf link or on another cluster member. */
 export function interestReady(
   server: FrondServer,

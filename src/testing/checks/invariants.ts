@@ -10,12 +10,14 @@ import {
   type Engine,
   KIND_CLIENT,
   KIND_LEAF,
-  KIND_ROUTE,
+  
   type Latin1,
   type Link,
 } from "../../core/index.ts";
 import type { SimServer } from "../simulator/sim-server.ts";
 import type { Simulation } from "../simulator/simulation.ts";
+import { GATEWAY_REPLIES } from "../../core/subject/gateway.ts";
+import { gatewayFaults } from "../simulator/sim-gateways.ts";
 
 /** The announced weight by key, which is `subject` or `subject queue`. */
 export type Announced = Map<string, number>;
@@ -26,6 +28,7 @@ export function recount(account: Account, to: Link): Announced {
   const clients: Announced = new Map();
   const add = (key: string, n: number): void => void sums.set(key, (sums.get(key) ?? 0) + n);
   add(account.lds, 1);
+  if (account.interest.gateways !== null) add(GATEWAY_REPLIES, 1);
   // The source of a mapping counts as local interest.
   for (const { source } of account.spec?.mappings ?? []) add(source, 1);
   const target = to.leaf;
@@ -35,7 +38,7 @@ export function recount(account: Account, to: Link): Announced {
     // The shadow that a stream import creates counts like the subscription it stands for.
     const isShadow = sub.receiver instanceof Shadow;
     const owner = sub.receiver instanceof Shadow ? sub.receiver.target.link : sub.link;
-    if (owner.kind === KIND_ROUTE) {
+    if (owner.kind.carriesManyAccounts) {
       // Interest from routes goes only to links on which this server is the hub.
       const isForwarded =
         sub.origin === "" || (!target.isolated && sub.origin !== target.remoteCluster);
@@ -128,6 +131,7 @@ export function checkConvergence(sim: Simulation): string[] {
     for (const account of server.engine.accounts.values()) {
       for (const link of account.leaves) checkTable(server, account, link, faults);
     }
+    faults.push(...gatewayFaults(server));
     checkQuiet(server, faults);
   }
   for (const { from, to } of sim.routes) {
@@ -306,6 +310,7 @@ function standingInterest(sim: Simulation): ReadonlySet<string> {
   const accounts = [...sim.servers.values()].flatMap((server) => server.accounts);
   const imports = accounts.flatMap((account) => account.imports);
   return new Set([
+    ...(sim.gateways.seeds.size > 0 ? [GATEWAY_REPLIES] : []),
     ...imports.filter((item) => item.kind === "service").map((item) => item.to),
     ...accounts.flatMap((account) => account.mappings.map((mapping) => mapping.source)),
   ]);

@@ -51,6 +51,39 @@ export function testCluster(
   });
 }
 
+/**
+ * Starts clusters `c1`, `c2` and so on, joined by gateways, and returns the servers of each:
+ * `const [[east], [west]] = await testSuperCluster(after)`.
+ */
+export function testSuperCluster(
+  after: After,
+  {
+    clusters = 2,
+    size = 1,
+    ...options
+  }: StartOptions & { readonly clusters?: number; readonly size?: number } = {},
+): Promise<Server[][]> {
+  return withCleanup(after, async (cleanups) => {
+    const all: Server[][] = [];
+    const gateways: { name: string; url: string }[] = [];
+    while (all.length < clusters) {
+      const name = `c${all.length + 1}`;
+      const servers: Server[] = [];
+      const gateway = { port: -1, ...options.gateway, name, gateways: [...gateways] };
+      while (servers.length < size) {
+        const serverName = `${name}n${servers.length + 1}`;
+        const cluster = { port: -1, ...options.cluster, name, routes: servers.slice(0, 1) };
+        servers.push(await started(cleanups, { ...options, serverName, cluster, gateway }));
+      }
+      gateways.push({ name, url: servers[0]?.gatewayUrl ?? "" });
+      all.push(servers);
+    }
+    const wanted = { members: size, clusters, timeout: READY_TIMEOUT };
+    await Promise.all(all.flat().map((server) => server.ready(wanted)));
+    return all;
+  });
+}
+
 /** Starts a hub and a connected leaf node, with a link that the test can break. */
 export function testLeaf(
   after: After,

@@ -8,6 +8,7 @@ import {
   type CompressionMode,
   defineAccounts,
   Engine,
+  type GatewaySpec,
   KIND_CLIENT,
   type Link,
   type LinkId,
@@ -32,6 +33,8 @@ import { LEAF_PORT, type SimRemote } from "./sim-remote.ts";
 import type { SimRoute } from "./sim-route.ts";
 import { SimWire } from "./sim-wire.ts";
 import type { Simulation } from "./simulation.ts";
+import type { RemoteGateways } from "../../server/gateways/remotes.ts";
+import { dialGateways } from "./sim-gateways.ts";
 
 const LOG_KEPT = 400;
 const TLS = { version: "1.3", cipher: "TLS_AES_128_GCM_SHA256", peerCertificates: [] };
@@ -55,6 +58,8 @@ export class SimServer implements Outlet {
   readonly lines: LogLine[] = [];
   readonly #wires = new Map<LinkId, SimWire>();
   #opening: SimWire | null = null;
+  /** The other clusters that this run of the server dials. */
+  #gateways: RemoteGateways | null = null;
   /** Virtual time and seeded randomness, for the timers and dial loops shared with real servers. */
   readonly runtime: Runtime;
   #timer: EngineTimer;
@@ -94,13 +99,18 @@ export class SimServer implements Outlet {
     // End time slices often, so that input is deferred at arbitrary points.
     let checks = 0;
     const isTurnOver = (): boolean => ++checks % 3 > 0;
-    const engine = new Engine(options, { ...world, date, isTurnOver }, outlet, authenticator, {
+    const engine: Engine = new Engine(options, { ...world, date, isTurnOver }, outlet, authenticator, {
       ready: (link) => this.#remoteOf(link)?.ready(),
       closed: (link) => {
         this.#remoteOf(link)?.linkClosed(link);
         for (const route of this.routes) route.closed(link);
+        this.#gateways?.closed(link);
       },
       routeWanted: (link) => this.routes.find(({ connections }) => connections.has(link))?.dial(),
+      routeUp: (link) => engine.protocols.gateway.membersChanged(link),
+      routeDown: () => engine.protocols.gateway.membersChanged(null),
+      gatewayUp: (link) => this.#gateways?.up(link),
+      gatewayHeard: (name, urls, isComplete) => this.#gateways?.heard(name, urls, isComplete),
       remoteNeedsTls: (link) => this.#remoteOf(link)?.needsTls(),
       gossip: (link, urls) => this.#remoteOf(link)?.dialler.discovered(urls),
       accountCreated: (account) => this.defects?.watchAccount(account),
@@ -108,6 +118,7 @@ export class SimServer implements Outlet {
     engine.at(this.sim.clock.now, () => {});
     defineAccounts(engine, this.accounts);
     this.defects?.watchEngine(engine);
+    this.#gateways = options.gateway && dialGateways(this, options.gateway.name);
     return engine;
   }
 
@@ -169,6 +180,11 @@ export class SimServer implements Outlet {
     return this.#open(socket, (place, now) => this.engine.open("route", place, now, spec));
   }
 
+  /** `spec` is null for an inbound connection. */
+  openGateway(socket: SimSocket, spec: GatewaySpec | null): Link {
+    return this.#open(socket, (place, now) => this.engine.open("gateway", place, now, spec));
+  }
+
   #open(socket: SimSocket, open: (place: LinkPlace, now: number) => Link): Link {
     const { engine, sim } = this;
     let link: Link | null = null;
@@ -215,6 +231,7 @@ export class SimServer implements Outlet {
     if (!this.isRunning) return;
     this.isRunning = false;
     this.#timer.stop();
+    this.#gateways?.stop();
     for (const remote of this.remotes) remote.stop();
     for (const route of this.routes) route.connections.clear();
     for (const { socket } of this.#wires.values()) {
@@ -235,6 +252,7 @@ export class SimServer implements Outlet {
 
   /** Shuts down gracefully, with the engine closing every link. */
   shutdown(): void {
+    this.#gateways?.stop();
     for (const remote of this.remotes) remote.stop();
     for (const route of this.routes.splice(0)) route.connections.clear();
     for (const link of this.engine.links.values()) this.engine.close(link, "Server Shutdown");

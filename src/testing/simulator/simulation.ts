@@ -20,6 +20,7 @@ import { type ClientInput, type Received, SimClient, type SimSubscription } from
 import { type RemoteInput, SimRemote } from "./sim-remote.ts";
 import { SimRoute } from "./sim-route.ts";
 import { SimServer } from "./sim-server.ts";
+import { GatewayNetwork, gatewayOptions } from "./sim-gateways.ts";
 
 export interface SimulationInput {
   readonly seed?: number;
@@ -47,6 +48,7 @@ export class Simulation {
   readonly remotes: SimRemote[] = [];
   readonly routes: SimRoute[] = [];
   readonly clients: SimClient[] = [];
+  readonly gateways = new GatewayNetwork();
   readonly log: ((line: string) => void) | null;
   readonly canary: Canary | null;
   /** Called for every message that reaches a client. */
@@ -73,6 +75,29 @@ export class Simulation {
   cluster(names: readonly string[], input: ServerInput = {}): SimServer[] {
     const route = routeOptions({ poolSize: 3 });
     const members = names.map((name) => this.server(name, { clusterName: "C", route, ...input }));
+    return this.#join(members);
+  }
+
+  /** Creates clusters of these sizes, joined by gateways. The servers of `A` are `a1`, `a2` and so on. */
+  superCluster(
+    sizes: Readonly<Record<string, number>>,
+    input: ServerInput = {},
+  ): Map<string, SimServer[]> {
+    const nameOf = (cluster: string, i: number): string => `${cluster.toLowerCase()}${i + 1}`;
+    for (const cluster of Object.keys(sizes)) this.gateways.seeds.set(cluster, nameOf(cluster, 0));
+    const clusters = new Map<string, SimServer[]>();
+    for (const [clusterName, length] of Object.entries(sizes)) {
+      const members = Array.from({ length }, (_, i) => {
+        const gateway = gatewayOptions(clusterName, nameOf(clusterName, i));
+        const route = routeOptions({ poolSize: 1, gatewayUrl: gateway.url });
+        return this.server(gateway.host, { clusterName, route, gateway, ...input });
+      });
+      clusters.set(clusterName, this.#join(members));
+    }
+    return clusters;
+  }
+
+  #join(members: SimServer[]): SimServer[] {
     for (const [i, from] of members.entries()) {
       for (const to of members.slice(i + 1)) {
         const one = new SimRoute(from, to);

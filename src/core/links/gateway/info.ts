@@ -109,7 +109,7 @@ export function sendConnect(engine: LinksHost, link: Link, spec: GatewaySpec): v
 
 function sendInfo(engine: LinksHost, link: Link, fields: Partial<InfoFields>): void {
   // Unlike on other links, no blank follows the JSON.
-  const line = infoLine({ ...EMPTY, ...fields }).trimEnd();
+  const line = infoLine({ ...EMPTY, ...fields }).slice(0, -" \r\n".length);
   sendUtf8(engine, link, `${line}\r\n`);
   if (engine.options.trace)
     traceOperation(engine, link, "->>", describeInfo(parseFields(line.slice("INFO".length), INFO)));

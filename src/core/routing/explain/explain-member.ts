@@ -85,7 +85,7 @@ function* explainIn(account: Account, subject: Latin1, member: Member, link: Lin
   return stopped("no-interest", `nobody here has asked for it`);
 }
 
-function stopped(rule: Reason["rule"], text: string): Verdict {
+export function stopped(rule: Reason["rule"], text: string): Verdict {
   const reason: Reason = { rule, text, entry: "", list: null, source: null };
   return { crosses: false, reasons: [reason], note: "" };
 }

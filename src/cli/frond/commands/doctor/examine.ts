@@ -16,6 +16,7 @@ import { checkLeafLogins } from "./leaf-login.ts";
 import { checkRemotes } from "./remotes.ts";
 import { checkPair, checkServer } from "./server.ts";
 import { CliError } from "../../errors.ts";
+import { checkGateways } from "./gateways.ts";
 
 /** Common wrong option names, with the correct ones. */
 const CORRECTIONS: Readonly<Record<string, string>> = {
@@ -51,7 +52,12 @@ export function examine(files: readonly string[]): Finding[] {
     }
     sound.push(exam);
   }
-  checkCluster(sound);
+  // The files of a super-cluster are checked cluster by cluster.
+  const gatewayOf = ({ loaded }: Examination): string | null => loaded.options.gateway?.name ?? null;
+  const names = new Set(sound.map(gatewayOf).filter((name) => name !== null));
+  if (names.size < 2) checkCluster(sound);
+  else for (const name of names) checkCluster(sound.filter((exam) => gatewayOf(exam) === name));
+  checkGateways(sound);
   checkLeafLogins(sound);
   for (const exam of sound) findings.push(...exam.findings);
   const line = (finding: Finding): number => finding.place?.line ?? 0;

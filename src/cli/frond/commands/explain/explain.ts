@@ -17,7 +17,7 @@ export function addExplain(program: Command): void {
   const command = program
     .command("explain")
     .description(
-      "Show whether a message would cross each leaf link and route, and which rules block it",
+      "Show whether a message would cross each leaf link, route and gateway, and which rules block it",
     )
     .argument("<subject>", "The subject that a message would be published to")
     .option("-c, --config <file>", "The configuration file of the server to ask")
@@ -34,13 +34,13 @@ only the file's rules are checked. Without -c, --server is the monitoring URL of
 (http://host:8222), or its client URL with a user of the system account.
 
 The exit code is 0 if the server says that the message crosses every link outwards and reaches
-every other member of the cluster, else 1.`,
+every other member and every other cluster, else 1.`,
     );
   command.action(async (subject: string, flags: ExplainFlags) => {
     const answer = await answerFor(command, subject, flags);
     if (flags.json === true) outLine(toJson(answer));
     else print(answer);
-    const ways = [...answer.links, ...(answer.members ?? [])];
+    const ways = [...answer.links, ...(answer.members ?? []), ...(answer.gateways ?? [])];
     const crosses = ways.length > 0 && ways.every(({ out }) => out.crosses);
     if (!crosses || answer.from_file === true) process.exitCode = 1;
   });
@@ -76,8 +76,12 @@ function print(answer: Answer): void {
     printVerdict("published there", link.in, passes);
     outLine();
   }
-  for (const member of members) {
-    outLine(`${member.name}: member of the cluster`);
+  const peers = [
+    ...members.map((member) => ({ ...member, role: "member of the cluster" })),
+    ...(answer.gateways ?? []).map((gateway) => ({ ...gateway, role: "cluster behind a gateway" })),
+  ];
+  for (const member of peers) {
+    outLine(`${member.name}: ${member.role}`);
     printVerdict("published here ", member.out, passes);
     printVerdict("published there", member.in, passes);
     outLine();

@@ -31,6 +31,7 @@ export interface Answer {
     readonly out: Verdict;
     readonly in: Verdict;
   }[];
+  readonly gateways?: Answer["members"];
   readonly notes?: readonly string[];
   /** No server was asked: the verdicts say only what the configuration file allows. */
   readonly from_file?: boolean;

@@ -1,0 +1,157 @@
+/** The gateway protocol against a scripted peer: interest modes, reply prefixes and errors. */
+import { deepEqual, equal, match, ok } from "node:assert/strict";
+import { test } from "node:test";
+import { Engine, type Link } from "../../../src/core/index.ts";
+import { shortHash } from "../../../src/core/subject/gateway.ts";
+import {
+  engineOptions,
+  nullOutlet,
+  TableAuthenticator,
+  testWorld,
+} from "../../../src/testing/fixtures.ts";
+import { Random } from "../../../src/testing/simulator/random.ts";
+import { gatewayOptions } from "../../../src/testing/simulator/sim-gateways.ts";
+
+const info = (members: object): string => `INFO ${JSON.stringify({ gateway: "B", ...members })}\r\n`;
+const mark = (command: number, account = "$G"): string =>
+  info({ gateway_cmd: command, gateway_cmd_payload: btoa(account) });
+
+function server(gateway = {}, options = {}) {
+  const written = new Map<number, string>();
+  const write = (id: number, frame: Uint8Array): number => {
+    written.set(id, (written.get(id) ?? "") + Buffer.from(frame).toString("latin1"));
+    return 0;
+  };
+  const engine = new Engine(
+    engineOptions({ gateway: { ...gatewayOptions("A", "a1"), ...gateway }, ...options }),
+    testWorld(new Random(1)),
+    nullOutlet({ write, writev: (id, frames) => frames.reduce((_, one) => write(id, one), 0) }),
+    new TableAuthenticator(),
+  );
+  let now = 1000;
+  const peer = (link: Link, greeting: string) => {
+    const send = (text: string): void => engine.receive(link.id, Buffer.from(text, "latin1"), now);
+    send(greeting);
+    const take = (): string => {
+      const text = written.get(link.id) ?? "";
+      written.delete(link.id);
+      return text;
+    };
+    return { link, send, take, greeted: take() };
+  };
+  const place = { host: "127.0.0.1", port: 1, connectionType: "STANDARD" } as const;
+  const spec = { gateway: "B", address: "b:1", isExplicit: true, user: "", pass: "" };
+  return {
+    engine,
+    pass: (time: number) => engine.advance((now += time)),
+    client: () => peer(engine.open("client", place, now), 'CONNECT {"verbose":false}\r\n'),
+    outbound: (greeting = info({ gateway_iom: true })) =>
+      peer(engine.open("gateway", place, now, spec), greeting),
+    inbound: (greeting = `CONNECT {"gateway":"B"}\r\n${info({})}`) =>
+      peer(engine.open("gateway", place, now), greeting),
+  };
+}
+
+test("an optimistic peer gets all that it has not refused, until its list is complete", () => {
+  const { client, outbound } = server();
+  const [publisher, peer] = [client(), outbound(info({}))];
+  const after = (lines: string): string => {
+    peer.send(lines);
+    for (const subject of "abc") publisher.send(`PUB ${subject} 0\r\n\r\n`.repeat(3));
+    return [...peer.take().matchAll(/RMSG \$G (\w)/g)].map(([, subject]) => subject).join("");
+  };
+  equal(after(""), "aaabbbccc");
+  equal(after("RS- $G a\r\nRS- $G b\r\n"), "ccc");
+  equal(after("RS+ $G *\r\n"), "aaabbbccc");
+  equal(after("A- $G\r\n"), "");
+  equal(after("A+ $G\r\nRS- $G c\r\n"), "aaabbb");
+  equal(after(`${mark(2)}RS+ $G a\r\n`), "aaabbb");
+  equal(after(mark(3)), "aaa");
+});
+
+test("interest in an unknown account applies once the account exists, and ends with the link", () => {
+  const { engine, outbound } = server();
+  const peer = outbound();
+  peer.send(`${mark(2, "X")}RS+ X a\r\nRS+ X b\r\nRS+ X c q 1\r\n${mark(3, "X")}RS- X b\r\n`);
+  equal(engine.accounts.has("X"), false);
+  const subjects = (): string[] => [...engine.account("X").sublist].map(({ subject }) => subject);
+  deepEqual(subjects().sort(), ["a", "c"]);
+  engine.closed(peer.link.id, "Read Error", 1000);
+  deepEqual(subjects(), []);
+});
+
+test("interest in unknown accounts is limited by max_pending", () => {
+  const peer = server({}, { maxPending: 10_000 }).outbound();
+  for (let i = 0; i < 100; i++) peer.send(`RS+ X s${i} q 1\r\n`);
+  equal(peer.link.shutdown.reason, "Maximum Subscriptions Exceeded");
+});
+
+test("an unknown account is refused once, and announced when it is created", () => {
+  const { engine, inbound } = server();
+  const peer = inbound();
+  peer.send("RMSG X a 0\r\n\r\n".repeat(3));
+  equal(peer.take(), "A- X\r\n");
+  engine.at(1000, () => engine.account("X"));
+  match(peer.take(), /"gateway_cmd":2,"gateway_cmd_payload":"WA==".*\r\n.*"gateway_cmd":3/);
+});
+
+test("a reply gets a prefix only while its subscription is new", () => {
+  const { engine, client, outbound, pass } = server({ pingInterval: 60_000 });
+  const [requester, peer] = [client(), outbound()];
+  peer.send(`${mark(2)}RS+ $G svc\r\n${mark(3)}`);
+  const request = "PUB svc box 0\r\n\r\n".repeat(3);
+  requester.send(`SUB box 1\r\n${request}`);
+  const prefix = `_GR_.${shortHash("A")}.${shortHash(engine.options.serverId)}.`;
+  equal(peer.take(), `RMSG $G svc ${prefix}box 0\r\n\r\n`.repeat(3));
+  pass(2500);
+  peer.take();
+  requester.send(request);
+  equal(peer.take(), "RMSG $G svc box 0\r\n\r\n".repeat(3));
+});
+
+test("a responder's answers get the prefix back for two seconds", () => {
+  const { client, inbound, outbound, pass } = server();
+  const [responder, back, peer] = [client(), outbound(), inbound()];
+  responder.send("SUB svc 1\r\n");
+  const reply = `_GR_.${shortHash("B")}.ssssss.box`;
+  peer.send(`RMSG $G svc ${reply} 0\r\n\r\n`.repeat(4));
+  equal(responder.take(), "MSG svc 1 box 0\r\n\r\n".repeat(4));
+  responder.send("PUB box 0\r\n\r\n".repeat(4));
+  equal(back.take(), `RMSG $G ${reply} 0\r\n\r\n`.repeat(4));
+  pass(2500);
+  responder.send("PUB box 0\r\n\r\n");
+  ok(!back.take().includes("RMSG"));
+});
+
+const CONNECT = 'CONNECT {"gateway":"B"}\r\n';
+for (const [side, text, reason, error] of [
+  ["inbound", "PING\r\n", "Authentication Failure", "Authorization Violation"],
+  ["inbound", "CONNECT {}\r\n", "Incorrect Port", "attempted to connect to gateway port"],
+  ["inbound", 'CONNECT {"gateway":"Z"}\r\n', "Wrong Gateway", 'gateway "A" rejected'],
+  ["inbound", CONNECT + info({ gateway: "Z" }), "Wrong Gateway", 'gateway "A" rejected'],
+  ["inbound", `${CONNECT}${info({})}RS+ $G a\r\n`, "Protocol Violation", ""],
+  ["inbound", `${CONNECT}${info({})}RMSG $G\r\n`, "Protocol Violation", ""],
+  ["inbound", CONNECT + info({ server_name: "own" }), "Duplicate Server Name", ""],
+  ["outbound", info({ gateway: "" }), "Incorrect Port", "using wrong port"],
+  ["outbound", info({ gateway: "Z" }), "Wrong Gateway", 'wanted to connect to "B", this is "Z"'],
+  ["outbound", `${info({})}RS+ $G a q\r\n`, "Protocol Violation", ""],
+  ["outbound", `${info({})}RMSG $G a 0\r\n\r\n`, "Protocol Violation", ""],
+  ["outbound", info({}) + info({ gateway_cmd: 2 }), "Protocol Violation", "Account absent"],
+] as const) {
+  test(`an ${side} gateway that sends ${JSON.stringify(text)} is closed: ${reason}`, () => {
+    const accepts = (name: string): boolean => name === "B";
+    const peer = server({ accepts }, { serverName: "own" })[side](text);
+    equal(peer.link.shutdown.reason, reason);
+    ok(peer.greeted.includes(error), peer.greeted);
+  });
+}
+
+test("silent peers are closed", () => {
+  const { inbound, outbound, pass } = server({ pingInterval: 1000 });
+  const peers = [inbound(""), outbound("")];
+  for (let i = 0; i < 100; i++) pass(50);
+  deepEqual(
+    peers.map(({ link }) => link.shutdown.reason),
+    ["Authentication Timeout", "Stale Connection"],
+  );
+});

@@ -1,0 +1,31 @@
+/** Super-clusters of servers in one process, as a program or its tests use them. */
+import { deepEqual, equal, match, rejects } from "node:assert/strict";
+import { test } from "node:test";
+import { testServer, testSuperCluster } from "../../../src/testing/public.ts";
+
+test("two clusters exchange requests, and report each other", async (t) => {
+  const clusters = await testSuperCluster(t.after.bind(t), { size: 2, httpPort: -1 });
+  const [east, west] = [clusters[0]![1]!, clusters[1]![1]!];
+  west.subscribe("time", (message) => void message.respond("noon"));
+  await east.ready({ interest: "time", timeout: 60_000 });
+  equal((await east.request("time", "", { timeout: 60_000 })).string(), "noon");
+
+  const get = async (path: string) => JSON.parse(await (await fetch(`${east.monitoringUrl}${path}`)).text());
+  const { outbound_gateways: outbound } = await get("/gatewayz?acc_name=$G&subs=1");
+  deepEqual(outbound.c2.accounts[0].subscriptions_list, ["time"]);
+  const [link] = (await get("/linkz")).gateways;
+  deepEqual([link.name, link.state], ["c2", "up"]);
+  equal((await get("/explainz?subject=time")).gateways[0].out.crosses, true);
+  equal((await get("/explainz?subject=other")).gateways[0].out.reasons[0].rule, "no-interest");
+});
+
+test("ready names a cluster that cannot be reached, and a reload cannot change the list", async (t) => {
+  const gateway = { name: "east", port: -1, gateways: [{ name: "west", url: "nats://127.0.0.1:1" }] };
+  const server = await testServer(t.after.bind(t), { gateway });
+  await rejects(server.ready({ clusters: 2, timeout: 20 }), /1 of 2 clusters.*west/);
+  await server.reload({ gateway });
+  await rejects(server.reload({ gateway: { ...gateway, gateways: [] } }), (error: Error) => {
+    match(error.message, /reload not supported for Gateway.*\(gateways\)/);
+    return true;
+  });
+});
