@@ -124,6 +124,19 @@ test("a responder's answers get the prefix back for two seconds", () => {
 });
 
 const CONNECT = 'CONNECT {"gateway":"B"}\r\n';
+test("before its INFO a peer is in optimistic mode, and is switched after 1,000 refusals", () => {
+  const { client, inbound } = server();
+  const [subscriber, peer] = [client(), inbound(CONNECT)];
+  subscriber.send("SUB wanted 1\r\n");
+  peer.send("RMSG $G wanted 0\r\n\r\nRMSG $G s0 0\r\n\r\n".repeat(2));
+  equal(subscriber.take(), "MSG wanted 1 0\r\n\r\n".repeat(2));
+  equal(peer.take(), "RS- $G s0\r\n");
+  for (let i = 1; i < 1000; i++) peer.send(`RMSG $G s${i} 0\r\n\r\n`);
+  ok(peer.take().endsWith("RS- $G s999\r\n"));
+  peer.send("RMSG $G more 0\r\n\r\n");
+  match(peer.take(), /^INFO .*"gateway_cmd":2.*\r\nRS\+ \$G wanted\r\nINFO .*"gateway_cmd":3/);
+});
+
 for (const [side, text, reason, error] of [
   ["inbound", "PING\r\n", "Authentication Failure", "Authorization Violation"],
   ["inbound", "CONNECT {}\r\n", "Incorrect Port", "attempted to connect to gateway port"],

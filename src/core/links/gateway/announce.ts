@@ -1,6 +1,6 @@
 /**
  * What a server tells a new inbound gateway: its queue groups, the clusters it knows, and each
- * account's plain interest. Every account is switched to interest-only mode at once.
+ * account's plain interest. The peer's INFO switches every account to interest-only mode.
  */
 import { type Latin1, quoteText } from "../../bytes/ascii.ts";
 import { each, type Task } from "../../contract/task.ts";
@@ -12,9 +12,12 @@ import { writeGatewayInterest } from "../../runtime/output/gateway-interest.ts";
 import { send } from "../../runtime/output/send.ts";
 import type { LinksHost } from "../host.ts";
 import { COMMAND, sendGossip, sendListMark } from "./info.ts";
+import type { Match } from "../../model/account/match.ts";
+import { type Message, subjectOf } from "../../model/message.ts";
 
-/** The number of unknown accounts that are remembered. Beyond it, `A-` may be sent again. */
+/** The most refused accounts, and refused subjects, that are remembered for one connection. */
 const MAX_REFUSED = 1000;
+const ACCOUNTS_PER_STEP = 32;
 
 /** The link's input waits until this task is done, so no request arrives that could not be answered. */
 export function* announceAll(engine: LinksHost, link: Link, gateway: GatewayState): Task {
@@ -27,8 +30,6 @@ export function* announceAll(engine: LinksHost, link: Link, gateway: GatewayStat
     if (i % ACCOUNTS_PER_STEP === ACCOUNTS_PER_STEP - 1) yield;
   }
 }
-
-const ACCOUNTS_PER_STEP = 32;
 
 /** Switches one account to interest-only mode. */
 export function* announceAccount(engine: LinksHost, link: Link, account: Account): Task {
@@ -64,4 +65,30 @@ export function refuseAccount(
   refused.add(name);
   send(engine, link, `A- ${name}\r\n`);
   if (engine.options.trace) traceOperation(engine, link, "->>", `A- ${traceText(name)}`);
+}
+
+/**
+ * Optimistic mode, which lasts until the peer's INFO: refuses a subject without plain subscribers
+ * once. After too many of them, the account is switched to interest-only mode instead.
+ */
+export function refuseIfUnwanted(engine: LinksHost, link: Link, m: Message, match: Match): void {
+  const { gateway, account } = link;
+  if (gateway === null || gateway.announced.has(account)) return;
+  const { singles, fans, servers } = match.result;
+  const isWanted =
+    fans.length > 0 ||
+    singles.some(({ receiver }) => receiver?.isLocal !== true) ||
+    servers.some((sub) => sub.link.gateway === null);
+  if (isWanted) return;
+  const line = `RS- ${account.wireName} ${subjectOf(m)}` as Latin1;
+  if (account.sublist.count === 0) refuseAccount(engine, link, gateway, account.wireName);
+  else if (gateway.refusedSubjects.has(line)) return;
+  else if (gateway.refusedSubjects.size >= MAX_REFUSED) {
+    gateway.refusedSubjects.clear();
+    engine.scheduler.jobs.addFor(link, announceAccount(engine, link, account));
+  } else {
+    gateway.refusedSubjects.add(line);
+    send(engine, link, `${line}\r\n`);
+    if (engine.options.trace) traceOperation(engine, link, "->>", traceText(line));
+  }
 }

@@ -25,7 +25,7 @@ import { GATEWAY_PREFIX, shortHash } from "../../subject/gateway.ts";
 import { BaseProtocol } from "../base-protocol.ts";
 import type { DialledSpec, LinksHost } from "../host.ts";
 import { MAX_PAYLOAD } from "../route/route.ts";
-import { announceAccount, refuseAccount } from "./announce.ts";
+import { announceAccount, refuseAccount, refuseIfUnwanted } from "./announce.ts";
 import { GatewayHandshake } from "./handshake.ts";
 import { RemoteInterest } from "./remote-interest.ts";
 
@@ -114,7 +114,9 @@ export class GatewayProtocol extends BaseProtocol implements Protocol {
     if (engine.options.trace)
       traceMessage(engine, link, m, `${m.headerEnd === 0 ? "RMSG" : "HMSG"} ${account.wireName}`);
     if (takePrefixed(engine, link, m) || isForgedReply(link, m)) return;
-    takeFromPeer(engine, link, m, account.resolve(m));
+    const match = account.resolve(m);
+    if (link.state !== "active") refuseIfUnwanted(engine, link, m, match);
+    takeFromPeer(engine, link, m, match);
   }
 
   line(link: Link, verb: Verb, bytes: Uint8Array, start: number, end: number): boolean {
@@ -128,7 +130,7 @@ export class GatewayProtocol extends BaseProtocol implements Protocol {
     else if (verb === "-ERR") {
       gateway.lastError = logPeerError(engine, link, "Gateway", bytes, start, end);
       engine.close(link, "Parse Error");
-    } else if (link.state !== "active") refuse(engine, link, "authorization");
+    } else if (link.state !== "active" && !isBeforeInfo(link)) refuse(engine, link, "authorization");
     else if (verb === "RMSG" || verb === "HMSG")
       return this.#messageLine(link, gateway, verb === "HMSG", bytes, start, end);
     else this.#interestLine(link, gateway, verb, latin1(bytes, start, end));
@@ -211,4 +213,9 @@ export class GatewayProtocol extends BaseProtocol implements Protocol {
     for (const link of inbound)
       engine.scheduler.jobs.add(account, announceAccount(engine, link, account));
   }
+}
+
+/** An authenticated peer may send messages before its INFO, as it may to nats-server. */
+function isBeforeInfo({ state, gateway }: Link): boolean {
+  return state === "awaitingInfo" && gateway?.spec === null;
 }

@@ -64,10 +64,11 @@ export class GatewayHandshake {
     const engine = this.#engine;
     const fields = readFields(engine, link, json, ROUTE_CONNECT);
     if (engine.options.trace) traceOperation(engine, link, "<<-", describeConnect(fields));
-    if (typeof fields === "string" || link.state !== "awaitingConnect") {
-      endHandshake(engine, link, typeof fields === "string" ? fields : "unexpected CONNECT");
+    if (typeof fields === "string") {
+      endHandshake(engine, link, fields);
       return;
     }
+    if (link.state !== "awaitingConnect") return;
     link.enter("connect");
     gateway.pendingConnect = fields;
     const asked = {
@@ -139,6 +140,9 @@ export class GatewayHandshake {
     gateway.cluster = fields.string("gateway") || gateway.cluster;
     if (!this.#accepts(link, gateway.cluster) || !this.#identify(link, gateway, fields)) return;
     engine.output.announcer.announceNow();
+    // Lists that were sent before the INFO were not kept up to date.
+    gateway.announced.clear();
+    gateway.refusedSubjects.clear();
     engine.cluster.gateways.inbound.add(link);
     this.#register(link, gateway, "Inbound gateway connection from");
     engine.observer.gatewayHeard?.(gateway.cluster, gateway.urls, false);

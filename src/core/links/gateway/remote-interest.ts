@@ -12,7 +12,7 @@ import {
 } from "../../model/link/gateway-state.ts";
 import type { Link, SubscriptionNames } from "../../model/link/link.ts";
 import { newSubscription, removeSubscription } from "../../registry/subscriptions.ts";
-import { hasWildcard, isSubset } from "../../subject/subject.ts";
+import { hasEmptyToken, hasWildcard, isSubset } from "../../subject/subject.ts";
 import type { LinksHost } from "../host.ts";
 import { endLoopThroughHub } from "./loops.ts";
 
@@ -54,6 +54,8 @@ export class RemoteInterest {
   /** `RS+` */
   subscribe(scope: Scope, subject: Latin1, queue: Latin1): void {
     const { link, gateway, name } = scope;
+    // An error would make the peer close the connection for all accounts.
+    if (hasEmptyToken(subject)) return;
     const remote = queue === "" ? gateway.accounts.get(name) : this.#remote(scope);
     if (remote === undefined) return;
     if (queue === "") {

@@ -56,6 +56,8 @@ export class GatewayState extends PeerState {
   readonly announced = new Set<Account>();
   /** The unknown accounts for which `A-` was sent. */
   readonly refused = new Set<Latin1>();
+  /** The `RS-` lines that were sent in optimistic mode. */
+  readonly refusedSubjects = new Set<Latin1>();
   /** The current message belongs to an account that this server does not know. */
   isOfUnknown = false;
 
