@@ -1,14 +1,14 @@
 /**
- * Milliseconds, fractions allowed: durations, and moments of the clock that drives the engine, which nobody sets and
- * whose zero means nothing. The engine never reads a clock itself.
+ * Milliseconds, possibly fractional: a duration, or a reading of the driver's monotonic clock,
+ * whose zero is arbitrary. The engine never reads a clock itself.
  */
 type Millis = number;
 /** As `allowed_connection_types` names them. */
 declare const CONNECTION_TYPES: readonly ["STANDARD", "WEBSOCKET", "LEAFNODE", "LEAFNODE_WS", "MQTT", "MQTT_WS", "IN_PROCESS"];
 type ConnectionType = (typeof CONNECTION_TYPES)[number];
 /**
- * Publish or subscribe rules. `allow: null` allows everything; deny overrides. Entries may be `subject queue`.
- * They are Unicode text, as files, tokens and programs give them; `SubjectFilter` turns them into the core's form.
+ * Publish or subscribe rules. `allow: null` allows everything, and deny overrides allow. An entry
+ * is `subject` or `subject queue`, as an ordinary string; `SubjectFilter` converts it to Latin-1.
  */
 interface SubjectRules {
     readonly allow: readonly string[] | null;
@@ -228,7 +228,7 @@ declare const LIMITS: {
         readonly effect: "Those producers no longer wait for that subscriber.";
     };
 };
-/** Limits that few operators change: the options of the `bounds` block. The minimum of each is 1. */
+/** Limits that few operators change: the options of the `bounds` block. Each is at least 1. */
 declare const ADVANCED_LIMITS: {
     readonly http_headers: {
         readonly unit: "size";
@@ -383,7 +383,7 @@ type ResponseType = "singleton" | "stream" | "chunked";
 interface LatencySpec {
     /** Where the metrics are published, in the exporting account. */
     readonly subject: string;
-    /** Percent, or as the request's tracing headers say. */
+    /** A percentage, or "headers" to follow the request's tracing headers. */
     readonly sampling: number | "headers";
 }
 interface ServiceExportSpec {
@@ -400,7 +400,7 @@ interface MappingDestination {
     readonly subject: string;
     /** Percent. */
     readonly weight: number;
-    /** Used by servers of this cluster only; "" for the others. */
+    /** Restricts the destination to servers of this cluster; "" is the default for all others. */
     readonly cluster: string;
 }
 interface ServiceImportSpec {
@@ -890,6 +890,25 @@ interface ClusterOptions {
 }
 interface GatewayOptions {
     readonly name: string | null;
+    readonly host: string;
+    /** 0 disables gateways. */
+    readonly port: number;
+    readonly authorization: AuthorizationOptions | null;
+    readonly tls: TlsOptions | null;
+    readonly advertise: string | null;
+    readonly connectRetries: number;
+    readonly connectBackoff: boolean;
+    readonly gateways: readonly RemoteGatewayOptions[];
+    readonly rejectUnknownCluster: boolean;
+    /** null uses the top-level value. */
+    readonly writeDeadline: Millis | null;
+    readonly writeTimeout: WriteTimeoutPolicy;
+}
+interface RemoteGatewayOptions {
+    readonly name: string;
+    readonly urls: readonly ServerUrl[];
+    /** null uses the settings of the `gateway` block. */
+    readonly tls: TlsOptions | null;
 }
 
 interface ConfigHost$1 {
@@ -1139,6 +1158,7 @@ export type {
   Place,
   PlaceStep,
   ProxiesOptions,
+  RemoteGatewayOptions,
   ResolverOptions,
   ServerUrl,
   SimpleAuthorizationOptions,

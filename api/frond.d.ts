@@ -2,18 +2,18 @@
 import { ConnectionOptions, NatsConnection } from '@nats-io/transport-node';
 
 /**
- * Milliseconds, fractions allowed: durations, and moments of the clock that drives the engine, which nobody sets and
- * whose zero means nothing. The engine never reads a clock itself.
+ * Milliseconds, possibly fractional: a duration, or a reading of the driver's monotonic clock,
+ * whose zero is arbitrary. The engine never reads a clock itself.
  */
 type Millis = number;
 type LogLevel = "fatal" | "error" | "warn" | "notice" | "debug" | "trace";
 
 type RuleName = "link-state" | "no-interest" | "not-announced" | "queue-group" | "echo" | "isolation" | "hub-interest" | "same-cluster" | "one-hop" | "jetstream-domain" | "deny_exports" | "deny_imports" | "allow_exports" | "allow_imports"
-/** The user of an accepted link. */
+/** The permissions of an accepted link's user. */
  | "publish" | "subscribe"
-/** What the hub told of our user there. */
+/** The permissions that the hub announced for our user. */
  | "export" | "import";
-/** Where a rule stands: options of a remote, a user of this server, the other end. */
+/** Where a rule is defined: in a remote's options, on a local user, or on the peer. */
 type RuleSource = {
     readonly kind: "remote";
     readonly id: string;
@@ -25,7 +25,7 @@ type RuleSource = {
 };
 interface Reason {
     readonly rule: RuleName;
-    /** The entry of a list that stops it; "" where it is a missing one. */
+    /** The list entry that blocks the subject; "" if the cause is a missing allow entry. */
     readonly entry: string;
     readonly list: "allow" | "deny" | null;
     readonly source: RuleSource | null;
@@ -68,6 +68,13 @@ interface ExplainedMember {
     /** Whether a message published on the member reaches a subscriber on this server. */
     readonly in: ExplainedVerdict;
 }
+/** Whether a message would cross the gateway to another cluster. */
+interface ExplainedGateway {
+    /** The name of the other cluster. */
+    readonly name: string;
+    readonly out: ExplainedVerdict;
+    readonly in: ExplainedVerdict;
+}
 interface ExplainedVerdict {
     readonly crosses: boolean;
     readonly reasons: readonly ExplainedReason[];
@@ -90,6 +97,7 @@ interface Explanation {
     readonly accountKnown: boolean;
     readonly links: readonly ExplainedLink[];
     readonly members: readonly ExplainedMember[];
+    readonly gateways: readonly ExplainedGateway[];
     readonly notes: readonly string[];
 }
 
@@ -568,6 +576,39 @@ interface ClusterInput {
      */
     readonly writeTimeout?: "default" | "close" | "retry" | undefined;
 }
+interface GatewayInput {
+    /** The address to listen on. Sets both `host` and `port`. */
+    readonly listen?: number | string | undefined;
+    /** The name of this cluster. It must equal `cluster.name`, if set. */
+    readonly name?: string | null | undefined;
+    /** The interface that accepts gateways. Default: `127.0.0.1`. */
+    readonly host?: string | undefined;
+    /** The port for gateways, usually 7222. -1 picks a free port. Default: `0`. */
+    readonly port?: number | undefined;
+    /**
+     * The user name and password that other clusters must send. They are also sent to URLs that have
+     * none.
+     */
+    readonly authorization?: AuthorizationInput | null | undefined;
+    /** TLS settings for gateways. Both sides verify the other's certificate. */
+    readonly tls?: ClusterTlsInput | null | undefined;
+    /** The `host[:port]` advertised to other clusters. */
+    readonly advertise?: string | null | undefined;
+    /** Number of retries when connecting to a discovered cluster. Default: `0`. */
+    readonly connectRetries?: number | undefined;
+    /** Double the delay after each failed attempt, up to 30 s. Default: `false`. */
+    readonly connectBackoff?: boolean | undefined;
+    /** The clusters to connect to. An entry for this cluster is ignored. */
+    readonly gateways?: readonly RemoteGatewayInput[] | undefined;
+    /** Refuse clusters that are not in `gateways`. Default: `false`. */
+    readonly rejectUnknownCluster?: boolean | undefined;
+    /** Timeout for a write to a gateway. */
+    readonly writeDeadline?: number | string | null | undefined;
+    /**
+     * Whether to close a gateway or retry when a write exceeds `write_deadline`. Default: `default`.
+     */
+    readonly writeTimeout?: "default" | "close" | "retry" | undefined;
+}
 interface BoundsInput {
     /** Maximum header size of a monitoring request or a WebSocket upgrade. Default: `65536`. */
     readonly httpHeaders?: number | undefined;
@@ -815,6 +856,16 @@ interface ClusterTlsInput {
      */
     readonly handshakeFirst?: boolean | string | undefined;
 }
+interface RemoteGatewayInput {
+    /** One more URL of that cluster. */
+    readonly url?: string | ServerAddress | readonly (string | ServerAddress)[] | undefined;
+    /** The name of the other cluster. */
+    readonly name?: string | undefined;
+    /** Gateway URLs of its servers. One is enough, as the others are discovered. */
+    readonly urls?: string | ServerAddress | readonly (string | ServerAddress)[] | undefined;
+    /** TLS settings for connections to it, in place of those of the `gateway` block. */
+    readonly tls?: ClusterTlsInput | null | undefined;
+}
 interface LeafnodesUserInput {
     /** The user name. */
     readonly user?: string | undefined;
@@ -938,8 +989,8 @@ interface OptionsInput {
     readonly websocket?: WebSocketInput | null | undefined;
     /** Routes to the other servers of a cluster. */
     readonly cluster?: ClusterInput | null | undefined;
-    /** Not supported yet. An empty block is accepted. */
-    readonly gateway?: Readonly<Record<string, never>> | null | undefined;
+    /** Gateways to the other clusters of a super-cluster. */
+    readonly gateway?: GatewayInput | null | undefined;
     /** Streams, consumers, key-value and object stores. */
     readonly jetstream?: boolean | "enabled" | "disabled" | JetstreamInput | undefined;
     /** Not supported yet. A block without a port is accepted. */
@@ -1373,6 +1424,8 @@ interface ReadyOptions {
      * Wait until the cluster has this many servers, this one included, with all their connections up.
      */
     readonly members?: number | undefined;
+    /** Wait until gateways reach this many clusters, this one included. */
+    readonly clusters?: number | undefined;
     /** Wait until this subject has a subscriber behind a leaf link or on another cluster member. */
     readonly interest?: string | undefined;
     /** The account in which `interest` is checked; `$G` by default. */
@@ -1392,6 +1445,8 @@ declare class Server {
     get leafUrl(): string;
     /** The URL for other cluster members; "" without a cluster listener. */
     get routeUrl(): string;
+    /** The URL for gateways of other clusters; "" without a gateway listener. */
+    get gatewayUrl(): string;
     /** The URL for WebSocket clients; "" without a WebSocket listener. */
     get websocketUrl(): string;
     /** The base URL of `/varz`, `/healthz` and the other endpoints; "" without a monitoring port. */
@@ -1495,12 +1550,14 @@ export type {
   ConnectRequest,
   Data,
   EventConnection,
+  ExplainedGateway,
   ExplainedLink,
   ExplainedMember,
   ExplainedReason,
   ExplainedVerdict,
   Explanation,
   ExportInput,
+  GatewayInput,
   Headers,
   HeadersInput,
   Identity,
@@ -1534,6 +1591,7 @@ export type {
   PublishOptions,
   ReadyOptions,
   RemoteCredentials,
+  RemoteGatewayInput,
   RemoteLink,
   RemoteOptionsInput,
   RemoteSnapshot,

@@ -3,32 +3,32 @@ import { StartOptions, Server } from './frond.js';
 export { Server, StartOptions } from './frond.js';
 
 /**
- * Why a link ended, in the words that `/connz?state=closed`, logs and advisories print. The texts and their
- * order (numbered from 1) are nats-server's and part of the contract.
+ * The reasons why a link closed, as `/connz?state=closed`, logs and advisories print them. The
+ * texts and their order (numbered from 1) must match nats-server's.
  */
 declare const CLOSED_STATES: readonly ["Client Closed", "Authentication Timeout", "Authentication Failure", "TLS Handshake Failure", "Slow Consumer (Pending Bytes)", "Slow Consumer (Write Deadline)", "Write Error", "Read Error", "Parse Error", "Stale Connection", "Protocol Violation", "Bad Client Protocol Version", "Incorrect Port", "Maximum Account Connections Exceeded", "Maximum Connections Exceeded", "Maximum Message Payload Exceeded", "Maximum Control Line Exceeded", "Maximum Subscriptions Exceeded", "Duplicate Route", "Route Removed", "Server Shutdown", "Authentication Expired", "Wrong Gateway", "Missing Account", "Credentials Revoked", "Internal Client", "Message Header Violation", "No Responders Requires Headers", "Cluster Name Conflict", "Duplicate Remote LeafNode Connection", "Duplicate Client ID", "Duplicate Server Name", "Minimum Version Required", "Cluster Names Identical", "Kicked", "Proxy Not Trusted", "Proxy Required"];
 type ClosedState = (typeof CLOSED_STATES)[number];
 
 /**
- * Milliseconds, fractions allowed: durations, and moments of the clock that drives the engine, which nobody sets and
- * whose zero means nothing. The engine never reads a clock itself.
+ * Milliseconds, possibly fractional: a duration, or a reading of the driver's monotonic clock,
+ * whose zero is arbitrary. The engine never reads a clock itself.
  */
 type Millis = number;
 type LogLevel = "fatal" | "error" | "warn" | "notice" | "debug" | "trace";
 /** Identifies one open link inside one engine: the `cid`/`lid` of logs and monitoring. */
 type LinkId = number;
-/** Where bytes and orders for a link's transport go. It never calls back into the engine. */
+/** The engine's interface to the transports of its links. It never calls back into the engine. */
 interface Outlet {
     /**
-     * Sends a frame. Returns how many bytes the transport still holds for this link: 0 means all was taken and
-     * the caller may reuse the buffer; otherwise the buffer belongs to the transport.
+     * Writes a frame and returns the bytes that the transport still buffers for this link. At 0 the
+     * caller may reuse the buffer; otherwise the buffer belongs to the transport.
      */
     write(link: LinkId, frame: Uint8Array): number;
-    /** Sends frames in order; answers as `write` does. */
+    /** Writes frames in order. Returns the same as `write`. */
     writev(link: LinkId, frames: readonly Uint8Array[]): number;
     /**
-     * A number that changes whenever bytes of the link leave this machine's memory, be it a part of one frame.
-     * Asked only when a write takes long; without it, what `write` and `drained` told stands.
+     * A number that changes whenever the transport writes any bytes of the link, even part of a
+     * frame. Used only for slow writes. Without it, progress is taken from `write` and `drained`.
      */
     progress?(link: LinkId): number;
     /** Closes the transport; with `flush` what was written before goes out first. */
@@ -36,7 +36,7 @@ interface Outlet {
     /** Stops and restarts reading from the peer. */
     pause(link: LinkId): void;
     resume(link: LinkId): void;
-    /** Starts the TLS client handshake of a solicited leaf link; the driver answers with `tlsEstablished`. */
+    /** Starts the TLS handshake of a solicited leaf link. The driver then calls `tlsEstablished`. */
     startTls(link: LinkId): void;
     /** From the next written (or received) byte on, this direction is S2-framed. */
     compress(link: LinkId, direction: "write" | "read", mode: CompressionMode): void;
@@ -49,7 +49,7 @@ interface TlsState {
     readonly cipher: string;
     /** The peer's certificate chain, leaf first; empty if it sent none. */
     readonly peerCertificates: readonly PeerCertificate[];
-    /** Only where a listener verified the peer: PEM texts from its certificate up to the one in `ca_file` that vouches for it. */
+    /** For a verified peer, the PEM chain from its certificate up to the trusted one in `ca_file`. */
     readonly verifiedChain?: () => readonly string[];
 }
 interface PeerCertificate {
@@ -75,8 +75,8 @@ interface Credentials {
     readonly proxySig: string;
 }
 /**
- * Publish or subscribe rules. `allow: null` allows everything; deny overrides. Entries may be `subject queue`.
- * They are Unicode text, as files, tokens and programs give them; `SubjectFilter` turns them into the core's form.
+ * Publish or subscribe rules. `allow: null` allows everything, and deny overrides allow. An entry
+ * is `subject` or `subject queue`, as an ordinary string; `SubjectFilter` converts it to Latin-1.
  */
 interface SubjectRules {
     readonly allow: readonly string[] | null;
@@ -92,11 +92,11 @@ interface Permissions {
     } | null;
 }
 
-/** Text with one character for each byte. */
+/** The branded type for strings that hold one byte per character. */
 declare const ONE_CHARACTER_PER_BYTE: unique symbol;
 /**
- * The core's form of a subject, queue name or sid. Unicode text becomes one through `utf8ToLatin1` alone, and is
- * shown through `latin1ToUtf8`; the compiler refuses it anywhere else.
+ * The core's form of a subject, queue name or sid. Convert with `utf8ToLatin1` and `latin1ToUtf8`.
+ * The compiler rejects an ordinary string in its place.
  */
 type Latin1 = "" | (string & {
     readonly [ONE_CHARACTER_PER_BYTE]: true;
@@ -306,7 +306,7 @@ declare const LIMITS: {
         readonly effect: "Those producers no longer wait for that subscriber.";
     };
 };
-/** Limits that few operators change: the options of the `bounds` block. The minimum of each is 1. */
+/** Limits that few operators change: the options of the `bounds` block. Each is at least 1. */
 declare const ADVANCED_LIMITS: {
     readonly http_headers: {
         readonly unit: "size";
@@ -492,11 +492,13 @@ interface EngineOptions extends Limits {
     leaf: LeafOptions;
     /** null = no cluster. */
     route: RouteOptions | null;
+    /** Null without gateways. */
+    gateway: GatewayOptions | null;
     /** Account name -> domain, as `default_js_domain`. */
     defaultJsDomain: ReadonlyMap<string, string>;
     noStall: boolean;
 }
-/** What INFO says to WebSocket clients instead. */
+/** The values that replace the usual ones for WebSocket clients. */
 interface WebsocketInfo {
     host: string;
     port: number;
@@ -520,52 +522,57 @@ interface LeafOptions {
     compression: string;
     rttThresholds: readonly number[];
     isolated: boolean;
-    /** 0: the server's. */
+    /** 0 means the server's value. */
     pingInterval: Millis;
     pingMax: number;
-    /** Bytes that may wait for a leaf link, and what happens beyond. */
+    /** The maximum backlog of a leaf link in bytes, and what happens beyond it. */
     maxPending: number;
     pendingPolicy: "drop" | "pause" | "close";
-    /** A line that needs longer for what waits is too slow for its traffic: the policy applies. */
+    /** A link whose backlog would take longer than this is too slow, and the policy applies. */
     maxLag: Millis;
     writeDeadline: Millis;
     writeTimeout: WriteTimeout;
 }
-/** Who asks to be let in as a member of the cluster. */
+/** The credentials of a server that wants to join the cluster. */
 interface RouteCredentials {
     readonly user: string;
     readonly pass: string;
     readonly tls: TlsState | null;
     readonly host: string;
-    /** It has not gone in the meantime. */
+    /** Returns false once the peer has disconnected. */
     readonly isWaiting: () => boolean;
-    /** It is a member already, as in `AuthRequest`. */
+    /** The peer is already a member and is being checked again. */
     readonly isAgain?: boolean;
 }
 interface RouteOptions {
-    /** As other members are told them (advertise applied); `ip` is `nats-route://host:port/`, or "" for the socket's. */
+    /**
+     * The advertised address. `ip` is `nats-route://host:port/`, or "" to use the socket's address.
+     */
     host: string;
     port: number;
     ip: string;
     tlsRequired: boolean;
     tlsVerify: boolean;
     authTimeout: Millis;
-    /** Decides now, or returns null and calls `later` once, never from inside; null: everybody is let in. */
-    authorize: ((asked: RouteCredentials, later: (isAllowed: boolean) => void) => boolean | null) | null;
-    /** The password is being changed: who is in by now stays, whatever it had. */
+    /**
+     * Returns the result, or returns null and calls `later` once, asynchronously. A null function
+     * accepts every peer.
+     */
+    authorize: ((credentials: RouteCredentials, later: (isAllowed: boolean) => void) => boolean | null) | null;
+    /** The password is being rotated, so established routes stay whatever password they used. */
     isRotating: boolean;
-    /** The cluster's name was made up, and gives way to a configured one. */
+    /** The cluster name was generated, and a peer's configured name replaces it. */
     isNameDynamic: boolean;
-    /** What this server takes from, and tells to, other members. */
+    /** The subjects that this server may import from and export to other members. */
     permissions: {
         readonly import: SubjectRules;
         readonly export: SubjectRules;
     } | null;
-    /** Connections to each other member; negative: one, without pools. */
+    /** The number of pooled routes to each member. Negative disables pooling. */
     poolSize: number;
-    /** Accounts with a connection of their own. */
+    /** The accounts with dedicated routes. */
     accounts: readonly string[];
-    /** Accounts are made when somebody here needs them: what members want in those that are not there yet counts. */
+    /** Accounts are resolved on demand, so a member's interest in an unknown account creates it. */
     accountsComeLater: boolean;
     compression: string;
     rttThresholds: readonly number[];
@@ -580,69 +587,36 @@ interface RouteOptions {
     gatewayUrl: string;
 }
 /**
- * What is done when a write is not over by the deadline. `default`: a client that took none of it is closed, a
- * leaf link is retried. `retry`: the link stays as long as some of it goes. `close`: it is closed, a leaf link
- * only if none of it went, as its output never ends on a busy link.
+ * What happens when a write misses its deadline:
+ * - `default`: a client that made no progress is closed, and a leaf link is retried.
+ * - `retry`: the link stays as long as it makes progress.
+ * - `close`: a client is closed. A leaf link is closed only without progress, because a busy link's
+ *   output never ends.
  */
 type WriteTimeout = "default" | "close" | "retry";
-
-/** A message at the border to the remote's server; texts are in the form of the core. */
-interface CrossingMessage {
-    readonly direction: "out" | "in";
-    readonly subject: Latin1;
-    readonly reply: Latin1;
-    /** With its empty line; empty without headers. */
-    readonly header: Uint8Array;
-    readonly payload: Uint8Array;
-}
-/** Another subject, another header block; null = as it was. */
-interface Rewritten {
-    readonly subject: Latin1 | null;
-    readonly header: Uint8Array | null;
-}
-type CrossingFilter = (message: CrossingMessage) => "keep" | "drop" | Rewritten;
-interface RemoteSpec {
-    /** Names it in logs and views: the server's number or text for this remote. */
-    readonly id: string;
-    /** `host:port` of the URL that was dialled, for the log. */
-    readonly address: string;
-    /** The local account that the link is bound to. */
-    readonly account: string;
-    readonly hub: boolean;
-    readonly denyImports: readonly string[];
-    readonly denyExports: readonly string[];
-    /** Allow-lists, which nats-server lacks; null = everything. */
-    readonly allowImports: readonly string[] | null;
-    readonly allowExports: readonly string[] | null;
-    readonly isolated: boolean;
-    readonly requestIsolation: boolean;
-    /** The configured mode: `off`, `accept`, `s2_auto`, …. */
-    readonly compression: string;
-    /** Milliseconds of RTT that separate the levels of `s2_auto`. */
-    readonly rttThresholds: readonly number[];
-    readonly firstInfoTimeout: number;
-    /** Bytes that may wait for this link and what happens beyond; null = as `EngineOptions.leaf` says. */
-    readonly maxPending: number | null;
-    readonly pendingPolicy: "drop" | "pause" | "close" | null;
-    readonly maxLag: Millis | null;
-    /** Looks at every message that crosses the link; null = nobody does. */
-    readonly filter: CrossingFilter | null;
-    /** TLS is wanted whatever INFO says (a `tls {}` block, `wss`). */
-    readonly tls: boolean;
-    /** Whether the transport is a WebSocket, already past its upgrade. */
-    readonly websocket: boolean;
-    /**
-     * The members of CONNECT that prove who we are, made for this nonce. Throws with a message for the log if
-     * the credentials cannot be read or are malformed.
-     */
-    credentials(nonce: string): Partial<Credentials>;
+interface GatewayOptions {
+    /** The name of this cluster in the super-cluster. */
+    readonly name: string;
+    /** The advertised address, and the same as `host:port`. */
+    readonly host: string;
+    readonly port: number;
+    readonly url: string;
+    readonly tlsRequired: boolean;
+    readonly authTimeout: Millis;
+    readonly authorize: RouteOptions["authorize"];
+    /** Whether a cluster of this name may connect, or be dialled after another cluster's gossip. */
+    readonly accepts: (cluster: string) => boolean;
+    readonly pingInterval: Millis;
+    readonly pingMax: number;
+    readonly writeDeadline: Millis;
+    readonly writeTimeout: WriteTimeout;
 }
 
 type ResponseType = "singleton" | "stream" | "chunked";
 interface LatencySpec {
     /** Where the metrics are published, in the exporting account. */
     readonly subject: string;
-    /** Percent, or as the request's tracing headers say. */
+    /** A percentage, or "headers" to follow the request's tracing headers. */
     readonly sampling: number | "headers";
 }
 interface ServiceExportSpec {
@@ -656,14 +630,16 @@ interface ServiceExportSpec {
 }
 
 type ImportSpec = ServiceImportSpec | StreamImportSpec;
-/** An account's definition; subjects are text, which mappings, exports and imports turn into the core's form. */
+/**
+ * An account's definition. Subjects are ordinary strings here and are converted to Latin-1 later.
+ */
 interface AccountSpec {
     readonly name: string;
-    /** As logs show it. */
+    /** The name shown in logs. */
     readonly label: string;
     readonly limits: AccountLimits;
     readonly mappings: readonly MappingSpec[];
-    /** Of services only: a stream's export permits, and does nothing at run time. */
+    /** Service exports only. A stream export grants permission but has no effect at run time. */
     readonly exports: readonly ServiceExportSpec[];
     readonly imports: readonly ImportSpec[];
     readonly msgTrace: TraceDestination | null;
@@ -676,7 +652,7 @@ interface MappingDestination {
     readonly subject: string;
     /** Percent. */
     readonly weight: number;
-    /** Used by servers of this cluster only; "" for the others. */
+    /** Restricts the destination to servers of this cluster; "" is the default for all others. */
     readonly cluster: string;
 }
 interface ServiceImportSpec {
@@ -706,11 +682,63 @@ interface AccountLimits {
     readonly maxSubscriptions: number;
     readonly maxPayload: number;
 }
-/** Where traces go that a message's `traceparent` alone asks for, and for which part of such messages. */
+/** The destination and sampling rate for traces that only a `traceparent` header asks for. */
 interface TraceDestination {
     readonly destination: string;
     /** Percent. */
     readonly sampling: number;
+}
+
+/** A message as a remote's filter sees it. Subject and reply are Latin-1. */
+interface CrossingMessage {
+    readonly direction: "out" | "in";
+    readonly subject: Latin1;
+    readonly reply: Latin1;
+    /** The header block with its final empty line; empty if there are no headers. */
+    readonly header: Uint8Array;
+    readonly payload: Uint8Array;
+}
+/** A filter's new subject and header block. Null keeps the original. */
+interface Rewritten {
+    readonly subject: Latin1 | null;
+    readonly header: Uint8Array | null;
+}
+type CrossingFilter = (message: CrossingMessage) => "keep" | "drop" | Rewritten;
+interface RemoteSpec {
+    /** Identifies the remote in logs and monitoring. */
+    readonly id: string;
+    /** `host:port` of the URL that was dialled, for the log. */
+    readonly address: string;
+    /** The local account that the link is bound to. */
+    readonly account: string;
+    readonly hub: boolean;
+    readonly denyImports: readonly string[];
+    readonly denyExports: readonly string[];
+    /** Allow-lists, which nats-server lacks; null = everything. */
+    readonly allowImports: readonly string[] | null;
+    readonly allowExports: readonly string[] | null;
+    readonly isolated: boolean;
+    readonly requestIsolation: boolean;
+    /** The configured mode: `off`, `accept`, `s2_auto`, …. */
+    readonly compression: string;
+    /** Milliseconds of RTT that separate the levels of `s2_auto`. */
+    readonly rttThresholds: readonly number[];
+    readonly firstInfoTimeout: number;
+    /** The backlog limit and policy of this link; null uses `EngineOptions.leaf`. */
+    readonly maxPending: number | null;
+    readonly pendingPolicy: "drop" | "pause" | "close" | null;
+    readonly maxLag: Millis | null;
+    /** A callback for every message that crosses the link, or null. */
+    readonly filter: CrossingFilter | null;
+    /** TLS is wanted whatever INFO says (a `tls {}` block, `wss`). */
+    readonly tls: boolean;
+    /** Whether the transport is a WebSocket, already past its upgrade. */
+    readonly websocket: boolean;
+    /**
+     * Returns the credentials for CONNECT, signed for this nonce. Throws an error for the log if they
+     * cannot be read or are malformed.
+     */
+    credentials(nonce: string): Partial<Credentials>;
 }
 
 /**
@@ -1036,6 +1064,20 @@ declare class SimClient {
     get received(): readonly Received[];
 }
 
+/** The network between the clusters of a simulation. */
+declare class GatewayNetwork {
+    #private;
+    /** One server of each cluster, by cluster name. All other clusters have it in their list. */
+    readonly seeds: Map<string, string>;
+    setLine(one: string, other: string, line: LineOptions): void;
+    lineOf(one: string, other: string): LineOptions;
+    /** Ends the connections between two clusters, and refuses new ones until `heal`. */
+    partition(one: string, other: string): void;
+    heal(): void;
+    isPartitioned(one: string, other: string): boolean;
+    add(one: string, other: string, connection: SimConnection): void;
+}
+
 interface SimulationInput {
     readonly seed?: number;
     /** Receives every server's log lines, for debugging a failing run. */
@@ -1058,6 +1100,7 @@ declare class Simulation$1 {
     readonly remotes: SimRemote[];
     readonly routes: SimRoute[];
     readonly clients: SimClient[];
+    readonly gateways: GatewayNetwork;
     readonly log: ((line: string) => void) | null;
     /** Called for every message that reaches a client. */
     onDelivery: ((sub: SimSubscription, message: Received) => void) | null;
@@ -1065,6 +1108,8 @@ declare class Simulation$1 {
     server(name: string, input?: ServerInput): SimServer;
     /** Creates a cluster with a route between every two members. `settle` waits until it is up. */
     cluster(names: readonly string[], input?: ServerInput): SimServer[];
+    /** Creates clusters of these sizes, joined by gateways. The servers of `A` are `a1`, `a2` and so on. */
+    superCluster(sizes: Readonly<Record<string, number>>, input?: ServerInput): Map<string, SimServer[]>;
     /** A leaf link that `leaf` dials to `hub`. */
     remote(leaf: SimServer, hub: SimServer, input?: RemoteInput): SimRemote;
     client(server: SimServer, input?: ClientInput): SimClient;
@@ -1119,6 +1164,14 @@ declare function testServer(after: After, options?: StartOptions): Promise<Serve
 declare function testCluster(after: After, { size, ...options }?: StartOptions & {
     readonly size?: number;
 }): Promise<Server[]>;
+/**
+ * Starts clusters `c1`, `c2` and so on, joined by gateways, and returns the servers of each:
+ * `const [[east], [west]] = await testSuperCluster(after)`.
+ */
+declare function testSuperCluster(after: After, { clusters, size, ...options }?: StartOptions & {
+    readonly clusters?: number;
+    readonly size?: number;
+}): Promise<Server[][]>;
 /** Starts a hub and a connected leaf node, with a link that the test can break. */
 declare function testLeaf(after: After, options?: TestLeafOptions): Promise<{
     readonly hub: Server;
@@ -1297,7 +1350,7 @@ interface SwarmInput extends Pick<SwarmInput$1, "seed" | "shape" | "servers" | "
 /** Runs a random system with random faults on virtual time. Throws if an invariant breaks. */
 declare function runSwarm({ canary, ...input }: SwarmInput): SwarmReport;
 
-export { FAST_LINE, FaultProxy, Random, SimConnection, Simulation, SimulationError, VirtualClock, linkPair, runSwarm, startServer, testCluster, testLeaf, testServer, virtualCluster };
+export { FAST_LINE, FaultProxy, Random, SimConnection, Simulation, SimulationError, VirtualClock, linkPair, runSwarm, startServer, testCluster, testLeaf, testServer, testSuperCluster, virtualCluster };
 export type {
   After,
   Alarm,
