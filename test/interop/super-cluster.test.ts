@@ -2,7 +2,7 @@
 import { equal } from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { connect, type NatsConnection } from "@nats-io/transport-node";
-import { type MemberProcess } from "./cluster.ts";
+import type { MemberProcess } from "./cluster.ts";
 import {
   frondServer,
   natsServer,
@@ -86,7 +86,7 @@ for (const other of [natsServer, oldNatsServer]) {
     const flows = async (): Promise<void> => {
       const before = structuredClone(loads);
       const hasGrown = ({ received, answered }: (typeof loads)[number], i: number): boolean =>
-        received > before[i]!.received + 1000 && answered > before[i]!.answered + 50;
+        received > (before[i]?.received ?? 0) + 1000 && answered > (before[i]?.answered ?? 0) + 50;
       await until(
         () => `traffic in both directions: ${JSON.stringify(loads)}`,
         () => loads.every(hasGrown),

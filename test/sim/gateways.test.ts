@@ -4,13 +4,14 @@ import { test } from "node:test";
 import { FAST_LINE } from "../../src/testing/simulator/network.ts";
 import { Simulation } from "../../src/testing/simulator/simulation.ts";
 import { runSuperCluster } from "../../src/testing/swarm/super-cluster.ts";
+import type { SimServer } from "../../src/testing/simulator/sim-server.ts";
 
 function start(sizes: Record<string, number>, prepare = (_: Simulation): void => {}) {
   const sim = new Simulation();
   prepare(sim);
   sim.superCluster(sizes);
   sim.run(4000);
-  const server = (name: string) => sim.servers.get(name)!;
+  const server = (name: string) => sim.servers.get(name) as SimServer;
   return { sim, server, client: (name: string) => sim.client(server(name)) };
 }
 
@@ -28,7 +29,7 @@ test("a queue group is served by the nearest other cluster, and by the next when
     sim.run(500);
     for (let i = 0; i < 10; i++) publisher.publish("jobs", "x");
     sim.run(500);
-    return [far!.received.length, near!.received.length];
+    return [far, near].map((sub) => sub?.received.length ?? 0);
   };
   deepEqual(publish(), [0, 10]);
   sim.gateways.partition("A", "C");
@@ -41,9 +42,10 @@ test("a burst over a slow gateway pauses the publisher and arrives whole", () =>
   sim.superCluster({ A: 1, B: 1 }, { maxPending: 256 * 1024, maxPayload: 8192 });
   sim.run(2000);
   const [publisher, receiver] = [...sim.servers.values()].map((server) => sim.client(server));
-  const sub = receiver!.subscribe("burst");
+  ok(publisher && receiver);
+  const sub = receiver.subscribe("burst");
   sim.run(100);
-  for (let i = 0; i < 600; i++) publisher!.publish("burst", String(i).padEnd(4000));
+  for (let i = 0; i < 600; i++) publisher.publish("burst", String(i).padEnd(4000));
   sim.run(500);
   sim.checkMemory();
   sim.run(10_000);
@@ -102,7 +104,7 @@ for (const [hubs, linksUp] of [
     const { sim, server, client } = start({ A: 2, B: 1 });
     const members = sim.cluster(["l1", "l2"], { clusterName: "LEAF" });
     sim.run(1000);
-    const remotes = members.map((member, i) => sim.remote(member, server(hubs[i]!)));
+    const remotes = members.map((member, i) => sim.remote(member, server(hubs[i] ?? "")));
     const sub = client("l2").subscribe("news");
     sim.run(3000);
     equal(remotes.filter(({ isUp }) => isUp).length, linksUp);

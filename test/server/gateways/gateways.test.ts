@@ -1,11 +1,13 @@
 /** Super-clusters of servers in one process, as a program or its tests use them. */
-import { deepEqual, equal, match, rejects } from "node:assert/strict";
+import { deepEqual, equal, match, ok, rejects } from "node:assert/strict";
 import { test } from "node:test";
 import { testServer, testSuperCluster } from "../../../src/testing/public.ts";
+import { connect } from "@nats-io/transport-node";
 
 test("two clusters exchange requests, and report each other", async (t) => {
   const clusters = await testSuperCluster(t.after.bind(t), { size: 2, httpPort: -1 });
-  const [east, west] = [clusters[0]![1]!, clusters[1]![1]!];
+  const [east, west] = clusters.map((servers) => servers[1]);
+  ok(east && west);
   west.subscribe("time", (message) => void message.respond("noon"));
   await east.ready({ interest: "time", timeout: 60_000 });
   equal((await east.request("time", "", { timeout: 60_000 })).string(), "noon");
@@ -28,4 +30,26 @@ test("ready names a cluster that cannot be reached, and a reload cannot change t
     match(error.message, /reload not supported for Gateway.*\(gateways\)/);
     return true;
   });
+});
+
+test("an account's connection limit counts in all clusters", async (t) => {
+  const accounts = {
+    SYS: {},
+    A: { users: [{ user: "a", password: "a" }], limits: { maxConnections: 1 } },
+  };
+  const clusters = await testSuperCluster(t.after.bind(t), { accounts, systemAccount: "SYS" });
+  const [east, west] = clusters.flat();
+  ok(east && west);
+  const login = { user: "a", pass: "a", reconnect: false };
+  const first = await connect({ servers: east.clientUrl, ...login });
+  t.after(() => first.close());
+  // The second login is refused, or one of the two is closed once the clusters compare counts.
+  const ended = await connect({ servers: west.clientUrl, ...login }).then(
+    (second) => {
+      t.after(() => second.close());
+      return Promise.race([first.closed(), second.closed()]);
+    },
+    (error: unknown) => error,
+  );
+  match(String(ended), /maximum account active connections/i);
 });
