@@ -38,9 +38,11 @@ const count = Number(values.count);
 const failed = [];
 let certain = 0;
 const play = (/** @type {number} */ seed) =>
-  values.gateways ? runSuperCluster(seed) : values.bursts
-    ? runFlow({ seed, large: values.large }).messages
-    : runSwarm({ seed, shape: SHAPES[seed % SHAPES.length] ?? "tree" }).certain;
+  values.gateways
+    ? runSuperCluster(seed)
+    : values.bursts
+      ? runFlow({ seed, large: values.large }).messages
+      : runSwarm({ seed, shape: SHAPES[seed % SHAPES.length] ?? "tree" }).certain;
 for (let seed = first; seed < first + count; seed++) {
   try {
     certain += play(seed);

@@ -319,9 +319,13 @@ test("the files of a super-cluster are checked against each other", () => {
     );
     return examine(files).flatMap(({ severity, problem }) => (severity === "error" ? problem : []));
   };
-  const east = (login: string): string => `gateways: [{ name: east, url: "nats://${login}@e:7222" }]`;
+  const east = (login: string): string =>
+    `gateways: [{ name: east, url: "nats://${login}@e:7222" }]`;
   assert.deepEqual(problems(east("u:p")), []);
-  assert.match(problems(east("u:wrong")).join(), /does not accept this server's gateway credentials/);
+  assert.match(
+    problems(east("u:wrong")).join(),
+    /does not accept this server's gateway credentials/,
+  );
   const strict = "reject_unknown: true, authorization { user: u, password: p }";
   assert.match(problems(strict).join(), /cluster "east" .* is not in the list/);
 });

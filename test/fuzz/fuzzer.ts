@@ -145,7 +145,15 @@ class Batch {
   /** Runs one conversation; what went wrong, or null. */
   run(index: number): Failure | null {
     const random = this.random;
-    const role = random.pick<Role>(["client", "client", "leaf", "hub", "member", "seed", ...(this.engine.options.gateway === null ? [] : (["inbound", "outbound"] as const))]);
+    const role = random.pick<Role>([
+      "client",
+      "client",
+      "leaf",
+      "hub",
+      "member",
+      "seed",
+      ...(this.engine.options.gateway === null ? [] : (["inbound", "outbound"] as const)),
+    ]);
     const kind = random.below(10);
     let sent = kind === 0 ? garbage(random) : conversation(random, role);
     if (kind > 4) sent = mutate(random, sent);

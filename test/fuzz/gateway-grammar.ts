@@ -47,7 +47,8 @@ export function inboundOperation(random: Random): string {
 export function outboundOperation(random: Random): string {
   const kind = random.below(20);
   const target = [account(random), subject(random)];
-  if (kind === 0) return random.chance(0.5) ? anyPeer(random) : message(random, "RMSG", false, target);
+  if (kind === 0)
+    return random.chance(0.5) ? anyPeer(random) : message(random, "RMSG", false, target);
   if (kind < 6) return info(random, false);
   if (kind < 9) return join(random, random.pick(["A+", "A-"]), account(random));
   if (kind < 13) return join(random, "RS-", ...target, ...maybe(random, () => "q"));

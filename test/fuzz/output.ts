@@ -108,7 +108,8 @@ export function wrongOutput(text: string, role: Role): string | null {
   return null;
 }
 
-const isOfCluster = (role: Role): boolean => ["member", "seed", "inbound", "outbound"].includes(role);
+const isOfCluster = (role: Role): boolean =>
+  ["member", "seed", "inbound", "outbound"].includes(role);
 
 function mayCarry(role: Role, verb: string): boolean {
   if (verb === "HMSG") return true;

@@ -6,15 +6,17 @@ import { credsAuthenticator, type NatsConnection } from "@nats-io/nats-core";
 import { connect } from "@nats-io/transport-node";
 import { Key } from "../auth/fixtures.ts";
 import { credsFile, Operator } from "../server/operators.ts";
-import { type MemberProcess, memberProcess } from "./cluster.ts";
+import { gatewayProcess, type MemberProcess, memberProcess } from "./cluster.ts";
 import { frondServer, natsServer, type Program, skipWithout } from "./servers.ts";
 import { directory } from "../../src/testing/servers/directory.ts";
 
 class Realm {
   readonly operator = new Operator();
   readonly #t: TestContext;
+  readonly #start: typeof gatewayProcess;
 
-  constructor(t: TestContext) {
+  constructor(t: TestContext, start: typeof gatewayProcess) {
+    this.#start = start;
     this.#t = t;
   }
 
@@ -25,7 +27,7 @@ class Realm {
       system_account: ${system.public}
       resolver { type: full, dir: "${directory()}" }
       resolver_preload { ${system.public}: ${preload.get(system.public)} }`;
-    return memberProcess(this.#t, kind, name, seeds, { rest });
+    return this.#start(this.#t, kind, name, seeds, { rest });
   }
 
   async login({ clientPort }: MemberProcess, account: Key): Promise<NatsConnection> {
@@ -37,14 +39,17 @@ class Realm {
   }
 }
 
-for (const [first, second] of [
-  [frondServer, frondServer],
-  [frondServer, natsServer],
-  [natsServer, frondServer],
+for (const [first, second, link] of [
+  [frondServer, frondServer, "route"],
+  [frondServer, natsServer, "route"],
+  [natsServer, frondServer, "route"],
+  [frondServer, frondServer, "gateway"],
+  [frondServer, natsServer, "gateway"],
+  [natsServer, frondServer, "gateway"],
 ] as const) {
-  const title = `what is pushed at ${first.name} holds at ${second.name}, also if that one came later`;
+  const title = `what is pushed at ${first.name} holds at ${second.name} behind a ${link}, also if that one came later`;
   test(title, { skip: skipWithout(natsServer) }, async (t) => {
-    const realm = new Realm(t);
+    const realm = new Realm(t, link === "route" ? memberProcess : gatewayProcess);
     const { operator } = realm;
     const [early, late] = [new Key("account"), new Key("account")];
     const one = await realm.member(first, "one", []);

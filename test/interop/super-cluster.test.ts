@@ -61,7 +61,10 @@ function load(t: TestContext, from: NatsConnection, to: NatsConnection, name: st
       counts.received = seen.add(message.string()).size;
     },
   });
-  to.subscribe(`${name}.svc`, { queue: "q", callback: (_, message) => void message.respond("yes") });
+  to.subscribe(`${name}.svc`, {
+    queue: "q",
+    callback: (_, message) => void message.respond("yes"),
+  });
   let next = 0;
   const timer = setInterval(() => {
     if (from.isClosed()) return;
@@ -75,29 +78,34 @@ function load(t: TestContext, from: NatsConnection, to: NatsConnection, name: st
 
 for (const other of [natsServer, oldNatsServer]) {
   const skip = skipWithout(other);
-  test(`Frond and ${other.name} survive the loss of one member in each cluster`, { skip }, async (t) => {
-    const a1 = await member(t, frondServer, "A1", {});
-    const a2 = await member(t, other, "A2", { seed: a1 });
-    const b1 = await member(t, other, "B1", { other: a1 });
-    const b2 = await member(t, frondServer, "B2", { seed: b1, other: a1 });
-    const east = await leafClient(t, other, "east", [a1, a2]);
-    const west = await leafClient(t, frondServer, "west", [b1, b2]);
-    const loads = [load(t, east, west, "westward"), load(t, west, east, "eastward")];
-    const flows = async (): Promise<void> => {
-      const before = structuredClone(loads);
-      const hasGrown = ({ received, answered }: (typeof loads)[number], i: number): boolean =>
-        received > (before[i]?.received ?? 0) + 1000 && answered > (before[i]?.answered ?? 0) + 50;
-      await until(
-        () => `traffic in both directions: ${JSON.stringify(loads)}`,
-        () => loads.every(hasGrown),
-      );
-    };
-    await flows();
-    for (const { server } of [a1, b1]) {
-      server.child.kill("SIGKILL");
-      await server.ended();
+  test(
+    `Frond and ${other.name} survive the loss of one member in each cluster`,
+    { skip },
+    async (t) => {
+      const a1 = await member(t, frondServer, "A1", {});
+      const a2 = await member(t, other, "A2", { seed: a1 });
+      const b1 = await member(t, other, "B1", { other: a1 });
+      const b2 = await member(t, frondServer, "B2", { seed: b1, other: a1 });
+      const east = await leafClient(t, other, "east", [a1, a2]);
+      const west = await leafClient(t, frondServer, "west", [b1, b2]);
+      const loads = [load(t, east, west, "westward"), load(t, west, east, "eastward")];
+      const flows = async (): Promise<void> => {
+        const before = structuredClone(loads);
+        const hasGrown = ({ received, answered }: (typeof loads)[number], i: number): boolean =>
+          received > (before[i]?.received ?? 0) + 1000 &&
+          answered > (before[i]?.answered ?? 0) + 50;
+        await until(
+          () => `traffic in both directions: ${JSON.stringify(loads)}`,
+          () => loads.every(hasGrown),
+        );
+      };
       await flows();
-    }
-    for (const { repeated } of loads) equal(repeated, 0);
-  });
+      for (const { server } of [a1, b1]) {
+        server.child.kill("SIGKILL");
+        await server.ended();
+        await flows();
+      }
+      for (const { repeated } of loads) equal(repeated, 0);
+    },
+  );
 }

@@ -6,9 +6,9 @@ import { Simulation } from "../../src/testing/simulator/simulation.ts";
 import { runSuperCluster } from "../../src/testing/swarm/super-cluster.ts";
 import type { SimServer } from "../../src/testing/simulator/sim-server.ts";
 
-function start(sizes: Record<string, number>, prepare = (_: Simulation): void => {}) {
+function start(sizes: Record<string, number>, prepare?: (sim: Simulation) => void) {
   const sim = new Simulation();
-  prepare(sim);
+  prepare?.(sim);
   sim.superCluster(sizes);
   sim.run(4000);
   const server = (name: string) => sim.servers.get(name) as SimServer;

@@ -178,7 +178,13 @@ export function* explainz(state: MonitorState, options: ExplainOptions): Task<Js
       out: verdictJson(member.out),
       in: verdictJson(member.in),
     })),
-    gateways: omit(found.gateways.map((one) => ({ name: one.name, out: verdictJson(one.out), in: verdictJson(one.in) }))),
+    gateways: omit(
+      found.gateways.map((one) => ({
+        name: one.name,
+        out: verdictJson(one.out),
+        in: verdictJson(one.in),
+      })),
+    ),
     notes: omit(found.notes),
   };
 }
@@ -202,7 +208,11 @@ function* members(state: MonitorState, account: Account, subject: Latin1): Task<
   return explained;
 }
 
-function* gateways(state: MonitorState, account: Account, subject: Latin1): Task<ExplainedGateway[]> {
+function* gateways(
+  state: MonitorState,
+  account: Account,
+  subject: Latin1,
+): Task<ExplainedGateway[]> {
   const explained: ExplainedGateway[] = [];
   for (const { name, lastError } of state.gateways) {
     const remote = { cluster: name, down: lastError };

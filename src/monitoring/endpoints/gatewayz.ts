@@ -83,7 +83,10 @@ function* entry(
       in_bytes: link.inBytes,
       out_bytes: link.outBytes,
       stalls: omit(link.stalls),
-      subscriptions: [...gateway.accounts.values()].reduce((sum, { waiting }) => sum + waiting.size, link.subs?.size ?? 0),
+      subscriptions: [...gateway.accounts.values()].reduce(
+        (sum, { waiting }) => sum + waiting.size,
+        link.subs?.size ?? 0,
+      ),
       name: omit(gateway.remoteId),
       tls_version: link.tls?.version,
       tls_cipher_suite: link.tls?.cipher,

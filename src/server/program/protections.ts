@@ -54,7 +54,10 @@ const listener = (block: "leafnodes" | "websocket", who: string): Protection => 
   paths: [[block, "authorization"], [block, "tls", "verify"], ...USER_PATHS],
 });
 
-const encryption = (block: "leafnodes" | "websocket" | "cluster", who: string): Protection => ({
+const encryption = (
+  block: "leafnodes" | "websocket" | "cluster" | "gateway",
+  who: string,
+): Protection => ({
   name: `TLS for ${who}`,
   holds: (options) => (options[block]?.port ?? 0) === 0 || options[block]?.tls !== null,
   paths: [[block, "tls"]],
@@ -78,6 +81,7 @@ const PROTECTIONS: readonly Protection[] = [
   encryption("leafnodes", "leaf nodes"),
   encryption("websocket", "WebSocket clients"),
   encryption("cluster", "routes"),
+  encryption("gateway", "gateways"),
 ];
 
 /** The error text if `input` removes authentication or TLS without saying so; else null. */

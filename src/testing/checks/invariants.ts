@@ -10,7 +10,6 @@ import {
   type Engine,
   KIND_CLIENT,
   KIND_LEAF,
-  
   type Latin1,
   type Link,
 } from "../../core/index.ts";

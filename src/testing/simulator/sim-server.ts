@@ -99,22 +99,28 @@ export class SimServer implements Outlet {
     // End time slices often, so that input is deferred at arbitrary points.
     let checks = 0;
     const isTurnOver = (): boolean => ++checks % 3 > 0;
-    const engine: Engine = new Engine(options, { ...world, date, isTurnOver }, outlet, authenticator, {
-      ready: (link) => this.#remoteOf(link)?.ready(),
-      closed: (link) => {
-        this.#remoteOf(link)?.linkClosed(link);
-        for (const route of this.routes) route.closed(link);
-        this.#gateways?.closed(link);
+    const engine: Engine = new Engine(
+      options,
+      { ...world, date, isTurnOver },
+      outlet,
+      authenticator,
+      {
+        ready: (link) => this.#remoteOf(link)?.ready(),
+        closed: (link) => {
+          this.#remoteOf(link)?.linkClosed(link);
+          for (const route of this.routes) route.closed(link);
+          this.#gateways?.closed(link);
+        },
+        routeWanted: (link) => this.routes.find(({ connections }) => connections.has(link))?.dial(),
+        routeUp: (link) => engine.protocols.gateway.membersChanged(link),
+        routeDown: () => engine.protocols.gateway.membersChanged(null),
+        gatewayUp: (link) => this.#gateways?.up(link),
+        gatewayHeard: (name, urls, isComplete) => this.#gateways?.heard(name, urls, isComplete),
+        remoteNeedsTls: (link) => this.#remoteOf(link)?.needsTls(),
+        gossip: (link, urls) => this.#remoteOf(link)?.dialler.discovered(urls),
+        accountCreated: (account) => this.defects?.watchAccount(account),
       },
-      routeWanted: (link) => this.routes.find(({ connections }) => connections.has(link))?.dial(),
-      routeUp: (link) => engine.protocols.gateway.membersChanged(link),
-      routeDown: () => engine.protocols.gateway.membersChanged(null),
-      gatewayUp: (link) => this.#gateways?.up(link),
-      gatewayHeard: (name, urls, isComplete) => this.#gateways?.heard(name, urls, isComplete),
-      remoteNeedsTls: (link) => this.#remoteOf(link)?.needsTls(),
-      gossip: (link, urls) => this.#remoteOf(link)?.dialler.discovered(urls),
-      accountCreated: (account) => this.defects?.watchAccount(account),
-    });
+    );
     engine.at(this.sim.clock.now, () => {});
     defineAccounts(engine, this.accounts);
     this.defects?.watchEngine(engine);

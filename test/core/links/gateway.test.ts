@@ -12,7 +12,8 @@ import {
 import { Random } from "../../../src/testing/simulator/random.ts";
 import { gatewayOptions } from "../../../src/testing/simulator/sim-gateways.ts";
 
-const info = (members: object): string => `INFO ${JSON.stringify({ gateway: "B", ...members })}\r\n`;
+const info = (members: object): string =>
+  `INFO ${JSON.stringify({ gateway: "B", ...members })}\r\n`;
 const mark = (command: number, account = "$G"): string =>
   info({ gateway_cmd: command, gateway_cmd_payload: btoa(account) });
 

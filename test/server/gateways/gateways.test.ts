@@ -12,7 +12,8 @@ test("two clusters exchange requests, and report each other", async (t) => {
   await east.ready({ interest: "time", timeout: 60_000 });
   equal((await east.request("time", "", { timeout: 60_000 })).string(), "noon");
 
-  const get = async (path: string) => JSON.parse(await (await fetch(`${east.monitoringUrl}${path}`)).text());
+  const get = async (path: string) =>
+    JSON.parse(await (await fetch(`${east.monitoringUrl}${path}`)).text());
   const { outbound_gateways: outbound } = await get("/gatewayz?acc_name=$G&subs=1");
   deepEqual(outbound.c2.accounts[0].subscriptions_list, ["time"]);
   const [link] = (await get("/linkz")).gateways;
@@ -22,7 +23,11 @@ test("two clusters exchange requests, and report each other", async (t) => {
 });
 
 test("ready names a cluster that cannot be reached, and a reload cannot change the list", async (t) => {
-  const gateway = { name: "east", port: -1, gateways: [{ name: "west", url: "nats://127.0.0.1:1" }] };
+  const gateway = {
+    name: "east",
+    port: -1,
+    gateways: [{ name: "west", url: "nats://127.0.0.1:1" }],
+  };
   const server = await testServer(t.after.bind(t), { gateway });
   await rejects(server.ready({ clusters: 2, timeout: 20 }), /1 of 2 clusters.*west/);
   await server.reload({ gateway });

@@ -130,7 +130,8 @@ export class GatewayProtocol extends BaseProtocol implements Protocol {
     else if (verb === "-ERR") {
       gateway.lastError = logPeerError(engine, link, "Gateway", bytes, start, end);
       engine.close(link, "Parse Error");
-    } else if (link.state !== "active" && !isBeforeInfo(link)) refuse(engine, link, "authorization");
+    } else if (link.state !== "active" && !isBeforeInfo(link))
+      refuse(engine, link, "authorization");
     else if (verb === "RMSG" || verb === "HMSG")
       return this.#messageLine(link, gateway, verb === "HMSG", bytes, start, end);
     else this.#interestLine(link, gateway, verb, latin1(bytes, start, end));

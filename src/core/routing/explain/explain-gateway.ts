@@ -51,7 +51,12 @@ function* explainOut(account: Account, subject: Latin1, link: Link, name: string
   }
   const open = new Set([...groups].filter((group) => !served.has(group)));
   if (open.size > 0)
-    return crosses(`for queue group ${listed(open, goQuote)}, if this is the nearest cluster with a member`);
+    return crosses(
+      `for queue group ${listed(open, goQuote)}, if this is the nearest cluster with a member`,
+    );
   const names = listed(groups, goQuote);
-  return stopped("queue-group", `only queue group ${names} subscribes there, and members here come first`);
+  return stopped(
+    "queue-group",
+    `only queue group ${names} subscribes there, and members here come first`,
+  );
 }

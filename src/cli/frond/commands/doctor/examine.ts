@@ -53,7 +53,8 @@ export function examine(files: readonly string[]): Finding[] {
     sound.push(exam);
   }
   // The files of a super-cluster are checked cluster by cluster.
-  const gatewayOf = ({ loaded }: Examination): string | null => loaded.options.gateway?.name ?? null;
+  const gatewayOf = ({ loaded }: Examination): string | null =>
+    loaded.options.gateway?.name ?? null;
   const names = new Set(sound.map(gatewayOf).filter((name) => name !== null));
   if (names.size < 2) checkCluster(sound);
   else for (const name of names) checkCluster(sound.filter((exam) => gatewayOf(exam) === name));
