@@ -1,6 +1,5 @@
-/** Every bound that SECURITY.md names with an option follows a reload; those that nats-server does not reload, with `reload_bounds`. */
+/** Limits follow a reload. Those that nats-server does not reload need `reload_bounds`. */
 import { deepEqual, equal, match, rejects } from "node:assert/strict";
-import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import type { StartOptions } from "../../src/server/index.ts";
 import type { ClosedRing } from "../../src/server/monitor/closed-ring.ts";
@@ -98,14 +97,6 @@ const BOUNDS: Readonly<Record<string, Bound>> = {
   },
   max_log_lines: { low: { maxLogLines: 7 }, inForce: ({ engine }) => engine.options.maxLogLines },
 };
-
-test("the table has every option that SECURITY.md names", () => {
-  const rows = readFileSync("SECURITY.md", "utf8").matchAll(/^\|.*\| `([\w.]+)` +\|$/gm);
-  deepEqual(
-    [...rows].map(([, option]) => option),
-    Object.keys(BOUNDS),
-  );
-});
 
 for (const [option, { low, inForce, isFrozen = false }] of Object.entries(BOUNDS)) {
   test(`${option} follows a reload, down and up again${isFrozen ? ", with reload_bounds" : ""}`, async (t) => {

@@ -58,7 +58,8 @@ for (const [port, what, before, end] of [
 ] as const)
   test(`requests to the ${port} whose ${what} never ends have a bound for all together`, async (t) => {
     const websocket = { host: "127.0.0.1", port: -1, noTls: true, handshakeTimeout: 600_000 };
-    const { server, log } = await start(t, { http: "127.0.0.1:-1", websocket });
+    const bounds = { httpHeaderTimeout: 300_000 };
+    const { server, log } = await start(t, { http: "127.0.0.1:-1", websocket, bounds });
     const head = `${before}GET / HTTP/1.1\r\nHost: x\r\n${HEAVY}${end}`;
     for (let i = 0; i < 300; i++) {
       const socket = connect(Number(new URL(server[port] ?? "").port), "127.0.0.1");

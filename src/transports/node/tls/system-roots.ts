@@ -4,7 +4,7 @@
  */
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
-import tls from "node:tls";
+import { rootCertificates } from "node:tls";
 
 /** The bundles of Linux distributions and the BSDs. The first one that can be read is used. */
 const BUNDLE_FILES = [
@@ -69,7 +69,7 @@ export function readRoots(store: TrustStore): string[] {
     ...directories.flatMap(filesIn).map(textOf),
     ...(hasNativeStore ? store.nodeRoots("system") : []),
   ]);
-  const builtIn = certificatesIn(tls.rootCertificates);
+  const builtIn = certificatesIn(rootCertificates);
   const added = [
     ...certificatesIn([extra ? textOf(extra) : ""]),
     ...certificatesIn(store.nodeRoots("default")).filter((one) => !builtIn.includes(one)),
@@ -79,6 +79,8 @@ export function readRoots(store: TrustStore): string[] {
 }
 
 function nodeRoots(type: "system" | "default"): readonly string[] {
+  // A default import of `node:tls` would make the bundle load it at every start.
+  const tls = process.getBuiltinModule?.("node:tls") ?? {};
   const get: unknown = Reflect.get(tls, "getCACertificates");
   try {
     return typeof get === "function" ? (get as TrustStore["nodeRoots"])(type) : [];
