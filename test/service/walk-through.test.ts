@@ -19,12 +19,12 @@ import { makeCertificates } from "../transports/certificates.ts";
 import { mailOf, nsc, Person, TestService } from "./rig.ts";
 
 const certificates = makeCertificates();
-const CA = certificates?.ca ?? "";
+const CA = certificates.ca;
 const TRUST = { SSL_CERT_FILE: CA, NODE_EXTRA_CA_CERTS: CA };
 
 /** The service with its own hub, or beside a nats-server that knows nothing but the operator's token. */
 async function startService(t: TestContext, person: Person, hub: Program): Promise<TestService> {
-  const { serverCert = "", serverKey = "" } = certificates ?? {};
+  const { serverCert, serverKey } = certificates;
   await person.frond(
     `service init ngs --name NGS --host localhost --nats -1 --leafnodes -1 --http -1 --tls-cert ${serverCert} --tls-key ${serverKey}`,
   );

@@ -127,7 +127,7 @@ function refill(
   const length = state.length;
   // Avoid parsing an incomplete line again for every chunk.
   if (state.need === 0 && length <= state.reparseAbove && chunk[stop - 1] !== 10) return stop;
-  // Parse one byte before the unit is complete, to detect a missing CR early.
+  // Wait until at most the final LF is missing, then parse, so that a missing CR is found early.
   if (state.need > 0 && length < state.need - 1) return stop;
   // The unit owns its buffer: a large payload may be kept by receivers without copying it.
   state.carry = null;

@@ -47,7 +47,10 @@ import type { Timer } from "../contract/timer-queue.ts";
 /** The replies checked after a wildcard unsubscribe: immediately, and in each later round. */
 const CHECKS_AT_ONCE = 64;
 const CHECKS_PER_ROUND = 512;
-/** The work allowed per check. If checks cost more, a round makes fewer. */
+/**
+ * The average step budget for checking whether a reply still has a subscriber. A round ends when
+ * its budget is spent.
+ */
 const STEPS_PER_CHECK = 64;
 const NEXT_TURN: Millis = 2;
 const SLOW_TURN: Millis = 250;

@@ -1,7 +1,6 @@
 /** Consumers: what the rest of JetStream uses of them. */
-export { CONSUMER_CONFIG, type ConsumerConfig } from "./config.ts";
-export { Consumer } from "./consumer.ts";
-export { consumersOf, exportConsumers, recoverConsumers, restoreConsumer } from "./create.ts";
+export { CONSUMER_CONFIG } from "./config.ts";
+export { exportConsumers, recoverConsumers, restoreConsumer } from "./create.ts";
 export { fromPortableState, type PortableState } from "./state/portable.ts";
 export { CONSUMER_ROUTES } from "./routes.ts";
 export {

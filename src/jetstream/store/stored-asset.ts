@@ -19,7 +19,7 @@ export interface StoreContext {
   readonly copier: Copier;
   workspace(): S2Workspace;
   /** Delays the closing of the storage until the returned function is called. */
-  busy(): () => void;
+  readonly busy: () => () => void;
 }
 
 /** Where a store keeps its files. */

@@ -27,7 +27,7 @@ function withFolder(change: (files: Map<string, Buffer>) => void = () => {}) {
         bytes.equals(readFile(h.disk, own(path)) ?? Buffer.alloc(0)),
       ),
     /** Returns the log, or the reason for not starting. */
-    start(): string {
+    start: (): string => {
       const { clock: host, disk } = h;
       host.wait((done) => h.js.stop(done));
       const result = host.wait<StreamStorage | StorageError>((done) =>

@@ -85,7 +85,10 @@ export class Backlog {
     return now - this.#movedAt;
   }
 
-  /** Whether the receiver is stuck. Every reader may pause for at least `timeout`. */
+  /**
+   * Whether the receiver is stuck: it has made no progress for `timeout` or for `GAPS` times its
+   * recent pause, whichever is longer, capped at `MAX_SILENT`.
+   */
   isSilent(now: Millis, timeout: Millis): boolean {
     return now - this.#movedAt > Math.min(Math.max(timeout, GAPS * this.#gap), MAX_SILENT);
   }

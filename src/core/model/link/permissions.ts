@@ -232,7 +232,7 @@ export class SubjectFilter {
   }
 }
 
-/** Filters cache no longer subject, because there are thousands and they outlive their links. */
+/** The longest subject that a filter caches. Filters are numerous and outlive their links. */
 const MAX_KEPT = 256;
 /** The results of all filters for the last two subjects longer than `MAX_KEPT`. */
 const longSubjects: { readonly subject: Latin1; readonly by: WeakMap<SubjectFilter, Judged> }[] =

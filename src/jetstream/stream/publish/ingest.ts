@@ -129,7 +129,7 @@ function cleanHeader(pub: Publication): void {
   }
 }
 
-/** Consumers would take a stored status for one of the server's. */
+/** Removes the status from a header block, because clients would take it for a server status. */
 function withoutStatus(block: Latin1): string {
   const end = block.indexOf("\r\n");
   if (end < 0 || !block.startsWith(VERSION_LINE.trimEnd())) return block;

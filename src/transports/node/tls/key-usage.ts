@@ -11,7 +11,7 @@ const TRUST_FOR_TLS = Buffer.from("3016301406082b0601050507030106082b06010505070
  * checks chain, dates and names. So a peer's self-signed certificate works whatever its key usage.
  */
 export function trustAnchor(certificate: X509Certificate): string {
-  const extendedUsage: readonly string[] | undefined = certificate.keyUsage;
+  const extendedUsage = certificate.keyUsage as readonly string[] | undefined;
   if (extendedUsage?.includes(ANY_EXTENDED_USAGE) === false) return certificate.toString();
   const body = Buffer.concat([certificate.raw, TRUST_FOR_TLS]).toString("base64");
   const lines = body.replaceAll(/.{1,64}/g, "$&\n");
