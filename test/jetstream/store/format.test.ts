@@ -26,7 +26,7 @@ for (const [name, { key, files, expected }] of Object.entries(STORES)) {
           disk.write(path, 0, Buffer.from(data, "base64"), () => {});
       }
       const encryption = key === undefined ? null : nodeEncryption({ key });
-      const storage = host.wait((done) =>
+      const storage = host.wait<object>((done) =>
         openStorage({ host, disk, syncInterval: 1000, encryption }, done),
       ) as StreamStorage;
       const store = storage.recover("Account")[0]?.store;
