@@ -12,15 +12,13 @@ interface Protection {
   readonly paths: readonly Path[];
 }
 
-/** The keys of a block that configure who may connect. */
-const CREDENTIALS = /^(?:users?|username|pass(?:word)?|token|nkey|auth_?callout)$/i;
+/** The keys of a block that make a login necessary. A password without a user does not. */
+const CREDENTIALS = /^(?:users?|username|token|nkeys?|auth_?callout)$/i;
+
+const isSet = (value: unknown): boolean => (Array.isArray(value) ? value.length > 0 : Boolean(value));
 
 function hasCredentials(block: object | null | undefined): boolean {
-  return Object.entries(block ?? {}).some(
-    ([name, value]) =>
-      (CREDENTIALS.test(name) || name === "nkeys") &&
-      (Array.isArray(value) ? value.length > 0 : Boolean(value)),
-  );
+  return Object.entries(block ?? {}).some(([name, value]) => CREDENTIALS.test(name) && isSet(value));
 }
 
 function verifies(tls: Options["tls"] | undefined): boolean {
@@ -133,14 +131,20 @@ function provides(options: Options, path: Path): boolean {
   return Boolean(value);
 }
 
-/** `null`, `false`, an empty block, or a block that names its users, such as `{ users: [] }`. */
+/** `null`, `false`, an empty block, or a block that clears its users, such as `{ users: [] }`. */
 function isDeliberate(input: StartOptions, path: Path): boolean {
   const value = valueAt(input, path);
   if (typeof value !== "object" || value === null) return value !== undefined;
-  const namesUsers = (block: unknown): boolean =>
-    Object.entries(block ?? {}).some(([name, one]) => CREDENTIALS.test(name) && one !== undefined);
-  const blocks = path.at(-1) === "accounts" ? Object.values(value) : [value];
-  return Object.keys(value).length === 0 || blocks.some(namesUsers);
+  if (Object.keys(value).length === 0) return true;
+  if (path.at(-1) !== "accounts") return clearsUsers(value);
+  // If only the system account is left, `authorization: null` admits anonymous clients.
+  return input.authorization === null || Object.values(value).some(clearsUsers);
+}
+
+function clearsUsers(block: unknown): boolean {
+  return Object.entries(block ?? {}).some(
+    ([name, value]) => CREDENTIALS.test(name) && value !== undefined && !isSet(value),
+  );
 }
 
 function offSetting([first, ...rest]: Path): string {

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { createUser } from "@nats-io/nkeys";
 import type { Server, StartOptions } from "../../../src/server/index.ts";
 import { directory } from "../../../src/testing/servers/directory.ts";
 import { makeCertificate, start } from "../peers.ts";
@@ -72,6 +73,15 @@ test("concurrent updates all apply, and a refused one leaves no trace", async (t
 });
 
 const cluster = { name: "C", port: -1 };
+const certificate = makeCertificate();
+const mutualTls = {
+  tls: { ...certificate, verify: true, caFile: certificate.certFile },
+  leafnodes: { port: -1 },
+};
+const onlySystem = {
+  systemAccount: "SYS",
+  accounts: { SYS: { users: [{ user: "sys", password: "p" }] } },
+};
 /** What a server starts with, a reload that omits it, and one that turns it off. */
 const CASES: Record<string, [StartOptions, StartOptions, StartOptions]> = {
   "a user": [{ authorization }, { debug: true }, { authorization: null }],
@@ -82,6 +92,32 @@ const CASES: Record<string, [StartOptions, StartOptions, StartOptions]> = {
   ],
   users: [{ authorization: { users } }, { authorization: { timeout: 5 } }, { authorization: null }],
   accounts: [{ accounts: { A: { users } } }, { accounts: { A: {} } }, { accounts: null }],
+  "the user name": [{ authorization }, { authorization: { password: "q" } }, { authorization: {} }],
+  "an nkey": [
+    { authorization: { users: [{ nkey: createUser().getPublicKey() }] } },
+    {},
+    { authorization: { users: [] } },
+  ],
+  "every account but the system account": [
+    { ...onlySystem, accounts: { ...onlySystem.accounts, A: { users } } },
+    onlySystem,
+    { ...onlySystem, authorization: null },
+  ],
+  "the users that leaf nodes fall back on": [
+    { authorization, ...mutualTls },
+    mutualTls,
+    { ...mutualTls, authorization: null },
+  ],
+  "TLS for leaf nodes": [
+    { leafnodes: { port: -1, tls: certificate } },
+    { leafnodes: { port: -1 } },
+    { leafnodes: { port: -1, tls: null } },
+  ],
+  "TLS for routes": [
+    { cluster: { ...cluster, tls: certificate } },
+    { cluster },
+    { cluster: { ...cluster, tls: null } },
+  ],
   "the route user": [
     { cluster: { ...cluster, authorization } },
     { cluster },
