@@ -77,6 +77,21 @@ test("a certificate in ca_file still needs the right name, dates and extended us
   assert.match(await linkWith(t, { extKeyUsage: ["clientAuth"] }), /key usage/);
 });
 
+test("an expired authority in ca_file is refused on both sides", async (t) => {
+  const expired = issue({ subject: "/CN=old", issuer: ca, ca: true, days: -1 });
+  const anchor = saved(expired).certFile;
+  const [old, valid] = [certificate({ issuer: expired }), certificate({})];
+  for (const [atHub, atLeaf] of [
+    [old, { caFile: anchor }],
+    [{ ...valid, caFile: anchor, verify: true }, { ...old, caFile }],
+  ]) {
+    const hub = await start(t, { leafnodes: { port: -1, tls: { ...atHub, timeout } } });
+    const remote = { url: hub.server.leafUrl, tls: { ...atLeaf, timeout } };
+    const leaf = await start(t, { leafnodes: { remotes: [remote] } });
+    await logged(atHub === old ? leaf.log : hub.log, /certificate has expired/);
+  }
+});
+
 test("a certificate in ca_file that is no authority cannot issue others", async (t) => {
   const issuer = issue({ subject: "/CN=plain", ca: false });
   const hub = await start(t, { leafnodes: { port: -1, tls: certificate({ issuer }) } });
