@@ -21,6 +21,7 @@ export {
   type LoadedOptions,
   type OptionChange,
   type OptionsDiff,
+  type OptionsOrigin,
   parseServerUrl,
   type Place,
   type PlaceStep,
@@ -29,6 +30,15 @@ export {
   validateOptions,
 } from "../config/index.ts";
 export { formatDuration } from "../core/index.ts";
+
+export type MappingOptions = config.AccountOptions["mappings"][number];
+export type ExportOptions = config.AccountOptions["exports"][number];
+export type StreamExport = Extract<ExportOptions, { kind: "stream" }>;
+export type ServiceExport = Extract<ExportOptions, { kind: "service" }>;
+export type LatencyOptions = NonNullable<ServiceExport["latency"]>;
+export type ImportOptions = config.AccountOptions["imports"][number];
+export type StreamImport = Extract<ImportOptions, { kind: "stream" }>;
+export type ServiceImport = Extract<ImportOptions, { kind: "service" }>;
 
 /** What reading a configuration needs from its surroundings. */
 export interface ConfigHost extends Omit<config.ConfigHost, "checkTls"> {

@@ -19,6 +19,31 @@ const VALUES = {
     VirtualClock linkPair runSwarm startServer`,
 };
 
+const TYPES = {
+  config: `AccountLimits AccountOptions AuthCalloutOptions AuthorizationOptions CertificateFiles
+    ClusterOptions CompressionChoice CompressionOptions ConfigHost ConfigProblem ExportOptions
+    GatewayOptions HandshakeFirst HttpProxyOptions ImportOptions InputValue LatencyOptions
+    LeafAuthorizationOptions LeafNodesOptions LeafRemoteOptions LeafUserOptions LoadedOptions
+    MappingOptions NkeyUserOptions OptionChange Options OptionsDiff OptionsInput OptionsOrigin
+    PendingPolicy Place PlaceStep ProxiesOptions ResolverOptions ServerUrl ServiceExport
+    ServiceImport SimpleAuthorizationOptions StreamExport StreamImport TlsOptions UserOptions
+    WebSocketOptions WriteTimeoutPolicy`,
+  testing: `Alarm ClientInput FaultProxyOptions LineOptions LinkPair LinkPairInput Received
+    RemoteInput Server ServerInput SimClient SimRemote SimServer SimSubscription SimulationInput
+    StartOptions SwarmInput SwarmReport`,
+};
+
+test("every older type is exported", () => {
+  for (const [entry, names] of Object.entries(TYPES)) {
+    const declarations = readFileSync(join(ROOT, `dist/cjs/${entry}.d.ts`), "utf8");
+    const exported = declarations.match(/^export (type )?\{[^}]*\}/gm)?.join().split(/\W+/);
+    deepEqual(
+      names.split(/\s+/).filter((name) => !exported?.includes(name)),
+      [],
+    );
+  }
+});
+
 const LOADERS = {
   import: (name: string) => import(name),
   require: async (name: string) => createRequire(import.meta.url)(name),
