@@ -5,9 +5,8 @@ import { once } from "node:events";
 import { type AddressInfo, connect as connectTcp, createServer, type Socket } from "node:net";
 import { test, type TestContext } from "node:test";
 import { connect as connectTls } from "node:tls";
-import { connect } from "@nats-io/transport-node";
+import { connectOverTcp } from "../../src/server/node/client-transport.ts";
 import { type Certificate, HttpServer } from "../../src/service/http/http-server.ts";
-import { leavingNoSocket } from "../../src/service/hub/hub-connection.ts";
 import { DEFAULT_HTTP_LIMITS, type HttpLimits } from "../../src/service/options.ts";
 import { until } from "../server/peers.ts";
 import { makeCertificates } from "../transports/certificates.ts";
@@ -158,6 +157,6 @@ test("a hub that says nothing", { timeout: 180_000 }, async (t) => {
   t.after(() => hub.close());
   const servers = `127.0.0.1:${(hub.address() as AddressInfo).port}`;
   while (closed.length === 0)
-    await rejects(leavingNoSocket(() => connect({ servers, timeout: 100, reconnect: false })));
+    await rejects(connectOverTcp({ servers, timeout: 100, reconnect: false }, {}));
   await Promise.all(closed);
 });

@@ -116,7 +116,8 @@ export class HttpServer {
     const server = new HttpServer(options);
     const { listener } = server.#server;
     try {
-      await once(listener.listen(Math.max(options.port, 0), options.host), "listening");
+      const place = { port: Math.max(options.port, 0), host: options.host, exclusive: true };
+      await once(listener.listen(place), "listening");
     } catch (error) {
       await server.close();
       throw error;

@@ -25,7 +25,7 @@ import { readGlobals } from "../globals.ts";
 import { log } from "../text/output.ts";
 import { reportRefusals } from "./refusals.ts";
 import { tlsRefusal } from "./tls-probe.ts";
-import { connectOverTcp, nodeTlsOptions } from "./transport.ts";
+import { connectOverTcp, nodeTlsOptions } from "../../../server/node/client-transport.ts";
 import { FROND_VERSION } from "../../../server/version.ts";
 
 const RECONNECT_DELAY_MS = 500;
@@ -146,7 +146,7 @@ export async function connect(
     const first = list[0]?.protocol ?? "";
     const nc = await (/^wss?:$/.test(first)
       ? wsconnect({ ...options, wsFactory: webSockets(to.settings, tlsName) })
-      : withTlsProbe(connectOverTcp(options, tlsName), list, options));
+      : withTlsProbe(connectOverTcp(options, { name: tlsName }), list, options));
     if (to.globals.trace) log(`>>> Connected to ${nc.getServer()}`);
     return new Link(nc, { ...to, settings: { ...to.settings, url: servers } });
   } catch (error) {

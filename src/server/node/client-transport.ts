@@ -1,7 +1,9 @@
 /**
- * The TCP transport of the command line client. The official Node transport accepts TLS options
- * only if TLS is mandatory, so it cannot use the system's roots for a `nats://` URL, and on Node 20
- * to 24 it checks the certificate of an IP address against "localhost".
+ * The TCP transport that the command line and the account service give to the official client.
+ *
+ * The official Node transport accepts TLS options only if TLS is mandatory, so it cannot use the
+ * system's roots for a `nats://` URL. On Node 20 to 24 it checks the certificate of an IP address
+ * against "localhost". It also leaves the socket open after a timeout.
  */
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
@@ -19,11 +21,11 @@ import {
   type TlsOptions,
   type Transport,
 } from "@nats-io/transport-node";
-import { parseJson } from "../../../core/index.ts";
-import { FROND_VERSION } from "../../../server/version.ts";
-import { lookUp } from "../../../transports/node/dns/lookup.ts";
-import { systemRoots } from "../../../transports/node/tls/system-roots.ts";
-import { trustAnchors } from "../../../transports/node/tls/tls-options.ts";
+import { parseJson } from "../../core/index.ts";
+import { FROND_VERSION } from "../version.ts";
+import { lookUp } from "../../transports/node/dns/lookup.ts";
+import { systemRoots } from "../../transports/node/tls/system-roots.ts";
+import { trustAnchors } from "../../transports/node/tls/tls-options.ts";
 
 /** The size limit of the server's first line. */
 const MAX_INFO_BYTES = 1024 * 1024;
@@ -35,13 +37,21 @@ interface Endpoint {
   readonly tlsName: string;
 }
 
-/** `certificateName` is the name that the certificate must have, if it is not the URL's host. */
+/** How the server's certificate is checked, whether or not the options demand TLS. */
+interface Verification {
+  /** The name that the certificate must have, if it is not the URL's host. */
+  readonly name?: string | undefined;
+  /** Replaces the system's roots. It is called only if the connection uses TLS. */
+  readonly roots?: () => string[];
+}
+
+/** Sets the client's transport for the whole thread, so do not call it in a user's own thread. */
 export function connectOverTcp(
   options: ConnectionOptions,
-  certificateName?: string,
+  verification: Verification,
 ): Promise<NatsConnection> {
   setTransportFactory({
-    factory: () => new TcpTransport(certificateName),
+    factory: () => new TcpTransport(verification),
     dnsResolveFn: async (host) => (await lookUp(host)).map(({ address }) => address),
   });
   return NatsConnectionImpl.connect(options);
@@ -51,12 +61,13 @@ export function connectOverTcp(
 export function nodeTlsOptions(
   name: string,
   tls: TlsOptions | null | undefined,
+  roots = systemRoots,
 ): Omit<NodeTlsOptions, "checkServerIdentity"> {
   const { caFile, certFile, keyFile } = tls ?? {};
   return {
     host: name,
     ...(isIP(name) === 0 && { servername: name }),
-    ca: caFile === undefined ? systemRoots() : trustAnchors(readFileSync(caFile)),
+    ca: caFile === undefined ? roots() : trustAnchors(readFileSync(caFile)),
     allowPartialTrustChain: true,
     ...(certFile !== undefined && { cert: readFileSync(certFile) }),
     ...(keyFile !== undefined && { key: readFileSync(keyFile) }),
@@ -68,20 +79,20 @@ class TcpTransport implements Transport {
   readonly version = FROND_VERSION;
   isClosed = false;
   closeError?: Error;
-  readonly #certificateName: string | undefined;
+  readonly #verification: Verification;
   readonly #closed = deferred<void | Error>();
   #socket = new Socket();
   #isConnected = false;
   #chunks: Buffer[] = [];
   #wake = (): void => {};
 
-  constructor(certificateName: string | undefined) {
-    this.#certificateName = certificateName;
+  constructor(verification: Verification) {
+    this.#verification = verification;
   }
 
   async connect(to: Endpoint, options: ConnectionOptions): Promise<void> {
     const host = to.hostname.replace(/^\[|\]$/g, "");
-    const name = this.#certificateName ?? (to.tlsName || host);
+    const name = this.#verification.name ?? (to.tlsName || host);
     const isTlsFirst = options.tls?.handshakeFirst === true;
     try {
       this.#socket = connectTcp({ host, port: to.port, noDelay: true }).on("error", ignore);
@@ -106,7 +117,8 @@ class TcpTransport implements Transport {
   }
 
   async #startTls(name: string, { tls }: ConnectionOptions): Promise<void> {
-    const socket = connectTls({ ...nodeTlsOptions(name, tls), socket: this.#socket });
+    const options = nodeTlsOptions(name, tls, this.#verification.roots);
+    const socket = connectTls({ ...options, socket: this.#socket });
     this.#socket = socket.on("error", ignore);
     await once(socket, "secureConnect");
   }
@@ -154,8 +166,9 @@ class TcpTransport implements Transport {
     this.#finish(error);
   }
 
+  /** The client calls this for a stale connection, whose pending output would never be written. */
   disconnect(): void {
-    void this.close();
+    this.#finish(undefined);
   }
 
   discard(): void {
