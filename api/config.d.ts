@@ -1098,6 +1098,22 @@ interface BlockDescription {
 /** Every block and every option there is. */
 declare function describeOptions(): readonly BlockDescription[];
 
+type MappingOptions = AccountOptions["mappings"][number];
+type ExportOptions = AccountOptions["exports"][number];
+type StreamExport = Extract<ExportOptions, {
+    kind: "stream";
+}>;
+type ServiceExport = Extract<ExportOptions, {
+    kind: "service";
+}>;
+type LatencyOptions = NonNullable<ServiceExport["latency"]>;
+type ImportOptions = AccountOptions["imports"][number];
+type StreamImport = Extract<ImportOptions, {
+    kind: "stream";
+}>;
+type ServiceImport = Extract<ImportOptions, {
+    kind: "service";
+}>;
 /** What reading a configuration needs from its surroundings. */
 interface ConfigHost extends Omit<ConfigHost$1, "checkTls"> {
     /** What is wrong with the files of a TLS block, or null. */
@@ -1140,20 +1156,25 @@ export type {
   CompressionOptions,
   ConfigHost,
   ConfigProblem,
+  ExportOptions,
   GatewayOptions,
   HandshakeFirst,
   HttpProxyOptions,
+  ImportOptions,
   InputValue,
+  LatencyOptions,
   LeafAuthorizationOptions,
   LeafNodesOptions,
   LeafRemoteOptions,
   LeafUserOptions,
   LoadedOptions,
+  MappingOptions,
   NkeyUserOptions,
   OptionChange,
   Options,
   OptionsDiff,
   OptionsInput,
+  OptionsOrigin,
   PendingPolicy,
   Place,
   PlaceStep,
@@ -1161,7 +1182,11 @@ export type {
   RemoteGatewayOptions,
   ResolverOptions,
   ServerUrl,
+  ServiceExport,
+  ServiceImport,
   SimpleAuthorizationOptions,
+  StreamExport,
+  StreamImport,
   TlsOptions,
   UserOptions,
   WebSocketOptions,
