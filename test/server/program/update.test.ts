@@ -118,6 +118,11 @@ const CASES: Record<string, [StartOptions, StartOptions, StartOptions]> = {
     { cluster },
     { cluster: { ...cluster, tls: null } },
   ],
+  "TLS for gateways": [
+    { gateway: { ...cluster, tls: certificate } },
+    { gateway: cluster },
+    { gateway: { ...cluster, tls: null } },
+  ],
   "the route user": [
     { cluster: { ...cluster, authorization } },
     { cluster },
