@@ -535,6 +535,30 @@ interface LinkChange {
  */
 type LinkFilter = (message: LinkMessage) => "keep" | "drop" | LinkChange;
 
+/** A limit or rate of 0 means none. */
+interface SpoolOptions {
+    readonly subjects: readonly string[];
+    readonly store: "file" | "memory";
+    /** Null: `spool` in `store_dir`, or in the working directory. */
+    readonly dir: string | null;
+    readonly maxBytes: number;
+    readonly maxMsgs: number;
+    readonly maxAge: Millis;
+    readonly discard: "old" | "new";
+    readonly sync: Millis | "always";
+    /** Messages per second. */
+    readonly rate: number;
+    readonly noInterest: Millis | "keep" | "drop";
+    readonly requests: boolean;
+}
+/** A hub's spool for a leaf node. At least one of `user` and `name` is set. */
+interface LeafSpoolOptions extends SpoolOptions {
+    readonly user: string | null;
+    readonly name: string | null;
+    /** Null: the account of `user`, or the default account of leaf nodes. */
+    readonly account: string | null;
+}
+
 /** All options of a server, with defaults applied. */
 interface Options extends Readonly<Limits> {
     readonly host: string;
@@ -741,6 +765,7 @@ interface LeafNodesOptions {
     readonly port: number;
     readonly authorization: LeafAuthorizationOptions | null;
     readonly remotes: readonly LeafRemoteOptions[];
+    readonly spools: readonly LeafSpoolOptions[];
     readonly reconnect: Millis;
     readonly dialTimeout: Millis;
     readonly tls: TlsOptions | null;
@@ -815,6 +840,7 @@ interface LeafRemoteOptions {
     /** null uses the value in `leafnodes`. */
     readonly maxLag: Millis | null;
     readonly filter: LinkFilter | null;
+    readonly spool: SpoolOptions | null;
 }
 interface HttpProxyOptions {
     readonly url: string;

@@ -440,6 +440,8 @@ interface LeafNodesInput {
     readonly authorization?: LeafnodesAuthorizationInput | null | undefined;
     /** The servers to which this server connects as a leaf node. */
     readonly remotes?: readonly RemoteOptionsInput[] | undefined;
+    /** Spools for incoming leaf nodes, which store messages while those are away. Only Frond. */
+    readonly spools?: readonly LeafnodesSpoolsInput[] | undefined;
     /** The initial delay between attempts to connect to a remote. Default: `1s`. */
     readonly reconnect?: number | string | undefined;
     /** Timeout for connecting to a remote. Default: `1s`. */
@@ -798,10 +800,57 @@ interface RemoteOptionsInput {
      */
     readonly maxLag?: number | string | null | undefined;
     /**
+     * Stores messages on some subjects until the remote has them, also while the link is down. Only
+     * Frond.
+     */
+    readonly spool?: LeafnodesSpoolInput | null | undefined;
+    /**
      * A function that keeps, drops or changes each message on the link. Not available in
      * configuration files.
      */
     readonly filter?: LinkFilter | null | undefined;
+}
+interface LeafnodesSpoolsInput {
+    /** The user name or public nkey of the leaf node's login. */
+    readonly user?: string | null | undefined;
+    /** The leaf node's `server_name`. */
+    readonly name?: string | null | undefined;
+    /**
+     * The account that the leaf node binds to. Defaults to that of `user`, or else to the default
+     * account of leaf nodes.
+     */
+    readonly account?: string | null | undefined;
+    /** The subjects to store and forward. Required. */
+    readonly subjects?: string | readonly string[] | undefined;
+    /** Where the messages are kept. Default: `file`. */
+    readonly store?: "file" | "memory" | undefined;
+    /**
+     * The directory, which several spools may share. Defaults to `spool` in `store_dir`, or in the
+     * working directory.
+     */
+    readonly dir?: string | null | undefined;
+    /** Maximum stored size. 0 means no limit. Default: `1073741824`. */
+    readonly maxBytes?: number | undefined;
+    /** Maximum number of stored messages. 0 means no limit. Default: `0`. */
+    readonly maxMsgs?: number | undefined;
+    /** Older messages are discarded. 0 means no limit. Default: `24h0m0s`. */
+    readonly maxAge?: number | string | undefined;
+    /** Which messages a full spool discards. Default: `old`. */
+    readonly discard?: "old" | "new" | undefined;
+    /**
+     * How often files are synced to disk; `always` syncs before a publisher's flush returns. Default:
+     * `2m0s`.
+     */
+    readonly sync?: number | string | undefined;
+    /** Messages per second at which a backlog is sent. 0 means no limit. Default: `0`. */
+    readonly rate?: number | undefined;
+    /**
+     * How long a message waits for a subscriber at the other end while the link is up. Default:
+     * `keep`.
+     */
+    readonly noInterest?: number | string | undefined;
+    /** Also spool messages that have a reply subject. Default: `false`. */
+    readonly requests?: boolean | undefined;
 }
 interface WebSocketAuthorizationInput {
     /** The user name, if there is only a single user. */
@@ -887,6 +936,39 @@ interface ProxyInput {
     readonly timeout?: number | string | undefined;
     /** TLS settings for the connection to an `https` proxy. */
     readonly tls?: TlsInput | null | undefined;
+}
+interface LeafnodesSpoolInput {
+    /** The subjects to store and forward. Required. */
+    readonly subjects?: string | readonly string[] | undefined;
+    /** Where the messages are kept. Default: `file`. */
+    readonly store?: "file" | "memory" | undefined;
+    /**
+     * The directory, which several spools may share. Defaults to `spool` in `store_dir`, or in the
+     * working directory.
+     */
+    readonly dir?: string | null | undefined;
+    /** Maximum stored size. 0 means no limit. Default: `1073741824`. */
+    readonly maxBytes?: number | undefined;
+    /** Maximum number of stored messages. 0 means no limit. Default: `0`. */
+    readonly maxMsgs?: number | undefined;
+    /** Older messages are discarded. 0 means no limit. Default: `24h0m0s`. */
+    readonly maxAge?: number | string | undefined;
+    /** Which messages a full spool discards. Default: `old`. */
+    readonly discard?: "old" | "new" | undefined;
+    /**
+     * How often files are synced to disk; `always` syncs before a publisher's flush returns. Default:
+     * `2m0s`.
+     */
+    readonly sync?: number | string | undefined;
+    /** Messages per second at which a backlog is sent. 0 means no limit. Default: `0`. */
+    readonly rate?: number | undefined;
+    /**
+     * How long a message waits for a subscriber at the other end while the link is up. Default:
+     * `keep`.
+     */
+    readonly noInterest?: number | string | undefined;
+    /** Also spool messages that have a reply subject. Default: `false`. */
+    readonly requests?: boolean | undefined;
 }
 
 interface OptionsInput {
@@ -1127,6 +1209,112 @@ interface OptionsInput {
     readonly reconnectErrorReports?: number | undefined;
 }
 
+type DiscardReason = "maxBytes" | "maxMsgs" | "maxAge" | "noInterest";
+/** A spool at one moment. Counters start at 0 when the spool is opened. */
+interface SpoolState {
+    /** Stored messages, including those in flight. */
+    readonly msgs: number;
+    readonly bytes: number;
+    /** In milliseconds; 0 if the spool is empty. */
+    readonly oldestAge: number;
+    /** Messages that were sent and are not acknowledged yet. */
+    readonly inFlight: number;
+    /** Messages that were sent again after a link was lost. */
+    readonly resent: number;
+    readonly discarded: Readonly<Record<DiscardReason, number>>;
+    /** Messages that were lost to damaged files. */
+    readonly damaged: number;
+    /** A limit is reached, so new messages cause discards. */
+    readonly isFull: boolean;
+    /** Why the disk cannot be written, or "". */
+    readonly error: string;
+}
+type SpoolEvent = 
+/** A limit was reached. */
+{
+    readonly type: "spool.full";
+}
+/** Sent for the first discard of a kind, and again after a minute without one. */
+ | {
+    readonly type: "spool.discarding";
+    readonly reason: DiscardReason;
+}
+/** The backlog that waited for the link is gone. */
+ | {
+    readonly type: "spool.drained";
+};
+/** A copy of a stored message. */
+interface SpooledMessage {
+    readonly seq: number;
+    readonly subject: string;
+    readonly reply: string;
+    /** In milliseconds. */
+    readonly age: number;
+    /** The header block as it is sent. */
+    readonly header: string;
+    readonly payload: Uint8Array;
+}
+
+/** The client or leaf link that an event is about. */
+interface EventConnection {
+    readonly kind: "client" | "leaf";
+    /** The `cid` or `lid` in logs and monitoring. */
+    readonly id: number;
+    readonly account: string;
+    /** The user name as monitoring shows it; "" if there is none. */
+    readonly user: string;
+    /** The name of the client, or of the server at the other end of the link. */
+    readonly name: string;
+    readonly address: string;
+}
+/** A spool, as events and `server.spools` name it. */
+interface EventSpool {
+    /** The ID of the spool's remote, or null for a hub's spool. */
+    readonly remoteId: number | null;
+    readonly account: string;
+    /** The remote's address, or the user or name of a leaf node. */
+    readonly peer: string;
+}
+interface At {
+    /** Milliseconds since the epoch. */
+    readonly at: number;
+}
+type ServerEvent = At & ({
+    readonly type: "client.connected";
+    readonly connection: EventConnection;
+} | {
+    readonly type: "client.closed";
+    readonly connection: EventConnection;
+    readonly reason: string;
+} | {
+    readonly type: "link.up";
+    readonly connection: EventConnection;
+} | {
+    readonly type: "link.down";
+    readonly connection: EventConnection;
+    readonly reason: string;
+} | {
+    /** Permissions blocked a publish, a delivery or a subscription. */
+    readonly type: "denied";
+    readonly connection: EventConnection;
+    readonly operation: "publish" | "deliver" | "subscribe";
+    readonly subject: string;
+}
+/** The connection is a slow consumer. */
+ | {
+    readonly type: "slow";
+    readonly connection: EventConnection;
+} | (SpoolEvent & {
+    readonly spool: EventSpool;
+}) | {
+    readonly type: "reloaded";
+}
+/** `count` events were dropped here, because you read them too slowly. */
+ | {
+    readonly type: "missed";
+    readonly count: number;
+});
+
 /** The credentials for the hub: a credentials file, an nkey seed (`SU…`), a user, or a token. */
 type RemoteCredentials = {
     readonly credentials: string;
@@ -1164,6 +1352,8 @@ interface RemoteSnapshot {
         readonly p99: Millis | null;
     };
     readonly link: RemoteLink | null;
+    /** Null if the remote has no spool. */
+    readonly spool: SpoolState | null;
 }
 interface RemoteLink {
     readonly id: number;
@@ -1248,56 +1438,6 @@ type Decision = Identity | boolean | null | undefined;
  * false to reject the login. A thrown error is logged and also rejects it.
  */
 type Authenticate = (request: ConnectRequest) => Decision | Promise<Decision>;
-
-/** The client or leaf link that an event is about. */
-interface EventConnection {
-    readonly kind: "client" | "leaf";
-    /** The `cid` or `lid` in logs and monitoring. */
-    readonly id: number;
-    readonly account: string;
-    /** The user name as monitoring shows it; "" if there is none. */
-    readonly user: string;
-    /** The name of the client, or of the server at the other end of the link. */
-    readonly name: string;
-    readonly address: string;
-}
-interface At {
-    /** Milliseconds since the epoch. */
-    readonly at: number;
-}
-type ServerEvent = At & ({
-    readonly type: "client.connected";
-    readonly connection: EventConnection;
-} | {
-    readonly type: "client.closed";
-    readonly connection: EventConnection;
-    readonly reason: string;
-} | {
-    readonly type: "link.up";
-    readonly connection: EventConnection;
-} | {
-    readonly type: "link.down";
-    readonly connection: EventConnection;
-    readonly reason: string;
-} | {
-    /** Permissions blocked a publish, a delivery or a subscription. */
-    readonly type: "denied";
-    readonly connection: EventConnection;
-    readonly operation: "publish" | "deliver" | "subscribe";
-    readonly subject: string;
-}
-/** The connection is a slow consumer. */
- | {
-    readonly type: "slow";
-    readonly connection: EventConnection;
-} | {
-    readonly type: "reloaded";
-}
-/** `count` events were dropped here, because you read them too slowly. */
- | {
-    readonly type: "missed";
-    readonly count: number;
-});
 
 /** A `node:http` or `node:https` server, or any object that emits the same upgrade events. */
 interface UpgradeSource {
@@ -1400,6 +1540,21 @@ type Changes<T> = T extends readonly unknown[] | ((...args: never[]) => unknown)
 /** What `server.update` takes. */
 type OptionChanges = Changes<OptionsInput> & Pick<StartOptions, "authenticate" | "log">;
 
+/** A spool, with its state at the moment when it was listed. */
+interface ProgramSpool extends EventSpool, SpoolState {
+    /** The spool's folder, or "" in memory. */
+    readonly path: string;
+    /** Copies of the oldest messages, 10 by default. `subject` may have wildcards. */
+    peek(options?: {
+        readonly count?: number;
+        readonly subject?: string;
+    }): SpooledMessage[];
+    /** Removes all messages, or those on `subject`, and returns their number. */
+    purge(options?: {
+        readonly subject?: string;
+    }): number;
+}
+
 /**
  * The error that `startServer` and `Server` methods reject with. docs/errors.md lists the codes.
  */
@@ -1451,6 +1606,8 @@ declare class Server {
     get websocketUrl(): string;
     /** The base URL of `/varz`, `/healthz` and the other endpoints; "" without a monitoring port. */
     get monitoringUrl(): string;
+    /** The spools of this server's remotes and, at a hub, those for its leaf nodes. */
+    get spools(): ProgramSpool[];
     get serverId(): string;
     /** Resolves when the server accepts connections and all conditions in `options` are met. */
     ready(options?: ReadyOptions): Promise<void>;
@@ -1549,7 +1706,9 @@ export type {
   ConfigProblem,
   ConnectRequest,
   Data,
+  DiscardReason,
   EventConnection,
+  EventSpool,
   ExplainedGateway,
   ExplainedLink,
   ExplainedMember,
@@ -1570,6 +1729,8 @@ export type {
   LatencyInput,
   LeafNodesInput,
   LeafnodesAuthorizationInput,
+  LeafnodesSpoolInput,
+  LeafnodesSpoolsInput,
   LeafnodesUserInput,
   LimitsInput,
   LinkChange,
@@ -1585,6 +1746,7 @@ export type {
   OptionChanges,
   OptionsInput,
   PermissionsInput,
+  ProgramSpool,
   ProgramSubscription,
   ProxiesInput,
   ProxyInput,
@@ -1602,6 +1764,9 @@ export type {
   RoutePermissionsInput,
   ServerAddress,
   ServerEvent,
+  SpoolEvent,
+  SpoolState,
+  SpooledMessage,
   StartErrorCode,
   StartOptions,
   SubjectRulesInput,
