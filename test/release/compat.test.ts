@@ -36,7 +36,10 @@ const TYPES = {
 test("every older type is exported", () => {
   for (const [entry, names] of Object.entries(TYPES)) {
     const declarations = readFileSync(join(ROOT, `dist/cjs/${entry}.d.ts`), "utf8");
-    const exported = declarations.match(/^export (type )?\{[^}]*\}/gm)?.join().split(/\W+/);
+    const exported = declarations
+      .match(/^export (type )?\{[^}]*\}/gm)
+      ?.join()
+      .split(/\W+/);
     deepEqual(
       names.split(/\s+/).filter((name) => !exported?.includes(name)),
       [],

@@ -21,7 +21,7 @@ import {
   type TlsOptions,
   type Transport,
 } from "@nats-io/transport-node";
-import { parseJson } from "../../core/index.ts";
+import { bool, int, readStruct, struct } from "../../core/bytes/json-struct.ts";
 import { FROND_VERSION } from "../version.ts";
 import { lookUp } from "../../transports/node/dns/lookup.ts";
 import { systemRoots } from "../../transports/node/tls/system-roots.ts";
@@ -29,6 +29,8 @@ import { trustAnchors } from "../../transports/node/tls/tls-options.ts";
 
 /** The size limit of the server's first line. */
 const MAX_INFO_BYTES = 1024 * 1024;
+/** The members of INFO that `checkOptions` and the TLS upgrade need. */
+const INFO = struct("nats.ServerInfo", { proto: int, tls_required: bool, tls_available: bool });
 
 interface Endpoint {
   readonly hostname: string;
@@ -132,7 +134,7 @@ class TcpTransport implements Transport {
         const text = Buffer.concat(this.#chunks).toString();
         if (!text.includes("\n") && text.length < MAX_INFO_BYTES) return;
         socket.off("data", onData);
-        const parsed = parseJson(/^INFO\s+(\{.*)\r?\n/i.exec(text)?.[1] ?? "");
+        const parsed = readStruct(/^INFO\s+(\{.*)\r?\n/i.exec(text)?.[1] ?? "", INFO);
         if (parsed.ok) resolve(parsed.value as ServerInfo);
         else reject(new errors.ConnectionError("unexpected response from server"));
       };

@@ -15,10 +15,13 @@ interface Protection {
 /** The keys of a block that make a login necessary. A password without a user does not. */
 const CREDENTIALS = /^(?:users?|username|token|nkeys?|auth_?callout)$/i;
 
-const isSet = (value: unknown): boolean => (Array.isArray(value) ? value.length > 0 : Boolean(value));
+const isSet = (value: unknown): boolean =>
+  Array.isArray(value) ? value.length > 0 : Boolean(value);
 
 function hasCredentials(block: object | null | undefined): boolean {
-  return Object.entries(block ?? {}).some(([name, value]) => CREDENTIALS.test(name) && isSet(value));
+  return Object.entries(block ?? {}).some(
+    ([name, value]) => CREDENTIALS.test(name) && isSet(value),
+  );
 }
 
 function verifies(tls: Options["tls"] | undefined): boolean {

@@ -19,7 +19,12 @@ export {
   upgradeClientTls,
   upgradeServerTls,
 } from "./tls/tls.ts";
-export { buildClientTls, buildServerTls, trustAnchors, unreadableFiles } from "./tls/tls-options.ts";
+export {
+  buildClientTls,
+  buildServerTls,
+  trustAnchors,
+  unreadableFiles,
+} from "./tls/tls-options.ts";
 export type { ClientTls, ServerTls, TlsSettings } from "./tls/tls-options.ts";
 export { WebSocketWire } from "./websocket/websocket.ts";
 export {

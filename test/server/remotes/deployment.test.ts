@@ -83,7 +83,10 @@ test("an expired authority in ca_file is refused on both sides", async (t) => {
   const [old, valid] = [certificate({ issuer: expired }), certificate({})];
   for (const [atHub, atLeaf] of [
     [old, { caFile: anchor }],
-    [{ ...valid, caFile: anchor, verify: true }, { ...old, caFile }],
+    [
+      { ...valid, caFile: anchor, verify: true },
+      { ...old, caFile },
+    ],
   ]) {
     const hub = await start(t, { leafnodes: { port: -1, tls: { ...atHub, timeout } } });
     const remote = { url: hub.server.leafUrl, tls: { ...atLeaf, timeout } };

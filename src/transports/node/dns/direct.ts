@@ -97,7 +97,10 @@ async function query(resolver: Resolver, name: string): Promise<LookupAddress[]>
 
 function fromHostsFile(host: string, text: string): LookupAddress[] {
   // Hosts files that block advertising have 100,000 lines, so split only the lines that can match.
-  const lines = text.toLowerCase().split("\n").filter((line) => line.includes(host));
+  const lines = text
+    .toLowerCase()
+    .split("\n")
+    .filter((line) => line.includes(host));
   const addresses = wordsByLine(lines.join("\n")).flatMap(([address = "", ...names]) =>
     names.includes(host) && isIP(address) !== 0 ? [address] : [],
   );
