@@ -14,10 +14,10 @@ export { HEADER_BYTES as FRAME_HEADER_BYTES, MAX_RECORD_BYTES } from "./frame.ts
 export { Log } from "./log.ts";
 export type { LogIndex } from "./log-index.ts";
 export type { LogOptions, LogOwner } from "./log-state.ts";
-export { MemoryDisk } from "./memory-disk.ts";
+export { MemoryDisk } from "./memory/memory-disk.ts";
 export { folderName, isFolderName, nameOfFolder } from "./names.ts";
 export type { Cipher, Encryption } from "./pack.ts";
 export { RecordView } from "./reader.ts";
 export { OWNER_COLUMN } from "./segment.ts";
 export { pause, readFile, replaceFile, runSteps, type Steps } from "./steps.ts";
-export { SimulatedDisk } from "./simulated-disk.ts";
+export { SimulatedDisk } from "./memory/simulated-disk.ts";

@@ -12,11 +12,11 @@ import {
   unlessZero,
 } from "./kinds.ts";
 import { formatDuration } from "../../core/index.ts";
-import { mappings } from "./mappings.ts";
+import { mappings } from "./accounts/mappings.ts";
 import type { Options } from "../options.ts";
 import { PROXIES } from "./proxies.ts";
 import { type Directive, type Kind, type Row, block, defaultsOf, defineSchema } from "./rows.ts";
-import { accounts } from "./accounts.ts";
+import { accounts } from "./accounts/accounts.ts";
 import { AUTHORIZATION } from "./authorization.ts";
 import { ANY_HOST, LEAFNODES, listenDirective, writeTimeout } from "./leafnodes.ts";
 import { BOUNDS, LIMIT_ROWS } from "./limits.ts";

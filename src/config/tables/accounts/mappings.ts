@@ -1,9 +1,9 @@
 /** The `mappings` block: source subjects, each with one or more weighted destinations. */
-import { isValidSubject, withAccountHashes, type MappingDefinition } from "../../core/index.ts";
-import { parseInteger, text } from "./kinds.ts";
-import type { Kind, Reading } from "./rows.ts";
-import { transformFault } from "../checks/transform.ts";
-import { type ConfigNode, display, quote } from "../language/value.ts";
+import { isValidSubject, withAccountHashes, type MappingDefinition } from "../../../core/index.ts";
+import { parseInteger, text } from "../kinds.ts";
+import type { Kind, Reading } from "../rows.ts";
+import { transformFault } from "../../checks/transform.ts";
+import { type ConfigNode, display, quote } from "../../language/value.ts";
 
 type Destination = MappingDefinition["destinations"][number];
 

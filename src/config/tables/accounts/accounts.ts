@@ -1,15 +1,15 @@
 /** The option table of an account, and the `accounts` block (a list of names or a map). */
-import { isValidLiteral } from "../../core/index.ts";
+import { isValidLiteral } from "../../../core/index.ts";
 import { exports, imports } from "./account-sharing.ts";
-import { integer, parseInteger, text } from "./kinds.ts";
-import { accountJetStream } from "./jetstream.ts";
+import { integer, parseInteger, text } from "../kinds.ts";
+import { accountJetStream } from "../jetstream.ts";
 import { mappings } from "./mappings.ts";
-import { isPublicNkey } from "../checks/nkey-format.ts";
-import type { AccountLimits, AccountOptions } from "../options.ts";
-import { permissions } from "./permissions.ts";
-import { type Kind, type Reading, block, defaultsOf, defineSchema, readInto } from "./rows.ts";
-import { GLOBAL_ACCOUNT, USER, readUsers, withDefaultPermissions } from "./authorization.ts";
-import { type ConfigNode, display, quote, typeName } from "../language/value.ts";
+import { isPublicNkey } from "../../checks/nkey-format.ts";
+import type { AccountLimits, AccountOptions } from "../../options.ts";
+import { permissions } from "../permissions.ts";
+import { type Kind, type Reading, block, defaultsOf, defineSchema, readInto } from "../rows.ts";
+import { GLOBAL_ACCOUNT, USER, readUsers, withDefaultPermissions } from "../authorization.ts";
+import { type ConfigNode, display, quote, typeName } from "../../language/value.ts";
 
 const limit = <K extends string>(alias: K, doc: string) =>
   ({ aliases: [alias], kind: integer, fallback: -1, reload: "hot", doc }) as const;

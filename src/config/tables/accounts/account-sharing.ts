@@ -1,15 +1,15 @@
 /** Reads the `exports` and `imports` of an account. `checks/accounts.ts` checks them together. */
-import { parseDuration } from "../../core/bytes/duration.ts";
-import { flag, integer, parseInteger, text } from "./kinds.ts";
+import { parseDuration } from "../../../core/bytes/duration.ts";
+import { flag, integer, parseInteger, text } from "../kinds.ts";
 import type {
   ExportDefinition,
   ImportDefinition,
   LatencySpec,
   ServiceExportDefinition,
   ServiceImportSpec,
-} from "../../core/index.ts";
-import { type Kind, type Reading, snakeCase } from "./rows.ts";
-import { type ConfigNode, quote, typeName } from "../language/value.ts";
+} from "../../../core/index.ts";
+import { type Kind, type Reading, snakeCase } from "../rows.ts";
+import { type ConfigNode, quote, typeName } from "../../language/value.ts";
 
 const RESPONSE_TYPES: Readonly<Record<string, ServiceExportDefinition["responseType"]>> = {
   single: "singleton",

@@ -2,7 +2,7 @@
  * A disk for tests, with the faults of real ones: slow operations, a full disk, flipped bits, and
  * power failures that tear writes and lose unsynced sectors and names.
  */
-import { StorageError, type Completion, type StorageHost } from "./disk.ts";
+import { StorageError, type Completion, type StorageHost } from "../disk.ts";
 import { MemoryDisk, MemoryFile } from "./memory-disk.ts";
 
 const SECTOR_BYTES = 512;

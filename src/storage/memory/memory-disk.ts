@@ -1,6 +1,6 @@
 /** A disk in memory. */
-import { NO_BYTES } from "./bytes.ts";
-import { StorageError, type Completion, type Disk } from "./disk.ts";
+import { NO_BYTES } from "../bytes.ts";
+import { StorageError, type Completion, type Disk } from "../disk.ts";
 
 const PAGE_BYTES = 64 * 1024;
 
