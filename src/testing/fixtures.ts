@@ -22,10 +22,12 @@ import { Random } from "./simulator/random.ts";
 
 export interface EngineOptionsInput extends Partial<Omit<EngineOptions, "leaf">> {
   readonly leaf?: Partial<LeafOptions>;
+  /** The former name of `maxProducerStall`. It is ignored if both are given. */
+  readonly maxStall?: number;
 }
 
 export function engineOptions(input: EngineOptionsInput = {}): EngineOptions {
-  const { leaf, ...rest } = input;
+  const { leaf, maxStall = DEFAULT_LIMITS.maxProducerStall, ...rest } = input;
   const serverId = input.serverId ?? "NTESTSERVER";
   return {
     serverId,
@@ -58,6 +60,7 @@ export function engineOptions(input: EngineOptionsInput = {}): EngineOptions {
     gateway: null,
     defaultJsDomain: new Map(),
     noStall: false,
+    maxProducerStall: maxStall,
     ...rest,
     leaf: {
       host: "127.0.0.1",
