@@ -1,10 +1,11 @@
 /** The tree's own rules. Each finding reads like a compiler's: where, what, and what to do instead. */
 import { deepEqual } from "node:assert/strict";
-import { basename } from "node:path";
+import { basename, dirname } from "node:path";
 import { test } from "node:test";
 import { filesBelow, textOf, withoutComments } from "./tree.ts";
 
 const MAX_LINES = 600;
+const MAX_FILES_PER_FOLDER = 24;
 
 const SOURCES = filesBelow(["src", "test"], [".ts"]);
 const SCRIPTS = filesBelow(["scripts", "bench", "examples"], [".mjs"]);
@@ -86,6 +87,17 @@ test("no file is longer than 600 lines", () => {
     .filter(({ lines }) => lines > MAX_LINES);
   deepEqual(
     tooLong.map(({ file, lines }) => `${file}: ${lines} lines; give a part of it a file`),
+    [],
+  );
+});
+
+test("no folder of src has more than 24 files", () => {
+  const folders = filesBelow(["src"], [".ts", ".json"]).map((file) => dirname(file));
+  const tooFull = [...new Set(folders)].filter(
+    (folder) => folders.filter((other) => other === folder).length > MAX_FILES_PER_FOLDER,
+  );
+  deepEqual(
+    tooFull.map((folder) => `${folder}: move some of its files to a subfolder`),
     [],
   );
 });

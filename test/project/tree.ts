@@ -27,9 +27,3 @@ export function withoutComments(text: string): string {
     .replaceAll(/\/\*[\s\S]*?\*\//g, (comment) => comment.replaceAll(/[^\n]/g, ""))
     .replaceAll(/(^|[^:"'`\\])\/\/[^\n]*/g, "$1");
 }
-
-/** The bodies of the fenced blocks of a Markdown text in one language. */
-export function codeBlocks(markdown: string, language: string): string[] {
-  const fence = new RegExp(`^\`\`\`${language}\\n([\\s\\S]*?)^\`\`\`$`, "gm");
-  return [...markdown.matchAll(fence)].map((match) => match[1] ?? "");
-}
