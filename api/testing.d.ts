@@ -810,6 +810,8 @@ interface Runtime {
 
 interface EngineOptionsInput extends Partial<Omit<EngineOptions, "leaf">> {
     readonly leaf?: Partial<LeafOptions>;
+    /** The former name of `maxProducerStall`. It is ignored if both are given. */
+    readonly maxStall?: number;
 }
 interface LogLine {
     readonly level: LogLevel;
