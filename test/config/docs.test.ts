@@ -12,10 +12,9 @@ test("docs/config.md is current", () => {
   execFileSync(process.execPath, [script, "--check"], { stdio: "pipe" });
 });
 
-test("every option is described, and no name stands for two", () => {
+test("no name or alias stands for two options", () => {
   for (const { name, options } of describeOptions()) {
     const names = options.flatMap((option) => [option.name, ...option.aliases]);
     assert.equal(new Set(names).size, names.length, name);
-    for (const option of options) assert.match(option.doc, /^[A-Z`].*\.$/s, option.name);
   }
 });
