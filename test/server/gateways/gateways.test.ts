@@ -1,5 +1,7 @@
 /** Super-clusters of servers in one process, as a program or its tests use them. */
 import { deepEqual, equal, match, ok, rejects } from "node:assert/strict";
+import { once } from "node:events";
+import { createConnection } from "node:net";
 import { test } from "node:test";
 import { testServer, testSuperCluster } from "../../../src/testing/public.ts";
 import { connect } from "@nats-io/transport-node";
@@ -57,4 +59,24 @@ test("an account's connection limit counts in all clusters", async (t) => {
     (error: unknown) => error,
   );
   match(String(ended), /maximum account active connections/i);
+});
+
+test("silent connections beyond max_unauthenticated evict no route and no gateway", async (t) => {
+  const options = { size: 2, maxUnauthenticated: 8, httpPort: -1 };
+  const [[server] = []] = await testSuperCluster(t.after.bind(t), options);
+  ok(server);
+  const get = async (path: string) => JSON.parse(await (await fetch(server.monitoringUrl + path)).text());
+  const ids = async (): Promise<number[]> => [
+    ...(await get("/routez")).routes.map(({ rid }: { rid: number }) => rid),
+    ...((await get("/gatewayz")).inbound_gateways.c2 ?? []).map(
+      ({ connection }: { connection: { cid: number } }) => connection.cid,
+    ),
+  ];
+  const before = await ids();
+  const port = Number(new URL(server.gatewayUrl).port);
+  const sockets = Array.from({ length: 20 }, () => createConnection(port, "127.0.0.1").resume());
+  await Promise.race(sockets.map((socket) => once(socket, "close")));
+  for (const socket of sockets) socket.destroy();
+  const after = await ids();
+  deepEqual(before.filter((id) => !after.includes(id)), []);
 });
