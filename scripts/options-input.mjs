@@ -84,6 +84,9 @@ function interfaceOf({ name, options }) {
 /** @param {string} block */
 const isJetStream = (block) => /^export interface \w*Jetstream/.test(block);
 
+/** @param {string} block */
+const isOfCluster = (block) => /^export interface \w*(Cluster|Gateway)/.test(block);
+
 const OWN = {
   LinkFilter: "link-filter.ts",
   ServerAddress: "server-address.ts",
@@ -105,8 +108,11 @@ export function optionsInput() {
   }
   const bodies = {
     "options-input.ts": first,
-    "options-blocks.ts": blocks.filter((block) => !isJetStream(block)).join("\n"),
+    "options-blocks.ts": blocks
+      .filter((block) => !isJetStream(block) && !isOfCluster(block))
+      .join("\n"),
     "options-blocks-jetstream.ts": blocks.filter(isJetStream).join("\n"),
+    "options-blocks-cluster.ts": blocks.filter(isOfCluster).join("\n"),
     "options-parts.ts": parts.join("\n"),
   };
   /** @type {Record<string, string>} */
@@ -151,6 +157,7 @@ function importsOf(file, body, homes) {
     lines.push(
       '\nexport type * from "./options-blocks.ts";\n',
       'export type * from "./options-blocks-jetstream.ts";\n',
+      'export type * from "./options-blocks-cluster.ts";\n',
       'export type * from "./options-parts.ts";\n',
     );
   return lines.length === 0 ? "\n" : `${lines.join("")}\n`;

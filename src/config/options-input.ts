@@ -8,13 +8,15 @@ import type {
   AccountInput,
   AuthorizationInput,
   BoundsInput,
-  ClusterInput,
-  GatewayInput,
   LeafNodesInput,
   ProxiesInput,
   TlsInput,
   WebSocketInput,
 } from "./options-blocks.ts";
+import type {
+  ClusterInput,
+  GatewayInput,
+} from "./options-blocks-cluster.ts";
 import type {
   JetstreamInput,
 } from "./options-blocks-jetstream.ts";
@@ -25,6 +27,7 @@ import type {
 
 export type * from "./options-blocks.ts";
 export type * from "./options-blocks-jetstream.ts";
+export type * from "./options-blocks-cluster.ts";
 export type * from "./options-parts.ts";
 
 export interface OptionsInput {

@@ -89,7 +89,7 @@ export class Simulation {
     for (const [clusterName, length] of Object.entries(sizes)) {
       const members = Array.from({ length }, (_, i) => {
         const gateway = gatewayOptions(clusterName, nameOf(clusterName, i));
-        const route = routeOptions({ poolSize: 1, gatewayUrl: gateway.url });
+        const route = routeOptions({ poolSize: 1, pingInterval: 10_000, gatewayUrl: gateway.url });
         return this.server(gateway.host, { clusterName, route, gateway, ...input });
       });
       clusters.set(clusterName, this.#join(members));

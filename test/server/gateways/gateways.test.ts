@@ -65,7 +65,8 @@ test("silent connections beyond max_unauthenticated evict no route and no gatewa
   const options = { size: 2, maxUnauthenticated: 8, httpPort: -1 };
   const [[server] = []] = await testSuperCluster(t.after.bind(t), options);
   ok(server);
-  const get = async (path: string) => JSON.parse(await (await fetch(server.monitoringUrl + path)).text());
+  const get = async (path: string) =>
+    JSON.parse(await (await fetch(server.monitoringUrl + path)).text());
   const ids = async (): Promise<number[]> => [
     ...(await get("/routez")).routes.map(({ rid }: { rid: number }) => rid),
     ...((await get("/gatewayz")).inbound_gateways.c2 ?? []).map(
@@ -78,5 +79,8 @@ test("silent connections beyond max_unauthenticated evict no route and no gatewa
   await Promise.race(sockets.map((socket) => once(socket, "close")));
   for (const socket of sockets) socket.destroy();
   const after = await ids();
-  deepEqual(before.filter((id) => !after.includes(id)), []);
+  deepEqual(
+    before.filter((id) => !after.includes(id)),
+    [],
+  );
 });

@@ -64,7 +64,8 @@ test("a discovered cluster is forgotten after connect_retries, unless it is conn
 test("gossip adds valid addresses, and a cluster's own list replaces all but the configured", () => {
   const { remotes, configure } = dialling();
   configure("B", "nats://b1:1");
-  const hosts = (): string[] => remotes.all.flatMap(({ loop }) => loop.dialler.urls.map(({ host }) => host));
+  const hosts = (): string[] =>
+    remotes.all.flatMap(({ loop }) => loop.dialler.urls.map(({ host }) => host));
   remotes.heard("B", ["b2:1", "b2:1", "", "no-port", "u:p@b9:1"], false);
   deepEqual(hosts().sort(), ["b1", "b2"]);
   remotes.heard("B", ["b3:1"], true);
