@@ -2,7 +2,8 @@
 import { deepEqual, equal, ok, rejects, throws } from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync, readdirSync, rmSync, statSync } from "node:fs";
+import fs, { mkdtempSync, readdirSync, rmSync, statSync } from "node:fs";
+import { syncBuiltinESMExports } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
@@ -79,4 +80,20 @@ slowTest("the lock of a killed process is taken over", async (t) => {
   await once(child, "exit");
   (await openNodeDisk(root)).close();
   deepEqual(readdirSync(root), []);
+});
+
+test("a sync waits for a free file descriptor instead of failing", async (t) => {
+  const disk = await openNodeDisk(folder(t));
+  const opening = t.mock.method(fs, "open");
+  opening.mock.mockImplementationOnce((() => {
+    throw Object.assign(new Error("too many open files"), { code: "EMFILE" });
+  }) as never);
+  syncBuiltinESMExports();
+  t.after(() => {
+    opening.mock.restore();
+    syncBuiltinESMExports();
+    disk.close();
+  });
+  equal(await new Promise((resolve) => disk.syncFolder("", resolve)), null);
+  equal(opening.mock.callCount(), process.platform === "win32" ? 0 : 2);
 });

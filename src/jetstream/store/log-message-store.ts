@@ -15,7 +15,7 @@ import { COLUMNS, MessageIndex, SUBJECT } from "./message-index.ts";
 import * as record from "./message-record.ts";
 import type * as api from "./message-store.ts";
 import { MessageView } from "./message-view.ts";
-import { discardFolder, DRAFT_FILE, recoverAssets, StoredAsset } from "./stored-asset.ts";
+import { DRAFT_FILE, recoverAssets, StoredAsset, vacateFolder } from "./stored-asset.ts";
 import type { Place, StoreContext } from "./stored-asset.ts";
 import { SubjectSet } from "./subject-set.ts";
 import { SubjectTable } from "./subject-table.ts";
@@ -50,6 +50,8 @@ export class LogMessageStore extends StoredAsset implements api.MessageStore {
   #settings: api.StoreSettings = { compress: false, isAsync: false };
   #isRestored = false;
   #metaSyncs = 0;
+  /** An atomic group began without a failure, so all of it is queued even if a write fails. */
+  #isGroupAccepted = false;
 
   constructor(context: StoreContext, place: Place, kind: api.StorageKind, segmentBytes?: number) {
     super(context, place);
@@ -136,7 +138,7 @@ export class LogMessageStore extends StoredAsset implements api.MessageStore {
 
   store(m: MessageView): number {
     const log = this.log;
-    if (log.failure !== null) return 0;
+    if (log.failure !== null && !this.#isGroupAccepted) return 0;
     const subjectLength = m.subjectEnd - m.subjectStart;
     if (subjectLength === 0 || subjectLength > record.MAX_SUBJECT_BYTES) {
       throw new RangeError(`cannot store a subject of ${subjectLength} bytes`);
@@ -170,7 +172,13 @@ export class LogMessageStore extends StoredAsset implements api.MessageStore {
   }
 
   atomically(work: () => void): void {
-    this.log.atomically(work);
+    const wasAccepted = this.#isGroupAccepted;
+    this.#isGroupAccepted ||= this.failure === null;
+    try {
+      this.log.atomically(work);
+    } finally {
+      this.#isGroupAccepted = wasAccepted;
+    }
   }
 
   beginDraft(): void {
@@ -367,7 +375,7 @@ export class LogMessageStore extends StoredAsset implements api.MessageStore {
     if (disk.isVolatile) return volatileConsumer(this.context, meta);
     const folder = `${this.place.folder}/consumers/${folderName(name)}`;
     this.#consumers.get(folder)?.destroy();
-    if (disk.list(folder).length > 0) discardFolder(this.context, disk, folder);
+    vacateFolder(this.context, disk, folder);
     if (inMemory) return volatileConsumer(this.context, meta);
     const consumer = this.#openConsumer(folder, name);
     consumer.initialize(name, meta);

@@ -99,7 +99,10 @@ export interface MessageStore extends Durable {
   setLastTime(timestamp: Timestamp): void;
   /** Syncs a draft and its consumers, and then turns it into a stream. */
   finishDraft(done: Completion): void;
-  /** After a crash, either all messages stored by `work` exist or none of them does. */
+  /**
+   * After a crash, either all messages stored by `work` exist or none of them does. A write that
+   * fails in the middle of `work` does not make `store` refuse the rest.
+   */
   atomically(work: () => void): void;
   /** Messages up to this sequence may be acknowledged. See `whenCommitted`. */
   readonly committedSeq: number;

@@ -17,6 +17,8 @@ export interface StoreContext {
   readonly syncInterval: Millis | "always";
   readonly hashKey: HashKey;
   readonly copier: Copier;
+  /** Folders that could not be renamed and are being removed under their own name. */
+  readonly removing: Set<string>;
   workspace(): S2Workspace;
   /** Delays the closing of the storage until the returned function is called. */
   readonly busy: () => () => void;
@@ -117,19 +119,32 @@ export abstract class StoredAsset implements Durable {
 }
 
 /** Deletes a folder atomically: it is renamed at once and removed in the background. */
-export function discardFolder(context: StoreContext, disk: Disk, folder: string): void {
+function discardFolder(context: StoreContext, disk: Disk, folder: string): void {
   const parent = folder.slice(0, Math.max(0, folder.lastIndexOf("/")));
   const trash = `${parent}/${TRASH_PREFIX}${Math.floor(context.host.random() * 2 ** 48)}`;
+  if (context.removing.has(folder)) return;
   const done = context.busy();
-  if (disk.list(folder).length === 0 || disk.isVolatile) return disk.remove(folder, done);
+  if (disk.isVolatile) return disk.remove(folder, done);
   try {
     disk.rename(folder, trash);
   } catch (error) {
     if (!(error instanceof StorageError)) throw error;
     // A full disk may refuse the rename, and must not prevent making room.
-    return disk.remove(folder, done);
+    if (disk.list(folder).length === 0) return done();
+    context.removing.add(folder);
+    return disk.remove(folder, () => {
+      context.removing.delete(folder);
+      done();
+    });
   }
   disk.syncFolder(parent, () => disk.remove(trash, done));
+}
+
+/** Clears a folder for a new store. Throws if a pending removal would delete the new files too. */
+export function vacateFolder(context: StoreContext, disk: Disk, folder: string): void {
+  if (disk.list(folder).length > 0) discardFolder(context, disk, folder);
+  if (!context.removing.has(folder)) return;
+  throw new StorageError("io", `${disk.describe(folder)} is still being deleted; try again`);
 }
 
 /** Opens the stores in the subfolders of `parent`, and removes what a crash left half done. */

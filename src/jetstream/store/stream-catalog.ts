@@ -4,7 +4,7 @@ import { Copier, folderName, isFolderName, MemoryDisk, nameOfFolder } from "../.
 import type { Cipher, Disk, StorageHost } from "../../storage/index.ts";
 import { LogMessageStore } from "./log-message-store.ts";
 import type { Recovered, StorageKind, StreamStorage } from "./message-store.ts";
-import { discardFolder, recoverAssets, type StoreContext } from "./stored-asset.ts";
+import { recoverAssets, type StoreContext, vacateFolder } from "./stored-asset.ts";
 
 /** Frond's folder inside `<store_dir>/jetstream`, beside the account folders of nats-server. */
 export const ROOT = "frond.store";
@@ -36,6 +36,7 @@ export class StreamCatalog implements StreamStorage {
       syncInterval: options.syncInterval ?? 120_000,
       hashKey: hashKey(Uint8Array.from({ length: HASH_KEY_BYTES }, () => host.random() * 256)),
       copier: new Copier(),
+      removing: new Set(),
       workspace: () => (this.#workspace ??= new S2Workspace()),
       busy: () => {
         this.#busy++;
@@ -79,7 +80,7 @@ export class StreamCatalog implements StreamStorage {
     const { disk } = this.#options;
     const folder = `${STREAMS}/${folderName(account)}/${folderName(name)}`;
     this.#stores.get(folder)?.destroy();
-    if (disk && disk.list(folder).length > 0) discardFolder(this.#context, disk, folder);
+    if (disk) vacateFolder(this.#context, disk, folder);
     return this.#open(folder, account, name, kind);
   }
 

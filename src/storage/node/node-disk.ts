@@ -22,6 +22,8 @@ const POOL_FACTOR = 50;
 const MAX_INLINE_BYTES = 2 * 1024 * 1024;
 /** Leaves threads of Node's pool free for writes, DNS and cryptography. */
 const MAX_CONCURRENT_SYNCS = 2;
+/** A sync that found no free file descriptor is tried again after this delay. */
+const SYNC_RETRY_DELAY: Millis = 100;
 
 interface OpenFile {
   readonly fd: number;
@@ -220,6 +222,10 @@ export class NodeDisk implements Disk {
     }
     this.#syncs++;
     const finished = (error: unknown): void => {
+      // No data was dropped, so this must not count as a failed fsync.
+      if (error !== null && ["EMFILE", "ENFILE"].includes(codeOf(error)) && this.#unlock !== null) {
+        return void setTimeout(start, SYNC_RETRY_DELAY);
+      }
       // Always later, so that a queue of syncs that fail at once does not nest.
       process.nextTick(() => {
         this.#syncs--;
@@ -227,11 +233,14 @@ export class NodeDisk implements Disk {
         done(error === null ? null : storageError(error));
       });
     };
-    try {
-      operation(finished);
-    } catch (error) {
-      finished(error);
-    }
+    const start = (): void => {
+      try {
+        operation(finished);
+      } catch (error) {
+        finished(error);
+      }
+    };
+    start();
   }
 
   #open(path: string, isWritable: boolean): OpenFile {

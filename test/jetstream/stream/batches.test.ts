@@ -126,3 +126,16 @@ test("a fast batch through a service import is recognised by its original reply"
   h.advance(10);
   equal(responses[0]?.body, '{"stream":"S","seq":1,"batch":"b","count":1}');
 });
+
+test("a disk that fills up in the middle of a commit does not split the batch", () => {
+  const { h } = atomic();
+  h.disk.capacity = h.disk.usedBytes + 1000;
+  for (let seq = 1; seq <= 4; seq++) {
+    const headers = { "Nats-Batch-Id": "b", "Nats-Batch-Sequence": seq, ...(seq === 4 && COMMIT) };
+    h.requestMany("s.a", "x".repeat(150_000), headers);
+  }
+  h.disk.capacity = Infinity;
+  h.advance(1000);
+  h.restart({ kill: true });
+  equal(h.state().messages, 4);
+});
