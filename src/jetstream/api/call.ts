@@ -85,7 +85,7 @@ export class ApiCall {
 
   /** Whether the body is missing or an object without members. */
   get isEmpty(): boolean {
-    return this.text === "" || /^\s*(?:\{\s*\}|null)\s*$/.test(this.text);
+    return this.text === "" || /^[ \t\r\n]*\{[ \t\r\n]*\}[ \t\r\n]*$/.test(this.text);
   }
 
   /** Decodes the body, strictly unless the server says otherwise. */

@@ -217,6 +217,7 @@ function deleteMessage(call: ApiCall): null {
   const { config, store } = stream;
   if (config.sealed) throw apiError("streamSealed");
   if (config.deny_delete) throw apiError("streamMsgDeleteFailed", "message delete not permitted");
+  stream.writer.dedupe.load();
   if (stream.remove(seq, "delete", !no_erase)) {
     return respondWhenRemoved(call, stream, "streamMsgDeleteFailed", { success: true });
   }

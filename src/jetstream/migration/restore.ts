@@ -14,6 +14,7 @@ import { replyOf, send } from "../messaging.ts";
 import { hasPathSeparator } from "../names.ts";
 import type { MessageStore } from "../store/index.ts";
 import { checkStreamConfig } from "../stream/config-check.ts";
+import { originFilterFault } from "../stream/config-origins.ts";
 import { settingsOf, STREAM_CONFIG, type StreamConfig } from "../stream/config.ts";
 import { encodeStreamMeta } from "../stream/meta.ts";
 import { ArchiveReader } from "./archive.ts";
@@ -56,10 +57,16 @@ export function restore(call: ApiCall): JsonObject {
   const config = checkStreamConfig(account, given);
   if (config.num_replicas > 1) throw apiError("streamReplicasNotSupported");
   checkVacancy(account, config);
+  const fault = originFilterFault(config);
+  if (fault !== null) throw apiError("streamRestore", fault);
   if (account.transfers.size >= MAX_TRANSFERS) throw apiError("streamRestore", TOO_MANY_TRANSFERS);
-  const transfer = new Restore(call, account, config);
-  account.transfers.add(transfer);
-  return { deliver_subject: transfer.subject };
+  try {
+    const transfer = new Restore(call, account, config);
+    account.transfers.add(transfer);
+    return { deliver_subject: transfer.subject };
+  } catch (cause) {
+    throw cause instanceof StorageError ? apiError("streamRestore", cause.message) : cause;
+  }
 }
 
 function checkVacancy(account: JetStreamAccount, config: StreamConfig): void {

@@ -1,5 +1,5 @@
 /** Serves `$JS.API.DIRECT.GET`: stored messages sent back as plain messages with headers. */
-import { latin1, latin1Bytes, type Latin1, utf8ToLatin1 } from "../../core/index.ts";
+import { hasWildcard, latin1, latin1Bytes, type Latin1, utf8ToLatin1 } from "../../core/index.ts";
 import { decode } from "../api/codec.ts";
 import { API_PREFIX } from "../constants.ts";
 import { ApiError } from "../errors.ts";
@@ -22,6 +22,8 @@ import type { Stream } from "./stream.ts";
 
 const QUEUE_GROUP = utf8ToLatin1("_sys_");
 const MAX_MULTI_LAST_SUBJECTS = 1024;
+/** Each filter with wildcards is compared with every subject of the stream. */
+const MAX_MULTI_LAST_WILDCARDS = 1024;
 
 const status = (text: string): Uint8Array => latin1Bytes(statusHeader(text));
 const NOT_FOUND = status("404 Message Not Found");
@@ -168,8 +170,11 @@ export class DirectGet {
       upTo = seqAtTime(store, request.up_to_time) - 1;
       if (upTo < store.firstSeq) return this.#sendStatus(NO_RESULTS);
     }
-    const filter = store.filter(request.multi_last.map((subject) => utf8ToLatin1(subject)));
-    const seqs = store.lastPerSubject(filter, upTo);
+    const patterns = request.multi_last.map((subject) => utf8ToLatin1(subject));
+    if (patterns.filter(hasWildcard).length > MAX_MULTI_LAST_WILDCARDS) {
+      return this.#sendStatus(TOO_MANY_RESULTS);
+    }
+    const seqs = store.lastPerSubject(store.filter(patterns), upTo);
     if (seqs.length === 0) return this.#sendStatus(NO_RESULTS);
     if (seqs.length > MAX_MULTI_LAST_SUBJECTS) return this.#sendStatus(TOO_MANY_RESULTS);
     const wanted = seqs.filter((seq) => seq >= request.seq);

@@ -12,6 +12,8 @@ import type { Stream } from "./stream.ts";
 const MIN_DELAY: Millis = 50;
 /** The timer also fires this often, because the wall clock may have been set. */
 const MAX_DELAY: Millis = 60_000;
+/** A message that the disk failed to read is tried again after this delay. */
+const RETRY_DELAY: Millis = 1000;
 const MAX_REMOVALS_PER_TURN = 4096;
 const MAX_REMOVALS_PER_UPDATE = 65_536;
 
@@ -78,14 +80,16 @@ export class Expiry {
     const now = host.date();
     let left = budget;
     for (; left > 0 && this.#ttls.next <= now; left--) {
-      if (store.load(this.#ttls.pop(), this.#view)) this.#removeExpired();
+      const seq = this.#ttls.pop();
+      if (store.load(seq, this.#view)) this.#removeExpired();
+      else if (store.has(seq)) this.#ttls.push(now + RETRY_DELAY, seq);
     }
     let nextByAge = Infinity;
-    for (
-      ;
-      left > 0 && this.#maxAge > 0 && store.loadNext(null, this.#ageCursor, this.#view);
-      left--
-    ) {
+    for (; left > 0 && this.#maxAge > 0; left--) {
+      if (!store.loadNext(null, this.#ageCursor, this.#view)) {
+        if (store.nextSeq(null, this.#ageCursor) !== 0) nextByAge = now + RETRY_DELAY;
+        break;
+      }
       const { seq, time } = this.#view;
       if (time > wallTime(now - this.#maxAge)) {
         nextByAge = time + this.#maxAge;

@@ -1,6 +1,7 @@
 /** Creating, updating, listing, purging and deleting streams. */
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
+import { type Completion, StorageError } from "../../../src/storage/index.ts";
 import { Harness, SECOND } from "../harness.ts";
 
 test("a new stream has the defaults of nats-server, in its order", () => {
@@ -178,4 +179,33 @@ test("a stream of a newer server is offline and keeps its data", () => {
   ok(h.disk.paths().length > 0);
   equal(h.api("STREAM.DELETE.S").success, true);
   h.addStream();
+});
+
+test("a name is not used again while its old folder is being removed in place", (t) => {
+  const h = new Harness();
+  h.addStream();
+  const remove = h.disk.remove.bind(h.disk);
+  t.mock.method(h.disk, "rename", () => {
+    throw new StorageError("full", "no space left on device");
+  });
+  t.mock.method(h.disk, "remove", (path: string, done: Completion) => {
+    h.clock.after(1000, () => remove(path, done));
+  });
+  equal(h.api("STREAM.DELETE.S").success, true);
+  equal(h.api("STREAM.CREATE.S", { name: "S" }).error?.err_code, 10049);
+  h.advance(1000);
+  h.addStream();
+  h.publish("s.a");
+  h.advance(1000);
+  h.restart({ kill: true });
+  deepEqual(h.seqs(), [1]);
+});
+
+test("only an empty body or an empty object deletes a stream", () => {
+  const h = new Harness();
+  h.addStream();
+  for (const body of ["null", " ", "[]", '{"a":1}']) {
+    equal(h.api("STREAM.DELETE.S", body).error?.err_code, 10038, body);
+  }
+  equal(h.api("STREAM.DELETE.S", " {\n}").success, true);
 });

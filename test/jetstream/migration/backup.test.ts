@@ -189,3 +189,8 @@ test("fuzz: a mangled archive is restored or refused, and never throws", () => {
     equal(h.api("INFO").streams, error === undefined ? 1 : 0, `seed ${seed}`);
   }
 });
+
+test("a restore refuses a source whose filter is not a subject", () => {
+  const config = { name: "S", sources: [{ name: "O", filter_subject: "a\r\nb" }] };
+  equal(new Harness().api("STREAM.RESTORE.S", { config }).error?.err_code, 10062);
+});

@@ -242,3 +242,23 @@ test("a counter adds increments of any size", () => {
   equal(add("1", "body").error.err_code, 10170);
   equal(h.publish("s.a").error.err_code, 10169);
 });
+
+test("a slow disk pauses the publishers of an async stream until it has caught up", () => {
+  const h = new Harness({ maxBufferedSize: 1000 });
+  h.addStream({ persist_mode: "async" });
+  h.disk.writeDelay = 1000;
+  for (let i = 0; i < 2; i++) h.send("s.a", "x".repeat(2000));
+  h.advance();
+  equal(h.bus().paused, 1);
+  h.advance(5000);
+  deepEqual([h.bus().paused, h.state().messages], [0, 2]);
+});
+
+test("the id of a message that is deleted after a restart stays in the duplicate window", () => {
+  const h = new Harness();
+  h.addStream();
+  h.publish("s.a", "", { "Nats-Msg-Id": "one" });
+  h.restart();
+  h.api("STREAM.MSG.DELETE.S", { seq: 1 });
+  equal(h.publish("s.a", "", { "Nats-Msg-Id": "one" }).duplicate, true);
+});

@@ -286,7 +286,11 @@ function checkRollup({ config }: Stream, pub: Publication, staged: Staged): ApiE
 function checkCounter(stream: Stream, pub: Publication, staged: Staged): ApiError | null {
   if (!stream.config.allow_msg_counter) return null;
   if (pub.headers.increment === "") return apiError("messageIncrMissing");
-  return applyIncrement(pub, lastMessageOn(stream, pub.view.subject(), staged));
+  const hasTotal = lastSeqOn(stream, pub.view) !== 0;
+  const previous = lastMessageOn(stream, pub.view.subject(), staged);
+  // A total that cannot be read must not count as zero.
+  if (hasTotal && previous === null) return apiError("messageCounterBroken");
+  return applyIncrement(pub, previous);
 }
 
 /** `discard: new` counts a batch as a whole, and no member replaces an older message. */

@@ -72,6 +72,9 @@ export class Responses {
 
   /** Resumes a paused sender when everything stored so far is committed. */
   resumeAfterCommit(resume: () => void): void {
+    const { config, store } = this.#stream;
+    // An async stream counts as committed at once, which would not slow the sender down.
+    if (config.persist_mode === "async") return store.sync(() => resume());
     this.#open.paused.push(resume);
     this.schedule();
   }

@@ -72,8 +72,12 @@ export class Scheduler {
     let firedUntil = 0;
     for (let count = 0; count < MAX_FIRINGS_PER_TURN && this.#due.next <= now; count++) {
       const dueAt = this.#due.next;
-      if (!store.load(this.#due.pop(), view) || lastSeqOn(this.#stream, view) !== view.seq)
+      const seq = this.#due.pop();
+      if (!store.load(seq, view)) {
+        if (store.has(seq)) this.#due.push(now + RETRY_DELAY, seq);
         continue;
+      }
+      if (lastSeqOn(this.#stream, view) !== seq) continue;
       const next = this.#fire(view, dueAt, now);
       if (next !== null) this.#due.push(next, view.seq);
       firedUntil = this.#due.next <= now ? this.#due.next - 1 : Math.floor(now);
