@@ -82,15 +82,19 @@ export class JetStreamAccount {
 
   /** Throws if the limits leave no room for this stream. A stream of that name is not counted. */
   checkRoomFor(config: StreamConfig): void {
-    const { maxStreams, maxConsumers } = this.requireLimits();
+    const { maxStreams } = this.requireLimits();
     const existing = this.streams.get(config.name)?.config;
     const others = this.streams.size - (existing === undefined ? 0 : 1);
     if (maxStreams > 0 && others >= maxStreams) throw apiError("maximumStreamsLimit");
-    if (maxConsumers > 0 && config.max_consumers > maxConsumers) {
-      throw apiError("maximumConsumersLimit");
-    }
+    this.checkMaxConsumers(config);
     const own = existing?.storage === config.storage ? Math.max(existing.max_bytes, 0) : 0;
     this.checkReservation(config.storage, (config.max_bytes < 0 ? 1 : config.max_bytes) - own);
+  }
+
+  /** Throws if the stream would allow more consumers than the account does. */
+  checkMaxConsumers({ max_consumers }: StreamConfig): void {
+    const { maxConsumers } = this.requireLimits();
+    if (maxConsumers > 0 && max_consumers > maxConsumers) throw apiError("maximumConsumersLimit");
   }
 
   /** Throws unless the account and the server can reserve this many more bytes. */

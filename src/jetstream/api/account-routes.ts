@@ -33,8 +33,7 @@ export const CLUSTER_ROUTES: readonly ApiRoute[] = Object.entries({
   "CONSUMER.PEER.EVACUATE.*.*": "consumer_evacuate_peer_response",
 }).map(([subject, type]) => ({ subject, type, ownChecks: true, handle: requireCluster }));
 
-function requireCluster(call: ApiCall): never {
-  call.checkLevel();
+function requireCluster(): never {
   throw apiError("clusterRequired");
 }
 

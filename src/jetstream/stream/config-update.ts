@@ -19,6 +19,7 @@ export function checkStreamUpdate(stream: Stream, config: StreamConfig): StreamC
   const { account, config: old } = stream;
   if (config.num_replicas > 1) throw apiError("streamReplicasNotSupported");
   checkFixedMembers(old, config);
+  account.checkMaxConsumers(config);
   const growth = Math.max(config.max_bytes, 0) - Math.max(old.max_bytes, 0);
   if (growth > 0) account.checkReservation(config.storage, growth);
   checkConsumerLimits(stream, config);

@@ -118,7 +118,7 @@ export class Expiry {
     const ttl = formatDuration(Math.floor(markerTtl / NANOS_PER_MILLI / 1000) * 1000);
     const lines = `Nats-Marker-Reason: MaxAge\r\nNats-TTL: ${ttl}\r\nNats-Rollup: sub\r\n\r\n`;
     const header = latin1Bytes(VERSION_LINE + lines);
-    stream.writer.storeOwn(latin1Bytes(view.subject()), header, new Uint8Array(0));
+    stream.writer.storeOwn(latin1Bytes(view.subject()), header, new Uint8Array(0), view.seq);
   }
 }
 

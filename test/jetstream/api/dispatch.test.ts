@@ -12,7 +12,8 @@ test("an unknown subject gets no response, and a cluster request gets 10010", ()
   for (const subject of ["NOTHING", "STREAM.INFO", "STREAM.INFO.A.B", "ACCOUNT.PURGE.A"]) {
     deepEqual(h.requestMany(`$JS.API.${subject}`), [], subject);
   }
-  equal(h.api("STREAM.LEADER.STEPDOWN.S").error.err_code, 10010);
+  const level = { "Nats-Required-Api-Level": 6 };
+  equal(h.request("$JS.API.STREAM.LEADER.STEPDOWN.S", "", level).json.error.err_code, 10010);
 });
 
 test("the API level is checked before the account, and the account before the body", () => {

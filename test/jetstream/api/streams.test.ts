@@ -209,3 +209,10 @@ test("only an empty body or an empty object deletes a stream", () => {
   }
   equal(h.api("STREAM.DELETE.S", " {\n}").success, true);
 });
+
+test("an update cannot allow more consumers than the account does", () => {
+  const h = new Harness({ accounts: { A: { maxConsumers: 2 } } });
+  h.addStream();
+  equal(h.updateStream({ max_consumers: 3 }).error?.err_code, 10026);
+  equal(h.updateStream({ max_consumers: 2 }).config.max_consumers, 2);
+});

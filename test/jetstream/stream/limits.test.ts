@@ -163,3 +163,11 @@ test("a rollup on a subject with wildcards removes every subject that it matches
   h.publish("s.k.*", "", { "Nats-Rollup": "sub" });
   deepEqual(h.seqs(), [3, 4]);
 });
+
+test("a republished marker names the expired message as the one before it", () => {
+  const republish = { src: "s.>", dest: "copy.>" };
+  const h = filled({ max_age: SECOND, subject_delete_marker_ttl: 5 * SECOND, republish }, ["a"]);
+  const copies = h.subscribe("copy.a");
+  h.advance(1100);
+  equal(copies[0]?.headers["Nats-Last-Sequence"], "1");
+});

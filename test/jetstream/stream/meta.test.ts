@@ -12,7 +12,8 @@ const METAS: { created: string; config: { name: string } }[] = JSON.parse(
 
 function recover(metas: typeof METAS) {
   const h = new Harness();
-  for (const meta of metas) h.js.storage.create("A", meta.config.name, "file", JSON.stringify(meta));
+  for (const meta of metas)
+    h.js.storage.create("A", meta.config.name, "file", JSON.stringify(meta));
   h.restart();
   return h.api("STREAM.LIST");
 }

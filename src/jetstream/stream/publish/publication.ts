@@ -116,6 +116,8 @@ export class Publication {
   origin: Origin = "client";
   /** The sequence of the earlier message with the same id, or 0. */
   duplicateOf = 0;
+  /** For a delete marker, the sequence of the message that expired; otherwise 0. */
+  expiredSeq = 0;
   /** The new total, if this is an increment of a counter. */
   counter = "";
 
@@ -123,7 +125,7 @@ export class Publication {
   begin(origin: Origin): this {
     const { view } = this;
     this.origin = origin;
-    this.duplicateOf = 0;
+    this.duplicateOf = this.expiredSeq = 0;
     this.counter = "";
     this.headers = view.headerStart === view.headerEnd ? NO_HEADERS : readHeaders(view);
     return this;

@@ -79,9 +79,15 @@ export class Writer {
   }
 
   /** Stores a message that the server made: a delete marker, or that of a schedule. */
-  storeOwn(subject: Uint8Array, header: Uint8Array, payload: Uint8Array): ApiError | null {
+  storeOwn(
+    subject: Uint8Array,
+    header: Uint8Array,
+    payload: Uint8Array,
+    expiredSeq = 0,
+  ): ApiError | null {
     this.#pub.view.set(subject, header, payload);
-    return this.write(this.#pub.begin("server"));
+    this.#pub.begin("server").expiredSeq = expiredSeq;
+    return this.write(this.#pub);
   }
 
   transformSubject(pub: Publication): void {
@@ -133,7 +139,7 @@ export class Writer {
       const error = this.#checkRoom(pub, replaced);
       if (error !== null) return error;
     }
-    const previousSeq = this.#republisher === null ? 0 : lastSeqOn(stream, view);
+    const previousSeq = this.#republisher === null ? 0 : lastSeqOn(stream, view) || pub.expiredSeq;
     if (pub.origin !== "mirror") this.#stamp(view);
     const seq = store.store(view);
     if (seq === 0) return apiError("streamStoreFailed", store.failure?.message ?? "store closed");
