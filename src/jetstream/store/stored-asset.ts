@@ -123,20 +123,21 @@ function discardFolder(context: StoreContext, disk: Disk, folder: string): void 
   const parent = folder.slice(0, Math.max(0, folder.lastIndexOf("/")));
   const trash = `${parent}/${TRASH_PREFIX}${Math.floor(context.host.random() * 2 ** 48)}`;
   if (context.removing.has(folder)) return;
-  const done = context.busy();
-  if (disk.isVolatile) return disk.remove(folder, done);
+  if (disk.isVolatile) return disk.remove(folder, ignore);
   try {
     disk.rename(folder, trash);
   } catch (error) {
     if (!(error instanceof StorageError)) throw error;
+    if (disk.list(folder).length === 0) return;
     // A full disk may refuse the rename, and must not prevent making room.
-    if (disk.list(folder).length === 0) return done();
+    const removed = context.busy();
     context.removing.add(folder);
     return disk.remove(folder, () => {
       context.removing.delete(folder);
-      done();
+      removed();
     });
   }
+  const done = context.busy();
   disk.syncFolder(parent, () => disk.remove(trash, done));
 }
 
