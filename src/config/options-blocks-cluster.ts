@@ -1,7 +1,15 @@
 // Types of nested options, generated from the option tables by `npm run docs`; do not edit.
-import type { AuthorizationInput } from "./options-blocks.ts";
-import type { CertificateInput, CompressionInput, RoutePermissionsInput } from "./options-parts.ts";
-import type { ServerAddress } from "./server-address.ts";
+import type {
+  AuthorizationInput,
+} from "./options-blocks.ts";
+import type {
+  CertificateInput,
+  CompressionInput,
+  RoutePermissionsInput,
+} from "./options-parts.ts";
+import type {
+  ServerAddress,
+} from "./server-address.ts";
 
 export interface ClusterInput {
   /** The address to listen on. Sets both `host` and `port`. */
