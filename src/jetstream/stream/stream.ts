@@ -113,7 +113,7 @@ export class Stream {
     this.writer.start();
     enforceAllLimits(this);
     this.expiry.start();
-    if (this.#config.retention !== "limits") this.#removeAcknowledged();
+    if (this.#config.retention === "interest") this.#removeAcknowledged();
     this.#ingest.configure();
     this.direct.configure();
   }
@@ -272,7 +272,8 @@ export class Stream {
 
   /**
    * Repeats the removals that a crash may have undone. A message that no consumer matches stays,
-   * because its consumer may have been in memory or left out of a backup.
+   * because its consumer may have been in memory or left out of a backup. A work queue must also
+   * keep what a consumer has skipped, so `recoverConsumers` repeats its removals.
    */
   #removeAcknowledged(): void {
     const { store } = this;
