@@ -180,7 +180,9 @@ function checkToken(
   text: string,
   source: { readonly wildcards: number; readonly literal: boolean; readonly strict: boolean },
 ): TransformFault | null {
-  if (token.kind === "literal" || token.kind === "rest") return null;
+  // Spaces are allowed only inside a function. In a result they would break the control line.
+  if (token.kind === "literal") return text.includes(" ") ? { fault: "invalid subject" } : null;
+  if (token.kind === "rest") return null;
   if (source.literal) {
     if (token.kind === "partition" || token.kind === "random") return null;
     return faultOf("wildcard index out of range", text);
