@@ -9,7 +9,7 @@
  * A follower watches the interest in the origin's API. It becomes `unreachable` from any state when
  * that interest goes, and requests a consumer as soon as it returns.
  */
-import { latin1ToUtf8, type Millis, type WallTime } from "../../core/index.ts";
+import { latin1ToUtf8, type Millis, utf8ToLatin1, type WallTime } from "../../core/index.ts";
 import { type ApiError, apiError } from "../errors.ts";
 import type { Closable, Inbound, Target, Timer } from "../host.ts";
 import { send } from "../messaging.ts";
@@ -68,6 +68,7 @@ export class Follower {
   readonly #notBefore: Millis;
   #reply: Closable | null = null;
   #session: Session | null = null;
+  #probe: Closable | null = null;
   #failures = 0;
   #requestedAt: Millis = -Infinity;
   /** The session must have heard something since this time when the timer fires. */
@@ -124,7 +125,8 @@ export class Follower {
     this.state = state;
     this.#reply?.close();
     this.#session?.close();
-    this.#reply = this.#session = null;
+    this.#probe?.close();
+    this.#reply = this.#session = this.#probe = null;
   }
 
   #request(attempt = 0): void {
@@ -286,6 +288,7 @@ export class Follower {
 
   #timeout(): void {
     const now = this.#target.host.now();
+    const isUnanswered = this.state === "requesting";
     if (this.state === "active") {
       const heardAt = this.heardAt ?? 0;
       if (heardAt > this.#checkedAt) {
@@ -294,10 +297,24 @@ export class Follower {
         return;
       }
       this.#noteError("the origin stopped sending heartbeats");
-    } else if (this.state === "requesting") {
+    } else if (isUnanswered) {
       this.#failures++;
       this.#noteError(`no response to "${latin1ToUtf8(this.#api.subject)}"`);
     }
     this.#request();
+    if (isUnanswered && this.state === "requesting") this.#startProbe();
+  }
+
+  /**
+   * A named consumer that does not exist answers no request. Anything on its deliver subject shows
+   * that it exists now, so the request is repeated without waiting for the timeout.
+   */
+  #startProbe(): void {
+    const { bus, host } = this.#target;
+    const subject = this.origin.config.consumer?.deliver_subject;
+    if (subject === undefined) return;
+    this.#probe = bus.subscribe(utf8ToLatin1(subject), () => {
+      if (host.now() - this.#requestedAt >= MIN_REQUEST_GAP) this.#request();
+    });
   }
 }

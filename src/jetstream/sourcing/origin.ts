@@ -51,6 +51,11 @@ export class Origin {
     return `${this.indexName} ${this.filterField} ${this.destinationField}`;
   }
 
+  /** Whether both have the same deliver subjects, start and other members outside the key. */
+  isSameAs(other: Origin): boolean {
+    return JSON.stringify(this.config) === JSON.stringify(other.config);
+  }
+
   get hasTransforms(): boolean {
     return this.#transforms.length > 0;
   }

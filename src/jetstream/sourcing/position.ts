@@ -99,12 +99,16 @@ export function saveImportedPosition(
 }
 
 /** The stored position of an origin; null if it was never used. */
-export function loadPosition(target: SourcingTarget, origin: Origin): Position | null {
+export function loadPosition(
+  target: SourcingTarget,
+  origin: Origin,
+  copies: NewestCopies,
+): Position | null {
   const { store } = target;
   const note = readNote(store.getNote(noteKey(origin.key)));
   if (origin.kind === "mirror") return note && mirrorPosition(target, note.position);
   const writtenAt = note?.writtenAt ?? 0;
-  const [newest] = copiesOf(store, origin, writtenAt);
+  const newest = copies.find(origin, writtenAt);
   if (note === null && newest === undefined) return null;
   const position = note?.position ?? newPosition(newest?.seq ?? 0, store.lastSeq);
   position.seq = newest?.seq ?? position.seq;
@@ -150,16 +154,57 @@ function findSuperseded(target: SourcingTarget, origin: Origin, position: Positi
   }
 }
 
+/** A stored message that came from a source: `seq` is the origin's sequence and `at` its own. */
+interface Copy {
+  readonly key: string;
+  readonly seq: number;
+  readonly at: number;
+  readonly identity: string;
+}
+
+/** Finds the newest copy of each source. All sources of a stream share one backward scan. */
+export class NewestCopies {
+  readonly #store: MessageStore;
+  readonly #byKey = new Map<string, Copy>();
+  /** The messages above this sequence have been read. */
+  #unreadThrough: number;
+
+  constructor(store: MessageStore) {
+    this.#store = store;
+    this.#unreadThrough = store.lastSeq;
+  }
+
+  /** Undefined if the source has no copy above the sequence `after`. */
+  find(origin: Origin, after: number): Copy | undefined {
+    const [exact, legacy] = [this.#byKey.get(origin.key), this.#byKey.get(origin.config.name)];
+    const known = (legacy?.at ?? 0) > (exact?.at ?? 0) ? legacy : exact;
+    if (known !== undefined) return known.at > after ? known : undefined;
+    for (const copy of copiesBetween(this.#store, after, this.#unreadThrough)) {
+      this.#unreadThrough = copy.at - 1;
+      if (!this.#byKey.has(copy.key)) this.#byKey.set(copy.key, copy);
+      if (isCopyOf(copy, origin)) return copy;
+    }
+    this.#unreadThrough = Math.min(this.#unreadThrough, after);
+    return undefined;
+  }
+}
+
+function isCopyOf({ key }: Copy, origin: Origin): boolean {
+  return key === origin.key || key === origin.config.name;
+}
+
 /** The stored copies of a source above the sequence `after`, newest first. */
-function* copiesOf(
-  store: MessageStore,
-  origin: Origin,
-  after: number,
-): Generator<{ seq: number; at: number; identity: string }> {
+function* copiesOf(store: MessageStore, origin: Origin, after: number): Generator<Copy> {
+  for (const copy of copiesBetween(store, after, store.lastSeq)) {
+    if (isCopyOf(copy, origin)) yield copy;
+  }
+}
+
+function* copiesBetween(store: MessageStore, after: number, through: number): Generator<Copy> {
   const view = new MessageView();
-  for (let at = store.lastSeq + 1; at > 1 && (at = store.previousSeq(null, at - 1)) > after;) {
+  for (let at = through + 1; at > 1 && (at = store.previousSeq(null, at - 1)) > after;) {
     const copy = store.load(at, view) ? sourceOf(view) : null;
-    if (copy?.key === origin.key || copy?.key === origin.config.name) yield { ...copy, at };
+    if (copy !== null) yield { ...copy, at };
   }
 }
 
@@ -174,7 +219,7 @@ function readNote(text: string | null): { position: Position; writtenAt: number 
 }
 
 /** Reads every form of the header that nats-server has written. Older ones name only the stream. */
-function sourceOf(view: MessageView): { key: string; seq: number; identity: string } | null {
+function sourceOf(view: MessageView): Omit<Copy, "at"> | null {
   if (view.headerStart === view.headerEnd) return null;
   const value = getHeader(
     latin1(view.headerBytes, view.headerStart, view.headerEnd),

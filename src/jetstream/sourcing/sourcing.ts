@@ -4,7 +4,13 @@ import { type JsonObject, omitEmpty } from "../api/json-write.ts";
 import { formatTimestamp, parseTime } from "../time.ts";
 import { Follower, type FollowerState } from "./follower.ts";
 import { Origin, type SourcingKind } from "./origin.ts";
-import { forgetPosition, loadPosition, newPosition, type Position } from "./position.ts";
+import {
+  forgetPosition,
+  loadPosition,
+  NewestCopies,
+  newPosition,
+  type Position,
+} from "./position.ts";
 import { consumerName } from "./request.ts";
 import type { SourcingTarget } from "./target.ts";
 
@@ -32,27 +38,32 @@ export class Sourcing {
     this.update();
   }
 
-  /** Starts the origins that are new and stops those that are gone. The others continue. */
+  /**
+   * Starts the origins that are new and stops those that are gone. The others keep their position,
+   * and ask for a new consumer if their config has changed.
+   */
   update(): void {
     const { mirror, sources } = this.#target.config();
     const { store } = this.#target;
     const origins = mirror
       ? [new Origin("mirror", mirror)]
       : (sources ?? []).map((source) => new Origin("source", source));
+    const kinds = new Map(origins.map(({ key, kind }) => [key, kind]));
     const running = new Map<string, Follower>();
     for (const follower of this.#followers) {
       const { key, kind } = follower.origin;
-      if (origins.some((origin) => origin.key === key && origin.kind === kind)) {
-        running.set(key, follower);
-      } else {
+      if (kinds.get(key) === kind) running.set(key, follower);
+      else {
         follower.stop(true);
         forgetPosition(store, key);
       }
     }
+    const copies = new NewestCopies(store);
     this.#followers = origins.map((origin) => {
       const follower = running.get(origin.key);
-      if (follower !== undefined) return follower;
-      const stored = loadPosition(this.#target, origin);
+      if (follower?.origin.isSameAs(origin) === true) return follower;
+      follower?.stop(false);
+      const stored = follower?.position ?? loadPosition(this.#target, origin, copies);
       const position = stored ?? this.#firstPosition(origin);
       const isRepeated = origins.some(
         (one) => one !== origin && one.config.name === origin.config.name,

@@ -226,3 +226,45 @@ test("without a note, the position comes from the headers that any nats-server w
     deepEqual(bodies(h), ["b", "c"], header);
   }
 });
+
+test("a named consumer that is created late is noticed by its deliveries", () => {
+  for (const late of [4600, 7000, 9400]) {
+    const h = withOrigin({ retention: "workqueue" });
+    put(h, "a", "b");
+    target(h, { sources: [{ name: "O", consumer: { name: "C", deliver_subject: "to" } }] });
+    h.advance(late);
+    const config = { durable_name: "C", deliver_subject: "to", ack_policy: "flow_control" };
+    h.api("CONSUMER.CREATE.O.C", { stream_name: "O", config });
+    h.advance(1500);
+    deepEqual(bodies(h), ["a", "b"], `after ${late} ms`);
+    h.advance(3000);
+    deepEqual(bodies(h, "O"), []);
+  }
+});
+
+test("added sources find their positions in one scan of the stream", (t) => {
+  const h = withOrigin();
+  put(h, "a", "b", "c", "a", "b");
+  const sources = [..."cbaxyz"].map((key) => ({ name: "O", filter_subject: `o.${key}` }));
+  target(h, { subjects: ["t"], sources });
+  const copied = bodies(h);
+  h.updateStream({ sources: [] }, "T");
+  const { store } = h.js.accounts.get("A")?.streams.get("T") as Loose;
+  const load = t.mock.method(store, "load");
+  h.updateStream({ sources }, "T");
+  equal(load.mock.callCount(), copied.length);
+  put(h, "c");
+  deepEqual(bodies(h), [...copied, "c"]);
+});
+
+test("a transform cannot put white space into a subject", () => {
+  const h = withOrigin();
+  const errorOf = (dest: string) => {
+    const sources = [{ name: "O", subject_transforms: [{ src: "o.*", dest }] }];
+    return h.api("STREAM.CREATE.T", { name: "T", sources }).error?.err_code;
+  };
+  for (const dest of ["{{x y", "a.{{\r\nPING", "{{wildcard(1)}} x", "{{x\r\ny}}", "a b"]) {
+    equal(errorOf(dest), 10_146, dest);
+  }
+  equal(errorOf("a.{{ wildcard( 1 ) }}"), undefined);
+});

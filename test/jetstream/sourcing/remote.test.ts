@@ -214,3 +214,19 @@ test("a stalled consumer is answered again, and then reported", () => {
   equal(origin.confirmations.length, 2);
   equal(origin.h.api("STREAM.INFO.T").sources[0].error.err_code, 10_228);
 });
+
+test("a changed deliver prefix is used at once, and the source keeps its position", () => {
+  const origin = new Origin();
+  origin.accept();
+  origin.deliver(7, 1);
+  const external = { api: "$JS.far.API", deliver: "dlv" };
+  origin.h.updateStream({ sources: [{ name: "O", external }] }, "T");
+  origin.h.advance(1);
+  const { config } = origin.last.json;
+  match(config.deliver_subject, /^dlv\.S\./);
+  equal(config.opt_start_seq, 8);
+  deepEqual(origin.h.api("STREAM.INFO.T").sources[0].external, external);
+  origin.h.updateStream({ description: "unrelated" }, "T");
+  origin.h.advance(1);
+  equal(origin.requests.length, 2);
+});
