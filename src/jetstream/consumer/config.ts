@@ -67,7 +67,7 @@ export function isPush(config: ConsumerConfig): boolean {
   return config.deliver_subject !== "";
 }
 
-/** Consumers of mirrors and sources count against no limit and do not partition a work queue. */
+/** Consumers of mirrors and sources are counted separately and do not partition a work queue. */
 export function isInternal(config: ConsumerConfig): boolean {
   return config.direct || config.sourcing;
 }

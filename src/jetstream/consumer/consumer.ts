@@ -206,8 +206,11 @@ export class Consumer implements StreamConsumer {
     this.adviseAction("delete");
   }
 
-  /** The members of `ConsumerInfo`. Lists do not show the server's version in the metadata. */
-  info(isListed = false): JsonObject {
+  /**
+   * The members of `ConsumerInfo`. Lists do not show the server's version in the metadata, and the
+   * response to a create does not show a generated name in the config.
+   */
+  info(isListed = false, hidesName = false): JsonObject {
     const { config, state, outlet } = this;
     const metadata = isListed ? config.metadata : shownMetadata(config.metadata);
     const redelivered = state.pending.redeliveredCount + state.exhausted.size;
@@ -218,7 +221,7 @@ export class Consumer implements StreamConsumer {
       stream_name: this.stream.name,
       name: this.name,
       created: this.created,
-      config: CONSUMER_CONFIG.write({ ...config, metadata }),
+      config: CONSUMER_CONFIG.write({ ...config, metadata, name: hidesName ? "" : config.name }),
       delivered: sequenceInfo(state.deliveredConsumer, state.deliveredStream, this.lastDelivery),
       ack_floor: sequenceInfo(state.floorConsumer, state.floorStream, this.lastAck),
       num_ack_pending: state.pending.size,

@@ -21,6 +21,11 @@ import { readBackupEntry, writeBackupEntry } from "./state/portable.ts";
 import { decodeMeta, decodeState, encodeMeta, type SavedState } from "./state/format.ts";
 
 export const GENERATED_NAME_LENGTH = 8;
+/**
+ * The consumers of mirrors and sources that a stream may have beyond its account's limit. Any client
+ * can ask for such a consumer, so the account's limit would not hold without this one.
+ */
+const MAX_EXTRA_INTERNAL_CONSUMERS = 1000;
 
 export interface CreateRequest {
   readonly config: ConsumerConfig;
@@ -141,8 +146,13 @@ function unusedName(stream: Stream): string {
 
 /** Throws if the limits or the rules of a work queue do not allow one more such consumer. */
 function checkRoom(stream: Stream, config: ConsumerConfig): void {
-  if (!isInternal(config)) {
-    const count = consumersOf(stream).filter((other) => !isInternal(other.config)).length;
+  const count = consumersOf(stream).filter((other) => !isInternal(other.config)).length;
+  if (isInternal(config)) {
+    const { maxConsumers: limit } = stream.account.requireLimits();
+    if (limit > 0 && stream.consumers.size - count >= limit + MAX_EXTRA_INTERNAL_CONSUMERS) {
+      throw apiError("maximumConsumersLimit");
+    }
+  } else {
     if (count >= maxConsumers(stream)) throw apiError("maximumConsumersLimit");
     if (stream.config.retention === "workqueue") {
       if (config.ack_policy !== "explicit" && config.ack_policy !== "flow_control") {

@@ -99,7 +99,7 @@ function create(call: ApiCall, form: CreateForm): null {
     const consumer = putConsumer(stream, { ...request, config }, saved);
     if (isInternal(config)) call.responseHeader = appendHeader("", STREAM_IDENTITY, identity);
     if (consumer.pause.isPaused()) consumer.pause.announce();
-    return consumer.info();
+    return consumer.info(false, form === "ephemeral" && config.name === "");
   });
   return null;
 }
@@ -203,9 +203,10 @@ function info(call: ApiCall): JsonObject {
 
 function remove(call: ApiCall): JsonObject {
   if (!call.isEmpty) throw apiError("notEmptyRequest");
-  const { offlineConsumers } = call.stream();
-  offlineConsumers.get(call.arg(1))?.destroy();
-  if (!offlineConsumers.delete(call.arg(1))) requireConsumer(call).delete();
+  const stream = call.stream();
+  stream.offlineConsumers.get(call.arg(1))?.destroy();
+  if (!stream.offlineConsumers.delete(call.arg(1))) requireConsumer(call).delete();
+  else if (stream.config.retention === "interest") stream.removeUnneeded();
   return { success: true };
 }
 

@@ -218,3 +218,15 @@ test("a reset drops what is pending and restarts the consumer sequence", () => {
   deepEqual(seen(f.fetch(9)), [5]);
   equal(f.api("CONSUMER.RESET.S.N", { seq: 1 }).error.description, "invalid reset: not allowed");
 });
+
+test("a generated name is not in the config of the create response", () => {
+  const { name, config } = new Fixture().api("CONSUMER.CREATE.S", { stream_name: "S", config: {} });
+  deepEqual([name.length, config.name], [8, undefined]);
+});
+
+test("consumers for sourcing do not use up an account's limit, but cannot evade it", () => {
+  const f = new Fixture({ storage: "memory" }, { accounts: { A: { maxConsumers: 1 } } });
+  for (let i = 0; i < 1001; i++) f.add({ sourcing: true }, `N${i}`);
+  equal(f.put({ sourcing: true }, "MORE").error.err_code, 10026);
+  equal(f.put().error, undefined);
+});

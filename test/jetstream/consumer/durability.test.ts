@@ -80,6 +80,7 @@ test("a consumer of a newer format is offline, keeps its messages and can be del
   deepEqual(f.seqs(), [1, 2]);
   equal(f.api("CONSUMER.DELETE.S.C").success, true);
   deepEqual(f.api("CONSUMER.NAMES.S").consumers, []);
+  deepEqual(f.seqs(), []);
 });
 
 test("format version 1 is read", () => {

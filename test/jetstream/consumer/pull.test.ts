@@ -196,3 +196,9 @@ test("the pinned client gets everything until it is unpinned or stops asking", (
     ["timeout", "admin"],
   );
 });
+
+test("a request without a group takes no pin, and gets an empty pin id", () => {
+  const f = new Fixture().add({ priority_policy: "pinned_client", priority_groups: ["G"] }).fill(1);
+  deepEqual(f.pull("")[0]?.headers, { "Nats-Pin-Id": "" });
+  equal(f.info().priority_groups[0].pinned_client_id, undefined);
+});

@@ -249,8 +249,7 @@ export class PullOutlet implements Outlet {
   #deliverPinned(waiter: Waiter, message: Outbound): boolean {
     const { pin } = this;
     const { request, target } = waiter;
-    if (pin.id === "") {
-      if (request.group === "") return target.deliver(message);
+    if (pin.id === "" && request.group !== "") {
       if (!this.#hasInterest(waiter)) return false;
       pin.assign(request.group);
       waiter.pinId = pin.id;
