@@ -113,7 +113,7 @@ export interface Traced {
   /** The message must not be stored. */
   readonly isOnly: boolean;
   /** Adds the stream's step to the trace. `error` is empty if the stream accepts the message. */
-  report(stream: string, subject: Latin1, error: string): void;
+  report(step: { stream: string; subject: Latin1; hasNoInterest: boolean; error: string }): void;
 }
 
 const NO_BYTES: Uint8Array = new Uint8Array(0);

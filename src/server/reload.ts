@@ -60,6 +60,12 @@ export async function applyReload(
     server.engine.at(now(), () => endRevokedLeaves(server.engine, before, options));
   closeAboveLimit(server, options.maxConnections);
   await server.jetstream.reloaded();
+  if (selfDescription(before) !== selfDescription(options)) server.system.events.serverChanged();
+}
+
+/** The reloadable options that other servers and tools learn from STATSZ. */
+function selfDescription({ jetstream, serverTags, serverMetadata }: Options): string {
+  return JSON.stringify([jetstream.enabled, serverTags, serverMetadata]);
 }
 
 /**

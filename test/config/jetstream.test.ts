@@ -76,6 +76,7 @@ const REFUSED: readonly (readonly [string, RegExp])[] = [
     "jetstream {}, cluster { name: c, port: 6222 }",
     /cluster routes[^]*jetstream \{ domain: edge \}/,
   ],
+  ["jetstream {}, gateway { name: g, port: 7222 }", /gateways[^]*jetstream \{ domain: edge \}/],
   ['jetstream { domain: "a.b" }', /may not contain/],
   ['jetstream { domain: "a b" }', /is not a valid subject/],
   ["jetstream { domain: ACK }", /"ACK" is reserved/],

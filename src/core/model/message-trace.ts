@@ -64,6 +64,8 @@ interface TraceStorage {
   readonly type: "js";
   readonly stream: string;
   readonly subject: Latin1;
+  /** The message is discarded because no consumer wants it. */
+  readonly hasNoInterest: boolean;
   readonly error: string;
 }
 
@@ -156,8 +158,8 @@ export class MessageTrace {
     this.#steps.push({ type, account: account.name, from, to });
   }
 
-  stored(stream: string, subject: Latin1, error: string): void {
-    this.#steps.push({ type: "js", stream, subject, error });
+  stored(step: Omit<TraceStorage, "type">): void {
+    this.#steps.push({ type: "js", ...step });
   }
 
   delivered(

@@ -35,7 +35,13 @@ export function jetStreamProblems(
   if (options.jsEnabledOnly === true) return [];
   const { account = "" } = options;
   const names = account === "" ? view.storedAccountNames() : [account];
-  const problems = names.flatMap((name) => storageProblems(state, view, name, options.stream));
+  // An expired account makes the server unhealthy only for a request that names it.
+  const valid = names.filter((name) => state.account(name)?.expired !== true);
+  if (account !== "" && valid.length === 0 && view.storedAccountNames().includes(account)) {
+    const error = `JetStream account '${account}' is expired`;
+    return [{ code: 503, type: "ACCOUNT", account, error }];
+  }
+  const problems = valid.flatMap((name) => storageProblems(state, view, name, options.stream));
   const missing = problems.length === 0 && account !== "" ? missingAsset(view, options) : null;
   return missing === null ? problems : [missing];
 }

@@ -203,10 +203,13 @@ class BusTarget implements Target, Route {
   matchedIn: object | null = null;
   readonly #bus: AccountBus;
   readonly #queue: Latin1 | null;
+  /** The reply subject of a request that came through a service import. */
+  readonly #isImported: boolean;
 
   constructor(bus: AccountBus, subject: Latin1, queue: Latin1 | null) {
     this.#bus = bus;
     this.#queue = queue;
+    this.#isImported = subject.startsWith("_R_.");
     this.subject = subject;
     this.bytes = latin1Bytes(subject);
     this.hash = bus.context.sender.hash(this.bytes, 0, this.bytes.length);
@@ -214,6 +217,8 @@ class BusTarget implements Target, Route {
 
   deliver(message: Outbound): boolean {
     const { account, context } = this.#bus;
+    // An import accepts and discards the responses to a requester that has left.
+    if (this.#isImported && !this.#bus.hasInterest(this.subject)) return false;
     context.scheduler.needsFlush();
     return context.sender.deliver(account, this, message);
   }

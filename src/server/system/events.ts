@@ -78,6 +78,11 @@ export class SystemEvents {
     this.#bus.publish(`$SYS.SERVER.${this.#id}.LAMEDUCK`, () => this.#bus.info());
   }
 
+  /** A reload has changed what STATSZ says about this server. */
+  serverChanged(): void {
+    if (this.#isRunning) this.#engine.at(now(), () => this.publishStatsz());
+  }
+
   publishStatsz(): void {
     const bus = this.#bus;
     bus.publishLater(`$SYS.SERVER.${this.#id}.STATSZ`, function* () {

@@ -58,7 +58,8 @@ function stepJson(step: TraceStep, ts: string): JsonObject {
     }
     case "js": {
       const subject = latin1ToUtf8(step.subject);
-      return { type, ts, stream: step.stream, subject, error: omit(step.error) };
+      const nointerest = omit(step.hasNoInterest);
+      return { type, ts, stream: step.stream, subject, nointerest, error: omit(step.error) };
     }
     case "eg":
       return { type, ts, ...connectionJson(step.link), ...receiverJson(step) };

@@ -138,6 +138,35 @@ test("an operator's account with stored streams is recovered before anybody conn
   assert.equal((await monitor(server, "/jsz")).json.streams, 1);
 });
 
+test("an expired account is unhealthy only when /healthz is asked for it", async (t) => {
+  const operator = new Operator();
+  const key = operator.account({ limits: { conn: -1, subs: -1, payload: -1, disk_storage: -1 } });
+  const options = { jetstream: { storeDir: directory() }, httpPort: -1 };
+  const { server } = await operator.start(t, options);
+  await request(await user(t, server, key), "$JS.API.STREAM.CREATE.S", '{"name":"S"}');
+  const accounts = server.inner.authentication.operator?.accounts;
+  assert.ok(accounts !== undefined);
+  t.mock.method(accounts, "isExpired", () => true);
+  assert.equal((await monitor(server, "/healthz")).status, 200);
+  const { status, json } = await monitor(server, `/healthz?account=${key.public}`);
+  assert.deepEqual([status, json.error], [503, `JetStream account '${key.public}' is expired`]);
+});
+
+test("a reload that switches JetStream is announced by STATSZ", async (t) => {
+  const options = { systemAccount: "SYS", accounts: { SYS: account("sys") } };
+  const { server } = await start(t, options);
+  const { nc } = await Client.of(t, server, login("sys"));
+  const flags: unknown[] = [];
+  nc.subscribe("$SYS.SERVER.*.STATSZ", {
+    callback: (_, message) => void flags.push(JSON.parse(message.string()).server.jetstream),
+  });
+  await nc.flush();
+  await server.reload({ ...options, jetstream: true });
+  await server.inner.slices.caughtUp();
+  await nc.flush();
+  assert.equal(flags.at(-1), true);
+});
+
 const SHARED = {
   A: account("a", {
     jetstream: true,
@@ -181,6 +210,20 @@ test("another account publishes, pulls, acknowledges, mirrors and captures throu
   await b.stream("E", { subjects: ["out.events"] });
   a.nc.publish("out.events", "seen");
   await b.holds("E", 1);
+});
+
+test("a pull through an import takes no message after its requester has left", async (t) => {
+  const { server } = await start(t, { jetstream: true, accounts: SHARED });
+  const [a, b] = [await Client.of(t, server, login("a")), await Client.of(t, server, login("b"))];
+  await a.stream("S");
+  await a.consumer("S", "C", { ack_policy: "none" });
+  const inbox = b.nc.subscribe(createInbox());
+  b.nc.publish("A.API.CONSUMER.MSG.NEXT.S.C", "5", { reply: inbox.getSubject() });
+  await b.nc.flush();
+  assert.equal((await a.ok("CONSUMER.INFO.S.C"))["num_waiting"], 1);
+  await inbox.drain();
+  await a.fill("S", 1, 3);
+  assert.equal((await a.ok("CONSUMER.INFO.S.C"))["num_pending"], 3);
 });
 
 test("every kind of receiver of a delivery sees the stored subject", async (t) => {
@@ -239,6 +282,25 @@ test("a stream reports to a trace, and stores nothing that would be traced again
   assert.equal((await client.state("S")).messages, 0);
   await client.put("S", "1", { "Nats-Trace-Dest": dest });
   assert.match((await client.get("S", 1)).header ?? "", /Nats-Trace-Dest: trace disabled/);
+});
+
+test("a trace shows a missing consumer and the members of a batch", async (t) => {
+  const { server } = await start(t, { jetstream: true });
+  const client = await Client.of(t, server);
+  await client.stream("S", { retention: "interest" });
+  const dest = createInbox();
+  const traces = client.nc.subscribe(dest, { max: 2 });
+  await client.put("S", "1", { "Nats-Trace-Dest": dest });
+  await client.put("S", "2", { "Nats-Trace-Dest": dest, "Nats-Batch-Id": "b" });
+  const steps = [];
+  for await (const trace of traces) {
+    const { nointerest, error } = JSON.parse(trace.string()).events.at(-1);
+    steps.push([nointerest, error]);
+  }
+  assert.deepEqual(steps, [
+    [true, undefined],
+    [undefined, "atomic publish is disabled"],
+  ]);
 });
 
 slowTest(

@@ -42,9 +42,10 @@ export class AtomicBatches {
     for (const id of this.#open.ids()) this.#close(id);
   }
 
-  receive(request: Inbound, pub: Publication): void {
+  receive(request: Inbound, pub: Publication): ApiError | null {
     const error = checkBatchArrival(this.#stream, pub) ?? this.#take(request, pub);
     if (error !== null) this.#responses.error(request, error);
+    return error;
   }
 
   #take(request: Inbound, pub: Publication): ApiError | null {

@@ -108,9 +108,10 @@ export class FastBatches {
     for (const id of this.#open.ids()) this.#open.close(id);
   }
 
-  receive(request: Inbound, reply: Latin1, pub: Publication): void {
+  receive(request: Inbound, reply: Latin1, pub: Publication): ApiError | null {
     const error = checkBatchArrival(this.#stream, pub) ?? this.#take(request, reply, pub);
     if (error !== null) this.#responses.error(request, error);
+    return error;
   }
 
   #take(request: Inbound, reply: Latin1, pub: Publication): ApiError | null {

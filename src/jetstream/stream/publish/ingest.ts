@@ -68,22 +68,34 @@ export class Ingest {
     if (pub.headerSize > 0) cleanHeader(pub);
     writer.transformSubject(pub);
     const { traced } = message;
-    if (traced?.isOnly === true) return this.#report(traced, checkSingle(this.#stream, pub));
+    const report = traced === undefined ? null : this.#reporter(traced, pub.view.subject());
+    if (traced?.isOnly === true) return report?.(checkSingle(this.#stream, pub));
     if (traced !== undefined) pub.editHeader(withoutTracing);
     responses.schedule();
     if (this.#stream.config.allow_direct && this.#stream.bus.isSenderLeaf())
       responses.followCopies();
-    if (fastReply !== "") return this.#fast.receive(message, fastReply, pub);
-    if (pub.headers.batchId !== "") return this.#atomic.receive(message, pub);
+    if (fastReply !== "" || pub.headers.batchId !== "") {
+      const refusal =
+        fastReply === ""
+          ? this.#atomic.receive(message, pub)
+          : this.#fast.receive(message, fastReply, pub);
+      return report?.(refusal);
+    }
     const error = writer.write(pub);
-    if (traced !== undefined) this.#report(traced, error);
+    report?.(error);
     if (error === DUPLICATE) responses.ack(message, pub.duplicateOf, ',"duplicate": true');
     else if (error !== null) responses.error(message, error);
     else responses.ack(message, pub.view.seq, pub.counter === "" ? "" : `,"val":"${pub.counter}"`);
   };
 
-  #report(traced: Traced, error: ApiError | null): void {
-    traced.report(this.#stream.name, this.#pub.view.subject(), error?.message ?? "");
+  /** Returns the function that adds the outcome to the message's trace. */
+  #reporter(traced: Traced, subject: Latin1): (error: ApiError | null) => void {
+    const stream = this.#stream;
+    const isUnwanted = stream.config.retention === "interest" && !stream.hasConsumerFor(subject);
+    return (error) => {
+      const hasNoInterest = isUnwanted && error === null;
+      traced.report({ stream: stream.name, subject, hasNoInterest, error: error?.message ?? "" });
+    };
   }
 
   #read(message: Inbound): Publication {
