@@ -249,7 +249,7 @@ test("added sources find their positions in one scan of the stream", (t) => {
   target(h, { subjects: ["t"], sources });
   const copied = bodies(h);
   h.updateStream({ sources: [] }, "T");
-  const { store } = h.js.accounts.get("A")?.streams.get("T") as Loose;
+  const store: Loose = h.js.accounts.get("A")?.streams.get("T")?.store;
   const load = t.mock.method(store, "load");
   h.updateStream({ sources }, "T");
   equal(load.mock.callCount(), copied.length);

@@ -92,6 +92,14 @@ test("a reload switches JetStream for the server and for an account, and keeps t
   assert.deepEqual(await client.texts("S"), numbers(1, 3));
 });
 
+test("a reload cannot add JetStream to a server with routes or gateways", async (t) => {
+  const listener = { name: "c", host: "127.0.0.1", port: -1 };
+  for (const options of [{ cluster: listener }, { gateway: listener }]) {
+    const { server } = await start(t, options);
+    await assert.rejects(server.reload({ ...options, jetstream: true }), /domain: edge/);
+  }
+});
+
 test("a reload raises the server's limits at once", async (t) => {
   const { server } = await start(t, { jetstream: { maxMemoryStore: 1000 } });
   const client = await Client.of(t, server);
