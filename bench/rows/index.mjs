@@ -9,11 +9,13 @@ import { messageRows } from "./messages.mjs";
 import { processRows } from "./process.mjs";
 import { routeRows } from "./routes.mjs";
 import { serviceRows } from "./service.mjs";
+import { spoolRows } from "./spool.mjs";
 
 /** @type {import("./row.mjs").Row[]} */
 export const rows = [
   ...messageRows,
   ...leafRows,
+  ...spoolRows,
   ...routeRows,
   ...gatewayRows,
   ...latencyRows,

@@ -106,7 +106,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
   readonly system: System;
   readonly jetstream: JetStreamSlot;
   readonly spools = new SpoolSlot(this, async (directory) =>
-    (await import("../storage/node/index.ts")).openNodeDisk(directory),
+    (await import("../storage/node/node-disk.ts")).openNodeDisk(directory),
   );
   /** The source of `server.events()`. */
   readonly events = new Events();

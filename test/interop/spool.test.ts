@@ -1,0 +1,104 @@
+/** A spool below a real nats-server. FROND_SPOOL_SOAK_SECONDS sets the length of the soak. */
+import { deepEqual, equal, ok } from "node:assert/strict";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { test, type TestContext } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
+import { connect, type NatsConnection } from "@nats-io/transport-node";
+import { FaultProxy } from "../../src/testing/index.ts";
+import { directory } from "../../src/testing/servers/directory.ts";
+import { CASES, type Hub, HUB_CONFIG } from "../server/spool/against-hub.ts";
+import { Inbox } from "../server/spool/site.ts";
+import { frondServer, natsServer, ServerUnderTest, skipWithout, until } from "./servers.ts";
+
+const skip = skipWithout(natsServer);
+const SOAK_SECONDS = Number(process.env["FROND_SPOOL_SOAK_SECONDS"] ?? 8);
+
+async function startHub(t: TestContext, more = ""): Promise<Hub> {
+  const config = `listen: "127.0.0.1:-1"\n${HUB_CONFIG}\n${more}`;
+  const hub = await ServerUnderTest.start(t, natsServer, config);
+  const nc = await connect({ port: await hub.clientPort(), user: "app", pass: "p" });
+  t.after(() => nc.close());
+  return { leafPort: await hub.leafPort(), nc };
+}
+
+for (const [name, run] of Object.entries(CASES)) {
+  test(`below nats-server: ${name}`, { skip }, async (t) => run(t, await startHub(t)));
+}
+
+/** Publishes rising numbers until the connection ends, and lists those that a flush confirmed. */
+async function publish(nc: NatsConnection, next: () => number, flushed: number[]): Promise<void> {
+  try {
+    for (;;) {
+      const batch = Array.from({ length: 10 }, next);
+      for (const number of batch) nc.publish(`t.${number % 3}`, String(number));
+      const isFlushed = await Promise.race([nc.flush().then(() => true), nc.closed()]);
+      if (isFlushed !== true) return;
+      flushed.push(...batch);
+      await sleep(50);
+    }
+  } catch {
+    // The leaf node was killed.
+  }
+}
+
+test("below nats-server, kills and cuts lose no flushed message", { skip }, async (t) => {
+  const hub = await startHub(t, 'jetstream { store_dir: "js" }');
+  const api = async (subject: string, body = "") =>
+    JSON.parse((await hub.nc.request(`$JS.API.${subject}`, body, { timeout: 60_000 })).string());
+  const stream = { name: "T", subjects: ["t.>"], duplicate_window: 3600e9 };
+  await api("STREAM.CREATE.T", JSON.stringify(stream));
+  const inbox = await Inbox.open(hub.nc, "t.>");
+  const line = await FaultProxy.start({ port: hub.leafPort, delay: 20 });
+  t.after(() => line.close());
+  const dir = directory();
+  const remote = `url: "nats://edge:p@127.0.0.1:${line.port}", reconnect_max: "200ms"`;
+  writeFileSync(
+    join(dir, "leaf.conf"),
+    `listen: "127.0.0.1:-1", server_name: edge
+    leafnodes { reconnect: "100ms", remotes: [ { ${remote}, spool { subjects: "t.>" } } ] }`,
+  );
+  const startLeaf = async (): Promise<[ServerUnderTest, NatsConnection]> => {
+    const leaf = new ServerUnderTest(t, [...frondServer.command, "-c", "leaf.conf"], dir);
+    return [leaf, await connect({ port: await leaf.clientPort(), reconnect: false })];
+  };
+  const flushed: number[] = [];
+  let [published, kills, cuts] = [0, 0, 0];
+  for (const end = Date.now() + SOAK_SECONDS * 1000; Date.now() < end; kills++) {
+    const [leaf, nc] = await startLeaf();
+    const publishing = publish(nc, () => ++published, flushed);
+    do {
+      await sleep(200 + Math.random() * 1500);
+      if (Math.random() < 0.5) line.stall();
+      await sleep(Math.random() * 400);
+      line.refuse(Math.random() < 0.3);
+      line.cut();
+      cuts++;
+    } while (Math.random() < 0.7 && Date.now() < end);
+    await sleep(Math.random() * 800);
+    leaf.child.kill("SIGKILL");
+    await Promise.all([leaf.ended(), publishing]);
+  }
+  line.refuse(false);
+  const [, nc] = await startLeaf();
+  nc.publish("t.end", String(++published));
+  await nc.flush();
+  await nc.close();
+  await until(
+    () => "the last message",
+    () => inbox.messages.at(-1)?.subject === "t.end",
+  );
+  const arrived = new Set((await inbox.bodies(0)).map(Number));
+  const missing = flushed.filter((number) => !arrived.has(number));
+  deepEqual(missing, []);
+  ok(flushed.length > 0);
+  const inOrder = [...arrived].toSorted((a, b) => a - b);
+  deepEqual([...arrived], inOrder, "first arrivals are in order");
+  let stored = 0;
+  for (let tries = 0; tries < 600 && stored < arrived.size; tries++, await sleep(100)) {
+    stored = (await api("STREAM.INFO.T")).state.messages;
+  }
+  equal(stored, arrived.size, "the stream has each message once");
+  const repeats = inbox.messages.length - arrived.size;
+  t.diagnostic(`${kills} kills, ${cuts} cuts, ${arrived.size} messages, ${repeats} repeats`);
+});

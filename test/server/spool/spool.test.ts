@@ -1,0 +1,196 @@
+/** Spools in running servers: below a Frond hub, at a hub, through reloads, and with bad input. */
+import { deepEqual, equal, match, ok, rejects, throws } from "node:assert/strict";
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { test, type TestContext } from "node:test";
+import { loadConfigText } from "../../../src/config/index.ts";
+import { type Server, startServer } from "../../../src/server/index.ts";
+import { nodeHost } from "../../../src/server/node/host.ts";
+import { directory } from "../../../src/testing/servers/directory.ts";
+import { logged, start, until } from "../peers.ts";
+import { CASES, type Hub, HUB_CONFIG } from "./against-hub.ts";
+import { drained, Inbox, numbers, Site, spoolOf } from "./site.ts";
+
+const portOf = (server: Server): number => Number(new URL(server.leafUrl).port);
+
+async function startHub(t: TestContext): Promise<Hub> {
+  const configFile = join(directory(), "hub.conf");
+  writeFileSync(configFile, `listen: "127.0.0.1:-1"\n${HUB_CONFIG}`);
+  const { server } = await start(t, { configFile });
+  const nc = await server.connect({ user: "app", pass: "p" });
+  t.after(() => nc.close());
+  return { leafPort: portOf(server), nc };
+}
+
+async function inboxAt(t: TestContext, server: Server, subject: string): Promise<Inbox> {
+  const nc = await server.connect();
+  t.after(() => nc.close());
+  return Inbox.open(nc, subject);
+}
+
+for (const [name, run] of Object.entries(CASES)) {
+  test(name, async (t) => run(t, await startHub(t)));
+}
+
+test("a spool follows its remote through new credentials, and stays when it is removed", async (t) => {
+  const hub = await startHub(t);
+  const there = await Inbox.open(hub.nc, "t.>");
+  const site = await Site.start(t, hub.leafPort, {}, "edge:wrong@");
+  const { path } = spoolOf(site.server);
+  await site.publish("t.a", numbers(1, 3));
+  await rejects(site.server.reload(site.options({ dir: directory() })), /only while it is empty/);
+  await site.server.update({ leafnodes: { remotes: [] } });
+  ok(site.log.some((line) => line.includes("3 messages") && line.includes(`${path} stay there`)));
+  await site.server.reload(site.options({}, "edge:wrong@"));
+  await site.publish("t.a", ["4"]);
+  await site.server.reload(site.options({ sync: "always", maxMsgs: 9 }, "app:p@"));
+  await site.publish("t.a", ["5"]);
+  await site.up();
+  deepEqual(await there.bodies(5), numbers(1, 5));
+  equal(spoolOf(site.server).path, path);
+  ok(!readFileSync(join(path, "spool.json"), "utf8").includes("wrong"));
+});
+
+test("a remote that a program adds gets its spool", async (t) => {
+  const { server: hub } = await start(t, { leafnodes: { port: -1 } });
+  const { server } = await start(t);
+  const spool = { subjects: "t.>", store: "memory" } as const;
+  const { id } = server.remotes.add({ url: hub.leafUrl, disabled: true, spool });
+  await server.ready();
+  server.publish("t.a", "1");
+  await server.flush();
+  equal(server.remotes.get(id)?.spool?.msgs, 1);
+  server.remotes.enable(id);
+  deepEqual(await (await inboxAt(t, hub, "t.a")).bodies(1), ["1"]);
+});
+
+test("a hub spools for a sleeping device, also what its other leaf nodes publish", async (t) => {
+  for (const known of [{ name: "device" }, { user: "dev" }]) {
+    const users = ["dev", "other"].map((user) => ({ user, password: "p" }));
+    const spools = [{ ...known, subjects: ["cmd.>"], dir: directory() }];
+    const { server: hub } = await start(t, {
+      leafnodes: { port: -1, authorization: { users }, spools },
+    });
+    const leaf = async (serverName: string, user: string): Promise<Server> => {
+      const remotes = [{ url: hub.leafUrl.replace("//", `//${user}:p@`) }];
+      return (await start(t, { serverName, leafnodes: { remotes } })).server;
+    };
+    const other = await leaf("other", "other");
+    await other.ready({ links: true, interest: "cmd.a", timeout: 120_000 });
+    hub.publish("cmd.a", "1");
+    await hub.flush();
+    other.publish("cmd.a", "2");
+    await drained(hub, 2);
+    const device = await leaf("device", "dev");
+    const inbox = await inboxAt(t, device, "cmd.>");
+    await drained(hub);
+    device.publish("cmd.a", "own");
+    await inbox.bodies(3);
+    other.publish("cmd.a", "3");
+    deepEqual(await inbox.bodies(4), ["1", "2", "own", "3"]);
+  }
+});
+
+test("a spool takes the messages of leaf nodes below it, and of imports", async (t) => {
+  const { server: hub } = await start(t, { leafnodes: { port: -1 } });
+  const spool = { subjects: ["t.>"], store: "memory" } as const;
+  const { server } = await start(t, {
+    accounts: {
+      A: { imports: [{ stream: { account: "B", subject: "t.>" } }] },
+      B: { exports: [{ stream: "t.>" }] },
+    },
+    leafnodes: {
+      port: -1,
+      authorization: { user: "u", password: "p", account: "A" },
+      remotes: [{ url: hub.leafUrl, account: "A", disabled: true, spool }],
+    },
+  });
+  const remotes = [{ url: server.leafUrl.replace("//", "//u:p@") }];
+  const { server: below } = await start(t, { leafnodes: { remotes } });
+  await below.ready({ links: true, interest: "t.a", timeout: 120_000 });
+  below.publish("t.a", "below");
+  await drained(server, 1);
+  server.publish("t.a", "imported", { account: "B" });
+  await drained(server, 2);
+  const there = await inboxAt(t, hub, "t.a");
+  server.remotes.enable(1);
+  await drained(server);
+  server.publish("t.a", "live", { account: "B" });
+  server.publish("t.a", "end", { account: "B" });
+  deepEqual(await there.bodies(4), ["below", "imported", "live", "end"]);
+});
+
+test("live traffic passes a paced replay", async (t) => {
+  const hub = await startHub(t);
+  const live = await Inbox.open(hub.nc, "live");
+  await Inbox.open(hub.nc, "t.>");
+  const site = await Site.start(t, hub.leafPort, { rate: 1 }, "app:p@");
+  await site.publish("t.a", numbers(1, 1000));
+  await site.up();
+  await until("the replay", () => spoolOf(site.server).msgs < 1000);
+  await site.publish("live", ["now"]);
+  await live.bodies(1);
+  ok(spoolOf(site.server).msgs > 500);
+});
+
+test("monitoring, explain and events show a full spool", async (t) => {
+  const site = await Site.start(t, 1, { maxMsgs: 2 });
+  const { server } = site;
+  const events = server.events();
+  const health = (): Promise<Response> => fetch(`${server.monitoringUrl}/healthz?links=1`);
+  equal((await health()).status, 200);
+  await site.publish("t.a", numbers(1, 3));
+  const linkz = JSON.parse(await (await fetch(`${server.monitoringUrl}/linkz`)).text());
+  const { msgs, in_flight, resent, discarded, oldest_age } = linkz.remotes[0].spool;
+  const counts = { max_bytes: 0, max_msgs: 1, max_age: 0, no_interest: 0 };
+  deepEqual([msgs, in_flight, resent, discarded], [2, 0, 0, counts]);
+  match(oldest_age, /s$/);
+  match(await (await health()).text(), /the spool for .* is full/);
+  match(server.explain("t.a").notes.join(), /the spool for .* \(2 waiting, full\)/);
+  deepEqual(server.explain("other").notes, []);
+  for await (const event of events) if (event.type === "spool.full") break;
+  equal(spoolOf(server).purge(), 2);
+  equal((await health()).status, 200);
+});
+
+test("bad options are refused with their cause", () => {
+  const cases = {
+    "spool {}": /needs subjects/,
+    'spool { subjects: ["a..b"] }': /a\.\.b/,
+    "spool { subjects: a, max_byte: 1MB }": /unknown field "max_byte"/,
+    "spool { subjects: a, max_bytes: 10 }": /max_bytes must be 0 .* at least 128/,
+    "spool { subjects: a, max_msgs: -1 }": /max_msgs must be/,
+    "spool { subjects: a, rate: fast }": /rate must be/,
+    "spool { subjects: a, max_age: 5m }": /max_age must be .* in quotes/,
+    'spool { subjects: a, max_age: "-1h" }': /max_age must be/,
+    'spool { subjects: a, sync: "0s" }': /sync must be always or/,
+    "spool { subjects: a, no_interest: never }": /no_interest must be keep or drop or/,
+    "spool { subjects: a, store: tape }": /store must be file or memory/,
+    'spool { subjects: "a.b" }, deny_exports: "a.>"': /cannot be exported: deny_exports/,
+    'spool { subjects: "a.>" }, allow_exports: b': /cannot be exported: .* allow_exports/,
+  };
+  const load = (text: string) =>
+    loadConfigText(nodeHost(), `leafnodes { remotes = [ { url: "tls://hub", ${text} } ] }`);
+  for (const [text, cause] of Object.entries(cases)) throws(() => load(text), cause, text);
+  const all = `spool { subjects: ["t.>"], store: file, dir: "spool", max_bytes: 1GB, max_msgs: 0,
+    max_age: 24h, discard: old, sync: "2m", rate: 0, no_interest: 60s, requests: true }`;
+  const { maxAge, sync, noInterest } = load(all).options.leafnodes.remotes[0]?.spool ?? {};
+  deepEqual([maxAge, sync, noInterest], [86_400_000, 120_000, 60_000]);
+});
+
+test("a folder that cannot be used stops the start, and keeps its messages", async (t) => {
+  const site = await Site.start(t, 1);
+  const options = site.options();
+  const ownerFile = join(spoolOf(site.server).path, "spool.json");
+  await site.publish("t.a", ["1"]);
+  await rejects(startServer(options), /in use by another server/);
+  await site.server.stop();
+  await rejects(startServer({ ...options, serverName: "x" }), /belongs to another server, "edge"/);
+  await rejects(startServer(site.options({ dir: ownerFile })), /Can't open the spool.*spool\.json/);
+  writeFileSync(ownerFile, '{"version":2}');
+  await rejects(startServer(options), /written by a newer Frond/);
+  writeFileSync(ownerFile, '{"vers');
+  await site.run(options);
+  await logged(site.log, /missing or damaged/);
+  equal(spoolOf(site.server).msgs, 1);
+});
