@@ -160,7 +160,7 @@ export class RecordWriter {
     bytes[start + ID_LENGTH] = added;
     let at = start + HEAD_BYTES;
     for (let i = 0; i < served.length; i++) bytes[at++] = served.charCodeAt(i);
-    at = copyBytes(m.bytes, m.subjectStart, m.subjectEnd, bytes, at);
+    at = this.#copier.copy(m.bytes, m.subjectStart, m.subjectEnd, to, at);
     bytes[at++] = BLANK;
     if (m.replyEnd > m.replyStart) {
       at = copyBytes(m.bytes, m.replyStart, m.replyEnd, bytes, at);

@@ -4,6 +4,7 @@ import type { Match, QueueGroup } from "../../core/model/account/match.ts";
 import type { PacedOutput } from "../../core/model/flow/paced-output.ts";
 import type { SubjectFilter } from "../../core/model/link/permissions.ts";
 import { Message, subjectOf } from "../../core/model/message.ts";
+import { sameBytes } from "../../core/protocol/message.ts";
 import { forwardIfLineFits } from "../../core/routing/forward/forward.ts";
 import { pendingLimit, waitingFor } from "../../core/runtime/output/leaf-backpressure.ts";
 import type { Peer, SpoolRecord, Verdict } from "../../spool/index.ts";
@@ -144,12 +145,16 @@ export class LinkPeer implements Peer {
   /** A record holds a whole frame, so the message is routed in place. */
   #point(record: SpoolRecord): Message {
     const m = this.#message;
+    // A repeated subject keeps its hash and the account's last answer.
+    const isRepeated = hasSubjectOf(m, record);
     m.bytes = record.bytes;
     m.view = record.view;
     m.subjectStart = record.subjectStart;
     m.subjectEnd = record.subjectEnd;
-    m.hash = hashBytes(this.#engine.accounts.hashKey, m.bytes, m.subjectStart, m.subjectEnd);
-    m.matchedIn = null;
+    if (!isRepeated) {
+      m.hash = hashBytes(this.#engine.accounts.hashKey, m.bytes, m.subjectStart, m.subjectEnd);
+      m.matchedIn = null;
+    }
     m.restStart = record.subjectEnd + 1;
     m.replyStart = record.replyStart;
     m.replyEnd = record.replyEnd;
@@ -163,4 +168,10 @@ export class LinkPeer implements Peer {
     m.frameEnd = record.end;
     return m;
   }
+}
+
+function hasSubjectOf(m: Message, { view, subjectStart, subjectEnd }: SpoolRecord): boolean {
+  const length = subjectEnd - subjectStart;
+  if (m.view !== view || m.subjectEnd - m.subjectStart !== length) return false;
+  return sameBytes(view, m.subjectStart, subjectStart, length);
 }
