@@ -237,6 +237,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
       await this.jetstream.stop();
       await this.spools.stop();
       await this.listeners.close();
+      await this.#monitoring.close();
       throw error;
     }
     this.#unwatchClock = watchClock(() => this.#clockSet(), machineUptime);

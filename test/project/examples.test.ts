@@ -91,6 +91,7 @@ test("demo.mjs: answers 42 through the leaf, stays up with URLs that work, and e
     if (line.startsWith("Ctrl-C")) break;
   }
   ok(lines.includes("The answer that came through the leaf: 42"));
+  ok(lines.includes("The link returned, and the hub received: 20.5, 21.0, 21.5"));
   const leaf = lines
     .map((line) => /^ {2}leaf +(\S+)/.exec(line)?.[1])
     .find((url) => url !== undefined);
