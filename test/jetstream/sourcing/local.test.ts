@@ -245,7 +245,9 @@ test("a named consumer that is created late is noticed by its deliveries", () =>
 test("added sources find their positions in one scan of the stream", (t) => {
   const h = withOrigin();
   put(h, "a", "b", "c", "a", "b");
-  const sources = [..."cbaxyz"].map((key) => ({ name: "O", filter_subject: `o.${key}` }));
+  const sources = "c b a x y z"
+    .split(" ")
+    .map((key) => ({ name: "O", filter_subject: `o.${key}` }));
   target(h, { subjects: ["t"], sources });
   const copied = bodies(h);
   h.updateStream({ sources: [] }, "T");
