@@ -9,7 +9,7 @@ export {
   writeOwner,
 } from "./folder.ts";
 export { type SpoolHost, SpoolQueue } from "./queue.ts";
-export { type Incoming, SpoolRecord } from "./record.ts";
+export { SpoolRecord } from "./record.ts";
 export type { Peer, Verdict } from "./sender.ts";
 export type * from "./types.ts";
 export { Spool } from "./spool.ts";
