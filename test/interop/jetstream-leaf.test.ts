@@ -141,6 +141,7 @@ test(
     await eventually("the stream's interest", () =>
       client.put("S", "1").catch(() => false as const),
     );
-    deepEqual(await client.texts("S"), ["1"]);
+    // A pull gets a 503 until the new consumer's interest has crossed the route.
+    await eventually("the stored message", async () => (await client.texts("S")).join() === "1");
   },
 );
