@@ -388,12 +388,25 @@ export class Sublist<T> {
 
   /** Whether this acknowledgement subject would match the same values with any other numbers. */
   ignoresAckNumbers(subject: Latin1): boolean {
-    if (this.#ackLiterals > 0) return false;
+    return this.#ackLiterals === 0 && this.#patternsIgnoreLast(ACK_NUMBERS, subject);
+  }
+
+  /** Whether all subjects with one more token after `prefix`, which ends in a dot, match alike. */
+  ignoresTokenAfter(prefix: Latin1): boolean {
+    effort.steps += this.#literals.size;
+    for (const [subject] of this.#literals) {
+      if (subject.startsWith(prefix) && !subject.includes(".", prefix.length)) return false;
+    }
+    return this.#patternsIgnoreLast(1, prefix);
+  }
+
+  /** Whether no pattern that could match has a literal among the subject's last `count` tokens. */
+  #patternsIgnoreLast(count: number, subject: Latin1): boolean {
     const tokens = subject.split(".");
     let nodes = [this.#root];
     for (const [depth, token] of tokens.entries()) {
-      const isNumber = depth >= tokens.length - ACK_NUMBERS;
-      if (isNumber && nodes.some((node) => node.hasLiterals)) return false;
+      const isIgnored = depth >= tokens.length - count;
+      if (isIgnored && nodes.some((node) => node.hasLiterals)) return false;
       nodes = nodes.flatMap((node) => [node.partial ?? [], node.literal(token) ?? []].flat());
       effort.steps += nodes.length;
     }

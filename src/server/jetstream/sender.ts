@@ -33,8 +33,8 @@ export interface Route {
 /** Blanks, line ends, the verb and the digits of two lengths. */
 const LINE_ROOM = 40;
 const SCRATCH_SIZE = 64 * 1024;
-/** Shorter ranges are copied byte by byte. */
-const SHORT_RANGE = 24;
+/** V8 keeps arrays up to this length in its heap, where a view costs more than a loop over bytes. */
+const SMALL_ARRAY = 64;
 const [BLANK, CR, LF, AT, UPPER_H] = [32, 13, 10, 64, 72];
 /** `MSG ` as a little-endian word. */
 const MSG_AND_BLANK = 0x2047534d;
@@ -45,8 +45,10 @@ export class Sender {
   readonly #probe = new Message();
   readonly #frame = new Message();
   readonly #scratch = new Slab(new Uint8Array(SCRATCH_SIZE));
-  /** The last source of a long copy. Consecutive messages mostly come from one block. */
-  #source = new Slab(NOTHING);
+  /** Views for copying by words. Consecutive messages mostly have their bodies in one block. */
+  #bodySource = new Slab(NOTHING);
+  /** The last source of a reply subject or a header block that was apart from its body. */
+  #otherSource = new Slab(NOTHING);
 
   constructor(engine: Engine) {
     this.#engine = engine;
@@ -74,10 +76,17 @@ export class Sender {
 
   /** Routes a message by its own subject. */
   publish(account: Account, out: Outbound): void {
+    const probe = this.#probe;
+    probe.bytes = out.subject;
+    probe.subjectStart = out.subjectStart;
+    probe.subjectEnd = out.subjectEnd;
+    const match = account.resolveReply(probe, this.#engine.accounts.hashKey);
+    if (match.result.count === 0) return;
+    const client = this.#soleClient(match.result);
+    if (client !== null && !client.link.full) return this.#write(client, out);
     const m = this.#layOut(out, null, false);
     m.hash = this.hash(m.bytes, 0, m.subjectEnd);
-    const match = account.resolve(m);
-    if (match.result.count > 0) this.#deliver(m, match);
+    this.#deliver(m, match);
     m.release();
   }
 
@@ -86,9 +95,9 @@ export class Sender {
     const match = this.resolve(account, route);
     const { result } = match;
     if (result.count === 0) return false;
-    const [first] = result.singles;
-    if (result.count === 1 && first !== undefined && this.#isPlainClient(first)) {
-      this.#write(first, out);
+    const client = this.#soleClient(result);
+    if (client !== null) {
+      this.#write(client, out);
       return true;
     }
     const isLocal = hasOnlyClients(result);
@@ -110,9 +119,13 @@ export class Sender {
     return isMixed ? deliverFromPeer(engine, null, m, match) : deliver(engine, null, m, match);
   }
 
-  #isPlainClient({ link, closed, max }: Subscription): boolean {
-    if (link.kind !== KIND_CLIENT || closed || max !== 0) return false;
-    return link.headers && !link.checksDelivery && !this.#engine.options.trace;
+  /** The only receiver, if it is a client whose messages need no checks or changes. */
+  #soleClient({ count, singles }: MatchResult): Subscription | null {
+    if (count !== 1 || singles.length !== 1) return null;
+    const sub = singles[0] as Subscription;
+    const { link } = sub;
+    if (link.kind !== KIND_CLIENT || sub.closed || sub.max !== 0) return null;
+    return link.headers && !link.checksDelivery && !this.#engine.options.trace ? sub : null;
   }
 
   #write(sub: Subscription, out: Outbound): void {
@@ -125,10 +138,14 @@ export class Sender {
     const headerLength = out.headerEnd - out.headerStart;
     if (headerLength > 0) bytes[at++] = UPPER_H;
     slab.view.setInt32(at, MSG_AND_BLANK, true);
-    at = this.#copy(slab, at + 4, out.subject, out.subjectStart, out.subjectEnd);
+    this.#viewBody(out);
+    at =
+      out.subject === this.#bodySource.bytes
+        ? copyBytes(slab, at + 4, this.#bodySource, out.subjectStart, out.subjectEnd)
+        : copyShort(bytes, at + 4, out.subject, out.subjectStart, out.subjectEnd);
     for (let i = 0; i < sidPart.length; i++) bytes[at++] = sidPart[i] as number;
     if (out.replyEnd > out.replyStart) {
-      at = copyShort(bytes, at, out.reply, out.replyStart, out.replyEnd);
+      at = this.#copy(slab, at, out.reply, out.replyStart, out.replyEnd);
       bytes[at++] = BLANK;
     }
     if (headerLength > 0) {
@@ -186,6 +203,7 @@ export class Sender {
     m.sizeStart = at;
     m.sizeEnd = putNumber(bytes, at, size);
     m.payloadStart = m.sizeEnd + 2;
+    this.#viewBody(out);
     m.frameEnd = this.#putPayload(slab, m.sizeEnd, out);
     return m;
   }
@@ -195,9 +213,9 @@ export class Sender {
     const { bytes } = slab;
     bytes[from] = CR;
     bytes[from + 1] = LF;
-    let at = this.#copy(slab, from + 2, out.header, out.headerStart, out.headerEnd);
-    if (out.body !== this.#source.bytes && out.bodyEnd - out.bodyStart > 2 * SHORT_RANGE) {
-      this.#source = new Slab(out.body);
+    let at = from + 2;
+    if (out.headerEnd > out.headerStart) {
+      at = this.#copy(slab, at, out.header, out.headerStart, out.headerEnd);
     }
     at = this.#copy(slab, at, out.body, out.bodyStart, out.bodyEnd);
     bytes[at] = CR;
@@ -205,11 +223,17 @@ export class Sender {
     return at + 2;
   }
 
+  #viewBody({ body }: Outbound): void {
+    if (body !== this.#bodySource.bytes && body.length > SMALL_ARRAY) {
+      this.#bodySource = new Slab(body);
+    }
+  }
+
   #copy(to: Slab, at: number, from: Uint8Array, start: number, end: number): number {
-    if (from === this.#source.bytes) return copyBytes(to, at, this.#source, start, end);
-    if (end - start <= 4 * SHORT_RANGE) return copyShort(to.bytes, at, from, start, end);
-    to.bytes.set(from.subarray(start, end), at);
-    return at + end - start;
+    if (from === this.#bodySource.bytes) return copyBytes(to, at, this.#bodySource, start, end);
+    if (from.length <= SMALL_ARRAY) return copyShort(to.bytes, at, from, start, end);
+    if (from !== this.#otherSource.bytes) this.#otherSource = new Slab(from);
+    return copyBytes(to, at, this.#otherSource, start, end);
   }
 }
 

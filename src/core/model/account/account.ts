@@ -9,8 +9,9 @@ import type { Link, Subscription } from "../link/link.ts";
 import type { BufferPool } from "../../bytes/buffer-pool.ts";
 import type { Message } from "../message.ts";
 import { AckCache } from "../../subject/ack-cache.ts";
+import { InboxCache } from "../../subject/inbox-cache.ts";
 import type { CacheShare } from "../../subject/cache-budget.ts";
-import type { HashKey } from "../../subject/hash.ts";
+import { hashBytes, type HashKey } from "../../subject/hash.ts";
 import { LongTextMap } from "../../subject/long-text-map.ts";
 import { MatchCache } from "../../subject/match-cache.ts";
 import { hasWildcard } from "../../subject/subject.ts";
@@ -106,6 +107,7 @@ export class Account {
   onInterestChange: ((subject: Latin1) => void) | null = null;
   readonly #cache: MatchCache<Match>;
   readonly #acks = new AckCache<MatchResult>();
+  readonly #inboxes = new InboxCache<Match>();
   readonly #results: SharedResults;
   #removals = 0;
 
@@ -144,7 +146,7 @@ export class Account {
   insert(sub: Subscription): void {
     this.sublist.insert(sub.subject, sub);
     this.onInterestChange?.(sub.subject);
-    this.#acks.clear();
+    this.#clearPrefixCaches();
     this.#cache.forget(sub.subject);
   }
 
@@ -152,7 +154,7 @@ export class Account {
     if (!this.sublist.remove(sub.subject, sub)) return;
     this.onInterestChange?.(sub.subject);
     this.#results.clear();
-    this.#acks.clear();
+    this.#clearPrefixCaches();
     this.#cache.forget(sub.subject);
     // Cached results that match a wildcard are only corrected at their next lookup. Until then they
     // keep the removed subscription alive, so charge the cache for it.
@@ -177,20 +179,30 @@ export class Account {
   /** Call when something else that results are built from changed: `max`, a link's permissions. */
   touch(sub: Subscription): void {
     this.#results.clear();
-    this.#acks.clear();
+    this.#clearPrefixCaches();
     this.#cache.forget(sub.subject);
   }
 
   /** Forgets all results, after a change that is not bound to a subject. */
   forgetResults(): void {
     this.#results.clear();
-    this.#acks.clear();
+    this.#clearPrefixCaches();
     this.#cache.clear();
   }
 
   /** Returns the receivers of a message's subject, from the cache if possible. */
   resolve(m: Message): Match {
     return this.known(m) ?? remember(m, this.#cache.get(m) ?? this.#match(m), this.#cache);
+  }
+
+  /** Like `resolve`, for a reply subject that is probably used once. Ignores `m.hash`. */
+  resolveReply(m: Message, key: HashKey): Match {
+    const ofInbox = this.#inboxes.get(m);
+    if (ofInbox !== null) return ofInbox;
+    m.hash = hashBytes(key, m.bytes, m.subjectStart, m.subjectEnd);
+    const match = this.#cache.get(m) ?? this.#match(m);
+    if (match.isShared && !match.result.isFiltered) this.#inboxes.offer(m, this.sublist, match);
+    return match;
   }
 
   /** Like `resolve`, but the `Match` is specific to the subject and can cache permission checks. */
@@ -204,6 +216,11 @@ export class Account {
   /** The match that `resolve` last stored on this message, or null if it is out of date. */
   known(m: Message): Match | null {
     return m.matchedIn === this.#cache.state ? m.match : null;
+  }
+
+  #clearPrefixCaches(): void {
+    this.#acks.clear();
+    this.#inboxes.clear();
   }
 
   #match(m: Message): Match {
