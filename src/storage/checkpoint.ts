@@ -8,6 +8,7 @@ import { xxh32 } from "./checksum.ts";
 import type { LogState } from "./log-state.ts";
 import type { Segment } from "./segment.ts";
 import type { Steps } from "./steps.ts";
+import { packTable } from "./table-packing.ts";
 
 export const CHECKPOINT_FILE = "index";
 const VERSION = 1;
@@ -31,6 +32,7 @@ interface SegmentSummary {
   readonly fields: readonly number[];
   readonly lowestRemoved: number | null;
   readonly isSparse: boolean;
+  readonly isPacked: boolean;
   readonly isStale: boolean;
 }
 
@@ -50,30 +52,37 @@ function checksum(state: LogState, bytes: Uint8Array): number {
   return xxh32(viewOf(bytes), 0, bytes.length, new Int32Array(seed.buffer)[0] ?? 0);
 }
 
+/** The next start keeps such a table packed until it is needed. */
+function packedTableOf(segment: Segment, isLast: boolean): Uint8Array | null {
+  if (!segment.isLoaded) return segment.packedTable;
+  const { table, count, stride } = segment;
+  return segment.isIntact && count > 0 && !isLast ? packTable(table, count, stride) : null;
+}
+
 /** The log must be synced and must not change any more. */
 export function* writeCheckpoint(state: LogState): Steps {
   const { segments } = state.index;
   const { owner } = state.options;
   if (owner === undefined || state.disk.isVolatile || segments.length < MIN_SEGMENTS) return;
+  const packed = segments.map((segment, i) => packedTableOf(segment, i === segments.length - 1));
   const summary: Summary = {
     lastSeq: state.lastSeq,
     notes: [...state.notes],
     lost: state.lost,
-    segments: segments.map((segment) => ({
+    segments: segments.map((segment, i) => ({
       name: segment.name,
       fields: FIELDS.map((field) => segment[field]),
       lowestRemoved: segment.lowestRemoved === Infinity ? null : segment.lowestRemoved,
       isSparse: segment.seqs !== null,
+      isPacked: packed[i] !== null,
       isStale: segment.isStale,
     })),
   };
   const json = utf8Bytes(JSON.stringify(summary));
   const head = new ByteWriter().varint(json.length).put(json).put(owner.saveState()).written();
   const blocks = [state.codec.cipher?.seal(CHECKPOINT_FILE, head) ?? head];
-  for (const segment of segments) {
-    state.load(segment);
-    const { table, seqs, count, stride } = segment;
-    blocks.push(bytesOf(table, count * stride));
+  for (const [i, { table, seqs, count, stride }] of segments.entries()) {
+    blocks.push(packed[i] ?? bytesOf(table, count * stride));
     if (seqs !== null) blocks.push(bytesOf(seqs, count));
   }
   const path = state.pathOf(CHECKPOINT_FILE);
@@ -129,8 +138,10 @@ function readSegment(
   segment.lowestRemoved = saved.lowestRemoved ?? Infinity;
   segment.isStale = saved.isStale;
   const table = next();
-  if (table?.length !== 4 * segment.count * segment.stride) return null;
-  segment.table = new Int32Array(table.buffer);
+  if (table === null) return null;
+  if (saved.isPacked) segment.packedTable = table;
+  else if (table.length !== 4 * segment.count * segment.stride) return null;
+  else segment.table = new Int32Array(table.buffer);
   if (saved.isSparse) {
     const seqs = next();
     if (seqs?.length !== 8 * segment.count) return null;

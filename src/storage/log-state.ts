@@ -110,11 +110,6 @@ export class LogState {
     segment.resize(rows + (rows >> 4));
   }
 
-  /** Makes sure that the table of a segment is in memory. */
-  load(segment: Segment): void {
-    if (!segment.isLoaded) this.#reload(segment);
-  }
-
   #reload(segment: Segment): void {
     if (segment.packedTable !== null) {
       segment.table = unpackTable(segment.packedTable, segment.count, segment.stride);
