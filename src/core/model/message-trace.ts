@@ -159,7 +159,8 @@ export class MessageTrace {
   }
 
   stored(step: Omit<TraceStorage, "type">): void {
-    this.#steps.push({ type: "js", ...step });
+    const stored: TraceStorage = { type: "js", ...step };
+    this.#steps.push(stored);
   }
 
   delivered(
