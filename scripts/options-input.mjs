@@ -66,7 +66,7 @@ function interfaceOf({ name, options }) {
   const members = options.flatMap((option) => {
     if (option.kind === "-") return [];
     const shape = SHAPES[option.kind];
-    if (shape === undefined) throw new Error(`no shape for "${option.kind}": see shapes.ts`);
+    if (shape === undefined) throw new Error(`no shape for "${option.kind}": see value-shapes.ts`);
     const nullable = option.nullable ? " | null" : "";
     const type = `${typeOf(shape, option.block)}${nullable} | undefined`;
     // Servers in programs are local.

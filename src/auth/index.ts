@@ -30,7 +30,7 @@ export * from "./claims/account.ts";
 export * from "./claims/account-check.ts";
 export * from "./claims/account-view.ts";
 export * from "./claims/activation.ts";
-export { isBlocking } from "./claims/issues.ts";
+export { isBlocking } from "./claims/validation-issues.ts";
 export * from "./claims/operator.ts";
 export {
   decodeAs,

@@ -24,9 +24,9 @@ import {
 import type { OptionsInput, PermissionsInput } from "./options-input.ts";
 import { permissions } from "./tables/permissions.ts";
 import { mergeTrees } from "./merge.ts";
-import { ConfigPlaces } from "./places.ts";
+import { ConfigPlaces } from "./source-positions.ts";
 import { OPTIONS } from "./tables/schema.ts";
-import { type Shape, shapeFault, SHAPES } from "./tables/shapes.ts";
+import { type Shape, shapeFault, SHAPES } from "./tables/value-shapes.ts";
 import { type ConfigNode, nodeFromPlain } from "./language/value.ts";
 
 /** Metadata about the source of loaded options. */

@@ -21,7 +21,7 @@ import type {
 import { IdMap } from "./contract/id-map.ts";
 import type { EngineOptions } from "./contract/options.ts";
 
-import { guardCalls } from "./guard.ts";
+import { guardCalls } from "./exception-guard.ts";
 import type { DialledSpec, LinksHost } from "./links/host.ts";
 import { Input } from "./links/input.ts";
 import { type LinkProtocol, protocolOf, type Protocols, protocolsOf } from "./links/protocols.ts";
@@ -76,7 +76,7 @@ export class Engine implements LinksHost {
   readonly #input: Input;
   /** The link whose input this call is about. */
   #producer: Link | null = null;
-  /** Whether a driver call is in progress (`guard.ts`), and the link that it is opening. */
+  /** Whether a driver call is in progress (`exception-guard.ts`), and the link that it is opening. */
   isGuarded = false;
   opening: Link | null = null;
 

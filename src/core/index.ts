@@ -140,7 +140,7 @@ export { S2Decoder } from "./bytes/s2-decode.ts";
 export { roomFor } from "./links/input.ts";
 export { ByteAccumulator } from "./bytes/byte-accumulator.ts";
 export { S2Encoder } from "./bytes/s2-encode.ts";
-export { S2Workspace } from "./bytes/s2-block.ts";
+export { S2Workspace } from "./bytes/s2-compress-block.ts";
 export {
   domainApi,
   domainSubjects,
@@ -148,14 +148,14 @@ export {
   JETSTREAM_API,
   SERVED_IN_ACCOUNT,
   storedSubjectAt,
-} from "./subject/jetstream.ts";
+} from "./subject/jetstream-subjects.ts";
 export { sha256 } from "./bytes/sha256.ts";
-export { encodeBlock } from "./bytes/s2-block.ts";
+export { encodeBlock } from "./bytes/s2-compress-block.ts";
 export { decodeBlock } from "./bytes/s2-decode.ts";
 export { HASH_KEY_BYTES, hashBytes, hashKey, hashStep, type HashKey } from "./subject/hash.ts";
 export { encodeBase64 } from "./bytes/base64.ts";
 export { parseDuration } from "./bytes/duration.ts";
-export { isJetStreamAction } from "./subject/jetstream.ts";
+export { isJetStreamAction } from "./subject/jetstream-subjects.ts";
 export { TRACE_DEST, TRACE_DISABLED } from "./model/message-trace.ts";
 export { friendlyBytes } from "./bytes/size.ts";
 export type { GatewaySpec } from "./contract/gateway-spec.ts";

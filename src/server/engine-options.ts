@@ -3,7 +3,7 @@ import type { Options } from "../config/index.ts";
 import { limitsOf } from "../core/contract/limits.ts";
 import type { EngineOptions } from "../core/index.ts";
 
-import { isWildcard, joinHostPort } from "../transports/address.ts";
+import { isWildcard, joinHostPort } from "../transports/address-format.ts";
 import { type Advertised, parseAdvertise } from "./listen/advertise.ts";
 import { NATS_VERSION, RUNTIME_VERSION } from "./version.ts";
 

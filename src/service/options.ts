@@ -13,7 +13,7 @@ import {
   strictDuration,
   text,
   textList,
-} from "../config/tables/kinds.ts";
+} from "../config/tables/value-readers.ts";
 import {
   block,
   defaultsOf,

@@ -11,7 +11,7 @@ import { Encoder } from "./encoder.ts";
 import * as frame from "./frame.ts";
 import type { LogState } from "./log-state.ts";
 import { eachRange, Removals } from "./removals.ts";
-import { Scanner, type ScannedFrame } from "./scan.ts";
+import { Scanner, type ScannedFrame } from "./segment-scan.ts";
 import { OWNER_COLUMN, REMOVED, type Segment } from "./segment.ts";
 import { runSteps, type Steps } from "./steps.ts";
 import type { WriteQueue } from "./write-queue.ts";

@@ -15,7 +15,7 @@ export { Log } from "./log.ts";
 export type { LogIndex } from "./log-index.ts";
 export type { LogOptions, LogOwner } from "./log-state.ts";
 export { MemoryDisk } from "./memory/memory-disk.ts";
-export { folderName, isFolderName, nameOfFolder } from "./names.ts";
+export { folderName, isFolderName, nameOfFolder } from "./folder-names.ts";
 export type { Cipher, Encryption } from "./pack.ts";
 export { RecordView } from "./reader.ts";
 export { OWNER_COLUMN } from "./segment.ts";

@@ -4,7 +4,7 @@ import type { Disk, StorageHost } from "./disk.ts";
 import { HEADER_BYTES, MEMBER, RECORD } from "./frame.ts";
 import { LogIndex } from "./log-index.ts";
 import type { Cipher, Codec } from "./pack.ts";
-import { Scanner, type ScannedFrame } from "./scan.ts";
+import { Scanner, type ScannedFrame } from "./segment-scan.ts";
 import { LENGTH, OFFSET, OWNER_COLUMN, REMOVED, Segment } from "./segment.ts";
 import { packTable, unpackTable } from "./table-packing.ts";
 

@@ -13,7 +13,7 @@ import { Encoder } from "./encoder.ts";
 import * as frame from "./frame.ts";
 import type { LogIndex } from "./log-index.ts";
 import { LogState, type LogOptions } from "./log-state.ts";
-import { encodeMark, MARK_FILE, readMark } from "./mark.ts";
+import { encodeMark, MARK_FILE, readMark } from "./sequence-mark.ts";
 import { Reader, RecordView } from "./reader.ts";
 import { cutAfter, recover } from "./recovery.ts";
 import { Removals } from "./removals.ts";

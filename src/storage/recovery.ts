@@ -3,9 +3,9 @@ import { finish } from "../core/index.ts";
 import { ByteReader, MalformedError, textOf } from "./bytes.ts";
 import * as frame from "./frame.ts";
 import type { LogState } from "./log-state.ts";
-import { MARK_FILE } from "./mark.ts";
+import { MARK_FILE } from "./sequence-mark.ts";
 import { eachRange } from "./removals.ts";
-import { Scanner, type Damage, type ScannedFrame, type ScanVisitor } from "./scan.ts";
+import { Scanner, type Damage, type ScannedFrame, type ScanVisitor } from "./segment-scan.ts";
 import type { Segment } from "./segment.ts";
 
 /**

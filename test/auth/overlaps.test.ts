@@ -1,7 +1,7 @@
 /** Which subjects of a token lie within one another: the quick way finds what comparing all pairs does. */
 import { equal } from "node:assert/strict";
 import { test } from "node:test";
-import { Patterns } from "../../src/auth/claims/overlaps.ts";
+import { Patterns } from "../../src/auth/claims/subject-overlaps.ts";
 import { isTextSubset } from "../../src/core/subject/subject.ts";
 
 const TOKENS = ["a", "b", "é", "*", ">", "a*"];

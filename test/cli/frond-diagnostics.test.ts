@@ -4,7 +4,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { hashSync } from "bcryptjs";
-import { examine } from "../../src/cli/frond/commands/doctor/examine.ts";
+import { examine } from "../../src/cli/frond/commands/doctor/run-checks.ts";
 import { parseFlags } from "../../src/cli/server/parse-flags.ts";
 import { loadConfigText } from "../../src/config/index.ts";
 import { nearestName } from "../../src/config/nearest-name.ts";

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { chmodSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { examine } from "../../src/cli/frond/commands/doctor/examine.ts";
+import { examine } from "../../src/cli/frond/commands/doctor/run-checks.ts";
 import { startServer } from "../../src/server/index.ts";
 import { Desk } from "./frond-helpers.ts";
 import { createUser } from "@nats-io/nkeys";

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { DRIVER_CALLS } from "../../src/core/guard.ts";
+import { DRIVER_CALLS } from "../../src/core/exception-guard.ts";
 import { defineAccounts, emptySpec, Engine, type Link } from "../../src/core/index.ts";
 import { PLACE, Rig } from "./rig.ts";
 

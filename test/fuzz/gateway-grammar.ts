@@ -1,5 +1,5 @@
 /** What servers of other clusters send on a gateway, in any order and with any arguments. */
-import { shortHash } from "../../src/core/subject/gateway.ts";
+import { shortHash } from "../../src/core/subject/gateway-reply.ts";
 import type { Random } from "../../src/testing/simulator/random.ts";
 import { anyPeer, join, maybe, message, SIZES, subject } from "./grammar.ts";
 import { account, names, say } from "./route-grammar.ts";

@@ -22,7 +22,7 @@ import {
   type Query,
   type RemoteView,
 } from "../../src/monitoring/index.ts";
-import { ClosedRing } from "../../src/server/monitor/closed-ring.ts";
+import { ClosedRing } from "../../src/server/monitor/closed-connections.ts";
 import { engineOptions as defaultEngineOptions } from "../../src/testing/fixtures.ts";
 
 export const START: Millis = Date.UTC(2026, 0, 2, 3, 4, 5);

@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { each } from "../../src/core/contract/task.ts";
 import { latin1Bytes, Sublist, utf8ToLatin1 } from "../../src/core/index.ts";
 import { ENDPOINT_PATHS, SERVICE_NAMES, serviceData } from "../../src/monitoring/index.ts";
-import { encoded, type SlicedRequest } from "../../src/server/slices.ts";
+import { encoded, type SlicedRequest } from "../../src/server/sliced-tasks.ts";
 import { SystemBus, type SystemBusHost } from "../../src/server/system/bus.ts";
 import { SystemServices } from "../../src/server/system/services.ts";
 import { CROWDED_SUBJECT, crowded } from "./crowded.ts";

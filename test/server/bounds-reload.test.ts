@@ -2,7 +2,7 @@
 import { deepEqual, equal, match, rejects } from "node:assert/strict";
 import { test } from "node:test";
 import type { StartOptions } from "../../src/server/index.ts";
-import type { ClosedRing } from "../../src/server/monitor/closed-ring.ts";
+import type { ClosedRing } from "../../src/server/monitor/closed-connections.ts";
 import type { FrondServer } from "../../src/server/server.ts";
 import { dialPlain, dialWebSocket, logged, start, until } from "./peers.ts";
 

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Task } from "../../src/core/index.ts";
-import { Slices } from "../../src/server/slices.ts";
+import { Slices } from "../../src/server/sliced-tasks.ts";
 
 const fail = (error: unknown): never => {
   throw error;

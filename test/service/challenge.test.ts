@@ -1,7 +1,7 @@
 /** What the command line signs with an account's key: challenges for this account, and nothing else. */
 import { match, throws } from "node:assert/strict";
 import { test } from "node:test";
-import { signChallenge } from "../../src/cli/frond/client/service.ts";
+import { signChallenge } from "../../src/cli/frond/client/account-service-client.ts";
 import { Challenges } from "../../src/service/http/challenges.ts";
 import { newKey } from "../../src/service/setup/init.ts";
 import { accountJwt, crypto } from "./registry.ts";

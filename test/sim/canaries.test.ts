@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 import { CANARIES, type CanaryName } from "../../src/testing/checks/canaries.ts";
-import { runFlow } from "../../src/testing/checks/flow.ts";
+import { runFlow } from "../../src/testing/checks/flow-control.ts";
 import { playSwarm } from "../../src/testing/swarm/swarm.ts";
 
 const MAX_SEEDS = 20;

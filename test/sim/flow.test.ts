@@ -3,7 +3,7 @@
  */
 import assert from "node:assert/strict";
 import test from "node:test";
-import { runFlow } from "../../src/testing/checks/flow.ts";
+import { runFlow } from "../../src/testing/checks/flow-control.ts";
 import { linkPair } from "../../src/testing/simulator/link-pair.ts";
 import { SimulationError } from "../../src/testing/simulator/simulation.ts";
 import { slowTest } from "../support/slow.ts";

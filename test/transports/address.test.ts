@@ -1,6 +1,6 @@
 import { deepEqual } from "node:assert/strict";
 import { test } from "node:test";
-import { isWildcard } from "../../src/transports/address.ts";
+import { isWildcard } from "../../src/transports/address-format.ts";
 
 test("a wildcard is one in every spelling", () => {
   const all = [

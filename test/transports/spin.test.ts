@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { SPARSE_MS, SPIN_MS, Spinner } from "../../src/transports/node/tcp/spin.ts";
+import { SPARSE_MS, SPIN_MS, Spinner } from "../../src/transports/node/tcp/busy-poll.ts";
 
 /** A spinner in a world where each turn of the event loop takes a tenth of the time it polls. */
 function world() {

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { test } from "node:test";
 import { deflateRawSync } from "node:zlib";
-import { S2Workspace } from "../../src/core/bytes/s2-block.ts";
+import { S2Workspace } from "../../src/core/bytes/s2-compress-block.ts";
 import { S2Encoder } from "../../src/core/bytes/s2-encode.ts";
 import { WebSocketWire, type SocketWire, type Wire } from "../../src/transports/node/index.ts";
 import { writeFrameHeader } from "../../src/transports/node/websocket/websocket-frames.ts";

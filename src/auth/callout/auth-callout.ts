@@ -23,7 +23,7 @@ import {
 } from "./callout-messages.ts";
 import { CALLOUT_SUBJECT, withCalloutDenied } from "./callout-denials.ts";
 import type { AccountClaims } from "../claims/account.ts";
-import { isWithin } from "../claims/networks.ts";
+import { isWithin } from "../claims/cidr.ts";
 import { scopedRights } from "../claims/permission-template.ts";
 import { windowAt } from "../claims/time-windows.ts";
 import { userIssues, type UserClaims, type UserRights } from "../claims/user.ts";

@@ -4,7 +4,7 @@ import { isTextSubset } from "../../core/subject/subject.ts";
 import type { Crypto } from "../crypto.ts";
 import { isPublicKey } from "../keys/nkeys.ts";
 import type { AccountClaims, ExportClaim, ImportClaim } from "./account.ts";
-import { error, isBlocking, subjectIssues, timeIssues, type Issue } from "./issues.ts";
+import { error, isBlocking, subjectIssues, timeIssues, type Issue } from "./validation-issues.ts";
 import { sharingKind, type SharingKind } from "./sharing-kind.ts";
 import { ClaimsError, decodeAs, type CommonClaims, type Jwt } from "./jwt.ts";
 

@@ -1,7 +1,7 @@
 /** Reads and validates the response JWT of an auth callout service. */
 import type { Millis } from "../../core/index.ts";
 import { isPublicKey } from "../keys/nkeys.ts";
-import { error, timeIssues, type Issue } from "./issues.ts";
+import { error, timeIssues, type Issue } from "./validation-issues.ts";
 import { ClaimsError, type CommonClaims, type Jwt } from "./jwt.ts";
 
 export interface AuthorizationResponse extends CommonClaims {

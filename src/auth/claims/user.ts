@@ -2,9 +2,9 @@
 import type { Millis, Permissions, SubjectRules } from "../../core/index.ts";
 import { isPublicKey } from "../keys/nkeys.ts";
 import { normalizePermissions } from "../users/users.ts";
-import { error, subjectIssues, timeIssues, type Issue } from "./issues.ts";
+import { error, subjectIssues, timeIssues, type Issue } from "./validation-issues.ts";
 import { isZone, type TimeWindow } from "./time-windows.ts";
-import { parseNetwork } from "./networks.ts";
+import { parseNetwork } from "./cidr.ts";
 import type { NatsOf } from "./schemas.ts";
 import { ClaimsError, type CommonClaims, type Jwt } from "./jwt.ts";
 

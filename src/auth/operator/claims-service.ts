@@ -7,7 +7,7 @@ import { latin1, latin1ToUtf8 } from "../../core/bytes/ascii.ts";
 import { readAccount, type AccountClaims } from "../claims/account.ts";
 import { accountIssues } from "../claims/account-check.ts";
 import { mappingFault } from "../claims/account-view.ts";
-import { isBlocking } from "../claims/issues.ts";
+import { isBlocking } from "../claims/validation-issues.ts";
 import { decodeAs, decodeWhole, type WholeJwt } from "../claims/jwt.ts";
 import type { OperatorClaims } from "../claims/operator.ts";
 import { trustedKeys } from "../claims/operator.ts";

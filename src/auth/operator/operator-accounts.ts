@@ -8,7 +8,7 @@ import type { Millis } from "../../core/index.ts";
 import { readAccount, type AccountClaims, type UserScope } from "../claims/account.ts";
 import { accountIssues } from "../claims/account-check.ts";
 import { viewAccount, type AccountClaimsView } from "../claims/account-view.ts";
-import { isBlocking } from "../claims/issues.ts";
+import { isBlocking } from "../claims/validation-issues.ts";
 import { decodeAs, type Decoded } from "../claims/jwt.ts";
 import type { TemplateLimit } from "../claims/permission-template.ts";
 import type { AuthLog, Crypto } from "../crypto.ts";

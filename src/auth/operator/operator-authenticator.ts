@@ -13,8 +13,8 @@ import {
 } from "../login-attempt.ts";
 import type { AccountClaims } from "../claims/account.ts";
 import { isRevoked } from "../claims/activation.ts";
-import { describeIssues, isBlocking } from "../claims/issues.ts";
-import { isWithin } from "../claims/networks.ts";
+import { describeIssues, isBlocking } from "../claims/validation-issues.ts";
+import { isWithin } from "../claims/cidr.ts";
 import { scopedRights } from "../claims/permission-template.ts";
 import { windowAt } from "../claims/time-windows.ts";
 import { decodeAs } from "../claims/jwt.ts";

@@ -10,7 +10,7 @@ import { type OptionChange, type OptionsDiff, diffLeafNodes } from "./leafnodes.
 import { startupLimitsLog, advancedLimitsLog, withoutStartupLimits } from "./limits.ts";
 import { diffCluster } from "./cluster.ts";
 import { diffJetStream } from "./jetstream.ts";
-import { effective } from "./effective.ts";
+import { effective } from "./normalize.ts";
 import { showMillis, showOption } from "./format.ts";
 import { snakeCase } from "../tables/rows.ts";
 import { OPTIONS } from "../tables/schema.ts";

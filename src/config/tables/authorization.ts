@@ -4,7 +4,7 @@
  * Users in `authorization` belong to `$G`. `checks/cross-check.ts` checks that names are unique.
  */
 import { CONNECTION_TYPES, type ConnectionType } from "../../core/index.ts";
-import { flag, strictTextList, text, textList, timeout } from "./kinds.ts";
+import { flag, strictTextList, text, textList, timeout } from "./value-readers.ts";
 import { isPublicNkey } from "../checks/nkey-format.ts";
 import type {
   AuthCalloutOptions,

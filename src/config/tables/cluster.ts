@@ -1,7 +1,7 @@
 /** The table of the `cluster` block. */
 import type { Millis, Permissions } from "../../core/index.ts";
 import { compressionOr } from "./compression.ts";
-import { duration, flag, integer, port, text, textList } from "./kinds.ts";
+import { duration, flag, integer, port, text, textList } from "./value-readers.ts";
 import type { AuthorizationOptions, ClusterOptions } from "../options.ts";
 import { permissions } from "./permissions.ts";
 import { type Kind, type Row, block, defineSchema, readBlock } from "./rows.ts";

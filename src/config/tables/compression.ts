@@ -4,7 +4,7 @@
  * An unknown mode passes through here. As in nats-server, it is rejected at startup.
  */
 import { parseDuration } from "../../core/bytes/duration.ts";
-import { text } from "./kinds.ts";
+import { text } from "./value-readers.ts";
 import type { CompressionChoice, CompressionOptions } from "../options.ts";
 import { type Kind, type Reading, snakeCase } from "./rows.ts";
 import { type ConfigNode, quote, typeName } from "../language/value.ts";

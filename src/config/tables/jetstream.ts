@@ -7,7 +7,7 @@ import type {
   JetStreamServerLimits,
 } from "../jetstream-options.ts";
 import { type ConfigNode, display, quote, typeName } from "../language/value.ts";
-import { duration, flag, integer, strictDuration, text } from "./kinds.ts";
+import { duration, flag, integer, strictDuration, text } from "./value-readers.ts";
 import {
   block,
   defaultsOf,

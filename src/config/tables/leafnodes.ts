@@ -11,7 +11,7 @@ import {
   text,
   timeout,
   unlessZero,
-} from "./kinds.ts";
+} from "./value-readers.ts";
 import { isPublicNkey } from "../checks/nkey-format.ts";
 import type {
   LeafAuthorizationOptions,

@@ -8,7 +8,7 @@ import {
 } from "../../core/contract/limits.ts";
 import { formatDuration } from "../../core/index.ts";
 import type { Options } from "../options.ts";
-import { duration, integer, size, unlessZero } from "./kinds.ts";
+import { duration, integer, size, unlessZero } from "./value-readers.ts";
 import { defineSchema, type Kind, type Row } from "./rows.ts";
 
 const kindOf = (name: string, { unit }: LimitRow): Kind<number> =>

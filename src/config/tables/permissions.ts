@@ -5,7 +5,7 @@
  */
 import { type Permissions, type SubjectRules, isValidSubject } from "../../core/index.ts";
 import { parseDuration } from "../../core/bytes/duration.ts";
-import { integer } from "./kinds.ts";
+import { integer } from "./value-readers.ts";
 import type { Kind, Reading } from "./rows.ts";
 import { snakeCase } from "./rows.ts";
 import { type ConfigNode, display, quote, typeName } from "../language/value.ts";

@@ -2,7 +2,7 @@
 import { isPublicNkey } from "../checks/nkey-format.ts";
 import { quote, typeName } from "../language/value.ts";
 import type { ProxiesOptions } from "../options.ts";
-import { text } from "./kinds.ts";
+import { text } from "./value-readers.ts";
 import { defineSchema, type Kind } from "./rows.ts";
 
 const trustedProxies: Kind<readonly string[]> = {

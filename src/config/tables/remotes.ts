@@ -3,7 +3,7 @@
  */
 import { redactedUrl, type Millis } from "../../core/index.ts";
 import { compression } from "./compression.ts";
-import { duration, flag, oneOf, size, text } from "./kinds.ts";
+import { duration, flag, oneOf, size, text } from "./value-readers.ts";
 import type { LinkFilter } from "../link-filter.ts";
 import { isUserSeed } from "../checks/nkey-format.ts";
 import type { HttpProxyOptions, LeafRemoteOptions, PendingPolicy, ServerUrl } from "../options.ts";

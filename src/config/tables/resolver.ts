@@ -4,7 +4,7 @@
  */
 import { messageOf } from "../../core/index.ts";
 import { parseDuration } from "../../core/bytes/duration.ts";
-import { text } from "./kinds.ts";
+import { text } from "./value-readers.ts";
 import { isPublicNkey } from "../checks/nkey-format.ts";
 import type { ResolverOptions } from "../options.ts";
 import { type Kind, type Reading, snakeCase } from "./rows.ts";

@@ -9,7 +9,7 @@ import { nearestName } from "../nearest-name.ts";
 import { camelCase } from "../../core/contract/limits.ts";
 import type { ConfigHost } from "../config-host.ts";
 import { type ConfigProblem, problemAt } from "../config-error.ts";
-import { SHAPES, shapeFault } from "./shapes.ts";
+import { SHAPES, shapeFault } from "./value-shapes.ts";
 import { type ConfigNode, quote, typeName } from "../language/value.ts";
 
 /** Whether a changed option takes effect in a running server. */

@@ -10,7 +10,7 @@ import {
   strictDuration,
   text,
   unlessZero,
-} from "./kinds.ts";
+} from "./value-readers.ts";
 import { formatDuration } from "../../core/index.ts";
 import { mappings } from "./accounts/mappings.ts";
 import type { Options } from "../options.ts";

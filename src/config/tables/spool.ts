@@ -3,7 +3,7 @@ import { isTextSubset, type Millis, textsCollide } from "../../core/index.ts";
 import { type ConfigNode, display, quote } from "../language/value.ts";
 import type { LeafRemoteOptions } from "../options.ts";
 import type { LeafSpoolOptions, SpoolOptions } from "../spool-options.ts";
-import { flag, integer, size, strictDuration, text } from "./kinds.ts";
+import { flag, integer, size, strictDuration, text } from "./value-readers.ts";
 import { subjectList } from "./permissions.ts";
 import { block, defineSchema, type Kind, type Reading, type Row, type Rows } from "./rows.ts";
 

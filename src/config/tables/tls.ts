@@ -4,7 +4,7 @@
  * Cipher suite and curve names are checked here. The `ConfigHost` checks the certificate files.
  */
 import { parseDuration } from "../../core/bytes/duration.ts";
-import { timeout } from "./kinds.ts";
+import { timeout } from "./value-readers.ts";
 import type { CertificateFiles, HandshakeFirst, TlsOptions } from "../options.ts";
 import {
   type Draft,

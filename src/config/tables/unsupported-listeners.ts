@@ -1,6 +1,6 @@
 /** The listeners that Frond does not implement. Their blocks are accepted if they open no port. */
 import { type ConfigNode, typeName } from "../language/value.ts";
-import { parseInteger, splitHostPort } from "./kinds.ts";
+import { parseInteger, splitHostPort } from "./value-readers.ts";
 import type { Kind } from "./rows.ts";
 import { tlsBlock } from "./tls.ts";
 import { isOff, refuse } from "./unsupported.ts";

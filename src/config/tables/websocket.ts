@@ -1,7 +1,7 @@
 /** The table of the `websocket` block. */
 import { singleUser } from "./authorization.ts";
 import { parseDuration } from "../../core/bytes/duration.ts";
-import { duration, flag, port, record, text, textList } from "./kinds.ts";
+import { duration, flag, port, record, text, textList } from "./value-readers.ts";
 import type { SimpleAuthorizationOptions, WebSocketOptions } from "../options.ts";
 import { type Kind, block, defineSchema } from "./rows.ts";
 import { ANY_HOST, listenDirective } from "./leafnodes.ts";

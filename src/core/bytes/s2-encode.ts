@@ -2,12 +2,12 @@
  * Encodes S2 streams: a stream identifier, then chunks of at most 1 MiB, each compressed if that
  * makes it shorter. HOT PATH: by default, all traffic of a nearby leaf passes here uncompressed.
  *
- * Large uncompressed chunks reference the frames instead of copying them. `s2-block.ts` does the
+ * Large uncompressed chunks reference the frames instead of copying them. `s2-compress-block.ts` does the
  * compression, with tables that the encoders of one thread can share.
  */
 import type { CompressionMode } from "../contract/contract.ts";
 import { crc32c, maskedCrc } from "./crc32c.ts";
-import { encodeBlock, type S2Workspace } from "./s2-block.ts";
+import { encodeBlock, type S2Workspace } from "./s2-compress-block.ts";
 import {
   CHECKSUM_BYTES,
   CHUNK_COMPRESSED,

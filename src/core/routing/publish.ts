@@ -14,8 +14,8 @@ import type { MessageTrace } from "../model/message-trace.ts";
 
 import { logViolation } from "../runtime/log/violations.ts";
 import type { Message } from "../model/message.ts";
-import { hasGatewayPrefix } from "../subject/gateway.ts";
-import { JETSTREAM_PREFIX } from "../subject/jetstream.ts";
+import { hasGatewayPrefix } from "../subject/gateway-reply.ts";
+import { JETSTREAM_PREFIX } from "../subject/jetstream-subjects.ts";
 import { mayAnswer } from "./replies/reply-permissions.ts";
 import { deliver } from "./deliver/deliver.ts";
 import { send, sendError, sendOk } from "../runtime/output/send.ts";

@@ -15,7 +15,7 @@ import { type Batch, copyBytes, type Outbox } from "../model/flow/outbox.ts";
 import type { Message } from "../model/message.ts";
 import { MIN_SLICE_SIZE } from "./deliver/deliver-one.ts";
 import { isExported } from "./forward/export-permissions.ts";
-import { hasReplyPrefix } from "../subject/gateway.ts";
+import { hasReplyPrefix } from "../subject/gateway-reply.ts";
 import { mappedSubject } from "./replies/gateway-answers.ts";
 
 const DOLLAR = 36;

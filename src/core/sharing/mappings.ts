@@ -23,7 +23,7 @@ import type { Account, Mappings } from "../model/account/account.ts";
 import type { MappingSpec } from "../model/account/account-spec.ts";
 import { traceOperation } from "../runtime/log/protocol-trace.ts";
 import { takeFromPeer } from "../routing/rewrite/stored-subject.ts";
-import { isJetStreamAction } from "../subject/jetstream.ts";
+import { isJetStreamAction } from "../subject/jetstream-subjects.ts";
 
 const MAPPED_BYTES = 100;
 

@@ -1,7 +1,7 @@
 /** Generates and parses the random parts of `_R_.<block>.<key>`, each six base-62 digits. */
 import { latin1Bytes } from "../bytes/ascii.ts";
 import type { Message } from "../model/message.ts";
-import { GATEWAY_PREFIX, GATEWAY_PREFIX_LENGTH } from "../subject/gateway.ts";
+import { GATEWAY_PREFIX, GATEWAY_PREFIX_LENGTH } from "../subject/gateway-reply.ts";
 import type { SharingHost } from "./host.ts";
 
 export const DIGITS = "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";

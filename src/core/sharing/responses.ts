@@ -40,7 +40,7 @@ import {
   randomKey,
   subjectHolds,
 } from "./reply-key.ts";
-import { isAckSubject, isJetStreamAction } from "../subject/jetstream.ts";
+import { isAckSubject, isJetStreamAction } from "../subject/jetstream-subjects.ts";
 import { effort } from "../contract/effort.ts";
 import type { Timer } from "../contract/timer-queue.ts";
 

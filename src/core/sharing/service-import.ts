@@ -10,7 +10,11 @@ import { deliverFromPeer } from "../routing/rewrite/stored-subject.ts";
 import { IMPORTED_NOT, type Message } from "../model/message.ts";
 import type { MessageTrace } from "../model/message-trace.ts";
 import { KEEP_REPLY } from "../routing/rewrite/rewrite.ts";
-import { isJetStreamAction, isServedInAccount, JETSTREAM_PREFIX } from "../subject/jetstream.ts";
+import {
+  isJetStreamAction,
+  isServedInAccount,
+  JETSTREAM_PREFIX,
+} from "../subject/jetstream-subjects.ts";
 import { RewriteCache, RewrittenSubject } from "../routing/rewrite/rewrite-cache.ts";
 import { hasWildcard } from "../subject/subject.ts";
 import {
@@ -28,7 +32,7 @@ import { mappingsOf } from "./mappings.ts";
 import { isAck, type Response, responsesOf } from "./responses.ts";
 import { TraceCrossing } from "./trace-crossing.ts";
 import { removeSubscription } from "../registry/subscriptions.ts";
-import { permittedAs } from "../subject/gateway.ts";
+import { permittedAs } from "../subject/gateway-reply.ts";
 
 /** The server's own messages get 1/64 of `max_import_crossings`, but at least 16. */
 const OWN_PART = 64;

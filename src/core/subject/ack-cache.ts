@@ -4,7 +4,7 @@
  * the five numbers at the end and keeps one value for each of the last few consumers.
  */
 import { copyOf, type Latin1 } from "../bytes/ascii.ts";
-import { ACK_NUMBERS, isAckSubject } from "./jetstream.ts";
+import { ACK_NUMBERS, isAckSubject } from "./jetstream-subjects.ts";
 import type { SubjectBytes } from "./match-cache.ts";
 import type { Sublist } from "./sublist.ts";
 

@@ -6,7 +6,7 @@
  * only when they alone fill most of the limit.
  */
 import type { Task } from "../contract/task.ts";
-import { SeenOnce } from "./seen-once.ts";
+import { SeenOnce } from "./seen-filter.ts";
 import { MemoryBudget } from "../contract/memory-budget.ts";
 
 /** The fraction of a limit that pending requests may fill before they are evicted. */

@@ -15,7 +15,7 @@
 import { latin1, type Latin1, latin1Bytes } from "../bytes/ascii.ts";
 import { effort } from "../contract/effort.ts";
 import { each, type Task } from "../contract/task.ts";
-import { ACK_NUMBERS, ACK_PREFIX } from "./jetstream.ts";
+import { ACK_NUMBERS, ACK_PREFIX } from "./jetstream-subjects.ts";
 import { hasEmptyToken, hasWildcard } from "./subject.ts";
 import { TextMap } from "./text-map.ts";
 

@@ -17,7 +17,7 @@ import {
   seqAtTime,
   startSeqOf,
 } from "./get-request.ts";
-import { OriginHeaders } from "./origin-headers.ts";
+import { OriginHeaders } from "./location-headers.ts";
 import type { Stream } from "./stream.ts";
 
 const QUEUE_GROUP = utf8ToLatin1("_sys_");

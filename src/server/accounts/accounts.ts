@@ -17,7 +17,7 @@ import {
   type ServiceExportDefinition,
 } from "../../core/index.ts";
 import { remoteApiImports, withDomains } from "../jetstream/domains.ts";
-import { closeExcess } from "./update.ts";
+import { closeExcess } from "./apply-claims.ts";
 import { now } from "../clock.ts";
 
 const GLOBAL = "$G";

@@ -24,7 +24,7 @@ import {
   type Millis,
   type Subscription,
 } from "../../core/index.ts";
-import { onEngine } from "../background.ts";
+import { onEngine } from "../background-errors.ts";
 import { now } from "../clock.ts";
 import { queueMicrotask, setImmediate } from "../../transports/timers.ts";
 import { Timer } from "../timer.ts";

@@ -8,7 +8,7 @@ import {
 import { any, readStruct } from "../../core/bytes/json-struct.ts";
 import { type AccountSpec, latin1, latin1ToUtf8, wallTime } from "../../core/index.ts";
 import type { AccountFacts, ImportFacts, Json } from "../../monitoring/index.ts";
-import { importAndMappingFacts } from "./facts.ts";
+import { importAndMappingFacts } from "./account-details.ts";
 
 type Exports = LoadedAccount["view"]["exports"];
 type Imports = LoadedAccount["view"]["imports"];

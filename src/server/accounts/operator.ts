@@ -27,12 +27,12 @@ import { type Account, type Engine, messageOf, type Millis } from "../../core/in
 import type { AccountFacts } from "../../monitoring/index.ts";
 import type { SharedAccount } from "./accounts.ts";
 import { validImports, type ValidImports } from "./token-imports.ts";
-import { expireLinks, updateLinks } from "./update.ts";
+import { expireLinks, updateLinks } from "./apply-claims.ts";
 import { ClaimsResponder } from "./claims-service.ts";
-import { inBackground, onEngine } from "../background.ts";
+import { inBackground, onEngine } from "../background-errors.ts";
 import { accountFacts } from "./operator-facts.ts";
 import type { OperatorSettings } from "./operator-settings.ts";
-import type { Slices } from "../slices.ts";
+import type { Slices } from "../sliced-tasks.ts";
 import { StartError } from "../start-error.ts";
 import { Timer } from "../timer.ts";
 

@@ -2,9 +2,9 @@
 import type { GatewayOptions, ServerUrl, TlsOptions } from "../../config/index.ts";
 import { type EngineObserver, type EngineOptions, type Link, quoteText } from "../../core/index.ts";
 import type { GatewayView } from "../../monitoring/index.ts";
-import { isWildcard, joinHostPort } from "../../transports/address.ts";
+import { isWildcard, joinHostPort } from "../../transports/address-format.ts";
 import type { Wire } from "../../transports/wire.ts";
-import { inBackground } from "../background.ts";
+import { inBackground } from "../background-errors.ts";
 import { now } from "../clock.ts";
 import { Connection } from "../connection.ts";
 import { authTimeout, splitAdvertise, TLS_TIMEOUT } from "../engine-options.ts";

@@ -4,7 +4,7 @@
  */
 import { parseServerUrl, type ServerUrl } from "../../config/index.ts";
 import type { DialPolicy, GatewaySpec, Link, Millis } from "../../core/index.ts";
-import { joinHostPort } from "../../transports/address.ts";
+import { joinHostPort } from "../../transports/address-format.ts";
 import { DialLoop } from "../dial-loop.ts";
 import type { Runtime } from "../platform.ts";
 

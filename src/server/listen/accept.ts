@@ -23,7 +23,7 @@ import {
   WebSocketHandshakeError,
 } from "../../transports/node/index.ts";
 import type { ProxyHeader, ServerTls, SocketWire } from "../../transports/node/index.ts";
-import { inBackground } from "../background.ts";
+import { inBackground } from "../background-errors.ts";
 import { now } from "../clock.ts";
 import { Connection, type ConnectionHub } from "../connection.ts";
 import type { RateLimit } from "./rate-limit.ts";

@@ -16,7 +16,7 @@ import {
 import { NO_HANDLER } from "../../transports/wire.ts";
 import { addressOf } from "./accept.ts";
 import { closeWithHost } from "./close-with-host.ts";
-import { inBackground } from "../background.ts";
+import { inBackground } from "../background-errors.ts";
 import { Connection } from "../connection.ts";
 import type { FrondServer } from "../server.ts";
 import { openWebSocket } from "./websocket-listener.ts";

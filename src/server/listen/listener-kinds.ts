@@ -2,9 +2,9 @@
 import type { Options, TlsOptions } from "../../config/index.ts";
 import type { WireKind } from "../../core/index.ts";
 import type { ListenerView } from "../../monitoring/index.ts";
-import { joinHostPort } from "../../transports/address.ts";
+import { joinHostPort } from "../../transports/address-format.ts";
 import { type ServerTls, type SocketWire, WebSocketAcceptor } from "../../transports/node/index.ts";
-import { inBackground } from "../background.ts";
+import { inBackground } from "../background-errors.ts";
 import { TLS_TIMEOUT } from "../engine-options.ts";
 import type { ServerPlatform } from "../node/platform.ts";
 import { accept, type AcceptHost, type AcceptRules } from "./accept.ts";

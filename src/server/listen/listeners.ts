@@ -5,14 +5,14 @@
 import type { Options } from "../../config/index.ts";
 import { messageOf } from "../../core/index.ts";
 import type { ListenerView } from "../../monitoring/index.ts";
-import { joinHostPort } from "../../transports/address.ts";
+import { joinHostPort } from "../../transports/address-format.ts";
 import {
   buildServerTls,
   type Listener,
   type ServerTls,
   type SocketWire,
 } from "../../transports/node/index.ts";
-import { logInternal } from "../background.ts";
+import { logInternal } from "../background-errors.ts";
 import type { BoundPorts } from "../engine-options.ts";
 import { listenErrorText } from "../node/os-error.ts";
 import { StartError } from "../start-error.ts";

@@ -1,7 +1,7 @@
 /** Closes the connections whose certificate a reload removed from `pinned_certs`. */
 import type { Options } from "../../config/index.ts";
 import { KIND_CLIENT, KIND_LEAF, type Engine, type Link } from "../../core/index.ts";
-import { isPinned } from "../../transports/pins.ts";
+import { isPinned } from "../../transports/certificate-pins.ts";
 
 type Pins = ReadonlySet<string>;
 

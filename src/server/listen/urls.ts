@@ -5,7 +5,7 @@
 import { readFileSync } from "node:fs";
 import { SocketAddress } from "node:net";
 import os, { type NetworkInterfaceInfo } from "node:os";
-import { isWildcard, joinHostPort } from "../../transports/address.ts";
+import { isWildcard, joinHostPort } from "../../transports/address-format.ts";
 import { type BoundAddress } from "../../transports/node/index.ts";
 import { querySystem } from "../node/system-query.ts";
 

@@ -15,7 +15,7 @@ import {
 import type { Options } from "../../config/index.ts";
 import { latin1Bytes, utf8ToLatin1, type Millis } from "../../core/index.ts";
 import type { AuthenticationHost } from "./authentication.ts";
-import { onEngine } from "../background.ts";
+import { onEngine } from "../background-errors.ts";
 import { now } from "../clock.ts";
 import { queueMicrotask } from "../../transports/timers.ts";
 import { Timer } from "../timer.ts";

@@ -4,7 +4,7 @@
  *
  * It never asks for a client certificate, even if the client listener does.
  */
-import { joinHostPort } from "../../transports/address.ts";
+import { joinHostPort } from "../../transports/address-format.ts";
 import { type IncomingMessage, type OutgoingHttpHeaders, type ServerResponse } from "node:http";
 import { type Server as TcpServer, type Socket } from "node:net";
 import { type LogLevel, type Millis, stackOf, type Task } from "../../core/index.ts";
@@ -16,7 +16,7 @@ import {
   type ServerTls,
 } from "../../transports/node/index.ts";
 import { listenErrorText } from "../node/os-error.ts";
-import { encoded, Latest, type Slices } from "../slices.ts";
+import { encoded, Latest, type Slices } from "../sliced-tasks.ts";
 import { StartError } from "../start-error.ts";
 import { performanceNow, setImmediate } from "../../transports/timers.ts";
 import type { LimitName, AdvancedLimits } from "../../core/contract/limits.ts";

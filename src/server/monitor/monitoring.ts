@@ -3,14 +3,14 @@ import type { Link, Reason } from "../../core/index.ts";
 import { remoteIdentity, placeText, type OptionsOrigin, type Place } from "../../config/index.ts";
 import type { MonitorState } from "../../monitoring/index.ts";
 import type { ServerTls } from "../../transports/node/index.ts";
-import { configuredFacts } from "../accounts/facts.ts";
+import { configuredFacts } from "../accounts/account-details.ts";
 import { now } from "../clock.ts";
 import type { Monitor } from "./monitor-server.ts";
 import { urlsOf } from "../listen/urls.ts";
 import { ProcessMeter } from "../node/process-meter.ts";
 import type { FrondServer } from "../server.ts";
-import { ClosedRing } from "./closed-ring.ts";
-import { configFacts } from "./state.ts";
+import { ClosedRing } from "./closed-connections.ts";
+import { configFacts } from "./varz-config.ts";
 import type { Remote } from "../remotes/remote.ts";
 
 export class Monitoring {

@@ -6,7 +6,7 @@ import { applyAccount } from "../accounts/accounts.ts";
 import type { ConnectionHub } from "../connection.ts";
 import type { OperatorHost } from "../accounts/operator.ts";
 import type { JetStreamSlot } from "../jetstream/slot.ts";
-import type { Slices } from "../slices.ts";
+import type { Slices } from "../sliced-tasks.ts";
 import type { System } from "../system/system.ts";
 import type { NodeCrypto } from "./crypto.ts";
 import { JwtDirectory } from "./resolver-files.ts";

@@ -2,7 +2,7 @@
  * Formats system errors as nats-server prints them: in Go's words, without Node's codes and quotes.
  */
 import { messageOf } from "../../core/index.ts";
-import { joinHostPort } from "../../transports/address.ts";
+import { joinHostPort } from "../../transports/address-format.ts";
 
 /** The errors for which libuv's text differs from the system's. */
 const TEXTS: Readonly<Record<string, string>> = {

@@ -1,7 +1,7 @@
 /** The `Platform` of Node: sockets, TLS, files, and crypto with its worker threads. */
 import { readFileSync, statSync } from "node:fs";
 import type { ServerUrl } from "../../config/index.ts";
-import { joinHostPort } from "../../transports/address.ts";
+import { joinHostPort } from "../../transports/address-format.ts";
 import {
   buildClientTls,
   type ClientTls,

@@ -3,7 +3,7 @@ import { diffOptions, keepPorts, type LoadedOptions } from "../../config/index.t
 import type { FrondServer } from "../server.ts";
 import { StartError } from "../start-error.ts";
 import type { ProgramLog } from "./log.ts";
-import { omittedProtections } from "./protections.ts";
+import { omittedProtections } from "./reload-protections.ts";
 import {
   type CheckedStart,
   checkStart,

@@ -5,7 +5,7 @@
 import type { LeafRemoteOptions, ServerUrl } from "../../config/index.ts";
 import { type ClosedState, type Link, type LogLevel, messageOf } from "../../core/index.ts";
 import type { TlsState } from "../../core/index.ts";
-import { joinHostPort } from "../../transports/address.ts";
+import { joinHostPort } from "../../transports/address-format.ts";
 import { NO_HANDLER, type Wire } from "../../transports/wire.ts";
 import type { Connection } from "../connection.ts";
 import { TLS_TIMEOUT } from "../engine-options.ts";

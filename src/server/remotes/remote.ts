@@ -20,8 +20,8 @@ import {
   redactedUrl,
   type RemoteSpec,
 } from "../../core/index.ts";
-import { joinHostPort } from "../../transports/address.ts";
-import { inBackground } from "../background.ts";
+import { joinHostPort } from "../../transports/address-format.ts";
+import { inBackground } from "../background-errors.ts";
 import { Connection, type ConnectionHub } from "../connection.ts";
 import { DialLoop } from "../dial-loop.ts";
 import type { Connector, Outgoing, Platform } from "../platform.ts";

@@ -3,7 +3,7 @@
  * of the current cluster members.
  */
 import type { EngineOptions, MemberInfo } from "../../core/index.ts";
-import { isWildcard, joinHostPort } from "../../transports/address.ts";
+import { isWildcard, joinHostPort } from "../../transports/address-format.ts";
 import { parseAdvertise } from "../listen/advertise.ts";
 import { reachableAddresses } from "../listen/urls.ts";
 import { sendInfoToClients } from "../announce-info.ts";

@@ -4,8 +4,8 @@
  */
 import type { ServerUrl } from "../../config/index.ts";
 import { type DialPolicy, type GossipMode, isAddress, type Link } from "../../core/index.ts";
-import { joinHostPort } from "../../transports/address.ts";
-import { inBackground } from "../background.ts";
+import { joinHostPort } from "../../transports/address-format.ts";
+import { inBackground } from "../background-errors.ts";
 import { DialLoop } from "../dial-loop.ts";
 import { TLS_TIMEOUT } from "../engine-options.ts";
 import type { Runtime } from "../platform.ts";

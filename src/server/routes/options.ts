@@ -1,7 +1,7 @@
 /** Converts the `cluster` block into the engine's route options. */
 import type { ClusterOptions, Options } from "../../config/index.ts";
 import type { RouteOptions } from "../../core/index.ts";
-import { joinHostPort } from "../../transports/address.ts";
+import { joinHostPort } from "../../transports/address-format.ts";
 import { parseAdvertise } from "../listen/advertise.ts";
 import type { Urls } from "./addresses.ts";
 import { TLS_TIMEOUT } from "../engine-options.ts";

@@ -22,7 +22,7 @@ import { routeLinks } from "../../monitoring/index.ts";
 import type { Wire } from "../../transports/wire.ts";
 import type { Connector } from "../platform.ts";
 import { now } from "../clock.ts";
-import { joinHostPort } from "../../transports/address.ts";
+import { joinHostPort } from "../../transports/address-format.ts";
 import { Connection } from "../connection.ts";
 import { addressesToSelf } from "../listen/urls.ts";
 import { routeAuthorizer } from "./authorize.ts";

@@ -10,7 +10,7 @@ import {
   type SpoolOptions,
 } from "../../config/index.ts";
 import type { SpoolOwner } from "../../spool/index.ts";
-import { joinHostPort } from "../../transports/address.ts";
+import { joinHostPort } from "../../transports/address-format.ts";
 
 export interface WantedSpool {
   readonly options: SpoolOptions;

@@ -32,7 +32,7 @@ import {
   type MonitorState,
 } from "../../monitoring/index.ts";
 import { now } from "../clock.ts";
-import { encoded, type Slices } from "../slices.ts";
+import { encoded, type Slices } from "../sliced-tasks.ts";
 import { snappyFramed } from "./snappy.ts";
 
 export interface SystemBusHost {

@@ -12,7 +12,7 @@ import {
   type Millis,
 } from "../../core/index.ts";
 import { Timer } from "../timer.ts";
-import { closeYoungest } from "../accounts/update.ts";
+import { closeYoungest } from "../accounts/apply-claims.ts";
 import { now } from "../clock.ts";
 import type { SystemBus } from "./bus.ts";
 

@@ -15,7 +15,7 @@ import {
 } from "../../core/index.ts";
 import type { SimServer } from "../simulator/sim-server.ts";
 import type { Simulation } from "../simulator/simulation.ts";
-import { GATEWAY_REPLIES } from "../../core/subject/gateway.ts";
+import { GATEWAY_REPLIES } from "../../core/subject/gateway-reply.ts";
 import { gatewayFaults } from "../simulator/sim-gateways.ts";
 
 /** The announced weight by key, which is `subject` or `subject queue`. */

@@ -6,7 +6,7 @@
  * Each step has its own random generator, so a failing run can be shrunk by omitting steps.
  */
 import type { CanaryName } from "../checks/canaries.ts";
-import { Ledger } from "../checks/ledger.ts";
+import { Ledger } from "../checks/delivery-ledger.ts";
 import { Random } from "../simulator/random.ts";
 import type { SimClient } from "../simulator/sim-client.ts";
 import { Simulation } from "../simulator/simulation.ts";

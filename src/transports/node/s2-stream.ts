@@ -2,7 +2,7 @@
  * S2 compression between a wire and its socket, with one object per direction. All wires of the
  * thread share the encoder's hash tables.
  */
-import { S2Workspace } from "../../core/bytes/s2-block.ts";
+import { S2Workspace } from "../../core/bytes/s2-compress-block.ts";
 import { S2_ERRORS, S2Decoder, type S2Sink } from "../../core/bytes/s2-decode.ts";
 import { S2Encoder } from "../../core/bytes/s2-encode.ts";
 import type { CompressionMode } from "../../core/index.ts";

@@ -6,7 +6,7 @@ import { spawn, type ChildProcessByStdio } from "node:child_process";
 import type { Readable, Writable } from "node:stream";
 import { test } from "node:test";
 import type { CompressionMode } from "../../../src/core/index.ts";
-import { S2Workspace } from "../../../src/core/bytes/s2-block.ts";
+import { S2Workspace } from "../../../src/core/bytes/s2-compress-block.ts";
 import { S2Decoder } from "../../../src/core/bytes/s2-decode.ts";
 import { S2Encoder } from "../../../src/core/bytes/s2-encode.ts";
 import { goProgram } from "./go-program.ts";

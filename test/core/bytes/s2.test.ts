@@ -3,7 +3,7 @@ import { test } from "node:test";
 import * as fc from "fast-check";
 import type { CompressionMode } from "../../../src/core/index.ts";
 import { crc32c, maskedCrc } from "../../../src/core/bytes/crc32c.ts";
-import { S2Workspace } from "../../../src/core/bytes/s2-block.ts";
+import { S2Workspace } from "../../../src/core/bytes/s2-compress-block.ts";
 import { decodeBlock, S2Decoder } from "../../../src/core/bytes/s2-decode.ts";
 import { S2Encoder } from "../../../src/core/bytes/s2-encode.ts";
 import { sample, SAMPLE_KINDS, seeded } from "./s2-samples.ts";

@@ -2,7 +2,7 @@
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { Engine, type Link } from "../../../src/core/index.ts";
-import { shortHash } from "../../../src/core/subject/gateway.ts";
+import { shortHash } from "../../../src/core/subject/gateway-reply.ts";
 import {
   engineOptions,
   nullOutlet,

@@ -23,7 +23,7 @@ import { CliError, errorText } from "../errors.ts";
 import type { Globals } from "../globals.ts";
 import { readGlobals } from "../globals.ts";
 import { log } from "../text/output.ts";
-import { reportRefusals } from "./refusals.ts";
+import { reportRefusals } from "./connect-errors.ts";
 import { tlsRefusal } from "./tls-probe.ts";
 import { connectOverTcp, nodeTlsOptions } from "../../../server/node/client-transport.ts";
 import { FROND_VERSION } from "../../../server/version.ts";

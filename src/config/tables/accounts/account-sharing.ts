@@ -1,6 +1,6 @@
 /** Reads the `exports` and `imports` of an account. `checks/accounts.ts` checks them together. */
 import { parseDuration } from "../../../core/bytes/duration.ts";
-import { flag, integer, parseInteger, text } from "../kinds.ts";
+import { flag, integer, parseInteger, text } from "../value-readers.ts";
 import type {
   ExportDefinition,
   ImportDefinition,

@@ -1,7 +1,7 @@
 /** The option table of an account, and the `accounts` block (a list of names or a map). */
 import { isValidLiteral } from "../../../core/index.ts";
 import { exports, imports } from "./account-sharing.ts";
-import { integer, parseInteger, text } from "../kinds.ts";
+import { integer, parseInteger, text } from "../value-readers.ts";
 import { accountJetStream } from "../jetstream.ts";
 import { mappings } from "./mappings.ts";
 import { isPublicNkey } from "../../checks/nkey-format.ts";

@@ -1,6 +1,6 @@
 /** The `mappings` block: source subjects, each with one or more weighted destinations. */
 import { isValidSubject, withAccountHashes, type MappingDefinition } from "../../../core/index.ts";
-import { parseInteger, text } from "../kinds.ts";
+import { parseInteger, text } from "../value-readers.ts";
 import type { Kind, Reading } from "../rows.ts";
 import { transformFault } from "../../checks/transform.ts";
 import { type ConfigNode, display, quote } from "../../language/value.ts";

@@ -21,7 +21,7 @@ import { logPeerError } from "../../runtime/log/peer-text.ts";
 import { traceMessage, traceOperation, traceText } from "../../runtime/log/protocol-trace.ts";
 import { refuse, send } from "../../runtime/output/send.ts";
 import { gotPong } from "../../runtime/schedule/deadlines.ts";
-import { GATEWAY_PREFIX, shortHash } from "../../subject/gateway.ts";
+import { GATEWAY_PREFIX, shortHash } from "../../subject/gateway-reply.ts";
 import { BaseProtocol } from "../base-protocol.ts";
 import type { DialledSpec, LinksHost } from "../host.ts";
 import { MAX_PAYLOAD } from "../route/route.ts";

@@ -17,7 +17,7 @@ import { describeConnect, describeInfo } from "../../runtime/log/peer-text.ts";
 import { traceOperation } from "../../runtime/log/protocol-trace.ts";
 import { fail, refuse } from "../../runtime/output/send.ts";
 import { firstPing, pingInterval } from "../../runtime/schedule/deadlines.ts";
-import { shortHash } from "../../subject/gateway.ts";
+import { shortHash } from "../../subject/gateway-reply.ts";
 import { awaitVerdict } from "../base-protocol.ts";
 import type { LinksHost } from "../host.ts";
 import { endHandshake, failHandshake } from "../leaf/handshake-common.ts";
@@ -25,7 +25,7 @@ import { readFields } from "../peer-fields.ts";
 import { ACCEPTED, REFUSED } from "../route/handshake.ts";
 import { announceAll } from "./announce.ts";
 import { clusterUrls, COMMAND, sendConnect, sendGossip, sendOwnInfo } from "./info.ts";
-import { endLoopWithPeer } from "./loops.ts";
+import { endLoopWithPeer } from "./leaf-loops.ts";
 import type { RemoteInterest } from "./remote-interest.ts";
 
 const MAX_FIRST_PING = 1000;

@@ -14,7 +14,7 @@ import type { Link, SubscriptionNames } from "../../model/link/link.ts";
 import { newSubscription, removeSubscription } from "../../registry/subscriptions.ts";
 import { hasEmptyToken, hasWildcard, isSubset } from "../../subject/subject.ts";
 import type { LinksHost } from "../host.ts";
-import { endLoopThroughHub } from "./loops.ts";
+import { endLoopThroughHub } from "./leaf-loops.ts";
 
 /** The memory of one remembered account, subject or subscription, without its names. */
 const ENTRY_BYTES = 400;

@@ -1,12 +1,12 @@
 /**
  * Keeps JetStream API traffic from crossing a leaf link between domains. The subjects are listed in
- * `subject/jetstream.ts`.
+ * `subject/jetstream-subjects.ts`.
  */
 import type { EngineOptions } from "../../contract/options.ts";
 import type { LeafState } from "../../model/link/leaf-state.ts";
 import type { Link } from "../../model/link/link.ts";
 import { SubjectFilter } from "../../model/link/permissions.ts";
-import { DOMAIN_LOCAL, domainApi, SYSTEM_LOCAL } from "../../subject/jetstream.ts";
+import { DOMAIN_LOCAL, domainApi, SYSTEM_LOCAL } from "../../subject/jetstream-subjects.ts";
 import type { LinksHost } from "../host.ts";
 
 /**

@@ -7,7 +7,7 @@ import { firstPing } from "../../runtime/schedule/deadlines.ts";
 import { isOpen, type Link } from "../../model/link/link.ts";
 import { fail, refuse } from "../../runtime/output/send.ts";
 import { WIRE_ERRORS, type WireErrorName } from "../../protocol/errors.ts";
-import { endLoopWithPeer } from "../gateway/loops.ts";
+import { endLoopWithPeer } from "../gateway/leaf-loops.ts";
 
 /** The server protocol version. Version 3 supports message tracing. */
 export const LEAF_PROTO = 3;

@@ -30,7 +30,7 @@ import { Tokens } from "../../protocol/message.ts";
 import { describeFault, NO_QUEUES, readMessageLine } from "../../protocol/message-line.ts";
 import type { Protocol } from "../../protocol/parser.ts";
 import { LEAF_VERBS, type Verb } from "../../protocol/verbs.ts";
-import { GATEWAY_REPLIES, hasGatewayPrefix, permittedAs } from "../../subject/gateway.ts";
+import { GATEWAY_REPLIES, hasGatewayPrefix, permittedAs } from "../../subject/gateway-reply.ts";
 import { hasWildcard } from "../../subject/subject.ts";
 import { filtered } from "../../routing/forward/link-filter.ts";
 import { LINE_ROOM, mayBeReserved } from "../../routing/deliver/deliver-one.ts";
@@ -64,7 +64,7 @@ import { removeSubscription } from "../../registry/subscriptions.ts";
 import { readFields } from "../peer-fields.ts";
 import { INFO } from "../../protocol/connect.ts";
 import { flushNow } from "../../runtime/output/flush.ts";
-import { checkHubInterest } from "../gateway/loops.ts";
+import { checkHubInterest } from "../gateway/leaf-loops.ts";
 
 const LOOP_DELAY = 30_000;
 const PONG_BYTES = 6;

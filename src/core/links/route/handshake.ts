@@ -38,7 +38,7 @@ import { joinCluster } from "./join.ts";
 import { OneSidedAccounts } from "./one-sided-accounts.ts";
 import { Pinning } from "./dedicated-routes.ts";
 import { reconfigure, setPermissions } from "./reconfigure.ts";
-import { processUpdate } from "./update.ts";
+import { processUpdate } from "./info-update.ts";
 import { refuse, sendUtf8 } from "../../runtime/output/send.ts";
 import { flushNow } from "../../runtime/output/flush.ts";
 import { awaitVerdict } from "../base-protocol.ts";

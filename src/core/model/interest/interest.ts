@@ -28,7 +28,7 @@ import {
   withWeight,
 } from "./announced-weights.ts";
 import { effort } from "../../contract/effort.ts";
-import { GATEWAY_REPLIES } from "../../subject/gateway.ts";
+import { GATEWAY_REPLIES } from "../../subject/gateway-reply.ts";
 import type { GatewayInterest } from "./gateway-interest.ts";
 
 const STEPS_A_KEY = 32;

@@ -6,7 +6,7 @@ import { utf8Bytes } from "../../bytes/ascii.ts";
 import type { RouteOptions } from "../../contract/options.ts";
 import type { Account } from "../account/account.ts";
 import type { Link } from "./link.ts";
-import { shortHash } from "../../subject/gateway.ts";
+import { shortHash } from "../../subject/gateway-reply.ts";
 
 export class Member {
   readonly id: string;

@@ -7,7 +7,7 @@
  */
 import { type Latin1, trimBlanks, utf8ToLatin1 } from "../../bytes/ascii.ts";
 import type { Permissions, SubjectRules } from "../../contract/contract.ts";
-import { permittedAs } from "../../subject/gateway.ts";
+import { permittedAs } from "../../subject/gateway-reply.ts";
 import { nodeBytes, Sublist } from "../../subject/sublist.ts";
 import { isSubset } from "../../subject/subject.ts";
 import { heapBytes } from "../heap-bytes.ts";

@@ -7,7 +7,7 @@ import { goQuote, type Latin1, quoteText, utf8ToLatin1 } from "../../bytes/ascii
 import { parseRule, type SubjectFilter } from "../../model/link/permissions.ts";
 import type { SubjectRules } from "../../contract/contract.ts";
 import { isAwaited } from "../replies/reply-prefixes.ts";
-import { permittedAs } from "../../subject/gateway.ts";
+import { permittedAs } from "../../subject/gateway-reply.ts";
 import type { Link } from "../../model/link/link.ts";
 import type { RemoteSpec } from "../../contract/remote-spec.ts";
 import { isSubset } from "../../subject/subject.ts";

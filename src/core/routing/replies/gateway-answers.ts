@@ -8,7 +8,7 @@ import type { MatchResult } from "../../model/account/match.ts";
 import { KIND_INTERNAL } from "../../model/link/kinds.ts";
 import type { Link, Subscription } from "../../model/link/link.ts";
 import { type Message, subjectOf } from "../../model/message.ts";
-import { clusterHashIn, hasReplyPrefix } from "../../subject/gateway.ts";
+import { clusterHashIn, hasReplyPrefix } from "../../subject/gateway-reply.ts";
 import { hashBytes } from "../../subject/hash.ts";
 import { sendWithMappedReply } from "../forward/to-gateway.ts";
 import type { RoutingHost } from "../host.ts";

@@ -2,8 +2,13 @@
 import { type Latin1, latin1Bytes } from "../../bytes/ascii.ts";
 import type { Link } from "../../model/link/link.ts";
 import { type Message, replyOf, subjectOf } from "../../model/message.ts";
-import { clusterHashIn, hasReplyPrefix, permittedAs, serverHashIn } from "../../subject/gateway.ts";
-import { storedSubjectAt } from "../../subject/jetstream.ts";
+import {
+  clusterHashIn,
+  hasReplyPrefix,
+  permittedAs,
+  serverHashIn,
+} from "../../subject/gateway-reply.ts";
+import { storedSubjectAt } from "../../subject/jetstream-subjects.ts";
 import { deliver } from "../deliver/deliver.ts";
 import { sendInAccount } from "../forward/to-route.ts";
 import type { RoutingHost } from "../host.ts";

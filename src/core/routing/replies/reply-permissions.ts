@@ -3,8 +3,8 @@ import { latin1, type Latin1 } from "../../bytes/ascii.ts";
 import { requesterOf, type Link } from "../../model/link/link.ts";
 import type { Message } from "../../model/message.ts";
 import { TrackedReplies } from "../../model/requests/tracked-replies.ts";
-import { permittedAs } from "../../subject/gateway.ts";
-import { isJetStreamRequest } from "../../subject/jetstream.ts";
+import { permittedAs } from "../../subject/gateway-reply.ts";
+import { isJetStreamRequest } from "../../subject/jetstream-subjects.ts";
 import type { RoutingHost } from "../host.ts";
 
 const UNDERSCORE = 95;

@@ -8,7 +8,7 @@ import type { Link, Subscription } from "../../model/link/link.ts";
 import type { Message } from "../../model/message.ts";
 import { serversOf } from "../../model/account/match.ts";
 import { summaryOf } from "../../model/account/shared-results.ts";
-import { GATEWAY_REPLIES, permittedAs } from "../../subject/gateway.ts";
+import { GATEWAY_REPLIES, permittedAs } from "../../subject/gateway-reply.ts";
 
 /** With latency tracking, the reply ends in a server hash and `T`. */
 const BLOCK = /^(_R_\.[0-9A-Za-z]{6}\.)[0-9A-Za-z]{6}(?:(?:\.[0-9A-Za-z]{8})?\.T)?$/;

@@ -10,7 +10,7 @@ import type { RoutingHost } from "../host.ts";
 import { type Message, subjectOf } from "../../model/message.ts";
 import { deliver } from "../deliver/deliver.ts";
 import type { SubjectBytes } from "./rewrite.ts";
-import { storedSubjectAt } from "../../subject/jetstream.ts";
+import { storedSubjectAt } from "../../subject/jetstream-subjects.ts";
 import { hashBytes } from "../../subject/hash.ts";
 import type { Link } from "../../model/link/link.ts";
 import { deliverOrAnswer } from "../publish.ts";

@@ -4,7 +4,7 @@ import { Outbound } from "../../host.ts";
 import { isReservedDestination } from "../../names.ts";
 import type { MessageView } from "../../store/index.ts";
 import type { StreamConfig } from "../config.ts";
-import { OriginHeaders } from "../origin-headers.ts";
+import { OriginHeaders } from "../location-headers.ts";
 import type { Stream } from "../stream.ts";
 import { Transform } from "../transform.ts";
 

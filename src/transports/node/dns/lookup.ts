@@ -2,7 +2,7 @@
  * Host name lookups that have their own timeout and do not block each other.
  *
  * `getaddrinfo` cannot be cancelled, and libuv runs it on at most half of its thread pool: two
- * stuck names would block every lookup of the process. So names are resolved directly (`direct.ts`)
+ * stuck names would block every lookup of the process. So names are resolved directly (`direct-resolver.ts`)
  * where the system would only use the hosts file and DNS. Elsewhere (macOS, Windows, other name
  * services) `getaddrinfo` comes first, one call at a time, and a name that finds it busy is
  * resolved directly. A name that DNS does not know always gets a turn at `getaddrinfo`.
@@ -19,7 +19,7 @@ import {
   matchesSystem,
   type ResolverFiles,
   SYSTEM_FILES,
-} from "./direct.ts";
+} from "./direct-resolver.ts";
 
 /** Long enough for a slow name server and a few search domains. */
 const LOOKUP_TIMEOUT_MS = 20_000;

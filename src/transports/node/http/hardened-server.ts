@@ -10,7 +10,7 @@ import { createServer as createTcpServer, type Server as TcpServer, type Socket 
 import type { TLSSocket } from "node:tls";
 import type { AdvancedLimits, LimitName } from "../../../core/contract/limits.ts";
 import type { Millis } from "../../../core/index.ts";
-import { joinHostPort } from "../../address.ts";
+import { joinHostPort } from "../../address-format.ts";
 import { clearTimeout, setTimeout, unref } from "../../timers.ts";
 import { isTlsRecordsError } from "../../wire.ts";
 import { NoSniffResponse, rejectUnparsable } from "./http-errors.ts";

@@ -3,7 +3,7 @@
  * a name resolves to one address, preferably IPv4.
  */
 import net, { isIP, type Server } from "node:net";
-import { isWildcard } from "../../address.ts";
+import { isWildcard } from "../../address-format.ts";
 import { lookUp } from "../dns/lookup.ts";
 
 export interface BindOptions {

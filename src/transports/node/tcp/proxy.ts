@@ -4,7 +4,7 @@
  */
 import { messageOf } from "../../../core/bytes/error-text.ts";
 import type { SocketWire } from "./socket-wire.ts";
-import { joinHostPort } from "../../address.ts";
+import { joinHostPort } from "../../address-format.ts";
 import { dialTcp } from "./tcp.ts";
 import type { ClientTls } from "../tls/tls-options.ts";
 import { upgradeClientTls } from "../tls/tls.ts";

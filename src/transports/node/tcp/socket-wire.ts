@@ -19,7 +19,7 @@ import {
   type TlsState,
 } from "../../../core/index.ts";
 import { type SendQueue, watchSendQueue } from "./send-queues.ts";
-import { stayAwake } from "./spin.ts";
+import { stayAwake } from "./busy-poll.ts";
 import { isTcpHandle, kernelTook, memberOf, type TcpHandle, unread } from "./tcp-handle.ts";
 import { S2Reader, S2Writer } from "../s2-stream.ts";
 import type { Wire, WireHandler } from "../../wire.ts";

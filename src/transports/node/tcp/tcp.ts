@@ -8,7 +8,7 @@ import { errorOf } from "../../../core/bytes/error-text.ts";
 import { bind, type BindOptions } from "./listen.ts";
 import { acceptShared, SocketWire } from "./socket-wire.ts";
 import type { WireHandler } from "../../wire.ts";
-import { joinHostPort } from "../../address.ts";
+import { joinHostPort } from "../../address-format.ts";
 import { clearTimeout, setImmediate, setTimeout } from "../../timers.ts";
 import { abortError, lookUp } from "../dns/lookup.ts";
 import { checkDescriptorsSoon, watchDescriptors } from "./descriptors.ts";

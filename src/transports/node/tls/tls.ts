@@ -15,7 +15,7 @@ import { guardTls } from "./tls-guard.ts";
 import { peek } from "../tcp/peek.ts";
 import type { SocketWire } from "../tcp/socket-wire.ts";
 import type { ClientTls, ServerTls } from "./tls-options.ts";
-import { isPinned } from "../../pins.ts";
+import { isPinned } from "../../certificate-pins.ts";
 import { clearTimeout, setTimeout } from "../../timers.ts";
 
 /** The first byte of a TLS handshake record. */

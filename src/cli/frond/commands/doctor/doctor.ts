@@ -21,7 +21,7 @@ export function addDoctor(program: Command): void {
     .option("-j, --json", "Produce JSON output");
   command.action(async (options: { config: string[]; quiet?: boolean; json?: boolean }) => {
     // Imported lazily, so that other commands do not load the server's code.
-    const { examine } = await import("./examine.ts");
+    const { examine } = await import("./run-checks.ts");
     const findings = examine(options.config).filter(
       ({ severity }) => options.quiet !== true || severity !== "note",
     );

@@ -3,7 +3,7 @@
  */
 import type { LeafRemoteOptions, ServerUrl } from "../../../../config/index.ts";
 import { textsCollide } from "../../../../core/index.ts";
-import { checkCredentials } from "./files.ts";
+import { checkCredentials } from "./credential-files.ts";
 import type { Examination } from "./finding.ts";
 
 const SCHEMES = ["nats", "nats-leaf", "leaf", "tls", "ws", "wss"];

@@ -6,7 +6,7 @@ import type { NewKey } from "../../../../service/setup/init.ts";
 import { counted } from "../../../../service/plans/plan.ts";
 import { CliError } from "../../errors.ts";
 import { outLine, quote, renderTable, toJson } from "../../text/output.ts";
-import type { ServiceClient } from "../../client/service.ts";
+import type { ServiceClient } from "../../client/account-service-client.ts";
 
 interface AdminAccount {
   readonly account: string;
@@ -38,7 +38,7 @@ class Admin {
     if (!existsSync(join(dir, "service.conf")))
       throw new CliError(`${dir} is not a service folder`);
     const { hostInUrl, readServiceFolder } = await import("../../../../service/setup/folder.ts");
-    const { ServiceClient } = await import("../../client/service.ts");
+    const { ServiceClient } = await import("../../client/account-service-client.ts");
     const { crypto } = await import("../../client/nsc-store.ts");
     const folder = readServiceFolder(dir, crypto);
     const { host, port } = folder.service.listen;

@@ -9,7 +9,7 @@ import { CliError } from "../../errors.ts";
 import { readGlobals } from "../../globals.ts";
 import { crypto, type Entry, NscStore } from "../../client/nsc-store.ts";
 import { commas, outLine, renderColumns, renderTable, toJson } from "../../text/output.ts";
-import { ServiceClient, signChallenge } from "../../client/service.ts";
+import { ServiceClient, signChallenge } from "../../client/account-service-client.ts";
 
 interface PlanFlags {
   readonly service?: string;

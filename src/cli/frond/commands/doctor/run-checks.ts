@@ -9,7 +9,7 @@ import {
 } from "../../../../config/index.ts";
 import { nodeHost } from "../../../../server/node/host.ts";
 import { areMembers, checkCluster } from "./cluster.ts";
-import { checkCertificates } from "./files.ts";
+import { checkCertificates } from "./credential-files.ts";
 import { Examination, type Finding, type Severity } from "./finding.ts";
 import { checkDomainPair, checkJetStream } from "./jetstream.ts";
 import { checkLeafLogins } from "./leaf-login.ts";

@@ -7,7 +7,7 @@ import type { Account } from "../../model/account/account.ts";
 import type { Link } from "../../model/link/link.ts";
 import { fail, send } from "../../runtime/output/send.ts";
 import { accountHash } from "../../subject/account-hash.ts";
-import { GATEWAY_REPLIES, shortHash } from "../../subject/gateway.ts";
+import { GATEWAY_REPLIES, shortHash } from "../../subject/gateway-reply.ts";
 import type { LinksHost } from "../host.ts";
 import { loopText } from "../leaf/errors.ts";
 

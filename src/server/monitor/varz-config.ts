@@ -14,7 +14,7 @@ import type {
   LeafRemoteFacts,
   WebSocketFacts,
 } from "../../monitoring/index.ts";
-import { joinHostPort } from "../../transports/address.ts";
+import { joinHostPort } from "../../transports/address-format.ts";
 import type { ServerTls } from "../../transports/node/index.ts";
 import { claimsOf } from "../accounts/operator-facts.ts";
 import { TLS_TIMEOUT } from "../engine-options.ts";
