@@ -42,6 +42,8 @@ export interface QueuePlace {
 
 export class SpoolQueue {
   readonly log: Log;
+  /** The size of the newest record that was found on the disk, or 0. */
+  readonly recoveredSize: number;
   /** The size of all records, with their framing. */
   bytes = 0;
   readonly #host: SpoolHost;
@@ -58,11 +60,14 @@ export class SpoolQueue {
     this.#host = host;
     this.#label = place.label;
     this.#writer = new RecordWriter(() => host.random());
-    this.log = new Log({ ...place, host, syncInterval: LOG_SYNC_INTERVAL });
+    this.log = new Log({ ...place, host, syncInterval: LOG_SYNC_INTERVAL, isQueue: true });
     this.#recount();
     this.#dateOffset = Number(this.log.getNote(CLOCK_NOTE)) || 0;
     const newest = this.log.index.previous(this.log.lastSeq);
-    const newestTime = this.read(newest, this.#record) ? this.#record.time : -Infinity;
+    const record = this.#record;
+    const hasNewest = this.read(newest, record);
+    const newestTime = hasNewest ? record.time : -Infinity;
+    this.recoveredSize = hasNewest ? FRAME_HEADER_BYTES + record.end - record.start : 0;
     // The date tells how long the server was down, unless it has gone back.
     this.#clockCheckedAt = host.now();
     this.#clockBase = Math.max(host.date() - this.#dateOffset, newestTime) - host.now();

@@ -16,6 +16,8 @@ import type { DiscardReason, SpoolEvent, SpoolSettings, SpoolState } from "./typ
 
 /** While the disk cannot be written, messages are kept in memory up to this size. */
 const MAX_UNWRITTEN_BYTES = 64 * 1024 * 1024;
+/** Publishers wait while more than this is queued for a slow disk. */
+const MAX_PENDING_BYTES = 8 * 1024 * 1024;
 /** How often a spool with messages checks their age, the clock and requests to purge. */
 const UPKEEP_INTERVAL: Millis = 500;
 const MAX_EXPIRED_AT_ONCE = 16_384;
@@ -40,7 +42,8 @@ export class Spool implements SenderOwner {
   /** A limit caused a discard, and no message has left since. */
   #hasOverflowed = false;
   #wasFull = false;
-  #lastSize = 0;
+  /** The size of the newest message. The spool is full if another one of this size does not fit. */
+  #lastSize: number;
   /** A sync was requested for the messages up to this sequence. */
   #syncRequested = 0;
   #syncAt: Millis = Infinity;
@@ -61,6 +64,7 @@ export class Spool implements SenderOwner {
     this.#notify = notify;
     this.settings = settings;
     this.queue = new SpoolQueue(host, place);
+    this.#lastSize = this.queue.recoveredSize;
     // A request that an earlier run left behind must not remove newer messages.
     place.disk.remove(`${place.folder}/${PURGE_FILE}`, () => {});
     this.#evict(0, 0);
@@ -79,6 +83,12 @@ export class Spool implements SenderOwner {
       isFull: this.#isFull,
       error: queue.log.failure?.message ?? "",
     };
+  }
+
+  /** The disk works, but is slower than the publishers. They should wait for `commit`. */
+  get isDiskBehind(): boolean {
+    const { log } = this.queue;
+    return log.pendingBytes > MAX_PENDING_BYTES && log.failure === null;
   }
 
   configure(settings: SpoolSettings): void {

@@ -78,6 +78,7 @@ export class Compactor {
       // On a full disk the log cannot be synced, but deleting is the only way to make room.
       const isSafe =
         this.#queue.failure === null ||
+        this.#state.options.isQueue === true ||
         (segment.replacedByWrite <= this.#queue.written && (segments.at(-1)?.written ?? 0) > 0);
       if (segment.live === 0 && segment.lowestRemoved > removedUpTo && isSafe) return segment;
       if (segment.live < segment.count) removedUpTo = segment.last;

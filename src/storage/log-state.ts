@@ -25,6 +25,11 @@ export interface LogOptions {
   readonly segmentBytes?: number;
   /** Without an owner, the log keeps an index in memory only for the segments in use. */
   readonly owner?: LogOwner;
+  /**
+   * No record replaces another, and sequences may be assigned again after a crash. On a full disk,
+   * such a log deletes its unused segments even if the newer ones are not written yet.
+   */
+  readonly isQueue?: boolean;
 }
 
 /** A user of a log that keeps numbers of its own in each row of the index. */

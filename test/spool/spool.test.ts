@@ -137,6 +137,51 @@ test("a full disk loses nothing, and sync: always confirms nothing meanwhile", (
   deepEqual(drain(h), numbers(1, 6));
 });
 
+test("a spool that has filled the disk frees it once its messages are delivered", () => {
+  const h = new Harness();
+  h.advance(10);
+  h.disk.capacity = 8192;
+  // The messages that wait in memory span several segments.
+  for (const body of numbers(1, 300)) h.publish("a", body);
+  h.advance(2000);
+  equal(h.spool.state.error, "no space left on device");
+  deepEqual(drain(h), numbers(1, 300));
+  h.advance(5000);
+  equal(h.spool.state.error, "");
+  h.spool.disconnect();
+  h.publish("a", "301");
+  h.advance(10);
+  h.restart("kill");
+  deepEqual(drain(h), ["301"]);
+});
+
+test("delivered messages leave the memory while the disk stays full", () => {
+  const h = new Harness();
+  const peer = h.connect("a");
+  h.confirm();
+  h.disk.capacity = 0;
+  for (const body of numbers(1, 500)) {
+    h.publish("a", body);
+    h.confirm();
+    h.advance(100);
+  }
+  h.confirm();
+  deepEqual(peer.bodies, numbers(1, 500));
+  ok(h.spool.queue.log.pendingBytes < 8192, `${h.spool.queue.log.pendingBytes} bytes wait`);
+  h.disk.capacity = Infinity;
+  h.spool.disconnect();
+  h.publish("a", "501");
+  h.advance(2000);
+  h.restart("kill");
+  deepEqual([drain(h), h.spool.state.damaged], [["501"], 0]);
+});
+
+test("a full spool is still full after a restart", () => {
+  const h = filled({ maxBytes: 950, discard: "new" }, 20);
+  h.restart("stop");
+  ok(h.spool.state.isFull);
+});
+
 test("a torn file loses only its incomplete message", () => {
   const h = filled({}, 5);
   const path = h.disk.paths().find((one) => one.endsWith(".log")) ?? "";

@@ -5,6 +5,7 @@
 import {
   type Account,
   type Engine,
+  isOpen,
   KIND_LEAF,
   type Latin1,
   latin1Bytes,
@@ -177,7 +178,18 @@ export class LinkSpool implements Relay, SpoolView {
       this.#writer = source;
     }
     const { queues } = this.#account.resolve(m).result;
-    return Number(this.spool.add(m, queues.length === 0 ? "" : servedGroups(source, m, queues)));
+    const isStored = this.spool.add(m, queues.length === 0 ? "" : servedGroups(source, m, queues));
+    if (this.spool.isDiskBehind) this.#pausePublisher();
+    return Number(isStored);
+  }
+
+  /** Stops reading from the link whose input is being parsed, until the disk has caught up. */
+  #pausePublisher(): void {
+    const { current, deferredInput } = this.#engine.scheduler;
+    if (current === null || !isOpen(current)) return;
+    const holder = {};
+    deferredInput.hold(current, holder);
+    this.spool.commit(() => deferredInput.release(current, holder));
   }
 
   /** Other leaf nodes and cluster members send the spool's subjects here while the peer is away. */

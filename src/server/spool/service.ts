@@ -2,6 +2,7 @@
 import { friendlyBytes, type Link, quoteText } from "../../core/index.ts";
 import {
   assign,
+  type FolderEntry,
   newFolderName,
   readFolders,
   Spool,
@@ -25,6 +26,13 @@ interface Entry {
   savedOwner: SpoolOwner | null;
 }
 
+/** A folder that no open spool uses. */
+interface Unused {
+  readonly disk: LockedDisk;
+  readonly folder: string;
+  readonly owner: SpoolOwner;
+}
+
 export type Plan = ReadonlyMap<WantedSpool, Entry>;
 
 export class SpoolService {
@@ -36,6 +44,9 @@ export class SpoolService {
   readonly #disks = new Map<string, LockedDisk>();
   readonly #entries = new Set<Entry>();
   readonly #pongs = new CommitPongs();
+  /** The folders that the last plan left without a link. They count once it is committed. */
+  #orphans: Unused[] = [];
+  #isCommitted = false;
 
   constructor(server: SpoolServer, openDisk: OpenDisk) {
     this.#server = server;
@@ -48,7 +59,11 @@ export class SpoolService {
   async prepare(wanted: readonly WantedSpool[]): Promise<Plan> {
     const open = [...this.#entries].map((entry) => ({ entry, owner: entry.linked.wanted.owner }));
     const plan = new Map<WantedSpool, Entry>();
-    for (const [one, { entry }] of assign(wanted, open)) {
+    this.#orphans = [];
+    this.#isCommitted = false;
+    // A remote that returns must get its own folder, not the open spool of a remote that leaves.
+    for (const [one, { entry }] of assign(wanted, [...open, ...this.#returning(wanted)])) {
+      if (entry === null) continue;
       const { spool, path, wanted: before } = entry.linked;
       if (this.#normal(one.directory) === this.#normal(before.directory)) plan.set(one, entry);
       else if (spool.queue.count > 0) {
@@ -66,6 +81,7 @@ export class SpoolService {
   }
 
   commit(plan: Plan): void {
+    this.#isCommitted = true;
     this.#server.drive(() => {
       const before = this.active;
       this.active = [...plan.values()].map(({ linked }) => linked);
@@ -97,6 +113,10 @@ export class SpoolService {
         this.#host.log(linked.spool.queue.count > 0 ? "warn" : "notice", text);
       }
       await this.#close(entry);
+    }
+    // Without the mark, a remote that is added later would get the messages of a removed one.
+    for (const { disk, folder, owner } of this.#isCommitted ? this.#orphans.splice(0) : []) {
+      await this.#writeOwner(disk, folder, { ...owner, removed: true });
     }
     this.#unlockUnused();
   }
@@ -183,9 +203,8 @@ export class SpoolService {
   ): Promise<void> {
     const disk = this.#disks.get(directory) ?? (await this.#openDisk(directory));
     this.#disks.set(directory, disk);
-    const isOpen = (folder: string): boolean =>
-      [...this.#entries].some((entry) => entry.disk === disk && entry.folder === folder);
-    const folders = readFolders(disk).filter(({ folder }) => !isOpen(folder));
+    const isOpen = (folder: string): boolean => this.#isOpen(disk, folder);
+    const folders = this.#closedFolders(disk);
     const owned = folders.flatMap(({ folder, owner }) => (owner ? [{ folder, owner }] : []));
     for (const { folder, owner } of owned) {
       if (owner.server === "" || owner.server === wanted[0]?.owner.server) continue;
@@ -203,10 +222,30 @@ export class SpoolService {
       }
       plan.set(one, this.#open(one, disk, folder, owner));
     }
-    for (const { folder } of folders.filter((one) => !isOpen(one.folder))) {
+    for (const { folder, owner } of folders.filter((one) => !isOpen(one.folder))) {
+      if (owner?.removed === false) this.#orphans.push({ disk, folder, owner });
       const text = `The spool in ${disk.describe(folder)} belongs to no configured link`;
       this.#host.log("warn", `${text}; it stays on the disk`);
     }
+  }
+
+  /** The folders of removed spools that match a wanted spool of the same directory. */
+  #returning(wanted: readonly WantedSpool[]): { entry: null; owner: SpoolOwner }[] {
+    return [...this.#disks].flatMap(([directory, disk]) => {
+      const here = wanted.filter((one) => this.#normal(one.directory) === directory);
+      const removed = this.#closedFolders(disk).flatMap(({ owner }) =>
+        owner?.removed === true ? [{ entry: null, owner }] : [],
+      );
+      return [...assign(here, removed).values()];
+    });
+  }
+
+  #isOpen(disk: LockedDisk, folder: string): boolean {
+    return [...this.#entries].some((entry) => entry.disk === disk && entry.folder === folder);
+  }
+
+  #closedFolders(disk: LockedDisk): FolderEntry[] {
+    return readFolders(disk).filter(({ folder }) => !this.#isOpen(disk, folder));
   }
 
   #open(
@@ -236,20 +275,24 @@ export class SpoolService {
     const textOf = (of: SpoolOwner | null): string => JSON.stringify(of, Object.keys(owner));
     if (disk === null || textOf(owner) === textOf(savedOwner)) return;
     entry.savedOwner = owner;
-    await this.#await(entry, (done) => runSteps(this.#host, writeOwner(disk, folder, owner), done));
+    await this.#writeOwner(disk, folder, owner);
+  }
+
+  #writeOwner(disk: LockedDisk, folder: string, owner: SpoolOwner): Promise<void> {
+    const steps = writeOwner(disk, folder, owner);
+    return this.#await(disk.describe(folder), (done) => runSteps(this.#host, steps, done));
   }
 
   #close(entry: Entry): Promise<void> {
     this.#entries.delete(entry);
-    return this.#await(entry, (done) => entry.linked.spool.close(done));
+    return this.#await(entry.linked.path, (done) => entry.linked.spool.close(done));
   }
 
   /** Waits for an operation on the disk. A failure is logged. */
-  #await({ linked }: Entry, operation: (done: Completion) => void): Promise<void> {
+  #await(path: string, operation: (done: Completion) => void): Promise<void> {
     return new Promise((resolve) => {
       operation((error) => {
-        if (error !== null)
-          this.#host.log("error", `Cannot write ${linked.path}: ${error.message}`);
+        if (error !== null) this.#host.log("error", `Cannot write ${path}: ${error.message}`);
         resolve();
       });
     });

@@ -6,6 +6,7 @@ import { test, type TestContext } from "node:test";
 import { loadConfigText } from "../../../src/config/index.ts";
 import { type Server, startServer } from "../../../src/server/index.ts";
 import { nodeHost } from "../../../src/server/node/host.ts";
+import { NodeDisk } from "../../../src/storage/node/index.ts";
 import { directory } from "../../../src/testing/servers/directory.ts";
 import { logged, start, until } from "../peers.ts";
 import { CASES, type Hub, HUB_CONFIG } from "./against-hub.ts";
@@ -49,6 +50,52 @@ test("a spool follows its remote through new credentials, and stays when it is r
   deepEqual(await there.bodies(5), numbers(1, 5));
   equal(spoolOf(site.server).path, path);
   ok(!readFileSync(join(path, "spool.json"), "utf8").includes("wrong"));
+});
+
+test("a removed remote's messages wait for that remote, and go to no other", async (t) => {
+  const spool = { subjects: ["t.>"], dir: directory() };
+  const withHubs = (...ports: number[]) => ({
+    leafnodes: {
+      remotes: ports.map((port) => ({ url: `nats://127.0.0.1:${port}`, disabled: true, spool })),
+    },
+  });
+  const counts = ({ spools }: Server): number[] => spools.map(({ msgs }) => msgs);
+  const { server: first } = await start(t, withHubs(1, 2));
+  first.publish("t.a", "1");
+  await first.flush();
+  await first.stop();
+  const { server } = await start(t, withHubs(1));
+  await server.reload(withHubs(1, 3));
+  deepEqual(counts(server), [1, 0]);
+  await server.reload(withHubs(3));
+  server.publish("t.a", "2");
+  server.publish("t.a", "3");
+  await server.flush();
+  await server.reload(withHubs(2));
+  deepEqual(counts(server), [1]);
+});
+
+test("a slow disk pauses the publisher, and nothing is lost", async (t) => {
+  const { server } = await Site.start(t, 1);
+  const { write } = NodeDisk.prototype;
+  const waiting: (() => void)[] = [];
+  const slow = t.mock.method(
+    NodeDisk.prototype,
+    "write",
+    function (this: NodeDisk, ...args: Parameters<typeof write>) {
+      waiting.push(() => write.apply(this, args));
+    },
+  );
+  const [publisher, other] = [await server.connect(), await server.connect()];
+  t.after(() => Promise.all([publisher.close(), other.close()]));
+  for (let i = 0; i < 24; i++) publisher.publish("t.a", new Uint8Array(1_000_000));
+  await until("the first messages", () => spoolOf(server).msgs > 8);
+  for (let i = 0; i < 50; i++) await other.flush();
+  const { msgs } = spoolOf(server);
+  slow.mock.restore();
+  for (const resume of waiting) resume();
+  await publisher.flush();
+  deepEqual([msgs, spoolOf(server).msgs], [9, 24]);
 });
 
 test("a remote that a program adds gets its spool", async (t) => {
