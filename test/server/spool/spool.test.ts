@@ -77,13 +77,12 @@ test("a removed remote's messages wait for that remote, and go to no other", asy
 
 test("a slow disk pauses the publisher, and nothing is lost", async (t) => {
   const { server } = await Site.start(t, 1);
-  const { write } = NodeDisk.prototype;
   const waiting: (() => void)[] = [];
   const slow = t.mock.method(
     NodeDisk.prototype,
     "write",
-    function (this: NodeDisk, ...args: Parameters<typeof write>) {
-      waiting.push(() => write.apply(this, args));
+    function (this: NodeDisk, ...args: Parameters<NodeDisk["write"]>) {
+      waiting.push(() => this.write(...args));
     },
   );
   const [publisher, other] = [await server.connect(), await server.connect()];
