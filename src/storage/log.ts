@@ -164,7 +164,7 @@ export class Log {
     this.#changed();
   }
 
-  /** Points `into` at a record's body, which is never overwritten. False if it cannot be read. */
+  /** Points `into` at a record's body. False if it cannot be read. */
   read(seq: number, into: RecordView): boolean {
     if (this.#isClosed || !this.index.seek(seq)) return false;
     const { segment, table, at, length } = this.index;

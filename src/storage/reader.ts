@@ -1,6 +1,6 @@
 /**
  * HOT PATH. Reads records through a few cached windows of the files. A window grows while it is
- * read sequentially. Its memory is never reused, so returned bytes stay valid.
+ * read sequentially. Returned bytes stay valid, unless the read was transient.
  */
 import { NO_BYTES, viewOf } from "./bytes.ts";
 import * as frame from "./frame.ts";
@@ -25,6 +25,11 @@ export class RecordView {
   view = NO_VIEW;
   start = 0;
   end = 0;
+  /**
+   * The bytes are needed only until the next transient read, which may then reuse their buffer.
+   * V8 answers every few megabytes of new buffers with a full garbage collection.
+   */
+  isTransient = false;
 }
 
 /** The file range `[from, to)`, which starts at `bytes[at]`. */
@@ -35,6 +40,8 @@ class Window {
   bytes = NO_BYTES;
   view = NO_VIEW;
   at = 0;
+  /** The window has a buffer of its own, and only transient reads have seen it. */
+  isReusable = false;
 }
 
 export class Reader {
@@ -68,17 +75,20 @@ export class Reader {
     if (this.#pack.segment === segment && this.#pack.from === offset) {
       return this.#readPacked(seq, into);
     }
-    let window = this.#window(segment, offset, HEADER_BYTES, HEADER_BYTES + length);
+    const { isTransient } = into;
+    let window = this.#window(segment, offset, HEADER_BYTES, HEADER_BYTES + length, isTransient);
     if (window === null) return false;
     const stored = frame.lengthAt(window.view, window.at + offset - window.from);
     const size = HEADER_BYTES + stored;
     if (stored < 0 || offset + size > segment.size) return false;
-    if (offset + size > window.to) window = this.#window(segment, offset, size, size);
+    if (offset + size > window.to) window = this.#window(segment, offset, size, size, isTransient);
     if (window === null) return false;
     const { bytes, view } = window;
     const at = window.at + offset - window.from;
+    const isPack = frame.kindAt(view, at) === frame.PACK;
+    if (isPack || !isTransient) window.isReusable = false;
     if (this.#isChecked && !frame.isChecksumValid(view, at, segment.salt)) return false;
-    if (frame.kindAt(view, at) === frame.PACK) {
+    if (isPack) {
       const body = bytes.subarray(at + HEADER_BYTES, at + size);
       return this.#openPack(segment, offset, body) && this.#readPacked(seq, into);
     }
@@ -114,7 +124,13 @@ export class Reader {
   }
 
   /** A window with at least `needed` bytes from `offset`. A new one has `expected` if available. */
-  #window(segment: Segment, offset: number, needed: number, expected: number): Window | null {
+  #window(
+    segment: Segment,
+    offset: number,
+    needed: number,
+    expected: number,
+    mayReuse: boolean,
+  ): Window | null {
     let predecessor: Window | null = null;
     for (const window of this.#windows) {
       if (window.segment !== segment || offset < window.from) continue;
@@ -126,7 +142,8 @@ export class Reader {
     const length = Math.min(wanted, segment.size - offset);
     const window = predecessor ?? this.#evict();
     window.segment = null;
-    this.#allocate(window, length);
+    const isReused = mayReuse && window.isReusable && window.bytes.length >= length;
+    if (!isReused) this.#allocate(window, length);
     const count = this.#source(
       segment,
       offset,
@@ -145,7 +162,8 @@ export class Reader {
   }
 
   #allocate(window: Window, length: number): void {
-    if (length > SLAB_BYTES / 4) {
+    window.isReusable = length > SLAB_BYTES / 4;
+    if (window.isReusable) {
       window.bytes = new Uint8Array(length);
       window.view = viewOf(window.bytes);
       window.at = 0;

@@ -35,7 +35,12 @@ const FIXED_NEW_SPACE = "--semi-space-growth-factor=1";
  * Frees Maglev's compiler memory at once; background threads would retain 10 MB. Node 24 and later.
  */
 const FREE_COMPILER_MEMORY = "--no-maglev-destroy-on-background";
-const HAS_COMPILER = Number.parseInt(process.versions.v8, 10) >= 13;
+/**
+ * Lets buffers grow in proportion to their total size. Otherwise they count against the small heap,
+ * and a memory stream causes a full collection for every 12 MB that it stores. Node 25 and later.
+ */
+const SEPARATE_BUFFER_LIMIT = "--external-memory-accounted-in-global-limit";
+const V8_VERSION = Number.parseInt(process.versions.v8, 10);
 
 /**
  * Starts the server. Resolves with an exit code on failure, or with null if it runs until a signal.
@@ -115,7 +120,8 @@ class ServerProcess {
     // Set these last, because V8 recompiles the Node modules that are loaded after a flag changes.
     setFlagsFromString(MAX_GARBAGE);
     setFlagsFromString(FIXED_NEW_SPACE);
-    if (HAS_COMPILER) setFlagsFromString(FREE_COMPILER_MEMORY);
+    if (V8_VERSION >= 13) setFlagsFromString(FREE_COMPILER_MEMORY);
+    if (V8_VERSION >= 14 && options.jetstream.enabled) setFlagsFromString(SEPARATE_BUFFER_LIMIT);
     return null;
   }
 

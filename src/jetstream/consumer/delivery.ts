@@ -29,7 +29,7 @@ export class Delivery {
   readonly #ackSubject: AckSubjectWriter;
   readonly #pacer: Pacer;
   readonly #later: Deadline;
-  readonly #stored = new MessageView();
+  readonly #stored = new MessageView({ isTransient: true });
   readonly #message = new Outbound();
   #headers: ByteWriter | null = null;
   #isScheduled = false;

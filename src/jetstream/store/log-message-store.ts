@@ -260,6 +260,7 @@ export class LogMessageStore extends StoredAsset implements api.MessageStore {
   }
 
   load(seq: number, into: MessageView): boolean {
+    this.#record.isTransient = into.isTransient;
     if (!this.log.read(seq, this.#record) || !record.readRecord(this.#record, into)) return false;
     into.seq = seq;
     return true;

@@ -34,7 +34,8 @@ export function writeRecord(m: MessageView, out: ByteWriter, start: number, copi
 }
 
 /** Points the view at the record. False if the record is malformed. */
-export function readRecord({ bytes, view, start, end }: RecordView, into: MessageView): boolean {
+export function readRecord(record: Omit<RecordView, "isTransient">, into: MessageView): boolean {
+  const { bytes, view, start, end } = record;
   if (end - start < FIXED_BYTES) return false;
   const word = view.getInt32(start + 8, true);
   const subjectEnd = start + FIXED_BYTES + view.getUint16(start + 12, true);

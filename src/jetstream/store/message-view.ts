@@ -7,7 +7,7 @@ const NO_BYTES: Uint8Array = new Uint8Array(0);
  * The input of `MessageStore.store` and the output of `MessageStore.load`.
  *
  * After a load, the three arrays are the same array, and the payload directly follows the header.
- * The store never overwrites loaded bytes, so they stay valid for as long as they are referenced.
+ * Loaded bytes stay valid for as long as they are referenced, unless the view is transient.
  */
 export class MessageView {
   seq = 0;
@@ -26,6 +26,12 @@ export class MessageView {
   payloadBytes = NO_BYTES;
   payloadStart = 0;
   payloadEnd = 0;
+  /** The store may overwrite the loaded bytes at its next load into any transient view. */
+  readonly isTransient: boolean;
+
+  constructor({ isTransient = false } = {}) {
+    this.isTransient = isTransient;
+  }
 
   /** Points the view at whole arrays. */
   set(subject: Uint8Array, header: Uint8Array | null, payload: Uint8Array): this {

@@ -36,7 +36,7 @@ const TOO_MANY_RESULTS = status("413 Too Many Results");
 
 export class DirectGet {
   readonly #stream: Stream;
-  readonly #view = new MessageView();
+  readonly #view = new MessageView({ isTransient: true });
   readonly #response = new Outbound();
   readonly #headers: OriginHeaders;
   /** By the stream name that they serve: the stream's own, or that of a mirror's origin. */

@@ -3,7 +3,7 @@ import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { isSubset, latin1Bytes, wallTime, type Latin1 } from "../../../src/core/index.ts";
 import { openStorage } from "../../../src/jetstream/open-storage.ts";
-import { StreamCatalog } from "../../../src/jetstream/store/index.ts";
+import { MessageView, StreamCatalog } from "../../../src/jetstream/store/index.ts";
 import type { MessageStore, StreamStorage } from "../../../src/jetstream/store/index.ts";
 import { readFile, SimulatedDisk, StorageError } from "../../../src/storage/index.ts";
 import { nodeEncryption } from "../../../src/storage/node/index.ts";
@@ -158,6 +158,24 @@ test("damage that the checkpoint hides is found when the message is read", () =>
   equal(contents(again).size, 99);
   deepEqual([again.messages, removed, again.lost?.msgs], [99, [50], [50]]);
   match(it.host.lines.join(), /error: Storage of stream 'A > S' lost sequence 50/);
+});
+
+test("transient loads never overwrite the bytes of other loads", () => {
+  const store = setUp(1_000_000).catalog.create("A", "S", "file", "{}");
+  const payloadOf = (seq: number) => `<message ${seq}>`.padEnd(1000 + seq);
+  for (let seq = 1; seq <= 600; seq++) put(store, "s", payloadOf(seq));
+  const transient = new MessageView({ isTransient: true });
+  const kept: MessageView[] = [];
+  for (let seq = 1; seq <= 600; seq++) {
+    ok(store.load(seq, transient));
+    equal(Buffer.from(transient.payload()).toString(), payloadOf(seq));
+    const view = new MessageView();
+    if (seq % 250 === 0 && store.load(seq, view)) kept.push(view);
+  }
+  deepEqual(
+    kept.map((view) => Buffer.from(view.payload()).toString()),
+    [250, 500].map(payloadOf),
+  );
 });
 
 test("names stay inside the folder and apart from each other", () => {
