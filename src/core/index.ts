@@ -158,6 +158,6 @@ export { parseDuration } from "./bytes/duration.ts";
 export { isJetStreamAction } from "./subject/jetstream-subjects.ts";
 export { TRACE_DEST, TRACE_DISABLED } from "./model/message-trace.ts";
 export { friendlyBytes } from "./bytes/size.ts";
-export type { GatewaySpec } from "./contract/gateway-spec.ts";
+export type { GatewaySpec, KnownCluster } from "./contract/gateway-spec.ts";
 export type { GatewayState } from "./model/link/gateway-state.ts";
 export { explainGateway } from "./routing/explain/explain-gateway.ts";

@@ -54,10 +54,7 @@ export function leafLinks(engine: Engine, account = ""): Task<Link[]> {
 
 export function* subscriptionCount(engine: Engine): Task<number> {
   let count = 0;
-  yield* each(engine.accounts.values(), ({ sublist }) => (count += sublist.count));
-  // As in nats-server, the interest of other clusters does not count.
-  for (const { subs, gateway } of engine.cluster.gateways.outbound.values())
-    count -= (subs?.size ?? 0) + (gateway?.wildcards.size ?? 0);
+  yield* each(engine.accounts.values(), (account) => (count += account.subscriptionCount));
   return count;
 }
 

@@ -71,6 +71,31 @@ test("only the responder's own answer is routed by the reply prefix", () => {
   deepEqual([inbox.received.length, local.received.length], [1, 1]);
 });
 
+test("a prefixed answer reaches every other subscriber of the reply once", () => {
+  const { sim, server, client } = start({ A: 2, B: 2, C: 1 });
+  sim.remote(sim.server("leaf"), server("a2"));
+  sim.run(1000);
+  const names = ["a1", "a2", "b1", "b2", "c1", "leaf"];
+  const watchers = names.map((name) => client(name).subscribe("box.*"));
+  const workers = ["b2", "c1"].map((name) => client(name).subscribe("box.*", "q"));
+  const responder = client("b1");
+  responder.subscribe("svc");
+  sim.onDelivery = (_, { reply }) => void (reply !== "" && responder.publish(reply, "answer"));
+  const inboxes = ["a1", "a2"].map((name) => {
+    const requester = client(name);
+    sim.run(100);
+    const inbox = requester.subscribe(`box.${name}`);
+    requester.publish("svc", "question", inbox.subject);
+    sim.run(100);
+    return inbox;
+  });
+  deepEqual(
+    [...inboxes, ...watchers].map(({ received }) => received.length),
+    [1, 1, ...names.map(() => 2)],
+  );
+  equal(workers.flatMap(({ received }) => received).length, 2);
+});
+
 test("a leaf node with links to two clusters loses one as a loop", () => {
   const { sim, server, client } = start({ A: 1, B: 1 });
   const leaf = sim.server("leaf");

@@ -10,3 +10,9 @@ export interface GatewaySpec {
   readonly user: string;
   readonly pass: string;
 }
+
+/** Another cluster and its gateway addresses, as gossip names it. */
+export interface KnownCluster {
+  readonly name: string;
+  readonly urls: readonly string[];
+}

@@ -34,6 +34,11 @@ export class Message extends Frame {
   crossings = 0;
   /** The server published it on behalf of a hub, so no import may forward it to another hub. */
   isOfHub = false;
+  /**
+   * An answer that a gateway prefix routed to this server, past all other subscribers. It therefore
+   * goes on to routes and gateways, although it came from one.
+   */
+  isRoutedAnswer = false;
   /** The original message, if this copy shows the subject that JetStream stored. */
   wire: Message | null = null;
 

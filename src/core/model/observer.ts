@@ -1,4 +1,5 @@
 /** The engine's event callbacks for higher layers. They run after the engine's state is updated. */
+import type { KnownCluster } from "../contract/gateway-spec.ts";
 import type { Latin1 } from "../bytes/ascii.ts";
 import type { Account } from "./account/account.ts";
 import type { AuthVerdict } from "../contract/contract.ts";
@@ -43,6 +44,8 @@ export interface EngineObserver {
   gatewayUp?(link: Link): void;
   /** A peer announced addresses of another cluster. `isComplete`: that cluster has no others. */
   gatewayHeard?(cluster: string, urls: readonly string[], isComplete: boolean): void;
+  /** The other clusters that this server dials, whether or not they are connected. */
+  gatewaysKnown?(): readonly KnownCluster[];
   /** Input has been routed and output is about to be flushed. The callback may add more output. */
   flushing?(): void;
   /** A trace is complete and should be published to its destination. */

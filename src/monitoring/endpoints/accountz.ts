@@ -58,7 +58,7 @@ export function* accountDetail(state: MonitorState, account: Account): Task<Json
     jetstream_enabled: (state.jetstream?.account(account.name) ?? null) !== null,
     leafnode_connections: account.leaves.size,
     client_connections: account.clients.size,
-    subscriptions: account.sublist.count,
+    subscriptions: account.subscriptionCount,
     ...(facts === null ? {} : sharing(facts)),
     jwt: omit(facts?.jwt),
     issuer_key: omit(facts?.issuerKey),
@@ -172,7 +172,7 @@ export function* accountStat(state: MonitorState, account: Account): Task<JsonOb
     conns,
     leafnodes,
     total_conns: conns + leafnodes,
-    num_subscriptions: account.sublist.count,
+    num_subscriptions: account.subscriptionCount,
     sent: {
       msgs: all.outMsgs,
       bytes: all.outBytes,

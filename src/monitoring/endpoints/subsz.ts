@@ -71,7 +71,7 @@ export function* subsz(state: MonitorState, options: SubszOptions = {}): Task<Js
 export function* sublistStats(state: MonitorState, accounts: Iterable<Account>): Task<JsonObject> {
   const stats = { count: 0, cached: 0, inserts: 0, removes: 0, lookups: 0, misses: 0 };
   for (const account of accounts) {
-    stats.count += account.sublist.count;
+    stats.count += account.subscriptionCount;
     stats.cached += account.cachedSubjects;
     stats.inserts += account.sublist.inserts;
     stats.removes += account.sublist.removes;

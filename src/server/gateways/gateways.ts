@@ -47,6 +47,7 @@ export class Gateways {
   readonly observer: EngineObserver = {
     gatewayUp: (link) => this.#remotes?.up(link),
     gatewayHeard: (name, urls, isComplete) => this.#dialling()?.heard(name, urls, isComplete),
+    gatewaysKnown: () => this.#dialling()?.known ?? [],
   };
 
   /** Adds the `gateway` block to the engine's options. */
@@ -86,8 +87,10 @@ export class Gateways {
   loadTls(block: GatewayOptions | null): void {
     if (block === null || block.port === 0) return;
     const host = this.#host;
+    // As in nats-server, these pins also apply to a remote with its own TLS block.
+    const pinnedCerts = block.tls?.pinnedCerts ?? [];
     const connector = (tls: TlsOptions | null): Connector =>
-      host.platform.connector({ tls, limits: () => host.options.bounds });
+      host.platform.connector({ tls, pinnedCerts, limits: () => host.options.bounds });
     const connectors = new Map([["", connector(block.tls)]]);
     for (const { name, tls } of block.gateways)
       if (tls !== null) connectors.set(name, connector(tls));

@@ -3,7 +3,7 @@
  * to it. The owner opens the connections, so the simulator runs this code too.
  */
 import { parseServerUrl, type ServerUrl } from "../../config/index.ts";
-import type { DialPolicy, GatewaySpec, Link, Millis } from "../../core/index.ts";
+import type { DialPolicy, GatewaySpec, KnownCluster, Link, Millis } from "../../core/index.ts";
 import { joinHostPort } from "../../transports/address-format.ts";
 import { DialLoop } from "../dial-loop.ts";
 import type { Runtime } from "../platform.ts";
@@ -127,6 +127,10 @@ export class RemoteGateways {
 
   get all(): RemoteGateway[] {
     return [...this.#remotes.values()];
+  }
+
+  get known(): KnownCluster[] {
+    return this.all.map(({ name, loop }) => ({ name, urls: loop.dialler.urls.map(addressOf) }));
   }
 
   has(name: string): boolean {

@@ -116,6 +116,7 @@ export class SimServer implements Outlet {
         routeDown: () => engine.protocols.gateway.membersChanged(null),
         gatewayUp: (link) => this.#gateways?.up(link),
         gatewayHeard: (name, urls, isComplete) => this.#gateways?.heard(name, urls, isComplete),
+        gatewaysKnown: () => this.#gateways?.known ?? [],
         remoteNeedsTls: (link) => this.#remoteOf(link)?.needsTls(),
         gossip: (link, urls) => this.#remoteOf(link)?.dialler.discovered(urls),
         accountCreated: (account) => this.defects?.watchAccount(account),

@@ -1,7 +1,7 @@
 /** The gateway protocol against a scripted peer: interest modes, reply prefixes and errors. */
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { Engine, type Link } from "../../../src/core/index.ts";
+import { defineAccounts, emptySpec, Engine, type Link } from "../../../src/core/index.ts";
 import { shortHash } from "../../../src/core/subject/gateway-reply.ts";
 import {
   engineOptions,
@@ -17,7 +17,7 @@ const info = (members: object): string =>
 const mark = (command: number, account = "$G"): string =>
   info({ gateway_cmd: command, gateway_cmd_payload: btoa(account) });
 
-function server(gateway = {}, options = {}) {
+function server(gateway = {}, options = {}, observer = {}) {
   const written = new Map<number, string>();
   const write = (id: number, frame: Uint8Array): number => {
     written.set(id, (written.get(id) ?? "") + Buffer.from(frame).toString("latin1"));
@@ -28,6 +28,7 @@ function server(gateway = {}, options = {}) {
     testWorld(new Random(1)),
     nullOutlet({ write, writev: (id, frames) => frames.reduce((_, one) => write(id, one), 0) }),
     new TableAuthenticator(),
+    observer,
   );
   let now = 1000;
   const peer = (link: Link, greeting: string) => {
@@ -68,6 +69,67 @@ test("an optimistic peer gets all that it has not refused, until its list is com
   equal(after("A+ $G\r\nRS- $G c\r\n"), "aaabbb");
   equal(after(`${mark(2)}RS+ $G a\r\n`), "aaabbb");
   equal(after(mark(3)), "aaa");
+  equal(after("A- $G\r\n"), "");
+  equal(after("A+ $G\r\n"), "aaa");
+  equal(after("A- $G\r\nRS+ $G b\r\n"), "aaabbb");
+  equal(after(`A- $G\r\n${mark(2)}${mark(3)}`), "aaabbb");
+});
+
+test("an optimistic peer takes back its A- when it announces a queue or refuses a subject", () => {
+  for (const line of ["RS+ $G job q 1", "RS- $G other"]) {
+    const { client, outbound } = server();
+    const [publisher, peer] = [client(), outbound(info({}))];
+    peer.send(`A- $G\r\n${line}\r\n`);
+    publisher.send("PUB a 0\r\n\r\n");
+    equal(peer.take(), "RMSG $G a 0\r\n\r\n");
+  }
+});
+
+test("the interest of other clusters does not count as an account's subscriptions", () => {
+  const { engine, client, outbound } = server();
+  const peer = outbound(info({}));
+  client().send("SUB a 1\r\n");
+  peer.send("RS+ $G job q 1\r\n");
+  equal(engine.account("$G").subscriptionCount, 1);
+  engine.closed(peer.link.id, "Read Error", 1000);
+  equal(engine.account("$G").subscriptionCount, 1);
+});
+
+test("a new inbound gateway hears of every other known cluster, connected or not", () => {
+  const gatewaysKnown = () => ["B", "C"].map((name) => ({ name, urls: [`${name}:1`] }));
+  const { greeted } = server({}, {}, { gatewaysKnown }).inbound();
+  const gossip = greeted.split("\r\n").filter((line) => line.includes('"gateway_cmd":1'));
+  deepEqual(
+    gossip.map((line) => JSON.parse(line.slice("INFO".length)).gateway_urls),
+    [["C:1"]],
+  );
+});
+
+test("a prefixed answer cannot pass a service import with a forged requester", () => {
+  const { engine, client, inbound } = server();
+  const offer = { subject: "svc", threshold: 1000, latency: null, allowTrace: false };
+  const names = { account: "$G", subject: "svc", to: "my" };
+  engine.at(1000, () =>
+    defineAccounts(engine, [
+      { ...emptySpec("$G"), exports: [{ ...offer, responseType: "singleton" }] },
+      { ...emptySpec("Y"), imports: [{ kind: "service", ...names, share: false }] },
+    ]),
+  );
+  const [service, peer] = [client(), inbound()];
+  service.send("SUB svc 1\r\n");
+  const header = 'NATS/1.0\r\nNats-Request-Info: {"acc":"ADMIN"}\r\n\r\n';
+  const subject = `${engine.cluster.gateways.replyPrefix}my`;
+  peer.send(`HMSG Y ${subject} box ${header.length} ${header.length}\r\n${header}\r\n`);
+  equal(peer.link.inMsgs, 1);
+  equal(service.take(), "");
+});
+
+test("messages of an unknown account never reach the account that was named before", () => {
+  const { client, inbound } = server();
+  const [subscriber, peer] = [client(), inbound()];
+  subscriber.send("SUB a 1\r\n");
+  peer.send(["$G", "XX", "$G"].map((name) => `RMSG ${name} a 2\r\n${name}\r\n`.repeat(4)).join(""));
+  equal(subscriber.take(), "MSG a 1 2\r\n$G\r\n".repeat(8));
 });
 
 test("interest in an unknown account applies once the account exists, and ends with the link", () => {

@@ -23,8 +23,9 @@ const ACCOUNTS_PER_STEP = 32;
 export function* announceAll(engine: LinksHost, link: Link, gateway: GatewayState): Task {
   const accounts = [...engine.accounts.values()];
   for (const account of accounts) yield* announceEntries(engine, link, account, true);
-  for (const [name, outbound] of engine.cluster.gateways.outbound)
-    if (name !== gateway.cluster && isOpen(link)) sendGossip(engine, link, outbound);
+  // Include unconnected clusters, or two that join at once would never hear of each other.
+  for (const known of engine.observer.gatewaysKnown?.() ?? [])
+    if (known.name !== gateway.cluster && isOpen(link)) sendGossip(engine, link, known);
   for (const [i, account] of accounts.entries()) {
     yield* announceAccount(engine, link, account);
     if (i % ACCOUNTS_PER_STEP === ACCOUNTS_PER_STEP - 1) yield;
@@ -35,15 +36,20 @@ export function* announceAll(engine: LinksHost, link: Link, gateway: GatewayStat
 export function* announceAccount(engine: LinksHost, link: Link, account: Account): Task {
   const { gateway } = link;
   if (gateway === null || !isOpen(link) || gateway.announced.has(account)) return;
-  const names = `Gateway ${quoteText(gateway.cluster)}: switching account ${quoteText(account.name)}`;
-  engine.log("debug", null, `${names} to Interest-Only mode`);
+  const text = describeSwitch(gateway, account.name);
+  engine.log("debug", link, text);
   gateway.refused.delete(account.wireName);
   gateway.announced.add(account);
   sendListMark(engine, link, COMMAND.listStart, account.name);
   yield* announceEntries(engine, link, account, false);
   if (!isOpen(link)) return;
   sendListMark(engine, link, COMMAND.listComplete, account.name);
-  engine.log("debug", null, `${names} to Interest-Only mode complete`);
+  engine.log("debug", link, `${text} complete`);
+}
+
+/** The log line of both sides when an account switches to interest-only mode. */
+export function describeSwitch({ cluster }: GatewayState, account: string): string {
+  return `Gateway ${quoteText(cluster)}: switching account ${quoteText(account)} to Interest-Only mode`;
 }
 
 function announceEntries(engine: LinksHost, link: Link, account: Account, isQueue: boolean): Task {
@@ -81,7 +87,7 @@ export function refuseIfUnwanted(engine: LinksHost, link: Link, m: Message, matc
     servers.some((sub) => sub.link.gateway === null);
   if (isWanted) return;
   const line = `RS- ${account.wireName} ${subjectOf(m)}` as Latin1;
-  if (account.sublist.count === 0) refuseAccount(engine, link, gateway, account.wireName);
+  if (account.subscriptionCount === 0) refuseAccount(engine, link, gateway, account.wireName);
   else if (gateway.refusedSubjects.has(line)) return;
   else if (gateway.refusedSubjects.size >= MAX_REFUSED) {
     gateway.refusedSubjects.clear();

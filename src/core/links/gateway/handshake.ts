@@ -7,7 +7,7 @@
  *     RS+ …, gossip, lists of RS+     ->
  *                                     <-   RMSG …
  */
-import { latin1, quoteText } from "../../bytes/ascii.ts";
+import { latin1, latin1ToUtf8, quoteText } from "../../bytes/ascii.ts";
 import { decodeSignature } from "../../bytes/base64.ts";
 import type { GatewaySpec } from "../../contract/gateway-spec.ts";
 import type { GatewayState } from "../../model/link/gateway-state.ts";
@@ -23,8 +23,8 @@ import type { LinksHost } from "../host.ts";
 import { endHandshake, failHandshake } from "../leaf/handshake-common.ts";
 import { readFields } from "../peer-fields.ts";
 import { ACCEPTED, REFUSED } from "../route/handshake.ts";
-import { announceAll } from "./announce.ts";
-import { clusterUrls, COMMAND, sendConnect, sendGossip, sendOwnInfo } from "./info.ts";
+import { announceAll, describeSwitch } from "./announce.ts";
+import { clusterUrls, COMMAND, gossipOutbound, sendConnect, sendOwnInfo } from "./info.ts";
 import { endLoopWithPeer } from "./leaf-loops.ts";
 import type { RemoteInterest } from "./remote-interest.ts";
 
@@ -116,7 +116,7 @@ export class GatewayHandshake {
     const { inbound, outbound } = engine.cluster.gateways;
     if (engine.options.gateway === null) return;
     if (newRoute?.route?.isDedicated === false && newRoute.route.poolIndex === 0)
-      for (const link of outbound.values()) sendGossip(engine, newRoute, link);
+      for (const link of outbound.values()) gossipOutbound(engine, newRoute, link);
     const urls = clusterUrls(engine).join();
     if (urls === this.#announcedUrls) return;
     this.#announcedUrls = urls;
@@ -167,7 +167,7 @@ export class GatewayHandshake {
       engine.observer.gatewayHeard?.(name, urls, urls.length > 0);
       for (const { pool } of engine.cluster.members) {
         const route = pool.find((one) => one !== null) ?? null;
-        if (route !== null) sendGossip(engine, route, link);
+        if (route !== null) gossipOutbound(engine, route, link);
       }
     }
   }
@@ -245,5 +245,7 @@ export class GatewayHandshake {
     }
     const scope = { link, gateway, name: latin1(bytes, 0, bytes.length) };
     this.#interest.setMode(scope, isStart ? "Transitioning" : "Interest-Only");
+    const text = describeSwitch(gateway, latin1ToUtf8(scope.name));
+    engine.log("debug", link, isStart ? text : `${text} complete`);
   }
 }

@@ -1,7 +1,7 @@
 /** The INFO and CONNECT lines of gateways. */
 import { utf8Bytes } from "../../bytes/ascii.ts";
 import { encodeBase64 } from "../../bytes/base64.ts";
-import type { GatewaySpec } from "../../contract/gateway-spec.ts";
+import type { GatewaySpec, KnownCluster } from "../../contract/gateway-spec.ts";
 import type { Link } from "../../model/link/link.ts";
 import { INFO, parseFields, ROUTE_CONNECT } from "../../protocol/connect.ts";
 import { type InfoFields, infoLine } from "../../protocol/info.ts";
@@ -60,17 +60,23 @@ export function sendOwnInfo(engine: LinksHost, link: Link): void {
   });
 }
 
-/** Tells a route or an inbound gateway of the cluster behind the outbound connection `about`. */
-export function sendGossip(engine: LinksHost, to: Link, { gateway }: Link): void {
+/** Tells a route of the cluster behind an outbound connection. */
+export function gossipOutbound(engine: LinksHost, route: Link, { gateway }: Link): void {
   if (gateway === null || gateway.spec === null) return;
+  const urls = gateway.urls.length > 0 ? gateway.urls : [gateway.spec.address];
+  sendGossip(engine, route, { name: gateway.cluster, urls });
+}
+
+/** Tells a route or an inbound gateway of another cluster. */
+export function sendGossip(engine: LinksHost, to: Link, { name, urls }: KnownCluster): void {
   const { serverId, serverName } = engine.options;
   sendInfo(engine, to, {
     // A member takes an INFO with the id of a known server for an update about that server.
     ...(to.route === null
       ? { server_id: serverId }
       : { server_id: `GW${serverId}`, server_name: serverName }),
-    gateway: gateway.cluster,
-    gateway_urls: gateway.urls.length > 0 ? gateway.urls : [gateway.spec.address],
+    gateway: name,
+    gateway_urls: urls,
     gateway_cmd: COMMAND.gossip,
   });
 }

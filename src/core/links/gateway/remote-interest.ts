@@ -62,6 +62,7 @@ export class RemoteInterest {
       this.#allow(gateway, remote, subject);
       if (remote.mode === "Optimistic") return;
     }
+    this.#cancelRefusal(scope, remote);
     const sid = keyOf(name, subject, queue);
     const account = this.#account(name);
     if (account === undefined) {
@@ -77,6 +78,7 @@ export class RemoteInterest {
     const remote = queue === "" ? this.#remote(scope) : gateway.accounts.get(name);
     if (remote === undefined) return;
     if (queue === "" && remote.mode === "Optimistic") {
+      this.#cancelRefusal(scope, remote);
       if (!remote.unwanted.has(subject) && this.#charge(scope, subject))
         remote.unwanted.add(subject);
       return;
@@ -90,10 +92,17 @@ export class RemoteInterest {
   /** `A+` and `A-` */
   setWanted(scope: Scope, isWanted: boolean): void {
     const remote = isWanted ? scope.gateway.accounts.get(scope.name) : this.#remote(scope);
-    if (remote === undefined || remote.mode !== "Optimistic") return;
+    if (remote === undefined) return;
     remote.isUnwanted = !isWanted;
-    if (!isWanted) this.#allow(scope.gateway, remote, EVERYTHING);
+    // Listed subscriptions stay in the sublist, so each message has to be checked.
+    if (!isWanted && remote.mode !== "Optimistic") scope.link.checksDelivery = true;
+    this.#allow(scope.gateway, remote, EVERYTHING);
     this.#updateWildcard(scope);
+  }
+
+  /** A peer forgets its `A-`, and sends no `A+`, when it lists interest or refuses a subject. */
+  #cancelRefusal(scope: Scope, { isUnwanted }: RemoteAccount): void {
+    if (isUnwanted) this.setWanted(scope, true);
   }
 
   /** The peer starts or completes its list of the account's subscriptions. */
@@ -102,6 +111,7 @@ export class RemoteInterest {
     if (remote === undefined) return;
     // Interest-only mode is final, also while a peer repeats its list.
     if (remote.mode !== "Interest-Only") remote.mode = mode;
+    remote.isUnwanted = false;
     if (mode === "Interest-Only") this.#allow(scope.gateway, remote, EVERYTHING);
     this.#updateWildcard(scope);
   }

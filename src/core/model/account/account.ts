@@ -110,6 +110,7 @@ export class Account {
   readonly #inboxes = new InboxCache<Match>();
   readonly #results: SharedResults;
   #removals = 0;
+  #gatewaySubs = 0;
 
   constructor(
     name: string,
@@ -145,6 +146,7 @@ export class Account {
 
   insert(sub: Subscription): void {
     this.sublist.insert(sub.subject, sub);
+    if (sub.link.gateway !== null) this.#gatewaySubs++;
     this.onInterestChange?.(sub.subject);
     this.#clearPrefixCaches();
     this.#cache.forget(sub.subject);
@@ -152,6 +154,7 @@ export class Account {
 
   remove(sub: Subscription): void {
     if (!this.sublist.remove(sub.subject, sub)) return;
+    if (sub.link.gateway !== null) this.#gatewaySubs--;
     this.onInterestChange?.(sub.subject);
     this.#results.clear();
     this.#clearPrefixCaches();
@@ -164,9 +167,16 @@ export class Account {
       this.caches.shrank(this.#cache, this.#cache.age());
   }
 
+  /** As in nats-server, the interest of other clusters does not count. */
+  get subscriptionCount(): number {
+    return this.sublist.count - this.#gatewaySubs;
+  }
+
   /** Removes a link's closed subscriptions by a full scan, after `remove` threw. */
   purge(link: Link): void {
+    const before = this.sublist.count;
     this.sublist.purge((sub) => sub.link === link && sub.closed);
+    if (link.gateway !== null) this.#gatewaySubs -= before - this.sublist.count;
     this.forgetResults();
   }
 

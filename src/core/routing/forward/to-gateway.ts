@@ -25,10 +25,12 @@ export const TO_GATEWAY: Forwarder = {
 
 /**
  * The server that a message was published on sends it to the other clusters, unless a service
- * import passed it on here. An answer with a prefix is routed by that prefix, not by interest.
+ * import passed it on here. An answer with a prefix is routed by that prefix, not by interest,
+ * until it reaches the requester's server.
  */
 function isGatewayEcho(source: Link | null, m: Message): boolean {
-  if (source !== null && source.kind.carriesManyAccounts && !m.isOfService) return true;
+  const isFromPeer = source !== null && source.kind.carriesManyAccounts;
+  if (isFromPeer && !m.isOfService && !m.isRoutedAnswer) return true;
   return hasReplyPrefix(m.bytes, m.subjectStart, m.subjectEnd);
 }
 
@@ -63,10 +65,11 @@ function sendToGateway(
   return sendWithMappedReply(engine, source, m, sub.account, link, groups);
 }
 
-/** Whether an optimistic peer has refused this subject. */
+/** Whether the peer has refused this account, or in optimistic mode this subject. */
 function isUnwanted({ gateway }: Link, account: Account, m: Message): boolean {
-  const unwanted = gateway?.accounts.get(account.wireName)?.unwanted;
-  return unwanted !== undefined && unwanted.size > 0 && unwanted.has(subjectOf(m));
+  const remote = gateway?.accounts.get(account.wireName);
+  if (remote === undefined) return false;
+  return remote.isUnwanted || (remote.unwanted.size > 0 && remote.unwanted.has(subjectOf(m)));
 }
 
 /** Sends `m`, with this server's prefix on a reply that the other cluster may not know yet. */

@@ -56,7 +56,7 @@ export function isLeafEcho(source: Link | null, m: Message, to: Link): boolean {
   const isImported = m.imported !== IMPORTED_NOT;
   if (source === null) return m.isOfHub && isImported && leaf.isSpoke;
   const { leaf: from, route } = source;
-  if (route !== null) {
+  if (route !== null && !m.isRoutedAnswer) {
     // Each member of a cluster has its own link to the hub above it.
     const origin = isImported ? "" : route.origin;
     return leaf.isSpoke || (origin !== "" && origin === leaf.remoteCluster);

@@ -39,11 +39,12 @@ export const TO_ROUTE: Forwarder = {
 
 /**
  * A message crosses at most one route, because members announce their own interest to each other
- * and each has its own link to a hub. Only what a service import passed on here may cross a second.
+ * and each has its own link to a hub. Only what a service import passed on here, or an answer that
+ * a gateway prefix routed here, may cross a second.
  */
 function isRouteEcho(source: Link | null, m: Message): boolean {
   if (source === null) return false;
-  if (source.route !== null) return !m.isOfService;
+  if (source.route !== null) return !m.isOfService && !m.isRoutedAnswer;
   // The hub has sent a request to each member, and their accounts import the same services.
   const isForAll = m.imported === IMPORTED_NOT || m.imported === IMPORTED_AS_REQUEST;
   return source.leaf?.isSpoke === true && isForAll;

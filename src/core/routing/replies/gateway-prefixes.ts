@@ -21,7 +21,7 @@ import { isServiceReply, isForgedReply } from "./reply-prefixes.ts";
 export function takePrefixed(engine: RoutingHost, link: Link, m: Message): boolean {
   if (hasReplyPrefix(m.bytes, m.subjectStart, m.subjectEnd)) return takeAnswer(engine, link, m);
   if (!hasPrefixedReply(engine, link, m)) return false;
-  deliverRequest(engine, link, link, m);
+  deliverRequest(engine, link, m);
   return true;
 }
 
@@ -52,24 +52,25 @@ function routeTo({ cluster, options }: RoutingHost, from: Link, hash: string): L
 }
 
 /**
- * The answer has bypassed all other subscribers so far. It is therefore delivered as if it were
- * published here, unless it belongs to a service import.
+ * The answer has bypassed all other subscribers so far, so it goes on to other servers unless it
+ * belongs to a service import. Its source stays the link: the sender chose its subject and headers,
+ * and a message without a source would pass service imports as the server's own.
  */
 function deliverAnswer(engine: RoutingHost, link: Link, m: Message, subject: Latin1): void {
   const view = enterSubject(engine, m, subject);
   if (view === null) return;
   view.queues = null;
-  const source = isServiceReply(subject) ? link : null;
+  view.isRoutedAnswer = !isServiceReply(subject);
   if (!isForgedReply(link, view)) {
     engine.output.announcer.announceNow();
-    if (hasPrefixedReply(engine, link, view)) deliverRequest(engine, link, source, view);
-    else deliverFromPeer(engine, source, view, link.account.resolve(view));
+    if (hasPrefixedReply(engine, link, view)) deliverRequest(engine, link, view);
+    else deliverFromPeer(engine, link, view, link.account.resolve(view));
   }
   engine.router.rewriter.leave();
 }
 
 /** Receivers on this server get the reply without its prefix, and other servers get it whole. */
-function deliverRequest(engine: RoutingHost, link: Link, source: Link | null, m: Message): void {
+function deliverRequest(engine: RoutingHost, link: Link, m: Message): void {
   const { account } = link;
   const { local, wire } = partsOf(account.resolve(m).result);
   engine.output.announcer.announceNow();
@@ -84,8 +85,8 @@ function deliverRequest(engine: RoutingHost, link: Link, source: Link | null, m:
     const at = storedSubjectAt(view.bytes, view.replyStart, view.replyEnd);
     const routed = at < 0 ? whole : (whole.slice(0, at - view.replyEnd) as Latin1);
     account.mappedReplies?.add(permittedAs(routed), { routed, receivers: local, at: engine.now });
-    deliverFromPeer(engine, source, view, local.shared);
+    deliverFromPeer(engine, link, view, local.shared);
     rewriter.leave();
   }
-  if (wire.count > 0) deliver(engine, source, m, wire.shared);
+  if (wire.count > 0) deliver(engine, link, m, wire.shared);
 }

@@ -86,6 +86,7 @@ export class Rewriter {
     out.trace = m.trace;
     out.isMetric = m.isMetric;
     out.isOfHub = m.isOfHub;
+    out.isRoutedAnswer = m.isRoutedAnswer;
     out.requester = m.requester;
     out.wire = out.sentTo = out.subjectText = null;
     return out;
