@@ -10,7 +10,7 @@
  *   --replay JSON   one history as a failure printed it, with the servers' logs
  */
 import { parseArgs } from "node:util";
-import { runFlow } from "../dist/src/testing/checks/flow.js";
+import { runFlow } from "../dist/src/testing/checks/flow-control.js";
 import { runSuperCluster } from "../dist/src/testing/swarm/super-cluster.js";
 import { playSwarm, runSwarm } from "../dist/src/testing/swarm/swarm.js";
 

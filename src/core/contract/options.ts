@@ -147,7 +147,7 @@ export interface RouteOptions {
  */
 export type WriteTimeout = "default" | "close" | "retry";
 
-export interface GatewayOptions {
+interface GatewayOptions {
   /** The name of this cluster in the super-cluster. */
   readonly name: string;
   /** The advertised address, and the same as `host:port`. */
