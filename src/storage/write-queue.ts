@@ -7,7 +7,8 @@ import type { Segment } from "./segment.ts";
 const RETRY_DELAY: Millis = 500;
 /** Batches that wait behind a slow write are joined up to this size. */
 const MAX_CHUNK_BYTES = 1024 * 1024;
-const MAX_SPARE_BUFFERS = 2;
+/** Enough for the backlog at which publishers pause. An idle log frees its spare buffers. */
+const MAX_SPARE_BUFFERS = 16;
 
 interface Chunk {
   readonly segment: Segment;
