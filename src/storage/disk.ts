@@ -35,9 +35,12 @@ export interface Disk {
   read(path: string, position: number, into: Uint8Array): number;
   /** Creates the file and its folders if needed. `bytes` is borrowed until `done` runs. */
   write(path: string, position: number, bytes: Uint8Array, done: Completion): void;
+  /** Until the file is synced, a power failure can bring the removed bytes back. */
   truncate(path: string, size: number): void;
   /** Makes the completed writes to a file durable. */
   sync(path: string, done: Completion): void;
+  /** Like `sync`, but blocks the thread. Only the repair of a log uses it. */
+  syncBlocking(path: string): void;
   /** Makes the entries of a folder durable, and the folder itself. */
   syncFolder(folder: string, done: Completion): void;
   /** Moves a file or folder atomically. An existing file at `to` is replaced. */

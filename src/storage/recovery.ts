@@ -1,6 +1,7 @@
 /** Rebuilds a log's index from its segment files, and cuts off a torn tail. */
 import { finish } from "../core/index.ts";
 import { ByteReader, MalformedError, textOf } from "./bytes.ts";
+import type { Disk } from "./disk.ts";
 import * as frame from "./frame.ts";
 import type { LogState } from "./log-state.ts";
 import { MARK_FILE } from "./sequence-mark.ts";
@@ -39,12 +40,11 @@ export function recover(state: LogState, names: readonly string[], mark: number)
 /** Truncates the files at the first frame, or damage, that follows the sequence `seq`. */
 export function cutAfter(state: LogState, seq: number): void {
   const { disk } = state;
-  const mark = state.pathOf(MARK_FILE);
-  if (disk.size(mark) > 0) disk.truncate(mark, 0);
+  cutFile(disk, state.pathOf(MARK_FILE), 0);
   const later = state.index.segments.filter(
     (segment, i, all) => segment.last > seq || i === all.length - 1,
   );
-  for (const segment of later.slice(1).toReversed()) disk.truncate(segment.path, 0);
+  for (const segment of later.slice(1).toReversed()) cutFile(disk, segment.path, 0);
   const [segment] = later;
   if (segment === undefined) return;
   let cut = (segment.size = segment.written);
@@ -57,7 +57,21 @@ export function cutAfter(state: LogState, seq: number): void {
     },
   };
   finish(new Scanner(disk, state.codec).scan(segment, visitor));
-  disk.truncate(segment.path, Math.min(cut, damageStart));
+  cutFile(disk, segment.path, Math.min(cut, damageStart));
+}
+
+/**
+ * Truncates a file so that no power failure can bring its old frames back. Their checksums would
+ * still be valid, so they could remove live records or take the place of newer ones.
+ *
+ * One extra byte stays until the sync is done. If the process dies before that, the next recovery
+ * sees the byte as a torn tail and repeats the cut.
+ */
+function cutFile(disk: Disk, path: string, size: number): void {
+  if (disk.size(path) <= size) return;
+  disk.truncate(path, size + 1);
+  disk.syncBlocking(path);
+  disk.truncate(path, size);
 }
 
 /** Applies the frames of one segment. */
@@ -116,7 +130,7 @@ class Replay implements ScanVisitor {
     if (tail !== undefined) this.#reportDamage(0, cause);
     if (isLast && (tail !== undefined || !this.#hasFrames)) {
       segment.size = this.#hasFrames ? (tail?.offset ?? 0) : 0;
-      state.disk.truncate(segment.path, segment.size);
+      cutFile(state.disk, segment.path, segment.size);
     }
     segment.written = segment.size;
     segment.last = state.lastSeq;

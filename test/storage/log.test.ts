@@ -1,5 +1,5 @@
 /** The log on a simulated disk: durability, damage, a full disk, and reclaiming space. */
-import { deepEqual, equal, match, ok, throws } from "node:assert/strict";
+import { deepEqual, equal, fail, match, ok, throws } from "node:assert/strict";
 import { test } from "node:test";
 import { S2Workspace } from "../../src/core/index.ts";
 import { xxh32 } from "../../src/storage/checksum.ts";
@@ -111,6 +111,37 @@ test("a torn tail is cut off and logged, and its sequence is not used again", ()
   it.crash();
   deepEqual([it.texts(), it.host.lines], [[...numbered(2), "next"], []]);
 });
+
+for (const cut of ["recovery", "interrupted recovery", "rewind"]) {
+  test(`a power failure does not bring back a removal that was cut off by ${cut}`, (t) => {
+    for (let seed = 1; seed <= 50; seed++) {
+      const it = setUp();
+      it.append("kept");
+      it.log.flush();
+      if (cut === "rewind") it.append("dropped");
+      it.log.remove(1);
+      it.host.wait((done) => it.log.sync(done));
+      const [path = ""] = it.segments();
+      // The removal ends with a zero, so it is whole again if the file grows by unwritten sectors.
+      const tear = () => {
+        it.disk.truncate(path, it.disk.size(path) - 1);
+        it.disk.syncBlocking(path);
+      };
+      if (cut === "rewind") it.log.rewind(1);
+      else tear();
+      if (cut === "interrupted recovery") {
+        const sync = t.mock.method(it.disk, "syncBlocking", () => fail("killed"));
+        throws(() => it.crash(), /killed/);
+        sync.mock.restore();
+      }
+      it.crash();
+      it.append("x".repeat(100));
+      it.log.flush();
+      it.crash(() => it.disk.powerOff(new VirtualHost(new Random(seed))));
+      deepEqual(it.texts().slice(0, 1), ["kept"], `seed ${seed}`);
+    }
+  });
+}
 
 test("sequences are not used again if the device loses records that were synced", () => {
   const it = setUp();

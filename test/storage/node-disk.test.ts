@@ -52,6 +52,27 @@ slowTest("records survive in more private files than the disk keeps open", async
   );
 });
 
+test("a torn tail is cut off and synced before the log opens", async (t) => {
+  const root = folder(t);
+  const disk = await openNodeDisk(root);
+  const log = open(disk, 1000);
+  log.append(Buffer.from("record"));
+  await new Promise((resolve) => log.close(resolve));
+  const path = join(root, log.index.segments[0]?.path ?? "");
+  const { size } = statSync(path);
+  fs.appendFileSync(path, "torn tail");
+  const sync = t.mock.method(fs, "fdatasyncSync");
+  syncBuiltinESMExports();
+  t.after(() => {
+    sync.mock.restore();
+    syncBuiltinESMExports();
+    disk.close();
+  });
+  const again = open(disk, 1000);
+  deepEqual([sync.mock.callCount(), statSync(path).size, again.index.count], [1, size, 1]);
+  await new Promise((resolve) => again.close(resolve));
+});
+
 test("a path cannot leave the folder", async (t) => {
   const disk = await openNodeDisk(join(folder(t), "store"));
   t.after(() => disk.close());

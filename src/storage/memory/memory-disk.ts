@@ -83,6 +83,8 @@ export class MemoryDisk implements Disk {
     done(null);
   }
 
+  syncBlocking(_path: string): void {}
+
   syncFolder(_folder: string, done: Completion): void {
     done(null);
   }

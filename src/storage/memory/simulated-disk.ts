@@ -82,6 +82,13 @@ export class SimulatedDisk extends MemoryDisk {
     });
   }
 
+  override syncBlocking(path: string): void {
+    this.counts.syncs++;
+    if (this.failsSyncs) throw new StorageError("io", "input/output error");
+    const file = this.existing(path);
+    this.#durableContent.set(file, contentOf(file));
+  }
+
   override syncFolder(folder: string, done: Completion): void {
     const covers = (change: NameChange): boolean => `${folder}/`.startsWith(`${change.folder}/`);
     const last = this.#nameChanges.findLast((change) => covers(change) || change.folder === "");

@@ -2,8 +2,8 @@
  * A folder of the file system as a `Disk`.
  *
  * A write normally goes to the page cache on the calling thread, which takes less time than a round
- * trip through the thread pool. Once writes block, they move to the pool for a while. Syncs and the
- * removal of files always run in the pool.
+ * trip through the thread pool. Once writes block, they move to the pool for a while. The removal
+ * of files and all syncs except `syncBlocking` run in the pool.
  */
 import * as fs from "node:fs";
 import { dirname, join, resolve, sep } from "node:path";
@@ -159,6 +159,10 @@ export class NodeDisk implements Disk {
         finished(error);
       });
     });
+  }
+
+  syncBlocking(path: string): void {
+    attempt(() => fs.fdatasyncSync(this.#open(path, true).fd));
   }
 
   syncFolder(folder: string, done: Completion): void {

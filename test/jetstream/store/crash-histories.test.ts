@@ -17,6 +17,8 @@ const CIPHER = encryption.openKey(encryption.createKey())?.cipher ?? null;
 
 /** This seed kills the server during the merge of a damaged segment. */
 const INTERRUPTED_MERGE = 2763;
+/** This seed cuts off a torn removal, and loses power before the next periodic sync. */
+const POWER_FAILURE_AFTER_CUT = 7347;
 
 /** `stored` and `removed` are the numbers of the operations that did so. */
 interface Entry {
@@ -211,7 +213,8 @@ class History {
 }
 
 test("crashes, power failures and a full disk lose nothing that was acknowledged", () => {
-  for (const seed of [INTERRUPTED_MERGE, ...seedsOf("FROND_STORAGE_HISTORIES", 4)]) {
+  const regressions = [INTERRUPTED_MERGE, POWER_FAILURE_AFTER_CUT];
+  for (const seed of [...regressions, ...seedsOf("FROND_STORAGE_HISTORIES", 4)]) {
     try {
       const history = new History(seed);
       for (let i = 0; i < 400; i++) history.step();

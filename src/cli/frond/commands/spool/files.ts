@@ -40,6 +40,7 @@ const READER_HOST: SpoolHost = {
 class ReadOnlyDisk extends NodeDisk {
   override write(): void {}
   override truncate(): void {}
+  override syncBlocking(): void {}
   override rename(): void {}
   override remove(_path: string, done: Completion): void {
     done(null);
