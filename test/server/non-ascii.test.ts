@@ -52,6 +52,8 @@ async function join(t: TestContext, server: Server, name: string): Promise<Peer>
   return peer;
 }
 
+const SPOOL = { subjects: ["W.>"], store: "memory" } as const;
+
 const RULES = {
   publish: { deny: ["W.>"] },
   subscribe: { allow: ["W.ok", "all.> W"], deny: ["W.no"] },
@@ -201,6 +203,8 @@ const CASES: Readonly<Record<string, Case>> = {
       return trace.includes(`"subj":"${onWire(`${word}.x`)}"`) ? "traced" : trace;
     },
   },
+  "leafnodes.spool.subjects": spooling({ remotes: [{ url: "nats://127.0.0.1:1", spool: SPOOL }] }),
+  "leafnodes.spools.subjects": spooling({ port: -1, spools: [{ name: "absent", ...SPOOL }] }),
   ...Object.fromEntries(
     (["deny_imports", "deny_exports", "allow_imports", "allow_exports"] as const).map((name) => [
       `leafnodes.remotes.${name}`,
@@ -208,6 +212,18 @@ const CASES: Readonly<Record<string, Case>> = {
     ]),
   ),
 };
+
+/** A server whose spool has no link, so it keeps what matches. */
+function spooling(leafnodes: NonNullable<StartOptions["leafnodes"]>): Case {
+  return {
+    options: { leafnodes },
+    play: async (server, word, t) => {
+      await say(await join(t, server, ""), word, "PUB W.a 0", "", "PUB other 0", "");
+      return `${server.spools[0]?.msgs} kept`;
+    },
+    expected: "1 kept",
+  };
+}
 
 /** Two servers, of which one dials with this list. */
 function crossing(name: "deny_imports" | "deny_exports" | "allow_imports" | "allow_exports"): Case {
