@@ -7,15 +7,7 @@
  * - `dist/bin`, which starts the commands with Node's compile cache, where there is one, and the server with the code of
  *   its last start (`src/cli/warm-code.ts`).
  */
-import {
-  chmodSync,
-  copyFileSync,
-  mkdirSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  writeFileSync,
-} from "node:fs";
+import { chmodSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { rolldown } from "rolldown";
 import { parseAst } from "rolldown/parseAst";
@@ -161,10 +153,17 @@ writeFileSync(
   licences(chunks.flatMap(({ moduleIds }) => moduleIds)),
 );
 
-// TypeScript, too, wants to know what a file is: declarations beside `require`'s own files are CommonJS.
-// Modules may import those, so the package holds them once.
+// Declarations in `dist/cjs` are CommonJS to TypeScript, and the ES modules re-export them.
+// TypeScript's old `node10` resolution cannot follow the Node client's re-exports, so its copy of the
+// declarations names the package that declares those types.
+mkdirSync(`${root}/dist/cjs/node10`);
 for (const name of Object.keys(LIBRARY)) {
-  copyFileSync(`${root}/api/${name}.d.ts`, `${root}/dist/cjs/${name}.d.ts`);
+  const declarations = readFileSync(`${root}/api/${name}.d.ts`, "utf8");
+  writeFileSync(`${root}/dist/cjs/${name}.d.ts`, declarations);
+  writeFileSync(
+    `${root}/dist/cjs/node10/${name}.d.ts`,
+    declarations.replace("from '@nats-io/transport-node'", "from '@nats-io/nats-core'"),
+  );
   writeFileSync(`${root}/dist/esm/${name}.d.ts`, `export * from "../cjs/${name}.js";\n`);
 }
 

@@ -11,6 +11,8 @@ const TRUST_FOR_TLS = Buffer.from("3016301406082b0601050507030106082b06010505070
  * checks chain, dates and names. So a peer's self-signed certificate works whatever its key usage.
  */
 export function trustAnchor(certificate: X509Certificate): string {
+  // Bun and Deno do not use OpenSSL, and ignore a TRUSTED CERTIFICATE block.
+  if ("bun" in process.versions || "deno" in process.versions) return certificate.toString();
   const extendedUsage = certificate.keyUsage as readonly string[] | undefined;
   if (extendedUsage?.includes(ANY_EXTENDED_USAGE) === false) return certificate.toString();
   const body = Buffer.concat([certificate.raw, TRUST_FOR_TLS]).toString("base64");
