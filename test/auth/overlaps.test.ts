@@ -1,8 +1,8 @@
 /** Which subjects of a token lie within one another: the quick way finds what comparing all pairs does. */
 import { equal } from "node:assert/strict";
-import { test } from "node:test";
 import { Patterns } from "../../src/auth/claims/subject-overlaps.ts";
 import { isTextSubset } from "../../src/core/subject/subject.ts";
+import { slowTest } from "../support/slow.ts";
 
 const TOKENS = ["a", "b", "é", "*", ">", "a*"];
 
@@ -13,7 +13,7 @@ function patterns(length = 3): string[] {
   return [...shorter, ...TOKENS.flatMap((token) => shorter.map((rest) => `${token}.${rest}`))];
 }
 
-test("a pattern is found to overlap another one exactly if one covers the other", () => {
+slowTest("a pattern is found to overlap another one exactly if one covers the other", () => {
   const all = [...new Set(patterns())];
   for (const one of all) {
     for (const other of all.slice(0, 60)) {

@@ -2,7 +2,6 @@
 import assert from "node:assert/strict";
 import { mkdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { test } from "node:test";
 import { Desk } from "./frond-helpers.ts";
 import { slowTest } from "../support/slow.ts";
 
@@ -33,36 +32,39 @@ const KEYS = [
   "windows_ca_certs_match",
 ];
 
-test("a context is saved with every key, for its owner only, and shown without its password", async (t) => {
-  const desk = new Desk(t);
-  const shown = await desk.run([
-    "context",
-    "add",
-    "one",
-    "-s",
-    "nats://u:sEcReT@h:1",
-    "--token",
-    "sEcReT",
-    "--user",
-    "me",
-    "--password",
-    "sEcReT",
-    "--description",
-    "a & b",
-  ]);
-  assert.equal(shown.code, 0, shown.err);
-  assert.match(shown.out, /NATS Configuration Context "one"/);
-  assert.match(shown.out, /Server URLs: nats:\/\/u:xxxxx@h:1/);
-  assert.ok(!shown.out.includes("sEcReT"));
-  const path = join(desk.home, "config", "nats", "context", "one.json");
-  const saved: unknown = JSON.parse(readFileSync(path, "utf8"));
-  assert.ok(typeof saved === "object" && saved !== null);
-  assert.deepEqual(Object.keys(saved), KEYS);
-  assert.equal(statSync(path).mode & 0o777, 0o600);
-  const json: unknown = JSON.parse((await desk.run(["context", "show", "one", "--json"])).out);
-  assert.ok(typeof json === "object" && json !== null && "name" in json);
-  assert.equal(json.name, "one");
-});
+slowTest(
+  "a context is saved with every key, for its owner only, and shown without its password",
+  async (t) => {
+    const desk = new Desk(t);
+    const shown = await desk.run([
+      "context",
+      "add",
+      "one",
+      "-s",
+      "nats://u:sEcReT@h:1",
+      "--token",
+      "sEcReT",
+      "--user",
+      "me",
+      "--password",
+      "sEcReT",
+      "--description",
+      "a & b",
+    ]);
+    assert.equal(shown.code, 0, shown.err);
+    assert.match(shown.out, /NATS Configuration Context "one"/);
+    assert.match(shown.out, /Server URLs: nats:\/\/u:xxxxx@h:1/);
+    assert.ok(!shown.out.includes("sEcReT"));
+    const path = join(desk.home, "config", "nats", "context", "one.json");
+    const saved: unknown = JSON.parse(readFileSync(path, "utf8"));
+    assert.ok(typeof saved === "object" && saved !== null);
+    assert.deepEqual(Object.keys(saved), KEYS);
+    assert.equal(statSync(path).mode & 0o777, 0o600);
+    const json: unknown = JSON.parse((await desk.run(["context", "show", "one", "--json"])).out);
+    assert.ok(typeof json === "object" && json !== null && "name" in json);
+    assert.equal(json.name, "one");
+  },
+);
 
 slowTest(
   "selecting remembers the context before, and unselecting forgets the choice",
@@ -107,7 +109,7 @@ slowTest("what cannot be done with a context is said and fails", async (t) => {
   });
 });
 
-test("a key of tomorrow survives a change of today", async (t) => {
+slowTest("a key of tomorrow survives a change of today", async (t) => {
   const desk = new Desk(t);
   const directory = join(desk.home, "config", "nats", "context");
   mkdirSync(directory, { recursive: true });

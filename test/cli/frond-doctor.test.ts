@@ -260,7 +260,7 @@ leafnodes { remotes: [
   await client.close();
 });
 
-test("explain asks a server over its system account", async (t) => {
+slowTest("explain asks a server over its system account", async (t) => {
   const server = await startServer({
     accounts: {
       SYS: { users: [{ user: "admin", password: "s3cret" }] },

@@ -56,20 +56,20 @@ slowTest("a word too many is refused, not left out", async (t) => {
   }
 });
 
-test("a mistyped flag is named without its value, which may be a password", async (t) => {
+slowTest("a mistyped flag is named without its value, which may be a password", async (t) => {
   const { err } = await new Desk(t).run(["pub", "--pasword=secret", "a", "b"]);
   assert.match(err, /^error: unknown option '--pasword'/);
   assert.doesNotMatch(err, /secret/);
 });
 
-test("a server that is named needs no home directory", async (t) => {
+slowTest("a server that is named needs no home directory", async (t) => {
   const outcome = await new Desk(t).run(["-s", "nats://127.0.0.1:1", "pub", "a", "b"], {
     HOME: "",
   });
   assert.equal(outcome.err, "frond: error: nats: no servers available for connection\n");
 });
 
-test("help is a verb too", async (t) => {
+slowTest("help is a verb too", async (t) => {
   const desk = new Desk(t);
   const [help, pub] = await Promise.all([desk.run(["help"]), desk.run(["help", "pub"])]);
   assert.deepEqual([help.code, pub.code], [0, 0]);
@@ -134,30 +134,44 @@ test("request prints what reply says, and fails where nobody answers", async (t)
   assert.equal((await reply.ended).code, 0);
 });
 
-test("who one is: password, token in its place, the context's, and a refusal in one line", async (t) => {
-  const binary = referenceServer(t);
-  if (binary === undefined) return;
-  const desk = new Desk(t);
-  const url = await desk.server(binary, ["--user", "u", "--pass", "p"]);
-  await desk.run(["context", "add", "c", "-s", url, "--user", "u", "--password", "p", "--select"]);
-  const [flags, env, selected, inUrl, wrong, none] = await Promise.all([
-    desk.run(["-s", url, "--user", "u", "--password", "p", "pub", "a", "x"]),
-    desk.run(["--no-context", "pub", "a", "x"], {
-      NATS_URL: url,
-      NATS_USER: "u",
-      NATS_PASSWORD: "p",
-    }),
-    desk.run(["pub", "a", "x"]),
-    desk.run(["--no-context", "-s", url.replace("//", "//u:p@"), "pub", "a", "x"]),
-    desk.run(["-s", url, "--user", "u", "--password", "bad", "sub", "a"]),
-    desk.run(["--no-context", "-s", url, "request", "a", "x"]),
-  ]);
-  assert.deepEqual([flags.code, env.code, selected.code, inUrl.code], [0, 0, 0, 0]);
-  for (const refused of [wrong, none]) {
-    assert.deepEqual([refused.code, refused.out], [1, ""]);
-    assert.equal(refused.err, "frond: error: nats: Authorization Violation\n");
-  }
-});
+slowTest(
+  "who one is: password, token in its place, the context's, and a refusal in one line",
+  async (t) => {
+    const binary = referenceServer(t);
+    if (binary === undefined) return;
+    const desk = new Desk(t);
+    const url = await desk.server(binary, ["--user", "u", "--pass", "p"]);
+    await desk.run([
+      "context",
+      "add",
+      "c",
+      "-s",
+      url,
+      "--user",
+      "u",
+      "--password",
+      "p",
+      "--select",
+    ]);
+    const [flags, env, selected, inUrl, wrong, none] = await Promise.all([
+      desk.run(["-s", url, "--user", "u", "--password", "p", "pub", "a", "x"]),
+      desk.run(["--no-context", "pub", "a", "x"], {
+        NATS_URL: url,
+        NATS_USER: "u",
+        NATS_PASSWORD: "p",
+      }),
+      desk.run(["pub", "a", "x"]),
+      desk.run(["--no-context", "-s", url.replace("//", "//u:p@"), "pub", "a", "x"]),
+      desk.run(["-s", url, "--user", "u", "--password", "bad", "sub", "a"]),
+      desk.run(["--no-context", "-s", url, "request", "a", "x"]),
+    ]);
+    assert.deepEqual([flags.code, env.code, selected.code, inUrl.code], [0, 0, 0, 0]);
+    for (const refused of [wrong, none]) {
+      assert.deepEqual([refused.code, refused.out], [1, ""]);
+      assert.equal(refused.err, "frond: error: nats: Authorization Violation\n");
+    }
+  },
+);
 
 /** However busy the machine is. */
 const PATIENT = ["connect", "rtt", "req"].flatMap((what) => [
@@ -165,7 +179,7 @@ const PATIENT = ["connect", "rtt", "req"].flatMap((what) => [
   `--${what}-critical=2m`,
 ]);
 
-test("rtt, check, bench and latency measure", async (t) => {
+slowTest("rtt, check, bench and latency measure", async (t) => {
   const binary = referenceServer(t);
   if (binary === undefined) return;
   const desk = new Desk(t);
@@ -202,7 +216,7 @@ test("rtt, check, bench and latency measure", async (t) => {
   assert.match(latency.err, /99\.9: [^]*Maximum Latency/);
 });
 
-test("an interrupted sub ends at once with what it has shown", async (t) => {
+slowTest("an interrupted sub ends at once with what it has shown", async (t) => {
   const binary = referenceServer(t);
   if (binary === undefined) return;
   const desk = new Desk(t);

@@ -220,7 +220,7 @@ for (const config of ['client_advertise: "a:b:c"', "https_port: 1"]) {
   });
 }
 
-test("the first lines come in order", async (t) => {
+slowTest("the first lines come in order", async (t) => {
   const config =
     "authorization { user: u, password: p }\nfeature_flags { js_ack_fc_v2: true, z: true }";
   const server = ServerProcess.start(t, [...LOCAL, "-n", "me", "-T=false"], config);
@@ -263,7 +263,7 @@ for (const [signal, name] of [
   });
 }
 
-test("a start loads no part of Node that its options do not need", async (t) => {
+slowTest("a start loads no part of Node that its options do not need", async (t) => {
   const dir = directory();
   const list = `require("node:fs").writeFileSync("loaded", process.moduleLoadList.join("\\n"))`;
   writeFileSync(join(dir, "list.cjs"), `process.on("exit", () => ${list});`);
@@ -281,7 +281,7 @@ test("a start loads no part of Node that its options do not need", async (t) => 
   assert.doesNotMatch(loaded, /^NativeModule (tls|https?|zlib)$/m);
 });
 
-test("lame duck mode ends the process", async (t) => {
+slowTest("lame duck mode ends the process", async (t) => {
   const server = ServerProcess.start(t, LOCAL);
   await server.ready();
   server.signal("SIGUSR2");
@@ -289,7 +289,7 @@ test("lame duck mode ends the process", async (t) => {
   assert.match(server.text, /Trapped "user defined signal 2" signal\n.*Entering lame duck mode/);
 });
 
-test("SIGTERM does not cut lame duck mode short, SIGINT does", async (t) => {
+slowTest("SIGTERM does not cut lame duck mode short, SIGINT does", async (t) => {
   const server = ServerProcess.start(t, LOCAL);
   await server.ready();
   const [, port] = await server.logged(/client connections on 127\.0\.0\.1:(\d+)/);
@@ -306,7 +306,7 @@ test("SIGTERM does not cut lame duck mode short, SIGINT does", async (t) => {
   assert.equal(await server.exited(), 0);
 });
 
-test("SIGHUP reads the file again, and flags still win", async (t) => {
+slowTest("SIGHUP reads the file again, and flags still win", async (t) => {
   const server = ServerProcess.start(
     t,
     [...LOCAL, "-n", "flag"],
@@ -320,7 +320,7 @@ test("SIGHUP reads the file again, and flags still win", async (t) => {
   );
 });
 
-test("each of many requests to reload is answered", async (t) => {
+slowTest("each of many requests to reload is answered", async (t) => {
   const config =
     "accounts { S { users: [{ user: s, password: s }] } }\nsystem_account: S\nno_auth_user: s";
   const server = ServerProcess.start(t, LOCAL, config);
@@ -337,7 +337,7 @@ test("each of many requests to reload is answered", async (t) => {
   assert.doesNotMatch(text, /"error"/);
 });
 
-test("signals that come while the configuration is read wait for the start", async (t) => {
+slowTest("signals that come while the configuration is read wait for the start", async (t) => {
   const dir = directory();
   const file = join(dir, "server.conf");
   if (spawnSync("mkfifo", [file]).status !== 0) return t.skip("mkfifo is not installed");
@@ -355,7 +355,7 @@ test("signals that come while the configuration is read wait for the start", asy
   assert.doesNotMatch(server.text, /Debugger/);
 });
 
-test("a reload that is refused changes nothing, not even the log", async (t) => {
+slowTest("a reload that is refused changes nothing, not even the log", async (t) => {
   const server = ServerProcess.start(t, LOCAL, "server_name: a\ndebug: false");
   await server.ready();
   server.configure("server_name: b\ndebug: true\nlog_file: moved.log");
@@ -371,7 +371,7 @@ test("a reload that is refused changes nothing, not even the log", async (t) => 
   assert.doesNotMatch(server.text, /\[DBG\]/);
 });
 
-test("a reload moves the log to a file", async (t) => {
+slowTest("a reload moves the log to a file", async (t) => {
   const server = ServerProcess.start(t, LOCAL, "logtime: true");
   await server.ready();
   server.configure("log_file: server.log");
@@ -379,7 +379,7 @@ test("a reload moves the log to a file", async (t) => {
   await server.logged(/Reloaded server configuration/, "server.log");
 });
 
-test("without a file there is nothing to reload", async (t) => {
+slowTest("without a file there is nothing to reload", async (t) => {
   const server = ServerProcess.start(t, LOCAL);
   await server.ready();
   server.signal("SIGHUP");
@@ -388,7 +388,7 @@ test("without a file there is nothing to reload", async (t) => {
   );
 });
 
-test("SIGUSR1 opens the log file anew", async (t) => {
+slowTest("SIGUSR1 opens the log file anew", async (t) => {
   const server = ServerProcess.start(t, [...LOCAL, "-l", "server.log"]);
   await server.ready("server.log");
   renameSync(server.path("server.log"), server.path("old.log"));
@@ -398,14 +398,14 @@ test("SIGUSR1 opens the log file anew", async (t) => {
   assert.equal(statSync(server.path("server.log")).mode & 0o777 & ~0o640, 0);
 });
 
-test("SIGUSR1 without a log file is ignored", async (t) => {
+slowTest("SIGUSR1 without a log file is ignored", async (t) => {
   const server = ServerProcess.start(t, LOCAL);
   await server.ready();
   server.signal("SIGUSR1");
   await server.logged(/File log re-open ignored, not a file logger/);
 });
 
-test("the log file rotates", async (t) => {
+slowTest("the log file rotates", async (t) => {
   const server = ServerProcess.start(
     t,
     LOCAL,
@@ -418,7 +418,7 @@ test("the log file rotates", async (t) => {
   await server.logged(/Rotated log, backup saved as "x\.log\./, "x.log");
 });
 
-test("the pid file holds the process id, and stays", async (t) => {
+slowTest("the pid file holds the process id, and stays", async (t) => {
   const server = ServerProcess.start(t, [...LOCAL, "-P", "server.pid"]);
   await server.ready();
   assert.equal(server.read("server.pid"), String(server.pid));
@@ -462,7 +462,7 @@ test("a ports file that cannot be written is no reason to stop", async (t) => {
   );
 });
 
-test("a port in use is fatal", async (t) => {
+slowTest("a port in use is fatal", async (t) => {
   const first = ServerProcess.start(t, LOCAL);
   await first.ready();
   const [, port = ""] = await first.logged(/client connections on 127\.0\.0\.1:(\d+)/);
@@ -488,7 +488,7 @@ test("warnings of a file do not keep a server from starting", async (t) => {
   assert.match(server.text, /^server\.conf: config has no values or is empty\n/);
 });
 
-test("monitoring shows the command line without passwords", async (t) => {
+slowTest("monitoring shows the command line without passwords", async (t) => {
   const flags = ["--pass", "secret", "-m", "-1", "--routes", "nats://r:secret@127.0.0.1:1"];
   const server = ServerProcess.start(t, [
     ...LOCAL,

@@ -74,7 +74,7 @@ slowTest("without a thread a leaf still resolves its hub's name", LINUX, async (
   assert.match(server.text, /\[WRN\] No more threads can be started/);
 });
 
-test("without a thread a resolver's host name is still resolved", LINUX, async (t) => {
+slowTest("without a thread a resolver's host name is still resolved", LINUX, async (t) => {
   const operator = await encodeOperator("O", createOperator());
   const server = start(
     t,
@@ -84,7 +84,7 @@ test("without a thread a resolver's host name is still resolved", LINUX, async (
   await server.logged(/connection refused|ECONNREFUSED/);
 });
 
-test("without a thread the main one checks the signature of a JWT's user", LINUX, async (t) => {
+slowTest("without a thread the main one checks the signature of a JWT's user", LINUX, async (t) => {
   const [operator, account] = [createOperator(), createAccount()];
   const [known, other] = [createUser(), createUser()];
   const limits = { conn: -1, subs: -1, payload: -1 };

@@ -4,8 +4,9 @@ import { existsSync } from "node:fs";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { describeOptions } from "../../src/config/index.ts";
+import { slowTest } from "../support/slow.ts";
 
-test("docs/config.md is current", () => {
+slowTest("docs/config.md is current", () => {
   // Tests run from `dist`, three folders below the root.
   const script = fileURLToPath(new URL("../../../scripts/docs.mjs", import.meta.url));
   assert.ok(existsSync(script));

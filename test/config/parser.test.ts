@@ -238,7 +238,7 @@ function write(value: unknown): string {
   return `${JSON.stringify(value)} `;
 }
 
-test("a value survives text, parsing, JSON and parsing again", () => {
+slowTest("a value survives text, parsing, JSON and parsing again", () => {
   const property = fc.property(fc.dictionary(key, tree, { noNullPrototype: true }), (value) => {
     const first = json(write(value));
     assert.deepEqual(JSON.parse(first), value);

@@ -7,33 +7,40 @@ import test from "node:test";
 import { BufferPool } from "../../src/core/bytes/buffer-pool.ts";
 import { runDeliveries } from "./deliveries.ts";
 import { poisonPool } from "./poisoned-pool.ts";
+import { slowTest } from "../support/slow.ts";
 
 const SEED = process.env["FROND_DELIVERIES_SEED"];
 const COUNT = Number(process.env["FROND_DELIVERIES_COUNT"] ?? 8);
 const SEEDS = SEED === undefined ? Array.from({ length: COUNT }, (_, i) => i + 1) : [Number(SEED)];
 
-test(`${SEEDS.length} random systems deliver what they must, and let nobody see another's bytes`, () => {
-  let wereDue = 0;
-  for (const seed of SEEDS) {
-    const { faults, received, due } = runDeliveries({ seed });
-    const command = `FROND_DELIVERIES_SEED=${seed} node scripts/test.mjs fuzz/deliveries`;
-    assert.deepEqual(faults, [], `replay with: ${command}`);
-    assert.ok(received > 0, `a run that delivers nothing checks nothing: ${command}`);
-    wereDue += due;
-  }
-  // Runs in which deliveries are cut short owe nobody anything.
-  if (SEEDS.length > 1) assert.ok(wereDue > 0);
-});
+slowTest(
+  `${SEEDS.length} random systems deliver what they must, and let nobody see another's bytes`,
+  () => {
+    let wereDue = 0;
+    for (const seed of SEEDS) {
+      const { faults, received, due } = runDeliveries({ seed });
+      const command = `FROND_DELIVERIES_SEED=${seed} node scripts/test.mjs fuzz/deliveries`;
+      assert.deepEqual(faults, [], `replay with: ${command}`);
+      assert.ok(received > 0, `a run that delivers nothing checks nothing: ${command}`);
+      wereDue += due;
+    }
+    // Runs in which deliveries are cut short owe nobody anything.
+    if (SEEDS.length > 1) assert.ok(wereDue > 0);
+  },
+);
 
-test("a new link does not overtake the last turns of the old one, at the hub or at the spoke", () => {
-  for (const seed of [17, 206, 980]) assert.deepEqual(runDeliveries({ seed }).faults, []);
-});
+slowTest(
+  "a new link does not overtake the last turns of the old one, at the hub or at the spoke",
+  () => {
+    for (const seed of [17, 206, 980]) assert.deepEqual(runDeliveries({ seed }).faults, []);
+  },
+);
 
-test("subscribers on other servers get the second answers to a request", () => {
+slowTest("subscribers on other servers get the second answers to a request", () => {
   assert.deepEqual(runDeliveries({ seed: 106 }).faults, []);
 });
 
-test("the same seed gives the same run", () => {
+slowTest("the same seed gives the same run", () => {
   assert.deepEqual(runDeliveries({ seed: 5 }), runDeliveries({ seed: 5 }));
 });
 

@@ -3,15 +3,19 @@ import assert from "node:assert/strict";
 import test from "node:test";
 import { BATCH, runBatch } from "./fuzzer.ts";
 import { wrongOutput } from "./output.ts";
+import { slowTest } from "../support/slow.ts";
 
 const BATCHES = 40;
 
-test(`${BATCHES * BATCH} conversations of strangers get nothing but an -ERR, silence or a close`, () => {
-  for (let seed = 1; seed <= BATCHES; seed++) {
-    const failure = runBatch(seed);
-    assert.equal(failure, null, `node scripts/fuzz.mjs --batch ${seed}`);
-  }
-});
+slowTest(
+  `${BATCHES * BATCH} conversations of strangers get nothing but an -ERR, silence or a close`,
+  () => {
+    for (let seed = 1; seed <= BATCHES; seed++) {
+      const failure = runBatch(seed);
+      assert.equal(failure, null, `node scripts/fuzz.mjs --batch ${seed}`);
+    }
+  },
+);
 
 test("the fuzzer's own eyes are open", () => {
   assert.equal(wrongOutput("MSG foo 1 2\r\nok\r\n+OK\r\n", "client"), null);

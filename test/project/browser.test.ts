@@ -2,10 +2,10 @@
 import { deepEqual, equal } from "node:assert/strict";
 import { isBuiltin } from "node:module";
 import { join } from "node:path";
-import { test } from "node:test";
 import { createContext, runInContext } from "node:vm";
 import { rolldown, type OutputChunk } from "rolldown";
 import { filesBelow, ROOT } from "./tree.ts";
+import { slowTest } from "../support/slow.ts";
 
 /** The places that need Node: sockets, stream storage, the official Node client, and the composition root. */
 const FOR_NODE =
@@ -46,12 +46,12 @@ async function bundled(files: readonly string[]): Promise<OutputChunk> {
   return output[0];
 }
 
-test("core, config, auth, monitoring and most of the server need nothing of Node", async () => {
+slowTest("core, config, auth, monitoring and most of the server need nothing of Node", async () => {
   const { imports } = await bundled(PORTABLE);
   deepEqual(imports.filter(isBuiltin), []);
 });
 
-test("a leaf node joins a hub and sends it a message, in a page without Node", async () => {
+slowTest("a leaf node joins a hub and sends it a message, in a page without Node", async () => {
   const { code } = await bundled(["test/project/browser-program.ts"]);
   const page = createContext(
     Object.fromEntries(

@@ -5,6 +5,7 @@ import { once } from "node:events";
 import { createInterface } from "node:readline";
 import { test } from "node:test";
 import { ROOT } from "./tree.ts";
+import { slowTest } from "../support/slow.ts";
 
 const LIMIT = 300_000;
 
@@ -28,7 +29,7 @@ test("embed.mjs: a server in this program", () => {
   });
 });
 
-test("leaf-node.mjs: what crosses, what stays, and the hub gone", () => {
+slowTest("leaf-node.mjs: what crosses, what stays, and the hub gone", () => {
   const { code, lines } = run("examples/leaf-node.mjs");
   equal(code, 0);
   deepEqual(lines.toSorted(), [
@@ -39,7 +40,7 @@ test("leaf-node.mjs: what crosses, what stays, and the hub gone", () => {
   ]);
 });
 
-test("jetstream.mjs: an outbox and a mirrored bucket work without the link", () => {
+slowTest("jetstream.mjs: an outbox and a mirrored bucket work without the link", () => {
   deepEqual(run("examples/jetstream.mjs"), {
     code: 0,
     lines: [
@@ -52,28 +53,28 @@ test("jetstream.mjs: an outbox and a mirrored bucket work without the link", () 
   });
 });
 
-test("cluster.mjs: a service that goes on when its server stops", () => {
+slowTest("cluster.mjs: a service that goes on when its server stops", () => {
   deepEqual(run("examples/cluster.mjs"), { code: 0, lines: ["42", "42 from n2"] });
 });
 
-test("global-service.mjs: an account that opens itself, and 42 through its leaf node", () => {
+slowTest("global-service.mjs: an account that opens itself, and 42 through its leaf node", () => {
   deepEqual(run("examples/global-service.mjs"), {
     code: 0,
     lines: ["plan Free: 10 connections, 1 leaf node, 1 GB of data a month", "42"],
   });
 });
 
-test("one-port.mjs: a web server's port for pages, clients and leaf nodes", () => {
+slowTest("one-port.mjs: a web server's port for pages, clients and leaf nodes", () => {
   deepEqual(run("examples/one-port.mjs"), { code: 0, lines: ["hello, world", "a page"] });
 });
 
-test("watch-and-filter.mjs: links that come and go, and what a filter lets through", () => {
+slowTest("watch-and-filter.mjs: links that come and go, and what a filter lets through", () => {
   const { code, lines } = run("examples/watch-and-filter.mjs");
   equal(code, 0);
   deepEqual(lines, ["link.up", "hub hears plant7.sensor.heat: 21", "hub hears end: ", "link.down"]);
 });
 
-test("test-with-frond.mjs: its tests pass", () => {
+slowTest("test-with-frond.mjs: its tests pass", () => {
   const { code, lines } = run("--test", "examples/test-with-frond.mjs");
   equal(code, 0, lines.join("\n"));
 });

@@ -10,6 +10,7 @@ import { Desk } from "../cli/frond-helpers.ts";
 import { mailOf } from "../service/rig.ts";
 import { Rig } from "../service/service-rig.ts";
 import { copyOf } from "./releases.ts";
+import { slowTest } from "../support/slow.ts";
 
 function edit(file: string, change: (text: string) => string): void {
   writeFileSync(file, change(readFileSync(file, "utf8")));
@@ -50,7 +51,7 @@ test("a service folder keeps accounts, plans, states, usage and an open confirma
   );
 });
 
-test("a resolver folder admits its user and refuses the revoked one", async (t) => {
+slowTest("a resolver folder admits its user and refuses the revoked one", async (t) => {
   const dir = copyOf("0.1.0", "resolver");
   const before = readdirSync(join(dir, "jwt"));
   const at = (name: string) => JSON.stringify(join(dir, name));

@@ -10,35 +10,39 @@ import { newKey } from "../../src/service/setup/init.ts";
 import { accountJwt } from "./registry.ts";
 import { mailOf } from "./rig.ts";
 import { Rig } from "./service-rig.ts";
+import { slowTest } from "../support/slow.ts";
 
 interface SignedAccount {
   readonly nats: { readonly limits: Readonly<Record<string, unknown>> };
 }
 
-test("a proof is good once, for its action, its account, its key and five minutes", async (t) => {
-  const rig = await Rig.start(t);
-  const [a, b] = [await rig.account(), await rig.account("B")];
-  const path = `/api/v1/accounts/${a.key}`;
-  const show = async (proof?: string): Promise<number> =>
-    (await rig.ask("GET", path, undefined, proof)).status;
-  const good = await rig.proof(a, "show");
-  equal(await show(good), 200);
-  const late = await rig.proof(a, "show");
-  const bad = {
-    none: undefined,
-    used: good,
-    "another action": await rig.proof(a, "usage"),
-    "another account": await rig.proof(b, "show"),
-    "another key": await rig.proof(a, "show", b),
-    changed: (await rig.proof(a, "show")).replace(".show.", ".edit."),
-    unsigned: (await rig.proof(a, "show")).replace(/[^.]+$/, ""),
-    nonsense: "a.b",
-  };
-  for (const [what, proof] of Object.entries(bad)) equal(await show(proof), 401, what);
-  rig.crypto.time += 301_000;
-  equal(await show(late), 401, "late");
-  equal(await show(await rig.proof(a, "show")), 200);
-});
+slowTest(
+  "a proof is good once, for its action, its account, its key and five minutes",
+  async (t) => {
+    const rig = await Rig.start(t);
+    const [a, b] = [await rig.account(), await rig.account("B")];
+    const path = `/api/v1/accounts/${a.key}`;
+    const show = async (proof?: string): Promise<number> =>
+      (await rig.ask("GET", path, undefined, proof)).status;
+    const good = await rig.proof(a, "show");
+    equal(await show(good), 200);
+    const late = await rig.proof(a, "show");
+    const bad = {
+      none: undefined,
+      used: good,
+      "another action": await rig.proof(a, "usage"),
+      "another account": await rig.proof(b, "show"),
+      "another key": await rig.proof(a, "show", b),
+      changed: (await rig.proof(a, "show")).replace(".show.", ".edit."),
+      unsigned: (await rig.proof(a, "show")).replace(/[^.]+$/, ""),
+      nonsense: "a.b",
+    };
+    for (const [what, proof] of Object.entries(bad)) equal(await show(proof), 401, what);
+    rig.crypto.time += 301_000;
+    equal(await show(late), 401, "late");
+    equal(await show(await rig.proof(a, "show")), 200);
+  },
+);
 
 test("an account is told the limits of its token, also what it forbids itself", async (t) => {
   const rig = await Rig.start(t);
@@ -62,33 +66,36 @@ test("an account is told the limits of its token, also what it forbids itself", 
   deepEqual(shown.body["limits"], limits);
 });
 
-test("a plan that needs an address changes with the link of the latest mail, once", async (t) => {
-  const rig = await Rig.start(t);
-  const a = await rig.account();
-  equal((await rig.edit(a, "Developer")).status, 400);
-  equal((await rig.edit(a, "Developer", "x@y\r\nBcc: z@y")).status, 400);
-  equal((await rig.edit(a, "Gold", "ann@example.com")).status, 404);
-  const asked = await rig.edit(a, "developer", "ann@example.com");
-  equal(asked.status, 202);
-  deepEqual(asked.body["pending"], { plan: "Developer", email: "ann@example.com" });
-  const first = await mailOf(rig.dir);
-  equal(await rig.planOf(a), "Free");
-  equal((await rig.edit(a, "Developer", "bob@example.com")).status, 202);
-  const second = await mailOf(rig.dir, 2);
-  equal((await rig.verify(first)).status, 400);
-  equal(await rig.planOf(a), "Free");
-  equal((await rig.verify(second)).status, 200);
-  equal(await rig.planOf(a), "Developer");
-  equal((await rig.verify(second)).status, 400);
+slowTest(
+  "a plan that needs an address changes with the link of the latest mail, once",
+  async (t) => {
+    const rig = await Rig.start(t);
+    const a = await rig.account();
+    equal((await rig.edit(a, "Developer")).status, 400);
+    equal((await rig.edit(a, "Developer", "x@y\r\nBcc: z@y")).status, 400);
+    equal((await rig.edit(a, "Gold", "ann@example.com")).status, 404);
+    const asked = await rig.edit(a, "developer", "ann@example.com");
+    equal(asked.status, 202);
+    deepEqual(asked.body["pending"], { plan: "Developer", email: "ann@example.com" });
+    const first = await mailOf(rig.dir);
+    equal(await rig.planOf(a), "Free");
+    equal((await rig.edit(a, "Developer", "bob@example.com")).status, 202);
+    const second = await mailOf(rig.dir, 2);
+    equal((await rig.verify(first)).status, 400);
+    equal(await rig.planOf(a), "Free");
+    equal((await rig.verify(second)).status, 200);
+    equal(await rig.planOf(a), "Developer");
+    equal((await rig.verify(second)).status, 400);
 
-  // Another choice makes links void as well, and so does time.
-  equal((await rig.edit(a, "Developer", "c@example.com")).status, 202);
-  equal((await rig.edit(a, "Free")).status, 200);
-  equal((await rig.verify(await mailOf(rig.dir, 3))).status, 400);
-  equal(await rig.planOf(a), "Free");
-});
+    // Another choice makes links void as well, and so does time.
+    equal((await rig.edit(a, "Developer", "c@example.com")).status, 202);
+    equal((await rig.edit(a, "Free")).status, 200);
+    equal((await rig.verify(await mailOf(rig.dir, 3))).status, 400);
+    equal(await rig.planOf(a), "Free");
+  },
+);
 
-test("no mail server, no hook's approval: no change", async (t) => {
+slowTest("no mail server, no hook's approval: no change", async (t) => {
   const rig = await Rig.start(t);
   const a = await rig.account();
   const asked: unknown[] = [];
@@ -160,7 +167,7 @@ test("what has a wrong type in the service's own options is told in words", asyn
   ok(!String(fault).includes("interface"));
 });
 
-test("bodies that are too large or never end cost nothing and are refused", async (t) => {
+slowTest("bodies that are too large or never end cost nothing and are refused", async (t) => {
   const rig = await Rig.start(t);
   const a = newKey(rig.crypto, "account");
   const path = `/jwt/v1/accounts/${a.key}`;
@@ -269,7 +276,7 @@ test("the command in an answer can be typed as it stands, whatever the account's
     match(await answer(name), /--account ID$/m);
 });
 
-test("nobody's mailbox is filled, however many accounts name its address", async (t) => {
+slowTest("nobody's mailbox is filled, however many accounts name its address", async (t) => {
   const rig = await Rig.start(t);
   const accounts = [await rig.account(), await rig.account(), await rig.account()];
   const answers: number[] = [];

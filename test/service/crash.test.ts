@@ -6,6 +6,7 @@ import { newKey } from "../../src/service/setup/init.ts";
 import { encodeIndex } from "../../src/service/store/store-index.ts";
 import { accountJwt, crypto, openRegistry, system } from "./registry.ts";
 import { MemoryDisk } from "./memory-disk.ts";
+import { slowTest } from "../support/slow.ts";
 
 const ACCOUNTS = [1, 2].map(() => newKey(crypto, "account"));
 const ROUNDS = 3;
@@ -65,20 +66,23 @@ async function checkKept(disk: MemoryDisk, answered: ReadonlyMap<string, number>
   await store.close();
 }
 
-test("a push that was answered survives a crash at any step, whatever part of a write is left", async () => {
-  const whole = new MemoryDisk();
-  const all = await pushUntilCrash(whole);
-  deepEqual([...all.values()], [ROUNDS, ROUNDS]);
-  ok(whole.index !== null, "no index was written in between");
-  for (let crashAt = 1; crashAt <= whole.steps; crashAt++) {
-    for (const torn of [0, 0.6, 1]) {
-      const disk = new MemoryDisk();
-      Object.assign(disk, { crashAt, torn });
-      const answered = await pushUntilCrash(disk);
-      for (const lost of [false, true]) await checkKept(disk.afterCrash(lost), answered);
+slowTest(
+  "a push that was answered survives a crash at any step, whatever part of a write is left",
+  async () => {
+    const whole = new MemoryDisk();
+    const all = await pushUntilCrash(whole);
+    deepEqual([...all.values()], [ROUNDS, ROUNDS]);
+    ok(whole.index !== null, "no index was written in between");
+    for (let crashAt = 1; crashAt <= whole.steps; crashAt++) {
+      for (const torn of [0, 0.6, 1]) {
+        const disk = new MemoryDisk();
+        Object.assign(disk, { crashAt, torn });
+        const answered = await pushUntilCrash(disk);
+        for (const lost of [false, true]) await checkKept(disk.afterCrash(lost), answered);
+      }
     }
-  }
-});
+  },
+);
 
 test("a full disk refuses pushes, changes nothing, and is no reason to start again", async () => {
   const [account = newKey(crypto, "account")] = ACCOUNTS;
@@ -140,7 +144,7 @@ test("an index of many accounts is never in the memory as a whole", async () => 
   await store.close();
 });
 
-test("an index that is written leaves the disk to others in between", async () => {
+slowTest("an index that is written leaves the disk to others in between", async () => {
   const disk = new MemoryDisk();
   const { registry, store } = await openRegistry(disk, {}, 10_000_000);
   const synced: number[] = [];

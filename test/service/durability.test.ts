@@ -10,6 +10,7 @@ import { copyService } from "../../src/service/store/backup.ts";
 import { directory } from "../../src/testing/servers/directory.ts";
 import { crypto } from "./registry.ts";
 import { Rig } from "./service-rig.ts";
+import { slowTest } from "../support/slow.ts";
 
 /** Records the paths that are synced. `fault` gives the error code with which a sync fails. */
 function watchSyncs(
@@ -80,28 +81,31 @@ test("a disk that fails to sync makes init fail and leave nothing", async (t) =>
   deepEqual(fs.readdirSync(dirname(dir)), []);
 });
 
-test("the service works where directories and read-only handles cannot be synced", async (t) => {
-  const synced = watchSyncs(t, (_path, flags) => (flags === "r" ? "EPERM" : null));
-  // Windows also refuses to truncate through a handle that appends.
-  const { open } = fs.promises;
-  t.mock.method(fs.promises, "open", async (path: string, flags: string, mode?: number) => {
-    const file = await open(path, flags, mode);
-    const refuse = () => Promise.reject(Object.assign(new Error("EPERM"), { code: "EPERM" }));
-    if (flags === "r") file.sync = file.datasync = refuse;
-    if (flags.startsWith("a")) file.truncate = refuse;
-    return file;
-  });
-  syncBuiltinESMExports();
-  const rig = await Rig.start(t);
-  const account = await rig.account();
-  await rig.stop();
-  ok(synced.some((path) => path.endsWith(`${account.key}.jwt`)));
-  fs.appendFileSync(join(rig.dir, "store/journal"), "0badc0de [{half a rec");
-  await rig.startService();
-  equal(await rig.planOf(account), "Free");
-  copyService(rig.dir, join(directory(), "backup"), crypto);
-  deepEqual(
-    rig.lines.filter((line) => line.includes("EPERM")),
-    [],
-  );
-});
+slowTest(
+  "the service works where directories and read-only handles cannot be synced",
+  async (t) => {
+    const synced = watchSyncs(t, (_path, flags) => (flags === "r" ? "EPERM" : null));
+    // Windows also refuses to truncate through a handle that appends.
+    const { open } = fs.promises;
+    t.mock.method(fs.promises, "open", async (path: string, flags: string, mode?: number) => {
+      const file = await open(path, flags, mode);
+      const refuse = () => Promise.reject(Object.assign(new Error("EPERM"), { code: "EPERM" }));
+      if (flags === "r") file.sync = file.datasync = refuse;
+      if (flags.startsWith("a")) file.truncate = refuse;
+      return file;
+    });
+    syncBuiltinESMExports();
+    const rig = await Rig.start(t);
+    const account = await rig.account();
+    await rig.stop();
+    ok(synced.some((path) => path.endsWith(`${account.key}.jwt`)));
+    fs.appendFileSync(join(rig.dir, "store/journal"), "0badc0de [{half a rec");
+    await rig.startService();
+    equal(await rig.planOf(account), "Free");
+    copyService(rig.dir, join(directory(), "backup"), crypto);
+    deepEqual(
+      rig.lines.filter((line) => line.includes("EPERM")),
+      [],
+    );
+  },
+);

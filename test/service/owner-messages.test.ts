@@ -4,10 +4,10 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { newKey } from "../../src/service/setup/init.ts";
-import { slowTest } from "../support/slow.ts";
 import { accountJwt } from "./registry.ts";
 import { Person } from "./rig.ts";
 import { Rig } from "./service-rig.ts";
+import { slowTest } from "../support/slow.ts";
 
 async function pushNew(rig: Rig): Promise<string> {
   const key = newKey(rig.crypto, "account");
@@ -15,7 +15,7 @@ async function pushNew(rig: Rig): Promise<string> {
   return (await rig.ask("POST", `/jwt/v1/accounts/${key.key}`, jwt)).text;
 }
 
-test("no answer names a download, unless the operator has configured one", async (t) => {
+slowTest("no answer names a download, unless the operator has configured one", async (t) => {
   const rig = await Rig.start(t);
   const pushed = await pushNew(rig);
   match(pushed, /with: frond plan edit --account shop/);

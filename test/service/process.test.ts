@@ -2,7 +2,6 @@
 import { deepEqual, equal, match, ok, rejects } from "node:assert/strict";
 import { existsSync, readdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { test } from "node:test";
 import { connect } from "@nats-io/transport-node";
 import { decodeWhole, type WholeJwt } from "../../src/auth/index.ts";
 import { NodeCrypto } from "../../src/server/node/crypto.ts";
@@ -160,12 +159,15 @@ slowTest("an init that cannot work says so in one line and leaves nothing behind
   deepEqual([code, /not a service folder/.test(err)], [1, true]);
 });
 
-test("init writes down no port that the system may give to somebody else before the next start", async () => {
-  const { dir } = await init();
-  const found = readFileSync(join(dir, "service.conf"), "utf8").matchAll(
-    /^[^#\n]*127\.0\.0\.1:(\d+)/gm,
-  );
-  const ports = new Set([...found].map(([, port]) => Number(port)));
-  equal(ports.size, 3);
-  for (const port of ports) ok(port > 1024 && port < 32_768, `port ${port}`);
-});
+slowTest(
+  "init writes down no port that the system may give to somebody else before the next start",
+  async () => {
+    const { dir } = await init();
+    const found = readFileSync(join(dir, "service.conf"), "utf8").matchAll(
+      /^[^#\n]*127\.0\.0\.1:(\d+)/gm,
+    );
+    const ports = new Set([...found].map(([, port]) => Number(port)));
+    equal(ports.size, 3);
+    for (const port of ports) ok(port > 1024 && port < 32_768, `port ${port}`);
+  },
+);

@@ -15,6 +15,7 @@ import {
   system,
   type Claims,
 } from "./registry.ts";
+import { slowTest } from "../support/slow.ts";
 
 const account = newKey(crypto, "account");
 const other = newKey(crypto, "account");
@@ -285,7 +286,7 @@ test("files that were copied into the store are served at once, and then signed 
   equal(await registry.served(other.key), null);
 });
 
-test("no account gets larger than servers take", async () => {
+slowTest("no account gets larger than servers take", async () => {
   const { registry } = await openRegistry();
   const revoking = (count: number): Claims => {
     const keys = Array.from({ length: count }, (_, i) => `U${String(i).padStart(55, "A")}`);

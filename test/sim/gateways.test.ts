@@ -5,6 +5,7 @@ import { FAST_LINE } from "../../src/testing/simulator/network.ts";
 import { Simulation } from "../../src/testing/simulator/simulation.ts";
 import { runSuperCluster } from "../../src/testing/swarm/super-cluster.ts";
 import type { SimServer } from "../../src/testing/simulator/sim-server.ts";
+import { slowTest } from "../support/slow.ts";
 
 function start(sizes: Record<string, number>, prepare?: (sim: Simulation) => void) {
   const sim = new Simulation();
@@ -15,7 +16,7 @@ function start(sizes: Record<string, number>, prepare?: (sim: Simulation) => voi
   return { sim, server, client: (name: string) => sim.client(server(name)) };
 }
 
-test("random histories with crashes and partitions lose and repeat nothing", () => {
+slowTest("random histories with crashes and partitions lose and repeat nothing", () => {
   for (let seed = 1; seed <= 10; seed++) ok(runSuperCluster(seed) > 0);
 });
 

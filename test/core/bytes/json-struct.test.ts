@@ -151,7 +151,7 @@ test("names that objects have by birth are names like others", () => {
   assert.equal(whole.ok && JSON.stringify(whole.value), text);
 });
 
-test("only K and S have letters beside capitals that Go takes for them", () => {
+slowTest("only K and S have letters beside capitals that Go takes for them", () => {
   const folded: string[] = [];
   for (let code = 128; code < 0x110000; code++) {
     const character = String.fromCodePoint(code);

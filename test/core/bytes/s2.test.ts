@@ -7,6 +7,7 @@ import { S2Workspace } from "../../../src/core/bytes/s2-compress-block.ts";
 import { decodeBlock, S2Decoder } from "../../../src/core/bytes/s2-decode.ts";
 import { S2Encoder } from "../../../src/core/bytes/s2-encode.ts";
 import { sample, SAMPLE_KINDS, seeded } from "./s2-samples.ts";
+import { slowTest } from "../../support/slow.ts";
 
 const MODES: readonly CompressionMode[] = ["s2_uncompressed", "s2_fast", "s2_better", "s2_best"];
 const workspace = new S2Workspace();
@@ -94,7 +95,7 @@ for (const mode of MODES) {
   });
 }
 
-test("any input in any frames, cut anywhere, comes back as it was", () => {
+slowTest("any input in any frames, cut anywhere, comes back as it was", () => {
   const input = fc.record({
     seed: fc.integer(),
     kind: fc.constantFrom(...SAMPLE_KINDS),
@@ -119,7 +120,7 @@ test("any input in any frames, cut anywhere, comes back as it was", () => {
   );
 });
 
-test("a changed byte is an error or changes nothing, and never throws", () => {
+slowTest("a changed byte is an error or changes nothing, and never throws", () => {
   const random = seeded(4);
   for (let run = 0; run < 2000; run++) {
     const kind = SAMPLE_KINDS[run % SAMPLE_KINDS.length] ?? "text";

@@ -85,7 +85,7 @@ const BEGINNINGS = [
   "\\",
 ];
 
-test("a stranger's text is shown in a time that grows with its length alone", () => {
+slowTest("a stranger's text is shown in a time that grows with its length alone", () => {
   const core = new URL("../../../src/core/index.js", import.meta.url).href;
   const program = `import { loggable } from ${JSON.stringify(core)};
     for (const text of ${JSON.stringify(BEGINNINGS)}) loggable(text.repeat(1e6 / text.length));`;

@@ -5,6 +5,7 @@ import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import * as fc from "fast-check";
 import { IdMap } from "../../../src/core/index.ts";
+import { slowTest } from "../../support/slow.ts";
 
 test("a registry answers as a Map does, whatever comes and goes", () => {
   const step = fc.record({ add: fc.boolean(), id: fc.integer({ min: 1, max: 300 }) });
@@ -40,7 +41,7 @@ test("those that leave while a registry is walked do not come up", () => {
   );
 });
 
-test("what came and went is freed by the next short collection", () => {
+slowTest("what came and went is freed by the next short collection", () => {
   setFlagsFromString("--expose-gc");
   const collect = runInNewContext("gc") as (how?: { type: "minor" }) => void;
   const registry = new IdMap<number[]>();

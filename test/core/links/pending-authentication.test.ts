@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { TableAuthenticator } from "../../../src/testing/fixtures.ts";
 import { PLACE, Rig } from "../rig.ts";
+import { slowTest } from "../../support/slow.ts";
 
 const USERS = { u: { account: "$G" } };
 
@@ -31,7 +32,7 @@ test("a megabyte is kept of what comes before the verdict, and no more", () => {
   assert.equal(link.state, "closed");
 });
 
-test("all links together keep 64 megabytes", () => {
+slowTest("all links together keep 64 megabytes", () => {
   const rig = new Rig({}, {}, USERS);
   rig.engine.authenticator = Object.assign(new TableAuthenticator(USERS, false), {
     authenticate: () => null,
@@ -47,7 +48,7 @@ test("all links together keep 64 megabytes", () => {
   assert.equal(links.at(-1)?.state, "closed");
 });
 
-test("long CONNECTs that wait count too, and keep no usual login out", () => {
+slowTest("long CONNECTs that wait count too, and keep no usual login out", () => {
   const rig = new Rig({ maxUnauthenticatedPending: 4_000_000 }, {}, USERS);
   rig.engine.authenticator = Object.assign(new TableAuthenticator(USERS, false), {
     authenticate: () => null,

@@ -62,24 +62,27 @@ test("who unsubscribes or leaves in between gets no more", () => {
   assert.match(rig.textOf(publisher.id), /PONG/);
 });
 
-test("a message to thousands of clients leaves in turns, and each gets all of them in order", () => {
-  const rig = new Rig();
-  const clients = Array.from({ length: 3000 }, (_, i) => rig.client(`SUB a.b ${i % 2}\r\n`));
-  const publisher = rig.client();
-  const got = (): number => clients.filter(({ id }) => rig.textOf(id).includes("first")).length;
-  rig.send(publisher, "PUB a.b 5\r\nfirst\r\n");
-  const begun = got();
-  assert.ok(begun > 0 && begun < 1000, `${begun} at once`);
-  const other = rig.client("PUB a.b 5\r\nother\r\nPING\r\n");
-  assert.match(rig.textOf(other.id), /PONG/);
-  rig.send(publisher, "PUB a.b 6\r\nsecond\r\n");
-  rig.takeTurns();
-  for (const { id } of clients) {
-    const text = rig.textOf(id);
-    assert.match(text, /\r\nfirst\r\n.*\r\nsecond\r\n$/s);
-    assert.equal(text.split("\r\nother\r\n").length, 2);
-  }
-});
+slowTest(
+  "a message to thousands of clients leaves in turns, and each gets all of them in order",
+  () => {
+    const rig = new Rig();
+    const clients = Array.from({ length: 3000 }, (_, i) => rig.client(`SUB a.b ${i % 2}\r\n`));
+    const publisher = rig.client();
+    const got = (): number => clients.filter(({ id }) => rig.textOf(id).includes("first")).length;
+    rig.send(publisher, "PUB a.b 5\r\nfirst\r\n");
+    const begun = got();
+    assert.ok(begun > 0 && begun < 1000, `${begun} at once`);
+    const other = rig.client("PUB a.b 5\r\nother\r\nPING\r\n");
+    assert.match(rig.textOf(other.id), /PONG/);
+    rig.send(publisher, "PUB a.b 6\r\nsecond\r\n");
+    rig.takeTurns();
+    for (const { id } of clients) {
+      const text = rig.textOf(id);
+      assert.match(text, /\r\nfirst\r\n.*\r\nsecond\r\n$/s);
+      assert.equal(text.split("\r\nother\r\n").length, 2);
+    }
+  },
+);
 
 test("a client that sends no more gets what has not had its turn, and closes", () => {
   const rig = new Rig();
@@ -147,7 +150,7 @@ test("who publishes to thousands of subscriptions of one slow client waits for i
   assert.equal(rig.engine.links.size, 2);
 });
 
-test("thousands of clients that share no frame are written to a few hundred at a time", () => {
+slowTest("thousands of clients that share no frame are written to a few hundred at a time", () => {
   let writes = 0;
   const count = (): number => (writes++, 0);
   const rig = new Rig({}, { write: count, writev: count });

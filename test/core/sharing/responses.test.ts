@@ -4,6 +4,7 @@ import { test } from "node:test";
 import type { Measurement } from "../../../src/core/sharing/latency.ts";
 import { awaitedOf, responsesOf } from "../../../src/core/sharing/responses.ts";
 import { Rig } from "../rig.ts";
+import { slowTest } from "../../support/slow.ts";
 
 const OFFER = {
   subject: "ask",
@@ -13,23 +14,26 @@ const OFFER = {
   allowTrace: false,
 } as const;
 
-test("a chain of requests, each on behalf of the one before, ends with the first, however long it is", () => {
-  const rig = new Rig();
-  const { engine } = rig;
-  const [a, b] = ["A", "B"].map((name) => engine.accounts.of(name));
-  assert.ok(a !== undefined && b !== undefined);
-  const first = responsesOf(engine, b).openTo(a, Buffer.from("inbox"), OFFER);
-  let last = first;
-  for (let i = 0; i < 50_000; i++) {
-    const [asked, asks] = i % 2 === 0 ? [a, b] : [b, a];
-    last = responsesOf(engine, asked).openTo(asks, last.subject, OFFER);
-  }
-  const open = (): number => responsesOf(engine, a).size + responsesOf(engine, b).size;
-  first.remove();
-  assert.ok(open() > 40_000, "others have their turn in between");
-  for (let i = 0; i < 200 && open() > 0; i++) engine.advance(++rig.now);
-  assert.equal(open(), 0);
-});
+slowTest(
+  "a chain of requests, each on behalf of the one before, ends with the first, however long it is",
+  () => {
+    const rig = new Rig();
+    const { engine } = rig;
+    const [a, b] = ["A", "B"].map((name) => engine.accounts.of(name));
+    assert.ok(a !== undefined && b !== undefined);
+    const first = responsesOf(engine, b).openTo(a, Buffer.from("inbox"), OFFER);
+    let last = first;
+    for (let i = 0; i < 50_000; i++) {
+      const [asked, asks] = i % 2 === 0 ? [a, b] : [b, a];
+      last = responsesOf(engine, asked).openTo(asks, last.subject, OFFER);
+    }
+    const open = (): number => responsesOf(engine, a).size + responsesOf(engine, b).size;
+    first.remove();
+    assert.ok(open() > 40_000, "others have their turn in between");
+    for (let i = 0; i < 200 && open() > 0; i++) engine.advance(++rig.now);
+    assert.equal(open(), 0);
+  },
+);
 
 test("a request that is answered while others are given up is not told of as given up", () => {
   const rig = new Rig();

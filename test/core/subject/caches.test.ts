@@ -11,6 +11,7 @@ import { MatchCache } from "../../../src/core/subject/match-cache.ts";
 import { isSubset } from "../../../src/core/subject/subject.ts";
 import { Random } from "../../../src/testing/simulator/random.ts";
 import { PLACE, Rig } from "../rig.ts";
+import { slowTest } from "../../support/slow.ts";
 
 const MB = 1024 * 1024;
 const USERS = { a: { account: "A" }, b: { account: "B" } };
@@ -32,7 +33,7 @@ class Answer {
   }
 }
 
-test("subjects that collide for one key do not for a key that begins alike", () => {
+slowTest("subjects that collide for one key do not for a key that begins alike", () => {
   const key = randomKey(1);
   const other = randomKey(2);
   other[0] = key[0] as number;
@@ -80,7 +81,7 @@ for (const [what, hashOf] of [
   });
 }
 
-test("what is kept for a subject is right after any changes, and never another's", () => {
+slowTest("what is kept for a subject is right after any changes, and never another's", () => {
   const key = randomKey(3);
   const random = new Random(3);
   const tokens = ["a", "b", "tür", "a-token-of-more-than-a-few-words"];
@@ -120,32 +121,35 @@ test("what is kept for a subject is right after any changes, and never another's
   }
 });
 
-test("of subjects that come once hardly any is kept, of those that come in turn every one", () => {
-  const key = randomKey(4);
-  const budget = new CacheBudget(
-    () => 256 * MB,
-    () => {},
-  );
-  const cache = new MatchCache<Answer>(key, budget.share("A"));
-  const answer = new Answer("any");
-  /** Looks subjects up; returns how many were not known. */
-  const misses = (prefix: string, count: number): number => {
-    const before = cache.misses;
-    for (let i = 0; i < count; i++) {
-      const bytes = latin1Bytes(utf8ToLatin1(`${prefix}.${i}`));
-      const hash = hashBytes(key, bytes, 0, bytes.length);
-      const at = { hash, bytes, subjectStart: 0, subjectEnd: bytes.length };
-      if (cache.get(at) === null) cache.set(at, answer);
-    }
-    return cache.misses - before;
-  };
-  misses("first", 10_000);
-  const { count } = cache;
-  misses("once", 500_000);
-  assert.ok(cache.count - count < 2500, `${cache.count - count} are kept`);
-  for (let round = 0; round < 4; round++) misses("again", 100_000);
-  assert.ok(misses("again", 100_000) < 100);
-});
+slowTest(
+  "of subjects that come once hardly any is kept, of those that come in turn every one",
+  () => {
+    const key = randomKey(4);
+    const budget = new CacheBudget(
+      () => 256 * MB,
+      () => {},
+    );
+    const cache = new MatchCache<Answer>(key, budget.share("A"));
+    const answer = new Answer("any");
+    /** Looks subjects up; returns how many were not known. */
+    const misses = (prefix: string, count: number): number => {
+      const before = cache.misses;
+      for (let i = 0; i < count; i++) {
+        const bytes = latin1Bytes(utf8ToLatin1(`${prefix}.${i}`));
+        const hash = hashBytes(key, bytes, 0, bytes.length);
+        const at = { hash, bytes, subjectStart: 0, subjectEnd: bytes.length };
+        if (cache.get(at) === null) cache.set(at, answer);
+      }
+      return cache.misses - before;
+    };
+    misses("first", 10_000);
+    const { count } = cache;
+    misses("once", 500_000);
+    assert.ok(cache.count - count < 2500, `${cache.count - count} are kept`);
+    for (let round = 0; round < 4; round++) misses("again", 100_000);
+    assert.ok(misses("again", 100_000) < 100);
+  },
+);
 
 /** Publishes each subject twice, since a cache that is large takes only what comes again. */
 function publish(rig: Rig, link: Link, subjects: Iterable<string>): void {
@@ -199,7 +203,7 @@ for (const [what, spec] of Object.entries(ROUTES)) {
   });
 }
 
-test("results with many queue groups do not fill the heap", () => {
+slowTest("results with many queue groups do not fill the heap", () => {
   setFlagsFromString("--expose-gc");
   const collect = runInNewContext("gc") as () => void;
   const rig = new Rig({ maxCacheSize: 8 * MB });
@@ -217,7 +221,7 @@ test("results with many queue groups do not fill the heap", () => {
   assert.ok(grown < 24, `the heap grew by ${grown.toFixed()} MB`);
 });
 
-test("an account that floods its caches does not empty those of another", () => {
+slowTest("an account that floods its caches does not empty those of another", () => {
   const rig = new Rig({ maxCacheSize: 4 * MB }, {}, USERS);
   const client = (user: string): Link => {
     const link = rig.engine.open("client", PLACE, rig.now);

@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { DEFAULT_OPTIONS } from "../../../src/jetstream/index.ts";
 import { type Loose, SECOND, START } from "../harness.ts";
 import { Fixture, MS, seen } from "./fixture.ts";
+import { slowTest } from "../../support/slow.ts";
 
 const PUSH = { deliver_subject: "d" };
 const BY_FLOW = { ...PUSH, ack_policy: "flow_control" };
@@ -224,7 +225,7 @@ test("a generated name is not in the config of the create response", () => {
   deepEqual([name.length, config.name], [8, undefined]);
 });
 
-test("consumers for sourcing do not use up an account's limit, but cannot evade it", () => {
+slowTest("consumers for sourcing do not use up an account's limit, but cannot evade it", () => {
   const f = new Fixture({ storage: "memory" }, { accounts: { A: { maxConsumers: 1 } } });
   for (let i = 0; i < 1001; i++) f.add({ sourcing: true }, `N${i}`);
   equal(f.put({ sourcing: true }, "MORE").error.err_code, 10026);

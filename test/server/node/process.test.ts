@@ -3,10 +3,11 @@ import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { test, type TestContext } from "node:test";
+import { type TestContext } from "node:test";
 import { freePorts } from "../../../src/server/node/free-ports.ts";
 import { directory } from "../../../src/testing/servers/directory.ts";
 import { dialPlain, until } from "../peers.ts";
+import { slowTest } from "../../support/slow.ts";
 
 const LIBRARY = new URL("../../../src/server/index.js", import.meta.url).href;
 
@@ -25,7 +26,7 @@ function run(t: TestContext, script: string, limit = ""): { text: string } {
   return output;
 }
 
-test("workers of node:cluster do not share a port", async (t) => {
+slowTest("workers of node:cluster do not share a port", async (t) => {
   const [port] = await freePorts(1);
   const output = run(
     t,
@@ -38,16 +39,20 @@ test("workers of node:cluster do not share a port", async (t) => {
   assert.match(output.text, /address already in use/);
 });
 
-test("running out of descriptors is logged", { skip: process.platform === "win32" }, async (t) => {
-  const output = run(
-    t,
-    `import { openSync } from "node:fs";
+slowTest(
+  "running out of descriptors is logged",
+  { skip: process.platform === "win32" },
+  async (t) => {
+    const output = run(
+      t,
+      `import { openSync } from "node:fs";
     const server = await startServer({ log: (_, text) => console.log(text) });
     console.log(server.clientUrl);
     try { for (;;) openSync("/dev/null"); } catch { console.log("full"); }`,
-    "1024",
-  );
-  await until("the limit", () => output.text.includes("full"));
-  await dialPlain(t, Number(/nats:.*:(\d+)/.exec(output.text)?.[1])).end();
-  await until("the log line", () => /Accept Error\(.*too many open files/.test(output.text));
-});
+      "1024",
+    );
+    await until("the limit", () => output.text.includes("full"));
+    await dialPlain(t, Number(/nats:.*:(\d+)/.exec(output.text)?.[1])).end();
+    await until("the log line", () => /Accept Error\(.*too many open files/.test(output.text));
+  },
+);
