@@ -27,6 +27,7 @@ import {
   token,
   userToken,
 } from "./tokens.ts";
+import { slowTest } from "../support/slow.ts";
 
 const crypto = new TestCrypto();
 const operator = new Key("operator");
@@ -144,7 +145,7 @@ describe("a token that cannot be believed is refused with the reason", () => {
   });
 });
 
-test("tokens are exchanged with the client library", async () => {
+slowTest("tokens are exchanged with the client library", async () => {
   const [o, a, u] = [createOperator(), createAccount(), createUser()];
   const accountJwt = await encodeAccount("ACC", a, { limits: { conn: 5 } }, { signer: o });
   const decoded = decodeAs(crypto, accountJwt, readAccount);

@@ -12,9 +12,9 @@ import { startServer } from "../../src/server/index.ts";
 import { freePorts } from "../../src/server/node/free-ports.ts";
 import { nodeHost } from "../../src/server/node/host.ts";
 import { directory } from "../../src/testing/servers/directory.ts";
-import { slowTest } from "../support/slow.ts";
 import { issue, saved } from "../transports/x509.ts";
 import { Desk } from "./frond-helpers.ts";
+import { slowTest } from "../support/slow.ts";
 
 function fileWith(text: string, name = "a.conf"): string {
   const file = join(directory(), name);
@@ -39,14 +39,14 @@ const HUBS = {
   leafUser: 'leafnodes { port: 7422, authorization { user: ann, password: "p@ss" } }',
 };
 
-test("the doctor accepts the credentials that the hub accepts, in either order", () => {
+slowTest("the doctor accepts the credentials that the hub accepts, in either order", () => {
   for (const [kind, hub] of Object.entries(HUBS)) {
     const leaf = leafOf(`nats://${kind === "token" ? "s3cr3t" : "ann:p%40ss"}@localhost`);
     deepEqual([complaints(hub, leaf), complaints(leaf, hub)], [[], []], kind);
   }
 });
 
-test("the doctor finds credentials that the hub refuses, and shows no secret", () => {
+slowTest("the doctor finds credentials that the hub refuses, and shows no secret", () => {
   for (const [kind, hub] of Object.entries(HUBS)) {
     for (const login of ["ann:wr0ng@", "bob:p%40ss@", "wr0ng@", ""]) {
       const found = complaints(leafOf(`nats://${login}localhost:7422`), hub);

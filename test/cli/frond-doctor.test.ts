@@ -50,7 +50,7 @@ test("a misspelt block is explained", () => {
   assert.deepEqual([finding?.severity, finding?.fix], ["error", "write leafnodes"]);
 });
 
-test("addresses of remotes that cannot be right", () => {
+slowTest("addresses of remotes that cannot be right", () => {
   const cases: readonly (readonly [string, RegExp, string])[] = [
     ['url: "ws://hub.example"', /without a port means port 7422/, "error"],
     ['url: "ws://hub.example/leafnode"', /without a port means port 7422/, "error"],

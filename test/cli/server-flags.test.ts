@@ -11,6 +11,7 @@ import { usageText } from "../../src/cli/server/usage.ts";
 import type { TlsOptions } from "../../src/config/options.ts";
 import { nodeHost } from "../../src/server/node/host.ts";
 import { makeCertificates } from "../transports/certificates.ts";
+import { slowTest } from "../support/slow.ts";
 
 const SYNTAX: readonly {
   readonly args: readonly string[];
@@ -177,20 +178,23 @@ test("no two flags have one name, and all are in the usage text", () => {
   for (const name of names) assert.match(usage, new RegExp(`-${name}[ ,\n]`));
 });
 
-test("TLS flags replace a file's certificates, and drop none of its rules on who may connect", () => {
-  const { folder, ca, serverCert, serverKey, otherCert, otherKey } = makeCertificates();
-  const file = join(folder, "rules.conf");
-  const rules = `verify_and_map: true, pinned_certs: ["${"a".repeat(64)}"], timeout: 7, handshake_first: true, connection_rate_limit: 3`;
-  writeFileSync(
-    file,
-    `tls { cert_file: '${serverCert}', key_file: '${serverKey}', ca_file: '${ca}', ${rules} }`,
-  );
-  const tlsWith = (...args: string[]): TlsOptions | null =>
-    new OptionsSource(file, overridesOf(parseFlags(args)), nodeHost()).load().options.tls;
-  assert.deepEqual(tlsWith("--tlsverify", "--tlscert", otherCert, "--tlskey", otherKey), {
-    ...tlsWith("-D"),
-    certFile: otherCert,
-    keyFile: otherKey,
-  });
-  assert.throws(() => tlsWith("--tls=false"), /cannot be combined with 'verify_and_map'/);
-});
+slowTest(
+  "TLS flags replace a file's certificates, and drop none of its rules on who may connect",
+  () => {
+    const { folder, ca, serverCert, serverKey, otherCert, otherKey } = makeCertificates();
+    const file = join(folder, "rules.conf");
+    const rules = `verify_and_map: true, pinned_certs: ["${"a".repeat(64)}"], timeout: 7, handshake_first: true, connection_rate_limit: 3`;
+    writeFileSync(
+      file,
+      `tls { cert_file: '${serverCert}', key_file: '${serverKey}', ca_file: '${ca}', ${rules} }`,
+    );
+    const tlsWith = (...args: string[]): TlsOptions | null =>
+      new OptionsSource(file, overridesOf(parseFlags(args)), nodeHost()).load().options.tls;
+    assert.deepEqual(tlsWith("--tlsverify", "--tlscert", otherCert, "--tlskey", otherKey), {
+      ...tlsWith("-D"),
+      certFile: otherCert,
+      keyFile: otherKey,
+    });
+    assert.throws(() => tlsWith("--tls=false"), /cannot be combined with 'verify_and_map'/);
+  },
+);

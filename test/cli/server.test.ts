@@ -13,7 +13,6 @@ import {
 import { open } from "node:fs/promises";
 import { connect } from "node:net";
 import { basename, join } from "node:path";
-import { test } from "node:test";
 import { ServerProcess, run, until } from "./server-process.ts";
 import { directory } from "../../src/testing/servers/directory.ts";
 import { slowTest } from "../support/slow.ts";
@@ -122,7 +121,7 @@ const ENDS: readonly {
 ];
 
 for (const { name, args, code, out = /^$/, err = /^$/ } of ENDS) {
-  test(`${name} ends with ${code}`, () => {
+  slowTest(`${name} ends with ${code}`, () => {
     const outcome = run(args);
     assert.match(outcome.err, err);
     assert.match(outcome.out, out);
@@ -154,7 +153,7 @@ const CHECKS: readonly (readonly [string, string, number, RegExp])[] = [
 ];
 
 for (const [name, config, code, err] of CHECKS) {
-  test(`-t: ${name}`, () => {
+  slowTest(`-t: ${name}`, () => {
     const dir = directory();
     writeFileSync(join(dir, "t.conf"), config);
     const outcome = run(["-t", "-c", "t.conf"], dir);
@@ -200,7 +199,7 @@ const RELOADS: readonly [name: string, next: string, code: number, err: RegExp][
 ];
 
 for (const [name, next, code, err] of RELOADS) {
-  test(`-t --test_reload: ${name}`, () => {
+  slowTest(`-t --test_reload: ${name}`, () => {
     const dir = directory();
     writeFileSync(join(dir, "now.conf"), "port: 1");
     writeFileSync(join(dir, "next.conf"), next);
@@ -211,7 +210,7 @@ for (const [name, next, code, err] of RELOADS) {
 }
 
 for (const config of ['client_advertise: "a:b:c"', "https_port: 1"]) {
-  test(`-t passes ${config} as nats-server does, and warns that it will not start`, () => {
+  slowTest(`-t passes ${config} as nats-server does, and warns that it will not start`, () => {
     const dir = directory();
     writeFileSync(join(dir, "now.conf"), config);
     const outcome = run(["-t", "-c", "now.conf"], dir);
@@ -248,7 +247,7 @@ for (const [signal, name] of [
   ["SIGINT", "interrupt"],
   ["SIGTERM", "terminated"],
 ] as const) {
-  test(`${signal} ends the server in order`, async (t) => {
+  slowTest(`${signal} ends the server in order`, async (t) => {
     const server = ServerProcess.start(t, LOCAL);
     await server.ready();
     server.signal(signal);
@@ -443,7 +442,7 @@ slowTest("--signal finds a server by its pid file", async (t) => {
   assert.equal(await server.exited(), 0);
 });
 
-test("the ports file names the listeners while they are open", async (t) => {
+slowTest("the ports file names the listeners while they are open", async (t) => {
   const server = ServerProcess.start(t, [...LOCAL, "--ports_file_dir", "."]);
   await server.ready();
   const path = server.path(`frond-server_${server.pid}.ports`);
@@ -455,7 +454,7 @@ test("the ports file names the listeners while they are open", async (t) => {
   assert.ok(!existsSync(path));
 });
 
-test("a ports file that cannot be written is no reason to stop", async (t) => {
+slowTest("a ports file that cannot be written is no reason to stop", async (t) => {
   const server = ServerProcess.start(t, [...LOCAL, "--ports_file_dir", "/nonexistent"]);
   await server.logged(
     /\[ERR\] Error writing ports file \(\/nonexistent\/frond-server_\d+\.ports\): open \/nonexistent\/\S+: no such file or directory/,
@@ -474,7 +473,7 @@ slowTest("a port in use is fatal", async (t) => {
   );
 });
 
-test("what a start refuses is said before any log line", () => {
+slowTest("what a start refuses is said before any log line", () => {
   const dir = directory();
   writeFileSync(join(dir, "t.conf"), "max_payload: 100\nmax_pending: 10");
   const { code, err } = run(["-c", "t.conf"], dir);
@@ -482,7 +481,7 @@ test("what a start refuses is said before any log line", () => {
   assert.equal(err, "nats-server: max_payload (100) cannot be higher than max_pending (10)\n");
 });
 
-test("warnings of a file do not keep a server from starting", async (t) => {
+slowTest("warnings of a file do not keep a server from starting", async (t) => {
   const server = ServerProcess.start(t, LOCAL, "# nothing\n");
   await server.ready();
   assert.match(server.text, /^server\.conf: config has no values or is empty\n/);
@@ -506,7 +505,7 @@ slowTest("monitoring shows the command line without passwords", async (t) => {
   assert.doesNotMatch(shown, /secret/);
 });
 
-test("process lists show no passwords", { skip: process.platform !== "linux" }, async (t) => {
+slowTest("process lists show no passwords", { skip: process.platform !== "linux" }, async (t) => {
   const server = ServerProcess.start(t, [...LOCAL, "--user", "u", "--pass", "secret"]);
   await server.ready();
   const shown = readFileSync(`/proc/${server.pid}/cmdline`, "utf8");

@@ -44,7 +44,7 @@ slowTest(
   },
 );
 
-test("an account is told the limits of its token, also what it forbids itself", async (t) => {
+slowTest("an account is told the limits of its token, also what it forbids itself", async (t) => {
   const rig = await Rig.start(t);
   const a = await rig.account();
   const path = `/jwt/v1/accounts/${a.key}`;
@@ -238,43 +238,49 @@ test("accounts survive a stop, and nothing secret is written or told", async (t)
   equal((await rig.verify(mail)).status, 200);
 });
 
-test("new accounts are counted by where they come from, as far as a trusted proxy says so", async (t) => {
-  const rig = await Rig.start(t);
-  const open = async (forwarded: string): Promise<number> => {
-    const account = newKey(rig.crypto, "account");
-    const answer = await fetch(`${rig.url}/jwt/v1/accounts/${account.key}`, {
-      method: "POST",
-      body: accountJwt(account, { iat: rig.crypto.seconds }),
-      headers: { "x-forwarded-for": forwarded },
-    });
-    return answer.status;
-  };
-  await rig.reload((text) => text.replace("per_address: 10", "per_address: 1"));
-  // Anybody can write a header.
-  deepEqual([await open("1.1.1.1"), await open("2.2.2.2")], [200, 429]);
-  await rig.reload((text) => text.replace("# hook:", 'trusted_proxies: ["127.0.0.1"] # hook:'));
-  deepEqual([await open("1.1.1.1"), await open("2.2.2.2")], [200, 200]);
-  deepEqual([await open("9.9.9.9, 1.1.1.1"), await open("2.2.2.2")], [429, 429]);
-  // Neither a port nor another address of one's own network makes somebody else.
-  deepEqual([await open("1.1.1.1:4567"), await open("::ffff:1.1.1.1")], [429, 429]);
-  deepEqual([await open("2001:db8::1"), await open("[2001:DB8:0:0:5::2]:80")], [200, 429]);
-  deepEqual([await open("2001:db8:0:1::1"), await open("1.1.1.1, 2001:db8::3")], [200, 429]);
-  // The proxy does not know either: then it is the proxy.
-  deepEqual([await open("unknown"), await open("_hidden")], [429, 429]);
-});
+slowTest(
+  "new accounts are counted by where they come from, as far as a trusted proxy says so",
+  async (t) => {
+    const rig = await Rig.start(t);
+    const open = async (forwarded: string): Promise<number> => {
+      const account = newKey(rig.crypto, "account");
+      const answer = await fetch(`${rig.url}/jwt/v1/accounts/${account.key}`, {
+        method: "POST",
+        body: accountJwt(account, { iat: rig.crypto.seconds }),
+        headers: { "x-forwarded-for": forwarded },
+      });
+      return answer.status;
+    };
+    await rig.reload((text) => text.replace("per_address: 10", "per_address: 1"));
+    // Anybody can write a header.
+    deepEqual([await open("1.1.1.1"), await open("2.2.2.2")], [200, 429]);
+    await rig.reload((text) => text.replace("# hook:", 'trusted_proxies: ["127.0.0.1"] # hook:'));
+    deepEqual([await open("1.1.1.1"), await open("2.2.2.2")], [200, 200]);
+    deepEqual([await open("9.9.9.9, 1.1.1.1"), await open("2.2.2.2")], [429, 429]);
+    // Neither a port nor another address of one's own network makes somebody else.
+    deepEqual([await open("1.1.1.1:4567"), await open("::ffff:1.1.1.1")], [429, 429]);
+    deepEqual([await open("2001:db8::1"), await open("[2001:DB8:0:0:5::2]:80")], [200, 429]);
+    deepEqual([await open("2001:db8:0:1::1"), await open("1.1.1.1, 2001:db8::3")], [200, 429]);
+    // The proxy does not know either: then it is the proxy.
+    deepEqual([await open("unknown"), await open("_hidden")], [429, 429]);
+  },
+);
 
-test("the command in an answer can be typed as it stands, whatever the account's name", async (t) => {
-  const rig = await Rig.start(t);
-  const answer = async (name: string): Promise<string> => {
-    const account = newKey(rig.crypto, "account");
-    const jwt = accountJwt(account, { iat: rig.crypto.seconds, name });
-    const { text } = await rig.ask("POST", `/jwt/v1/accounts/${account.key}`, jwt);
-    return text.replace(account.key, "ID");
-  };
-  match(await answer("shop"), /--account shop$/m);
-  for (const name of ["my shop", "-x", "a;b", "$(b)", "", "caf\u00e9"])
-    match(await answer(name), /--account ID$/m);
-});
+slowTest(
+  "the command in an answer can be typed as it stands, whatever the account's name",
+  async (t) => {
+    const rig = await Rig.start(t);
+    const answer = async (name: string): Promise<string> => {
+      const account = newKey(rig.crypto, "account");
+      const jwt = accountJwt(account, { iat: rig.crypto.seconds, name });
+      const { text } = await rig.ask("POST", `/jwt/v1/accounts/${account.key}`, jwt);
+      return text.replace(account.key, "ID");
+    };
+    match(await answer("shop"), /--account shop$/m);
+    for (const name of ["my shop", "-x", "a;b", "$(b)", "", "caf\u00e9"])
+      match(await answer(name), /--account ID$/m);
+  },
+);
 
 slowTest("nobody's mailbox is filled, however many accounts name its address", async (t) => {
   const rig = await Rig.start(t);

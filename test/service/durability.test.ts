@@ -50,7 +50,7 @@ function watchSyncs(
 const everythingIn = (dir: string): string[] =>
   fs.readdirSync(dir, { recursive: true, encoding: "utf8" }).map((name) => join(dir, name));
 
-test("init and backup sync every file and directory that they create", async (t) => {
+slowTest("init and backup sync every file and directory that they create", async (t) => {
   const synced = watchSyncs(t);
   const top = directory();
   await initService(join(top, "new/ngs"));

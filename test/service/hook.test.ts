@@ -3,11 +3,11 @@ import { equal } from "node:assert/strict";
 import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
-import { test } from "node:test";
 import { askHook } from "../../src/service/plans/approval-hook.ts";
 import type { PlanChange } from "../../src/service/plans/plan-changes.ts";
+import { slowTest } from "../support/slow.ts";
 
-test("a refusal that never ends has its beginning shown", async (t) => {
+slowTest("a refusal that never ends has its beginning shown", async (t) => {
   const hook = createServer((_, response) =>
     response.writeHead(402, { "content-type": "text/plain" }).write("x".repeat(1000)),
   );

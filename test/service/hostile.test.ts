@@ -86,16 +86,19 @@ slowTest(
   },
 );
 
-test("HTTP: names of accounts cannot command a terminal, forge a line or fill a mail", async (t) => {
-  const rig = await Rig.start(t);
-  for (const name of ["\u001b]0;x\u0007", "a\nb", "\u202Eabc", "x".repeat(300)]) {
-    const account = await rig.account();
-    const jwt = accountJwt(account, { name, iat: rig.crypto.seconds });
-    const { status, text } = await rig.ask("POST", `/jwt/v1/accounts/${account.key}`, jwt);
-    equal(status, 400);
-    match(text, /name/);
-  }
-});
+slowTest(
+  "HTTP: names of accounts cannot command a terminal, forge a line or fill a mail",
+  async (t) => {
+    const rig = await Rig.start(t);
+    for (const name of ["\u001b]0;x\u0007", "a\nb", "\u202Eabc", "x".repeat(300)]) {
+      const account = await rig.account();
+      const jwt = accountJwt(account, { name, iat: rig.crypto.seconds });
+      const { status, text } = await rig.ask("POST", `/jwt/v1/accounts/${account.key}`, jwt);
+      equal(status, 400);
+      match(text, /name/);
+    }
+  },
+);
 
 test("hub: an answer that makes no sense spoils no other", async () => {
   const count = { msgs: 1, bytes: 2 };
@@ -190,7 +193,7 @@ slowTest(
   },
 );
 
-test("mail: a server that refuses, babbles or goes away changes no plan", async (t) => {
+slowTest("mail: a server that refuses, babbles or goes away changes no plan", async (t) => {
   const rig = await Rig.start(t);
   const account = await rig.account();
   for (const said of [

@@ -10,6 +10,7 @@ import { type Certificate, HttpServer } from "../../src/service/http/http-server
 import { DEFAULT_HTTP_LIMITS, type HttpLimits } from "../../src/service/options.ts";
 import { until } from "../server/peers.ts";
 import { makeCertificates } from "../transports/certificates.ts";
+import { slowTest } from "../support/slow.ts";
 
 /** Asks once, reads nothing, and sends empty lines until the server closes the connection. */
 async function drip(t: TestContext, port: number): Promise<void> {
@@ -40,7 +41,7 @@ async function listen(
   return { server, lines };
 }
 
-test("a peer that takes no answer", { timeout: 180_000 }, async (t) => {
+slowTest("a peer that takes no answer", { timeout: 180_000 }, async (t) => {
   const { server, lines } = await listen(t, "x".repeat(32 << 20), () => ({ answerTimeout: 50 }));
   await drip(t, server.port);
   deepEqual([...server.reached], [["answer_timeout", 1]]);

@@ -4,12 +4,12 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
 import { newKey } from "../../src/service/setup/init.ts";
-import { slowTest } from "../support/slow.ts";
 import { accountJwt, crypto } from "./registry.ts";
 import { issue, saved } from "../transports/x509.ts";
 import { MailServer } from "./mail-server.ts";
 import { Person, TestService } from "./rig.ts";
 import { Rig } from "./service-rig.ts";
+import { slowTest } from "../support/slow.ts";
 
 /** A service that sends through this mail server. */
 async function rigWith(t: TestContext, smtp: string, from = "us@example.com"): Promise<Rig> {
@@ -61,14 +61,14 @@ for (const query of ["", "?ignoreTLS=true&requireTLS=false&opportunisticTLS=true
   });
 }
 
-test("a password is not sent to a server with an unknown certificate", async (t) => {
+slowTest("a password is not sent to a server with an unknown certificate", async (t) => {
   const smtp = await MailServer.start(t, issue({ subject: "/CN=x", altNames: ["IP:127.0.0.1"] }));
   const rig = await rigWith(t, `smtp://me:secret@127.0.0.1:${smtp.port}`);
   equal((await rig.edit(await rig.account(), "Developer", "ann@example.com")).status, 503);
   doesNotMatch(smtp.clear + smtp.encrypted, /AUTH/);
 });
 
-test("names and domains are encoded, and headers hold no control character", async (t) => {
+slowTest("names and domains are encoded, and headers hold no control character", async (t) => {
   const smtp = await MailServer.start(t);
   const from = String.raw`Grün,\x07 GmbH\r\nBcc: x <post@grün.example>`;
   const rig = await rigWith(t, `smtp://127.0.0.1:${smtp.port}`, from);
@@ -81,7 +81,7 @@ test("names and domains are encoded, and headers hold no control character", asy
   match(headers, /^To: ann@xn--bcher-kva\.example/m);
 });
 
-test("an address with a control or invisible character is refused", async (t) => {
+slowTest("an address with a control or invisible character is refused", async (t) => {
   const rig = await Rig.start(t);
   const account = await rig.account();
   for (const odd of ["\0", "\x1b", "\x7f", "\x85", "\u202e", "\u200b", "\r\n"]) {
@@ -101,7 +101,7 @@ slowTest("a link stays valid when the mail server does not acknowledge in time",
   equal(await rig.planOf(account), "Developer");
 });
 
-test("a mail that the server refuses changes nothing", async (t) => {
+slowTest("a mail that the server refuses changes nothing", async (t) => {
   const smtp = await MailServer.start(t);
   smtp.answer = "554 no";
   const rig = await rigWith(t, `smtp://127.0.0.1:${smtp.port}`);

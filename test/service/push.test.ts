@@ -210,23 +210,26 @@ test("one address opens so many accounts in a time, and known ones as often as i
   await open("1.1.1.1");
 });
 
-test("an account that pushes without end fills no disk, and holds up no other one", async () => {
-  const most = 100_000;
-  const { registry, disk } = await openRegistry(undefined, {}, undefined, most);
-  const pushAll = async (): Promise<void> => {
-    for (let i = 0; i < 500; i++) await registry.push(account.key, own({}), "");
-  };
-  await rejects(pushAll(), /too often today/);
-  ok(disk.journal.length > most / 2 && disk.journal.length < most * 1.1);
-  const plan = registry.change(account.key, account.key, "plan", () => ({ plan: "Developer" }));
-  await rejects(plan, /too often today/);
-  await registry.push(other.key, accountJwt(other), "");
-  // Whoever runs the service may do what it takes.
-  await registry.change(account.key, "operator", "suspend", () => ({ state: "suspended" }));
-  await registry.change(account.key, "operator", "resume", () => ({ state: "active" }));
-  crypto.time += 24 * 60 * 60 * 1000;
-  await registry.push(account.key, own({}), "");
-});
+slowTest(
+  "an account that pushes without end fills no disk, and holds up no other one",
+  async () => {
+    const most = 100_000;
+    const { registry, disk } = await openRegistry(undefined, {}, undefined, most);
+    const pushAll = async (): Promise<void> => {
+      for (let i = 0; i < 500; i++) await registry.push(account.key, own({}), "");
+    };
+    await rejects(pushAll(), /too often today/);
+    ok(disk.journal.length > most / 2 && disk.journal.length < most * 1.1);
+    const plan = registry.change(account.key, account.key, "plan", () => ({ plan: "Developer" }));
+    await rejects(plan, /too often today/);
+    await registry.push(other.key, accountJwt(other), "");
+    // Whoever runs the service may do what it takes.
+    await registry.change(account.key, "operator", "suspend", () => ({ state: "suspended" }));
+    await registry.change(account.key, "operator", "resume", () => ({ state: "active" }));
+    crypto.time += 24 * 60 * 60 * 1000;
+    await registry.push(account.key, own({}), "");
+  },
+);
 
 test("other limits or another signing key sign exactly the accounts that they concern", async () => {
   const opened = await openRegistry();

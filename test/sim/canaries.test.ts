@@ -1,9 +1,9 @@
 /** Each rule of the simulator finds the fault that is made for it: a rule that finds nothing holds nothing. */
 import assert from "node:assert/strict";
-import test from "node:test";
 import { CANARIES, type CanaryName } from "../../src/testing/checks/canaries.ts";
 import { runFlow } from "../../src/testing/checks/flow-control.ts";
 import { playSwarm } from "../../src/testing/swarm/swarm.ts";
+import { slowTest } from "../support/slow.ts";
 
 const MAX_SEEDS = 20;
 
@@ -21,7 +21,7 @@ function said(canary: CanaryName, seed: number): string {
 }
 
 for (const [name, rule] of Object.entries(CANARIES)) {
-  test(`the rule finds its canary: ${name}`, () => {
+  slowTest(`the rule finds its canary: ${name}`, () => {
     const heard: string[] = [];
     for (let seed = 1; seed <= MAX_SEEDS; seed++) {
       const text = said(name as CanaryName, seed);

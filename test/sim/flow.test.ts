@@ -41,7 +41,7 @@ slowTest("the time in which a link is not read does not prove its line slow", ()
 });
 
 for (const size of [1000, 1_000_000])
-  test(`a long fast line loses no messages of ${size} bytes to a small max_pending`, () => {
+  slowTest(`a long fast line loses no messages of ${size} bytes to a small max_pending`, () => {
     const rule = { leaf: { maxPending: 256 * 1024, pendingPolicy: "drop" as const } };
     const line = { latency: 50, bytesPerSecond: 100e6, bufferBytes: 16e6, splitChance: 0 };
     const { sim, hub, leaf } = linkPair({ hub: rule, leaf: rule, remote: { line } });
@@ -59,19 +59,22 @@ for (const [bytesPerSecond, size] of [
   [10_000, 100_000],
   [100_000, 2000],
 ] as const)
-  test(`a reader of ${bytesPerSecond} B/s behind a link does not make its line look slow`, () => {
-    const rule = { maxPending: 1024 * 1024, leaf: { maxPending: 1024 * 1024, maxLag: 5000 } };
-    const { sim, hub, leaf } = linkPair({ hub: rule, leaf: rule });
-    const line = { latency: 1, bytesPerSecond, bufferBytes: bytesPerSecond / 4, splitChance: 0 };
-    const sub = sim.client(leaf, { line }).subscribe("feed");
-    const publisher = sim.client(hub);
-    sim.run(2000);
-    const message = (bytes: number): string => `PUB feed ${bytes}\r\n${"x".repeat(bytes)}\r\n`;
-    const count = 3_000_000 / size;
-    publisher.send((message(size).repeat(count) + message(1_000_000)).repeat(3));
-    sim.run((12_000_000 * 1100) / bytesPerSecond);
-    assert.equal(sub.received.length, 3 * (count + 1));
-  });
+  slowTest(
+    `a reader of ${bytesPerSecond} B/s behind a link does not make its line look slow`,
+    () => {
+      const rule = { maxPending: 1024 * 1024, leaf: { maxPending: 1024 * 1024, maxLag: 5000 } };
+      const { sim, hub, leaf } = linkPair({ hub: rule, leaf: rule });
+      const line = { latency: 1, bytesPerSecond, bufferBytes: bytesPerSecond / 4, splitChance: 0 };
+      const sub = sim.client(leaf, { line }).subscribe("feed");
+      const publisher = sim.client(hub);
+      sim.run(2000);
+      const message = (bytes: number): string => `PUB feed ${bytes}\r\n${"x".repeat(bytes)}\r\n`;
+      const count = 3_000_000 / size;
+      publisher.send((message(size).repeat(count) + message(1_000_000)).repeat(3));
+      sim.run((12_000_000 * 1100) / bytesPerSecond);
+      assert.equal(sub.received.length, 3 * (count + 1));
+    },
+  );
 
 slowTest("servers that lose messages under pressure are found out", () => {
   const found = [1, 2, 3, 4, 5, 6, 7, 8].filter((seed) => {

@@ -1,6 +1,5 @@
 /** Properties of the parser, seen from outside: how bytes are cut or spelled changes nothing. */
 import assert from "node:assert/strict";
-import test from "node:test";
 import * as fc from "fast-check";
 import { Random } from "../../src/testing/simulator/random.ts";
 import { conversation } from "../fuzz/conversation.ts";
@@ -54,7 +53,7 @@ slowTest("where chunks end changes no answer", () => {
   );
 });
 
-test("bytes without sense get an -ERR, silence or a close", () => {
+slowTest("bytes without sense get an -ERR, silence or a close", () => {
   fc.assert(
     fc.property(
       fc.array(fc.uint8Array({ maxLength: 40 }), { maxLength: 5 }),

@@ -3,9 +3,9 @@
  * clock jumps. FROND_SPOOL_HISTORIES sets their number, and FROND_STORAGE_SEED the first seed.
  */
 import { equal, ok } from "node:assert/strict";
-import { test } from "node:test";
 import { seedsOf } from "../storage/virtual-host.ts";
 import { Harness, type Sent } from "./harness.ts";
+import { slowTest } from "../support/slow.ts";
 
 const SUBJECTS = ["t.a", "t.b", "t.c"];
 const STEPS = 80;
@@ -147,7 +147,7 @@ class History {
   }
 }
 
-test("every flushed message arrives, in order and under one ID", (t) => {
+slowTest("every flushed message arrives, in order and under one ID", (t) => {
   let delivered = 0;
   const seeds = seedsOf("FROND_SPOOL_HISTORIES", 40);
   for (const seed of seeds) {

@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { dialTcp, listenTcp, peek } from "../../src/transports/node/index.ts";
 import { unread } from "../../src/transports/node/tcp/tcp-handle.ts";
 import { Recorder, socketPair } from "./wires.ts";
+import { slowTest } from "../support/slow.ts";
 
 const encode = (text: string): Uint8Array => new TextEncoder().encode(text);
 
@@ -29,19 +30,22 @@ test("nothing is delivered before the first resume", async (t) => {
   await serverSaw.until((saw) => saw.text === "early");
 });
 
-test("a frame the kernel does not take is counted and reported when it has drained", async (t) => {
-  const { server, serverSaw, client, clientSaw } = await socketPair(t);
-  client.pause();
-  server.resume();
-  const frame = new Uint8Array(64 * 1024 * 1024);
-  const held = server.write(frame);
-  assert.ok(held > 0);
-  assert.equal(server.queued, held);
-  client.resume();
-  await clientSaw.until((saw) => saw.bytes === frame.length);
-  await serverSaw.until((saw) => saw.drains.at(-1) === 0);
-  assert.equal(server.queued, 0);
-});
+slowTest(
+  "a frame the kernel does not take is counted and reported when it has drained",
+  async (t) => {
+    const { server, serverSaw, client, clientSaw } = await socketPair(t);
+    client.pause();
+    server.resume();
+    const frame = new Uint8Array(64 * 1024 * 1024);
+    const held = server.write(frame);
+    assert.ok(held > 0);
+    assert.equal(server.queued, held);
+    client.resume();
+    await clientSaw.until((saw) => saw.bytes === frame.length);
+    await serverSaw.until((saw) => saw.drains.at(-1) === 0);
+    assert.equal(server.queued, 0);
+  },
+);
 
 test("a paused wire delivers nothing until it resumes", async (t) => {
   const { server, serverSaw, client, clientSaw } = await socketPair(t);
@@ -91,29 +95,32 @@ test("destroy closes both sides", async (t) => {
   await clientSaw.until((saw) => saw.closes.length === 1);
 });
 
-test("end flushes small frames behind a large one, too, and asks no more of the socket", async (t) => {
-  const { server, serverSaw, client, clientSaw } = await socketPair(t);
-  serverSaw.drained = () => {
-    // Without a bound a mistake would keep the event loop from all else, this test's end too.
-    assert.ok(serverSaw.drains.push(0) < 1000, "an ending socket calls back for ever");
-  };
-  server.resume();
-  client.pause();
-  let sent = 0;
-  const send = (size: number): number => {
-    sent += size;
-    return server.write(new Uint8Array(size));
-  };
-  assert.ok(send(32 * 1024 * 1024) > 0);
-  // More than a kernel takes at once.
-  for (let i = 0; i < 1000; i++) send(16 * 1024);
-  server.end(120_000);
-  client.resume();
-  await clientSaw.until((saw) => saw.closes.length === 1);
-  await serverSaw.until((saw) => saw.closes.length === 1);
-  assert.equal(clientSaw.bytes, sent);
-  assert.deepEqual([...clientSaw.closes, ...serverSaw.closes], [null, null]);
-});
+slowTest(
+  "end flushes small frames behind a large one, too, and asks no more of the socket",
+  async (t) => {
+    const { server, serverSaw, client, clientSaw } = await socketPair(t);
+    serverSaw.drained = () => {
+      // Without a bound a mistake would keep the event loop from all else, this test's end too.
+      assert.ok(serverSaw.drains.push(0) < 1000, "an ending socket calls back for ever");
+    };
+    server.resume();
+    client.pause();
+    let sent = 0;
+    const send = (size: number): number => {
+      sent += size;
+      return server.write(new Uint8Array(size));
+    };
+    assert.ok(send(32 * 1024 * 1024) > 0);
+    // More than a kernel takes at once.
+    for (let i = 0; i < 1000; i++) send(16 * 1024);
+    server.end(120_000);
+    client.resume();
+    await clientSaw.until((saw) => saw.closes.length === 1);
+    await serverSaw.until((saw) => saw.closes.length === 1);
+    assert.equal(clientSaw.bytes, sent);
+    assert.deepEqual([...clientSaw.closes, ...serverSaw.closes], [null, null]);
+  },
+);
 
 test("a wire that was never started still reports the end of its peer", async (t) => {
   const { server, serverSaw, client } = await socketPair(t);

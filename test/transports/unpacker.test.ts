@@ -10,6 +10,7 @@ import { writeFrameHeader } from "../../src/transports/node/websocket/websocket-
 import { inflateInPool, inflateHere } from "../../src/transports/node/websocket/inflate.ts";
 import type { Party } from "../../src/transports/wire.ts";
 import { Recorder, socketPair } from "./wires.ts";
+import { slowTest } from "../support/slow.ts";
 
 /** A reader that says how much it takes, and may change its mind at any chunk. */
 class Picky extends Recorder {
@@ -167,7 +168,7 @@ for (const [kind, { pack, reader }] of Object.entries(KINDS)) {
   });
 }
 
-test("WebSocket messages that inflate to nothing leave the thread to others too", async (t) => {
+slowTest("WebSocket messages that inflate to nothing leave the thread to others too", async (t) => {
   const pair = await socketPair(t);
   const saw = new Picky();
   pair.server.handler = saw;

@@ -67,7 +67,7 @@ function bitwise(bytes: Uint8Array): number {
 }
 
 for (const mode of MODES) {
-  test(`${mode} comes back as it was, for every kind and many lengths`, () => {
+  slowTest(`${mode} comes back as it was, for every kind and many lengths`, () => {
     const random = seeded(2);
     for (const kind of SAMPLE_KINDS) {
       for (const length of [
@@ -81,7 +81,7 @@ for (const mode of MODES) {
     }
   });
 
-  test(`${mode} keeps blocks within 1 MiB and frames in order`, () => {
+  slowTest(`${mode} keeps blocks within 1 MiB and frames in order`, () => {
     const random = seeded(3);
     const frames = [
       sample("nats", 700_000, random),
@@ -166,8 +166,9 @@ const rows: [string, string, string | null][] = [
   ["skippable chunks", `${IDENTIFIER} fe030000 000000 80000000 ${IDENTIFIER}`, null],
 ];
 for (const [name, input, error] of rows) {
-  test(`reads ${name} as ${error ?? "nothing"}`, () =>
-    assert.equal(decode([hex(input)]).error, error));
+  slowTest(`reads ${name} as ${error ?? "nothing"}`, () =>
+    assert.equal(decode([hex(input)]).error, error),
+  );
 }
 
 test("Snappy's identifier limits blocks to 64 KB", () => {

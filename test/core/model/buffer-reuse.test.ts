@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Rig } from "../rig.ts";
+import { slowTest } from "../../support/slow.ts";
 
 const BIG = 1_000_000;
 
@@ -143,7 +144,7 @@ test("what the transport of a closed link holds is left alone", () => {
   assert.ok((holder.text.get(fast.id) ?? "").endsWith(`${"d".repeat(BIG)}\r\n`));
 });
 
-test("buffers of sizes that are not asked for any more are not kept", () => {
+slowTest("buffers of sizes that are not asked for any more are not kept", () => {
   const rig = new Rig({ maxPayload: 8 * 1024 * 1024 });
   rig.client("SUB foo 1\r\n");
   const pub = rig.client();
@@ -153,37 +154,40 @@ test("buffers of sizes that are not asked for any more are not kept", () => {
   assert.ok(rig.allocated - before < 8.8 * BIG, `${rig.allocated - before}`);
 });
 
-test("what a stalled receiver's backlog took serves the next one's, and is let go when none comes", () => {
-  const holder = new Holder();
-  const rig = new Rig({ maxPending: 30 * BIG }, holder.outlet);
-  const pub = rig.client();
-  const stall = (): number => {
-    const before = rig.allocated;
-    const slow = rig.client("SUB foo 1\r\n");
-    holder.slow.add(slow.id);
-    for (let i = 0; i < 40; i++) sendInChunks(rig, pub, "x");
-    assert.equal(slow.shutdown.reason, "Slow Consumer (Pending Bytes)");
-    return rig.allocated - before;
-  };
-  const first = stall();
-  assert.ok(first > 30 * BIG, `${first}`);
-  const second = stall();
-  assert.ok(second < 0.2 * first, `${second} of ${first}`);
-  for (let i = 0; i < 3; i++) {
-    rig.now += 1000;
-    rig.engine.advance(rig.now);
-  }
-  const third = stall();
-  assert.ok(third > 0.6 * first && third < first, `${third} of ${first}`);
-  const { timers } = rig.engine.scheduler;
-  const isTrimDue = () => timers.pending.some(({ name }) => name === "buffer pool");
-  assert.equal(isTrimDue(), true);
-  for (let i = 0; i < 3; i++) {
-    rig.now += 1000;
-    rig.engine.advance(rig.now);
-  }
-  assert.equal(isTrimDue(), false, "nothing is left to be done");
-});
+slowTest(
+  "what a stalled receiver's backlog took serves the next one's, and is let go when none comes",
+  () => {
+    const holder = new Holder();
+    const rig = new Rig({ maxPending: 30 * BIG }, holder.outlet);
+    const pub = rig.client();
+    const stall = (): number => {
+      const before = rig.allocated;
+      const slow = rig.client("SUB foo 1\r\n");
+      holder.slow.add(slow.id);
+      for (let i = 0; i < 40; i++) sendInChunks(rig, pub, "x");
+      assert.equal(slow.shutdown.reason, "Slow Consumer (Pending Bytes)");
+      return rig.allocated - before;
+    };
+    const first = stall();
+    assert.ok(first > 30 * BIG, `${first}`);
+    const second = stall();
+    assert.ok(second < 0.2 * first, `${second} of ${first}`);
+    for (let i = 0; i < 3; i++) {
+      rig.now += 1000;
+      rig.engine.advance(rig.now);
+    }
+    const third = stall();
+    assert.ok(third > 0.6 * first && third < first, `${third} of ${first}`);
+    const { timers } = rig.engine.scheduler;
+    const isTrimDue = () => timers.pending.some(({ name }) => name === "buffer pool");
+    assert.equal(isTrimDue(), true);
+    for (let i = 0; i < 3; i++) {
+      rig.now += 1000;
+      rig.engine.advance(rig.now);
+    }
+    assert.equal(isTrimDue(), false, "nothing is left to be done");
+  },
+);
 
 test("small ranges of shared frames do not keep their buffers while receivers are stuck", () => {
   const holder = new Holder();

@@ -4,6 +4,7 @@ import { test } from "node:test";
 import type { Latin1 } from "../../../src/core/index.ts";
 import { buildResult, partOf } from "../../../src/core/model/account/match.ts";
 import { Rig } from "../rig.ts";
+import { slowTest } from "../../support/slow.ts";
 
 const SUBJECTS = 1000;
 const each = (line: (i: number) => string): string =>
@@ -68,11 +69,15 @@ test("clients with thousands of subscriptions for one subject cost no list and n
   assert.equal(2 * fans.length + singles.length, 2 * count);
 });
 
-test("a slow pair of receivers with many overlapping subscriptions is closed within one chunk", () => {
-  const rig = new Rig({ maxPending: 1024 * 1024 });
-  const subs = Array.from({ length: 200 }, (_, i) => `SUB foo ${i}\r\n`).join("");
-  const receivers = [rig.client(subs), rig.client(subs)];
-  const pub = rig.client();
-  rig.send(pub, "PUB foo 1\r\nx\r\n".repeat(2000));
-  for (const link of receivers) assert.equal(link.shutdown.reason, "Slow Consumer (Pending Bytes)");
-});
+slowTest(
+  "a slow pair of receivers with many overlapping subscriptions is closed within one chunk",
+  () => {
+    const rig = new Rig({ maxPending: 1024 * 1024 });
+    const subs = Array.from({ length: 200 }, (_, i) => `SUB foo ${i}\r\n`).join("");
+    const receivers = [rig.client(subs), rig.client(subs)];
+    const pub = rig.client();
+    rig.send(pub, "PUB foo 1\r\nx\r\n".repeat(2000));
+    for (const link of receivers)
+      assert.equal(link.shutdown.reason, "Slow Consumer (Pending Bytes)");
+  },
+);

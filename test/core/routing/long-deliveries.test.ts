@@ -32,7 +32,7 @@ test("others are answered while the copies are made, and each subscription gets 
   assert.equal(new Set(sids).size, MANY);
 });
 
-test("what a publisher says next comes after them, also if it leaves", () => {
+slowTest("what a publisher says next comes after them, also if it leaves", () => {
   for (const leaves of [false, true]) {
     const { rig, many, publisher } = rigWithMany();
     rig.send(many, "SUB a.> all\r\n");
@@ -47,7 +47,7 @@ test("what a publisher says next comes after them, also if it leaves", () => {
   }
 });
 
-test("who unsubscribes or leaves in between gets no more", () => {
+slowTest("who unsubscribes or leaves in between gets no more", () => {
   const { rig, many, publisher } = rigWithMany();
   rig.send(publisher, "PUB a.b 5\r\nfirst\r\n");
   const last = MANY - 1;
@@ -84,7 +84,7 @@ slowTest(
   },
 );
 
-test("a client that sends no more gets what has not had its turn, and closes", () => {
+slowTest("a client that sends no more gets what has not had its turn, and closes", () => {
   const rig = new Rig();
   const clients = Array.from({ length: 3000 }, () => rig.client("SUB a.b 1\r\n"));
   const last = clients.at(-1) as Link;
@@ -121,7 +121,7 @@ slowTest("who publishes to thousands of clients waits for a slow one of them", (
   assert.equal(clients.at(-1)?.state, "active");
 });
 
-test("who publishes to thousands of subscriptions of one slow client waits for it", () => {
+slowTest("who publishes to thousands of subscriptions of one slow client waits for it", () => {
   let slow = 0;
   let held = 0;
   const queued = (link: number, bytes: number): number => (link === slow ? (held += bytes) : 0);
@@ -222,7 +222,7 @@ for (const [what, user, sub, verb] of [
 
   // Groups choose at once: by a later turn their members may be others.
   if (!what.startsWith("queue"))
-    test(`a message to thousands of ${what} leaves in turns, and in order`, () => {
+    slowTest(`a message to thousands of ${what} leaves in turns, and in order`, () => {
       const rig = new Importing();
       const many = rig.join("client", user, lines(6000, sub));
       const [publisher, other] = [rig.join(kind, "a"), rig.join("client", "a")];
@@ -236,7 +236,7 @@ for (const [what, user, sub, verb] of [
       assert.ok(text.lastIndexOf("first") < text.indexOf("second"));
     });
 
-  test(`a large message to many ${what} is renamed once at most`, (t) => {
+  slowTest(`a large message to many ${what} is renamed once at most`, (t) => {
     const rig = new Importing();
     const many = rig.join("client", user, lines(50, sub));
     const publisher = rig.join(kind, "a");
@@ -273,7 +273,7 @@ for (const [count, name, served] of [
   [4200, "q", 4200],
   [20, "n".repeat(3900), 16],
 ] as const)
-  test(`${count} queue groups with names of ${name.length} bytes do not end a link`, () => {
+  slowTest(`${count} queue groups with names of ${name.length} bytes do not end a link`, () => {
     const { sim, hub, leaf } = linkPair();
     const many = sim.client(leaf);
     const subs = Array.from({ length: count }, (_, i) => many.subscribe("x", name + i));
@@ -308,7 +308,7 @@ test("thousands that import a stream are no responders of a service", () => {
 
 for (const end of ["closed", "ended", "seems to be there"])
   for (const count of [1, 3])
-    test(`a leaf that is back waits for ${count} messages of its link that ${end}`, () => {
+    slowTest(`a leaf that is back waits for ${count} messages of its link that ${end}`, () => {
       const rig = new Importing();
       rig.join("client", "b", lines(20_000, "SUB in.b #"));
       const last = rig.join("client", "b", "SUB in.b 1\r\nSUB in.c 2\r\n");
@@ -332,15 +332,22 @@ for (const [user, subject] of [
   ["a", "a.b"],
   ["b", "in.b"],
 ] as const)
-  test(`a traced message goes to thousands on ${subject} in turns, and its one trace names them all`, () => {
-    const rig = new Importing();
-    const steps: number[] = [];
-    rig.engine.observer.traced = (trace) => void steps.push(trace.steps.length);
-    const many = rig.join("client", user, lines(MANY, `SUB ${subject} #`));
-    const header = "NATS/1.0\r\nNats-Trace-Dest: t\r\n\r\n";
-    rig.join("client", "a", `HPUB a.b ${header.length} ${header.length + 5}\r\n${header}first\r\n`);
-    assert.ok(copies(rig.textOf(many.id)) < MANY / 2);
-    rig.takeTurns();
-    assert.equal(copies(rig.textOf(many.id)), MANY);
-    assert.deepEqual(steps, [1 + MANY]);
-  });
+  slowTest(
+    `a traced message goes to thousands on ${subject} in turns, and its one trace names them all`,
+    () => {
+      const rig = new Importing();
+      const steps: number[] = [];
+      rig.engine.observer.traced = (trace) => void steps.push(trace.steps.length);
+      const many = rig.join("client", user, lines(MANY, `SUB ${subject} #`));
+      const header = "NATS/1.0\r\nNats-Trace-Dest: t\r\n\r\n";
+      rig.join(
+        "client",
+        "a",
+        `HPUB a.b ${header.length} ${header.length + 5}\r\n${header}first\r\n`,
+      );
+      assert.ok(copies(rig.textOf(many.id)) < MANY / 2);
+      rig.takeTurns();
+      assert.equal(copies(rig.textOf(many.id)), MANY);
+      assert.deepEqual(steps, [1 + MANY]);
+    },
+  );

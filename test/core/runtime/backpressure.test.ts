@@ -121,7 +121,7 @@ test("one slow reader holds others back for max_producer_stall in all, and then 
   assert.equal(fast.shutdown.reason, null);
 });
 
-test("readers that have stopped cost the others little, however many come", () => {
+slowTest("readers that have stopped cost the others little, however many come", () => {
   const rig = new Readers();
   rig.reader(false);
   const source = rig.client();
@@ -140,7 +140,7 @@ test("readers that have stopped cost the others little, however many come", () =
 
 for (const others of [false, true]) {
   const beside = others ? "beside others" : "alone";
-  test(`a reader that rests for less than write_deadline, ${beside}, loses nothing`, () => {
+  slowTest(`a reader that rests for less than write_deadline, ${beside}, loses nothing`, () => {
     const rig = new Readers({ writeDeadline: 10_000, pingInterval: 3_600_000 });
     const fast = others ? rig.reader(false) : null;
     const slow = rig.reader(true);
@@ -176,7 +176,7 @@ for (const [beside, subjects] of [
     ["a little all the time", 16 * 1024, 100],
     ["much, and then rests", 4 * MB, 8000],
   ] as const) {
-    test(`whoever reads ${beside} waits never long for one who reads ${pace}`, () => {
+    slowTest(`whoever reads ${beside} waits never long for one who reads ${pace}`, () => {
       const rig = new Readers({ writeDeadline: 10_000, pingInterval: 3_600_000 });
       rig.client(`SUB ${subjects.at(-1)} 1\r\n`);
       const slow = rig.reader(true);

@@ -5,6 +5,7 @@ import { defineAccounts, emptySpec, type Link, utf8ToLatin1 } from "../../../src
 import { turnLimiter } from "../../../src/server/node/world.ts";
 import { Mesh } from "../links/route/mesh.ts";
 import { PLACE, Rig } from "../rig.ts";
+import { slowTest } from "../../support/slow.ts";
 
 const COUNT = 300;
 
@@ -50,7 +51,7 @@ const COSTLY: readonly [string, "client" | "leaf", (i: number) => string][] = [
 ];
 
 for (const [name, kind, make] of COSTLY) {
-  test(`others have their turn while a ${kind} sends ${name}`, () => {
+  slowTest(`others have their turn while a ${kind} sends ${name}`, () => {
     const rig = new Turns();
     const receiver = rig.client("SUB b.* 1\r\nSUB q g 2\r\n");
     const [busy, other] = [kind === "leaf" ? rig.leaf() : rig.client(), rig.client()];
@@ -94,7 +95,7 @@ for (const [name, line] of [
   ["requests whose replies lead far", `PUB nobody ${FAR}N 0\r\n\r\n`],
   ["changes of what very many subscribe to", "SUB b nN\r\nPUB b 0\r\n\r\n"],
 ] as const) {
-  test(`others have their turn between a client's few ${name}`, () => {
+  slowTest(`others have their turn between a client's few ${name}`, () => {
     const rig = new Turns();
     const busy = rig.client();
     rig.send(busy, 'CONNECT {"headers":true,"no_responders":true,"echo":false}\r\n');
@@ -134,7 +135,7 @@ test("others have their turn between a leaf node's few messages that name many q
   assert.ok(rig.textOf(busy.id).endsWith("PONG\r\n"));
 });
 
-test("a client whose last message very many receive is read again", () => {
+slowTest("a client whose last message very many receive is read again", () => {
   const rig = new Turns();
   rig.client(Array.from({ length: 20_000 }, (_, i) => `SUB b ${i}\r\n`).join(""));
   rig.settle();
@@ -242,7 +243,7 @@ const ENDS: Readonly<Record<string, (rig: Rig, link: Link) => void>> = {
 
 for (const [how, end] of Object.entries(ENDS))
   for (const [name, kind, make] of COSTLY) {
-    test(`others have their turn after a ${kind} sent ${name} and ${how}`, () => {
+    slowTest(`others have their turn after a ${kind} sent ${name} and ${how}`, () => {
       const rig = new Turns();
       const receiver = rig.client("SUB b.* 1\r\nSUB q g 2\r\n");
       const busy = kind === "leaf" ? rig.leaf() : rig.client();
@@ -346,7 +347,7 @@ test("a turn does not begin anew when the server answers a request", () => {
 });
 
 for (const kind of ["client", "leaf"] as const)
-  test(`what waits of connections that are gone has a bound: ${kind}`, () => {
+  slowTest(`what waits of connections that are gone has a bound: ${kind}`, () => {
     const rig = new Turns();
     const input =
       many((i) => `${kind === "leaf" ? "LS+" : "SUB a"} b.${i}\r\n`) + "?".repeat(2 ** 20);
@@ -365,36 +366,39 @@ for (const kind of ["client", "leaf"] as const)
     assert.match(rig.log.join("\n"), /reached max_closing_pending/);
   });
 
-test("hundreds of links whose one message takes a turn do not take them all before another account", () => {
-  const rig = new Rig({}, {}, { a: { account: "A" }, b: { account: "B" } });
-  const client = (user: string, text = ""): Link => {
-    const link = rig.engine.open("client", PLACE, rig.now);
-    rig.send(link, `CONNECT {"verbose":false,"user":"${user}"}\r\n${text}`);
-    return link;
-  };
-  const groups = client(
-    "a",
-    Array.from({ length: 5000 }, (_, i) => `SUB t q${i} ${i}\r\n`).join(""),
-  );
-  const senders = Array.from({ length: 100 }, () => client("a"));
-  const other = client("b", "SUB b 1\r\n");
-  const { engine, now } = rig;
-  engine.world.isTurnOver = (): boolean => true;
-  for (const { id } of senders) engine.receive(id, Buffer.from("PUB t 0\r\n\r\n"), now);
-  assert.equal(groups.outMsgs, 5000, "one is taken in a round of the event loop");
-  engine.receive(
-    other.id,
-    Buffer.from(`${many((i) => `SUB x.${i} x${i}\r\n`)}PUB b 0\r\n\r\n`),
-    now,
-  );
-  assert.ok(engine.scheduler.deferredInput.has(other));
-  while (other.outMsgs === 0) engine.advance(now);
-  assert.ok(groups.outMsgs < 50 * 5000, `${groups.outMsgs} went first`);
-  rig.takeTurns();
-  assert.equal(groups.outMsgs, 100 * 5000);
-});
+slowTest(
+  "hundreds of links whose one message takes a turn do not take them all before another account",
+  () => {
+    const rig = new Rig({}, {}, { a: { account: "A" }, b: { account: "B" } });
+    const client = (user: string, text = ""): Link => {
+      const link = rig.engine.open("client", PLACE, rig.now);
+      rig.send(link, `CONNECT {"verbose":false,"user":"${user}"}\r\n${text}`);
+      return link;
+    };
+    const groups = client(
+      "a",
+      Array.from({ length: 5000 }, (_, i) => `SUB t q${i} ${i}\r\n`).join(""),
+    );
+    const senders = Array.from({ length: 100 }, () => client("a"));
+    const other = client("b", "SUB b 1\r\n");
+    const { engine, now } = rig;
+    engine.world.isTurnOver = (): boolean => true;
+    for (const { id } of senders) engine.receive(id, Buffer.from("PUB t 0\r\n\r\n"), now);
+    assert.equal(groups.outMsgs, 5000, "one is taken in a round of the event loop");
+    engine.receive(
+      other.id,
+      Buffer.from(`${many((i) => `SUB x.${i} x${i}\r\n`)}PUB b 0\r\n\r\n`),
+      now,
+    );
+    assert.ok(engine.scheduler.deferredInput.has(other));
+    while (other.outMsgs === 0) engine.advance(now);
+    assert.ok(groups.outMsgs < 50 * 5000, `${groups.outMsgs} went first`);
+    rig.takeTurns();
+    assert.equal(groups.outMsgs, 100 * 5000);
+  },
+);
 
-test("nor do logins that bring a message along which a very large queue group refuses", () => {
+slowTest("nor do logins that bring a message along which a very large queue group refuses", () => {
   const rules = { allow: null, deny: ["t.no"] };
   const permissions = { publish: rules, subscribe: rules, responses: null };
   const rig = new Rig({}, {}, { a: { account: "A" }, group: { account: "A", permissions } });

@@ -12,6 +12,7 @@ import { TrackedReplies } from "../../../src/core/model/requests/tracked-replies
 import { CacheBudget } from "../../../src/core/subject/cache-budget.ts";
 import { RemovedWildcards } from "../../../src/core/sharing/removed-wildcards.ts";
 import { PLACE, Rig } from "../rig.ts";
+import { slowTest } from "../../support/slow.ts";
 
 function login(rig: Rig, user: string, text: string): Link {
   const link = rig.engine.open("client", PLACE, rig.now);
@@ -22,7 +23,7 @@ function login(rig: Rig, user: string, text: string): Link {
 const asks = (count: number, subject = "s"): string =>
   `SUB box.* 1\r\n${Array.from({ length: count }, (_, i) => `PUB ${subject} box.${i} 0\r\n\r\n`).join("")}`;
 
-test("a turn compares few long replies with lost wildcards", (t) => {
+slowTest("a turn compares few long replies with lost wildcards", (t) => {
   const rig = new Rig();
   const { engine } = rig;
   const imports = [{ kind: "service", account: "S", subject: "s", to: "s", share: false }] as const;
@@ -37,7 +38,7 @@ test("a turn compares few long replies with lost wildcards", (t) => {
   assert.ok(mock.callCount() > 0 && mock.callCount() < 64, `${mock.callCount()} replies`);
 });
 
-test("a responder that leaves gives up its open requests in turns", () => {
+slowTest("a responder that leaves gives up its open requests in turns", () => {
   const rules = { allow: null, deny: [] };
   const permissions = { publish: rules, subscribe: rules, responses: { max: 1, expires: 120_000 } };
   const users = { service: { account: "A", permissions }, asking: { account: "A" } };
@@ -54,7 +55,7 @@ test("a responder that leaves gives up its open requests in turns", () => {
   assert.equal(caches.requestBytes, 0);
 });
 
-test("permissions to answer many importers do not crowd out those to answer one", () => {
+slowTest("permissions to answer many importers do not crowd out those to answer one", () => {
   const rules = { allow: null, deny: [">"] };
   const responses = { max: 1, expires: 120_000 };
   const permissions = { publish: rules, subscribe: { allow: null, deny: [] }, responses };
@@ -310,7 +311,7 @@ test("each claim to a shared reply expires where it weighs, and the reply with t
   assert.deepEqual([budget.share("Y").dropExpired(), budget.used, replies.size], [true, 0, 0]);
 });
 
-test("a lower max_cache_size ends open requests in steps, also while new ones come", () => {
+slowTest("a lower max_cache_size ends open requests in steps, also while new ones come", () => {
   const rig = new Rig();
   const { engine } = rig;
   const imports = [{ kind: "service", account: "S", subject: "s", to: "s", share: false }] as const;

@@ -71,7 +71,7 @@ test("nothing reaches a subscription that the new allow list leaves out", () => 
   assert.deepEqual([receiver.outMsgs, receiver.checksDelivery], [2, false]);
 });
 
-test("a leaf node gets one copy through an import while another one changes", () => {
+slowTest("a leaf node gets one copy through an import while another one changes", () => {
   const rig = world();
   importing(rig, "s.>");
   const leaf = join(rig, "leaf", "b", "LS+ s.last\r\nLS+ s.*\r\n");
@@ -110,7 +110,7 @@ for (const what of ["import", "right"])
     assert.deepEqual([worker.outMsgs, revoked.outMsgs], [100, 0]);
   });
 
-test("a queue member that refuses what is revoked goes on getting what is not", () => {
+slowTest("a queue member that refuses what is revoked goes on getting what is not", () => {
   const rig = world();
   importing(rig, "s.*");
   const member = join(rig, "client", "b", `${MANY}SUB s.* q x\r\n`);
@@ -133,7 +133,7 @@ test("a subscription that ends while the walk is near it leaves no shadow", () =
   assert.equal(rig.engine.account("A").sublist.count, before);
 });
 
-test("of any number of changes that overtake each other, the last one holds", () => {
+slowTest("of any number of changes that overtake each other, the last one holds", () => {
   const rig = world();
   importing(rig, "s.>");
   const client = join(rig, "client", "b", MANY);
@@ -146,7 +146,7 @@ test("of any number of changes that overtake each other, the last one holds", ()
   assert.deepEqual([client.state, client.outMsgs], ["active", 1]);
 });
 
-test("changes that keep coming keep no subscription from a new import", () => {
+slowTest("changes that keep coming keep no subscription from a new import", () => {
   const rig = world();
   importing(rig, "s.>");
   const client = join(rig, "client", "b", `${MANY}SUB z.last x\r\n`);

@@ -56,7 +56,7 @@ for (const [what, hashOf] of [
   ["the same first slot", (i: number) => (i + 1) << 30],
   ["no hash at all", () => 0],
 ] as const) {
-  test(`subjects with ${what} are never taken for another, and few of them are kept`, () => {
+  slowTest(`subjects with ${what} are never taken for another, and few of them are kept`, () => {
     const share = new CacheBudget(
       () => 64 * MB,
       () => {},
@@ -186,7 +186,7 @@ const ROUTES = {
 };
 
 for (const [what, spec] of Object.entries(ROUTES)) {
-  test(`the longest subjects do not pass the bound of ${what}`, () => {
+  slowTest(`the longest subjects do not pass the bound of ${what}`, () => {
     const rig = new Rig({ maxCacheSize: 4 * MB });
     const { engine } = rig;
     defineAccounts(engine, [emptySpec("S"), spec]);

@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { NO_ACCOUNT_LIMITS } from "../../../src/jetstream/index.ts";
 import { Random } from "../../storage/virtual-host.ts";
 import { Harness } from "../harness.ts";
+import { slowTest } from "../../support/slow.ts";
 
 const TYPE = "io.nats.jetstream.api.v1.";
 
@@ -133,7 +134,7 @@ test("a disabled account keeps its file streams until the system account purges 
   equal(h.api("STREAM.NAMES").total, 0);
 });
 
-test("mutated requests get a response and never an internal error", () => {
+slowTest("mutated requests get a response and never an internal error", () => {
   const h = new Harness();
   const random = new Random(7);
   const pick = <T>(items: readonly T[]): T => items[Math.floor(random.next() * items.length)] as T;

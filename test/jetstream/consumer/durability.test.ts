@@ -7,6 +7,7 @@ import type { Stream } from "../../../src/jetstream/index.ts";
 import { Random, seedsOf } from "../../storage/virtual-host.ts";
 import { type Received, SECOND } from "../harness.ts";
 import { Fixture, seen, tokensOf } from "./fixture.ts";
+import { slowTest } from "../../support/slow.ts";
 
 const streamOf = (f: Fixture): Stream => f.js.accounts.get("A")?.streams.get("S") as Stream;
 
@@ -118,7 +119,7 @@ test("a backup entry has the JSON of nats-server and restores the state", () => 
   deepEqual(other.counts(), f.counts());
 });
 
-test("under random acks and kills, no job is lost and no confirmed one returns", () => {
+slowTest("under random acks and kills, no job is lost and no confirmed one returns", () => {
   for (const seed of seedsOf("FROND_CONSUMER_RUNS", 6)) {
     const random = new Random(seed);
     const below = (limit: number): number => Math.floor(random.next() * limit);

@@ -3,7 +3,6 @@
  * `FROND_STORAGE_HISTORIES=n` sets their number, and `FROND_STORAGE_SEED=n` the first seed.
  */
 import { deepEqual, equal, ok } from "node:assert/strict";
-import { test } from "node:test";
 import { messageOf, type Latin1 } from "../../../src/core/index.ts";
 import { StreamCatalog } from "../../../src/jetstream/store/index.ts";
 import type { ConsumerStore, MessageStore } from "../../../src/jetstream/store/index.ts";
@@ -11,6 +10,7 @@ import { SimulatedDisk, type Cipher } from "../../../src/storage/index.ts";
 import { nodeEncryption } from "../../../src/storage/node/index.ts";
 import { Random, seedsOf, VirtualHost } from "../../storage/virtual-host.ts";
 import { contents, put, type Plain } from "./messages.ts";
+import { slowTest } from "../../support/slow.ts";
 
 const encryption = nodeEncryption({ key: "secret" });
 const CIPHER = encryption.openKey(encryption.createKey())?.cipher ?? null;
@@ -212,7 +212,7 @@ class History {
   }
 }
 
-test("crashes, power failures and a full disk lose nothing that was acknowledged", () => {
+slowTest("crashes, power failures and a full disk lose nothing that was acknowledged", () => {
   const regressions = [INTERRUPTED_MERGE, POWER_FAILURE_AFTER_CUT];
   for (const seed of [...regressions, ...seedsOf("FROND_STORAGE_HISTORIES", 4)]) {
     try {

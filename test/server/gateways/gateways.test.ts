@@ -5,6 +5,7 @@ import { createConnection } from "node:net";
 import { test } from "node:test";
 import { testServer, testSuperCluster } from "../../../src/testing/public.ts";
 import { connect } from "@nats-io/transport-node";
+import { slowTest } from "../../support/slow.ts";
 
 test("two clusters exchange requests, and report each other", async (t) => {
   const clusters = await testSuperCluster(t.after.bind(t), { size: 2, httpPort: -1 });
@@ -39,7 +40,7 @@ test("ready names a cluster that cannot be reached, and a reload cannot change t
   });
 });
 
-test("an account's connection limit counts in all clusters", async (t) => {
+slowTest("an account's connection limit counts in all clusters", async (t) => {
   const accounts = {
     SYS: {},
     A: { users: [{ user: "a", password: "a" }], limits: { maxConnections: 1 } },
@@ -61,26 +62,29 @@ test("an account's connection limit counts in all clusters", async (t) => {
   match(String(ended), /maximum account active connections/i);
 });
 
-test("silent connections beyond max_unauthenticated evict no route and no gateway", async (t) => {
-  const options = { size: 2, maxUnauthenticated: 8, httpPort: -1 };
-  const [[server] = []] = await testSuperCluster(t.after.bind(t), options);
-  ok(server);
-  const get = async (path: string) =>
-    JSON.parse(await (await fetch(server.monitoringUrl + path)).text());
-  const ids = async (): Promise<number[]> => [
-    ...(await get("/routez")).routes.map(({ rid }: { rid: number }) => rid),
-    ...((await get("/gatewayz")).inbound_gateways.c2 ?? []).map(
-      ({ connection }: { connection: { cid: number } }) => connection.cid,
-    ),
-  ];
-  const before = await ids();
-  const port = Number(new URL(server.gatewayUrl).port);
-  const sockets = Array.from({ length: 20 }, () => createConnection(port, "127.0.0.1").resume());
-  await Promise.race(sockets.map((socket) => once(socket, "close")));
-  for (const socket of sockets) socket.destroy();
-  const after = await ids();
-  deepEqual(
-    before.filter((id) => !after.includes(id)),
-    [],
-  );
-});
+slowTest(
+  "silent connections beyond max_unauthenticated evict no route and no gateway",
+  async (t) => {
+    const options = { size: 2, maxUnauthenticated: 8, httpPort: -1 };
+    const [[server] = []] = await testSuperCluster(t.after.bind(t), options);
+    ok(server);
+    const get = async (path: string) =>
+      JSON.parse(await (await fetch(server.monitoringUrl + path)).text());
+    const ids = async (): Promise<number[]> => [
+      ...(await get("/routez")).routes.map(({ rid }: { rid: number }) => rid),
+      ...((await get("/gatewayz")).inbound_gateways.c2 ?? []).map(
+        ({ connection }: { connection: { cid: number } }) => connection.cid,
+      ),
+    ];
+    const before = await ids();
+    const port = Number(new URL(server.gatewayUrl).port);
+    const sockets = Array.from({ length: 20 }, () => createConnection(port, "127.0.0.1").resume());
+    await Promise.race(sockets.map((socket) => once(socket, "close")));
+    for (const socket of sockets) socket.destroy();
+    const after = await ids();
+    deepEqual(
+      before.filter((id) => !after.includes(id)),
+      [],
+    );
+  },
+);

@@ -6,6 +6,7 @@ import { Worker } from "node:worker_threads";
 import { hashSync } from "bcryptjs";
 import { BcryptPool } from "../../../src/server/node/bcrypt-pool.ts";
 import { start, until } from "../peers.ts";
+import { slowTest } from "../../support/slow.ts";
 
 const HASH = hashSync("right", 4);
 const OTHER = hashSync("also right", 4);
@@ -23,7 +24,7 @@ function dying(): Worker {
   return new Worker("throw new Error('no threads here')", { eval: true });
 }
 
-test("an honest login does not wait behind the wrong ones of another address", async (t) => {
+slowTest("an honest login does not wait behind the wrong ones of another address", async (t) => {
   const pool = new BcryptPool({ workersMax: 1, waitingMax: 4096 });
   t.after(() => pool.close());
   assert.equal(await login(pool, "right", "honest"), true);

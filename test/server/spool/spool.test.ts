@@ -11,6 +11,7 @@ import { directory } from "../../../src/testing/servers/directory.ts";
 import { logged, start, until } from "../peers.ts";
 import { CASES, type Hub, HUB_CONFIG } from "./against-hub.ts";
 import { drained, Inbox, numbers, Site, spoolOf } from "./site.ts";
+import { slowTest } from "../../support/slow.ts";
 
 const portOf = (server: Server): number => Number(new URL(server.leafUrl).port);
 
@@ -75,7 +76,7 @@ test("a removed remote's messages wait for that remote, and go to no other", asy
   deepEqual(counts(server), [1]);
 });
 
-test("a slow disk pauses the publisher, and nothing is lost", async (t) => {
+slowTest("a slow disk pauses the publisher, and nothing is lost", async (t) => {
   const { server } = await Site.start(t, 1);
   const waiting: (() => void)[] = [];
   const slow = t.mock.method(

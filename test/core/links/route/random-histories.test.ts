@@ -10,11 +10,11 @@
  * `HISTORIES=10000` plays so many instead of a few.
  */
 import { deepEqual, equal, ok } from "node:assert/strict";
-import { test } from "node:test";
 import type { Link } from "../../../../src/core/index.ts";
 import { interestKnownOf, announcedToMembers } from "../../../../src/testing/checks/invariants.ts";
 import { Random } from "../../../../src/testing/simulator/random.ts";
 import { type Member, Mesh } from "./mesh.ts";
+import { slowTest } from "../../../support/slow.ts";
 
 const FEW = 25;
 const PATIENCE = 2500;
@@ -253,11 +253,12 @@ function matches(pattern: string, subject: string): boolean {
 const count = Number(process.env["HISTORIES"] ?? FEW);
 const first = Number(process.env["FIRST"] ?? 1);
 for (let seed = first; seed < first + count; seed++)
-  test(`a cluster's life leaves it as a new one would be (seed ${seed})`, () =>
-    new History(seed).play(120));
+  slowTest(`a cluster's life leaves it as a new one would be (seed ${seed})`, () =>
+    new History(seed).play(120),
+  );
 
 for (const [name, canary] of Object.entries(CANARIES)) {
-  test(`the rules find ${name}`, () => {
+  slowTest(`the rules find ${name}`, () => {
     const said: string[] = [];
     for (let seed = 1; seed <= FEW; seed++) {
       try {

@@ -3,6 +3,7 @@ import { deepEqual, equal, ok } from "node:assert/strict";
 import { test } from "node:test";
 import { defineAccounts, emptySpec, type Link } from "../../../../src/core/index.ts";
 import { type Member, Mesh } from "./mesh.ts";
+import { slowTest } from "../../../support/slow.ts";
 
 test("a message reaches subscribers at every member once", () => {
   const members = Mesh.of(4);
@@ -181,42 +182,45 @@ test("the trace log shows lines of routes as they are, at both ends", () => {
   deepEqual(crossed(two.log, "<<-"), lines);
 });
 
-test("a member that wants much joins and leaves in turns, and is heard though its old route is still there", () => {
-  const mesh = new Mesh();
-  const input = { route: { poolSize: 1 } };
-  const [one, two] = [mesh.member("one", input), mesh.member("two", input)];
-  mesh.dial(two, one);
-  const pass = (): void => {
-    for (let i = 0; i < 50; i++) {
-      mesh.wait(1);
-      mesh.settle();
-    }
-  };
-  const subjects = Array.from(
-    { length: 3000 },
-    (_, i) => `SUB a.${i} ${i}\r\nSUB q.${i} q q${i}\r\n`,
-  );
-  const client = two.client(subjects.join(""));
-  const publisher = one.client();
-  const { sublist } = one.engine.global;
-  const known = sublist.count;
-  const publish = (): string => {
-    one.send(publisher, "PUB a.2999 1\r\nx\r\nPUB q.2999 1\r\ny\r\nPUB a.0 1\r\nz\r\n");
-    return two.taken(client);
-  };
-  const all = "MSG a.2999 2999 1\r\nx\r\nMSG q.2999 q2999 1\r\ny\r\nMSG a.0 0 1\r\nz\r\n";
-  equal(publish(), all);
-  mesh.cut(one, two);
-  ok(sublist.count > 5000, "it takes more than one turn");
-  equal(publish(), "");
-  mesh.dial(two, one);
-  ok(sublist.count > 5000, "what it wanted before is still there");
-  equal(publish(), "", "it takes nothing before it has said all that it wants");
-  pass();
-  equal(two.taken(client), "MSG a.0 0 1\r\nz\r\n", "the others were not wanted yet");
-  equal(sublist.count, known);
-  equal(publish(), all);
-});
+slowTest(
+  "a member that wants much joins and leaves in turns, and is heard though its old route is still there",
+  () => {
+    const mesh = new Mesh();
+    const input = { route: { poolSize: 1 } };
+    const [one, two] = [mesh.member("one", input), mesh.member("two", input)];
+    mesh.dial(two, one);
+    const pass = (): void => {
+      for (let i = 0; i < 50; i++) {
+        mesh.wait(1);
+        mesh.settle();
+      }
+    };
+    const subjects = Array.from(
+      { length: 3000 },
+      (_, i) => `SUB a.${i} ${i}\r\nSUB q.${i} q q${i}\r\n`,
+    );
+    const client = two.client(subjects.join(""));
+    const publisher = one.client();
+    const { sublist } = one.engine.global;
+    const known = sublist.count;
+    const publish = (): string => {
+      one.send(publisher, "PUB a.2999 1\r\nx\r\nPUB q.2999 1\r\ny\r\nPUB a.0 1\r\nz\r\n");
+      return two.taken(client);
+    };
+    const all = "MSG a.2999 2999 1\r\nx\r\nMSG q.2999 q2999 1\r\ny\r\nMSG a.0 0 1\r\nz\r\n";
+    equal(publish(), all);
+    mesh.cut(one, two);
+    ok(sublist.count > 5000, "it takes more than one turn");
+    equal(publish(), "");
+    mesh.dial(two, one);
+    ok(sublist.count > 5000, "what it wanted before is still there");
+    equal(publish(), "", "it takes nothing before it has said all that it wants");
+    pass();
+    equal(two.taken(client), "MSG a.0 0 1\r\nz\r\n", "the others were not wanted yet");
+    equal(sublist.count, known);
+    equal(publish(), all);
+  },
+);
 
 test("what a member wants in an account counts, also if that account is made here later", () => {
   for (const accountsComeLater of [true, false]) {
