@@ -117,6 +117,7 @@ function results() {
 const HEADLINES = {
   "1:1, 128 B": "One publisher, one subscriber, 128 B",
   "leaf to hub, 128 B": "Leaf to hub, uncompressed, 128 B",
+  "JetStream publish, 128 B, file": "Publish to a file stream, 128 B",
   "request-reply across a leaf: p50": "Request across a leaf link, median",
   "a server with a leaf link, idle: memory": "Memory of an idle leaf node",
   "start of the process to INFO": "Start of the process",
