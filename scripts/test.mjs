@@ -6,15 +6,15 @@
  *     node scripts/test.mjs --all     both
  *     node scripts/test.mjs WORD…     every test in the files whose path contains a word, listed
  *
- * Tests that need other programs (nats-server, nsc, Go) run only when a word names them. Other
- * flags are passed on to `node --test`.
+ * Tests that need other programs (nats-server, nsc, Chromium) run only when a word names them.
+ * Other flags are passed on to `node --test`.
  */
 import { spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { fileURLToPath } from "node:url";
 
-const WITH_OTHERS = ["interop", "reference", "walk-through"];
+const WITH_OTHERS = ["interop", "reference", "walk-through", "chromium/"];
 /** These start no programs and keep no global state, so many files share one warmed-up process. */
 const SHARING = /^(auth|config|core|jetstream|monitoring|server|sim|spool|storage|wire)\//;
 /** These depend on real time, so they run after all others. */

@@ -1,0 +1,29 @@
+/** Starts the machine's Chromium for a test. `CHROMIUM` names another browser than the one on PATH. */
+import { existsSync } from "node:fs";
+import { delimiter, join } from "node:path";
+import type { TestContext } from "node:test";
+import { type Browser, chromium } from "playwright-core";
+
+const executablePath =
+  process.env["CHROMIUM"] ??
+  (process.env["PATH"] ?? "")
+    .split(delimiter)
+    .flatMap((folder) => ["chromium", "chromium-browser"].map((name) => join(folder, name)))
+    .find((path) => existsSync(path));
+
+if (executablePath === undefined && process.env["FROND_REQUIRE_REFERENCE"] === "1")
+  throw new Error("Chromium is missing: install it, or set CHROMIUM to its path");
+
+/** false, or why tests in a browser are skipped. */
+export const noChromium: string | false =
+  executablePath === undefined && "Chromium is not installed here";
+
+/** A browser that closes with the test. It makes no requests of its own. */
+export async function startChromium(t: TestContext): Promise<Browser> {
+  const browser = await chromium.launch({
+    executablePath: executablePath ?? "chromium",
+    args: ["--disable-gpu", "--disable-quic", "--disable-sync"],
+  });
+  t.after(() => browser.close());
+  return browser;
+}
