@@ -3,7 +3,6 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { freePort } from "../lib/servers.mjs";
-import { rate } from "./row.mjs";
 
 /**
  * @typedef {import("./row.mjs").Row} Row
@@ -38,7 +37,7 @@ export const spoolRows = [
   {
     name: HEALTHY,
     frondOnly: true,
-    metrics: rate(HEALTHY),
+    metrics: { rate: { label: HEALTHY, unit: "msgs/s", better: "higher", above: 500_000 } },
     run: (context) =>
       withSpool(context, (hub, leaf) =>
         context.load("throughput", {

@@ -21,6 +21,10 @@ export class Parked {
   /** The first skipped sequence whose subject did not fit into the map. */
   #firstUnlisted = Infinity;
 
+  get isEmpty(): boolean {
+    return this.#first.size === 0 && this.#firstUnlisted === Infinity;
+  }
+
   add({ subject, seq }: SpoolRecord): void {
     const known = this.#first.get(subject);
     const fits = this.#first.size < MAX_SUBJECTS && subject.length <= MAX_SUBJECT_LENGTH;

@@ -46,6 +46,8 @@ export class SpoolQueue {
   readonly recoveredSize: number;
   /** The size of all records, with their framing. */
   bytes = 0;
+  /** The record just appended, in the log's write buffer. It is valid until the log changes. */
+  readonly newest = new SpoolRecord();
   readonly #host: SpoolHost;
   readonly #label: string;
   readonly #writer: RecordWriter;
@@ -104,8 +106,9 @@ export class SpoolQueue {
     return length > MAX_RECORD_BYTES ? Infinity : FRAME_HEADER_BYTES + length;
   }
 
+  /** Stores the message that was measured last. `newest` then points at it. */
   append(m: Incoming, served: string, size: number): void {
-    const { log } = this;
+    const { log, newest } = this;
     const now = this.#host.now();
     if (now - this.#clockCheckedAt > MIN_CLOCK_JUMP) {
       this.#clockCheckedAt = now;
@@ -113,7 +116,11 @@ export class SpoolQueue {
     }
     const at = log.begin(size - FRAME_HEADER_BYTES);
     this.#writer.write(m, served, this.#clockBase + now, log.buffer, at);
-    log.end();
+    newest.bytes = log.buffer.bytes;
+    newest.view = log.buffer.view;
+    newest.start = at;
+    newest.end = at + size - FRAME_HEADER_BYTES;
+    newest.seq = log.end();
     this.bytes += size;
   }
 

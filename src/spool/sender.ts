@@ -16,6 +16,8 @@ import type { DiscardReason, SpoolSettings } from "./types.ts";
 const MAX_STEPS = 4096;
 /** A paced replay sends the messages of this time at once. */
 const BURST_TIME: Millis = 50;
+/** A link may keep a reference to a larger record, so it must not come from the write buffer. */
+const MAX_DIRECT_BYTES = 16 * 1024;
 const READ_RETRY_DELAY: Millis = 1000;
 
 /**
@@ -66,6 +68,10 @@ export class Sender {
   readonly #record = new SpoolRecord();
   readonly #parked = new Parked();
   readonly #flights: Flight[] = [];
+  /** The flight that the next message joins. Each `run` and each skipped message ends it. */
+  #openFlight: Flight | null = null;
+  /** The position up to which `sendNewest` may send, or -1 if it has not asked since `run`. */
+  #directEnd = -1;
   #cursor = 0;
   #rewindTo = Infinity;
   /** `rate` applies to the messages up to this sequence. */
@@ -99,6 +105,8 @@ export class Sender {
   /** Does what is possible now. Returns when to call again, unless the peer answers before. */
   run(now: Millis): Millis {
     const peer = this.#peer;
+    this.#directEnd = -1;
+    this.#openFlight = null;
     // The peer's first answer follows its subscriptions. Until then, its interest is incomplete.
     if (peer.confirmed < 0) {
       peer.askToConfirm();
@@ -112,8 +120,26 @@ export class Sender {
       this.#replayEnd = this.#owner.queue.log.lastSeq;
     }
     const nextSend = this.#rewindTo < Infinity ? Infinity : this.#send(now);
+    this.#openFlight = null;
     if (this.#flights.length > 0) peer.askToConfirm();
     return Math.min(nextSend, this.#expire(now));
+  }
+
+  /**
+   * Sends the message that was just appended, unless it has to wait. On a healthy link this saves
+   * reading each message back from the log. `run` handles all other cases.
+   */
+  sendNewest(): void {
+    const peer = this.#peer;
+    const record = this.#owner.queue.newest;
+    const isNext = record.seq === this.#cursor && this.#rewindTo === Infinity;
+    if (!isNext || !this.#parked.isEmpty || record.end - record.start > MAX_DIRECT_BYTES) return;
+    if (this.#directEnd < 0) this.#directEnd = peer.position + peer.room();
+    if (peer.position >= this.#directEnd) return;
+    record.parse();
+    if (peer.judge(record) !== "wanted") return;
+    this.#transmit(record);
+    this.#cursor++;
   }
 
   /** A limit removes a message. Returns true if it is in flight, and so may still arrive. */
@@ -161,7 +187,6 @@ export class Sender {
     const peer = this.#peer;
     const record = this.#record;
     const end = peer.position + peer.room();
-    let flight: Flight | null = null;
     for (let steps = 0; peer.position < end; steps++) {
       if (steps === MAX_STEPS) return now;
       if (!queue.next(this.#cursor, record)) {
@@ -173,21 +198,26 @@ export class Sender {
       const verdict = peer.judge(record);
       if (verdict !== "wanted") {
         this.#skip(verdict, now);
-        flight = null;
+        this.#openFlight = null;
       } else {
         const wait = settings.rate > 0 && seq <= this.#replayEnd ? this.#takeToken(now) : 0;
         if (wait > 0) return now + wait;
-        peer.send(record);
-        flight ??= this.#newFlight(seq);
-        flight.to = seq;
-        flight.count++;
-        flight.position = peer.position;
-        this.inFlight++;
-        this.#owner.sending(seq);
+        this.#transmit(record);
       }
       this.#cursor = seq + 1;
     }
     return Infinity;
+  }
+
+  #transmit(record: SpoolRecord): void {
+    const { seq } = record;
+    this.#peer.send(record);
+    const flight = (this.#openFlight ??= this.#newFlight(seq));
+    flight.to = seq;
+    flight.count++;
+    flight.position = this.#peer.position;
+    this.inFlight++;
+    this.#owner.sending(seq);
   }
 
   #newFlight(from: number): Flight {

@@ -116,6 +116,7 @@ export class Spool implements SenderOwner {
     this.#lastSize = size;
     if (this.#exceeded(1, size) !== null && !this.#makeRoom(size)) return false;
     queue.append(m, served, size);
+    this.#sender?.sendNewest();
     return true;
   }
 

@@ -51,6 +51,24 @@ test("unconfirmed messages are sent again before newer ones, and counted", () =>
   deepEqual(h.events, [{ type: "spool.drained" }]);
 });
 
+test("a new message is sent at once only if the link has room and nothing waits before it", () => {
+  const h = new Harness();
+  const peer = h.connect("a");
+  h.confirm();
+  peer.window = 2;
+  for (const body of ["1", "2", "3"]) h.publish("a", body);
+  deepEqual(peer.bodies, ["1", "2"]);
+  h.confirm();
+  h.confirm();
+  peer.window = 10;
+  h.publish("b", "4");
+  h.advance();
+  peer.wanted.add("b");
+  h.publish("b", "5");
+  h.subscribe("b");
+  deepEqual(peer.bodies, ["1", "2", "3", "4", "5"]);
+});
+
 test("a full spool discards old or new messages, counts each, and logs once", () => {
   for (const discard of ["old", "new"] as const) {
     const h = filled({ maxMsgs: 3, discard }, 10);

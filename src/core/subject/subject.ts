@@ -128,11 +128,13 @@ export function matchesBytes(
   let p = 0;
   let i = start;
   while (p < pattern.length) {
-    const c = pattern[p] ?? 0;
-    const tokenEnd = p + 1 === pattern.length || pattern[p + 1] === 46;
-    const tokenStart = p === 0 || pattern[p - 1] === 46;
-    if (tokenStart && tokenEnd && c === 62) return i < end;
-    if (tokenStart && tokenEnd && c === 42) {
+    const c = pattern[p] as number;
+    const isWildcard =
+      (c === 42 || c === 62) &&
+      (p === 0 || pattern[p - 1] === 46) &&
+      (p + 1 === pattern.length || pattern[p + 1] === 46);
+    if (isWildcard) {
+      if (c === 62) return i < end;
       const from = i;
       while (i < end && bytes[i] !== 46) i++;
       if (i === from) return false;

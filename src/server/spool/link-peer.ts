@@ -4,10 +4,10 @@ import type { Match, QueueGroup } from "../../core/model/account/match.ts";
 import type { PacedOutput } from "../../core/model/flow/paced-output.ts";
 import type { SubjectFilter } from "../../core/model/link/permissions.ts";
 import { Message, subjectOf } from "../../core/model/message.ts";
-import { sameBytes } from "../../core/protocol/message.ts";
 import { forwardIfLineFits } from "../../core/routing/forward/forward.ts";
 import { pendingLimit, waitingFor } from "../../core/runtime/output/leaf-backpressure.ts";
 import type { Peer, SpoolRecord, Verdict } from "../../spool/index.ts";
+import { ByteWriter } from "../../storage/index.ts";
 
 /** The most that waits behind a full window, and so in front of live traffic. */
 const MAX_WAITING_BYTES = 32 * 1024;
@@ -24,6 +24,7 @@ export class LinkPeer implements Peer {
   readonly #label: string;
   readonly #maxPayload: number;
   readonly #message = new Message();
+  readonly #lastSubject = new ByteWriter();
   readonly #logged = new Set<string>();
   #match: Match | null = null;
   #groups: QueueGroup[] | null = null;
@@ -146,7 +147,7 @@ export class LinkPeer implements Peer {
   #point(record: SpoolRecord): Message {
     const m = this.#message;
     // A repeated subject keeps its hash and the account's last answer.
-    const isRepeated = hasSubjectOf(m, record);
+    const isRepeated = this.#repeatsSubject(record);
     m.bytes = record.bytes;
     m.view = record.view;
     m.subjectStart = record.subjectStart;
@@ -168,10 +169,18 @@ export class LinkPeer implements Peer {
     m.frameEnd = record.end;
     return m;
   }
-}
 
-function hasSubjectOf(m: Message, { view, subjectStart, subjectEnd }: SpoolRecord): boolean {
-  const length = subjectEnd - subjectStart;
-  if (m.view !== view || m.subjectEnd - m.subjectStart !== length) return false;
-  return sameBytes(view, m.subjectStart, subjectStart, length);
+  /** Compares with a copy, because the buffer of the previous record may have been reused. */
+  #repeatsSubject({ bytes, subjectStart, subjectEnd }: SpoolRecord): boolean {
+    const last = this.#lastSubject;
+    const length = subjectEnd - subjectStart;
+    let same = 0;
+    if (last.length === length) {
+      while (same < length && last.bytes[same] === bytes[subjectStart + same]) same++;
+      if (same === length) return true;
+    }
+    last.length = 0;
+    last.put(bytes, subjectStart, subjectEnd);
+    return false;
+  }
 }

@@ -45,6 +45,26 @@ export const CASES: Record<string, (t: TestContext, hub: Hub) => Promise<void>> 
     equal(spoolOf(site.server).resent, 10);
   },
 
+  async "a healthy link keeps the order of small and large messages, and of waiting ones"(t, hub) {
+    const site = await siteOf(t, hub);
+    const first = await Inbox.open(hub.nc, "t.a");
+    await site.up();
+    for (const body of numbers(1, 20)) {
+      await site.publish("t.a", [body, body.padEnd(900)]);
+      await drained(site.server);
+    }
+    // The two subjects take turns at the same place of a reused buffer.
+    for (const body of numbers(21, 30)) {
+      await site.publish("t.b", [body]);
+      await site.publish("t.a", [body]);
+    }
+    const twice = numbers(1, 20).flatMap((body) => [body, body.padEnd(900)]);
+    deepEqual(await first.bodies(50), [...twice, ...numbers(21, 30)]);
+    const second = await Inbox.open(hub.nc, "t.b");
+    await site.publish("t.b", ["31"]);
+    deepEqual(await second.bodies(11), numbers(21, 31));
+  },
+
   async "messages wait for their subscriber, while wanted subjects pass"(t, hub) {
     const site = await siteOf(t, hub);
     const early = await Inbox.open(hub.nc, "t.early");
