@@ -172,6 +172,7 @@ export function scanMessageLine(
   if (i + 1 >= end) return SCAN_INCOMPLETE;
   if (bytes[i + 1] !== 10) return SCAN_IRREGULAR;
   m.restStart = rest;
+  m.queues = null;
   m.sizeStart = sizeStart;
   m.sizeEnd = i;
   m.headerStart = m.headerEnd = m.headerLength = 0;

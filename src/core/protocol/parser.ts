@@ -205,14 +205,13 @@ function parseUnits(
   at: number,
   end: number,
 ): number {
-  const m = protocol.message;
+  const { message: m, run } = protocol;
   let fast = link.parse.fastVerb ?? protocol.fastVerb;
   const f0 = fast[0] as number;
   // In a run of identical control lines, only the first is parsed.
   let lineAt = -1;
   let lineLength = 0;
-  const owned = m.owned;
-  const run = protocol.run;
+  const { owned } = m;
   run.close();
   let left = CHECK_INTERVAL;
   while (at < end) {
@@ -251,7 +250,6 @@ function parseUnits(
     if (bytes[at] === f0 && link.state === "active" && startsWith(bytes, at, end, fast)) {
       const payload = scanMessageLine(m, bytes, at + fast.length, end, protocol.hashKey);
       if (payload >= 0 && payload - 2 - at - fast.length <= protocol.maxControlLine(link)) {
-        m.queues = null;
         const next = payloadOf(protocol, link, bytes, at, end);
         if (next < 0) return at;
         lineAt = m.bytes === bytes ? at : -1;
@@ -261,15 +259,22 @@ function parseUnits(
         continue;
       }
     }
-    lineAt = -1;
+    m.frameEnd = 0;
     const next = slowUnit(protocol, link, bytes, at, end);
     if (next === NEEDS_MORE) return at;
+    lineAt = link.state === "active" && wasHeaderMessage(m, bytes, next) ? at : -1;
+    lineLength = m.payloadStart - at;
     left -= (next - at) / LINE_BYTES;
     at = next;
     if (stopped(link)) return at;
     fast = link.parse.fastVerb ?? fast;
   }
   return at;
+}
+
+/** Whether the unit that ended at `end` was a message with headers and a regular control line. */
+function wasHeaderMessage(m: Frame, bytes: Uint8Array, end: number): boolean {
+  return m.frameEnd === end && m.bytes === bytes && m.headerEnd !== 0 && m.restStart >= 0;
 }
 
 /** Checks the time slice, and returns the number of operations until the next check. */
