@@ -31,6 +31,7 @@ export {
   type ExplainedVerdict,
   type Explanation,
 } from "./endpoints/explainz.ts";
+export * from "./link-status.ts";
 export { membersFault } from "./members.ts";
 export { encodeJson, jsonPieces, omit, sortedObject, type Json, type JsonObject } from "./json.ts";
 export { roundTripStats } from "./endpoints/linkz.ts";

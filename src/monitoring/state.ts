@@ -179,6 +179,8 @@ export interface RemoteView {
   readonly state: DialState;
   /** When `state` was entered. */
   readonly since: Millis;
+  /** When the remote last came up, went down, or was disabled or enabled. */
+  readonly changed: Millis;
   /** Why the last attempt failed or the last link ended; kept while the link is up. */
   readonly lastError: string;
   readonly lastErrorAt: Millis | null;

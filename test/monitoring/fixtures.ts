@@ -244,6 +244,7 @@ export function remote(changes: Partial<RemoteView> = {}): RemoteView {
     state: "waiting",
     since: START,
     lastError: "",
+    changed: START,
     lastErrorAt: null,
     attempts: 0,
     nextRetry: null,

@@ -55,6 +55,7 @@ test("linkz has an entry for every remote, with why it is down and what comes ne
     state: "waiting",
     since: "2026-01-02T03:04:05Z",
     in_state_for: "0s",
+    changed: "2026-01-02T03:04:05Z",
     required: true,
     url: "nats://hub:7422",
     urls: ["hub:7422"],

@@ -61,6 +61,8 @@ export class Dialler<Url extends DialUrl> {
   state: DialState = "disabled";
   /** When `state` was entered. */
   since: Millis;
+  /** When the link last came up, went down, or was disabled or enabled. Attempts do not count. */
+  changed: Millis;
   /** Why the last attempt failed or the last link ended; kept while the link is up. */
   lastError = "";
   lastErrorAt: Millis | null = null;
@@ -89,6 +91,7 @@ export class Dialler<Url extends DialUrl> {
   constructor(host: DialHost<Url>, urls: readonly [Url, ...Url[]], shuffle: boolean, now: Millis) {
     this.#host = host;
     this.since = now;
+    this.changed = now;
     this.currentUrl = urls[0];
     this.setUrls(urls, shuffle);
     this.currentUrl = this.#urls[0] ?? urls[0];
@@ -245,8 +248,13 @@ export class Dialler<Url extends DialUrl> {
   #enter(event: DialEvent, now: Millis): void {
     const next = nextState(DIALLER_STATES, this.state, event, "dialler");
     if (next !== this.state) this.since = now;
+    if (next !== this.state && !(isDialling(next) && isDialling(this.state))) this.changed = now;
     this.state = next;
   }
+}
+
+function isDialling(state: DialState): boolean {
+  return state === "waiting" || state === "connecting" || state === "handshake";
 }
 
 /** Whether a host is an IP address rather than a name. */

@@ -3,7 +3,7 @@
  * with its last error and next retry if it is down, followed by the incoming links. The counters of
  * a link that is down are null, not zero.
  */
-import { gather, type Link, type Millis, type Task } from "../../core/index.ts";
+import { gather, type Link, type Millis, type Task, WIRE_ERRORS } from "../../core/index.ts";
 import { sourcingEntries } from "../domains.ts";
 import { roundTrip, dated, uptime } from "../formats.ts";
 import { type JsonObject, omit } from "../json.ts";
@@ -60,10 +60,12 @@ export function* linkz(state: MonitorState, options: LinkzOptions = {}): Task<Js
 }
 
 function acceptedEntry(state: MonitorState, link: Link): JsonObject {
+  const namesake = link.leaf?.namesake ?? null;
   return {
     since: dated(state, link.opened),
     uptime: uptime(state.now - link.opened),
     rtt: { last: roundTrip(link.rtt) },
+    duplicate_name: namesake === null ? undefined : { server_id: namesake.id, ip: namesake.host },
     ...linkEntry(state, link),
     out: {
       msgs: link.outMsgs,
@@ -118,6 +120,12 @@ export function isDown(remote: RemoteView): boolean {
   return remote.state !== "up" && remote.state !== "disabled";
 }
 
+/** Whether the hub recently replaced this remote's link with another server of the same name. */
+export function hasDuplicateName({ now }: MonitorState, remote: RemoteView): boolean {
+  const isRecent = remote.lastErrorAt !== null && now - remote.lastErrorAt < MINUTE;
+  return isRecent && remote.lastError === WIRE_ERRORS.duplicateLeaf.text;
+}
+
 export function remoteAddress(remote: RemoteView): string {
   const { host, port } = remote.currentUrl;
   return host.includes(":") ? `[${host}]:${port}` : `${host}:${port}`;
@@ -130,6 +138,7 @@ function remoteEntry(state: MonitorState, remote: RemoteView): JsonObject {
     state: remote.state,
     since: dated(state, remote.since),
     in_state_for: uptime(state.now - remote.since),
+    changed: dated(state, remote.changed),
     required: remote.required,
     url: `${remote.currentUrl.scheme}://${remoteAddress(remote)}`,
     urls: remote.urls,
@@ -141,6 +150,7 @@ function remoteEntry(state: MonitorState, remote: RemoteView): JsonObject {
     next_retry_in:
       remote.nextRetry === null ? undefined : roundTrip(Math.max(0, remote.nextRetry - state.now)),
     flaps: remote.flaps,
+    duplicate_name: omit(hasDuplicateName(state, remote)),
     rtt: roundTrips(link, remote.rtts),
     ...(link === null ? { account: remote.account, link: null } : linkEntry(state, link)),
     out: {

@@ -104,6 +104,10 @@ export class Remote {
     return this.dialler.since;
   }
 
+  get changed(): Millis {
+    return this.dialler.changed;
+  }
+
   get lastError(): string {
     return this.dialler.lastError;
   }

@@ -4,6 +4,7 @@
  *
  * The user's permissions are mirrored: what the user may publish is what this end may receive.
  */
+import { detectDuplicateName } from "./duplicate-names.ts";
 import { setDomainBorder } from "./domain-border.ts";
 import { SubjectFilter } from "../../model/link/permissions.ts";
 import type { AuthVerdict, CompressionMode } from "../../contract/contract.ts";
@@ -275,6 +276,7 @@ export class LeafAcceptor {
   #replace(old: Link, by: Link): void {
     const engine = this.#engine;
     engine.log("warn", by, "Replacing connection from same server");
+    detectDuplicateName(engine, old, by);
     if (!keepsLastInput(engine, old)) {
       refuse(engine, old, "duplicateLeaf");
       return;

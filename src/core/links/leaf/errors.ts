@@ -1,6 +1,8 @@
 /** Reacts to a leaf peer's `-ERR`: some errors close the link or delay the reconnect. */
 import type { LinksHost } from "../host.ts";
 import type { Link } from "../../model/link/link.ts";
+import { WIRE_ERRORS } from "../../protocol/errors.ts";
+import { reportReplaced } from "./duplicate-names.ts";
 
 const LONG_DELAY = 30_000;
 const VERSION_DELAY = 5_000;
@@ -15,6 +17,8 @@ export function reactToError(engine: LinksHost, link: Link, text: string): void 
     engine.close(link, "Protocol Violation");
   } else if (!leaf.solicited) {
     return;
+  } else if (leaf.lastError === WIRE_ERRORS.duplicateLeaf.text) {
+    reportReplaced(engine, link);
   } else if (text.includes("remote leafnode has same cluster name")) {
     leaf.connectDelay = LONG_DELAY;
     engine.log(

@@ -63,6 +63,10 @@ export class LeafState extends PeerState {
   connectDelay: Millis = 0;
   /** If this link was refused as a duplicate, the link to the same cluster that was kept. */
   duplicateOf: Link | null = null;
+  /** The IDs of the last servers whose links were replaced under this link's `server_name`. */
+  replacedIds: readonly string[] = [];
+  /** Another running server with this link's `server_name`, whose link this one replaced. */
+  namesake: { readonly id: string; readonly host: string } | null = null;
 
   constructor(solicited: boolean, remote: RemoteSpec | null, isSpoke: boolean) {
     super();

@@ -1,0 +1,151 @@
+/**
+ * The types of `/linkz` entries, and an entry's state in words. This file has no imports, so the
+ * terminal and a web page can both bundle it. Its texts can contain what a peer sent: escape them.
+ */
+
+/** The members of `/linkz` that describe leaf links. Dates are RFC 3339, durations are Go's. */
+export interface LinkzReport {
+  readonly server_id: string;
+  readonly server_name: string;
+  readonly now: string;
+  readonly up: number;
+  readonly down: number;
+  readonly remotes: readonly RemoteEntry[];
+  readonly accepted: readonly AcceptedEntry[];
+  /** A hub's spools, also those for leaf nodes that are not connected (`link_id` is null). */
+  readonly spools?: readonly {
+    readonly peer: string;
+    readonly account: string;
+    readonly link_id: number | null;
+    readonly spool: SpoolEntry;
+  }[];
+}
+
+interface EntryBase {
+  readonly account: string;
+  readonly since: string;
+  readonly rtt: { readonly last: string | null };
+  /** Absent while a remote has no connection. The counters restart with each connection. */
+  readonly in?: { readonly msgs: number; readonly bytes: number; readonly refused: number };
+  readonly out: {
+    readonly msgs: number | null;
+    readonly bytes: number | null;
+    readonly refused: number | null;
+    readonly dropped: number;
+  };
+  readonly spool?: SpoolEntry;
+}
+
+/** A configured remote. `since` is the time of the last step of an attempt. */
+export interface RemoteEntry extends EntryBase {
+  readonly id: number;
+  readonly state: "disabled" | "waiting" | "connecting" | "handshake" | "up" | "stopped";
+  /** When the remote last came up, went down, or was disabled or enabled. */
+  readonly changed: string;
+  readonly required: boolean;
+  readonly url: string;
+  readonly last_error?: string;
+  readonly last_error_at?: string;
+  readonly attempts: number;
+  readonly next_retry?: string;
+  readonly flaps: number;
+  /** Within the last minute, the hub replaced this link with another server of the same name. */
+  readonly duplicate_name?: true;
+  readonly link: LinkDetails | null;
+}
+
+/** An incoming link. */
+export interface AcceptedEntry extends EntryBase {
+  /** The other server with this link's `server_name`. The two keep replacing each other. */
+  readonly duplicate_name?: { readonly server_id: string; readonly ip: string };
+  readonly link: LinkDetails;
+}
+
+export interface LinkDetails {
+  readonly id: number;
+  readonly ip: string;
+  readonly port: number;
+  readonly remote_server: string;
+  readonly remote_server_id: string;
+  readonly pending_bytes: number;
+}
+
+export interface SpoolEntry {
+  readonly msgs: number;
+  readonly bytes: number;
+  readonly full: boolean;
+  readonly error?: string;
+}
+
+export interface LinkStatus {
+  /** `warning`: up, with a problem. `off`: disabled or stopped on purpose. */
+  readonly level: "up" | "warning" | "down" | "off";
+  /** For example "Down for 3 min: certificate expired. Next attempt in 12 s". */
+  readonly text: string;
+}
+
+const DUPLICATE_NAME = "another server uses the same server_name";
+
+/** Short causes for error texts. The first match applies. */
+const CAUSES: readonly (readonly [RegExp, string])[] = [
+  [/certificate has expired/, "certificate expired"],
+  [/remote error: tls: certificate required/, "the hub requires a client certificate"],
+  [/remote error: tls: .*certificate/, "the hub rejected this server's certificate"],
+  [/signed by unknown authority/, "certificate signed by an unknown authority"],
+  [/x509: certificate is (not )?valid for/, "certificate is for another host name"],
+  [/connection refused/, "connection refused"],
+  [/no such host|ENOTFOUND/, "host name not found"],
+  [/no route to host|network is unreachable/, "host unreachable"],
+  [/i\/o timeout|connection timed out/, "connection timed out"],
+  [/^Authorization Violation/i, "the hub rejected the credentials"],
+  [/Authentication Expired/i, "credentials expired"],
+  [/Authentication Revoked/i, "credentials revoked"],
+  [/^Duplicate Remote LeafNode Connection/, DUPLICATE_NAME],
+  [/^Loop detected/, "the links form a loop"],
+  [/wrong port/, "the port is not a leaf node port"],
+  [/^Stale (Leaf Node )?Connection/, "the hub stopped answering"],
+  [/^(Client Closed|Read Error|Write Error|EOF)$/, "connection lost"],
+];
+
+/** The cause of a `last_error` in a few words. An unknown error is returned as it is. */
+export function shortCause(error: string): string {
+  return CAUSES.find(([pattern]) => pattern.test(error))?.[1] ?? error.replace(/\.$/, "");
+}
+
+/** A duration in milliseconds, in its largest unit: "12 s", "3 min", "5 h", "2 d". */
+export function roughDuration(ms: number): string {
+  const seconds = Math.max(0, Math.floor(ms / 1000));
+  if (seconds < 60) return `${seconds} s`;
+  if (seconds < 3600) return `${Math.floor(seconds / 60)} min`;
+  if (seconds < 2 * 86_400) return `${Math.floor(seconds / 3600)} h`;
+  return `${Math.floor(seconds / 86_400)} d`;
+}
+
+/** Describes an entry of `remotes` or `accepted`. `now` is the report's `now`. */
+export function linkStatus(entry: RemoteEntry | AcceptedEntry, now: string): LinkStatus {
+  const isRemote = "state" in entry;
+  const age = roughDuration(Date.parse(now) - Date.parse(isRemote ? entry.changed : entry.since));
+  if (!isRemote || entry.state === "up") {
+    const problem = entry.duplicate_name === undefined ? spoolProblem(entry) : DUPLICATE_NAME;
+    if (problem === null) return { level: "up", text: `Up for ${age}` };
+    return { level: "warning", text: `Up for ${age}, but ${problem}` };
+  }
+  if (entry.state === "disabled") return { level: "off", text: `Disabled for ${age}` };
+  if (entry.state === "stopped") return { level: "off", text: `Stopped for ${age}` };
+  const cause = entry.last_error === undefined ? "" : `: ${shortCause(entry.last_error)}`;
+  const sentences = [`Down for ${age}${cause}`];
+  const spool = spoolProblem(entry);
+  if (spool !== null) sentences.push(`Also, ${spool}`);
+  if (entry.state !== "waiting") sentences.push("Connecting now");
+  else if (entry.next_retry !== undefined) {
+    // Round up, so that a pending attempt is never "in 0 s".
+    const wait = Math.max(1, Date.parse(entry.next_retry) - Date.parse(now)) + 999;
+    sentences.push(`Next attempt in ${roughDuration(wait)}`);
+  }
+  return { level: "down", text: sentences.join(". ") };
+}
+
+function spoolProblem({ spool }: EntryBase): string | null {
+  if (spool?.error !== undefined) return `the spool cannot be written: ${spool.error}`;
+  return spool?.full === true ? "the spool is full" : null;
+}
