@@ -53,6 +53,13 @@ async function dispatch(line: CommandLine): Promise<number | null> {
     return 0;
   }
   const file = String(flags.get("c") ?? "") || null;
+  const check = flags.get("healthcheck") ?? false;
+  if (check !== false) {
+    // `--signal` must not take this process for a server.
+    process.title = "frond-health";
+    const { healthcheck } = await import("./server/healthcheck.ts");
+    return healthcheck(file, overridesOf(line), check === "links");
+  }
   const next = String(flags.get("test_reload") ?? "") || null;
   if (flags.get("t") !== true) {
     if (next !== null) throw new UsageError("--test_reload can only be used together with -t");

@@ -92,6 +92,16 @@ export const FLAGS: readonly Flag[] = [
       "<file>",
       "With -t: check that a server can reload into this file; exits with 3 if it needs a restart",
     ),
+    {
+      ...row(
+        "healthcheck",
+        "switch",
+        "",
+        "",
+        "Ask the server that runs with these options whether it is healthy, and exit with 0 or 1; --healthcheck=links also checks required remotes and spools",
+      ),
+      word: "links",
+    },
     row(
       "sl signal",
       "text",

@@ -2,16 +2,15 @@
  * `frond explain -c FILE`: asks the server that runs with this file. If that server cannot be
  * asked, the file's own rules give the part of the answer that needs no running link.
  */
-import { readFileSync } from "node:fs";
-import type { ConnectionOptions } from "node:tls";
 import { type LoadedOptions, loadConfig, type Options } from "../../../../config/index.ts";
 import { finish, utf8Bytes } from "../../../../core/index.ts";
-import { encodeJson, explainz, normalBasePath } from "../../../../monitoring/index.ts";
+import { encodeJson, explainz } from "../../../../monitoring/index.ts";
 import { nodeHost } from "../../../../server/node/host.ts";
 import { FrondServer } from "../../../../server/server.ts";
 import { Selection } from "../../../../server/spool/selection.ts";
 import { wantedSpools } from "../../../../server/spool/wanted.ts";
-import { hostPort, type Target } from "../../client/connect.ts";
+import { monitoringUrl, ownCertificate, reachable } from "../../../own-address.ts";
+import type { Target } from "../../client/connect.ts";
 import type { Answer, Question, Verdict } from "./explainz-types.ts";
 import { ask, askMonitor, Unreachable } from "./query-server.ts";
 
@@ -41,25 +40,6 @@ export async function askByFile(
   }
   const why = `${file} has no fixed monitoring port; add http: "127.0.0.1:8222" and restart the server`;
   return fromFile(file, loaded, question, why);
-}
-
-function monitoringUrl(options: Options): string | null {
-  const { host, httpHost, httpPort, httpsPort, httpBasePath } = options;
-  const [scheme, port] = httpPort > 0 ? ["http", httpPort] : ["https", httpsPort];
-  if (port <= 0) return null;
-  return `${scheme}://${reachable(httpHost || host, port)}${normalBasePath(httpBasePath)}`;
-}
-
-function reachable(host: string, port: number): string {
-  return hostPort(["", "0.0.0.0", "::"].includes(host) ? "127.0.0.1" : host, String(port));
-}
-
-/** Trusts only the certificate in the server's own configuration, under any host name. */
-function ownCertificate({ tls }: Options): ConnectionOptions {
-  const files = [tls?.certFile, ...(tls?.certs ?? []).map(({ certFile }) => certFile)];
-  const ca = files.flatMap((file) => (file ? [readFileSync(file, "utf8")] : []));
-  const own = { ca, allowPartialTrustChain: true, checkServerIdentity: () => undefined };
-  return ca.length === 0 ? {} : own;
 }
 
 /** Answers from the file alone, with a server that is never started and so opens no connections. */

@@ -1,0 +1,23 @@
+# An image of frond-server and frond. docs/deployment.md explains how to use it.
+FROM node:24-slim AS build
+WORKDIR /src
+COPY . .
+RUN npm ci --ignore-scripts && npm pack
+RUN npm install --global --prefix /opt/frond ./frond-*.tgz
+# The NATS Helm chart runs `nats-server` to start lame duck mode.
+RUN ln -s frond-server /opt/frond/bin/nats-server
+
+FROM node:24-slim
+COPY --from=build /opt/frond /opt/frond
+COPY examples/deploy/server.conf /etc/frond/server.conf
+ENV PATH=/opt/frond/bin:$PATH
+RUN install --directory --owner=node --group=node /data
+# The user `node`. Kubernetes needs the number to verify `runAsNonRoot`.
+USER 1000:1000
+WORKDIR /data
+VOLUME /data
+EXPOSE 4222 8222
+HEALTHCHECK --interval=30s --timeout=10s --start-period=30s \
+  CMD ["frond-server", "--healthcheck", "--config", "/etc/frond/server.conf"]
+ENTRYPOINT ["frond-server"]
+CMD ["--config", "/etc/frond/server.conf"]

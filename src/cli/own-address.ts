@@ -1,0 +1,30 @@
+/** How a command on the same machine reaches the server that runs with given options. */
+import { readFileSync } from "node:fs";
+import type { ConnectionOptions } from "node:tls";
+import type { Options } from "../config/index.ts";
+import { normalBasePath } from "../monitoring/index.ts";
+
+/** The address to dial for a listener on `host`. */
+export const reachableHost = (host: string): string =>
+  ["", "0.0.0.0", "::"].includes(host) ? "127.0.0.1" : host;
+
+export function reachable(host: string, port: number): string {
+  const name = reachableHost(host);
+  return `${name.includes(":") && !name.startsWith("[") ? `[${name}]` : name}:${port}`;
+}
+
+/** Null if the options have no fixed monitoring port. */
+export function monitoringUrl(options: Options): string | null {
+  const { host, httpHost, httpPort, httpsPort, httpBasePath } = options;
+  const [scheme, port] = httpPort > 0 ? ["http", httpPort] : ["https", httpsPort];
+  if (port <= 0) return null;
+  return `${scheme}://${reachable(httpHost || host, port)}${normalBasePath(httpBasePath)}`;
+}
+
+/** Trusts only the certificate in the server's own configuration, under any host name. */
+export function ownCertificate({ tls }: Options): ConnectionOptions {
+  const files = [tls?.certFile, ...(tls?.certs ?? []).map(({ certFile }) => certFile)];
+  const ca = files.flatMap((file) => (file ? [readFileSync(file, "utf8")] : []));
+  const own = { ca, allowPartialTrustChain: true, checkServerIdentity: () => undefined };
+  return ca.length === 0 ? {} : own;
+}
