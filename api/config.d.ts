@@ -1073,9 +1073,9 @@ declare function defaultOptions(): LoadedOptions;
 declare const isBcryptHash: (password: string) => boolean;
 
 /** The password users of `authorization` and of all accounts. */
-declare function allUsers(options: Options): readonly UserOptions[];
+declare function allUsers(options: Pick<Options, "authorization" | "accounts">): readonly UserOptions[];
 /** The nkey users of `authorization` and of all accounts. */
-declare function allNkeys(options: Options): readonly NkeyUserOptions[];
+declare function allNkeys(options: Pick<Options, "authorization" | "accounts">): readonly NkeyUserOptions[];
 /** Returns every reason why a server cannot start with these options, the most relevant first. */
 declare function validateOptions(options: Options): readonly string[];
 

@@ -1382,7 +1382,7 @@ interface RemoteLink {
         readonly dropped: number;
     };
 }
-declare class Remotes implements Iterable<RemoteSnapshot> {
+declare class Remotes<Input = RemoteOptionsInput> implements Iterable<RemoteSnapshot> {
     #private;
     private constructor();
     [Symbol.iterator](): Iterator<RemoteSnapshot>;
@@ -1392,7 +1392,7 @@ declare class Remotes implements Iterable<RemoteSnapshot> {
      * Adds a remote and starts dialling it. Throws a `ConfigError` for invalid options, or a
      * `StartError` if they conflict with the server's.
      */
-    add(input: RemoteOptionsInput): RemoteSnapshot;
+    add(input: Input): RemoteSnapshot;
     /** Closes a remote's link and removes it. A reload restores a remote that is still configured. */
     remove(id: number): void;
     /** Changes a remote's credentials and reconnects it at once. Other remotes are not affected. */
@@ -1520,6 +1520,11 @@ interface ProgramSubscription extends Disposable {
     unsubscribe(): void;
 }
 
+interface InAccount {
+    /** The account to use; `$G` by default. */
+    readonly account?: string | undefined;
+}
+
 type LogSink = (level: LogLevel, text: string) => void;
 interface StartOptions extends Omit<OptionsInput, "port"> {
     /** The client port. By default a free port is chosen; `null` opens none. */
@@ -1569,10 +1574,6 @@ declare class StartError extends Error {
 declare const NATS_VERSION = "2.15.3";
 declare const FROND_VERSION = "0.1.0";
 
-interface InAccount {
-    /** The account to use; `$G` by default. */
-    readonly account?: string | undefined;
-}
 interface ReadyOptions {
     /** Wait until every leaf link that is not disabled is up. */
     readonly links?: boolean | undefined;

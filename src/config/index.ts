@@ -36,7 +36,7 @@ export { allNkeys, allUsers, validateOptions } from "./checks/validate.ts";
 export { keepPorts } from "./reload/normalize.ts";
 export { calloutInputsChanged, diffOptions } from "./reload/reload.ts";
 export { needsNewLink, type OptionChange, type OptionsDiff } from "./reload/leafnodes.ts";
-export { remoteIdentity, remoteName } from "./tables/remotes.ts";
+export { remoteIdentity, remoteName } from "./remote-options.ts";
 export { parseServerUrl } from "./tables/server-url.ts";
 export { textOfBytes } from "./language/characters.ts";
 export { parseDuration } from "../core/bytes/duration.ts";

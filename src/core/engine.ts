@@ -23,8 +23,8 @@ import type { EngineOptions } from "./contract/options.ts";
 
 import { guardCalls } from "./exception-guard.ts";
 import type { DialledSpec, LinksHost } from "./links/host.ts";
-import { Input } from "./links/input.ts";
-import { type LinkProtocol, protocolOf, type Protocols, protocolsOf } from "./links/protocols.ts";
+import { Input, protocolOf } from "./links/input.ts";
+import type { BaseProtocols, LinkProtocol } from "./links/protocols.ts";
 import type { Account } from "./model/account/account.ts";
 import type { Counters } from "./model/counters.ts";
 import { KINDS, type WireKind } from "./model/link/kinds.ts";
@@ -57,7 +57,11 @@ import { Members } from "./model/link/members.ts";
 import type { Cluster } from "./runtime/host.ts";
 import { Gateways } from "./model/link/gateway-state.ts";
 
-export class Engine implements LinksHost {
+/**
+ * An engine with the protocols that it is given. A bundle contains only the protocols that it
+ * names, so code that a browser runs uses this class and not `Engine`.
+ */
+export class BaseEngine<Protocols extends BaseProtocols = BaseProtocols> implements LinksHost {
   readonly options: EngineOptions;
   readonly world: World;
   readonly outlet: Outlet;
@@ -85,7 +89,8 @@ export class Engine implements LinksHost {
     world: World,
     outlet: Outlet,
     authenticator: Authenticator,
-    observer: EngineObserver = {},
+    observer: EngineObserver,
+    protocolsOf: (engine: LinksHost) => Protocols,
   ) {
     this.options = options;
     this.world = world;
@@ -369,4 +374,4 @@ export class Engine implements LinksHost {
   }
 }
 
-guardCalls(Engine.prototype);
+guardCalls(BaseEngine.prototype);

@@ -1,9 +1,20 @@
 /** Reports JetStream across leaf links: mirrors, sources, and why a domain is unreachable. */
-import { each, quoteText, rfc3339, type Task, utf8ToLatin1 } from "../core/index.ts";
+import {
+  type BaseEngine,
+  each,
+  quoteText,
+  rfc3339,
+  type Task,
+  utf8ToLatin1,
+} from "../core/index.ts";
 import { dated } from "./formats.ts";
 import type { SourcingView } from "./jetstream-view.ts";
 import { type JsonObject, omit } from "./json.ts";
 import type { MonitorState } from "./state.ts";
+
+interface WithEngine {
+  readonly engine: BaseEngine;
+}
 
 /** The `sourcing` member of `/linkz`, for the account `only` or, with "", for all. */
 export function* sourcingEntries(state: MonitorState, only: string): Task<JsonObject[]> {
@@ -38,13 +49,13 @@ function sourcingEntry(state: MonitorState, account: string, one: SourcingView):
 }
 
 /** The domains of the servers at the other end of an account's leaf links; "" for none. */
-function peerDomains({ engine }: MonitorState, account: string): string[] {
+function peerDomains({ engine }: WithEngine, account: string): string[] {
   const links = [...(engine.accounts.get(account)?.leaves ?? [])];
   return [...new Set(links.flatMap(({ leaf }) => leaf?.remoteDomain ?? []))];
 }
 
 /** The likeliest reason why nobody answers requests to a domain. */
-function unreachableDomain(state: MonitorState, account: string, domain: string): string {
+function unreachableDomain(state: WithEngine, account: string, domain: string): string {
   const peers = peerDomains(state, account);
   const wanted = quoteText(domain);
   if (peers.length === 0) return `account ${account} has no leaf link that is up`;
@@ -60,7 +71,7 @@ function unreachableDomain(state: MonitorState, account: string, domain: string)
 }
 
 /** A hint about JetStream domains for a publisher of this subject, or null. */
-export function domainAdvice(state: MonitorState, account: string, subject: string): string | null {
+export function domainAdvice(state: WithEngine, account: string, subject: string): string | null {
   const { options, accounts } = state.engine;
   const peers = peerDomains(state, account);
   const [, domain] = /^\$JS\.([^.*>]+)\.API\./.exec(subject) ?? [];

@@ -1,11 +1,10 @@
 /** Formats times and durations for monitoring. All inputs are milliseconds. */
-import { formatDuration, rfc3339, type Millis } from "../core/index.ts";
-import type { MonitorState } from "./state.ts";
+import { type BaseEngine, formatDuration, rfc3339, type Millis } from "../core/index.ts";
 
 const SECOND = 1000;
 
 /** Formats a monotonic time as a date, using the system clock's current setting. */
-export function dated(state: Pick<MonitorState, "engine">, at: Millis): string {
+export function dated(state: { readonly engine: BaseEngine }, at: Millis): string {
   return rfc3339(state.engine.world.date(at));
 }
 

@@ -7,7 +7,7 @@ import {
   roomFor,
   type ClosedState,
   type CompressionMode,
-  type Engine,
+  type BaseEngine,
   type Link,
   type LinkId,
   type Outlet,
@@ -107,7 +107,7 @@ function reasonOf(error: Error | null): ClosedState {
 
 /** All connections of a server, by link ID. The engine writes its output through this class. */
 export class ConnectionHub implements Outlet {
-  engine!: Engine;
+  engine!: BaseEngine;
   /** Called after each call into the engine, so that the server can update the engine's timer. */
   afterCall: () => void = () => {};
   readonly #connections = new IdMap<Connection>();

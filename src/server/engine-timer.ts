@@ -1,16 +1,16 @@
 /** One timer for all deadlines of an engine. Real and simulated servers both use it. */
-import type { Engine } from "../core/index.ts";
+import type { BaseEngine } from "../core/index.ts";
 import type { Clock } from "./clock.ts";
 import { Timer } from "./timer.ts";
 
 export class EngineTimer {
-  readonly #engine: Engine;
+  readonly #engine: BaseEngine;
   readonly #clock: Clock;
   readonly #timer: Timer;
   /** When the timer fires. Infinity: it is not set. -Infinity: it was stopped. */
   #deadline = Infinity;
 
-  constructor(engine: Engine, clock: Clock) {
+  constructor(engine: BaseEngine, clock: Clock) {
     this.#engine = engine;
     this.#clock = clock;
     this.#timer = new Timer(() => this.#fire(), { clock });

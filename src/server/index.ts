@@ -3,14 +3,16 @@
  * public API of `frond` and follow semver. `api/` holds their declarations.
  */
 import type { ConnectionOptions, NatsConnection } from "@nats-io/transport-node";
-import { finish } from "../core/index.ts";
-import { explainSubject, MonitorError, type Explanation } from "../monitoring/index.ts";
+import type { Explanation } from "../monitoring/index.ts";
 import { nodeHost } from "./node/host.ts";
+import { hasAccount } from "./login/callout.ts";
+import { remoteReader } from "./remotes/remote-reader.ts";
 import { Remotes } from "./remotes/remotes.ts";
 import { FrondServer } from "./server.ts";
 import { attach, type AttachOptions, type UpgradeSource } from "./listen/attach.ts";
 import type { MessageHandler, ProgramSubscription, PublishOptions } from "./program/client.ts";
-import { ProgramClients } from "./program/clients.ts";
+import { type InAccount, ProgramClients } from "./program/clients.ts";
+import { explainNow } from "./program/explain.ts";
 import type { ServerEvent } from "./program/events.ts";
 import { ProgramLog } from "./program/log.ts";
 import type { Data, Message } from "./program/message.ts";
@@ -32,6 +34,7 @@ export type {
 export type { Authenticate, ConnectRequest, Identity } from "./program/authenticate.ts";
 export { MessageError, type MessageErrorCode } from "./program/errors.ts";
 export type { EventConnection, EventSpool, ServerEvent } from "./program/events.ts";
+export type { InAccount } from "./program/clients.ts";
 export type { ProgramSpool } from "./program/spools.ts";
 export type { DiscardReason, SpooledMessage, SpoolEvent, SpoolState } from "../spool/types.ts";
 export type * from "../config/link-filter.ts";
@@ -51,11 +54,6 @@ export type {
   Explanation,
 } from "../monitoring/index.ts";
 export type { RemoteCredentials, RemoteLink, Remotes, RemoteSnapshot } from "./remotes/remotes.ts";
-
-export interface InAccount {
-  /** The account to use; `$G` by default. */
-  readonly account?: string | undefined;
-}
 
 export interface ReadyOptions {
   /** Wait until every leaf link that is not disabled is up. */
@@ -89,8 +87,10 @@ export class Server {
   constructor(inner: FrondServer, log: ProgramLog | null = null) {
     this.inner = inner;
     this.#reconfiguration = new Reconfiguration(inner, log);
-    this.#clients = new ProgramClients(inner);
-    this.remotes = new Remotes(inner);
+    this.#clients = new ProgramClients(inner, (account) =>
+      hasAccount(inner.options, inner.engine.options.systemAccount, account),
+    );
+    this.remotes = new Remotes(inner, remoteReader(inner));
   }
 
   /** The URL for clients, such as `nats://127.0.0.1:4222`; "" without a client listener. */
@@ -208,12 +208,7 @@ export class Server {
    */
   explain(subject: string, options: { readonly account?: string } = {}): Explanation {
     this.inner.checkRunning();
-    try {
-      return finish(explainSubject(this.inner.monitorState(), { ...options, subject }));
-    } catch (error) {
-      if (error instanceof MonitorError) throw new StartError("BAD_OPTIONS", error.message, error);
-      throw error;
-    }
+    return explainNow(this.inner.monitorState(), { ...options, subject });
   }
 
   /**
@@ -268,7 +263,7 @@ export class Server {
    */
   async connect(options: ConnectionOptions = {}): Promise<NatsConnection> {
     this.inner.checkRunning();
-    const inProcess = await import("./program/in-process.ts");
+    const inProcess = await import("./node/connect.ts");
     return inProcess.connectInProcess(this.inner, options);
   }
 }

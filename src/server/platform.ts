@@ -1,6 +1,6 @@
 /**
  * What the server layer needs from its surroundings. `node/platform.ts` implements all of it. The
- * simulator implements `Runtime`. A leaf node that opens no port needs only `Platform`.
+ * simulator implements `Runtime`. A leaf node that opens no port needs only `LeafPlatform`.
  */
 import type { Crypto } from "../auth/index.ts";
 import type { ConfigHost, HttpProxyOptions, ServerUrl, TlsOptions } from "../config/index.ts";
@@ -16,13 +16,19 @@ export interface Runtime {
   random(): number;
 }
 
-export interface Platform extends Runtime {
-  readonly crypto: Crypto;
-  readonly files: Files;
+/** What remotes and spools need. `browser/platform.ts` implements it for browsers. */
+export interface LeafPlatform extends Runtime {
+  readonly crypto: Pick<Crypto, "sign" | "publicKey">;
+  readonly files: Omit<Files, "config"> & { readonly config: Pick<ConfigHost, "join"> };
   /** The surroundings of an engine: memory, randomness, dates and the given log. */
   world(log: (level: LogLevel, label: string, text: string) => void, debug: () => boolean): World;
   /** Loads the certificates for outgoing connections; throws if they cannot be used. */
   connector(settings: ConnectorSettings): Connector;
+}
+
+export interface Platform extends LeafPlatform {
+  readonly crypto: Crypto;
+  readonly files: Files;
 }
 
 export interface Files {

@@ -4,7 +4,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { DRIVER_CALLS } from "../../src/core/exception-guard.ts";
-import { defineAccounts, emptySpec, Engine, type Link } from "../../src/core/index.ts";
+import { BaseEngine, defineAccounts, emptySpec, type Link } from "../../src/core/index.ts";
 import { PLACE, Rig } from "./rig.ts";
 
 /** What may be asked of an engine from outside its guard: it changes nothing, or is called before the start. */
@@ -17,7 +17,7 @@ function sources(folder: string): string[] {
 }
 
 test("every method of the engine that the layers above call is guarded, or only answers a question", () => {
-  const methods = new Set(Object.getOwnPropertyNames(Engine.prototype));
+  const methods = new Set(Object.getOwnPropertyNames(BaseEngine.prototype));
   const known = new Set<string>([...DRIVER_CALLS, ...QUESTIONS]);
   const open: string[] = [];
   for (const file of LAYERS.flatMap((layer) => sources(`src/${layer}`))) {

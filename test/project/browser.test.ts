@@ -9,7 +9,7 @@ import { slowTest } from "../support/slow.ts";
 
 /** The places that need Node: sockets, stream storage, the official Node client, and the composition root. */
 const FOR_NODE =
-  /^src\/(transports\/node|server\/(node|listen|routes|gateways|jetstream|monitor\/monitor|program\/in-process|server\.ts|index\.ts))/;
+  /^src\/(transports\/node|server\/(node|listen|routes|gateways|jetstream|monitor\/monitor|server\.ts|index\.ts))/;
 
 /** What a page finds there, besides the language's own. */
 const BROWSERS_HAVE =

@@ -48,7 +48,11 @@ export function decoratedJwt(text: string): string {
 }
 
 /** Signs a nonce, and returns base64url text, or null if the seed is malformed. */
-export function signNonce(crypto: Crypto, seed: string, nonce: string): string | null {
+export function signNonce(
+  crypto: Pick<Crypto, "sign">,
+  seed: string,
+  nonce: string,
+): string | null {
   const key = decodeSeed(seed);
   if (key === null || key.kind === "curve") return null;
   return encodeBase64Url(crypto.sign(key.key, utf8Bytes(nonce)));

@@ -69,7 +69,7 @@ export function decodeSeed(text: string): DecodedKey | null {
 /**
  * The public key text that belongs to a seed text; null if the seed is malformed or a curve key.
  */
-export function publicKeyOfSeed(crypto: Crypto, seed: string): string | null {
+export function publicKeyOfSeed(crypto: Pick<Crypto, "publicKey">, seed: string): string | null {
   const key = decodeSeed(seed);
   if (key === null || key.kind === "curve") return null;
   return encodePublicKey(key.kind, crypto.publicKey(key.key));

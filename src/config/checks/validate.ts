@@ -18,7 +18,7 @@ import type {
   WebSocketOptions,
 } from "../options.ts";
 import { snakeCase } from "../tables/rows.ts";
-import { remoteName } from "../tables/remotes.ts";
+import { remoteName } from "../remote-options.ts";
 import { GLOBAL_ACCOUNT } from "../tables/authorization.ts";
 import { quote } from "../language/value.ts";
 import { gatewayFault } from "./gateway.ts";
@@ -36,13 +36,17 @@ const KNOWN_MODES: readonly string[] = [
 ];
 
 /** The password users of `authorization` and of all accounts. */
-export function allUsers(options: Options): readonly UserOptions[] {
+export function allUsers(
+  options: Pick<Options, "authorization" | "accounts">,
+): readonly UserOptions[] {
   const accounts = options.accounts ?? [];
   return [...(options.authorization?.users ?? []), ...accounts.flatMap(({ users }) => users)];
 }
 
 /** The nkey users of `authorization` and of all accounts. */
-export function allNkeys(options: Options): readonly NkeyUserOptions[] {
+export function allNkeys(
+  options: Pick<Options, "authorization" | "accounts">,
+): readonly NkeyUserOptions[] {
   const accounts = options.accounts ?? [];
   return [...(options.authorization?.nkeys ?? []), ...accounts.flatMap(({ nkeys }) => nkeys)];
 }

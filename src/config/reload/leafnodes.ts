@@ -7,7 +7,8 @@ import type { CompressionOptions, LeafNodesOptions, LeafRemoteOptions } from "..
 import { authorizationDifference, showMillis, showOption } from "./format.ts";
 import { snakeCase } from "../tables/rows.ts";
 import { LEAFNODES } from "../tables/leafnodes.ts";
-import { REMOTE, remoteIdentity, remoteName } from "../tables/remotes.ts";
+import { remoteIdentity, remoteName } from "../remote-options.ts";
+import { REMOTE } from "../tables/remotes.ts";
 
 export interface OptionChange {
   /** The member of `Options`, or a dotted name below one. */

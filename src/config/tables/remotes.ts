@@ -12,7 +12,8 @@ import { type Kind, block, defineSchema, readBlock, snakeCase } from "./rows.ts"
 import { GLOBAL_ACCOUNT } from "./authorization.ts";
 import { TLS, tlsBlock, tlsRow } from "./tls.ts";
 import { parseServerUrl } from "./server-url.ts";
-import { spool, spoolExportFault } from "./spool.ts";
+import { remoteIdentity, remoteName, spoolExportFault } from "../remote-options.ts";
+import { spool } from "./spool.ts";
 import { serverUrls } from "./url-list.ts";
 import { type ConfigNode, display, quote, typeName } from "../language/value.ts";
 
@@ -465,21 +466,4 @@ function writtenUrls(node: ConfigNode): readonly string[] {
   const { value } = lastNamed(node, ["url", "urls"]);
   const items = value.kind === "array" ? value.items.map((item) => item.value) : [value];
   return items.flatMap((item) => (item.kind === "string" ? [item.text.trim()] : []));
-}
-
-/** A key that identifies a remote by its URLs, account and credentials. */
-export function remoteIdentity(remote: LeafRemoteOptions): string {
-  const urls = remote.urls.map((url) => url.text);
-  return JSON.stringify([urls, remote.account, remote.credentials, remote.nkey]);
-}
-
-/** A remote as logs and errors name it: `urls=["nats://h:1"], account="$G"`. */
-export function remoteName(
-  remote: LeafRemoteOptions,
-  written: readonly string[] = remote.urls.map((url) => url.text),
-): string {
-  const urls = written.map((url) => quote(redactedUrl(url))).join(" ");
-  const credentials =
-    remote.credentials === null ? "" : `, credentials=${quote(remote.credentials)}`;
-  return `urls=[${urls}], account=${quote(remote.account)}${credentials}`;
 }

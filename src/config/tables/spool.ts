@@ -1,7 +1,6 @@
 /** The option tables of a remote's `spool` and of a hub's `leafnodes.spools`. */
-import { isTextSubset, type Millis, textsCollide } from "../../core/index.ts";
-import { type ConfigNode, display, quote } from "../language/value.ts";
-import type { LeafRemoteOptions } from "../options.ts";
+import type { Millis } from "../../core/index.ts";
+import { type ConfigNode, display } from "../language/value.ts";
 import type { LeafSpoolOptions, SpoolOptions } from "../spool-options.ts";
 import { flag, integer, size, strictDuration, text } from "./value-readers.ts";
 import { subjectList } from "./permissions.ts";
@@ -146,16 +145,3 @@ export const leafSpools = plainly<readonly LeafSpoolOptions[]>({
     return [...spools.values()];
   },
 });
-
-/** Names a spooled subject of which the remote may export nothing. */
-export function spoolExportFault(remote: LeafRemoteOptions): string | null {
-  for (const subject of remote.spool?.subjects ?? []) {
-    const start = `spool subject ${quote(subject)} cannot be exported`;
-    const denied = remote.denyExports.find((entry) => isTextSubset(subject, entry));
-    if (denied !== undefined) return `${start}: deny_exports has ${quote(denied)}`;
-    if (remote.allowExports?.some((entry) => textsCollide(subject, entry)) === false) {
-      return `${start}: it is not in allow_exports`;
-    }
-  }
-  return null;
-}

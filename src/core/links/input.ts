@@ -7,10 +7,11 @@ import { failed } from "../runtime/failure.ts";
 import type { DeferredInput } from "../runtime/schedule/deferred-input.ts";
 import { parseChunk } from "../protocol/parser.ts";
 import type { LinksHost } from "./host.ts";
-import { protocolOf, type Protocols } from "./protocols.ts";
+import type { WireKind } from "../model/link/kinds.ts";
+import type { BaseProtocols, LinkProtocol } from "./protocols.ts";
 
 interface InputHost extends LinksHost {
-  readonly protocols: Protocols;
+  readonly protocols: BaseProtocols;
 }
 
 export class Input {
@@ -84,4 +85,8 @@ export function roomFor(engine: LinksHost, link: Link, unpacked: number): number
   if (!link.kind.isServer && engine.authenticator.admitsWithoutConnect(link.connectionType))
     return Infinity;
   return Math.max(1, Math.min(line, 2 * line - unpacked));
+}
+
+export function protocolOf(protocols: BaseProtocols, link: Link): LinkProtocol {
+  return protocols[link.kind.name as WireKind] as LinkProtocol;
 }

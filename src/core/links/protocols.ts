@@ -6,6 +6,7 @@ import type { Link } from "../model/link/link.ts";
 import type { LinkPlace } from "../registry/link-origin.ts";
 import type { Protocol } from "../protocol/parser.ts";
 import { ClientProtocol } from "./client/client.ts";
+import { LeafAcceptor } from "./leaf/acceptor.ts";
 import { LeafProtocol } from "./leaf/leaf.ts";
 import { RouteProtocol } from "./route/route.ts";
 import { GatewayProtocol } from "./gateway/gateway.ts";
@@ -21,6 +22,12 @@ export interface LinkProtocol extends Protocol {
   userChanged(link: Link, user: AcceptedUser): void;
 }
 
+/** What every engine has. Its driver opens no link of a kind that has no protocol. */
+export interface BaseProtocols extends Readonly<Partial<Record<WireKind, LinkProtocol>>> {
+  readonly client: ClientProtocol;
+  readonly leaf: LeafProtocol;
+}
+
 export interface Protocols extends Readonly<Record<WireKind, LinkProtocol>> {
   readonly client: ClientProtocol;
   readonly leaf: LeafProtocol;
@@ -31,12 +38,8 @@ export interface Protocols extends Readonly<Record<WireKind, LinkProtocol>> {
 export function protocolsOf(engine: LinksHost): Protocols {
   return {
     client: new ClientProtocol(engine),
-    leaf: new LeafProtocol(engine),
+    leaf: new LeafProtocol(engine, new LeafAcceptor(engine)),
     route: new RouteProtocol(engine),
     gateway: new GatewayProtocol(engine),
   };
-}
-
-export function protocolOf(protocols: Protocols, link: Link): LinkProtocol {
-  return protocols[link.kind.name as WireKind];
 }

@@ -13,6 +13,7 @@ import {
   remoteRule,
   utf8ToLatin1,
   type Account,
+  type BaseEngine,
   type Link,
   type DialState,
   type Reason,
@@ -26,6 +27,14 @@ import { remoteAddress } from "./linkz.ts";
 import { MonitorError, type Query, queryText } from "../query.ts";
 import { spoolNote } from "../spools.ts";
 import type { MonitorState, RemoteView } from "../state.ts";
+
+/** The part of a server's state that an explanation needs. */
+export interface ExplainState extends Pick<
+  MonitorState,
+  "remotes" | "spools" | "gateways" | "place"
+> {
+  readonly engine: BaseEngine;
+}
 
 export interface ExplainOptions {
   /** `$G` by default. */
@@ -106,7 +115,7 @@ export function explainOptions(query: Query): ExplainOptions {
 }
 
 /** Explains a subject. Throws a `MonitorError` if it is not a valid publish subject. */
-export function* explainSubject(state: MonitorState, options: ExplainOptions): Task<Explanation> {
+export function* explainSubject(state: ExplainState, options: ExplainOptions): Task<Explanation> {
   const { engine } = state;
   const name = options.account || engine.global.name;
   const subject = utf8ToLatin1(options.subject);
@@ -189,7 +198,7 @@ export function* explainz(state: MonitorState, options: ExplainOptions): Task<Js
   };
 }
 
-function* members(state: MonitorState, account: Account, subject: Latin1): Task<ExplainedMember[]> {
+function* members(state: ExplainState, account: Account, subject: Latin1): Task<ExplainedMember[]> {
   const { options, cluster } = state.engine;
   const { route } = options;
   if (route === null) return [];
@@ -209,7 +218,7 @@ function* members(state: MonitorState, account: Account, subject: Latin1): Task<
 }
 
 function* gateways(
-  state: MonitorState,
+  state: ExplainState,
   account: Account,
   subject: Latin1,
 ): Task<ExplainedGateway[]> {
@@ -239,7 +248,7 @@ function verdictJson(verdict: ExplainedVerdict): JsonObject {
 }
 
 function linkEntry(
-  state: MonitorState,
+  state: ExplainState,
   link: Link,
   verdicts: { readonly out: Verdict; readonly in: Verdict },
 ): ExplainedLink {
@@ -261,7 +270,7 @@ function linkEntry(
 
 type RemoteFacts = Pick<ExplainedLink, "remoteId" | "url" | "state" | "since" | "lastError">;
 
-function remoteFacts(state: MonitorState, remote: RemoteView): RemoteFacts {
+function remoteFacts(state: ExplainState, remote: RemoteView): RemoteFacts {
   return {
     remoteId: remote.id,
     url: `${remote.currentUrl.scheme}://${remoteAddress(remote)}`,
@@ -272,7 +281,7 @@ function remoteFacts(state: MonitorState, remote: RemoteView): RemoteFacts {
 }
 
 /** Explains a remote whose link is down, including the rules that would block it once it is up. */
-function downEntry(state: MonitorState, remote: RemoteView, subject: Latin1): ExplainedLink {
+function downEntry(state: ExplainState, remote: RemoteView, subject: Latin1): ExplainedLink {
   const verdictOf = (direction: "out" | "in"): ExplainedVerdict => {
     const rule = remoteRule({ ...remote.rules, id: String(remote.id) }, direction, subject);
     const why = remote.lastError === "" ? "" : `: ${remote.lastError}`;
@@ -301,7 +310,7 @@ function downEntry(state: MonitorState, remote: RemoteView, subject: Latin1): Ex
   };
 }
 
-function verdict(state: MonitorState, { crosses, reasons, note }: Verdict): ExplainedVerdict {
+function verdict(state: ExplainState, { crosses, reasons, note }: Verdict): ExplainedVerdict {
   return {
     crosses,
     reasons: reasons.map((reason) => ({
@@ -315,7 +324,7 @@ function verdict(state: MonitorState, { crosses, reasons, note }: Verdict): Expl
   };
 }
 
-function notes(state: MonitorState, name: string, links: readonly ExplainedLink[]): string[] {
+function notes(state: ExplainState, name: string, links: readonly ExplainedLink[]): string[] {
   const found: string[] = [];
   const account = state.engine.accounts.get(name);
   if (account !== undefined && account.mappings !== null) {

@@ -2,16 +2,9 @@
 import { randomBytes, randomFillSync } from "node:crypto";
 import { uptime } from "node:os";
 import type { LogLevel, Millis, World } from "../../core/index.ts";
-import { setImmediate } from "../../transports/timers.ts";
 import { date, now } from "../clock.ts";
+import { turnLimiter } from "../turn-limiter.ts";
 import { querySystem } from "./system-query.ts";
-
-/** How long one connection's input may keep the others waiting. */
-const TURN_MS = 5;
-/**
- * After one long turn, other connections get only this long until the next event loop iteration.
- */
-const SHORT_TURN_MS = 0.2;
 
 /** Random bytes are read in bulk, to avoid one system call for each connection's nonce. */
 const RANDOM_POOL_BYTES = 4096;
@@ -39,23 +32,6 @@ export function nodeWorld(
     heapLimit: () => process.getBuiltinModule("node:v8").getHeapStatistics().heap_size_limit,
     log,
     wantsDebug,
-  };
-}
-
-/**
- * Creates the check for whether an input turn has run out. One turn per loop iteration may be long.
- */
-export function turnLimiter(
-  clock: () => Millis,
-  later: (work: () => void) => unknown = setImmediate,
-): (began: Millis) => boolean {
-  let isSpent = false;
-  return (began) => {
-    const taken = clock() - began;
-    if (isSpent || taken <= TURN_MS) return isSpent && taken > SHORT_TURN_MS;
-    isSpent = true;
-    later(() => (isSpent = false));
-    return true;
   };
 }
 

@@ -1,16 +1,34 @@
 /** Holds the program's own clients, one for each account that it uses. */
-import { nuidOf, anonymousUser } from "../../core/index.ts";
-import { hasAccount } from "../login/callout.ts";
-import type { FrondServer } from "../server.ts";
+import {
+  type AcceptedUser,
+  anonymousUser,
+  type BaseEngine,
+  type Link,
+  nuidOf,
+} from "../../core/index.ts";
+import type { Wire } from "../../transports/wire.ts";
 import { type ClientHost, ProgramClient } from "./client.ts";
 import { MessageError } from "./errors.ts";
 
+export interface InAccount {
+  /** The account to use; `$G` by default. */
+  readonly account?: string | undefined;
+}
+
+interface ClientsServer {
+  readonly engine: BaseEngine;
+  readonly isStopping: boolean;
+  openInProcess(wire: Wire, user: AcceptedUser): Link;
+}
+
 export class ProgramClients {
-  readonly #server: FrondServer;
+  readonly #server: ClientsServer;
+  readonly #isConfigured: (account: string) => boolean;
   readonly #clients = new Map<string, ProgramClient>();
 
-  constructor(server: FrondServer) {
+  constructor(server: ClientsServer, isConfigured: (account: string) => boolean) {
     this.#server = server;
+    this.#isConfigured = isConfigured;
   }
 
   /** Returns the account's client, creating it on first use. */
@@ -20,8 +38,7 @@ export class ProgramClients {
     if (client !== undefined && !client.isClosed) return client;
     if (server.isStopping) throw new MessageError("STOPPED", "the server was stopped");
     const { engine } = server;
-    const isKnown = hasAccount(server.options, engine.options.systemAccount, account);
-    if (!isKnown && !engine.accounts.has(account)) {
+    if (!this.#isConfigured(account) && !engine.accounts.has(account)) {
       throw new MessageError("NO_ACCOUNT", `there is no account "${account}"`);
     }
     const host: ClientHost = {

@@ -1,18 +1,16 @@
 /**
  * Connects an official client to a server of this process without a socket.
- *
- * The client comes from `@nats-io/transport-node`, which pins its own `nats-core`: a second
- * dependency on `nats-core` could resolve to another copy, with other types and error classes.
+ * The caller supplies the client library, which differs between Node and browsers.
  */
-import {
+import type * as Nats from "@nats-io/nats-core/internal";
+import type {
+  ConnectionOptions,
+  NatsConnection,
   NatsConnectionImpl,
   ProtocolHandler,
-  setTransportFactory,
-  type ConnectionOptions,
-  type NatsConnection,
-  type Server,
-  type Transport,
-} from "@nats-io/transport-node";
+  Server,
+  Transport,
+} from "@nats-io/nats-core/internal";
 import {
   memoryPair,
   type MemoryWire,
@@ -29,13 +27,19 @@ export interface InProcessConnector {
   readonly engine: { readonly options: { readonly maxPending: number } };
 }
 
+type ClientLibrary = Pick<
+  typeof Nats,
+  "NatsConnectionImpl" | "ProtocolHandler" | "setTransportFactory"
+>;
+
 /** Connects; the connection ends with the server and does not reconnect. */
-export async function connectInProcess(
+export async function connectWith(
+  library: ClientLibrary,
   server: InProcessConnector,
   options: ConnectionOptions,
 ): Promise<NatsConnection> {
   // The constructor is private in the types; `connect` would take the process-wide transport.
-  const Connection = NatsConnectionImpl as unknown as new (
+  const Connection = library.NatsConnectionImpl as unknown as new (
     opts: ConnectionOptions,
   ) => NatsConnectionImpl;
   const connection = new Connection({
@@ -44,9 +48,9 @@ export async function connectInProcess(
     servers: "127.0.0.1:1",
     resolve: false,
   });
-  const handler = new ProtocolHandler(connection.options, connection);
+  const handler = new library.ProtocolHandler(connection.options, connection);
   let transport: InProcessTransport | undefined;
-  useTransport(handler, () => (transport = new InProcessTransport(server)));
+  useTransport(library, handler, () => (transport = new InProcessTransport(server)));
   // The client buffers without limit, so `publish` throws above `max_pending` instead.
   const publish = handler.publish.bind(handler);
   handler.publish = (subject, payload, publishOptions) => {
@@ -61,7 +65,11 @@ export async function connectInProcess(
 }
 
 /** Makes one connection use `factory`, and leaves the process-wide factory as it is. */
-function useTransport(handler: ProtocolHandler, factory: () => Transport): void {
+function useTransport(
+  { setTransportFactory }: ClientLibrary,
+  handler: ProtocolHandler,
+  factory: () => Transport,
+): void {
   // Since 3.5, each connection has its own copy of the factory.
   if (Object.hasOwn(handler, "transportFactory")) {
     Object.assign(handler, { transportFactory: { factory } });

@@ -1,15 +1,22 @@
 /** Implements the conditions of `server.ready`: leaf links, cluster members and remote interest. */
-import { utf8ToLatin1 } from "../../core/index.ts";
+import { type BaseEngine, utf8ToLatin1 } from "../../core/index.ts";
 import { membersFault } from "../../monitoring/index.ts";
 import { now } from "../clock.ts";
+import type { LeafRemotes } from "../remotes/leaf-remotes.ts";
 import type { FrondServer } from "../server.ts";
 import { StartError, type StartErrorCode } from "../start-error.ts";
 import { Timer } from "../timer.ts";
 
 const POLL_INTERVAL = 10;
 
+interface LeafServer {
+  readonly engine: BaseEngine;
+  readonly remotes: LeafRemotes;
+  checkRunning(): void;
+}
+
 /** Resolves when every enabled remote is up. After `timeout` ms it rejects and names the others. */
-export function linksReady(server: FrondServer, timeout: number): Promise<void> {
+export function linksReady(server: LeafServer, timeout: number): Promise<void> {
   return until(server, timeout, "LINKS_DOWN", () => {
     const down = server.remotes.all.filter(
       ({ options, state }) => !options.disabled && state !== "up",
@@ -43,7 +50,7 @@ export function clustersReady(server: FrondServer, wanted: number, timeout: numb
 
 /** Resolves when `subject` has a subscriber behind a leaf link or on another cluster member. */
 export function interestReady(
-  server: FrondServer,
+  server: LeafServer,
   { account, subject }: { readonly account: string; readonly subject: string },
   timeout: number,
 ): Promise<void> {
@@ -57,7 +64,7 @@ export function interestReady(
 
 /** Polls `fault`, which returns what is still missing, until it returns null. */
 async function until(
-  server: FrondServer,
+  server: LeafServer,
   timeout: number,
   code: StartErrorCode,
   fault: () => string | null,

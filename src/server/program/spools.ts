@@ -1,7 +1,7 @@
 /** `server.spools`: the state and the messages of each spool. */
 import { isValidSubject, utf8ToLatin1 } from "../../core/index.ts";
 import type { SpooledMessage, SpoolState } from "../../spool/types.ts";
-import type { FrondServer } from "../server.ts";
+import type { SpoolSlot } from "../spool/slot.ts";
 import { StartError } from "../start-error.ts";
 import type { EventSpool } from "./events.ts";
 
@@ -16,7 +16,7 @@ export interface ProgramSpool extends EventSpool, SpoolState {
 }
 
 /** @internal */
-export function programSpools(server: FrondServer): ProgramSpool[] {
+export function programSpools(server: { readonly spools: SpoolSlot }): ProgramSpool[] {
   return (server.spools.service?.views() ?? []).map((linked): ProgramSpool => {
     const { spool, remoteId, account, peer, path, state } = linked;
     const checked = (subject: string): string => {

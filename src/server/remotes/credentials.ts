@@ -2,17 +2,17 @@
  * The credentials that a leaf remote sends to its hub: a credentials file (read at each attempt),
  * an nkey seed, and the user, password or token in its URL.
  */
-import { parseCredentials, publicKeyOfSeed, signNonce, type Crypto } from "../../auth/index.ts";
+import { parseCredentials, publicKeyOfSeed, signNonce } from "../../auth/index.ts";
 import type { LeafRemoteOptions, ServerUrl } from "../../config/index.ts";
 import { type Credentials, messageOf } from "../../core/index.ts";
-import type { Platform } from "../platform.ts";
+import type { LeafPlatform } from "../platform.ts";
 
 /** The credentials for one CONNECT. Throws an error whose message is fit for the log. */
 export function remoteCredentials(
   remote: LeafRemoteOptions,
   url: ServerUrl,
   nonce: string,
-  { crypto, files }: Platform,
+  { crypto, files }: LeafPlatform,
 ): Partial<Credentials> {
   const path = remote.credentials;
   const signing = path === null ? {} : fromFile(path, files.readCredentials(path), nonce, crypto);
@@ -29,7 +29,11 @@ export function credentialsInUrl(remote: LeafRemoteOptions, url: ServerUrl): Par
   return { user: named.user, authToken: named.user };
 }
 
-function fromSeed(seed: string, nonce: string, crypto: Crypto): Partial<Credentials> {
+function fromSeed(
+  seed: string,
+  nonce: string,
+  crypto: LeafPlatform["crypto"],
+): Partial<Credentials> {
   const nkey = publicKeyOfSeed(crypto, seed);
   const sig = signNonce(crypto, seed, nonce);
   if (nkey === null || sig === null) throw new Error("Remote nkey has malformed seed");
@@ -40,7 +44,7 @@ function fromFile(
   path: string,
   content: string,
   nonce: string,
-  crypto: Crypto,
+  crypto: LeafPlatform["crypto"],
 ): Partial<Credentials> {
   const parsed = parseCredentials(content);
   if (parsed === "has malformed seed") throw new Error(`Credentials file ${parsed}: "${path}"`);
@@ -52,7 +56,7 @@ function fromFile(
 /** A log line if every user of the machine can read the credentials file; otherwise null. */
 export function credentialsWarning(
   { credentials }: LeafRemoteOptions,
-  { files }: Platform,
+  { files }: LeafPlatform,
 ): string | null {
   if (credentials === null || !files.isWorldReadable(credentials)) return null;
   return `Credentials file "${credentials}" can be read by every user of this machine: chmod 600 it`;
@@ -61,7 +65,7 @@ export function credentialsWarning(
 /** A log line if the credentials file is unusable now; each attempt reads it again. */
 export function credentialsFault(
   { credentials }: LeafRemoteOptions,
-  { files }: Platform,
+  { files }: LeafPlatform,
 ): string | null {
   if (credentials === null) return null;
   try {

@@ -14,7 +14,7 @@ import {
   type DialPolicy,
   type DialState,
   type DialUrl,
-  type Engine,
+  type BaseEngine,
   type Link,
   type Millis,
   redactedUrl,
@@ -24,16 +24,24 @@ import { joinHostPort } from "../../transports/address-format.ts";
 import { inBackground } from "../background-errors.ts";
 import { Connection, type ConnectionHub } from "../connection.ts";
 import { DialLoop } from "../dial-loop.ts";
-import type { Connector, Outgoing, Platform } from "../platform.ts";
+import type { Connector, Outgoing, LeafPlatform } from "../platform.ts";
 import { crossingFilter } from "../program/link-filter.ts";
 import { remoteCredentials } from "./credentials.ts";
 import { Handshake, type HandshakeHost, isWebSocketUrl, wantsTls } from "./handshake.ts";
 
+/** The server's options that apply to all its remotes. */
+export interface DialOptions extends Pick<
+  Options,
+  "serverName" | "bounds" | "connectErrorReports" | "reconnectErrorReports"
+> {
+  readonly leafnodes: Pick<Options["leafnodes"], "reconnect" | "dialTimeout" | "tls">;
+}
+
 /** What a remote needs of its server. */
 export interface RemoteHost extends HandshakeHost {
-  readonly platform: Platform;
-  readonly options: Options;
-  readonly engine: Engine;
+  readonly platform: LeafPlatform;
+  readonly options: DialOptions;
+  readonly engine: BaseEngine;
   readonly hub: ConnectionHub;
   /** Why no link can be bound to this account now, as a log line; null if one can. */
   accountFault(account: string): Promise<string | null>;

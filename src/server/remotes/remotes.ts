@@ -2,20 +2,13 @@
  * Implements `server.remotes`: the state and history of each outgoing leaf link, and changes to one
  * link that leave the others alone. A reload keeps the remotes that a program added.
  */
-import {
-  type ConfigHost,
-  optionsFromObject,
-  validateOptions,
-  type LeafRemoteOptions,
-  type RemoteOptionsInput,
-  type ServerUrl,
-} from "../../config/index.ts";
+import type { LeafRemoteOptions, RemoteOptionsInput, ServerUrl } from "../../config/index.ts";
 import type { DialState, Millis } from "../../core/index.ts";
 import { roundTripStats, type CredentialsKind } from "../../monitoring/index.ts";
 import type { SpoolState } from "../../spool/types.ts";
 import type { SpoolSlot } from "../spool/slot.ts";
 import type { LeafRemotes } from "./leaf-remotes.ts";
-import type { Remote, RemoteHost } from "./remote.ts";
+import type { Remote } from "./remote.ts";
 import { StartError } from "../start-error.ts";
 
 /** The credentials for the hub: a credentials file, an nkey seed (`SU…`), a user, or a token. */
@@ -72,17 +65,26 @@ export interface RemoteLink {
   };
 }
 
-interface RemotesServer extends Pick<RemoteHost, "options" | "platform"> {
+/** Checks a program's input. Both methods throw if it is invalid. */
+export interface RemoteReader<Input> {
+  remote(input: Input): LeafRemoteOptions;
+  /** The keys in new credentials, as a remote's options hold them. */
+  keys(given: RemoteCredentials): Pick<LeafRemoteOptions, "credentials" | "nkey">;
+}
+
+interface RemotesServer {
   readonly remotes: LeafRemotes;
   readonly spools: SpoolSlot;
 }
 
-export class Remotes implements Iterable<RemoteSnapshot> {
+export class Remotes<Input = RemoteOptionsInput> implements Iterable<RemoteSnapshot> {
   readonly #server: RemotesServer;
+  readonly #reader: RemoteReader<Input>;
 
   /** @internal */
-  constructor(server: RemotesServer) {
+  constructor(server: RemotesServer, reader: RemoteReader<Input>) {
     this.#server = server;
+    this.#reader = reader;
   }
 
   *[Symbol.iterator](): Iterator<RemoteSnapshot> {
@@ -102,19 +104,9 @@ export class Remotes implements Iterable<RemoteSnapshot> {
    * Adds a remote and starts dialling it. Throws a `ConfigError` for invalid options, or a
    * `StartError` if they conflict with the server's.
    */
-  add(input: RemoteOptionsInput): RemoteSnapshot {
+  add(input: Input): RemoteSnapshot {
     const server = this.#server;
-    const loaded = optionsFromObject(
-      { leafnodes: { remotes: [input] } },
-      server.platform.files.config,
-    );
-    const options = loaded.options.leafnodes.remotes[0] as LeafRemoteOptions;
-    const { leafnodes } = server.options;
-    const faults = validateOptions({
-      ...server.options,
-      leafnodes: { ...leafnodes, remotes: [options] },
-    });
-    if (faults.length > 0) throw new StartError("BAD_OPTIONS", faults.join("\n"));
+    const options = this.#reader.remote(input);
     const remote = server.remotes.addByProgram(options);
     if (options.spool !== null) server.spools.remotesChanged();
     return this.#snapshot(remote);
@@ -130,7 +122,12 @@ export class Remotes implements Iterable<RemoteSnapshot> {
   /** Changes a remote's credentials and reconnects it at once. Other remotes are not affected. */
   rotate(id: number, credentials: RemoteCredentials): void {
     const remote = this.#find(id);
-    remote.rotate(checkedRotation(remote.options, credentials, this.#server.platform.files.config));
+    const keys = this.#reader.keys(credentials);
+    remote.rotate((before) => ({
+      ...before,
+      ...keys,
+      urls: before.urls.map((url) => withUser(url, credentials)),
+    }));
     remote.redial();
   }
 
@@ -161,28 +158,8 @@ export class Remotes implements Iterable<RemoteSnapshot> {
   }
 }
 
-/**
- * Builds the change to a remote's options, validating first so that bad credentials change nothing.
- */
-function checkedRotation(
-  options: LeafRemoteOptions,
-  given: RemoteCredentials,
-  configHost: ConfigHost,
-): (options: LeafRemoteOptions) => LeafRemoteOptions {
-  const change = (before: LeafRemoteOptions): LeafRemoteOptions => ({
-    ...before,
-    credentials: "credentials" in given ? given.credentials : null,
-    nkey: "nkey" in given ? given.nkey : null,
-    urls: before.urls.map((url) => withUser(url, given)),
-  });
-  const { credentials, nkey } = change(options);
-  const urls = options.urls.map(({ scheme, host, port }) => addressOf(scheme, host, port));
-  // The option parser validates the seed and the file name.
-  optionsFromObject({ leafnodes: { remotes: [{ urls, credentials, nkey }] } }, configHost);
-  return change;
-}
-
-function withUser(url: ServerUrl, given: RemoteCredentials): ServerUrl {
+/** A URL with the user or token of `given`, or with none. */
+export function withUser(url: ServerUrl, given: RemoteCredentials): ServerUrl {
   const [user, password] =
     "user" in given
       ? [given.user, given.password]

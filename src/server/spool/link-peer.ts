@@ -1,5 +1,11 @@
 /** HOT PATH (bench rows with a spool). One leaf link, as the sender of a spool sees it. */
-import { type Engine, goQuote, hashBytes, type LeafState, type Link } from "../../core/index.ts";
+import {
+  type BaseEngine,
+  goQuote,
+  hashBytes,
+  type LeafState,
+  type Link,
+} from "../../core/index.ts";
 import type { Match, QueueGroup } from "../../core/model/account/match.ts";
 import type { PacedOutput } from "../../core/model/flow/paced-output.ts";
 import type { SubjectFilter } from "../../core/model/link/permissions.ts";
@@ -18,7 +24,7 @@ export class LinkPeer implements Peer {
   isSending = false;
   /** The size of the largest message sent. */
   largest = 0;
-  readonly #engine: Engine;
+  readonly #engine: BaseEngine;
   readonly #leaf: LeafState;
   readonly #output: PacedOutput;
   readonly #label: string;
@@ -31,7 +37,7 @@ export class LinkPeer implements Peer {
   #sendFilter: SubjectFilter | null;
 
   /** `maxPayload` is a limit that earlier links revealed, or Infinity. */
-  constructor(engine: Engine, link: Link, label: string, maxPayload: number) {
+  constructor(engine: BaseEngine, link: Link, label: string, maxPayload: number) {
     this.link = link;
     this.#engine = engine;
     this.#leaf = link.leaf as LeafState;

@@ -4,7 +4,7 @@
  */
 import {
   type Account,
-  type Engine,
+  type BaseEngine,
   isOpen,
   KIND_LEAF,
   type Latin1,
@@ -39,7 +39,7 @@ export class LinkSpool implements Relay, SpoolView {
   remoteId: number | null = null;
   /** The spool has been configured, and so was part of a running configuration. */
   wasUsed = false;
-  readonly #engine: Engine;
+  readonly #engine: BaseEngine;
   readonly #account: Account;
   #selection: Selection;
   #subscriptions: Subscription[] = [];
@@ -54,7 +54,7 @@ export class LinkSpool implements Relay, SpoolView {
   readonly #written = new WeakMap<Link, number>();
   #writer: Link | null = null;
 
-  constructor(engine: Engine, spool: Spool, path: string, wanted: WantedSpool) {
+  constructor(engine: BaseEngine, spool: Spool, path: string, wanted: WantedSpool) {
     this.#engine = engine;
     this.spool = spool;
     this.path = path;

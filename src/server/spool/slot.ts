@@ -2,20 +2,19 @@
  * A server's place for spools. Their code is loaded when an option first asks for one, so other
  * servers start no slower.
  */
-import type { Options } from "../../config/index.ts";
-import { type Engine, type LogLevel, messageOf } from "../../core/index.ts";
+import { type BaseEngine, type LogLevel, messageOf } from "../../core/index.ts";
 import type { Disk } from "../../storage/index.ts";
-import type { Platform } from "../platform.ts";
+import type { LeafPlatform } from "../platform.ts";
 import type { Events } from "../program/events.ts";
 import type { LeafRemotes } from "../remotes/leaf-remotes.ts";
 import { StartError } from "../start-error.ts";
 import type { SpoolService } from "./service.ts";
-import { type WantedSpool, wantedSpools } from "./wanted.ts";
+import { type SpoolsOptions, type WantedSpool, wantedSpools } from "./wanted.ts";
 
 export interface SpoolServer {
-  readonly engine: Engine;
-  readonly options: Options;
-  readonly platform: Platform;
+  readonly engine: BaseEngine;
+  readonly options: SpoolsOptions;
+  readonly platform: LeafPlatform;
   readonly remotes: LeafRemotes;
   readonly events: Events;
   log(level: LogLevel, label: string, text: string): void;
@@ -56,7 +55,7 @@ export class SpoolSlot {
    * Opens the spools of `options`, calls `apply` to reload the server, and switches to them in the
    * same turn, so that no message is missed. Rejects, and changes nothing, if one cannot be opened.
    */
-  reload(options: Options, apply: () => void): Promise<void> {
+  reload(options: SpoolsOptions, apply: () => void): Promise<void> {
     const server = this.#server;
     return this.#change(() => {
       const { remotes } = options.leafnodes;

@@ -30,8 +30,16 @@ interface IdentifiedRemote {
   readonly options: LeafRemoteOptions;
 }
 
+/** The server's options that decide which spools it has. */
+export interface SpoolsOptions extends Pick<
+  Options,
+  "serverName" | "storeDir" | "authorization" | "accounts"
+> {
+  readonly leafnodes: Pick<Options["leafnodes"], "remotes" | "spools" | "authorization">;
+}
+
 export function wantedSpools(
-  all: Options,
+  all: SpoolsOptions,
   remotes: readonly (LeafRemoteOptions | IdentifiedRemote)[],
 ): WantedSpool[] {
   const common = { server: all.serverName ?? "", removed: false };
@@ -61,7 +69,7 @@ export function wantedSpools(
   return [...wanted.values()];
 }
 
-function accountOf({ account, user }: LeafSpoolOptions, options: Options): string {
+function accountOf({ account, user }: LeafSpoolOptions, options: SpoolsOptions): string {
   const { authorization } = options.leafnodes;
   const users = [...(authorization?.users ?? []), ...allUsers(options)];
   return (

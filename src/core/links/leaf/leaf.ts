@@ -41,7 +41,7 @@ import { gotPong } from "../../runtime/schedule/deadlines.ts";
 import { describeInfo, logPeerError } from "../../runtime/log/peer-text.ts";
 import { USUAL_LINE } from "../../routing/forward/server-frame.ts";
 import { takeFromPeer } from "../../routing/rewrite/stored-subject.ts";
-import { LeafAcceptor } from "./acceptor.ts";
+import type { LeafAcceptor } from "./acceptor.ts";
 import { levelForRtt, S2_MODES } from "./compression.ts";
 import { endHandshake } from "./handshake-common.ts";
 import { LeafSolicitor } from "./solicitor.ts";
@@ -72,21 +72,22 @@ const PONG_BYTES = 6;
 export class LeafProtocol extends BaseProtocol implements Protocol {
   readonly verbs = LEAF_VERBS;
   readonly fastVerb = new Uint8Array([76, 77, 83, 71, 32]); // "LMSG "
-  readonly #acceptor: LeafAcceptor;
+  readonly #acceptor: LeafAcceptor | null;
   readonly #solicitor: LeafSolicitor;
   readonly #engine: LinksHost;
   readonly #tokens = new Tokens();
 
-  constructor(engine: LinksHost) {
+  /** Without an acceptor, this server only dials. */
+  constructor(engine: LinksHost, acceptor: LeafAcceptor | null) {
     super(engine);
     this.#engine = engine;
-    this.#acceptor = new LeafAcceptor(engine);
+    this.#acceptor = acceptor;
     this.#solicitor = new LeafSolicitor(engine);
   }
 
   opened(link: Link, _place: LinkPlace, remote: RemoteSpec | null): void {
     link.leaf = new LeafState(remote !== null, remote, remote?.hub === false);
-    if (remote === null) this.#acceptor.opened(link);
+    if (remote === null) this.#acceptor?.opened(link);
     else this.#solicitor.dialled(link, remote);
   }
 
@@ -101,12 +102,12 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
   /** Sends this cluster's current URLs to all accepted leaf links. */
   announceUrls(): void {
     for (const link of this.#engine.links.values())
-      if (link.isRegistered && link.leaf?.solicited === false) this.#acceptor.announceUrls(link);
+      if (link.isRegistered && link.leaf?.solicited === false) this.#acceptor?.announceUrls(link);
   }
 
   mayComeFirst(link: Link, firstByte: number): boolean {
     if (link.state !== "awaitingConnect" || firstByte === 67 || firstByte === 99) return true;
-    if ((firstByte === 73 || firstByte === 105) && this.#acceptor.awaitsNegotiation(link))
+    if ((firstByte === 73 || firstByte === 105) && this.#acceptor?.awaitsNegotiation(link) === true)
       return true;
     return this.refuseFirst(link);
   }
@@ -232,7 +233,8 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
         this.#unsubscribe(link, latin1(bytes, start, end));
         return false;
       case "CONNECT":
-        this.#acceptor.connect(link, latin1ToUtf8(latin1(bytes, start, end)));
+        if (this.#acceptor === null) endHandshake(engine, link, "unexpected CONNECT");
+        else this.#acceptor.connect(link, latin1ToUtf8(latin1(bytes, start, end)));
         return false;
       case "INFO":
         this.#info(link, latin1ToUtf8(latin1(bytes, start, end)));
@@ -263,7 +265,7 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
     if (engine.options.trace) traceOperation(engine, link, "<<-", describeInfo(fields));
     if (typeof fields === "string") endHandshake(engine, link, fields);
     else if (link.leaf?.solicited === true) this.#solicitor.info(link, fields);
-    else this.#acceptor.info(link, fields);
+    else this.#acceptor?.info(link, fields);
   }
 
   /** With `s2_auto`, a new round-trip time may call for another compression level. */
@@ -295,7 +297,7 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
   }
 
   decided(link: Link, verdict: AuthVerdict): void {
-    this.#acceptor.decided(link, verdict);
+    this.#acceptor?.decided(link, verdict);
   }
 
   /**
