@@ -68,6 +68,7 @@ export function readMessageLine(
     m.headerStart = m.headerEnd = 0;
     m.restStart = -1;
   }
+  m.isRepeatable = headers && m.restStart >= 0;
   return null;
 }
 

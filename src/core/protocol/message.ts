@@ -37,6 +37,11 @@ export class Frame {
   size = 0;
   payloadStart = 0;
   frameEnd = 0;
+  /**
+   * Whether an identical control line may skip `Protocol.line`. A protocol clears it if the line
+   * sets state that lasts for one message only.
+   */
+  isRepeatable = false;
   /** Queue groups named by a leaf; null on messages of clients, where all groups are served. */
   queues: readonly string[] | null = null;
   /**

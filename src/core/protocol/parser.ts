@@ -259,10 +259,10 @@ function parseUnits(
         continue;
       }
     }
-    m.frameEnd = 0;
+    m.isRepeatable = false;
     const next = slowUnit(protocol, link, bytes, at, end);
     if (next === NEEDS_MORE) return at;
-    lineAt = link.state === "active" && wasHeaderMessage(m, bytes, next) ? at : -1;
+    lineAt = link.state === "active" && mayRepeat(m, bytes, next) ? at : -1;
     lineLength = m.payloadStart - at;
     left -= (next - at) / LINE_BYTES;
     at = next;
@@ -272,9 +272,9 @@ function parseUnits(
   return at;
 }
 
-/** Whether the unit that ended at `end` was a message with headers and a regular control line. */
-function wasHeaderMessage(m: Frame, bytes: Uint8Array, end: number): boolean {
-  return m.frameEnd === end && m.bytes === bytes && m.headerEnd !== 0 && m.restStart >= 0;
+/** Whether the unit that ended at `end` was a message whose control line needs no second parse. */
+function mayRepeat(m: Frame, bytes: Uint8Array, end: number): boolean {
+  return m.isRepeatable && m.frameEnd === end && m.bytes === bytes;
 }
 
 /** Checks the time slice, and returns the number of operations until the next check. */

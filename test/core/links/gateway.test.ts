@@ -130,6 +130,9 @@ test("messages of an unknown account never reach the account that was named befo
   subscriber.send("SUB a 1\r\n");
   peer.send(["$G", "XX", "$G"].map((name) => `RMSG ${name} a 2\r\n${name}\r\n`.repeat(4)).join(""));
   equal(subscriber.take(), "MSG a 1 2\r\n$G\r\n".repeat(8));
+  const withHeaders = (name: string) => `HMSG ${name} a 12 14\r\nNATS/1.0\r\n\r\n${name}\r\n`;
+  peer.send(["$G", "XX", "$G"].map((name) => withHeaders(name).repeat(4)).join(""));
+  equal(subscriber.take(), "MSG a 1 2\r\n$G\r\n".repeat(8));
 });
 
 test("interest in an unknown account applies once the account exists, and ends with the link", () => {

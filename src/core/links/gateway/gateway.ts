@@ -168,6 +168,8 @@ export class GatewayProtocol extends BaseProtocol implements Protocol {
     if (gateway.spec !== null)
       return this.violation(link, "Received RMSG from gateway on outbound connection");
     this.#selectAccount(link, gateway, latin1(bytes, tokens.starts[0] ?? 0, tokens.ends[0] ?? 0));
+    // `accept` resets the flag, so the next line must set it again.
+    if (gateway.isOfUnknown) this.message.isRepeatable = false;
     return true;
   }
 

@@ -220,6 +220,8 @@ export class RouteProtocol extends BaseProtocol implements Protocol {
     }
     route.origin = verb === "LMSG" ? this.#token(bytes, 0) : "";
     if (!route.isDedicated) this.#switchAccount(link, route, this.#token(bytes, first - 1));
+    // `accept` resets both, so the next line must set them again.
+    if (route.origin !== "" || route.isUnknownAccount) this.message.isRepeatable = false;
     return true;
   }
 

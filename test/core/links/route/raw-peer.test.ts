@@ -27,6 +27,24 @@ const TALK = [
   `LMSG LC $G in 0 1\r\nl\r\nRMSG NOPE in 1\r\nx\r\nRMSG $G in 3\r\nend\r\n`,
 ].join("");
 
+test("repeated messages with headers of an unknown account reach no other account", () => {
+  const member = new Mesh().member("S1");
+  const client = member.client("SUB in 1\r\n");
+  const run = (name: string) => `HMSG ${name} in 18 20\r\n${HEADER}${name}\r\n`.repeat(3);
+  member.feed(accept(member), HELLO + ["$G", "XX", "$G"].map(run).join(""));
+  equal(member.taken(client), `HMSG in 1 18 20\r\n${HEADER}$G\r\n`.repeat(6));
+});
+
+test("repeated messages with headers do not return to the leaf cluster they came from", () => {
+  const member = new Mesh().member("S1");
+  const leaves = ["LC", "OTHER"].map((cluster) => member.leaf(cluster, "LS+ in\r\n"));
+  member.feed(accept(member), HELLO + `LMSG LC $G in 18 20\r\n${HEADER}ok\r\n`.repeat(3));
+  deepEqual(
+    leaves.map((leaf) => member.taken(leaf).split("HMSG in").length - 1),
+    [0, 3],
+  );
+});
+
 slowTest("what a member says means the same however its bytes are cut", () => {
   for (let cut = 1; cut < TALK.length; cut++) {
     const member = new Mesh().member("S1");
