@@ -34,6 +34,8 @@ export interface Peer {
   readonly position: number;
   /** The peer has processed everything up to this position. -1 until its first answer. */
   readonly confirmed: number;
+  /** Whether a message can be sent at this moment. `room` is 0 if not. */
+  readonly isReady: boolean;
   /** The bytes that may be sent now without delaying other traffic. */
   room(): number;
   judge(record: SpoolRecord): Verdict;
@@ -134,6 +136,7 @@ export class Sender {
     const record = this.#owner.queue.newest;
     const isNext = record.seq === this.#cursor && this.#rewindTo === Infinity;
     if (!isNext || !this.#parked.isEmpty || record.end - record.start > MAX_DIRECT_BYTES) return;
+    if (!peer.isReady) return;
     if (this.#directEnd < 0) this.#directEnd = peer.position + peer.room();
     if (peer.position >= this.#directEnd) return;
     record.parse();

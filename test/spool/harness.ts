@@ -29,6 +29,7 @@ export interface Sent {
 
 /** Positions count messages. `process` plays the hub, and `confirm` its PONG. */
 export class ScriptedPeer implements Peer {
+  readonly isReady = true;
   readonly sent: Sent[] = [];
   readonly wanted = new Set<string>();
   confirmed = -1;

@@ -56,6 +56,14 @@ export class LinkPeer implements Peer {
     return this.#output.window.confirmed;
   }
 
+  /**
+   * The sender may run while a mapped or imported message is being delivered. At `import_depth`,
+   * the link could not rewrite a message for its filter, and would drop it.
+   */
+  get isReady(): boolean {
+    return this.link.state === "active" && !this.#engine.router.rewriter.isFull;
+  }
+
   /** Whether the link's permissions have changed since the last call. */
   hasNewRules(): boolean {
     const before = this.#sendFilter;
@@ -65,7 +73,7 @@ export class LinkPeer implements Peer {
 
   room(): number {
     const { link } = this;
-    if (link.state !== "active") return 0;
+    if (!this.isReady) return 0;
     const { bytes, inFlight } = this.#output.window;
     // A little more than the window takes makes it grow.
     const extra = Math.min(bytes / 4, MAX_WAITING_BYTES, pendingLimit(this.#engine, link) / 2);

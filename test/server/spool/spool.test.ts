@@ -34,6 +34,21 @@ for (const [name, run] of Object.entries(CASES)) {
   test(name, async (t) => run(t, await startHub(t)));
 }
 
+test("a filter can rename a message that was mapped at the limit of import_depth", async (t) => {
+  const hub = await startHub(t);
+  const there = await Inbox.open(hub.nc, "t.>");
+  const site = await Site.start(t, hub.leafPort, {}, "edge:p@");
+  await site.server.stop();
+  const options = site.options({}, "edge:p@", { filter: () => ({ subject: "t.renamed" }) });
+  await site.run({ ...options, bounds: { importDepth: 1 }, mappings: { in: "t.a" } });
+  await site.up();
+  for (const body of numbers(1, 3)) {
+    await site.publish("in", [body]);
+    await drained(site.server);
+  }
+  deepEqual(await there.bodies(3), numbers(1, 3));
+});
+
 test("a spool follows its remote through new credentials, and stays when it is removed", async (t) => {
   const hub = await startHub(t);
   const there = await Inbox.open(hub.nc, "t.>");
