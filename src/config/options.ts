@@ -51,6 +51,7 @@ export interface Options extends Readonly<Limits> {
   readonly httpPort: number;
   readonly httpsPort: number;
   readonly httpBasePath: string;
+  readonly ui: UiOptions;
 
   readonly authorization: AuthorizationOptions | null;
   readonly accounts: readonly AccountOptions[] | null;
@@ -426,4 +427,12 @@ export interface RemoteGatewayOptions {
   readonly urls: readonly ServerUrl[];
   /** null uses the settings of the `gateway` block. */
   readonly tls: TlsOptions | null;
+}
+
+/** The options of the dashboard. */
+export interface UiOptions {
+  /** Null makes the dashboard read-only. */
+  readonly token: string | null;
+  readonly maxPages: number;
+  readonly keepHistory: boolean;
 }

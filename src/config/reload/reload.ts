@@ -46,6 +46,8 @@ const LINES: Partial<Record<Member, (options: Options, before: Options) => reado
   bounds: advancedLimitsLog,
   clientAdvertise: (o) => [`Reload: client_advertise = ${o.clientAdvertise ?? ""}`],
   remoteSyslog: (o) => [`Reloaded: remote_syslog = ${redactedUrl(o.remoteSyslog ?? "")}`],
+  // The block contains a secret.
+  ui: () => ["Reloaded: ui"],
   serverTags: () => ["Reloaded: tags"],
   serverMetadata: () => ["Reloaded: metadata"],
   pingInterval: (o) => [`Reloaded: ping_interval = ${formatDuration(o.pingInterval)}`],

@@ -27,6 +27,7 @@ import { gateway } from "./gateway.ts";
 import { mqtt } from "./unsupported-listeners.ts";
 import { jetstream, JETSTREAM_OFF } from "./jetstream.ts";
 import { onlyOff } from "./unsupported.ts";
+import { UI, UI_DEFAULTS } from "./ui.ts";
 import { WEBSOCKET } from "./websocket.ts";
 import { type ConfigNode, quote, typeName } from "../language/value.ts";
 
@@ -222,6 +223,7 @@ export const OPTIONS = defineSchema<Options, "httpHost">({
     ),
     https_port: row(port, 0, "restart", "The port for HTTPS monitoring. 0 disables it."),
     http_base_path: row(text, "", "restart", "A path prefix for the monitoring endpoints."),
+    ui: row(block(UI), UI_DEFAULTS, "hot", "The dashboard at `/ui` of the monitoring port."),
 
     authorization: row(
       block(AUTHORIZATION),

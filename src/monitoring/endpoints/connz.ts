@@ -162,7 +162,7 @@ function* candidates(
 }
 
 /** The open connections: all clients, and the leaf links that have finished their handshake. */
-function* openLinks(engine: Engine, name: string, filter: Latin1): Task<Link[]> {
+export function* openLinks(engine: Engine, name: string, filter: Latin1): Task<Link[]> {
   const account = engine.accounts.get(name);
   const all = yield* gather(engine.links, (link) =>
     (account === undefined || link.account === account) &&

@@ -1,6 +1,7 @@
 /** The page at the base path: a list of the endpoints. */
 
 const ENTRIES: readonly (readonly [string, string])[] = [
+  ["ui/", "Dashboard"],
   ["varz", "General"],
   ["linkz", "Links, up and down"],
   ["explainz", "Why a message does not cross: ?subject=…&acc=…"],

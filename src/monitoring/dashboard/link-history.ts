@@ -1,0 +1,144 @@
+/** Samples this server's links, and keeps the last 15 minutes of each for the charts. */
+import { each, gather, type Millis, sorted, type Task } from "../../core/index.ts";
+import { linkz } from "../endpoints/linkz.ts";
+import { roughDuration } from "../link-status.ts";
+import type { MonitorState } from "../state.ts";
+import { serverTraffic } from "../traffic.ts";
+import { type FullReport, type LinkSample, linkSamples, plainSample } from "./link-samples.ts";
+import { compareNames, SEVERITY } from "./paging.ts";
+import { RateMeter } from "./rates.ts";
+import type { LinkRow, LinkView, Series } from "./views.ts";
+
+export const SAMPLE_INTERVAL: Millis = 2000;
+export const HISTORY: Millis = 15 * 60_000;
+const SLOTS = HISTORY / SAMPLE_INTERVAL;
+/** Each link's history takes 11 kB. Further links have rates but no charts. */
+const MAX_CHARTED_LINKS = 2000;
+const COLUMNS = ["msgsIn", "msgsOut", "bytesIn", "bytesOut", "rtt", "spool"] as const;
+const TREND_POINTS = 45;
+
+interface Track {
+  readonly meter: RateMeter;
+  /** A ring of `SLOTS` values for each column. NaN is a gap. */
+  readonly values: Float32Array | null;
+  /** The last known name of the other server. */
+  name: string;
+}
+
+export class LinkHistory {
+  /** All links at the last sample, with the most severe state first. */
+  rows: readonly LinkRow[] = [];
+  /** The traffic of the whole server. */
+  readonly traffic = new RateMeter();
+  #tracks = new Map<string, Track>();
+  #charted = 0;
+  readonly #times = new Float64Array(SLOTS);
+  /** The number of slots filled so far. */
+  #count = 0;
+
+  *sample(state: MonitorState): Task {
+    const { now } = state;
+    const report = (yield* linkz(state)) as unknown as FullReport;
+    const samples = yield* withDepartedLeaves(state, yield* linkSamples(report));
+    const { all } = yield* serverTraffic(state);
+    const { inMsgs: msgsIn, outMsgs: msgsOut, inBytes: bytesIn, outBytes: bytesOut } = all;
+    this.traffic.read({ msgsIn, msgsOut, bytesIn, bytesOut }, now);
+    // An extra sample, such as the one after an action, replaces the last.
+    const sinceLast = now - (this.#times[(this.#count - 1) % SLOTS] ?? -Infinity);
+    const isNew = sinceLast >= SAMPLE_INTERVAL * 0.75;
+    const slot = (isNew ? this.#count : this.#count - 1) % SLOTS;
+    const tracks = new Map<string, Track>();
+    let charted = 0;
+    const rows = yield* gather(samples, ({ totals, ...sample }) => {
+      const track = this.#tracks.get(sample.key) ?? this.#newTrack(sample.name);
+      tracks.set(sample.key, track);
+      if (track.values !== null) charted++;
+      if (totals !== null) track.name = sample.name;
+      const row = { ...sample, name: track.name, rates: track.meter.read(totals, now) };
+      const point = { ...row.rates, rtt: row.rtt, spool: row.spool?.bytes };
+      for (const [i, column] of COLUMNS.entries())
+        if (track.values !== null) track.values[i * SLOTS + slot] = point[column] ?? NaN;
+      return row;
+    });
+    this.#tracks = tracks;
+    this.#charted = charted;
+    if (isNew) this.#times[this.#count++ % SLOTS] = now;
+    this.rows = yield* sorted(
+      rows,
+      (a, b) => SEVERITY[a.level] - SEVERITY[b.level] || compareNames(a.name, b.name),
+    );
+  }
+
+  /** `date` converts the times of the samples. */
+  chart(link: LinkRow, date: (at: Millis) => number): LinkView {
+    const series = COLUMNS.map((column, i) => [column, this.#column(link.key, i)]);
+    return {
+      link,
+      times: this.#slots().map((slot) => Math.round(date(this.#times[slot] ?? 0))),
+      series: Object.fromEntries(series) as LinkView["series"],
+    };
+  }
+
+  /** The message rate in both directions, averaged down to a few points. */
+  trend(key: string): Series {
+    const [received, sent] = [this.#column(key, 0), this.#column(key, 1)];
+    const step = Math.ceil(received.length / TREND_POINTS);
+    const points: (number | null)[] = [];
+    for (let from = 0; from < received.length; from += step) {
+      const known = received
+        .slice(from, from + step)
+        .flatMap((rate, i) => (rate === null ? [] : [rate + (sent[from + i] ?? 0)]));
+      const sum = known.reduce((a, b) => a + b, 0);
+      points.push(known.length === 0 ? null : Math.round((10 * sum) / known.length) / 10);
+    }
+    return points;
+  }
+
+  #newTrack(name: string): Track {
+    const hasRoom = this.#charted++ < MAX_CHARTED_LINKS;
+    const values = hasRoom ? new Float32Array(COLUMNS.length * SLOTS).fill(NaN) : null;
+    return { meter: new RateMeter(), values, name };
+  }
+
+  /** The slots in use, oldest first. */
+  #slots(): number[] {
+    const length = Math.min(this.#count, SLOTS);
+    return Array.from({ length }, (_, i) => (this.#count - length + i) % SLOTS);
+  }
+
+  #column(key: string, index: number): Series {
+    const values = this.#tracks.get(key)?.values;
+    return this.#slots().map((slot) => {
+      const value = values?.[index * SLOTS + slot] ?? NaN;
+      return Number.isNaN(value) ? null : Number(value.toPrecision(5));
+    });
+  }
+}
+
+/** Adds the leaf nodes that disconnected within `HISTORY` and have not returned. */
+function* withDepartedLeaves(state: MonitorState, samples: LinkSample[]): Task<LinkSample[]> {
+  const byKey = new Map<string, LinkSample>();
+  yield* each(samples, (sample) => byKey.set(sample.key, sample));
+  // The record of a closed link does not say which side dialled it, so its address decides.
+  const dialledPorts = new Set(
+    state.remotes.flatMap(({ urls }) => urls.map((url) => Number(url.split(":").at(-1)))),
+  );
+  yield* each(state.closed.entries, ({ kind, name, account, ip, port, stop, reason }) => {
+    const age = state.now - (stop ?? 0);
+    // A leaf node without a `server_name` has a new name after each start.
+    const isNamed = name !== "" && !/^N[A-Z2-7]{55}$/.test(name);
+    if (kind !== "Leafnode" || age > HISTORY || !isNamed || account === "") return;
+    const departed = plainSample("leaf", name, account);
+    const known = byKey.get(departed.key);
+    if (dialledPorts.has(port) || (known !== undefined && known.level !== "down")) return;
+    byKey.set(departed.key, {
+      ...departed,
+      address: `${ip}:${port}`,
+      level: "down",
+      status: `Down for ${roughDuration(age)}: the leaf node disconnected (${reason})`,
+      error: reason ?? "",
+      spool: known?.spool ?? null,
+    });
+  });
+  return [...byKey.values()];
+}

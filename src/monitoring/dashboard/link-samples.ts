@@ -1,0 +1,183 @@
+/** Turns a `/linkz` report, of this server or another, into one sample per link of any kind. */
+import { each, gather, parseDuration, type Task } from "../../core/index.ts";
+import {
+  type AcceptedEntry,
+  linkStatus,
+  type LinkzReport,
+  type RemoteEntry,
+  roughDuration,
+  shortCause,
+  type SpoolEntry,
+} from "../link-status.ts";
+import type { Flow, LinkKind, LinkRow } from "./views.ts";
+
+export interface LinkSample extends Omit<LinkRow, "rates"> {
+  /** The counters of the current connection, or null while there is none. */
+  readonly totals: Flow | null;
+}
+
+interface Counts {
+  readonly msgs?: number | null | undefined;
+  readonly bytes?: number | null | undefined;
+}
+
+interface PeerEntry {
+  readonly name: string;
+  readonly state: string;
+  readonly since?: string;
+  readonly rtt?: string;
+  readonly in?: Counts;
+  readonly out?: Counts;
+}
+
+interface Dialled {
+  readonly attempts: number;
+  readonly last_error?: string;
+}
+
+export interface FullReport extends LinkzReport {
+  readonly cluster?: {
+    readonly members: readonly (PeerEntry & { readonly ip?: string })[];
+    readonly dialled: readonly (Dialled & { readonly address: string })[];
+  };
+  readonly gateways?: readonly (PeerEntry & Dialled & { readonly urls: readonly string[] })[];
+}
+
+export function flowOf(received: Counts | undefined, sent: Counts | undefined): Flow {
+  return {
+    msgsIn: received?.msgs ?? 0,
+    msgsOut: sent?.msgs ?? 0,
+    bytesIn: received?.bytes ?? 0,
+    bytesOut: sent?.bytes ?? 0,
+  };
+}
+
+/** A link that is up, of which only the name is known. */
+export function plainSample(kind: LinkKind, name: string, account = ""): LinkSample {
+  return {
+    key: JSON.stringify([kind, account, name]),
+    kind,
+    remoteId: null,
+    name,
+    address: "",
+    account,
+    level: "up",
+    status: "Up",
+    error: "",
+    rtt: null,
+    totals: null,
+    spool: null,
+    details: [],
+  };
+}
+
+export function* linkSamples(report: FullReport): Task<LinkSample[]> {
+  const { now } = report;
+  const samples = yield* gather(report.remotes, (entry) => remoteSample(entry, now));
+  const keys = new Set<string>();
+  yield* each(report.accepted, (entry) => {
+    const sample = leafSample(entry, now);
+    // One leaf node can have several links into the same account.
+    samples.push(keys.has(sample.key) ? { ...sample, key: sample.key + entry.link.id } : sample);
+    keys.add(sample.key);
+  });
+  yield* each(report.spools ?? [], ({ peer, account, link_id: id, spool }) => {
+    const absent = plainSample("leaf", peer, account);
+    if (typeof id === "number" || keys.has(absent.key)) return;
+    samples.push({ ...absent, level: "down", status: "Not connected", spool: sizeOf(spool) });
+  });
+  return [...samples, ...routeSamples(report), ...gatewaySamples(report)];
+}
+
+function leafSample(entry: RemoteEntry | AcceptedEntry, now: string): LinkSample {
+  const { link, out } = entry;
+  const { level, text } = linkStatus(entry, now);
+  const isUp = level === "up" || level === "warning";
+  return {
+    ...plainSample("leaf", link?.remote_server ?? "", entry.account),
+    address: link ? `${link.ip}:${link.port}` : "",
+    level,
+    status: text,
+    rtt: isUp ? millis(entry.rtt.last) : null,
+    totals: isUp ? flowOf(entry.in, out) : null,
+    spool: entry.spool ? sizeOf(entry.spool) : null,
+    details: [
+      ["Pending bytes", String(link?.pending_bytes ?? 0)],
+      ["Messages dropped", String(out.dropped)],
+      ["Blocked by permissions", String((entry.in?.refused ?? 0) + (out.refused ?? 0))],
+    ],
+  };
+}
+
+function remoteSample(entry: RemoteEntry, now: string): LinkSample {
+  const sample = leafSample(entry, now);
+  const address = entry.url.replace(/^\w[\w-]*:\/\//, "");
+  return {
+    ...sample,
+    key: `remote:${entry.id}`,
+    kind: "remote",
+    remoteId: entry.id,
+    name: sample.name || address,
+    address,
+    error: entry.last_error ?? "",
+    details: [
+      ["Failed attempts", String(entry.attempts)],
+      ["Connections lost", String(entry.flaps)],
+      ...sample.details,
+    ],
+  };
+}
+
+function routeSamples({ cluster, now }: FullReport): LinkSample[] {
+  const members = (cluster?.members ?? []).map((member): LinkSample => {
+    const sample = { ...upSample("route", member, now), address: member.ip ?? "" };
+    if (member.state === "up") return sample;
+    return { ...sample, level: "warning", status: "Some of its connections are not up yet" };
+  });
+  // Each connection of a route's pool dials by itself.
+  const failing = new Map(
+    (cluster?.dialled ?? []).filter((one) => one.last_error).map((one) => [one.address, one]),
+  );
+  return [
+    ...members,
+    ...[...failing].map(([address, one]) => downSample("route", address, address, one)),
+  ];
+}
+
+function gatewaySamples({ gateways = [], now }: FullReport): LinkSample[] {
+  return gateways.map((gateway) => {
+    const address = gateway.urls[0] ?? "";
+    return gateway.state === "up"
+      ? { ...upSample("gateway", gateway, now), address }
+      : downSample("gateway", gateway.name, address, gateway);
+  });
+}
+
+function upSample(kind: LinkKind, entry: PeerEntry, now: string): LinkSample {
+  return {
+    ...plainSample(kind, entry.name),
+    status: `Up for ${roughDuration(Date.parse(now) - Date.parse(entry.since ?? now))}`,
+    rtt: millis(entry.rtt),
+    totals: flowOf(entry.in, entry.out),
+  };
+}
+
+function downSample(kind: LinkKind, name: string, address: string, dial: Dialled): LinkSample {
+  const error = dial.last_error ?? "";
+  return {
+    ...plainSample(kind, name),
+    address,
+    level: "down",
+    status: error === "" ? "Down. Connecting now" : `Down: ${shortCause(error)}`,
+    error,
+    details: [["Failed attempts", String(dial.attempts)]],
+  };
+}
+
+const sizeOf = ({ msgs, bytes }: SpoolEntry): LinkRow["spool"] => ({ msgs, bytes });
+
+/** Null for a round trip that has not been measured. */
+function millis(duration: string | null | undefined): number | null {
+  const value = parseDuration(duration ?? "");
+  return typeof value === "number" && value > 0 ? value : null;
+}

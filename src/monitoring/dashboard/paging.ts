@@ -1,0 +1,36 @@
+/** Filters and pages the dashboard's tables, so that an answer is small however large the server. */
+import { gather, type Task } from "../../core/index.ts";
+import { type Query, queryInt, queryText } from "../query.ts";
+import type { Level, Paged } from "./views.ts";
+
+const PAGE_SIZE = 25;
+
+/** The order in which links are listed. */
+export const SEVERITY: Readonly<Record<Level, number>> = { down: 0, warning: 1, off: 2, up: 3 };
+
+export const isProblem = ({ level }: { readonly level: Level }): boolean =>
+  level === "down" || level === "warning";
+
+/** Compares names so that `leaf-2` precedes `leaf-10`. */
+export const compareNames = new Intl.Collator("en", { numeric: true }).compare;
+
+/** The items whose text contains every word of the parameter `q`, in any letter case. */
+export function matching<T extends object>(
+  items: Iterable<T>,
+  query: Query,
+  textOf: (item: T) => string,
+): Task<T[]> {
+  const words = queryText(query, "q").toLowerCase().split(" ").filter(Boolean);
+  return gather<T, T | undefined>(items, (item) => {
+    const text = words.length === 0 ? "" : textOf(item).toLowerCase();
+    return words.every((word) => text.includes(word)) ? item : undefined;
+  });
+}
+
+/** The page at the parameter `offset`, or the last page if the list has become shorter. */
+export function pageOf<T>(items: readonly T[], query: Query): Paged<T> {
+  const last = Math.floor((items.length - 1) / PAGE_SIZE) * PAGE_SIZE;
+  const offset = Math.max(0, Math.min(queryInt(query, "offset"), last));
+  const rows = items.slice(offset, offset + PAGE_SIZE);
+  return { total: items.length, offset, pageSize: PAGE_SIZE, rows };
+}

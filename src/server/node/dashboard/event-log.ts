@@ -1,0 +1,68 @@
+/** The dashboard's list of recent events, in words. */
+import type { EventRow, Level } from "../../../monitoring/dashboard/views.ts";
+import type { EventConnection, ServerEvent } from "../../program/events.ts";
+
+/** Each topic has its own limit, so that busy clients do not evict the events of links. */
+const MAX_EVENTS_PER_TOPIC = 200;
+const MAX_TEXT_LENGTH = 400;
+
+type Topic = EventRow["topic"];
+
+export class EventLog {
+  readonly #topics: Record<Topic, EventRow[]> = { link: [], client: [], server: [] };
+  #lastId = 0;
+
+  /** Newest first. */
+  get rows(): EventRow[] {
+    return Object.values(this.#topics)
+      .flat()
+      .sort((a, b) => b.at - a.at || b.id - a.id);
+  }
+
+  add(at: number, topic: Topic, level: Level, fullText: string): void {
+    const text = fullText.slice(0, MAX_TEXT_LENGTH);
+    const rows = this.#topics[topic];
+    const count = rows.at(-1)?.text === text ? (rows.pop()?.count ?? 0) + 1 : 1;
+    rows.push({ id: ++this.#lastId, at, level, topic, text, count });
+    if (rows.length > MAX_EVENTS_PER_TOPIC) rows.shift();
+  }
+
+  addEvent(event: ServerEvent): void {
+    this.add(event.at, ...describe(event));
+  }
+}
+
+function describe(event: ServerEvent): [Topic, Level, string] {
+  switch (event.type) {
+    case "client.connected":
+      return ["client", "up", `${who(event)} connected`];
+    case "client.closed":
+      return ["client", "off", `${who(event)} disconnected: ${event.reason}`];
+    case "link.up":
+      return ["link", "up", `${who(event)} came up`];
+    case "link.down":
+      return ["link", "down", `${who(event)} went down: ${event.reason}`];
+    case "denied": {
+      const verb = { publish: "publish to", deliver: "receive", subscribe: "subscribe to" };
+      return ["client", "warning", `${who(event)} may not ${verb[event.operation]} ${event.subject}`];
+    }
+    case "slow":
+      return ["server", "warning", `${who(event)} is a slow consumer`];
+    case "spool.full":
+      return ["link", "warning", `The spool for ${event.spool.peer} is full`];
+    case "spool.discarding":
+      return ["link", "warning", `The spool for ${event.spool.peer} discards messages (${event.reason})`];
+    case "spool.drained":
+      return ["link", "up", `The spool for ${event.spool.peer} has sent its backlog`];
+    case "reloaded":
+      return ["server", "off", "The configuration was reloaded"];
+    case "missed":
+      return ["client", "off", `${event.count} events came too fast to be listed`];
+  }
+}
+
+function who({ connection }: { readonly connection: EventConnection }): string {
+  const { kind, name, id, address, account } = connection;
+  const label = kind === "leaf" ? `The link to ${name || address}` : `Client ${name || id}`;
+  return `${label} (account ${account})`;
+}

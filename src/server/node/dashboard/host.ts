@@ -1,0 +1,24 @@
+/** What the dashboard needs of its server. */
+import type { Options } from "../../../config/index.ts";
+import type { Engine, LogLevel } from "../../../core/index.ts";
+import type { MonitorState } from "../../../monitoring/index.ts";
+import type { ServerPlatform } from "../platform.ts";
+import type { Events } from "../../program/events.ts";
+import type { LeafRemotes } from "../../remotes/leaf-remotes.ts";
+import type { Slices } from "../../sliced-tasks.ts";
+import type { SpoolSlot } from "../../spool/slot.ts";
+
+export interface DashboardHost {
+  readonly options: Options;
+  readonly engine: Engine;
+  readonly platform: ServerPlatform;
+  readonly slices: Slices;
+  readonly events: Events;
+  readonly remotes: LeafRemotes;
+  readonly spools: SpoolSlot;
+  readonly isStopping: boolean;
+  monitorState(): MonitorState;
+  log(level: LogLevel, label: string, text: string): void;
+  /** Runs `work` inside an engine call. */
+  drive(work: () => void): void;
+}

@@ -1,0 +1,57 @@
+/** The dashboard's HTTP rules: response headers, and the checks before an action. */
+import { createHash, timingSafeEqual } from "node:crypto";
+import type { IncomingMessage } from "node:http";
+import { MonitorError } from "../../../monitoring/index.ts";
+
+const CONTENT_SECURITY_POLICY = [
+  "default-src 'none'",
+  "script-src 'self'",
+  "style-src 'self'",
+  "img-src 'self'",
+  "connect-src 'self'",
+  "base-uri 'none'",
+  "form-action 'none'",
+  "frame-ancestors 'none'",
+  "require-trusted-types-for 'script'",
+].join("; ");
+
+/** There is no CORS header, so pages of other origins cannot read any response. */
+export const SECURITY_HEADERS = {
+  "Content-Security-Policy": CONTENT_SECURITY_POLICY,
+  "Cross-Origin-Resource-Policy": "same-origin",
+  "Referrer-Policy": "same-origin",
+  "X-Content-Type-Options": "nosniff",
+};
+
+const digest = (text: string): Buffer => createHash("sha256").update(text).digest();
+
+/** Throws unless the request may change something. `token` is the configured one. */
+export function authorize(request: IncomingMessage, token: string | null): void {
+  if (token === null)
+    throw new MonitorError(403, "the dashboard is read-only, because ui { token } is not set");
+  if (!isSameOrigin(request)) throw new MonitorError(403, "cross-origin requests are refused");
+  // The `Authorization` header stays free for a proxy's own login.
+  const given = String(request.headers["x-frond-token"] ?? "");
+  // Digests have equal lengths, so the comparison does not reveal the token's length either.
+  if (!timingSafeEqual(digest(percentDecoded(given)), digest(token)))
+    throw new MonitorError(401, "the token is wrong");
+}
+
+/** A request without `Sec-Fetch-Site` and `Origin` does not come from a browser, and passes. */
+function isSameOrigin({ headers }: IncomingMessage): boolean {
+  const { "sec-fetch-site": site, origin } = headers;
+  // The browser's own verdict is right even if a proxy rewrites `Host`.
+  if (site !== undefined) return site === "same-origin";
+  if (origin === undefined) return true;
+  const host = String(headers["x-forwarded-host"] ?? headers.host).split(",")[0];
+  return URL.canParse(origin) && new URL(origin).host === host?.trim().toLowerCase();
+}
+
+/** The page percent-encodes the token, because a header cannot carry every character. */
+function percentDecoded(text: string): string {
+  try {
+    return decodeURIComponent(text);
+  } catch {
+    return text;
+  }
+}

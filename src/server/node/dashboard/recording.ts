@@ -1,0 +1,174 @@
+/** Everything that the dashboard collects over time, and the views that are made from it. */
+import { gather, sorted, type Task, atOnce } from "../../../core/index.ts";
+import type { FleetServer } from "../../../monitoring/dashboard/fleet.ts";
+import { HISTORY, LinkHistory } from "../../../monitoring/dashboard/link-history.ts";
+import { compareNames, isProblem, matching, pageOf } from "../../../monitoring/dashboard/paging.ts";
+import * as tables from "../../../monitoring/dashboard/tables.ts";
+import { topology } from "../../../monitoring/dashboard/topology.ts";
+import type { ServerRow, Views } from "../../../monitoring/dashboard/views.ts";
+import { MonitorError, type MonitorState, type Query } from "../../../monitoring/index.ts";
+import { inBackground } from "../../background-errors.ts";
+import { date } from "../../clock.ts";
+import { FROND_VERSION } from "../../version.ts";
+import { EventLog } from "./event-log.ts";
+import { FleetPoller } from "./fleet-poller.ts";
+import type { DashboardHost } from "./host.ts";
+
+const MAX_LISTED_PROBLEMS = 3;
+
+type View<Name extends keyof Views> = (state: MonitorState, query: Query) => Task<Views[Name]>;
+
+export class Recording {
+  readonly events = new EventLog();
+  readonly poller: FleetPoller;
+  readonly #host: DashboardHost;
+  readonly #history = new LinkHistory();
+  readonly #source: ReturnType<DashboardHost["events"]["read"]>;
+  /** The last error of each link that is down, to list each new cause once. */
+  #errors = new Map<string, string>();
+  /** Resolves when there is a first sample. */
+  readonly ready: Promise<void>;
+
+  readonly views: { readonly [Name in keyof Views]: View<Name> } = {
+    status: (state) => atOnce(() => this.#status(state)),
+    topology: (state) => topology(this.#self(state), this.poller.fleet.servers),
+    links: (_, query) => this.#links(query),
+    link: (_, query) => atOnce(() => this.#link(query)),
+    servers: (state, query) => this.#servers(state, query),
+    events: (_, query) => this.#events(query),
+    clients: tables.clients,
+    subscriptions: tables.subscriptions,
+    accounts: tables.accounts,
+    streams: tables.streams,
+    explain: tables.explanation,
+  };
+
+  constructor(host: DashboardHost) {
+    this.#host = host;
+    this.poller = new FleetPoller(host);
+    this.#source = host.events.read();
+    inBackground(host.log.bind(host), "dashboard", this.#readEvents(), () => {});
+    host.slices.add(this.#recallClosed(host.monitorState()));
+    this.ready = this.sample();
+  }
+
+  sample(): Promise<void> {
+    this.#host.slices.add(this.#sample());
+    return this.#host.slices.caughtUp();
+  }
+
+  stop(): void {
+    void this.#source.return?.();
+    this.poller.stop();
+  }
+
+  async #readEvents(): Promise<void> {
+    for await (const event of this.#source) this.events.addEvent(event);
+  }
+
+  /** Lists the connections that closed shortly before the recording began. */
+  *#recallClosed({ closed, now }: MonitorState): Task {
+    yield* gather(closed.entries, ({ kind, cid, name, account, ip, stop, reason }) => {
+      if (stop === null || now - stop > HISTORY) return;
+      const connection = { id: cid, name, account, address: ip, user: "" };
+      const facts = { at: date(stop), reason: reason ?? "" };
+      this.events.addEvent(
+        kind === "Leafnode"
+          ? { type: "link.down", connection: { ...connection, kind: "leaf" }, ...facts }
+          : { type: "client.closed", connection: { ...connection, kind: "client" }, ...facts },
+      );
+    });
+  }
+
+  *#sample(): Task {
+    yield* this.#history.sample(this.#host.monitorState());
+    const errors = new Map<string, string>();
+    for (const { key, kind, level, name, error } of this.#history.rows) {
+      if (level !== "down" || kind === "leaf" || error === "") continue;
+      errors.set(key, error);
+      if (this.#errors.get(key) !== error)
+        this.events.add(date(), "link", "down", `The ${kind} ${name} is down: ${error}`);
+    }
+    this.#errors = errors;
+  }
+
+  #self(state: MonitorState): FleetServer {
+    const { options, counters } = state.engine;
+    return {
+      id: options.serverId,
+      name: options.serverName,
+      cluster: options.route === null && options.gateway === null ? "" : options.clusterName,
+      version: options.version,
+      clients: counters.clients,
+      memory: state.process.memory,
+      rates: this.#history.traffic.rates,
+      links: this.#history.rows,
+    };
+  }
+
+  #status(state: MonitorState): Views["status"] {
+    const { name, cluster, clients, memory, rates, links: rows } = this.#self(state);
+    const links = { up: 0, warning: 0, down: 0, off: 0 };
+    for (const { level } of rows) links[level]++;
+    const sum = (member: "msgs" | "bytes"): number =>
+      rows.reduce((total, { spool }) => total + (spool?.[member] ?? 0), 0);
+    return {
+      name,
+      version: FROND_VERSION,
+      cluster,
+      uptime: state.now - state.start,
+      memory,
+      clients,
+      rates,
+      links,
+      spooled: state.spools.length === 0 ? null : { msgs: sum("msgs"), bytes: sum("bytes") },
+      problems: rows.slice(0, MAX_LISTED_PROBLEMS).filter(isProblem),
+      problemsElsewhere: this.poller.fleet.servers.reduce(
+        (total, server) => total + server.links.filter(isProblem).length,
+        0,
+      ),
+      allowsActions: this.#host.options.ui.token !== null,
+    };
+  }
+
+  *#links(query: Query): Task<Views["links"]> {
+    const found = yield* matching(this.#history.rows, query, (row) =>
+      [row.name, row.kind, row.address, row.account, row.status].join(" "),
+    );
+    const page = pageOf(found, query);
+    const rows: Views["links"]["rows"][number][] = [];
+    for (const row of page.rows) {
+      rows.push({ ...row, trend: this.#history.trend(row.key) });
+      yield;
+    }
+    return { ...page, rows };
+  }
+
+  #link(query: Query): Views["link"] {
+    const link = this.#history.rows.find(({ key }) => key === query.get("key"));
+    if (link === undefined) throw new MonitorError(404, "this server no longer has that link");
+    return this.#history.chart(link, date);
+  }
+
+  *#servers(state: MonitorState, query: Query): Task<Views["servers"]> {
+    const self = this.#self(state);
+    const all = yield* gather([self, ...this.poller.fleet.servers], (server): ServerRow => {
+      const { id, name, cluster, version, clients, memory, rates, links } = server;
+      const problems = links
+        .filter(isProblem)
+        .slice(0, MAX_LISTED_PROBLEMS)
+        .map((link) => ({ name: link.name, status: link.status }));
+      const isSelf = server === self;
+      return { id, name, isSelf, cluster, version, clients, memory, rates, links: links.length, problems };
+    });
+    const found = yield* matching(all, query, (one) => `${one.name} ${one.cluster} ${one.version}`);
+    const order = (a: ServerRow, b: ServerRow): number =>
+      b.problems.length - a.problems.length || compareNames(a.name, b.name);
+    return pageOf(yield* sorted(found, order), query);
+  }
+
+  *#events(query: Query): Task<Views["events"]> {
+    const found = yield* matching(this.events.rows, query, (row) => `${row.topic} ${row.text}`);
+    return pageOf(found, query);
+  }
+}
