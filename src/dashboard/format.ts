@@ -1,0 +1,43 @@
+/** Formats numbers, sizes and times for the page. */
+import type { TopologyNode } from "../monitoring/dashboard/views.ts";
+
+export { roughDuration as duration } from "../monitoring/link-status.ts";
+
+export const NONE = "–";
+
+export const KIND_NAMES: Readonly<Record<TopologyNode["kind"], string>> = {
+  self: "This server",
+  remote: "Remote",
+  leaf: "Leaf node",
+  route: "Cluster member",
+  gateway: "Gateway",
+  member: "Server",
+};
+
+const WHOLE = new Intl.NumberFormat("en");
+const SHORT = new Intl.NumberFormat("en", { notation: "compact", maximumSignificantDigits: 3 });
+const SIZE_UNITS = ["B", "KiB", "MiB", "GiB", "TiB", "PiB"];
+
+export const count = (value: number): string => WHOLE.format(value);
+
+export const plural = (value: number, noun: string): string =>
+  `${count(value)} ${noun}${value === 1 ? "" : "s"}`;
+
+export const rate = (value: number): string => SHORT.format(value < 10 ? value : Math.round(value));
+
+export function size(bytes: number): string {
+  const power = Math.min(SIZE_UNITS.length - 1, Math.floor(Math.log2(Math.max(1, bytes)) / 10));
+  const value = bytes / 1024 ** power;
+  return `${Number(value.toFixed(power === 0 || value >= 100 ? 0 : 1))} ${SIZE_UNITS[power]}`;
+}
+
+export function roundTrip(ms: number | null): string {
+  if (ms === null || ms === 0) return NONE;
+  return ms >= 1000 ? `${(ms / 1000).toFixed(1)} s` : `${Number(ms.toPrecision(ms < 10 ? 2 : 3))} ms`;
+}
+
+export const clockTime = (at: number): string => new Date(at).toLocaleTimeString("en-GB");
+
+export const sentence = (text: string): string => `${text.charAt(0).toUpperCase()}${text.slice(1)}.`;
+
+export const linkHref = (key: string): string => `#/link/${encodeURIComponent(key)}`;

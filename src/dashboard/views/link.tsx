@@ -1,0 +1,72 @@
+/** One link's page: its state, its last error, the charts and the actions. */
+import type { VNode } from "preact";
+import type { LinkView, Status } from "../../monitoring/dashboard/views.ts";
+import { useView } from "../api.ts";
+import { Actions } from "../components/actions.tsx";
+import { Chart } from "../components/charts.tsx";
+import { State } from "../components/status.tsx";
+import { KIND_NAMES, plural, rate, roundTrip, sentence, size } from "../format.ts";
+
+export function LinkPage({ id, status }: { id: string; status: Status }): VNode {
+  const { data, failure } = useView("link", { key: id });
+  return (
+    <>
+      <a href="#/">← All links</a>
+      {data === null || failure?.status === 404 ? (
+        <p class="card empty">{failure ? sentence(failure.text) : "Loading…"}</p>
+      ) : (
+        <Details {...data} allowsActions={status.allowsActions} />
+      )}
+    </>
+  );
+}
+
+function Details({ link, times, series, allowsActions }: LinkView & { allowsActions: boolean }): VNode {
+  const { remoteId, spool } = link;
+  const facts = [
+    ["Kind", KIND_NAMES[link.kind]],
+    ["Address", link.address],
+    ["Account", link.account],
+    ["Spool", spool ? `${plural(spool.msgs, "message")}, ${size(spool.bytes)}` : ""],
+    ...link.details,
+  ];
+  return (
+    <>
+      <section class="card padded stack">
+        <div class="link-head">
+          <div>
+            <h2>{link.name}</h2>
+            <State level={link.level}>{link.status}</State>
+          </div>
+          {remoteId !== null && allowsActions && <Actions link={link} remoteId={remoteId} />}
+          {remoteId !== null && !allowsActions && (
+            <p class="muted">
+              Read-only. Set <code>ui {"{ token }"}</code> to allow actions.
+            </p>
+          )}
+        </div>
+        {link.error && (
+          <p class="last-error">
+            <span class="muted">Last error</span> <code>{link.error}</code>
+          </p>
+        )}
+        <dl class="facts">
+          {facts
+            .filter(([, value]) => value !== "")
+            .map(([label, value]) => (
+              <div key={label}>
+                <dt>{label}</dt>
+                <dd>{value}</dd>
+              </div>
+            ))}
+        </dl>
+      </section>
+      <div class="charts">
+        <Chart title="Messages per second" times={times} lines={{ In: series.msgsIn, Out: series.msgsOut }} format={rate} />
+        <Chart title="Bytes per second" times={times} lines={{ In: series.bytesIn, Out: series.bytesOut }} format={size} />
+        <Chart title="Round-trip time" times={times} lines={{ RTT: series.rtt }} format={roundTrip} />
+        {spool && <Chart title="Spool size" times={times} lines={{ Size: series.spool }} format={size} />}
+      </div>
+    </>
+  );
+}

@@ -1,0 +1,116 @@
+/** The first view: what is broken, the main figures, the topology and a row for each link. */
+import type { VNode } from "preact";
+import type { LinksView, Status } from "../../monitoring/dashboard/views.ts";
+import { useView } from "../api.ts";
+import { Sparkline } from "../components/charts.tsx";
+import { Icon, Pair, Rate, State } from "../components/status.tsx";
+import { type Column, TableCard, useTable } from "../components/table.tsx";
+import { Topology } from "../components/topology.tsx";
+import { count, KIND_NAMES, linkHref, NONE, plural, rate, roundTrip, size } from "../format.ts";
+
+type Row = LinksView["rows"][number];
+
+const COLUMNS: readonly Column<Row>[] = [
+  {
+    title: "Link",
+    look: "wide",
+    cell: ({ key, name, kind, address, account }) => (
+      <Pair below={[KIND_NAMES[kind], address !== name && address, account !== "$G" && account].filter(Boolean).join(" · ")}>
+        <a href={linkHref(key)}>{name}</a>
+      </Pair>
+    ),
+  },
+  { title: "State", look: "wide", cell: (row) => <State level={row.level}>{row.status}</State> },
+  { title: "RTT", look: "number", cell: (row) => roundTrip(row.rtt) },
+  { title: "In", look: "number", cell: (row) => <Rate flow={row.rates} way="In" /> },
+  { title: "Out", look: "number", cell: (row) => <Rate flow={row.rates} way="Out" /> },
+  {
+    title: "Spool",
+    look: "number",
+    cell: ({ spool }) => (spool ? <Pair below={size(spool.bytes)}>{plural(spool.msgs, "msg")}</Pair> : NONE),
+  },
+  { title: "Traffic", look: "extra", cell: (row) => <Sparkline values={row.trend} /> },
+];
+
+export function Overview({ status }: { status: Status }): VNode {
+  const table = useTable();
+  return (
+    <>
+      <Problems status={status} />
+      <Figures status={status} />
+      <Topology />
+      <TableCard
+        title="Links"
+        state={table}
+        live={useView("links", table.query)}
+        columns={COLUMNS}
+        rowKey={(row) => row.key}
+        rowClass={(row) => row.level}
+        empty="This server has no remotes, leaf nodes, routes or gateways."
+      />
+    </>
+  );
+}
+
+const totalOf = ({ links }: Status): number => links.up + links.warning + links.down + links.off;
+
+function Problems({ status }: { status: Status }): VNode {
+  const { links, problems, problemsElsewhere } = status;
+  const level = links.down > 0 ? "down" : "warning";
+  const affected = links[level];
+  const verb = level === "down" ? (affected === 1 ? "is down" : "are down") : affected === 1 ? "has a problem" : "have a problem";
+  const headline = affected === 0 ? "" : `${count(affected)} of ${plural(totalOf(status), "link")} ${verb}`;
+  const unlisted = links.down + links.warning - problems.length;
+  return (
+    <>
+      {/* Only the headline is announced, because the countdowns change all the time. */}
+      <p role="status" class="unseen">
+        {headline || "No link is down"}
+      </p>
+      {affected + problemsElsewhere > 0 && (
+        <section class={`banner ${level}`} aria-label="Problems">
+          <Icon level={level} />
+          <div>
+            <h2>{headline || "Other servers have link problems"}</h2>
+            {problems.map(({ key, name, status: text, spool }) => (
+              <p key={key}>
+                <a href={linkHref(key)}>{name}</a> — {text}.
+                {spool !== null && spool.msgs > 0 && ` Its spool holds ${plural(spool.msgs, "message")}.`}
+              </p>
+            ))}
+            {unlisted > 0 && <p>The table of links lists {count(unlisted)} more.</p>}
+            {problemsElsewhere > 0 && (
+              <p>
+                <a href="#/servers">{plural(problemsElsewhere, "link")} of other servers</a>{" "}
+                {problemsElsewhere === 1 ? "has" : "have"} a problem.
+              </p>
+            )}
+          </div>
+        </section>
+      )}
+    </>
+  );
+}
+
+function Figures({ status }: { status: Status }): VNode {
+  const { links, rates, spooled } = status;
+  const figures = [
+    ["Links up", count(links.up + links.warning), `of ${count(totalOf(status))}`],
+    ["Clients", count(status.clients), ""],
+    ["Messages in", rates ? `${rate(rates.msgsIn)}/s` : NONE, rates ? `${size(rates.bytesIn)}/s` : ""],
+    ["Messages out", rates ? `${rate(rates.msgsOut)}/s` : NONE, rates ? `${size(rates.bytesOut)}/s` : ""],
+    ...(spooled ? [["Spooled messages", count(spooled.msgs), size(spooled.bytes)]] : []),
+  ];
+  return (
+    <dl class="figures">
+      {figures.map(([label, value, detail]) => (
+        <div class="card" key={label}>
+          <dt>{label}</dt>
+          <dd>
+            {value} <small>{detail}</small>
+          </dd>
+        </div>
+      ))}
+    </dl>
+  );
+}
