@@ -22,7 +22,7 @@ async function start(options, anyLeafPort = {}) {
 }
 
 const hub = await start(
-  { port: 4222, leafnodes: { port: 7422 }, authorization: { token } },
+  { port: 4222, serverName: "demo-hub", leafnodes: { port: 7422 }, authorization: { token } },
   { leafnodes: { port: -1 } },
 );
 const service = await connect({ servers: hub.clientUrl, token });
@@ -31,6 +31,9 @@ await service.flush();
 
 const leaf = await start({
   port: 4111,
+  serverName: "demo-leaf",
+  httpPort: -1,
+  ui: { token, keepHistory: true },
   leafnodes: {
     remotes: [
       {
@@ -72,6 +75,10 @@ Both servers are up; any NATS client works with them:
 
   hub   ${hubUrl}
   leaf  ${leaf.clientUrl}   (no password: it is your own machine)
+
+The leaf's dashboard (its buttons ask for the token ${token}):
+
+  ${leaf.monitoringUrl}/ui/
 
 Try, in other terminals in this folder:
 

@@ -11,6 +11,7 @@ import { chmodSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync 
 import { fileURLToPath } from "node:url";
 import { rolldown } from "rolldown";
 import { parseAst } from "rolldown/parseAst";
+import { buildDashboard } from "./dashboard.mjs";
 
 const COMMANDS = ["frond", "frond-server"];
 const LIBRARY = {
@@ -108,6 +109,7 @@ async function bundle(entries, external, output) {
   return files.filter((file) => file.type === "chunk");
 }
 
+const dashboardFiles = await buildDashboard();
 await bundle({ ...LIBRARY, [BCRYPT_WORKER]: BCRYPT_WORKER }, installed, {
   dir: `${root}/dist/esm`,
   format: "esm",
@@ -150,7 +152,7 @@ const chunks = await bundle({ ...LIBRARY, ...workers, ...commands, ...warm }, in
 });
 writeFileSync(
   `${root}/dist/cjs/LICENSES.txt`,
-  licences(chunks.flatMap(({ moduleIds }) => moduleIds)),
+  licences([...chunks.flatMap(({ moduleIds }) => moduleIds), ...dashboardFiles]),
 );
 
 // Declarations in `dist/cjs` are CommonJS to TypeScript, and the ES modules re-export them.

@@ -37,6 +37,7 @@ import { Listeners } from "./listen/listeners.ts";
 import { PrintableLogger, type Logger } from "./logger.ts";
 import type { NodeCrypto } from "./node/crypto.ts";
 import { nodePlatform, type ServerPlatform } from "./node/platform.ts";
+import { DashboardSlot } from "./node/dashboard/slot.ts";
 import { gzipped } from "./node/gzip.ts";
 import { operatorSettings, withOperator } from "./accounts/operator-settings.ts";
 import { machineUptime } from "./node/world.ts";
@@ -110,6 +111,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
   );
   /** The source of `server.events()`. */
   readonly events = new Events();
+  readonly dashboard: DashboardSlot = new DashboardSlot(this);
   /**
    * Handles a reload request from the system account. Set by the code that loads the configuration.
    */
@@ -448,6 +450,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
     this.#monitoring.closed.max = this.options.maxClosedClients;
     this.crypto.passwords.options.waitingMax = this.options.maxWaitingLogins;
     this.remotes.defaultClusterName();
+    this.dashboard.applyOptions();
     if (!this.logger.traceEnabled) this.engine.options.trace = false;
   }
 
@@ -533,6 +536,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
     this.#unwatchClock();
     this.log("notice", "", "Initiating Shutdown...");
     this.system.stop();
+    this.dashboard.stop();
     this.slices.stop();
     this.#lameDuck?.cancel();
     this.routes.stop();

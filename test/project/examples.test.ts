@@ -108,6 +108,8 @@ test("demo.mjs: answers 42 through the leaf, stays up with URLs that work, and e
     "",
   );
   deepEqual(asked, { code: 0, lines: ["42"] });
+  const dashboard = await fetch(lines.find((line) => line.endsWith("/ui/")) ?? "");
+  match(await dashboard.text(), /<title>Frond/);
   demo.kill("SIGINT");
   deepEqual(await ended, [0, null]);
 });

@@ -7,7 +7,7 @@ import { filesBelow, textOf, withoutComments } from "./tree.ts";
 const MAX_LINES = 600;
 const MAX_FILES_PER_FOLDER = 24;
 
-const SOURCES = filesBelow(["src", "test"], [".ts"]);
+const SOURCES = filesBelow(["src", "test"], [".ts", ".tsx"]);
 const SCRIPTS = filesBelow(["scripts", "bench", "examples"], [".mjs"]);
 
 interface Ban {
@@ -142,7 +142,7 @@ test("nothing is left to do without the number of an issue", () => {
 });
 
 test("file names are nouns in kebab-case, and none is called utils", () => {
-  const kebab = /^[a-z0-9]+(-[a-z0-9]+)*((\.slow)?\.test)?\.(ts|mjs)$/;
+  const kebab = /^[a-z0-9]+(-[a-z0-9]+)*((\.slow)?\.test)?\.(d\.ts|tsx?|mjs)$/;
   const odd = [...SOURCES, ...SCRIPTS].filter(
     (file) => !kebab.test(basename(file)) || /^(utils?|helpers?|common)\./.test(basename(file)),
   );

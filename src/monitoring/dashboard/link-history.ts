@@ -119,7 +119,7 @@ export class LinkHistory {
 function* withDepartedLeaves(state: MonitorState, samples: LinkSample[]): Task<LinkSample[]> {
   const byKey = new Map<string, LinkSample>();
   yield* each(samples, (sample) => byKey.set(sample.key, sample));
-  // The record of a closed link does not say which side dialled it, so its address decides.
+  // The record of a closed link does not say which side dialled it, so the peer's port decides.
   const dialledPorts = new Set(
     state.remotes.flatMap(({ urls }) => urls.map((url) => Number(url.split(":").at(-1)))),
   );

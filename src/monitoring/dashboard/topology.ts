@@ -78,7 +78,7 @@ function* pruned(from: Branch, depth: number): Task<TopologyNode> {
   const max = MAX_CHILDREN[depth] ?? 0;
   const hubs = all.filter((one) => one.kind !== "leaf").slice(0, max);
   const leaves = all.filter((one) => one.kind === "leaf");
-  const shown = new Set([...hubs, ...leaves.slice(0, Math.min(max, leaves.length > max ? 5 : max))]);
+  const shown = new Set([...hubs, ...leaves.slice(0, leaves.length > max ? Math.ceil(max / 2) : max)]);
   const children: TopologyNode[] = [];
   for (const child of [...shown].sort((a, b) => compareNames(a.name, b.name)))
     children.push(yield* pruned(child, depth + 1));

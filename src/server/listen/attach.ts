@@ -3,7 +3,7 @@
  * path become WebSocket clients, and those for `leafnode` below it become leaf links. Other upgrade
  * listeners never see these requests, because `ws` and Socket.IO close upgrades they do not know.
  */
-import type { IncomingMessage, Server as HttpServer } from "node:http";
+import type { IncomingMessage, Server as HttpServer, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
 import { type AcceptedUser, type Link, messageOf } from "../../core/index.ts";
@@ -18,6 +18,7 @@ import { addressOf } from "./accept.ts";
 import { closeWithHost } from "./close-with-host.ts";
 import { inBackground } from "../background-errors.ts";
 import { Connection } from "../connection.ts";
+import { isDashboardPath } from "../node/dashboard/slot.ts";
 import type { FrondServer } from "../server.ts";
 import { openWebSocket } from "./websocket-listener.ts";
 import { type HttpHeaders, type Identity, type ProgramUsers } from "../program/authenticate.ts";
@@ -43,6 +44,8 @@ type UpgradeCheck = {
   check(request: UpgradeRequest): UpgradeDecision | Promise<UpgradeDecision>;
 }["check"];
 
+type DashboardCheck = { check(request: UpgradeRequest): boolean | Promise<boolean> }["check"];
+
 export interface AttachOptions {
   /** The request path of NATS; `/nats` by default. Include any prefix that a proxy passes on. */
   readonly path?: string | undefined;
@@ -53,6 +56,12 @@ export interface AttachOptions {
    * cookies, also set `websocket: { sameOrigin: true }` or `allowedOrigins`.
    */
   readonly authenticate?: UpgradeCheck | undefined;
+  /**
+   * Also serves the dashboard, at `path/ui`. With `true`, anyone who reaches the HTTP server can
+   * read it; `authenticate` does not apply. A function is called for each request, and any result
+   * but `true` is answered with 401.
+   */
+  readonly ui?: boolean | DashboardCheck | undefined;
 }
 
 export type UpgradeDecision = Identity | boolean | null | undefined;
@@ -80,7 +89,7 @@ const SETTINGS: WebSocketSettings = {
 export function attach(
   server: FrondServer,
   from: UpgradeSource,
-  { path = "/nats", authenticate }: AttachOptions,
+  { path = "/nats", authenticate, ui = false }: AttachOptions,
 ): () => void {
   // The public type avoids a dependency on Node's types.
   const source = from as HttpServer;
@@ -102,38 +111,60 @@ export function attach(
     inBackground(server.log.bind(server), "accept", accepted, close);
     return true;
   };
-  const all = upgradeHandlersOf(from as Emitter);
-  all.add(take);
+  const serve: RequestHandler = (request, response) => {
+    const url = (request.url ?? "/").replace(/[?#].*$/s, "");
+    const below = url.slice(root.length);
+    if (ui === false || !url.startsWith(root) || !isDashboardPath(below)) return false;
+    const check = async (): Promise<void> => {
+      const verdict: unknown = ui === true || (await ui(request));
+      if (verdict !== true) response.writeHead(401).end();
+      else if (!server.dashboard.serve(below, request, response)) response.writeHead(404).end();
+    };
+    inBackground(server.log.bind(server), "ui", check(), () => response.writeHead(401).end());
+    return true;
+  };
+  const { upgrades, requests } = handlersOf(from as Emitter);
+  upgrades.add(take);
+  requests.add(serve);
   return () => {
-    all.delete(take);
+    upgrades.delete(take);
+    requests.delete(serve);
     source.off("upgrade", others);
   };
 }
 
 /** Handles an upgrade request for its own path. Returns false for any other path. */
 type UpgradeHandler = (incoming: Upgrade) => boolean;
+type RequestHandler = (request: IncomingMessage, response: ServerResponse) => boolean;
 type Emitter = UpgradeSource & { emit: Emit };
 
-/** The upgrade handlers of each HTTP server. */
-const upgradeHandlers = new WeakMap<Emitter, Set<UpgradeHandler>>();
+interface Handlers {
+  readonly upgrades: Set<UpgradeHandler>;
+  readonly requests: Set<RequestHandler>;
+}
+
+/** The handlers of each HTTP server. */
+const handlers = new WeakMap<Emitter, Handlers>();
 
 /**
  * The handlers that run before the listeners of `source`. Its `emit` is wrapped only once, however
  * often servers attach and detach.
  */
-function upgradeHandlersOf(source: Emitter): Set<UpgradeHandler> {
-  const known = upgradeHandlers.get(source);
+function handlersOf(source: Emitter): Handlers {
+  const known = handlers.get(source);
   if (known !== undefined) return known;
-  const all = new Set<UpgradeHandler>();
-  upgradeHandlers.set(source, all);
+  const all = { upgrades: new Set<UpgradeHandler>(), requests: new Set<RequestHandler>() };
+  handlers.set(source, all);
   const emit = source.emit.bind(source);
   source.emit = (event, ...details) => {
     const [request, socket, head] = details as [IncomingMessage, Socket, Buffer];
     if (
       event === "upgrade" &&
-      [...all].some((take) => take({ request, socket, head, host: source }))
+      [...all.upgrades].some((take) => take({ request, socket, head, host: source }))
     )
       return true;
+    if (event === "request")
+      for (const serve of all.requests) if (serve(request, details[1] as ServerResponse)) return true;
     return emit(event, ...details);
   };
   return all;

@@ -41,6 +41,8 @@ export interface MonitorOptions {
   maxConnections(): number;
   limits(): AdvancedLimits;
   state(): MonitorState;
+  /** Answers the request and returns true if `path`, without the base path, is the dashboard's. */
+  dashboard?(path: string, request: IncomingMessage, response: ServerResponse): boolean;
   log(level: LogLevel, text: string): void;
 }
 
@@ -198,6 +200,7 @@ function handle(
     return;
   }
   const endpoint = withoutBase(path, normalBasePath(options.basePath));
+  if (options.dashboard?.(endpoint, request, response) === true) return;
   countRequest(options.requests, endpoint);
   const send = ({ status, headers, body }: Page): void => {
     response.writeHead(status, { ...headers, "Content-Length": body.length });

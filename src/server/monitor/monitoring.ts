@@ -54,6 +54,7 @@ export class Monitoring {
       maxConnections: () => this.#server.options.maxUnauthenticated,
       limits: () => this.#server.options.bounds,
       state: () => this.state(),
+      dashboard: (...request) => this.#server.dashboard.serve(...request),
       log: (level, text) => this.#server.log(level, "", text),
     });
   }
