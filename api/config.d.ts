@@ -590,6 +590,7 @@ interface Options extends Readonly<Limits> {
     readonly httpPort: number;
     readonly httpsPort: number;
     readonly httpBasePath: string;
+    readonly ui: UiOptions;
     readonly authorization: AuthorizationOptions | null;
     readonly accounts: readonly AccountOptions[] | null;
     /** Subject mappings of the global account. */
@@ -936,6 +937,13 @@ interface RemoteGatewayOptions {
     /** null uses the settings of the `gateway` block. */
     readonly tls: TlsOptions | null;
 }
+/** The options of the dashboard. */
+interface UiOptions {
+    /** Null makes the dashboard read-only. */
+    readonly token: string | null;
+    readonly maxPages: number;
+    readonly keepHistory: boolean;
+}
 
 interface ConfigHost$1 {
     /** Reads a file, or throws a printable error such as `open x: no such file or directory`. */
@@ -1214,6 +1222,7 @@ export type {
   StreamExport,
   StreamImport,
   TlsOptions,
+  UiOptions,
   UserOptions,
   WebSocketOptions,
   WriteTimeoutPolicy,

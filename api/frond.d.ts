@@ -337,6 +337,19 @@ interface ServerAddress {
     readonly leafUrl: string;
 }
 
+interface UiInput {
+    /**
+     * The secret for disabling, enabling and reconnecting remotes. Without it the dashboard is
+     * read-only.
+     */
+    readonly token?: string | null | undefined;
+    /**
+     * The most dashboard pages that may be open at once. 0 turns the dashboard off. Default: `16`.
+     */
+    readonly maxPages?: number | undefined;
+    /** Record charts and events also while no page is open. Default: `false`. */
+    readonly keepHistory?: boolean | undefined;
+}
 interface AuthorizationInput {
     /** Users of the global account `$G`, each with a name and password or with an nkey. */
     readonly users?: readonly UserInput[] | undefined;
@@ -1029,6 +1042,8 @@ interface OptionsInput {
     readonly httpsPort?: number | undefined;
     /** A path prefix for the monitoring endpoints. */
     readonly httpBasePath?: string | undefined;
+    /** The dashboard at `/ui` of the monitoring port. */
+    readonly ui?: UiInput | undefined;
     /** Users, their credentials and their permissions. */
     readonly authorization?: AuthorizationInput | null | undefined;
     /** Accounts, which are isolated subject namespaces with their own users. */
@@ -1456,6 +1471,9 @@ interface UpgradeRequest {
 type UpgradeCheck = {
     check(request: UpgradeRequest): UpgradeDecision | Promise<UpgradeDecision>;
 }["check"];
+type DashboardCheck = {
+    check(request: UpgradeRequest): boolean | Promise<boolean>;
+}["check"];
 interface AttachOptions {
     /** The request path of NATS; `/nats` by default. Include any prefix that a proxy passes on. */
     readonly path?: string | undefined;
@@ -1466,6 +1484,12 @@ interface AttachOptions {
      * cookies, also set `websocket: { sameOrigin: true }` or `allowedOrigins`.
      */
     readonly authenticate?: UpgradeCheck | undefined;
+    /**
+     * Also serves the dashboard, at `path/ui`. With `true`, anyone who reaches the HTTP server can
+     * read it; `authenticate` does not apply. A function is called for each request, and any result
+     * but `true` is answered with 401.
+     */
+    readonly ui?: boolean | DashboardCheck | undefined;
 }
 type UpgradeDecision = Identity | boolean | null | undefined;
 
@@ -1774,6 +1798,7 @@ export type {
   SubjectRulesInput,
   TlsInput,
   TrustedProxyInput,
+  UiInput,
   UpgradeDecision,
   UpgradeRequest,
   UpgradeSource,

@@ -20,6 +20,20 @@ import type {
   ServerAddress,
 } from "./server-address.ts";
 
+export interface UiInput {
+  /**
+   * The secret for disabling, enabling and reconnecting remotes. Without it the dashboard is
+   * read-only.
+   */
+  readonly token?: string | null | undefined;
+  /**
+   * The most dashboard pages that may be open at once. 0 turns the dashboard off. Default: `16`.
+   */
+  readonly maxPages?: number | undefined;
+  /** Record charts and events also while no page is open. Default: `false`. */
+  readonly keepHistory?: boolean | undefined;
+}
+
 export interface AuthorizationInput {
   /** Users of the global account `$G`, each with a name and password or with an nkey. */
   readonly users?: readonly UserInput[] | undefined;

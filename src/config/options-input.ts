@@ -11,6 +11,7 @@ import type {
   LeafNodesInput,
   ProxiesInput,
   TlsInput,
+  UiInput,
   WebSocketInput,
 } from "./options-blocks.ts";
 import type {
@@ -87,6 +88,8 @@ export interface OptionsInput {
   readonly httpsPort?: number | undefined;
   /** A path prefix for the monitoring endpoints. */
   readonly httpBasePath?: string | undefined;
+  /** The dashboard at `/ui` of the monitoring port. */
+  readonly ui?: UiInput | undefined;
   /** Users, their credentials and their permissions. */
   readonly authorization?: AuthorizationInput | null | undefined;
   /** Accounts, which are isolated subject namespaces with their own users. */

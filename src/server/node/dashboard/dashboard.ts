@@ -9,6 +9,7 @@ import { SAMPLE_INTERVAL } from "../../../monitoring/dashboard/link-history.ts";
 import type { Views } from "../../../monitoring/dashboard/views.ts";
 import { MonitorError } from "../../../monitoring/index.ts";
 import { date, now } from "../../clock.ts";
+import { remoteReader } from "../../remotes/remote-reader.ts";
 import { Remotes } from "../../remotes/remotes.ts";
 import { Timer } from "../../timer.ts";
 import type { DashboardHost } from "./host.ts";
@@ -144,7 +145,7 @@ export class Dashboard {
     if (host.isStopping) throw new MonitorError(503, "the server is stopping");
     const remote = host.remotes.all.find((one) => one.id === id);
     if (remote === undefined) throw new MonitorError(404, `no remote has the id ${id}`);
-    if (action === "disable" || action === "enable") new Remotes(host)[action](id);
+    if (action === "disable" || action === "enable") new Remotes(host, remoteReader(host))[action](id);
     else if (remote.state === "disabled") throw new MonitorError(409, "the remote is disabled");
     else remote.redial();
     const from = request.socket.remoteAddress ?? "an unknown address";
