@@ -15,14 +15,18 @@ const traffic = setInterval(() => {
   ticks++;
   for (const [i, [name, rate]] of Object.entries(RATES).entries()) {
     const wave = 1 + 0.5 * Math.sin(ticks / (20 + 9 * i) + i);
-    for (let n = Math.random(); n < rate * wave; n++) client.publish(`${name}.data`, "x".repeat(180));
-    for (let n = Math.random(); n < (rate * wave) / 8; n++) site.hubs[i]?.publish("orders.new", "x".repeat(400));
+    for (let n = Math.random(); n < rate * wave; n++)
+      client.publish(`${name}.data`, "x".repeat(180));
+    for (let n = Math.random(); n < (rate * wave) / 8; n++)
+      site.hubs[i]?.publish("orders.new", "x".repeat(400));
   }
 }, 100);
 await sleep(25_000);
 await site.expire("billing");
 await sleep(27_000);
-const browser = await chromium.launch({ executablePath: process.env["CHROMIUM"] ?? "/usr/bin/chromium" });
+const browser = await chromium.launch({
+  executablePath: process.env["CHROMIUM"] ?? "/usr/bin/chromium",
+});
 const page = await browser.newPage({ viewport: { width: 1200, height: 600 } });
 await page.goto(site.url);
 await page.locator(".node.down").waitFor();

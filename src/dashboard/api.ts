@@ -32,7 +32,9 @@ async function request<T>(path: string, init: RequestInit = {}): Promise<Result<
     if (response.ok) return { data: status === 204 ? null : ((await response.json()) as T) };
     // A proxy's error page is HTML, and too long to show.
     const isOurs = response.headers.get("Content-Type")?.startsWith("text/plain") === true;
-    return { failure: { status, text: isOurs ? (await response.text()).trim() : `HTTP ${status}` } };
+    return {
+      failure: { status, text: isOurs ? (await response.text()).trim() : `HTTP ${status}` },
+    };
   } catch {
     return { failure: { status: 0, text: "the server does not answer" } };
   }
@@ -45,7 +47,11 @@ export function useView<Name extends keyof Views>(
 ): Live<Views[Name]> {
   const pairs = Object.entries(parameters).map(([key, value]) => [key, String(value)]);
   const path = `${name}?${new URLSearchParams([...pairs, ["page", PAGE_ID]]).toString()}`;
-  const [live, setLive] = useState<Live<Views[Name]>>({ data: null, receivedAt: null, failure: null });
+  const [live, setLive] = useState<Live<Views[Name]>>({
+    data: null,
+    receivedAt: null,
+    failure: null,
+  });
   useEffect(() => {
     let timer = 0;
     let latest = 0;
@@ -81,7 +87,11 @@ export function refreshViews(): void {
 export type Action = "disable" | "enable" | "reconnect";
 
 /** Resolves with null on success. */
-export async function act(remoteId: number, action: Action, token: string): Promise<Failure | null> {
+export async function act(
+  remoteId: number,
+  action: Action,
+  token: string,
+): Promise<Failure | null> {
   const headers = { "X-Frond-Token": encodeURIComponent(token) };
   const result = await request(`remotes/${remoteId}/${action}`, { method: "POST", headers });
   refreshViews();

@@ -70,7 +70,11 @@ export function App(): VNode {
         <div role="alert">{failure && <Offline {...live} />}</div>
         {status && (
           <div class={failure ? "stack stale" : "stack"}>
-            {link === null ? <View status={status} /> : <LinkPage key={link} id={link} status={status} />}
+            {link === null ? (
+              <View status={status} />
+            ) : (
+              <LinkPage key={link} id={link} status={status} />
+            )}
           </div>
         )}
       </main>

@@ -33,11 +33,14 @@ export function size(bytes: number): string {
 
 export function roundTrip(ms: number | null): string {
   if (ms === null || ms === 0) return NONE;
-  return ms >= 1000 ? `${(ms / 1000).toFixed(1)} s` : `${Number(ms.toPrecision(ms < 10 ? 2 : 3))} ms`;
+  return ms >= 1000
+    ? `${(ms / 1000).toFixed(1)} s`
+    : `${Number(ms.toPrecision(ms < 10 ? 2 : 3))} ms`;
 }
 
 export const clockTime = (at: number): string => new Date(at).toLocaleTimeString("en-GB");
 
-export const sentence = (text: string): string => `${text.charAt(0).toUpperCase()}${text.slice(1)}.`;
+export const sentence = (text: string): string =>
+  `${text.charAt(0).toUpperCase()}${text.slice(1)}.`;
 
 export const linkHref = (key: string): string => `#/link/${encodeURIComponent(key)}`;

@@ -21,9 +21,15 @@ export async function startSite(): Promise<Site> {
   const folder = directory();
   const ca = issue({ subject: "/CN=test ca" });
   const tlsFor = (days: number) =>
-    saved(issue({ subject: "/CN=hub", altNames: ["IP:127.0.0.1"], issuer: ca, days }), folder, `hub${days}`);
+    saved(
+      issue({ subject: "/CN=hub", altNames: ["IP:127.0.0.1"], issuer: ca, days }),
+      folder,
+      `hub${days}`,
+    );
   const tls = tlsFor(2);
-  const hubs = await Promise.all(HUBS.map((serverName) => startServer({ serverName, leafnodes: { port: -1, tls } })));
+  const hubs = await Promise.all(
+    HUBS.map((serverName) => startServer({ serverName, leafnodes: { port: -1, tls } })),
+  );
   for (const [i, hub] of hubs.entries()) hub.subscribe(`${HUBS[i]}.>`, () => {});
   const caFile = saved(ca, folder, "ca").certFile;
   const leaf = await startServer({
@@ -45,7 +51,8 @@ export async function startSite(): Promise<Site> {
   const url = `${leaf.monitoringUrl}/ui/`;
   const expire = async (name: string): Promise<void> => {
     // The dashboard must have seen the link up, to know the hub's name.
-    while (!(await (await fetch(`${url}api/links?q=${name}`)).text()).includes(name)) await sleep(50);
+    while (!(await (await fetch(`${url}api/links?q=${name}`)).text()).includes(name))
+      await sleep(50);
     const index = HUBS.indexOf(name);
     await hubs[index]?.update({ leafnodes: { tls: tlsFor(-0.01) } });
     leaf.remotes.disable(index + 1);

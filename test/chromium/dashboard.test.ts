@@ -14,8 +14,13 @@ const HOSTILE = "<img/src=x/onerror=alert(1)>";
 
 async function checkAccessibility(page: Page): Promise<void> {
   await page.evaluate(axe.source);
-  const { violations } = await page.evaluate<axe.AxeResults>("axe.run({ resultTypes: ['violations'] })");
-  deepEqual(violations.map(({ id, nodes }) => `${id}: ${nodes[0]?.html}`), []);
+  const { violations } = await page.evaluate<axe.AxeResults>(
+    "axe.run({ resultTypes: ['violations'] })",
+  );
+  deepEqual(
+    violations.map(({ id, nodes }) => `${id}: ${nodes[0]?.html}`),
+    [],
+  );
 }
 
 test("the dashboard in Chromium", { skip: noChromium }, async (t) => {
@@ -24,7 +29,10 @@ test("the dashboard in Chromium", { skip: noChromium }, async (t) => {
   const page = await browser.newPage();
   const errors: string[] = [];
   page.on("pageerror", (error) => errors.push(error.message));
-  page.on("console", (line) => /Content Security|Trusted/.test(line.text()) && errors.push(line.text()));
+  page.on(
+    "console",
+    (line) => /Content Security|Trusted/.test(line.text()) && errors.push(line.text()),
+  );
   const open = (name: string) => page.getByRole("navigation").getByRole("link", { name }).click();
   const row = (text: string) => page.getByRole("row").filter({ hasText: text });
   await page.goto(site.url);
@@ -33,7 +41,9 @@ test("the dashboard in Chromium", { skip: noChromium }, async (t) => {
     await row("billing").getByText("Up for").waitFor();
     await site.expire("billing");
     for (let i = 0; i < 3; i++) site.leaf.publish("billing.invoice", "x");
-    await row("billing").getByText(/certificate expired\. Next attempt in \d+ s/).waitFor();
+    await row("billing")
+      .getByText(/certificate expired\. Next attempt in \d+\ss/)
+      .waitFor();
     await row("billing").getByText("3 msgs").waitFor();
     await page.getByRole("heading", { name: "1 of 5 links is down" }).waitFor();
     await page.locator(".node.down").getByText("billing").waitFor();
@@ -44,32 +54,41 @@ test("the dashboard in Chromium", { skip: noChromium }, async (t) => {
     await page.setViewportSize({ width: 360, height: 740 });
     await page.getByRole("button", { name: "Switch between light and dark" }).click();
     await page.waitForFunction(() => document.documentElement.scrollWidth <= 360);
-    equal(await page.evaluate(() => getComputedStyle(document.documentElement).colorScheme), "dark");
+    equal(
+      await page.evaluate(() => getComputedStyle(document.documentElement).colorScheme),
+      "dark",
+    );
     await checkAccessibility(page);
     await page.setViewportSize({ width: 1280, height: 720 });
   });
 
-  await t.test("the keyboard disables and enables a remote, with the right token only", async () => {
-    await row("analytics").getByRole("link").press("Enter");
-    await page.getByRole("img", { name: /^RTT/ }).locator("canvas").waitFor();
-    await checkAccessibility(page);
-    await page.getByRole("button", { name: "Disable" }).press("Enter");
-    await page.keyboard.type("wrong\n");
-    await page.getByText("The token is wrong.").waitFor();
-    equal(site.leaf.remotes.get(1)?.state, "up");
-    await page.getByLabel("Token").fill(TOKEN);
-    await page.keyboard.press("Enter");
-    await page.getByRole("button", { name: "Enable" }).press("Enter");
-    equal(site.leaf.remotes.get(1)?.state, "disabled");
-    await page.getByLabel("Token").press("Enter");
-    await page.getByText("Up for").waitFor();
-  });
+  await t.test(
+    "the keyboard disables and enables a remote, with the right token only",
+    async () => {
+      await row("analytics").getByRole("link").press("Enter");
+      await page.getByRole("img", { name: /^RTT/ }).locator("canvas").waitFor();
+      await checkAccessibility(page);
+      await page.getByRole("button", { name: "Disable" }).press("Enter");
+      await page.keyboard.type("wrong\n");
+      await page.getByText("The token is wrong.").waitFor();
+      equal(site.leaf.remotes.get(1)?.state, "up");
+      await page.getByLabel("Token").fill(TOKEN);
+      await page.keyboard.press("Enter");
+      await page.getByRole("button", { name: "Enable" }).press("Enter");
+      equal(site.leaf.remotes.get(1)?.state, "disabled");
+      await page.getByLabel("Token").press("Enter");
+      await page.getByText("Up for").waitFor();
+    },
+  );
 
   await t.test("the form names the rule that stops a subject", async () => {
     await open("Check a subject");
     await page.getByLabel("Subject").fill("secret.plans");
     await page.keyboard.press("Enter");
-    await row("firmware").getByText(/deny_exports/).first().waitFor();
+    await row("firmware")
+      .getByText(/deny_exports/)
+      .first()
+      .waitFor();
   });
 
   await t.test("names of clients, subjects, streams and servers stay text", async () => {
@@ -83,7 +102,12 @@ test("the dashboard in Chromium", { skip: noChromium }, async (t) => {
     await page.getByText(`${HOSTILE}x.a`).waitFor();
     await checkAccessibility(page);
     equal(await page.locator("main img").count(), 0);
-    for (const [tab, text] of [["Streams", "<img"], ["Events", HOSTILE], ["Accounts", "$SYS"], ["Servers", "billing"]] as const) {
+    for (const [tab, text] of [
+      ["Streams", "<img"],
+      ["Events", HOSTILE],
+      ["Accounts", "$SYS"],
+      ["Servers", "billing"],
+    ] as const) {
       await open(tab);
       await page.getByRole("table", { name: tab }).getByText(text).first().waitFor();
       equal(await page.locator("main img").count(), 0);
@@ -99,7 +123,10 @@ test("the dashboard in Chromium", { skip: noChromium }, async (t) => {
 
   await t.test("a hub's page works through attach(), below a proxy's sub-path", async (t) => {
     const hub = await startServer({ serverName: "hub", leafnodes: { port: -1 } });
-    const leaf = await startServer({ serverName: HOSTILE, leafnodes: { remotes: [{ url: hub.leafUrl }] } });
+    const leaf = await startServer({
+      serverName: HOSTILE,
+      leafnodes: { remotes: [{ url: hub.leafUrl }] },
+    });
     const app = createServer().listen(0, "127.0.0.1");
     hub.attach(app, { ui: true });
     const proxy = createServer((incoming, outgoing) => {

@@ -38,20 +38,29 @@ async function view<Name extends keyof Views>(server: Server, name: Name, query 
 function post(server: Server, path: string, headers: Record<string, string> = {}) {
   return new Promise<number | undefined>((resolve, reject) => {
     const url = `${server.monitoringUrl}/ui/api/${path}`;
-    request(url, { method: "POST", headers, agent: false }, (response) => resolve(response.resume().statusCode))
+    request(url, { method: "POST", headers, agent: false }, (response) =>
+      resolve(response.resume().statusCode),
+    )
       .on("error", reject)
       .end();
   });
 }
 
-const drawn = ({ name, level, children }: TopologyNode): unknown[] => [name, level, ...children.map(drawn)];
+const drawn = ({ name, level, children }: TopologyNode): unknown[] => [
+  name,
+  level,
+  ...children.map(drawn),
+];
 
 test("dashboard: the page and its files come with a CSP, below the base path", async (t) => {
   const server = await start(t, { httpBasePath: "/nats" });
   const { origin } = new URL(server.monitoringUrl);
   const page = await fetch(`${origin}/nats/ui`);
   equal(page.url, `${origin}/nats/ui/`);
-  match(page.headers.get("content-security-policy") ?? "", /default-src 'none'; script-src 'self';/);
+  match(
+    page.headers.get("content-security-policy") ?? "",
+    /default-src 'none'; script-src 'self';/,
+  );
   const files = [...(await page.text()).matchAll(/(?:src|href)="(.*?)"/g)];
   ok(files.length > 0);
   for (const [, file = ""] of files) {
@@ -74,10 +83,16 @@ test("dashboard: actions need the token and the same origin", async (t) => {
   await leaf.update({ ui: { token: "sésame" } });
   ok(!lines.join().includes("sésame"));
   equal(await disable({}), 401);
-  for (const wrong of ["s", "%", `${good["X-Frond-Token"]}x`]) equal(await disable({ "X-Frond-Token": wrong }), 401);
-  for (const Origin of ["http://other.test", "http://127.0.0.1:1", "null"]) equal(await disable({ ...good, Origin }), 403);
-  for (const site of ["cross-site", "same-site"]) equal(await disable({ ...good, "Sec-Fetch-Site": site }), 403);
-  equal((await fetch(`${leaf.monitoringUrl}/ui/api/remotes/1/disable`, { headers: good })).status, 405);
+  for (const wrong of ["s", "%", `${good["X-Frond-Token"]}x`])
+    equal(await disable({ "X-Frond-Token": wrong }), 401);
+  for (const Origin of ["http://other.test", "http://127.0.0.1:1", "null"])
+    equal(await disable({ ...good, Origin }), 403);
+  for (const site of ["cross-site", "same-site"])
+    equal(await disable({ ...good, "Sec-Fetch-Site": site }), 403);
+  equal(
+    (await fetch(`${leaf.monitoringUrl}/ui/api/remotes/1/disable`, { headers: good })).status,
+    405,
+  );
   equal(await post(leaf, "remotes/2/disable", good), 404);
   equal(leaf.remotes.get(1)?.state, "up");
 
@@ -100,14 +115,21 @@ test("dashboard: bad options are refused by name", async () => {
 
 test("dashboard: open pages are limited, and 0 turns it off", async (t) => {
   const server = await start(t, { ui: { maxPages: 2 } });
-  const open = async (id: string) => (await fetch(`${server.monitoringUrl}/ui/api/status?page=${id}`)).status;
-  deepEqual([await open("a"), await open("b"), await open("c"), await open("a")], [200, 200, 429, 200]);
+  const open = async (id: string) =>
+    (await fetch(`${server.monitoringUrl}/ui/api/status?page=${id}`)).status;
+  deepEqual(
+    [await open("a"), await open("b"), await open("c"), await open("a")],
+    [200, 200, 429, 200],
+  );
   await post(server, "close?page=b");
   equal(await open("c"), 200);
   await server.update({ ui: { maxPages: 0 } });
   equal(await open("a"), 404);
   const pages = new OpenPages();
-  deepEqual([pages.admit("a", 1, 0), pages.admit("b", 1, 1000), pages.admit("b", 1, 20_000)], [true, false, true]);
+  deepEqual(
+    [pages.admit("a", 1, 0), pages.admit("b", 1, 1000), pages.admit("b", 1, 20_000)],
+    [true, false, true],
+  );
 });
 
 test("dashboard: nothing is recorded before a page opens, unless keep_history is set", async (t) => {
@@ -126,14 +148,28 @@ test("dashboard: attach() serves it only on request, and leaves other paths alon
   t.after(() => http.close().closeAllConnections());
   await once(http, "listening");
   const status = async (path: string, cookie = "") =>
-    (await fetch(`http://127.0.0.1:${(http.address() as AddressInfo).port}${path}`, { headers: { cookie } })).status;
+    (
+      await fetch(`http://127.0.0.1:${(http.address() as AddressInfo).port}${path}`, {
+        headers: { cookie },
+      })
+    ).status;
   server.attach(http);
   const detach = server.attach(http, { path: "/open", ui: true });
   server.attach(http, {
     path: "/guarded",
-    ui: ({ headers }) => (headers["cookie"] === "boom" ? Promise.reject(new Error("boom")) : headers["cookie"] === "admin"),
+    ui: ({ headers }) =>
+      headers["cookie"] === "boom"
+        ? Promise.reject(new Error("boom"))
+        : headers["cookie"] === "admin",
   });
-  const paths = ["/nats/ui/", "/open/ui", "/open/ui/api/status", "/open/uix", "/ui/", "/guarded/ui/"];
+  const paths = [
+    "/nats/ui/",
+    "/open/ui",
+    "/open/ui/api/status",
+    "/open/uix",
+    "/ui/",
+    "/guarded/ui/",
+  ];
   deepEqual(await Promise.all(paths.map((path) => status(path))), [418, 200, 200, 418, 418, 401]);
   equal(await status("/guarded/ui/api/links", "admin"), 200);
   equal(await status("/guarded/ui/api/links", "boom"), 401);
@@ -147,7 +183,10 @@ test("dashboard: a hub lists a leaf node that has left, and the leaf node does n
   leaf.remotes.disable(1);
   for await (const { type } of events) if (type === "link.down") break;
   const { problems } = await view(hub, "status");
-  deepEqual(problems.map(({ name }) => name), ["edge"]);
+  deepEqual(
+    problems.map(({ name }) => name),
+    ["edge"],
+  );
   match(problems[0]?.status ?? "", /^Down for .*disconnected/);
   match((await view(hub, "events")).rows[0]?.text ?? "", /edge .* went down/);
   deepEqual((await view(leaf, "status")).links, { up: 0, warning: 0, down: 0, off: 1 });
@@ -162,9 +201,13 @@ test("dashboard: clients are filtered, sorted and paged, and accounts show their
     if (i === 7) client.subscribe("prices.é", { queue: "tills" });
     await client.flush();
   }
-  const names = async (query: string) => (await view(server, "clients", query)).rows.map(({ name }) => name);
+  const names = async (query: string) =>
+    (await view(server, "clients", query)).rows.map(({ name }) => name);
   deepEqual(await names("q=TILL-3"), ["till-3", "till-30"]);
-  deepEqual(await names("sort=name&descending=1&offset=999"), [5, 4, 3, 2, 1].map((i) => `till-${i}`));
+  deepEqual(
+    await names("sort=name&descending=1&offset=999"),
+    [5, 4, 3, 2, 1].map((i) => `till-${i}`),
+  );
   const [busiest] = (await view(server, "clients", "sort=subscriptions&descending=1")).rows;
   deepEqual((await view(server, "subscriptions", `cid=${busiest?.cid}`)).rows, [
     { subject: "prices.é", queue: "tills", delivered: 0 },
@@ -175,7 +218,8 @@ test("dashboard: clients are filtered, sorted and paged, and accounts show their
 
 test("dashboard: streams show the lag of consumers and mirrors", async (t) => {
   const server = await start(t, { jetstream: true });
-  const api = (path: string, body: object) => server.request(`$JS.API.${path}`, JSON.stringify(body));
+  const api = (path: string, body: object) =>
+    server.request(`$JS.API.${path}`, JSON.stringify(body));
   await api("STREAM.CREATE.A", { name: "A", subjects: ["a"] });
   await api("STREAM.CREATE.B", { name: "B", mirror: { name: "A" } });
   await api("CONSUMER.CREATE.A.c", { stream_name: "A", config: { durable_name: "c" } });
@@ -195,15 +239,29 @@ test("dashboard: explain names the rule that stops a subject", async (t) => {
 });
 
 test("dashboard: the topology covers servers two links away on the system account", async (t) => {
-  const system = { systemAccount: "SYS", accounts: { SYS: { users: [{ user: "s", password: "s" }] } } };
-  const to = (hub: Server, password = "s") => ({ url: hub.leafUrl.replace("//", `//s:${password}@`), account: "SYS" });
+  const system = {
+    systemAccount: "SYS",
+    accounts: { SYS: { users: [{ user: "s", password: "s" }] } },
+  };
+  const to = (hub: Server, password = "s") => ({
+    url: hub.leafUrl.replace("//", `//s:${password}@`),
+    account: "SYS",
+  });
   const hub = await start(t, { ...system, serverName: "hub", leafnodes: { port: -1 } });
   const other = await start(t, { ...system, leafnodes: { port: -1 } });
-  const far = await start(t, { ...system, serverName: "far", leafnodes: { remotes: [to(hub), to(other, "wrong")] } });
+  const far = await start(t, {
+    ...system,
+    serverName: "far",
+    leafnodes: { remotes: [to(hub), to(other, "wrong")] },
+  });
   const near = await start(t, { ...system, serverName: "near", leafnodes: { remotes: [to(hub)] } });
   await near.ready({ interest: `$SYS.REQ.SERVER.${far.serverId}.LINKZ`, account: "SYS" });
   while (far.remotes.get(2)?.lastError === "") await sleep(5);
-  const wanted = ["near", "up", ["hub", "up", ["far", "up", [new URL(other.leafUrl).host, "down"]]]];
+  const wanted = [
+    "near",
+    "up",
+    ["hub", "up", ["far", "up", [new URL(other.leafUrl).host, "down"]]],
+  ];
   let found: unknown[] = [];
   for (let i = 0; i < 1000 && String(found) !== String(wanted); i++) {
     found = drawn(await view(near, "topology"));
@@ -211,7 +269,10 @@ test("dashboard: the topology covers servers two links away on the system accoun
   }
   deepEqual(found, wanted);
   const { rows } = await view(near, "servers");
-  deepEqual(rows.map(({ name }) => name), ["far", "hub", "near"]);
+  deepEqual(
+    rows.map(({ name }) => name),
+    ["far", "hub", "near"],
+  );
   match(rows[0]?.problems[0]?.status ?? "", /rejected the credentials/);
 });
 
@@ -222,11 +283,20 @@ test("dashboard: a hub with 1,000 leaf nodes is drawn small, with the broken one
   read("LEAFZ", "hub", { leafs: Array.from({ length: 1000 }, (_, i) => ({ name: `leaf-${i}` })) });
   const remote = { id: 1, state: "waiting", url: "nats://backup:7422", rtt: {}, out: {} };
   read("LINKZ", "leaf-777", { remotes: [remote], accepted: [] });
-  for (const malformed of [null, 7, {}, { remotes: [{}], accepted: [] }, { remotes: [{ ...remote, url: [] }] }])
+  for (const malformed of [
+    null,
+    7,
+    {},
+    { remotes: [{}], accepted: [] },
+    { remotes: [{ ...remote, url: [] }] },
+  ])
     read("LINKZ", "malformed", malformed);
   const [hub, ...others] = fleet.servers;
   ok(hub);
-  deepEqual(others.map(({ name }) => name), ["leaf-777"]);
+  deepEqual(
+    others.map(({ name }) => name),
+    ["leaf-777"],
+  );
   const { children, more } = finish(topology(hub, others));
   ok(children.length < 20);
   equal(children.length + more.count, 1000);
@@ -251,6 +321,7 @@ test("dashboard: the history holds the last 15 minutes", async (t) => {
 
 test("dashboard: rates survive a counter that restarts", () => {
   const meter = new RateMeter();
-  const read = (msgsIn: number, at: number) => meter.read({ msgsIn, msgsOut: 0, bytesIn: 0, bytesOut: 0 }, at)?.msgsIn;
+  const read = (msgsIn: number, at: number) =>
+    meter.read({ msgsIn, msgsOut: 0, bytesIn: 0, bytesOut: 0 }, at)?.msgsIn;
   deepEqual([read(100, 0), read(300, 2000), read(10, 4000)], [undefined, 100, 5]);
 });

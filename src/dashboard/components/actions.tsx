@@ -8,7 +8,10 @@ import { sentence } from "../format.ts";
 const TEXTS: Readonly<Record<Action, { readonly verb: string; readonly effect: string }>> = {
   disable: { verb: "Disable", effect: "The link closes, and stays closed until it is enabled." },
   enable: { verb: "Enable", effect: "The server starts connecting to this remote." },
-  reconnect: { verb: "Reconnect", effect: "The server closes the link and connects again at once." },
+  reconnect: {
+    verb: "Reconnect",
+    effect: "The server closes the link and connects again at once.",
+  },
 };
 
 /** The token that the server last accepted. It is never stored, so a page load forgets it. */
@@ -21,7 +24,14 @@ export function Actions({ link, remoteId }: { link: LinkRow; remoteId: number })
     <div class="actions">
       {toggle === "disable" && <button onClick={() => choose("reconnect")}>Reconnect</button>}
       <button onClick={() => choose(toggle)}>{TEXTS[toggle].verb}</button>
-      {chosen && <Confirmation name={link.name} remoteId={remoteId} action={chosen} done={() => choose(null)} />}
+      {chosen && (
+        <Confirmation
+          name={link.name}
+          remoteId={remoteId}
+          action={chosen}
+          done={() => choose(null)}
+        />
+      )}
     </div>
   );
 }
@@ -55,7 +65,12 @@ function Confirmation({ name, remoteId, action, done }: ConfirmationProps): VNod
         <p>{effect}</p>
         <label>
           Token
-          <input type="password" required value={token} onInput={(event) => setToken(event.currentTarget.value)} />
+          <input
+            type="password"
+            required
+            value={token}
+            onInput={(event) => setToken(event.currentTarget.value)}
+          />
         </label>
         <p role="alert" class="state down">
           {error}

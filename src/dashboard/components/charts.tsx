@@ -3,12 +3,13 @@ import type { RefObject, VNode } from "preact";
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import uPlot from "uplot";
 import type { Series } from "../../monitoring/dashboard/views.ts";
-import { clockTime, NONE } from "../format.ts";
+import { clockTime, NONE, size } from "../format.ts";
 
 const HEIGHT = 170;
 /** Both are legible on light and on dark. */
 const COLOURS = ["#2f86eb", "#d9822b"];
 const GRID = { stroke: "#8884", width: 1 };
+const BINARY_STEPS = Array.from({ length: 50 }, (_, power) => 2 ** power);
 const MIN_SPAN_SECONDS = 60;
 
 /** The width of an element, kept current. */
@@ -45,8 +46,18 @@ function optionsOf({ lines, format }: ChartProps, width: number): uPlot.Options 
       y: { range: (_, __, max) => [0, max > 0 ? max * 1.15 : 1] },
     },
     axes: [
-      { ...axis, size: 26, space: 80, values: (_, ticks) => ticks.map((at) => clockTime(at * 1000)) },
-      { ...axis, size: 72, values: (_, ticks) => ticks.map((tick) => (tick === 0 ? "0" : format(tick))) },
+      {
+        ...axis,
+        size: 26,
+        space: 80,
+        values: (_, ticks) => ticks.map((at) => clockTime(at * 1000)),
+      },
+      {
+        ...axis,
+        ...(format === size && { incrs: BINARY_STEPS }),
+        size: 64,
+        values: (_, ticks) => ticks.map((tick) => (tick === 0 ? "0" : format(tick))),
+      },
     ],
     series: [
       { value: (_, at: number | null) => (at === null ? "now" : clockTime(at * 1000)) },

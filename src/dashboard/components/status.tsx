@@ -10,6 +10,9 @@ const SHAPES: Readonly<Record<Level, string>> = {
   off: "M5 8h6",
 };
 
+/** The space between a number and its unit, where a line must not break. */
+const UNIT = /(\d) (?=(?:s|min|h|d)\b)/g;
+
 export function Icon({ level }: { level: Level }): VNode {
   return (
     <svg class={`icon ${level}`} viewBox="0 0 16 16" aria-hidden="true">
@@ -23,7 +26,7 @@ export function State({ level, children }: { level: Level; children: ComponentCh
   return (
     <span class={`state ${level}`}>
       <Icon level={level} />
-      <span>{children}</span>
+      <span>{typeof children === "string" ? children.replaceAll(UNIT, "$1\u00a0") : children}</span>
     </span>
   );
 }

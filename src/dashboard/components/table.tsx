@@ -73,7 +73,9 @@ export function Table<Row>(props: TableProps<Row>): VNode {
     return <p class="empty">{sentence(failure.text)}</p>;
   if (data === null) return <p class="empty">Loading…</p>;
   if (data.total === 0)
-    return <p class="empty">{state.query.q === "" ? props.empty : "Nothing matches this filter."}</p>;
+    return (
+      <p class="empty">{state.query.q === "" ? props.empty : "Nothing matches this filter."}</p>
+    );
   return (
     <>
       <table aria-label={title}>
@@ -120,7 +122,11 @@ function Heading<Row>({ column, state }: { column: Column<Row>; state: TableStat
   const descending = isSorted ? !state.query.descending : look === "number";
   return (
     <th scope="col" class={look} aria-sort={isSorted ? order : undefined}>
-      {sort === undefined ? title : <button onClick={() => state.change({ sort, descending })}>{title}</button>}
+      {sort === undefined ? (
+        title
+      ) : (
+        <button onClick={() => state.change({ sort, descending })}>{title}</button>
+      )}
     </th>
   );
 }

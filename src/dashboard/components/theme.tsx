@@ -20,7 +20,9 @@ export function ThemeButton(): VNode {
     const system = matchMedia("(prefers-color-scheme: dark)").matches ? "dark" : "light";
     const next = (theme ?? system) === "dark" ? "light" : "dark";
     setTheme(next === system ? null : next);
-    withStorage((storage) => (next === system ? storage.removeItem(KEY) : storage.setItem(KEY, next)));
+    withStorage((storage) =>
+      next === system ? storage.removeItem(KEY) : storage.setItem(KEY, next),
+    );
   };
   return (
     <button class="theme" aria-label="Switch between light and dark" onClick={toggle}>

@@ -62,7 +62,14 @@ export function layout(root: TopologyNode, width: number): { nodes: Placed[]; he
   const column = gaps === 0 ? 0 : gap + nodeWidth;
   const rows = Math.max(1, rowsOf(left), rowsOf(right));
   const x = (width - rootWidth - gaps * column) / 2 + depthOf(left) * column;
-  const centre: Placed = { item: root, x, y: ((rows - 1) / 2) * ROW, width: rootWidth, parent: null, side: 0 };
+  const centre: Placed = {
+    item: root,
+    x,
+    y: ((rows - 1) / 2) * ROW,
+    width: rootWidth,
+    parent: null,
+    side: 0,
+  };
   const nodes = [centre];
   const place = (items: readonly Item[], parent: Placed, side: number): void => {
     let top = parent.y - ((rowsOf(items) - 1) / 2) * ROW;

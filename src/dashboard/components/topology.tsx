@@ -15,7 +15,9 @@ export function Topology(): VNode {
   const width = useWidth(box);
   const { nodes, height } = data && width > 0 ? layout(data, width) : { nodes: [], height: 52 };
   // Broken links are drawn last, so that no other line covers them.
-  const edges = nodes.toSorted((a, b) => Number(a.item.level === "down") - Number(b.item.level === "down"));
+  const edges = nodes.toSorted(
+    (a, b) => Number(a.item.level === "down") - Number(b.item.level === "down"),
+  );
   return (
     <section class="card" aria-label="Topology">
       <div class="card-head">
@@ -41,8 +43,11 @@ function Edge({ node, parent }: { node: Placed; parent: Placed }): VNode {
   const isLink = item.kind !== "more";
   const idle = { up: "", warning: "", down: "down", off: "disabled" }[item.level];
   return (
-    <g class={`edge ${item.level} ${traffic ? "busy" : ""}`}>
-      <path d={edgePath(node, parent)} stroke-width={1.5 + Math.min(3, Math.log10(1 + (traffic ?? 0)) * 0.8)} />
+    <g class={`edge ${item.level} ${side === 0 ? "indented" : traffic ? "busy" : ""}`}>
+      <path
+        d={edgePath(node, parent)}
+        stroke-width={1.5 + Math.min(3, Math.log10(1 + (traffic ?? 0)) * 0.8)}
+      />
       {side !== 0 && isLink && (
         <text
           x={side > 0 ? node.x - 10 : node.x + node.width + 10}

@@ -8,7 +8,13 @@ import { count, NONE, size } from "../format.ts";
 
 const WARNING_SHARE = 0.8;
 
-function Gauge({ usage, format }: { usage: Usage | null; format: (value: number) => string }): VNode {
+function Gauge({
+  usage,
+  format,
+}: {
+  usage: Usage | null;
+  format: (value: number) => string;
+}): VNode {
   if (usage === null) return <span class="muted">{NONE}</span>;
   const { used, limit } = usage;
   if (limit === null) return <Pair below="no limit">{format(used)}</Pair>;
@@ -39,10 +45,15 @@ const COLUMNS: readonly Column<AccountRow>[] = [
   {
     title: "Subscriptions",
     cell: ({ subscriptions, maxSubscriptions: max }) => (
-      <Pair below={max === null ? "no limit" : `limit ${count(max)} per connection`}>{count(subscriptions)}</Pair>
+      <Pair below={max === null ? "no limit" : `limit ${count(max)} per connection`}>
+        {count(subscriptions)}
+      </Pair>
     ),
   },
-  { title: "Payload limit", cell: ({ maxPayload }) => (maxPayload === null ? NONE : size(maxPayload)) },
+  {
+    title: "Payload limit",
+    cell: ({ maxPayload }) => (maxPayload === null ? NONE : size(maxPayload)),
+  },
   { title: "Stream memory", cell: (row) => <Gauge usage={row.memory} format={size} /> },
   { title: "Stream files", cell: (row) => <Gauge usage={row.storage} format={size} /> },
 ];

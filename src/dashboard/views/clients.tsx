@@ -7,7 +7,11 @@ import { Pair } from "../components/status.tsx";
 import { type Column, Table, TableCard, useTable } from "../components/table.tsx";
 import { count, duration, NONE, roundTrip, size } from "../format.ts";
 
-const TYPE_NAMES: Readonly<Record<string, string>> = { nats: "NATS", websocket: "WebSocket", mqtt: "MQTT" };
+const TYPE_NAMES: Readonly<Record<string, string>> = {
+  nats: "NATS",
+  websocket: "WebSocket",
+  mqtt: "MQTT",
+};
 
 const nameOf = ({ name, cid }: ClientRow): string => name || `Client ${cid}`;
 
@@ -22,12 +26,26 @@ const COLUMNS: readonly Column<ClientRow>[] = [
       </Pair>
     ),
   },
-  { title: "Protocol", sort: "type", cell: (row) => <Pair below={row.library}>{TYPE_NAMES[row.type] ?? row.type}</Pair> },
+  {
+    title: "Protocol",
+    sort: "type",
+    cell: (row) => <Pair below={row.library}>{TYPE_NAMES[row.type] ?? row.type}</Pair>,
+  },
   { title: "Account", sort: "account", cell: (row) => <Pair below={row.user}>{row.account}</Pair> },
   { title: "Connected", look: "number", sort: "uptime", cell: (row) => duration(row.uptime) },
   { title: "RTT", look: "number", sort: "rtt", cell: (row) => roundTrip(row.rtt) },
-  { title: "Published", look: "number", sort: "msgsIn", cell: (row) => <Pair below={size(row.bytesIn)}>{count(row.msgsIn)}</Pair> },
-  { title: "Received", look: "number", sort: "msgsOut", cell: (row) => <Pair below={size(row.bytesOut)}>{count(row.msgsOut)}</Pair> },
+  {
+    title: "Published",
+    look: "number",
+    sort: "msgsIn",
+    cell: (row) => <Pair below={size(row.bytesIn)}>{count(row.msgsIn)}</Pair>,
+  },
+  {
+    title: "Received",
+    look: "number",
+    sort: "msgsOut",
+    cell: (row) => <Pair below={size(row.bytesOut)}>{count(row.msgsOut)}</Pair>,
+  },
   { title: "Pending", look: "number", sort: "pending", cell: (row) => size(row.pending) },
 ];
 

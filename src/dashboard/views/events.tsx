@@ -17,7 +17,11 @@ const COLUMNS: readonly Column<EventRow>[] = [
     ),
   },
   { title: "Topic", cell: (row) => row.topic },
-  { title: "Time", look: "number", cell: ({ at }) => <time title={new Date(at).toString()}>{clockTime(at)}</time> },
+  {
+    title: "Time",
+    look: "number",
+    cell: ({ at }) => <time title={new Date(at).toString()}>{clockTime(at)}</time>,
+  },
 ];
 
 export function Events(): VNode {

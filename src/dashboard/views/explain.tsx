@@ -51,16 +51,28 @@ export function Explain(): VNode {
       <section class="card padded stack">
         <div>
           <h2>Would this subject cross?</h2>
-          <p class="muted">The server checks every link in both directions. It publishes nothing.</p>
+          <p class="muted">
+            The server checks every link in both directions. It publishes nothing.
+          </p>
         </div>
         <form class="question" onSubmit={submit}>
           <label>
             Subject
-            <input name="subject" required placeholder="orders.new" autocapitalize="off" spellcheck={false} />
+            <input
+              name="subject"
+              required
+              placeholder="orders.new"
+              autocapitalize="off"
+              spellcheck={false}
+            />
           </label>
           <label>
             Account (optional)
-            <input list="accounts" value={account} onInput={(event) => setAccount(event.currentTarget.value)} />
+            <input
+              list="accounts"
+              value={account}
+              onInput={(event) => setAccount(event.currentTarget.value)}
+            />
           </label>
           <datalist id="accounts">
             {accounts.map(({ id, name }) => (
@@ -90,13 +102,21 @@ function Answer(question: Question): VNode {
       <p role="status">
         {data && (
           <>
-            A message published here on <code>{question.subject}</code> in account <b>{data.account}</b> crosses{" "}
+            A message published here on <code>{question.subject}</code> in account{" "}
+            <b>{data.account}</b> crosses{" "}
             <b>{data.crossing === 0 ? "no link" : plural(data.crossing, "link")}</b>.{" "}
             {data.notes.map(sentence).join(" ")}
           </>
         )}
       </p>
-      <TableCard title="Links" state={table} live={live} columns={COLUMNS} rowKey={(_, index) => index} empty="This account has no links." />
+      <TableCard
+        title="Links"
+        state={table}
+        live={live}
+        columns={COLUMNS}
+        rowKey={(_, index) => index}
+        empty="This account has no links."
+      />
     </>
   );
 }

@@ -21,7 +21,12 @@ export function LinkPage({ id, status }: { id: string; status: Status }): VNode 
   );
 }
 
-function Details({ link, times, series, allowsActions }: LinkView & { allowsActions: boolean }): VNode {
+function Details({
+  link,
+  times,
+  series,
+  allowsActions,
+}: LinkView & { allowsActions: boolean }): VNode {
   const { remoteId, spool } = link;
   const facts = [
     ["Kind", KIND_NAMES[link.kind]],
@@ -62,10 +67,27 @@ function Details({ link, times, series, allowsActions }: LinkView & { allowsActi
         </dl>
       </section>
       <div class="charts">
-        <Chart title="Messages per second" times={times} lines={{ In: series.msgsIn, Out: series.msgsOut }} format={rate} />
-        <Chart title="Bytes per second" times={times} lines={{ In: series.bytesIn, Out: series.bytesOut }} format={size} />
-        <Chart title="Round-trip time" times={times} lines={{ RTT: series.rtt }} format={roundTrip} />
-        {spool && <Chart title="Spool size" times={times} lines={{ Size: series.spool }} format={size} />}
+        <Chart
+          title="Messages per second"
+          times={times}
+          lines={{ In: series.msgsIn, Out: series.msgsOut }}
+          format={rate}
+        />
+        <Chart
+          title="Bytes per second"
+          times={times}
+          lines={{ In: series.bytesIn, Out: series.bytesOut }}
+          format={size}
+        />
+        <Chart
+          title="Round-trip time"
+          times={times}
+          lines={{ RTT: series.rtt }}
+          format={roundTrip}
+        />
+        {spool && (
+          <Chart title="Spool size" times={times} lines={{ Size: series.spool }} format={size} />
+        )}
       </div>
     </>
   );

@@ -15,7 +15,11 @@ const COLUMNS: readonly Column<Row>[] = [
     title: "Link",
     look: "wide",
     cell: ({ key, name, kind, address, account }) => (
-      <Pair below={[KIND_NAMES[kind], address !== name && address, account !== "$G" && account].filter(Boolean).join(" · ")}>
+      <Pair
+        below={[KIND_NAMES[kind], address !== name && address, account !== "$G" && account]
+          .filter(Boolean)
+          .join(" · ")}
+      >
         <a href={linkHref(key)}>{name}</a>
       </Pair>
     ),
@@ -27,7 +31,8 @@ const COLUMNS: readonly Column<Row>[] = [
   {
     title: "Spool",
     look: "number",
-    cell: ({ spool }) => (spool ? <Pair below={size(spool.bytes)}>{plural(spool.msgs, "msg")}</Pair> : NONE),
+    cell: ({ spool }) =>
+      spool ? <Pair below={size(spool.bytes)}>{plural(spool.msgs, "msg")}</Pair> : NONE,
   },
   { title: "Traffic", look: "extra", cell: (row) => <Sparkline values={row.trend} /> },
 ];
@@ -58,8 +63,16 @@ function Problems({ status }: { status: Status }): VNode {
   const { links, problems, problemsElsewhere } = status;
   const level = links.down > 0 ? "down" : "warning";
   const affected = links[level];
-  const verb = level === "down" ? (affected === 1 ? "is down" : "are down") : affected === 1 ? "has a problem" : "have a problem";
-  const headline = affected === 0 ? "" : `${count(affected)} of ${plural(totalOf(status), "link")} ${verb}`;
+  const verb =
+    level === "down"
+      ? affected === 1
+        ? "is down"
+        : "are down"
+      : affected === 1
+        ? "has a problem"
+        : "have a problem";
+  const headline =
+    affected === 0 ? "" : `${count(affected)} of ${plural(totalOf(status), "link")} ${verb}`;
   const unlisted = links.down + links.warning - problems.length;
   return (
     <>
@@ -75,7 +88,9 @@ function Problems({ status }: { status: Status }): VNode {
             {problems.map(({ key, name, status: text, spool }) => (
               <p key={key}>
                 <a href={linkHref(key)}>{name}</a> — {text}.
-                {spool !== null && spool.msgs > 0 && ` Its spool holds ${plural(spool.msgs, "message")}.`}
+                {spool !== null &&
+                  spool.msgs > 0 &&
+                  ` Its spool holds ${plural(spool.msgs, "message")}.`}
               </p>
             ))}
             {unlisted > 0 && <p>The table of links lists {count(unlisted)} more.</p>}
@@ -97,8 +112,16 @@ function Figures({ status }: { status: Status }): VNode {
   const figures = [
     ["Links up", count(links.up + links.warning), `of ${count(totalOf(status))}`],
     ["Clients", count(status.clients), ""],
-    ["Messages in", rates ? `${rate(rates.msgsIn)}/s` : NONE, rates ? `${size(rates.bytesIn)}/s` : ""],
-    ["Messages out", rates ? `${rate(rates.msgsOut)}/s` : NONE, rates ? `${size(rates.bytesOut)}/s` : ""],
+    [
+      "Messages in",
+      rates ? `${rate(rates.msgsIn)}/s` : NONE,
+      rates ? `${size(rates.bytesIn)}/s` : "",
+    ],
+    [
+      "Messages out",
+      rates ? `${rate(rates.msgsOut)}/s` : NONE,
+      rates ? `${size(rates.bytesOut)}/s` : "",
+    ],
     ...(spooled ? [["Spooled messages", count(spooled.msgs), size(spooled.bytes)]] : []),
   ];
   return (

@@ -11,7 +11,11 @@ const COLUMNS: readonly Column<ServerRow>[] = [
     title: "Server",
     look: "wide",
     cell: ({ name, isSelf, cluster, version }) => (
-      <Pair below={[isSelf && "This server", cluster !== name && cluster, `NATS ${version}`].filter(Boolean).join(" · ")}>
+      <Pair
+        below={[isSelf && "This server", cluster !== name && cluster, `NATS ${version}`]
+          .filter(Boolean)
+          .join(" · ")}
+      >
         <b>{name}</b>
       </Pair>
     ),

@@ -12,7 +12,10 @@ function Consumers({ consumers, consumerCount }: StreamRow): VNode {
     <>
       {consumerCount === 0 && NONE}
       {consumers.map(({ name, pending, unacknowledged, redelivered }) => (
-        <Pair key={name} below={`${count(unacknowledged)} unacknowledged · ${count(redelivered)} redelivered`}>
+        <Pair
+          key={name}
+          below={`${count(unacknowledged)} unacknowledged · ${count(redelivered)} redelivered`}
+        >
           <b>{name}</b> {pending === 0 ? "is up to date" : `is ${count(pending)} behind`}
         </Pair>
       ))}
@@ -66,7 +69,9 @@ export function Streams(): VNode {
       live={live}
       columns={COLUMNS}
       rowKey={(row) => `${row.account} ${row.name}`}
-      empty={live.data?.isEnabled ? "There are no streams yet." : "JetStream is off on this server."}
+      empty={
+        live.data?.isEnabled ? "There are no streams yet." : "JetStream is off on this server."
+      }
     />
   );
 }

@@ -86,7 +86,7 @@ class LinkList {
 
   *read(samples: readonly LinkSample[], now: Millis): Task {
     const meters = new Map<string, RateMeter>();
-    this.rows = yield* gather(samples, ({ totals, ...sample }, ) => {
+    this.rows = yield* gather(samples, ({ totals, ...sample }) => {
       // The connections of a route's pool have the same name.
       let { key } = sample;
       if (meters.has(key)) key += meters.size;

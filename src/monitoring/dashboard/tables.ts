@@ -15,7 +15,15 @@ import type { StreamView } from "../jetstream-view.ts";
 import { MonitorError, type Query, queryBool, queryText, queryUint } from "../query.ts";
 import type { MonitorState } from "../state.ts";
 import { compareNames, matching, pageOf } from "./paging.ts";
-import type { AccountRow, ClientRow, CrossingRow, StreamRow, Usage, Views } from "./views.ts";
+import type {
+  AccountRow,
+  ClientRow,
+  CrossingRow,
+  LinkRow,
+  StreamRow,
+  Usage,
+  Views,
+} from "./views.ts";
 
 const MAX_LISTED_CONSUMERS = 10;
 
@@ -108,7 +116,9 @@ function fullest({ connections, leaves, memory, storage }: AccountRow): number {
 export function* streams({ jetstream }: MonitorState, query: Query): Task<Views["streams"]> {
   const all: { readonly account: string; readonly stream: StreamView }[] = [];
   for (const account of jetstream?.accountNames() ?? []) {
-    yield* each(jetstream?.account(account)?.streams() ?? [], (stream) => all.push({ account, stream }));
+    yield* each(jetstream?.account(account)?.streams() ?? [], (stream) =>
+      all.push({ account, stream }),
+    );
     yield;
   }
   const found = yield* matching(all, query, ({ account, stream }) => `${account} ${stream.name}`);
@@ -149,16 +159,22 @@ function* streamRow(account: string, stream: StreamView): Task<StreamRow> {
   };
 }
 
-export function* explanation(state: MonitorState, query: Query): Task<Views["explain"]> {
+/** `links` supplies the last known names of remotes that are down. */
+export function* explanation(
+  state: MonitorState,
+  query: Query,
+  links: readonly LinkRow[],
+): Task<Views["explain"]> {
   const { subject, account } = explainOptions(query);
   const name = account || state.remotes[0]?.account || state.engine.global.name;
   const found = yield* explainSubject(state, { subject, account: name });
   if (!found.accountKnown) throw new MonitorError(400, `this server has no account "${name}"`);
+  const names = new Map(links.map((link) => [link.remoteId, link.name]));
   const all: CrossingRow[] = [
     ...found.members.map((one) => ({ ...one, kind: "route" as const })),
     ...found.gateways.map((one) => ({ ...one, kind: "gateway" as const })),
     ...found.links.map((link) => ({
-      name: link.remoteServer || link.url.replace(/^\w[\w-]*:\/\//, ""),
+      name: link.remoteServer || names.get(link.remoteId ?? 0) || link.url,
       kind: link.remoteId === null ? ("leaf" as const) : ("remote" as const),
       out: link.out,
       in: link.in,

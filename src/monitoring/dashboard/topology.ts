@@ -74,11 +74,17 @@ function* pruned(from: Branch, depth: number): Task<TopologyNode> {
   const { name, kind, key, level, status, cluster, rates } = from;
   // Hubs, members and gateways are few, and matter more than one leaf node of many.
   const rank = (one: Branch): number => 2 * one.worst + (one.kind === "leaf" ? 1 : 0);
-  const all = yield* sorted(from.children, (a, b) => rank(a) - rank(b) || compareNames(a.name, b.name));
+  const all = yield* sorted(
+    from.children,
+    (a, b) => rank(a) - rank(b) || compareNames(a.name, b.name),
+  );
   const max = MAX_CHILDREN[depth] ?? 0;
   const hubs = all.filter((one) => one.kind !== "leaf").slice(0, max);
   const leaves = all.filter((one) => one.kind === "leaf");
-  const shown = new Set([...hubs, ...leaves.slice(0, leaves.length > max ? Math.ceil(max / 2) : max)]);
+  const shown = new Set([
+    ...hubs,
+    ...leaves.slice(0, leaves.length > max ? Math.ceil(max / 2) : max),
+  ]);
   const children: TopologyNode[] = [];
   for (const child of [...shown].sort((a, b) => compareNames(a.name, b.name)))
     children.push(yield* pruned(child, depth + 1));

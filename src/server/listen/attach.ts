@@ -164,7 +164,8 @@ function handlersOf(source: Emitter): Handlers {
     )
       return true;
     if (event === "request")
-      for (const serve of all.requests) if (serve(request, details[1] as ServerResponse)) return true;
+      for (const serve of all.requests)
+        if (serve(request, details[1] as ServerResponse)) return true;
     return emit(event, ...details);
   };
   return all;

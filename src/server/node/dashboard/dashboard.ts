@@ -145,7 +145,8 @@ export class Dashboard {
     if (host.isStopping) throw new MonitorError(503, "the server is stopping");
     const remote = host.remotes.all.find((one) => one.id === id);
     if (remote === undefined) throw new MonitorError(404, `no remote has the id ${id}`);
-    if (action === "disable" || action === "enable") new Remotes(host, remoteReader(host))[action](id);
+    if (action === "disable" || action === "enable")
+      new Remotes(host, remoteReader(host))[action](id);
     else if (remote.state === "disabled") throw new MonitorError(409, "the remote is disabled");
     else remote.redial();
     const from = request.socket.remoteAddress ?? "an unknown address";

@@ -44,14 +44,22 @@ function describe(event: ServerEvent): [Topic, Level, string] {
       return ["link", "down", `${who(event)} went down: ${event.reason}`];
     case "denied": {
       const verb = { publish: "publish to", deliver: "receive", subscribe: "subscribe to" };
-      return ["client", "warning", `${who(event)} may not ${verb[event.operation]} ${event.subject}`];
+      return [
+        "client",
+        "warning",
+        `${who(event)} may not ${verb[event.operation]} ${event.subject}`,
+      ];
     }
     case "slow":
       return ["server", "warning", `${who(event)} is a slow consumer`];
     case "spool.full":
       return ["link", "warning", `The spool for ${event.spool.peer} is full`];
     case "spool.discarding":
-      return ["link", "warning", `The spool for ${event.spool.peer} discards messages (${event.reason})`];
+      return [
+        "link",
+        "warning",
+        `The spool for ${event.spool.peer} discards messages (${event.reason})`,
+      ];
     case "spool.drained":
       return ["link", "up", `The spool for ${event.spool.peer} has sent its backlog`];
     case "reloaded":

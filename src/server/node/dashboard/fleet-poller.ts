@@ -1,7 +1,13 @@
 /** Asks the other servers on the system account for their state, while a page is open. */
 import { promisify } from "node:util";
 import { gunzip } from "node:zlib";
-import { latin1, type Millis, type Subscription, utf8Bytes, utf8ToLatin1 } from "../../../core/index.ts";
+import {
+  latin1,
+  type Millis,
+  type Subscription,
+  utf8Bytes,
+  utf8ToLatin1,
+} from "../../../core/index.ts";
 import { Fleet, FLEET_REQUESTS } from "../../../monitoring/dashboard/fleet.ts";
 import { now } from "../../clock.ts";
 import type { DashboardHost } from "./host.ts";
@@ -39,22 +45,31 @@ export class FleetPoller {
     const account = engine.account(systemAccount);
     const inbox = `$SYS._INBOX_.${serverId}.ui`;
     this.#host.drive(() => {
-      this.#subscription ??= engine.subscribeInternal(account, utf8ToLatin1(`${inbox}.*`), "", (message) => {
-        if (message.source !== null) this.#received(message.subject, message.header, message.payload);
-      });
+      this.#subscription ??= engine.subscribeInternal(
+        account,
+        utf8ToLatin1(`${inbox}.*`),
+        "",
+        (message) => {
+          if (message.source !== null)
+            this.#received(message.subject, message.header, message.payload);
+        },
+      );
     });
     for (const request of FLEET_REQUESTS) {
       const subject = utf8ToLatin1(`$SYS.REQ.SERVER.PING.${request}`);
- const reply = utf8ToLatin1(`${inbox}.${request}`);
+      const reply = utf8ToLatin1(`${inbox}.${request}`);
       const message = { account, subject, reply, header: ACCEPT_GZIP, payload: new Uint8Array(0) };
-      this.#host.drive(() => engine.publish({ ...message, source: null, queues: null, isOfHub: false }, now()));
+      this.#host.drive(() =>
+        engine.publish({ ...message, source: null, queues: null, isOfHub: false }, now()),
+      );
     }
   }
 
   stop(): void {
     const subscription = this.#subscription;
     this.#subscription = null;
-    if (subscription !== null) this.#host.drive(() => this.#host.engine.removeSubscription(subscription));
+    if (subscription !== null)
+      this.#host.drive(() => this.#host.engine.removeSubscription(subscription));
   }
 
   #received(subject: string, header: Uint8Array | null, payload: Uint8Array): void {

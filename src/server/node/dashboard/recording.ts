@@ -40,7 +40,7 @@ export class Recording {
     subscriptions: tables.subscriptions,
     accounts: tables.accounts,
     streams: tables.streams,
-    explain: tables.explanation,
+    explain: (state, query) => tables.explanation(state, query, this.#history.rows),
   };
 
   constructor(host: DashboardHost) {
@@ -159,7 +159,18 @@ export class Recording {
         .slice(0, MAX_LISTED_PROBLEMS)
         .map((link) => ({ name: link.name, status: link.status }));
       const isSelf = server === self;
-      return { id, name, isSelf, cluster, version, clients, memory, rates, links: links.length, problems };
+      return {
+        id,
+        name,
+        isSelf,
+        cluster,
+        version,
+        clients,
+        memory,
+        rates,
+        links: links.length,
+        problems,
+      };
     });
     const found = yield* matching(all, query, (one) => `${one.name} ${one.cluster} ${one.version}`);
     const order = (a: ServerRow, b: ServerRow): number =>
