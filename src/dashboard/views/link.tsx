@@ -66,29 +66,30 @@ function Details({
             ))}
         </dl>
       </section>
-      <div class="charts">
-        <Chart
-          title="Messages per second"
-          times={times}
-          lines={{ In: series.msgsIn, Out: series.msgsOut }}
-          format={rate}
-        />
-        <Chart
-          title="Bytes per second"
-          times={times}
-          lines={{ In: series.bytesIn, Out: series.bytesOut }}
-          format={size}
-        />
-        <Chart
-          title="Round-trip time"
-          times={times}
-          lines={{ RTT: series.rtt }}
-          format={roundTrip}
-        />
-        {spool && (
-          <Chart title="Spool size" times={times} lines={{ Size: series.spool }} format={size} />
-        )}
-      </div>
+      <Charts link={link} times={times} series={series} />
     </>
+  );
+}
+
+function Charts({ link: { spool }, times, series }: LinkView): VNode {
+  return (
+    <div class="charts">
+      <Chart
+        title="Messages per second"
+        times={times}
+        lines={{ In: series.msgsIn, Out: series.msgsOut }}
+        format={rate}
+      />
+      <Chart
+        title="Bytes per second"
+        times={times}
+        lines={{ In: series.bytesIn, Out: series.bytesOut }}
+        format={size}
+      />
+      <Chart title="Round-trip time" times={times} lines={{ RTT: series.rtt }} format={roundTrip} />
+      {spool && (
+        <Chart title="Spool size" times={times} lines={{ Size: series.spool }} format={size} />
+      )}
+    </div>
   );
 }
