@@ -9,8 +9,10 @@ import { dts } from "rollup-plugin-dts";
 
 const root = fileURLToPath(new URL("..", import.meta.url));
 const LIBRARY = `${root}dist/src/server/index.d.ts`;
+const BROWSER = `${root}dist/src/browser/index.d.ts`;
 const ENTRIES = {
   frond: LIBRARY,
+  browser: BROWSER,
   config: `${root}dist/src/compat/config.d.ts`,
   core: `${root}dist/src/compat/core.d.ts`,
   service: `${root}dist/src/service/index.d.ts`,
@@ -48,7 +50,7 @@ async function declarations(entry) {
   });
   const { output } = await bundle.generate({
     paths: { [LIBRARY]: "./frond.js" },
-    banner: entry === LIBRARY ? BANNER : "",
+    banner: entry === LIBRARY || entry === BROWSER ? BANNER : "",
   });
   await bundle.close();
   return withTypesApart(

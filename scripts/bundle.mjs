@@ -2,12 +2,21 @@
  * Makes what the package ships out of `dist/src`:
  *
  * - `dist/esm`, the library for `import`: a file for each source file;
+ * - `dist/esm/browser`, `frond/browser`: the leaf node, and a file for each part that it loads on demand;
  * - `dist/cjs`, the library for `require` and the two commands, in a few small files: a command starts in less than half the
  *   time that two hundred modules need. What only the commands use is in there too, so that it is no dependency;
  * - `dist/bin`, which starts the commands with Node's compile cache, where there is one, and the server with the code of
  *   its last start (`src/cli/warm-code.ts`).
  */
-import { chmodSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import {
+  chmodSync,
+  copyFileSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { fileURLToPath } from "node:url";
 import { rolldown } from "rolldown";
 import { parseAst } from "rolldown/parseAst";
@@ -89,8 +98,9 @@ function* statementsIn(node, depth) {
  * @param {Record<string, string>} entries Name -> path below `dist/src`.
  * @param {string[]} external Packages that are left out.
  * @param {import("rolldown").OutputOptions} output
+ * @param {import("rolldown").InputOptions} [input]
  */
-async function bundle(entries, external, output) {
+async function bundle(entries, external, output, input = {}) {
   const bundled = await rolldown({
     input: Object.fromEntries(
       Object.entries(entries).map(([name, path]) => [name, `${root}/dist/src/${path}.js`]),
@@ -102,6 +112,7 @@ async function bundle(entries, external, output) {
     checks: { ineffectiveDynamicImport: false },
     plugins: [output.format === "cjs" ? whenUsed : inLines],
     external: (id) => id.startsWith("node:") || external.some((name) => id.startsWith(name)),
+    ...input,
   });
   rmSync(`${output.dir}`, { recursive: true, force: true });
   const { output: files } = await bundled.write(output);
@@ -110,11 +121,9 @@ async function bundle(entries, external, output) {
 }
 
 const dashboardFiles = await buildDashboard();
-await bundle({ ...LIBRARY, [BCRYPT_WORKER]: BCRYPT_WORKER }, installed, {
-  dir: `${root}/dist/esm`,
+/** @type {import("rolldown").OutputOptions} */
+const ESM = {
   format: "esm",
-  preserveModules: true,
-  preserveModulesRoot: `${root}/dist/src`,
   comments: false,
   // Shorter, but with its names and its statements.
   minify: {
@@ -122,7 +131,20 @@ await bundle({ ...LIBRARY, [BCRYPT_WORKER]: BCRYPT_WORKER }, installed, {
     compress: { joinVars: false, sequences: false },
     codegen: { removeWhitespace: true },
   },
+};
+await bundle({ ...LIBRARY, [BCRYPT_WORKER]: BCRYPT_WORKER }, installed, {
+  ...ESM,
+  dir: `${root}/dist/esm`,
+  preserveModules: true,
+  preserveModulesRoot: `${root}/dist/src`,
 });
+await bundle(
+  { index: "browser/index" },
+  ["@nats-io/"],
+  { ...ESM, dir: `${root}/dist/esm/browser`, chunkFileNames: "[name].js" },
+  { platform: "browser", preserveEntrySignatures: "allow-extension" },
+);
+copyFileSync(`${root}/api/browser.d.ts`, `${root}/dist/esm/browser/index.d.ts`);
 // The service's thread shares no objects with the program, so one build of it is enough. It has
 // nodemailer built in, which therefore cannot conflict with a user's own version.
 writeFileSync(`${root}/dist/esm/${SERVICE_WORKER}.js`, 'import "../../cjs/service-worker.js";\n');

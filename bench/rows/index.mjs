@@ -1,5 +1,6 @@
 /** All rows, in the table's order. */
 import { accountRows } from "./accounts.mjs";
+import { browserRows } from "./browser.mjs";
 import { burstRows } from "./bursts.mjs";
 import { gatewayRows } from "./gateways.mjs";
 import { jetStreamRows } from "./jetstream.mjs";
@@ -22,6 +23,7 @@ export const rows = [
   ...burstRows,
   ...jetStreamRows,
   ...processRows,
+  ...browserRows,
   ...accountRows,
   ...serviceRows,
 ];

@@ -9,8 +9,21 @@ export type Timer = ReturnType<typeof globalThis.setTimeout>;
 type Later = <A extends unknown[]>(work: (...args: A) => void, ...args: A) => unknown;
 
 /** Runs work after pending I/O. */
-export const setImmediate: Later =
-  globalThis.setImmediate ?? ((work, ...args) => setTimeout(work, 0, ...args));
+export const setImmediate: Later = globalThis.setImmediate ?? messageTasks();
+
+/** Runs work through a message port, which a background tab does not throttle as it does timers. */
+function messageTasks(): Later {
+  // Test environments such as jsdom hide `setImmediate`. An open port would keep Node running.
+  if (globalThis.process !== undefined) return (work, ...args) => setTimeout(work, 0, ...args);
+  const tasks: (() => void)[] = [];
+  const channel = new MessageChannel();
+  channel.port1.addEventListener("message", () => tasks.shift()?.());
+  channel.port1.start();
+  return (work, ...args) => {
+    tasks.push(() => work(...args));
+    channel.port2.postMessage(null);
+  };
+}
 
 /** Runs work before any I/O. */
 export const nextTick: Later =

@@ -2,7 +2,6 @@
 import { deepEqual, equal } from "node:assert/strict";
 import { isBuiltin } from "node:module";
 import { join } from "node:path";
-import { createContext, runInContext } from "node:vm";
 import { rolldown, type OutputChunk } from "rolldown";
 import { filesBelow, ROOT } from "./tree.ts";
 import { slowTest } from "../support/slow.ts";
@@ -10,10 +9,6 @@ import { slowTest } from "../support/slow.ts";
 /** The places that need Node: sockets, stream storage, the official Node client, and the composition root. */
 const FOR_NODE =
   /^src\/(transports\/node|server\/(node|listen|routes|gateways|jetstream|monitor\/monitor|server\.ts|index\.ts))/;
-
-/** What a page finds there, besides the language's own. */
-const BROWSERS_HAVE =
-  "crypto performance queueMicrotask setTimeout clearTimeout setInterval clearInterval TextEncoder TextDecoder URL AbortController";
 
 const PORTABLE = filesBelow(
   ["src/core", "src/config", "src/auth", "src/monitoring", "src/transports", "src/server"],
@@ -49,15 +44,4 @@ async function bundled(files: readonly string[]): Promise<OutputChunk> {
 slowTest("core, config, auth, monitoring and most of the server need nothing of Node", async () => {
   const { imports } = await bundled(PORTABLE);
   deepEqual(imports.filter(isBuiltin), []);
-});
-
-slowTest("a leaf node joins a hub and sends it a message, in a page without Node", async () => {
-  const { code } = await bundled(["test/project/browser-program.ts"]);
-  const page = createContext(
-    Object.fromEntries(
-      BROWSERS_HAVE.split(" ").map((name) => [name, Reflect.get(globalThis, name)]),
-    ),
-  );
-  const answer: unknown = await runInContext(`${code}; page.sendOne("hello")`, page);
-  equal(answer, "greet.me: hello");
 });

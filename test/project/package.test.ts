@@ -15,6 +15,7 @@ interface Package {
   >;
   readonly dependencies: Record<string, string>;
   readonly peerDependencies?: Record<string, string>;
+  readonly peerDependenciesMeta?: Record<string, { readonly optional: boolean }>;
   readonly scripts: Record<string, string>;
 }
 
@@ -74,7 +75,9 @@ test("dependencies are ranges, so that they share a copy with the user's own", (
   );
   // transport-node pins its own nats-core; a second dependency on it could be another copy.
   ok(!("@nats-io/nats-core" in manifest.dependencies));
-  equal(manifest.peerDependencies, undefined);
+  // `frond/browser` uses the copy that is there already.
+  deepEqual(Object.keys(manifest.peerDependencies ?? {}), ["@nats-io/nats-core"]);
+  equal(manifest.peerDependenciesMeta?.["@nats-io/nats-core"]?.optional, true);
 });
 
 test("nothing runs at install", () => {

@@ -139,7 +139,8 @@ class InProcessTransport implements Transport, MemoryWireHandler {
 
   connect(_server: Server, _options: ConnectionOptions): Promise<void> {
     const { a: local, b: remote } = memoryPair(
-      { schedule: queueMicrotask, host: "in-process" },
+      // A browser's `queueMicrotask` throws if it is called as a method.
+      { schedule: (task) => queueMicrotask(task), host: "in-process" },
       this,
       NO_HANDLER,
     );

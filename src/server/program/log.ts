@@ -15,7 +15,11 @@ export class ProgramLog implements Logger {
   readonly #warn: (text: string) => void;
 
   /** `warn` is called if the log function throws after the start. */
-  constructor(options: Options, sink: LogSink | null, warn: (text: string) => void) {
+  constructor(
+    options: Pick<Options, "debug" | "trace">,
+    sink: LogSink | null,
+    warn: (text: string) => void,
+  ) {
     this.#warn = warn;
     this.debugEnabled = options.debug;
     this.traceEnabled = options.trace;

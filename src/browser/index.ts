@@ -1,0 +1,170 @@
+/**
+ * `frond/browser`: a leaf node for a page or a worker. These exports are public API and follow
+ * semver. `api/` holds their declarations.
+ */
+import type { ConnectionOptions, NatsConnection } from "@nats-io/nats-core";
+import type { Explanation } from "../monitoring/index.ts";
+import type {
+  MessageHandler,
+  ProgramSubscription,
+  PublishOptions,
+} from "../server/program/client.ts";
+import { type InAccount, ProgramClients } from "../server/program/clients.ts";
+import type { ServerEvent } from "../server/program/events.ts";
+import { explainNow } from "../server/program/explain.ts";
+import type { Data, Message } from "../server/program/message.ts";
+import { interestReady, linksReady } from "../server/program/ready.ts";
+import type { RequestOptions } from "../server/program/requests.ts";
+import { type ProgramSpool, programSpools } from "../server/program/spools.ts";
+import { Remotes } from "../server/remotes/remotes.ts";
+import type { LeafOptions, LeafRemoteInput } from "./input.ts";
+import { LeafNode } from "./leaf-node.ts";
+
+export { ConfigError, type ConfigProblem } from "../config/config-error.ts";
+export { MessageError, type MessageErrorCode } from "../server/program/errors.ts";
+export { StartError, type StartErrorCode } from "../server/start-error.ts";
+export { FROND_VERSION } from "../server/version.ts";
+export type { LeafOptions, LeafRemoteInput } from "./input.ts";
+export type * from "../config/link-filter.ts";
+export type {
+  ExplainedLink,
+  ExplainedReason,
+  ExplainedVerdict,
+  Explanation,
+} from "../monitoring/index.ts";
+export type {
+  MessageHandler,
+  ProgramSubscription,
+  PublishOptions,
+} from "../server/program/client.ts";
+export type { EventConnection, EventSpool, ServerEvent } from "../server/program/events.ts";
+export type { Data, Message } from "../server/program/message.ts";
+export type { RequestOptions } from "../server/program/requests.ts";
+export type { ProgramSpool } from "../server/program/spools.ts";
+export type {
+  RemoteCredentials,
+  RemoteLink,
+  Remotes,
+  RemoteSnapshot,
+} from "../server/remotes/remotes.ts";
+export type { DiscardReason, SpooledMessage, SpoolEvent, SpoolState } from "../spool/types.ts";
+
+export interface LeafReadyOptions {
+  /** Wait until every leaf link that is not disabled is up. */
+  readonly links?: boolean | undefined;
+  /** Wait until this subject has a subscriber behind a leaf link. */
+  readonly interest?: string | undefined;
+  /** The timeout in milliseconds; 10,000 by default. */
+  readonly timeout?: number | undefined;
+}
+
+/** A running leaf node. Its methods work like those of `Server` in Node. Its only account is `$G`. */
+export class Leaf {
+  /** The links to hubs: read their state, or add, remove and change them. */
+  readonly remotes: Remotes<LeafRemoteInput>;
+  readonly #node: LeafNode;
+  readonly #clients: ProgramClients;
+
+  /** @internal */
+  constructor(node: LeafNode) {
+    this.#node = node;
+    this.#clients = new ProgramClients(node, () => false);
+    this.remotes = new Remotes(node, node.reader);
+  }
+
+  get serverId(): string {
+    return this.#node.engine.options.serverId;
+  }
+
+  /** The spools of the remotes. */
+  get spools(): ProgramSpool[] {
+    return programSpools(this.#node);
+  }
+
+  /** Resolves when the spools are open and all conditions in `options` are met. */
+  async ready({ links = false, interest, timeout = 10_000 }: LeafReadyOptions = {}): Promise<void> {
+    const node = this.#node;
+    node.checkRunning();
+    await node.spools.settled;
+    if (links) await linksReady(node, timeout);
+    if (interest !== undefined) {
+      await interestReady(node, { account: "$G", subject: interest }, timeout);
+    }
+  }
+
+  /**
+   * Publishes a message. A string is sent as UTF-8. Returns false under backpressure; `await
+   * flush()` then waits until the receivers have caught up.
+   */
+  publish(subject: string, data?: Data, options: PublishOptions & InAccount = {}): boolean {
+    return this.#clients.of(options.account).publish(subject, data, options);
+  }
+
+  /** Calls `handler` for each message on `subject`. With `queue`, it joins that queue group. */
+  subscribe(
+    subject: string,
+    handler: MessageHandler,
+    options: { readonly queue?: string | undefined } & InAccount = {},
+  ): ProgramSubscription {
+    return this.#clients.of(options.account).subscribe(subject, handler, options.queue);
+  }
+
+  /**
+   * Sends a request and resolves with the first reply. Rejects with `NO_RESPONDERS`, or with
+   * `TIMEOUT` (after one second by default).
+   */
+  async request(
+    subject: string,
+    data?: Data,
+    options: RequestOptions & InAccount = {},
+  ): Promise<Message> {
+    return this.#clients.of(options.account).requests.send(subject, data, options);
+  }
+
+  /**
+   * Resolves when everything published so far has been routed or stored in its spool, and the
+   * connected hubs have received the subscriptions.
+   */
+  async flush(options: InAccount = {}): Promise<void> {
+    await this.#clients.of(options.account).flush();
+  }
+
+  /** Yields the leaf node's events from now until it stops. */
+  events(): AsyncIterableIterator<ServerEvent> {
+    this.#node.checkRunning();
+    return this.#node.events.read();
+  }
+
+  /** Explains whether a message on `subject` would cross each link, and lists what blocks it. */
+  explain(subject: string, options: { readonly account?: string } = {}): Explanation {
+    this.#node.checkRunning();
+    return explainNow(this.#node.explainState(), { ...options, subject });
+  }
+
+  /** Connects an official client (`@nats-io/nats-core`) to this leaf node without a socket. */
+  async connect(options: ConnectionOptions = {}): Promise<NatsConnection> {
+    const { connect } = await import("./official-client.ts");
+    this.#node.checkRunning();
+    return connect(this.#node, options);
+  }
+
+  /** Closes the links and the spools. Another tab can then open the same spools. */
+  stop(): Promise<void> {
+    return this.#node.stop();
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.stop();
+  }
+}
+
+/**
+ * Starts a leaf node in this page or worker. It does not wait for the hubs, so it also starts
+ * offline. Rejects with a `ConfigError` for invalid options, and with a `StartError`
+ * (`STORE_FAILED`) if a spool cannot be opened.
+ */
+export async function startLeaf(options: LeafOptions = {}): Promise<Leaf> {
+  const node = new LeafNode(options);
+  await node.start();
+  return new Leaf(node);
+}

@@ -1,0 +1,226 @@
+/**
+ * A `Disk` in IndexedDB. Reads must be synchronous, so the files are also held in memory. Each
+ * transaction stores all changes so far, and the database is therefore always a consistent
+ * snapshot. A Web Lock admits one page or worker at a time. docs/browser.md describes the format.
+ */
+import { messageOf } from "../core/index.ts";
+import type { LockedDisk } from "../server/spool/slot.ts";
+import { type Completion, MemoryDisk, StorageError } from "../storage/index.ts";
+
+/** The format's version, stored as the version of the database. */
+const VERSION = 1;
+const STORE = "pages";
+/** Each write stores whole pages. */
+const PAGE_BYTES = 16 * 1024;
+/** After a reload, the previous page may hold the lock for a moment. */
+const LOCK_TIMEOUT = 2000;
+
+type PageKey = [path: string, page: number];
+
+/** The changes that one transaction stores. */
+class Changes {
+  /** The files whose stored pages are deleted first. */
+  readonly cleared = new Set<string>();
+  /** The numbers of the changed pages of each file. */
+  readonly pages = new Map<string, Set<number>>();
+  readonly waiters: Completion[] = [];
+
+  addPage(path: string, page: number): void {
+    this.pages.set(path, (this.pages.get(path) ?? new Set<number>()).add(page));
+  }
+}
+
+/** Locks and loads a database. Rejects with a `StorageError`. */
+export async function openIndexedDisk(directory: string): Promise<LockedDisk> {
+  const name = `frond:${directory}`;
+  let unlock = (): void => {};
+  let database: IDBDatabase | undefined;
+  try {
+    unlock = await lock(name);
+    const opening = indexedDB.open(name, VERSION);
+    opening.addEventListener("upgradeneeded", () => opening.result.createObjectStore(STORE));
+    database = await resultOf(opening);
+    const store = database.transaction(STORE).objectStore(STORE);
+    const [keys, pages] = await Promise.all([
+      resultOf(store.getAllKeys()),
+      resultOf(store.getAll()),
+    ]);
+    return new IndexedDisk(database, unlock, keys as PageKey[], pages as Uint8Array[]);
+  } catch (error) {
+    database?.close();
+    unlock();
+    throw storageError(name, error);
+  }
+}
+
+/** Resolves with the function that releases the lock. The browser releases it if the page ends. */
+function lock(name: string): Promise<() => void> {
+  if (!("indexedDB" in globalThis && "locks" in navigator)) {
+    const text = "a persistent spool needs IndexedDB and a page on https or localhost";
+    throw new StorageError("io", `${text}; use store: "memory" here`);
+  }
+  return new Promise((resolve, reject) => {
+    const hold = (): Promise<void> => new Promise((release) => resolve(release));
+    const signal = AbortSignal.timeout(LOCK_TIMEOUT);
+    navigator.locks.request(name, { signal }, hold).catch((error: unknown) => {
+      const text = `${name} is in use by another tab, worker or leaf node; give each its own dir`;
+      reject(signal.aborted ? new StorageError("locked", text) : storageError(name, error));
+    });
+  });
+}
+
+function resultOf<T>(request: IDBRequest<T>): Promise<T> {
+  return new Promise((resolve, reject) => {
+    request.addEventListener("success", () => resolve(request.result));
+    request.addEventListener("error", () => reject(request.error ?? new Error("request failed")));
+  });
+}
+
+function storageError(name: string, error: unknown): StorageError {
+  if (error instanceof StorageError) return error;
+  switch (error instanceof DOMException ? error.name : "") {
+    case "QuotaExceededError":
+      return new StorageError("full", `${name}: the browser's storage for this site is full`);
+    case "SecurityError":
+      return new StorageError("io", `${name}: the browser denies storage to this site`);
+    case "VersionError":
+      return new StorageError("version", `${name} was written by a newer Frond`);
+    default:
+      return new StorageError("io", `${name}: ${messageOf(error)}`);
+  }
+}
+
+class IndexedDisk extends MemoryDisk implements LockedDisk {
+  override readonly isVolatile = false;
+  readonly #database: IDBDatabase;
+  readonly #unlock: () => void;
+  #next = new Changes();
+  #running: Changes | null = null;
+  #isClosed = false;
+
+  constructor(database: IDBDatabase, unlock: () => void, keys: PageKey[], pages: Uint8Array[]) {
+    super();
+    this.#database = database;
+    this.#unlock = unlock;
+    for (const [i, [path, page]] of keys.entries()) {
+      this.created(path).write(page * PAGE_BYTES, pages[i] as Uint8Array);
+    }
+  }
+
+  override describe(path: string): string {
+    return `${this.#database.name}/${path}`;
+  }
+
+  /** Completes when the bytes are durable, so `sync` has nothing left to do. */
+  override write(path: string, position: number, bytes: Uint8Array, done: Completion): void {
+    const file = this.created(path);
+    const start = Math.min(position, file.size);
+    file.write(position, bytes);
+    this.#changed(path, start, position + bytes.length);
+    this.#commit(done);
+  }
+
+  override truncate(path: string, size: number): void {
+    super.truncate(path, size);
+    this.#replaced(path);
+  }
+
+  override rename(from: string, to: string): void {
+    const paths = this.within(from);
+    super.rename(from, to);
+    for (const path of [...paths, ...this.within(to)]) this.#replaced(path);
+  }
+
+  override remove(path: string, done: Completion): void {
+    const paths = this.within(path);
+    super.remove(path, () => {});
+    for (const one of paths) this.#replaced(one);
+    if (paths.length === 0) done(null);
+    else this.#commit(done);
+  }
+
+  override sync(_path: string, done: Completion): void {
+    this.syncFolder("", done);
+  }
+
+  override syncFolder(_folder: string, done: Completion): void {
+    if (this.#next.cleared.size > 0) this.#commit(done);
+    else if (this.#running !== null && this.#running.cleared.size > 0)
+      this.#running.waiters.push(done);
+    else done(null);
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#commit(() => {});
+  }
+
+  #changed(path: string, start: number, end: number): void {
+    let page = Math.floor(start / PAGE_BYTES);
+    // An empty file has one empty page.
+    do this.#next.addPage(path, page);
+    while (++page * PAGE_BYTES < end);
+  }
+
+  /** The file is stored anew, or deleted if it no longer exists. */
+  #replaced(path: string): void {
+    this.#next.cleared.add(path);
+    this.#changed(path, 0, this.size(path));
+  }
+
+  #commit(done: Completion): void {
+    this.#next.waiters.push(done);
+    if (this.#running === null) this.#begin();
+  }
+
+  #begin(): void {
+    const changes = (this.#running = this.#next);
+    this.#next = new Changes();
+    let transaction: IDBTransaction | undefined;
+    try {
+      const begun = this.#database.transaction(STORE, "readwrite", { durability: "strict" });
+      transaction = begun;
+      this.#store(changes, begun.objectStore(STORE));
+      begun.addEventListener("complete", () => this.#ended(changes, null));
+      begun.addEventListener("abort", () =>
+        this.#ended(changes, begun.error ?? "the write was aborted"),
+      );
+      // Without this, a page that closes now would abort the transaction.
+      begun.commit();
+    } catch (error) {
+      transaction?.abort();
+      queueMicrotask(() => this.#ended(changes, error));
+    }
+  }
+
+  #store({ cleared, pages }: Changes, store: IDBObjectStore): void {
+    for (const path of cleared) store.delete(IDBKeyRange.bound([path, 0], [path, Infinity]));
+    for (const [path, numbers] of pages) {
+      for (const page of numbers) {
+        const length = Math.min(PAGE_BYTES, this.size(path) - page * PAGE_BYTES);
+        if (length < 0) continue;
+        const bytes = new Uint8Array(length);
+        this.read(path, page * PAGE_BYTES, bytes);
+        store.put(bytes, [path, page]);
+      }
+    }
+  }
+
+  #ended(changes: Changes, cause: unknown): void {
+    const error = cause === null ? null : storageError(this.#database.name, cause);
+    if (error !== null) {
+      // The next transaction tries these changes again.
+      for (const path of changes.cleared) this.#next.cleared.add(path);
+      for (const [path, pages] of changes.pages)
+        for (const page of pages) this.#next.addPage(path, page);
+    }
+    // What the waiters write is collected for one transaction.
+    for (const done of changes.waiters) done(error);
+    this.#running = null;
+    if (this.#next.waiters.length > 0) this.#begin();
+    else if (this.#isClosed) {
+      this.#database.close();
+      this.#unlock();
+    }
+  }
+}

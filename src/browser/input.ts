@@ -1,0 +1,54 @@
+/** The types of the options of `startLeaf`. Names and units are those of `startServer`. */
+import type { RemoteOptionsInput } from "../config/index.ts";
+import type { LogLevel } from "../core/index.ts";
+
+export interface LeafOptions {
+  /** The hubs to connect to. */
+  readonly remotes?: readonly LeafRemoteInput[] | undefined;
+  /**
+   * The name that hubs show; random by default. A hub keeps only one link for each name, so two
+   * tabs must not share one.
+   */
+  readonly serverName?: string | undefined;
+  /** The first delay between connection attempts; one second by default. */
+  readonly reconnect?: number | string | undefined;
+  /** How often an idle link is checked; every 20 seconds by default. */
+  readonly pingInterval?: number | string | undefined;
+  /** The maximum size of a message; 1 MiB by default. */
+  readonly maxPayload?: number | undefined;
+  /** Receives the log lines. Without it nothing is logged. */
+  readonly log?: ((level: LogLevel, text: string) => void) | undefined;
+  /** Also log debug lines. */
+  readonly debug?: boolean | undefined;
+}
+
+export interface LeafRemoteInput extends Pick<
+  RemoteOptionsInput,
+  | "nkey"
+  | "denyImports"
+  | "denyExports"
+  | "allowImports"
+  | "allowExports"
+  | "noRandomize"
+  | "requestIsolation"
+  | "ignoreDiscoveredServers"
+  | "firstInfoTimeout"
+  | "dialTimeout"
+  | "reconnectMax"
+  | "disabled"
+  | "maxPending"
+  | "pendingPolicy"
+  | "maxLag"
+  | "filter"
+  | "spool"
+> {
+  /** The `ws://` or `wss://` URL of a hub's WebSocket listener, or several of one cluster. */
+  readonly url?: string | readonly string[] | undefined;
+  /** The same as `url`. */
+  readonly urls?: string | readonly string[] | undefined;
+  readonly token?: string | undefined;
+  readonly user?: string | undefined;
+  readonly password?: string | undefined;
+  /** The text of a `.creds` file, not its path. */
+  readonly credentials?: string | null | undefined;
+}

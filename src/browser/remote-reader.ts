@@ -1,0 +1,154 @@
+/** Converts a page's input for a remote into the options that the server layer uses. */
+import { parseCredentials } from "../auth/keys/creds.ts";
+import { isUserSeed } from "../config/checks/nkey-format.ts";
+import type { LeafRemoteOptions, LinkFilter, ServerUrl, SpoolOptions } from "../config/index.ts";
+import { spoolExportFault } from "../config/remote-options.ts";
+import { parseServerUrl } from "../config/tables/server-url.ts";
+import { type RemoteCredentials, type RemoteReader, withUser } from "../server/remotes/remotes.ts";
+import {
+  callback,
+  COUNT,
+  DURATION,
+  either,
+  Fields,
+  FLAG,
+  type Kind,
+  list,
+  OBJECT,
+  SUBJECTS,
+  TEXT,
+  where,
+  word,
+} from "./fields.ts";
+import type { LeafRemoteInput } from "./input.ts";
+
+/** Longer than in Node, because mobile networks are slow and a page's thread may be busy. */
+export const CONNECT_TIMEOUT = 10_000;
+/** Smaller than in Node, because a page also holds its persistent spool in memory. */
+const DEFAULT_SPOOL_BYTES = 64 * 1024 * 1024;
+const MIN_SPOOL_BYTES = 128;
+
+export const INTERVAL = where(DURATION, "above 0", (time) => time > 0);
+
+const URLS = list<ServerUrl>({
+  expected: "a ws:// or wss:// URL",
+  read(value) {
+    const text = value instanceof URL ? value.href : (TEXT.read(value) ?? "");
+    const url = parseServerUrl(text, /^\s*wss/i.test(text) ? 443 : 80);
+    const isUsable =
+      url && /^wss?$/.test(url.scheme) && url.host && url.port > 0 && url.port < 65_536;
+    return isUsable ? url : undefined;
+  },
+});
+
+const SEED: Kind<string> = {
+  expected: "a user seed (SU…)",
+  read: (value) => (typeof value === "string" && isUserSeed(value) ? value : undefined),
+};
+
+type Keys = Pick<LeafRemoteOptions, "credentials" | "nkey">;
+
+export class BrowserRemoteReader implements RemoteReader<LeafRemoteInput> {
+  /**
+   * The texts of credentials files by name. A remote's options hold only the name, because it
+   * appears in errors and in the spool's storage.
+   */
+  readonly files = new Map<string, string>();
+
+  remote(input: LeafRemoteInput, path = "remote"): LeafRemoteOptions {
+    const fields: Fields = new Fields(input, path);
+    const urls = [fields.get("url", URLS) ?? [], fields.get("urls", URLS) ?? []].flat();
+    const login = readLogin(fields);
+    const spool = fields.get("spool", OBJECT);
+    const remote: LeafRemoteOptions = {
+      urls: urls.map((url) => (login === null ? url : withUser(url, login))),
+      ...this.#keys(fields),
+      denyImports: fields.get("denyImports", SUBJECTS) ?? [],
+      denyExports: fields.get("denyExports", SUBJECTS) ?? [],
+      allowImports: fields.get("allowImports", SUBJECTS),
+      allowExports: fields.get("allowExports", SUBJECTS),
+      noRandomize: fields.get("noRandomize", FLAG) ?? false,
+      requestIsolation: fields.get("requestIsolation", FLAG) ?? false,
+      ignoreDiscoveredServers: fields.get("ignoreDiscoveredServers", FLAG) ?? false,
+      firstInfoTimeout: fields.get("firstInfoTimeout", INTERVAL) ?? CONNECT_TIMEOUT,
+      dialTimeout: fields.get("dialTimeout", INTERVAL),
+      reconnectMax: fields.get("reconnectMax", DURATION) ?? 30_000,
+      disabled: fields.get("disabled", FLAG) ?? false,
+      maxPending: fields.get("maxPending", COUNT),
+      pendingPolicy: fields.get("pendingPolicy", word("drop", "pause", "close")),
+      maxLag: fields.get("maxLag", DURATION),
+      filter: fields.get("filter", callback<LinkFilter>()),
+      spool: spool && readSpool(new Fields(spool, fields.pathOf("spool"))),
+      account: "$G",
+      hub: false,
+      required: false,
+      isolateLeafnodeInterest: false,
+      jetstreamClusterMigrate: null,
+      // The browser decides on TLS, proxies and compression.
+      tls: null,
+      proxy: null,
+      wsCompression: false,
+      wsNoMasking: false,
+      compression: { mode: "off", rttThresholds: [] },
+    };
+    fields.end();
+    if (urls.length === 0) fields.fail("url", "a remote needs a URL");
+    const fault = spoolExportFault(remote);
+    return fault === null ? remote : fields.fail("spool", fault);
+  }
+
+  keys(given: RemoteCredentials): Keys {
+    const fields = new Fields(given, "credentials");
+    readLogin(fields);
+    const keys = this.#keys(fields);
+    fields.end();
+    return keys;
+  }
+
+  #keys(fields: Fields): Keys {
+    const [text, nkey] = [fields.get("credentials", TEXT), fields.get("nkey", SEED)];
+    if (text === null) return { credentials: null, nkey };
+    if (nkey !== null) fields.fail("nkey", "a remote cannot have both credentials and nkey");
+    const parsed = parseCredentials(text);
+    if (typeof parsed === "string") {
+      return fields.fail("credentials", `expected the text of a .creds file, but it ${parsed}`);
+    }
+    // The JWT's signature identifies it, and its start is no secret.
+    const credentials = `creds-${parsed.jwt.split(".").at(-1)?.slice(0, 12)}`;
+    this.files.set(credentials, text);
+    return { credentials, nkey };
+  }
+}
+
+function readLogin(fields: Fields): RemoteCredentials | null {
+  const token = fields.get("token", TEXT);
+  const [user, password] = [fields.get("user", TEXT), fields.get("password", TEXT)];
+  if (user === null && password === null) return token === null ? null : { token };
+  if (token !== null) return fields.fail("token", "a remote cannot have both a token and a user");
+  if (user !== null && password !== null) return { user, password };
+  return fields.fail(user === null ? "user" : "password", "user and password are needed together");
+}
+
+function readSpool(fields: Fields): SpoolOptions {
+  const size = where(
+    COUNT,
+    `but not 1 to ${MIN_SPOOL_BYTES - 1}`,
+    (n) => n === 0 || n >= MIN_SPOOL_BYTES,
+  );
+  const spool: SpoolOptions = {
+    subjects: fields.get("subjects", SUBJECTS) ?? [],
+    store: fields.get("store", word("file", "memory")) ?? "file",
+    dir: fields.get("dir", TEXT) || "spool",
+    maxBytes: fields.get("maxBytes", size) ?? DEFAULT_SPOOL_BYTES,
+    maxMsgs: fields.get("maxMsgs", COUNT) ?? 0,
+    maxAge: fields.get("maxAge", DURATION) ?? 24 * 3_600_000,
+    discard: fields.get("discard", word("old", "new")) ?? "old",
+    sync: fields.get("sync", either(word("always"), INTERVAL)) ?? 120_000,
+    rate: fields.get("rate", COUNT) ?? 0,
+    noInterest: fields.get("noInterest", either(word("keep", "drop"), INTERVAL)) ?? "keep",
+    requests: fields.get("requests", FLAG) ?? false,
+  };
+  fields.end();
+  if (spool.subjects.length > 0) return spool;
+  return fields.fail("subjects", 'a spool needs subjects, such as subjects: ["telemetry.>"]');
+}

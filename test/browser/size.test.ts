@@ -1,0 +1,14 @@
+/** The bundle of `frond/browser` stays small. */
+import { ok } from "node:assert/strict";
+import { test } from "node:test";
+import { fileURLToPath } from "node:url";
+
+/** The present size with a little room. A route protocol or an option table would exceed it. */
+const MAX_GZIPPED_BYTES = 105_000;
+
+test("a page loads no code that only a server needs", async () => {
+  const root = new URL("../../../", import.meta.url);
+  const { browserBundle } = await import(new URL("bench/lib/browser-bundle.mjs", root).href);
+  const bytes = (await browserBundle(fileURLToPath(root))).gzipped();
+  ok(bytes < MAX_GZIPPED_BYTES, `${bytes} bytes; see what src/browser imports`);
+});

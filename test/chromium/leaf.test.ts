@@ -1,0 +1,320 @@
+/** `frond/browser` in Chromium, below both kinds of hub. */
+import { deepEqual, equal, match, ok, rejects } from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { credsAuthenticator } from "@nats-io/transport-node";
+import type { Page, Worker } from "playwright-core";
+import { build } from "vite";
+import type { LeafRemoteInput } from "../../src/browser/index.ts";
+import { directory } from "../../src/testing/servers/directory.ts";
+import { FaultProxy } from "../../src/testing/servers/fault-proxy.ts";
+import { Key } from "../auth/fixtures.ts";
+import { frondServer, natsServer, skipWithout, until } from "../interop/servers.ts";
+import { credsFile, Operator } from "../server/operators.ts";
+import { makeCertificates } from "../transports/certificates.ts";
+import { noChromium, startChromium } from "./chromium.ts";
+import { blankSite, type Hub, ROOT, serve, startHub } from "./leaf-rig.ts";
+
+const arrived = (hub: Hub, count: number): Promise<boolean> =>
+  until(
+    () => `${count} notes, not ${hub.notes.length}`,
+    () => hub.notes.length >= count,
+  );
+
+/** Starts a leaf node as the global `leaf`, and sends a request to its hub. */
+const ask = (scope: Page | Worker, remote: LeafRemoteInput): Promise<string> =>
+  (scope as Page).evaluate(async (json) => {
+    await globalThis.leaf?.stop();
+    globalThis.leaf = await frond.startLeaf({ remotes: [JSON.parse(json)] });
+    await leaf.ready({ links: true, interest: "office.status", timeout: 60_000 });
+    return (await leaf.request("office.status", "", { timeout: 60_000 })).string();
+  }, JSON.stringify(remote));
+
+/** Starts a leaf node with a persistent spool, and returns the number of its messages. */
+const start = (page: Page): Promise<number | undefined> =>
+  page.evaluate(async () => {
+    const remotes = [{ url: "ws://hub.invalid", disabled: true, spool: { subjects: "notes.>" } }];
+    globalThis.leaf = await frond.startLeaf({ remotes });
+    return leaf.spools[0]?.msgs;
+  });
+const texts = (page: Page): Promise<string[] | undefined> =>
+  page.evaluate(() =>
+    leaf.spools[0]?.peek().map(({ payload }) => new TextDecoder().decode(payload)),
+  );
+
+test("a leaf node in a browser", { skip: noChromium }, async (all) => {
+  const browser = await startChromium(all);
+  const site = await blankSite(all);
+  const example = directory();
+  const root = join(ROOT, "examples/browser");
+  await build({ root, logLevel: "error", build: { outDir: example, emptyOutDir: true } });
+  const open = async (url = site): Promise<Page> => {
+    const page = await browser.newPage({ ignoreHTTPSErrors: true });
+    await page.goto(url);
+    return page;
+  };
+
+  for (const kind of [frondServer, natsServer]) {
+    const options = { skip: skipWithout(kind) };
+
+    await all.test(
+      `${kind.name}: the example's notes outlast a cut line and a reload`,
+      options,
+      async (t) => {
+        const hub = await startHub(t, kind);
+        const line = await FaultProxy.start({ port: hub.port });
+        t.after(() => line.close());
+        const login = JSON.stringify({
+          url: `ws://127.0.0.1:${line.port}`,
+          ignoreDiscoveredServers: true,
+        });
+        const page = await open(await serve(t, example, { "/login.json": login }));
+        const shows = (id: string, text: string) =>
+          page.locator(id).getByText(text, { exact: true }).waitFor();
+        const write = async (text: string): Promise<void> => {
+          await page.fill("#text", text);
+          await page.press("#text", "Enter");
+        };
+        await shows("#state", "Connected");
+        await write("0");
+        await arrived(hub, 1);
+        await page.click("#ask");
+        await shows("#answer", "open");
+        await shows("#count", "0");
+
+        line.refuse(true);
+        line.cut();
+        await shows("#state", "Connecting");
+        for (const text of ["1", "2", "<b>3</b>"]) await write(text);
+        await shows("#waiting", "<b>3</b>");
+        await page.reload();
+        await shows("#count", "3");
+        await page.check("#offline");
+        await shows("#state", "Offline");
+        line.refuse(false);
+        await write("4");
+        await shows("#count", "4");
+        await page.uncheck("#offline");
+        await arrived(hub, 5);
+        await shows("#count", "0");
+        deepEqual(hub.notes, ["0", "1", "2", "<b>3</b>", "4"]);
+        await page.close();
+      },
+    );
+
+    await all.test(
+      `${kind.name}: a worker logs in with a password, an nkey or a token`,
+      options,
+      async (t) => {
+        const page = await open();
+        const started = page.waitForEvent("worker");
+        await page.evaluate(
+          () => void Reflect.set(globalThis, "worker", new Worker("/page.js", { type: "module" })),
+        );
+        const worker = await started;
+        await worker.evaluate('import("/page.js").then(() => {})');
+        const key = new Key("user");
+        const login = { user: "a", pass: "p@ss:/ w" };
+        const users = `{ user: a, password: "${login.pass}" }, { nkey: ${key.public} }`;
+        const hub = await startHub(
+          t,
+          kind,
+          { config: `authorization { users: [${users}] }` },
+          login,
+        );
+        const { url } = hub;
+        equal(await ask(worker, { url, nkey: key.seed }), "open");
+        equal(
+          await ask(worker, {
+            url,
+            user: "a",
+            password: login.pass,
+            spool: { subjects: "notes.>" },
+          }),
+          "open",
+        );
+        await worker.evaluate(() => leaf.publish("notes.new", "from a worker"));
+        await arrived(hub, 1);
+        const refusal = await worker.evaluate(async () => {
+          leaf.remotes.rotate(1, { user: "a", password: "wrong" });
+          while (leaf.remotes.get(1)?.attempts === 0)
+            await new Promise((next) => setTimeout(next, 10));
+          return leaf.remotes.get(1)?.lastError ?? "";
+        });
+        match(refusal, /Authorization Violation/i);
+        const other = await startHub(
+          t,
+          kind,
+          { config: "authorization { token: s3cret }" },
+          { token: "s3cret" },
+        );
+        equal(await ask(worker, { url: other.url, token: "s3cret" }), "open");
+        await page.close();
+      },
+    );
+
+    await all.test(
+      `${kind.name}: credentials over wss, and large messages both ways`,
+      options,
+      async (t) => {
+        const operator = new Operator();
+        const credentials = readFileSync(credsFile(operator.account()).path, "utf8");
+        const preload = [...operator.preload].map(([key, jwt]) => `${key}: ${jwt}`).join("\n");
+        const { serverCert, serverKey } = makeCertificates();
+        const settings = {
+          config: `operator: ${operator.jwt}\nresolver: MEMORY\nresolver_preload {\n${preload}\n}`,
+          websocket: `compression: true\ntls { cert_file: "${serverCert}", key_file: "${serverKey}" }`,
+        };
+        const hub = await startHub(t, kind, settings, {
+          authenticator: credsAuthenticator(Buffer.from(credentials)),
+        });
+        hub.client.subscribe("echo", {
+          callback: (_, message) => void message.respond(message.data),
+        });
+        await hub.client.flush();
+        const page = await open();
+        equal(await ask(page, { url: hub.url, credentials }), "open");
+        const sizes = await page.evaluate(async () => {
+          await leaf.ready({ interest: "echo" });
+          const echo = () => leaf.request("echo", new Uint8Array(900_000), { timeout: 60_000 });
+          return (await Promise.all([echo(), echo(), echo()])).map(({ data }) => data.length);
+        });
+        deepEqual(sizes, [900_000, 900_000, 900_000]);
+        await page.close();
+      },
+    );
+  }
+
+  await all.test(
+    "it reconnects when the browser is online, and needs no timer to send",
+    async (t) => {
+      const hub = await startHub(t, frondServer);
+      const page = await browser.newPage();
+      // Timers never fire here, which is worse than in any background tab.
+      await page.addInitScript("globalThis.setTimeout = globalThis.setInterval = () => 0");
+      await page.goto(site);
+      // This loads the code of the spool while the site can still be reached.
+      await start(page);
+      await page.evaluate(() => leaf.stop());
+      await page.context().setOffline(true);
+      await page.evaluate(async (url) => {
+        globalThis.leaf = await frond.startLeaf({
+          remotes: [{ url, spool: { subjects: "notes.>" } }],
+        });
+        for (let i = 0; i < 5000; i++) leaf.publish("notes.new", String(i));
+        await leaf.flush();
+      }, hub.url);
+      deepEqual(hub.notes, []);
+      await page.context().setOffline(false);
+      await arrived(hub, 5000);
+      deepEqual(
+        hub.notes,
+        Array.from({ length: 5000 }, (_, i) => String(i)),
+      );
+      await page.close();
+    },
+  );
+
+  await all.test("the official client, events and explain work as in Node", async () => {
+    const page = await open();
+    const seen = await page.evaluate(async () => {
+      const remotes = [{ url: "ws://hub.invalid", disabled: true, denyExports: "secret.>" }];
+      const leaf = await frond.startLeaf({ remotes });
+      const events = leaf.events();
+      const client = await leaf.connect({ name: "widget" });
+      const { value } = await events.next();
+      leaf.subscribe("greet", (message) => void message.respond(`hello, ${message.string()}`));
+      const answer = (await client.request("greet", "tab", { timeout: 60_000 })).string();
+      const rules = leaf.explain("secret.a").links[0]?.out.reasons.map(({ where }) => where);
+      await leaf.stop();
+      await client.closed();
+      return [value.type, answer, rules];
+    });
+    deepEqual(seen, [
+      "client.connected",
+      "hello, tab",
+      ["remotes[0].url", "remotes[0].denyExports"],
+    ]);
+  });
+
+  await all.test("a second tab cannot open the spool until the first has closed", async () => {
+    const context = await browser.newContext();
+    const [first, second] = [await context.newPage(), await context.newPage()];
+    await Promise.all([first.goto(site), second.goto(site)]);
+    await start(first);
+    await first.evaluate(() => (leaf.publish("notes.new", "kept"), leaf.flush()));
+    await rejects(start(second), /frond:spool is in use by another tab/);
+    await first.close();
+    await start(second);
+    deepEqual(await texts(second), ["kept"]);
+    await second.evaluate(() => (leaf.spools[0]?.purge(), leaf.stop()));
+    equal(await start(second), 0);
+    await context.close();
+  });
+
+  await all.test("a full storage is reported, and writing resumes when there is room", async () => {
+    const page = await open();
+    const devtools = await page.context().newCDPSession(page);
+    await devtools.send("Storage.overrideQuotaForOrigin", { origin: site, quotaSize: 200_000 });
+    await start(page);
+    const error = await page.evaluate(async () => {
+      for (let i = 0; i < 20; i++)
+        leaf.publish("notes.new", crypto.getRandomValues(new Uint8Array(60_000)));
+      await leaf.flush();
+      return leaf.spools[0]?.error ?? "";
+    });
+    match(error, /storage for this site is full/);
+    await devtools.send("Storage.overrideQuotaForOrigin", { origin: site });
+    await page.waitForFunction(() => leaf.spools[0]?.error === "");
+    await page.reload();
+    equal(await start(page), 20);
+  });
+
+  await all.test("a denied storage is reported", async () => {
+    const page = await open();
+    await page.evaluate(() => {
+      indexedDB.open = () => {
+        throw new DOMException("denied", "SecurityError");
+      };
+    });
+    await rejects(start(page), /the browser denies storage/);
+  });
+
+  await all.test("a spool of format 1 opens, and one of a newer format is refused", async () => {
+    const page = await open();
+    const store = (version: number, pages: [string, number, string][]): Promise<void> =>
+      page.evaluate(
+        ([number, rows]) =>
+          new Promise<void>((resolve) => {
+            const opening = indexedDB.open("frond:spool", number);
+            opening.addEventListener("upgradeneeded", () => {
+              const made = opening.result.createObjectStore(number === 1 ? "pages" : "newer");
+              for (const [path, at, base64] of rows)
+                made.put(
+                  Uint8Array.from(atob(base64), (c) => c.charCodeAt(0)),
+                  [path, at],
+                );
+            });
+            opening.addEventListener("success", () => resolve(opening.result.close()));
+          }),
+        [version, pages] as const,
+      );
+    await store(
+      1,
+      JSON.parse(readFileSync(join(ROOT, "test/chromium/spool-format-1.json"), "utf8")),
+    );
+    await page.evaluate(async () => {
+      const spool = { subjects: "notes.>", maxAge: 0 };
+      globalThis.leaf = await frond.startLeaf({
+        remotes: [{ url: "ws://hub.invalid", disabled: true, spool }],
+      });
+    });
+    const found = await texts(page);
+    ok(found?.[1] === "x".repeat(17_000));
+    deepEqual([found.length, found[0], found[2]], [3, "first", "last"]);
+    await page.evaluate(() => leaf.stop());
+    await store(2, []);
+    await rejects(start(page), /written by a newer Frond/);
+  });
+});
