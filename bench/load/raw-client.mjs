@@ -19,6 +19,8 @@ export class RawClient {
     throw error;
   };
   #closing = false;
+  /** The end of the last chunk, which may be the start of a PING. */
+  #rest = "";
 
   /**
    * @param {number} port
@@ -29,31 +31,33 @@ export class RawClient {
     /** Answer PINGs, as every leaf node does; clients of the other loads live too short to be asked twice. */
     this.answersPings = false;
     this.pings = 0;
-    let rest = "";
-    this.socket = connect({
-      port,
-      host: "127.0.0.1",
-      noDelay: true,
-      onread: {
-        buffer,
-        callback: (length, chunk) => {
-          this.received += length;
-          if (this.answersPings) {
-            const text = rest + buffer.toString("latin1", 0, length);
-            const found = text.split("PING\r\n").length - 1;
-            rest = found > 0 && text.endsWith("PING\r\n") ? "" : text.slice(-5);
-            this.pings += found;
-            if (found > 0) this.socket.write("PONG\r\n".repeat(found));
-          }
-          this.onChunk(/** @type {Buffer} */ (chunk).subarray(0, length));
-          return true;
-        },
-      },
-    });
+    const callback = (/** @type {number} */ length) => {
+      this.read(buffer.subarray(0, length));
+      return true;
+    };
+    this.socket = connect({ port, host: "127.0.0.1", noDelay: true, onread: { buffer, callback } });
     this.socket.on("error", () => {});
     this.socket.on("close", () => {
       if (!this.#closing) this.onLost(new Error(`connection lost; last read: ${this.lastWords}`));
     });
+  }
+
+  /** @param {string | Buffer} data */
+  send(data) {
+    this.socket.write(data);
+  }
+
+  /** @param {Buffer} chunk */
+  read(chunk) {
+    this.received += chunk.length;
+    if (this.answersPings) {
+      const text = this.#rest + chunk.toString("latin1");
+      const found = text.split("PING\r\n").length - 1;
+      this.#rest = found > 0 && text.endsWith("PING\r\n") ? "" : text.slice(-5);
+      this.pings += found;
+      if (found > 0) this.send("PONG\r\n".repeat(found));
+    }
+    this.onChunk(chunk);
   }
 
   /** Forgets the bytes counted so far. */
@@ -88,8 +92,8 @@ export class RawClient {
         if (failed) reject(new Error(`the server said: ${this.lastWords}`));
         else resolve();
       };
-      this.socket.write(data);
-      this.socket.write("PING\r\n");
+      this.send(data);
+      this.send("PING\r\n");
     });
   }
 
@@ -134,10 +138,11 @@ export function arePings(length) {
  * @param {number} port
  * @param {object} [options] fields of CONNECT, over the defaults
  * @param {Buffer} [buffer]
+ * @param {typeof RawClient} [Client]
  * @returns {Promise<RawClient>}
  */
-export async function openClient(port, options = {}, buffer = Buffer.alloc(READ_BUFFER_BYTES)) {
-  const client = new RawClient(port, buffer);
+export async function openClient(port, options = {}, buffer = Buffer.alloc(READ_BUFFER_BYTES), Client = RawClient) {
+  const client = new Client(port, buffer);
   await client.info();
   const fields = { verbose: false, pedantic: false, lang: "bench", version: "1", protocol: 1 };
   const connect = { ...fields, headers: true, no_responders: true, ...options };

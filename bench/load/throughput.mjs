@@ -10,16 +10,17 @@ import { Churn } from "./churn.mjs";
 import { buildBlocks, distinctSubjects } from "./blocks.mjs";
 import { cpuSeconds, memory } from "../lib/processes.mjs";
 import { Pump } from "./pump.mjs";
-import { arePings, openClient } from "./raw-client.mjs";
+import { arePings, openClient, RawClient } from "./raw-client.mjs";
 import { Stallers } from "./stallers.mjs";
+import { maskedFrame, WebSocketClient } from "./websocket-client.mjs";
 
 /**
- * @typedef {import("./raw-client.mjs").RawClient} RawClient
  * @typedef {{ publishers: number, subscribers: number, payloadBytes: number,
  *   publishPort: number, subscribePort: number, subjects: number,
  *   publishAs: object, subscribeAs: object, deliveredSubject: string | null, headersAdded: boolean,
- *   churnPerSecond: number, stalledEveryMs: number,
+ *   churnPerSecond: number, stalledEveryMs: number, messagesPerFrame: number,
  *   seconds: number, warmupSeconds: number, windowBytes: number, rate: number, pids: number[] }} Job
+ *   With `messagesPerFrame` above 0, all clients use WebSocket.
  */
 
 const SUBJECT = "orders.eu.created";
@@ -42,6 +43,7 @@ const DEFAULTS = {
   headersAdded: false,
   churnPerSecond: 0,
   stalledEveryMs: 0,
+  messagesPerFrame: 0,
   seconds: 1.5,
   warmupSeconds: 0.7,
   windowBytes: 8 * 1024 * 1024,
@@ -71,17 +73,19 @@ export async function run(given) {
 async function measure(job, fail) {
   const subjects = job.subjects === 1 ? [SUBJECT] : distinctSubjects(PREFIX, job.subjects);
   const filter = job.deliveredSubject ?? (job.subjects === 1 ? SUBJECT : `${PREFIX}.>`);
+  const Client = job.messagesPerFrame > 0 ? WebSocketClient : RawClient;
   /** @type {RawClient[]} */
   const subscribers = [];
   for (let i = 0; i < job.subscribers; i++) {
-    const client = await openClient(job.subscribePort, { echo: false, ...job.subscribeAs });
+    const options = { echo: false, ...job.subscribeAs };
+    const client = await openClient(job.subscribePort, options, undefined, Client);
     await client.exchange(`SUB ${filter} ${SID}\r\n`);
     subscribers.push(client);
   }
   /** @type {RawClient[]} */
   const publishers = [];
   for (let i = 0; i < job.publishers; i++) {
-    publishers.push(await openClient(job.publishPort, job.publishAs));
+    publishers.push(await openClient(job.publishPort, job.publishAs, undefined, Client));
   }
   for (const client of [...subscribers, ...publishers]) client.guard(fail);
   for (const publisher of publishers) {
@@ -94,7 +98,7 @@ async function measure(job, fail) {
   );
   const deliveredBytes = await probe(job, publishers[0], subscribers, String(subjects[0]));
   const { payloadBytes, windowBytes, rate } = job;
-  const blocks = buildBlocks({ subjects, payloadBytes, deliveredBytes });
+  const blocks = buildBlocks({ subjects, payloadBytes, deliveredBytes }).map((block) => job.messagesPerFrame > 0 ? inFrames(block, job.messagesPerFrame) : block);
   const pump = new Pump({ publishers, subscribers, blocks, windowBytes, rate });
   const churn = job.churnPerSecond > 0 ? await Churn.open(job, fail) : null;
   await pump.run(job.warmupSeconds);
@@ -123,6 +127,19 @@ async function measure(job, fail) {
 }
 
 /**
+ * @param {import("./blocks.mjs").Block} block
+ * @param {number} messagesPerFrame
+ * @returns {import("./blocks.mjs").Block} the same messages in WebSocket frames
+ */
+function inFrames(block, messagesPerFrame) {
+  const step = (block.bytes.length / block.messages) * messagesPerFrame;
+  const frames = [];
+  for (let at = 0; at < block.bytes.length; at += step)
+    frames.push(maskedFrame(block.bytes.subarray(at, at + step)));
+  return { ...block, bytes: Buffer.concat(frames) };
+}
+
+/**
  * Sends single messages until every subscriber has got one, checks what came, then waits until all is quiet.
  * @param {Job} job
  * @param {RawClient | undefined} publisher
@@ -147,7 +164,7 @@ async function probe(job, publisher, subscribers, subject) {
   for (let sent = 0; !arrived(); sent++) {
     if (sent === PROBE_LIMIT) throw new Error("no interest: a subscriber got no message");
     // A large message may take longer than one interval: none is sent while one is arriving.
-    if (subscribers.some(({ received }) => received === 0)) publisher.socket.write(frame);
+    if (subscribers.some(({ received }) => received === 0)) publisher.send(frame);
     await new Promise((resolve) => setTimeout(resolve, PROBE_INTERVAL_MS));
   }
   await new Promise((resolve) => setTimeout(resolve, QUIET_MS));

@@ -5,6 +5,25 @@ import { percentiles, startLeafPair } from "./row.mjs";
 
 const SHAPE = { payloadBytes: 16, seconds: 5, warmupSeconds: 8 };
 
+/**
+ * @param {string} name
+ * @param {number} atLeast
+ * @param {string} compression
+ * @param {boolean} hasTls
+ * @returns {Row}
+ */
+function acrossLeaf(name, atLeast, compression, hasTls) {
+  return {
+    name,
+    metrics: percentiles(name, atLeast),
+    run: async (context) => {
+      const { hub, leaf } = await startLeafPair(context, compression, hasTls);
+      const ports = { requestPort: leaf.port, respondPort: hub.port };
+      return context.load("latency", { ...ports, pids: [hub.pid, leaf.pid], ...SHAPE });
+    },
+  };
+}
+
 /** @type {Row[]} */
 export const latencyRows = [
   {
@@ -15,13 +34,6 @@ export const latencyRows = [
       return load("latency", { requestPort: port, respondPort: port, pids: [pid], ...SHAPE });
     },
   },
-  {
-    name: "request-reply across a leaf",
-    metrics: percentiles("request-reply across a leaf"),
-    run: async (context) => {
-      const { hub, leaf } = await startLeafPair(context, "off");
-      const ports = { requestPort: leaf.port, respondPort: hub.port };
-      return context.load("latency", { ...ports, pids: [hub.pid, leaf.pid], ...SHAPE });
-    },
-  },
+  acrossLeaf("request-reply across a leaf", 1, "off", false),
+  acrossLeaf("request-reply across a leaf, TLS", 1.2, "", true),
 ];

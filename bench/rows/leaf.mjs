@@ -10,14 +10,15 @@ import { rate, startLeafPair } from "./row.mjs";
  * @param {"leaf to hub" | "hub to leaf"} direction
  * @param {object} job
  * @param {string} [compression] "" leaves the default
+ * @param {boolean} [hasTls]
  * @returns {Row}
  */
-function across(name, atLeast, direction, job, compression = "off") {
+function across(name, atLeast, direction, job, compression = "off", hasTls = false) {
   return {
     name,
     metrics: rate(name, atLeast),
     run: async (context) => {
-      const { hub, leaf } = await startLeafPair(context, compression);
+      const { hub, leaf } = await startLeafPair(context, compression, hasTls);
       const [from, to] = direction === "leaf to hub" ? [leaf, hub] : [hub, leaf];
       return context.load("throughput", {
         publishPort: from.port,
@@ -55,6 +56,10 @@ const storm = {
 
 /** @type {Row[]} */
 export const leafRows = [
+  across("leaf to hub, TLS, 16 B", 4, "leaf to hub", { payloadBytes: 16 }, "", true),
+  across("leaf to hub, TLS, 128 B", 3, "leaf to hub", { payloadBytes: 128 }, "", true),
+  across("hub to leaf, TLS, 16 B", 4, "hub to leaf", { payloadBytes: 16 }, "", true),
+  across("hub to leaf, TLS, 128 B", 3, "hub to leaf", { payloadBytes: 128 }, "", true),
   across("leaf to hub, 16 B", 4, "leaf to hub", { payloadBytes: 16 }),
   across("leaf to hub, 128 B", 2.5, "leaf to hub", { payloadBytes: 128 }),
   across("hub to leaf, 16 B", 4, "hub to leaf", { payloadBytes: 16 }),

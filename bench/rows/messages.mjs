@@ -1,4 +1,5 @@
 /** Rows for one server and its clients: fan-out, sizes, many subjects, churn, a stalled subscriber. */
+import { freePort } from "../lib/servers.mjs";
 import { rate } from "./row.mjs";
 
 /** @typedef {import("./row.mjs").Row} Row */
@@ -18,6 +19,25 @@ export function throughput(name, atLeast, job, config = "") {
     run: async ({ start, load }) => {
       const { port, pid } = await start(config);
       return load("throughput", { publishPort: port, subscribePort: port, pids: [pid], ...job });
+    },
+  };
+}
+
+/**
+ * A publisher and a subscriber that both use WebSocket.
+ * @param {string} name
+ * @param {number} messagesPerFrame
+ * @returns {Row}
+ */
+function overWebSocket(name, messagesPerFrame) {
+  return {
+    name,
+    metrics: rate(name, 1),
+    run: async ({ start, load }) => {
+      const port = await freePort();
+      const { pid } = await start(`websocket { host: 127.0.0.1, port: ${port}, no_tls: true }`);
+      const ports = { publishPort: port, subscribePort: port };
+      return load("throughput", { ...ports, pids: [pid], messagesPerFrame });
     },
   };
 }
@@ -72,4 +92,6 @@ export const messageRows = [
   throughput("1:1, 128 B, 100,000 subjects", 2.5, { subjects: 100_000 }),
   throughput("1:1, 128 B, 10,000 sub+unsub/s", 2.5, { churnPerSecond: 10_000 }),
   stalled,
+  overWebSocket("WebSocket, 128 B, 1 message per frame", 1),
+  overWebSocket("WebSocket, 128 B, 100 messages per frame", 100),
 ];

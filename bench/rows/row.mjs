@@ -4,6 +4,7 @@
  *
  * To add one: put an object like these into a list in this folder (and a new list into `index.mjs`).
  */
+import { makeCertificates } from "../../dist/test/transports/certificates.js";
 import { freePort } from "../lib/servers.mjs";
 
 /**
@@ -30,28 +31,43 @@ export function rate(label, atLeast) {
 
 /**
  * @param {string} name
+ * @param {number} [atLeast] the target ratio of the median
  * @returns {Record<string, Metric>}
  */
-export function percentiles(name) {
+export function percentiles(name, atLeast = 1) {
   return {
-    p50: { label: `${name}: p50`, unit: "us", better: "lower", atLeast: 1 },
+    p50: { label: `${name}: p50`, unit: "us", better: "lower", atLeast },
     p99: { label: `${name}: p99`, unit: "us", better: "lower", atLeast: 1 },
   };
 }
 
+/** @type {ReturnType<typeof makeCertificates> | undefined} */
+let certificates;
+
+/** The `tls` blocks of a hub and of a leaf that verifies the hub's certificate. */
+function tlsBlocks() {
+  const { ca, serverCert, serverKey } = (certificates ??= makeCertificates());
+  return [
+    `tls { cert_file: "${serverCert}", key_file: "${serverKey}" }`,
+    `tls { ca_file: "${ca}" }`,
+  ];
+}
+
 /**
- * A hub and a leaf of the same side, joined; the leaf's link may be given more settings.
+ * Starts a hub and a leaf of the same side, and joins them.
  * @param {Context} context
- * @param {string} compression
+ * @param {string} compression "" leaves the default
+ * @param {boolean} [hasTls]
  * @returns {Promise<{ hub: Server, leaf: Server }>}
  */
-export async function startLeafPair({ start }, compression) {
+export async function startLeafPair({ start }, compression, hasTls = false) {
   const leafPort = await freePort();
   const mode = compression === "" ? "" : `compression: ${compression}`;
+  const [hubTls, leafTls] = hasTls ? tlsBlocks() : ["", ""];
   const hub = await start(
-    `server_name: hub\nleafnodes { host: 127.0.0.1, port: ${leafPort}\n ${mode} }`,
+    `server_name: hub\nleafnodes { host: 127.0.0.1, port: ${leafPort}\n ${mode}\n ${hubTls} }`,
   );
-  const remote = `url: "nats-leaf://127.0.0.1:${leafPort}"\n ${mode}`;
+  const remote = `url: "nats-leaf://127.0.0.1:${leafPort}"\n ${mode}\n ${leafTls}`;
   const leaf = await start(`server_name: leaf\nleafnodes { remotes: [ { ${remote} } ] }`);
   return { hub, leaf };
 }
