@@ -138,7 +138,7 @@ test("a PING is answered before what comes after it", async (t) => {
     [0x82, 0x81, 0, 0, 0, 0, 65],
   ];
   wire.inner.handler.data(Uint8Array.from([...ping, ...ping, ...data, ...data, ...ping]));
-  assert.deepEqual(order, ["answer", "data", "data", "answer"]);
+  assert.deepEqual(order, ["answer", "data", "answer"]);
 });
 
 test("nothing counts that comes after a Close frame, also while output still waits", async (t) => {
@@ -480,10 +480,9 @@ for (const how of ["resume", "destroy", "no room"] as const)
     };
     Object.assign(saw, { data, mayKeep: (bytes: number) => how !== "no room" && bytes > 0 });
     wire.resume();
-    // Both in one read. The mask is zero.
-    wire.inner.received(
-      Buffer.from(["a", "b"].flatMap((one) => [0x82, 0x81, 0, 0, 0, 0, one.charCodeAt(0)])),
-    );
+    // Both in one read, with a PONG frame between them so that they are not joined. Masks are zero.
+    const frame = (text: string) => [0x82, 0x81, 0, 0, 0, 0, text.charCodeAt(0)];
+    wire.inner.received(Buffer.from([...frame("a"), 0x8a, 0x80, 0, 0, 0, 0, ...frame("b")]));
     wire.inner.destroy();
     await new Promise<void>((resolve) => wire.whenClosed(resolve));
     assert.deepEqual([saw.text, saw.closes.length], ["a", how === "no room" ? 1 : 0]);

@@ -1,5 +1,7 @@
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import { readFileSync } from "node:fs";
+import { connect } from "node:net";
 import { test } from "node:test";
 import type { StartOptions } from "../../../src/server/index.ts";
 import { dialPlain, dialWebSocket, logged, makeCertificate, start } from "../peers.ts";
@@ -29,6 +31,25 @@ test("a client over a WebSocket talks to one over TCP", async (t) => {
   plain.send(`${CONNECT}PUB a 5\r\nhello\r\nPING\r\n`);
   await web.until(/MSG a 1 5\r\nhello/);
   await logged(log, / - wid:\d+ - Client connection created/);
+});
+
+// The Python client sends its PING ahead of pending commands, and then trusts the PONG.
+test("the answers to all frames of one read leave in one write", async (t) => {
+  const { server } = await startWith(t);
+  const socket = connect(server.inner.websocketPort ?? 0, "127.0.0.1");
+  t.after(() => socket.destroy());
+  const upgrade = ["GET / HTTP/1.1", "Host: here", "Upgrade: websocket", "Connection: Upgrade"];
+  const key = ["Sec-WebSocket-Key: ZnJvbmQtYmVuY2gtMTIzNA==", "Sec-WebSocket-Version: 13"];
+  socket.write([...upgrade, ...key, "\r\n"].join("\r\n"));
+  let received = "";
+  socket.setEncoding("latin1").on("data", (text: string) => (received += text));
+  while (!received.includes("INFO")) await once(socket, "data");
+  const frames = ['CONNECT {"verbose":false,"protocol":0}\r\n', "PING\r\n", "SUB a 1\r\n"]
+    .concat("PUB a 2\r\nhi\r\n")
+    .map((text) => Buffer.from([0x82, 0x80 | text.length, 0, 0, 0, 0, ...Buffer.from(text)]));
+  socket.write(Buffer.concat(frames));
+  while (!received.includes("hi\r\n")) await once(socket, "data");
+  assert.ok(received.includes("PONG\r\nMSG a 1 2\r\nhi\r\n"), received);
 });
 
 test("cookies stand in for members of CONNECT that are empty", async (t) => {

@@ -4,8 +4,9 @@
  * The `ws` package's Receiver and Sender do not fit. They buffer whole messages, while a NATS
  * WebSocket message has no size limit and may hold thousands of operations. They retain chunks that
  * are only borrowed here, they always inflate asynchronously, and they reject unmasked client
- * frames (`Nats-No-Masking`). This reader unmasks payloads in place and delivers them at once. It
- * buffers only compressed messages, up to a limit.
+ * frames (`Nats-No-Masking`). This reader unmasks payloads in place, and buffers only compressed
+ * messages, up to a limit. It joins the payloads of one chunk and delivers them together, so that
+ * the engine flushes once per read, as it does for TCP.
  */
 import { constants, deflateRawSync } from "node:zlib";
 import { ByteAccumulator } from "../../../core/bytes/byte-accumulator.ts";
@@ -50,7 +51,7 @@ export interface FrameSink {
    * result.
    */
   inflateLater?(input: Uint8Array, limit: number): void;
-  /** A piece of a message; borrowed for the call. */
+  /** Bytes of one or more messages; borrowed for the call. */
   payload(bytes: Uint8Array): void;
   /** A whole control frame; the bytes are a copy. */
   control(opcode: number, bytes: Uint8Array): void;
@@ -99,6 +100,9 @@ export class FrameReader {
   taken = 0;
   /** The mask, rotated so that its low byte applies to the next payload byte; 0 for none. */
   #mask = 0;
+  /** The range of the current chunk that holds joined payloads, which are not delivered yet. */
+  #joinedStart = 0;
+  #joinedEnd = 0;
 
   constructor(options: FrameReaderOptions, maxInflated: number) {
     this.#options = options;
@@ -112,26 +116,65 @@ export class FrameReader {
 
   /** Decodes a chunk, unmasking it in place. Returns an error if the connection must close. */
   read(chunk: Uint8Array, sink: FrameSink): FrameError | null {
+    const error = this.#readFrames(chunk, sink);
+    this.#deliverJoined(chunk, sink);
+    return error;
+  }
+
+  #readFrames(chunk: Uint8Array, sink: FrameSink): FrameError | null {
+    const words = new DataView(chunk.buffer, chunk.byteOffset, chunk.length);
     let at = 0;
     while (at < chunk.length) {
       if (!this.#inPayload) {
-        if (this.#headerBytes === 0 && sink.room() === 0) break;
-        this.#header[this.#headerBytes++] = chunk[at++] ?? 0;
-        if (this.#headerBytes < this.#headerNeeds) continue;
+        if (this.#headerBytes === 0 && !this.#mayBegin(chunk, at, sink)) break;
+        while (at < chunk.length && this.#headerBytes < this.#headerNeeds)
+          this.#header[this.#headerBytes++] = chunk[at++] as number;
+        if (this.#headerBytes < this.#headerNeeds) break;
         const error = this.#headerComplete();
         if (error !== null) return error;
-        if (!this.#inPayload || this.#left > 0) continue;
+        if (!this.#inPayload) continue;
+        if (this.#left > 0 && at === chunk.length) break;
       }
-      const take = Math.min(this.#left, chunk.length - at);
-      const piece = take === 0 ? NOTHING : chunk.subarray(at, at + take);
-      if (this.#mask !== 0) this.#mask = applyMask(piece, this.#mask);
-      at += take;
-      this.#left -= take;
-      const error = this.#piece(piece, sink);
-      if (error !== null) return error;
+      const end = Math.min(chunk.length, at + this.#left);
+      this.#left -= end - at;
+      this.#inPayload = this.#left > 0;
+      const isData = this.#opcode < OP_CLOSE;
+      if (isData && this.#final && !this.#inPayload) this.#inMessage = false;
+      if (isData && !this.#compressed) {
+        if (end > at) this.#join(chunk, words, at, end);
+        else sink.worked(0);
+      } else {
+        this.#mask = unmask(words, at, end, at, this.#mask);
+        const error = this.#piece(chunk.subarray(at, end), sink);
+        if (error !== null) return error;
+      }
+      at = end;
     }
     this.taken = at;
     return null;
+  }
+
+  /** Whether the frame at `at` may be read now. A frame that cannot be joined waits for delivery. */
+  #mayBegin(chunk: Uint8Array, at: number, sink: FrameSink): boolean {
+    const isPlainData = ((chunk[at] as number) & (FRAME_COMPRESSED | OP_CLOSE)) === 0;
+    const isEmpty = ((chunk[at + 1] ?? 0) & 0x7f) === 0;
+    if (isPlainData && !isEmpty && this.#joinedEnd > this.#joinedStart) return true;
+    this.#deliverJoined(chunk, sink);
+    return sink.room() > 0;
+  }
+
+  /** Unmasks a payload and moves it behind the previous one, over the frame header. */
+  #join(chunk: Uint8Array, words: DataView, start: number, end: number): void {
+    if (this.#joinedEnd === this.#joinedStart) this.#joinedStart = this.#joinedEnd = start;
+    if (this.#mask !== 0) this.#mask = unmask(words, start, end, this.#joinedEnd, this.#mask);
+    else if (this.#joinedEnd < start) chunk.copyWithin(this.#joinedEnd, start, end);
+    this.#joinedEnd += end - start;
+  }
+
+  #deliverJoined(chunk: Uint8Array, sink: FrameSink): void {
+    const start = this.#joinedStart;
+    this.#joinedStart = this.#joinedEnd;
+    if (start < this.#joinedEnd) sink.payload(chunk.subarray(start, this.#joinedEnd));
   }
 
   /** Either asks for more header bytes or begins the payload. */
@@ -156,7 +199,7 @@ export class FrameReader {
     } else {
       this.#left = lengthBytes === 2 ? view.getUint16(2) : short;
     }
-    this.#mask = masked ? view.getUint32(2 + lengthBytes, true) : 0;
+    this.#mask = masked ? view.getInt32(2 + lengthBytes, true) : 0;
     this.#inPayload = true;
     this.#headerBytes = 0;
     this.#headerNeeds = 2;
@@ -200,16 +243,10 @@ export class FrameReader {
     }
   }
 
+  /** Collects a piece of a control frame or of a compressed message. */
   #piece(piece: Uint8Array, sink: FrameSink): FrameError | null {
     const ends = this.#left === 0;
-    if (ends) this.#inPayload = false;
     if (this.#opcode >= OP_CLOSE) return this.#controlPiece(piece, ends, sink);
-    if (ends && this.#final) this.#inMessage = false;
-    if (!this.#compressed) {
-      if (piece.length > 0) sink.payload(piece);
-      else sink.worked(0);
-      return null;
-    }
     const limit = Math.min(this.maxInflated, sink.room(), MAX_COMPRESSED_BYTES);
     const maxCompressed = Math.min(COMPRESSED_FACTOR * limit, MAX_COMPRESSED_BYTES);
     if (this.#collected.length + piece.length > maxCompressed) return TOO_LARGE;
@@ -278,35 +315,25 @@ function checkClose(body: Uint8Array): FrameError | null {
   return null;
 }
 
-/**
- * Applies a mask in place, by 32-bit words where possible. Returns it rotated for the next byte.
- */
+/** Applies a mask in place. Returns it rotated for the next byte. */
 export function applyMask(bytes: Uint8Array, mask: number): number {
-  const length = bytes.length;
-  let at = 0;
-  if (length >= 32) {
-    while (((bytes.byteOffset + at) & 3) !== 0) {
-      bytes[at] = (bytes[at] ?? 0) ^ (mask & 0xff);
-      mask = (mask >>> 8) | (mask << 24);
-      at++;
-    }
-    const words = (length - at) >> 2;
-    const view = new Int32Array(bytes.buffer, bytes.byteOffset + at, words);
-    const key = littleEndian ? mask | 0 : swapBytes(mask);
-    for (let i = 0; i < words; i++) view[i] = (view[i] ?? 0) ^ key;
-    at += words << 2;
-  }
-  for (; at < length; at++) {
-    bytes[at] = (bytes[at] ?? 0) ^ (mask & 0xff);
-    mask = (mask >>> 8) | (mask << 24);
-  }
-  return mask >>> 0;
+  const words = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+  return unmask(words, 0, bytes.length, 0, mask | 0) >>> 0;
 }
 
-const littleEndian = new Uint8Array(new Uint32Array([1]).buffer)[0] === 1;
-
-function swapBytes(word: number): number {
-  return (word << 24) | ((word & 0xff00) << 8) | ((word >>> 8) & 0xff00) | (word >>> 24);
+/** Moves `[start, end)` down to `to` and applies the mask. Returns it rotated for the next byte. */
+function unmask(words: DataView, start: number, end: number, to: number, mask: number): number {
+  let at = start;
+  for (const stop = end - 7; at < stop; at += 8, to += 8) {
+    const second = words.getInt32(at + 4, true);
+    words.setInt32(to, words.getInt32(at, true) ^ mask, true);
+    words.setInt32(to + 4, second ^ mask, true);
+  }
+  for (; at < end; at++, to++) {
+    words.setUint8(to, words.getUint8(at) ^ mask);
+    mask = (mask >>> 8) | (mask << 24);
+  }
+  return mask;
 }
 
 /** The most bytes that `writeFrameHeader` writes. */
