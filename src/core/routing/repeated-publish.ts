@@ -1,6 +1,6 @@
 /**
  * HOT PATH (single-subject benchmarks). The fast path for a run: consecutive messages of one link
- * with the same control line, to one client, one route or one fan. The second message opens the
+ * with the same control line, to one client, one server or one fan. The second message opens the
  * run. Each further message costs a copy of the previous outgoing line and a copy of its payload.
  * Counters are updated when the run closes.
  *
@@ -15,11 +15,13 @@ import { type Batch, copyBytes, type Outbox } from "../model/flow/outbox.ts";
 import type { Message } from "../model/message.ts";
 import { MIN_SLICE_SIZE } from "./deliver/deliver-one.ts";
 import { isExported } from "./forward/export-permissions.ts";
+import { canRepeatToLeaf } from "./forward/to-leaf.ts";
 import { hasReplyPrefix } from "../subject/gateway-reply.ts";
 import { mappedSubject } from "./replies/gateway-answers.ts";
 
 const DOLLAR = 36;
 const UNDERSCORE = 95;
+const UPPER_I = 73;
 const NOBODY: readonly Subscription[] = [];
 
 export class RepeatedPublish {
@@ -53,12 +55,9 @@ export class RepeatedPublish {
     const { result } = match;
     const single = "batch" in sole ? null : sole;
     const fan = "batch" in sole ? sole : null;
-    const isRouted = single !== null && single.link.kind.carriesManyAccounts;
-    // A leaf's message needs its origin on the route, and a route's message crosses no second
-    // route.
-    if (isRouted && source.kind.isServer) return;
-    if (isRouted && !isExported(single.link, m, "")) return;
-    this.#subs = fan !== null ? fan.subs : isRouted ? result.servers : result.singles;
+    const peer = single?.link.kind.isServer === true ? single.link : null;
+    if (peer !== null && !this.#mayForward(source, m, peer)) return;
+    this.#subs = fan !== null ? fan.subs : peer !== null ? result.servers : result.singles;
     if (!this.#subs.every((sub) => takes(sub, source))) return;
     if (this.#engine.options.noStall && this.#subs.some((sub) => sub.link.full)) return;
     this.#lineLength = lineLengthFor(this.#subs[0] as Subscription, m);
@@ -117,8 +116,7 @@ export class RepeatedPublish {
     return (
       m.restStart === m.subjectEnd + 1 &&
       m.headerEnd === 0 &&
-      // A JetStream ack subject as the reply may change the subject that receivers see.
-      (m.replyEnd === 0 || m.bytes[m.replyStart] !== DOLLAR) &&
+      (m.replyEnd === 0 || isOrdinaryReply(m)) &&
       m.size < MIN_SLICE_SIZE &&
       first !== DOLLAR &&
       first !== UNDERSCORE &&
@@ -130,6 +128,12 @@ export class RepeatedPublish {
         (source.leaf.receiveFilter === null && source.leaf.filter === null)) &&
       (filter === null || (match.lastFilter === filter.key && match.lastAllowed))
     );
+  }
+
+  #mayForward(source: Link, m: Message, peer: Link): boolean {
+    // A message from another server is subject to the echo rules, and may need its origin added.
+    if (source.kind.isServer) return false;
+    return peer.leaf === null ? isExported(peer, m, "") : canRepeatToLeaf(this.#engine, m, peer);
   }
 
   #openSingle(sub: Subscription): void {
@@ -169,9 +173,19 @@ export class RepeatedPublish {
   }
 }
 
-/** `MSG subject sid …` to a client, `RMSG account subject …` to another member of the cluster. */
+/**
+ * A message with a reserved reply may have been refused, and a JetStream ack subject as the reply
+ * may change the subject that receivers see.
+ */
+function isOrdinaryReply({ bytes, replyStart }: Message): boolean {
+  const first = bytes[replyStart];
+  return first !== DOLLAR && (first !== UNDERSCORE || bytes[replyStart + 1] === UPPER_I);
+}
+
+/** The length of `MSG subject sid …`, `LMSG subject …` or `RMSG account subject …`. */
 function lineLengthFor({ link, sidPart, account }: Subscription, m: Message): number {
   const rest = m.subjectEnd - m.subjectStart + m.payloadStart - m.restStart;
+  if (link.leaf !== null) return 6 + rest;
   if (!link.kind.carriesManyAccounts) return 4 + rest + sidPart.length;
   return 6 + rest + (link.route?.isDedicated === true ? 0 : account.wireName.length + 1);
 }

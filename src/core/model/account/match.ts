@@ -82,7 +82,7 @@ export class MatchResult {
   readonly leafBatch: Batch | null;
   readonly queues: readonly QueueGroup[];
   /**
-   * The only receiver, if it is one fan, one client or one route; else null. Enables the fast path.
+   * The only receiver, if it is one fan, one client or one server; else null. Enables the fast path.
    */
   readonly sole: Subscription | Fan | null;
   /** Whether any receiving leaf link has to check its permissions for each message. */
@@ -124,8 +124,7 @@ export class MatchResult {
     } else if (others === 0 && singles.length === 0 && fans.length === 1 && fan !== undefined) {
       this.sole = fan;
     } else if (others === 1 && singles.length === 0 && fans.length === 0) {
-      const [server] = servers;
-      if (server !== undefined && server.link.kind.carriesManyAccounts) this.sole = server;
+      this.sole = servers[0] ?? null;
     }
   }
 

@@ -37,8 +37,10 @@ export class FrameWalk implements Cuts {
   advance(bytes: Uint8Array, start: number, end: number, budget: number): number {
     let at = this.#payload(start, end, this.#rest);
     while (at < end && at - start < budget) {
-      const lf = bytes.indexOf(LF, at);
-      if (lf < 0 || lf >= end) return end;
+      // Control lines are short, so a loop is faster than a call of `indexOf`.
+      let lf = at;
+      while (lf < end && bytes[lf] !== LF) lf++;
+      if (lf === end) return end;
       const first = bytes[at];
       const isMessage = first === UPPER_H || (first === UPPER_L && bytes[at + 1] === UPPER_M);
       at = isMessage ? this.#payload(lf + 1, end, sizeBefore(bytes, lf) + 2) : lf + 1;

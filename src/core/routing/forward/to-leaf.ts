@@ -11,7 +11,7 @@ import type { LeafState } from "../../model/link/leaf-state.ts";
 import type { Link, Subscription } from "../../model/link/link.ts";
 import { IMPORTED_NOT, type Message } from "../../model/message.ts";
 import { traceDelivery } from "../../runtime/log/protocol-trace.ts";
-import { admits } from "../../runtime/output/leaf-backpressure.ts";
+import { admits, admitsAll } from "../../runtime/output/leaf-backpressure.ts";
 import { writeWithoutHeaders } from "../deliver/deliver-checked.ts";
 import {
   appendPayload,
@@ -99,6 +99,15 @@ export function canShareLeafFrame(
     if (leaf.relay !== null || (named && leaf.solicited)) return false;
   }
   return true;
+}
+
+/** Whether the rest of a client's chunk may repeat `m` to the link without the steps below. */
+export function canRepeatToLeaf(engine: RoutingHost, m: Message, link: Link): boolean {
+  const leaf = link.leaf as LeafState;
+  if (link.state !== "active" || leaf.relay !== null || leaf.filter !== null) return false;
+  if (leaf.unannounced !== null || hasLongLine(m)) return false;
+  // `LMSG` is one byte longer than `PUB`, so the frames take less than twice the chunk.
+  return admitsAll(engine, link, 2 * m.bytes.length);
 }
 
 /** Applies the remote's filter, or renames the requester's account in a request to a hub. */

@@ -80,6 +80,13 @@ export function readAlready({ options }: OutputHost, { backlog }: Link): number 
   return (1 + (backlog?.holds.size ?? 0)) * (CHUNK_BYTES + Math.max(0, options.maxPayload));
 }
 
+/** Whether `bytes` more can be appended without asking `admits` for each message. */
+export function admitsAll(engine: OutputHost, link: Link, bytes: number): boolean {
+  const output = link.paced;
+  if (output === null || !output.isHeld) return true;
+  return messageBytes(link, output) + bytes <= ruleFor(engine, link).limit;
+}
+
 /** Whether a frame of this size fits the link's backlog. If not, it is counted as dropped. */
 export function admits(engine: OutputHost, link: Link, frame: number, payload: number): boolean {
   const output = link.paced;
