@@ -141,7 +141,12 @@ export function arePings(length) {
  * @param {typeof RawClient} [Client]
  * @returns {Promise<RawClient>}
  */
-export async function openClient(port, options = {}, buffer = Buffer.alloc(READ_BUFFER_BYTES), Client = RawClient) {
+export async function openClient(
+  port,
+  options = {},
+  buffer = Buffer.alloc(READ_BUFFER_BYTES),
+  Client = RawClient,
+) {
   const client = new Client(port, buffer);
   await client.info();
   const fields = { verbose: false, pedantic: false, lang: "bench", version: "1", protocol: 1 };

@@ -98,7 +98,9 @@ async function measure(job, fail) {
   );
   const deliveredBytes = await probe(job, publishers[0], subscribers, String(subjects[0]));
   const { payloadBytes, windowBytes, rate } = job;
-  const blocks = buildBlocks({ subjects, payloadBytes, deliveredBytes }).map((block) => job.messagesPerFrame > 0 ? inFrames(block, job.messagesPerFrame) : block);
+  const blocks = buildBlocks({ subjects, payloadBytes, deliveredBytes }).map((block) =>
+    job.messagesPerFrame > 0 ? inFrames(block, job.messagesPerFrame) : block,
+  );
   const pump = new Pump({ publishers, subscribers, blocks, windowBytes, rate });
   const churn = job.churnPerSecond > 0 ? await Churn.open(job, fail) : null;
   await pump.run(job.warmupSeconds);

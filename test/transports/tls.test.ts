@@ -95,6 +95,29 @@ describe("tls", () => {
     await pair.serverSaw.until((saw) => saw.drains.at(-1) === 0);
   });
 
+  test("a paused wire delivers nothing, and later all its records before the end", async (t) => {
+    const pair = await socketPair(t);
+    await handshakes(pair, serverSettings(), clientSettings());
+    const { server, serverSaw } = pair;
+    const record = serverSaw.data.bind(serverSaw);
+    let isPaused = false;
+    serverSaw.data = (chunk) => {
+      record(isPaused ? encode("while paused") : chunk);
+      isPaused = true;
+      server.pause();
+      setTimeout(() => {
+        isPaused = false;
+        server.resume();
+      }, 5);
+    };
+    const text = Array.from({ length: 30_000 }, (_, i) => i).join();
+    pair.client.write(encode(text));
+    pair.client.end(120_000);
+    server.resume();
+    await serverSaw.until((saw) => saw.closes.length === 1);
+    assert.equal(serverSaw.text, text);
+  });
+
   test("a client certificate is verified and described", async (t) => {
     const pair = await socketPair(t);
     const client = clientSettings({

@@ -6,6 +6,9 @@
 
 const TABLE = makeTables();
 
+/** `crc32c`, or a faster implementation that the platform offers. */
+export type Crc32c = typeof crc32c;
+
 /**
  * The CRC-32C of `bytes[start, end)`; `seed` is the result for the bytes before. The result is
  * signed.

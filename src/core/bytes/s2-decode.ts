@@ -6,8 +6,9 @@
  * to one 4 MiB block. It emits each chunk once the checksum is verified, and buffers only an
  * incomplete chunk between calls.
  */
-import { crc32c, maskedCrc } from "./crc32c.ts";
+import { type Crc32c, crc32c, maskedCrc } from "./crc32c.ts";
 import { ByteAccumulator } from "./byte-accumulator.ts";
+import { Spare, takeBuffer } from "./spare.ts";
 import {
   CHECKSUM_BYTES,
   CHUNK_COMPRESSED,
@@ -41,8 +42,12 @@ export interface S2Sink {
   room(): number;
 }
 
-/** Blocks up to this length are decoded into a buffer that is kept. */
-const KEPT_OUTPUT_BYTES = 64 * 1024;
+/** A shorter chunk that spans reads does not take the spare accumulator, which may be large. */
+const MIN_SPARE_BYTES = 8 * 1024;
+/** The least size of the output buffer, so that it does not grow in small steps. */
+const MIN_OUTPUT_BYTES = 64 * 1024;
+const spareBody = new Spare<ByteAccumulator>();
+const spareOutput = new Spare<Uint8Array>();
 
 export class S2Decoder {
   readonly #header = new Uint8Array(CHUNK_HEADER_BYTES);
@@ -51,12 +56,16 @@ export class S2Decoder {
   #bodyLeft = 0;
   #bodyLength = 0;
   /** The start of a chunk body that spans several reads. */
-  readonly #held = new ByteAccumulator();
+  #held: ByteAccumulator | null = null;
   #maxBlockBytes = 0;
-  #output: Uint8Array | null = null;
   #error: S2Error | null = null;
   /** Bytes consumed by the last `read`. Fewer than it was given if the sink was full. */
   taken = 0;
+  readonly #crc32c: Crc32c;
+
+  constructor(checksum: Crc32c = crc32c) {
+    this.#crc32c = checksum;
+  }
 
   /** Decodes the S2 chunks that this input completes. Returns null, or a permanent error. */
   read(chunk: Uint8Array, sink: S2Sink): S2Error | null {
@@ -73,7 +82,7 @@ export class S2Decoder {
       this.#bodyLeft -= take;
       const type = this.#header[0] as number;
       const skipped = type >= CHUNK_SKIPPABLE && type !== CHUNK_STREAM_IDENTIFIER;
-      if (!whole && !skipped) this.#held.add(chunk.subarray(at, at + take));
+      if (!whole && !skipped) this.#hold(chunk.subarray(at, at + take));
       at += take;
       if (this.#bodyLeft > 0) continue;
       this.#headerBytes = 0;
@@ -81,8 +90,6 @@ export class S2Decoder {
       if (whole) this.#error = this.#endChunk(chunk, at - take, at, sink);
       else this.#error = this.#endHeld(sink);
     }
-    // Release the buffer unless it already holds the start of the next chunk.
-    if (this.#held.length === 0) this.#held.take();
     this.taken = at;
     return this.#error;
   }
@@ -105,11 +112,19 @@ export class S2Decoder {
     return length - CHECKSUM_BYTES > limit ? S2_ERRORS.tooLarge : null;
   }
 
+  #hold(piece: Uint8Array): void {
+    if (this.#bodyLength >= MIN_SPARE_BYTES) this.#held ??= spareBody.take() ?? null;
+    (this.#held ??= new ByteAccumulator()).add(piece);
+  }
+
   #endHeld(sink: S2Sink): S2Error | null {
-    if (this.#held.length === 0) return null;
-    const body = this.#held.bytes;
-    this.#held.length = 0;
-    return this.#endChunk(body, 0, body.length, sink);
+    const held = this.#held;
+    if (held === null) return null;
+    this.#held = null;
+    const error = this.#endChunk(held.bytes, 0, held.length, sink);
+    held.length = 0;
+    if (held.memory >= MIN_SPARE_BYTES) spareBody.give(held);
+    return error;
   }
 
   #endChunk(body: Uint8Array, start: number, end: number, sink: S2Sink): S2Error | null {
@@ -120,7 +135,7 @@ export class S2Decoder {
         return this.#decompress(body, start, end, sink);
       case CHUNK_UNCOMPRESSED: {
         const data = start + CHECKSUM_BYTES;
-        if (maskedCrc(crc32c(body, data, end, 0)) !== readChecksum(body, start)) {
+        if (maskedCrc(this.#crc32c(body, data, end, 0)) !== readChecksum(body, start)) {
           return S2_ERRORS.checksum;
         }
         if (end > data) sink.data(body.subarray(data, end));
@@ -153,16 +168,13 @@ export class S2Decoder {
     }
     // Reject an oversized block before allocating memory for it.
     if (length > this.#maxBlockBytes || length > sink.room()) return S2_ERRORS.tooLarge;
-    let output = this.#output;
-    if (output === null || output.length < length) {
-      output = new Uint8Array(length <= KEPT_OUTPUT_BYTES ? KEPT_OUTPUT_BYTES : length);
-      if (length <= KEPT_OUTPUT_BYTES) this.#output = output;
-    }
+    const output = takeBuffer(spareOutput, Math.max(length, MIN_OUTPUT_BYTES));
     if (!decodeBlock(body, at, end, output, length)) return S2_ERRORS.corrupt;
-    if (maskedCrc(crc32c(output, 0, length, 0)) !== readChecksum(body, start)) {
+    if (maskedCrc(this.#crc32c(output, 0, length, 0)) !== readChecksum(body, start)) {
       return S2_ERRORS.checksum;
     }
     if (length > 0) sink.data(output.subarray(0, length));
+    spareOutput.give(output);
     return null;
   }
 }

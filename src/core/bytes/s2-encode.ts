@@ -6,7 +6,7 @@
  * compression, with tables that the encoders of one thread can share.
  */
 import type { CompressionMode } from "../contract/contract.ts";
-import { crc32c, maskedCrc } from "./crc32c.ts";
+import { type Crc32c, crc32c, maskedCrc } from "./crc32c.ts";
 import { encodeBlock, type S2Workspace } from "./s2-compress-block.ts";
 import {
   CHECKSUM_BYTES,
@@ -16,6 +16,7 @@ import {
   STREAM_IDENTIFIER,
   WRITER_BLOCK_BYTES,
 } from "./s2-format.ts";
+import { Spare, takeBuffer } from "./spare.ts";
 
 /** A chunk up to this size is copied behind its header, which is cheaper than a second buffer. */
 const MAX_COPY_BYTES = 4096;
@@ -25,12 +26,25 @@ const HEADER_BYTES = STREAM_IDENTIFIER.length + CHUNK_HEADER_BYTES + CHECKSUM_BY
 /** The maximum size of the length prefix of a compressed block. */
 const MAX_VARINT_BYTES = 4;
 
+/** Functions for which a platform may have faster versions. */
+export interface S2Platform {
+  readonly crc32c: Crc32c;
+  /** The buffer need not be zeroed. */
+  readonly allocate: (length: number) => Uint8Array;
+}
+
+const PORTABLE: S2Platform = { crc32c, allocate: (length) => new Uint8Array(length) };
+const spareInput = new Spare<Uint8Array>();
+const spareOutput = new Spare<Uint8Array>();
+
 export class S2Encoder {
   mode: CompressionMode;
   readonly #workspace: S2Workspace;
+  readonly #platform: S2Platform;
   #identified = false;
 
-  constructor(mode: CompressionMode, workspace: S2Workspace) {
+  constructor(mode: CompressionMode, workspace: S2Workspace, platform: S2Platform = PORTABLE) {
+    this.#platform = platform;
     this.mode = mode;
     this.#workspace = workspace;
   }
@@ -68,9 +82,9 @@ export class S2Encoder {
 
   #stored(block: readonly Uint8Array[], length: number, pieces: Uint8Array[]): void {
     let crc = 0;
-    for (const frame of block) crc = crc32c(frame, 0, frame.length, crc);
+    for (const frame of block) crc = this.#platform.crc32c(frame, 0, frame.length, crc);
     const copies = length <= MAX_COPY_BYTES;
-    const out = new Uint8Array(copies ? HEADER_BYTES + length : HEADER_BYTES);
+    const out = this.#platform.allocate(copies ? HEADER_BYTES + length : HEADER_BYTES);
     let at = this.#chunkHeader(out, CHUNK_UNCOMPRESSED, length, crc);
     if (!copies) {
       pieces.push(out.subarray(0, at));
@@ -88,7 +102,7 @@ export class S2Encoder {
   #compressed(block: readonly Uint8Array[], length: number, pieces: Uint8Array[]): boolean {
     const input = block.length === 1 ? (block[0] as Uint8Array) : joined(block, length);
     // The encoder gives up before it writes more than the input's length.
-    const out = new Uint8Array(HEADER_BYTES + MAX_VARINT_BYTES + length);
+    const out = takeBuffer(spareOutput, HEADER_BYTES + MAX_VARINT_BYTES + length);
     const identifierBytes = this.#identified ? 0 : STREAM_IDENTIFIER.length;
     const start = identifierBytes + CHUNK_HEADER_BYTES + CHECKSUM_BYTES;
     let at = start;
@@ -104,10 +118,15 @@ export class S2Encoder {
       at,
       at + length - (length >> 5),
     );
-    if (end < 0) return false;
-    this.#chunkHeader(out, CHUNK_COMPRESSED, end - start, crc32c(input, 0, length, 0));
-    pieces.push(out.subarray(0, end));
-    return true;
+    if (end >= 0) {
+      const crc = this.#platform.crc32c(input, 0, length, 0);
+      this.#chunkHeader(out, CHUNK_COMPRESSED, end - start, crc);
+      const chunk = this.#platform.allocate(end);
+      chunk.set(out.subarray(0, end));
+      pieces.push(chunk);
+    }
+    spareOutput.give(out);
+    return end >= 0;
   }
 
   /**
@@ -135,12 +154,14 @@ export class S2Encoder {
   }
 }
 
+/** Copies the frames into scratch memory, which is valid until the next call. */
 function joined(block: readonly Uint8Array[], length: number): Uint8Array {
-  const all = new Uint8Array(length);
+  const all = takeBuffer(spareInput, length);
+  spareInput.give(all);
   let at = 0;
   for (const frame of block) {
     all.set(frame, at);
     at += frame.length;
   }
-  return all;
+  return all.subarray(0, length);
 }

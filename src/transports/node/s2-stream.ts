@@ -4,13 +4,15 @@
  */
 import { S2Workspace } from "../../core/bytes/s2-compress-block.ts";
 import { S2_ERRORS, S2Decoder, type S2Sink } from "../../core/bytes/s2-decode.ts";
-import { S2Encoder } from "../../core/bytes/s2-encode.ts";
+import { S2Encoder, type S2Platform } from "../../core/bytes/s2-encode.ts";
 import type { CompressionMode } from "../../core/index.ts";
 import { DecompressionGuard, type Decompressor } from "./decompression-guard.ts";
 import type { WireHandler } from "../wire.ts";
 import { mayCompress } from "./compression-budget.ts";
+import { fastCrc32c } from "./crc32c-simd.ts";
 
 const workspace = new S2Workspace();
+const NODE: S2Platform = { crc32c: fastCrc32c, allocate: (length) => Buffer.allocUnsafe(length) };
 
 export class S2Writer {
   /** The level may change with the round-trip time. The reader does not need to know it. */
@@ -19,7 +21,7 @@ export class S2Writer {
 
   constructor(mode: CompressionMode) {
     this.mode = mode;
-    this.#encoder = new S2Encoder(mode, workspace);
+    this.#encoder = new S2Encoder(mode, workspace, NODE);
   }
 
   /** Encodes frames as S2 chunks. */
@@ -45,7 +47,7 @@ export interface S2Host {
 
 export class S2Reader implements S2Sink, Decompressor {
   readonly guard: DecompressionGuard = new DecompressionGuard(this);
-  readonly #decoder = new S2Decoder();
+  readonly #decoder = new S2Decoder(fastCrc32c);
   readonly #wire: S2Host;
 
   constructor(wire: S2Host) {

@@ -1,10 +1,10 @@
 /**
  * A TCP or TLS socket as a `Wire`. HOT PATH (every bench row that uses a socket).
  *
- * All plain TCP sockets of the thread read into one shared buffer (Node's `onread`). This allocates
- * nothing per chunk, and reads two to three times as many bytes per CPU second as `data` events. An
- * accepted socket's handle has to move to a new `net.Socket` for that. For TLS, or if the handle is
- * not as expected, the wire falls back to `data` events.
+ * All sockets of the thread read into one shared buffer (Node's `onread`). This allocates nothing
+ * per chunk, and reads two to three times as many bytes per CPU second as `data` events. An accepted
+ * socket's handle has to move to a new `net.Socket` for that. If the handle is not as expected, the
+ * wire falls back to `data` events.
  *
  * Each connection has one closure, the write callback. Event listeners are shared functions.
  */
@@ -22,6 +22,7 @@ import { type SendQueue, watchSendQueue } from "./send-queues.ts";
 import { stayAwake } from "./busy-poll.ts";
 import { isTcpHandle, kernelTook, memberOf, type TcpHandle, unread } from "./tcp-handle.ts";
 import { S2Reader, S2Writer } from "../s2-stream.ts";
+import { readInto } from "../tls/tls-read.ts";
 import type { Wire, WireHandler } from "../../wire.ts";
 import { clearTimeout, nextTick, setImmediate, setTimeout } from "../../timers.ts";
 
@@ -66,6 +67,7 @@ export class SocketWire implements Wire, SendQueue {
   #state: SocketState = "idle";
   #queued = 0;
   #paused = true;
+  /** Input that was read before the wire opened, or that TLS decrypted after a pause. */
   #early: Uint8Array | null = null;
   /** The unread input that was recovered when a write failed. */
   #last: Uint8Array | null = null;
@@ -265,10 +267,11 @@ export class SocketWire implements Wire, SendQueue {
     // Bytes that a peek or the HTTP parser read ahead.
     const early: unknown = socket.readableLength > 0 ? socket.read() : null;
     if (early instanceof Uint8Array) this.#early = early;
-    const isMovable = !this.#isForeign && !("encrypted" in socket);
-    if (isMovable && this.#moveHandle(socket)) return;
-    socket.on("data", onData);
-    socket.pause();
+    const isShared =
+      !this.#isForeign &&
+      (this.#hasTls ? readInto(socket, readBuffer, onDecrypted) : this.#moveHandle(socket));
+    if (!isShared) socket.on("data", onData);
+    if (socket === this.#socket) socket.pause();
   }
 
   /**
@@ -332,6 +335,12 @@ export class SocketWire implements Wire, SendQueue {
     this.#reader.guard.feed(chunk);
   }
 
+  /** @internal A paused TLS socket still decrypts the records that it has already read. */
+  decrypted(chunk: Uint8Array): void {
+    if (!this.#paused && this.#early === null) this.received(chunk);
+    else if (this.#state === "open") this.#early = Buffer.concat([this.#early ?? NOTHING, chunk]);
+  }
+
   /** @internal */
   readerRoom(decompressed: number): number {
     return this.#state === "open" && !this.#paused ? (this.handler.room?.(decompressed) ?? 0) : 0;
@@ -362,6 +371,7 @@ export class SocketWire implements Wire, SendQueue {
     this.#early = null;
     this.received(early);
     this.flow();
+    if (this.#hasEnded) this.ended();
   }
 
   /** @internal */
@@ -382,6 +392,8 @@ export class SocketWire implements Wire, SendQueue {
   ended(): void {
     if (this.#state === "closed" || this.#state === "ending") return;
     this.#hasEnded = true;
+    // `deliverEarly` calls this again.
+    if (this.#state === "open" && this.#early !== null) return;
     const guard = this.#reader?.guard;
     if (guard?.isHolding === true) guard.afterRest(() => this.ended());
     else if (this.#state === "open" && this.handler.ended !== undefined) this.handler.ended();
@@ -482,6 +494,11 @@ function onRead(this: OwnedSocket, length: number, buffer: Uint8Array): boolean 
   if (yielding.length === 0) setImmediate(readOn);
   yielding.push(this);
   return false;
+}
+
+function onDecrypted(this: OwnedSocket, length: number, buffer: Uint8Array): boolean {
+  this[WIRE]?.decrypted(buffer.subarray(0, length));
+  return true;
 }
 
 function readOn(): void {

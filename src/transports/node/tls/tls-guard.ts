@@ -27,7 +27,11 @@ export function guardTls(socket: TLSSocket, maxRecords = DEFAULT_ADVANCED_LIMITS
   const push = socket.push.bind(socket);
   socket.push = (chunk: unknown, encoding): boolean => {
     const stop = chunk === null && !socket.destroyed ? memberOf(handle, "readStop") : null;
-    if (typeof stop === "function") stop.call(handle);
+    if (typeof stop === "function" && typeof handle === "object" && handle !== null) {
+      stop.call(handle);
+      // A socket that reads into a given buffer would start again at the next `resume`.
+      Reflect.set(handle, "readStart", () => 0);
+    }
     return push(chunk, encoding);
   };
   if (socket.getProtocol() !== "TLSv1.3") {
