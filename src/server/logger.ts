@@ -2,8 +2,8 @@
  * The server's loggers. A caller passes a level, a link's label and a text. The logger filters by
  * level and formats the line.
  *
- * `StreamLogger` writes lines in nats-server's format. `SinkLogger` passes entries to a function.
- * Lines are written synchronously, so none are lost when the process exits.
+ * `StreamLogger` writes lines in nats-server's format or as JSON. `SinkLogger` passes entries to a
+ * function. Lines are written synchronously, so none are lost when the process exits.
  */
 import { loggable, type LogLevel } from "../core/index.ts";
 import { date } from "./clock.ts";
@@ -88,6 +88,8 @@ export interface LineFormat {
   readonly time: "local" | "utc" | "none";
   /** Whether to colour the level tags, for a terminal. */
   readonly colours: boolean;
+  /** Write one JSON object per line instead of nats-server's format. */
+  readonly json?: boolean;
 }
 
 /** Receives one whole line, including its line ending. */
@@ -111,7 +113,7 @@ export class StreamLogger implements Logger {
 
   log(level: LogLevel, label: string, text: string): void {
     if (!isWanted(level, this)) return;
-    const line = `${linePrefix(level, this.#format)}${entryText(label, text)}`;
+    const line = formatLine({ level, label, text }, this.#format);
     this.#writer.write(line.endsWith("\n") ? line : `${line}\n`);
   }
 }
@@ -125,8 +127,20 @@ const TAGS: Readonly<Record<LogLevel, { readonly tag: string; readonly colour: s
   trace: { tag: "TRC", colour: "33" },
 };
 
+/** Formats an entry, without a line ending. */
+export function formatLine({ level, label, text }: LogEntry, format: LineFormat): string {
+  if (format.json !== true) return `${linePrefix(level, format)}${entryText(label, text)}`;
+  return JSON.stringify({
+    time: format.time === "none" ? undefined : new Date(date()).toISOString(),
+    level: level === "notice" ? "info" : level,
+    pid: format.pid,
+    conn: label === "" ? undefined : label,
+    msg: text.trimEnd(),
+  });
+}
+
 /** The process ID, time and level that precede the text of a line, with a trailing space. */
-export function linePrefix(level: LogLevel, format: LineFormat): string {
+function linePrefix(level: LogLevel, format: LineFormat): string {
   const { tag, colour } = TAGS[level];
   const shown = format.colours ? `\u001b[${colour}m${tag}\u001b[0m` : tag;
   const time = format.time === "none" ? "" : `${timestamp(format.time === "utc")} `;

@@ -5,6 +5,9 @@ import { readFileSync, readdirSync, renameSync, writeFileSync } from "node:fs";
 import { type AddressInfo, createServer } from "node:net";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
+import { ServerLog } from "../../src/cli/server/server-log.ts";
+import { loadConfigText } from "../../src/config/index.ts";
+import { nodeHost } from "../../src/server/node/host.ts";
 import { LogFile } from "../../src/server/node/log-file.ts";
 import { type LineFormat, SinkLogger, StreamLogger } from "../../src/server/logger.ts";
 import { openSyslog } from "../../src/server/node/syslog.ts";
@@ -228,3 +231,31 @@ for (const [remote, message] of UNREACHABLE) {
     await assert.rejects(openSyslog({ ...SYSLOG, remote }), { message });
   });
 }
+
+test("the JSON format writes one object per line", () => {
+  const { logger, written } = lines({ pid: 7, time: "local", colours: true, json: true });
+  logger.log("notice", "", "ready\n");
+  logger.log("error", "127.0.0.1:1 - cid:5", 'a "b"\nc');
+  assert.ok(written.every((line) => line.indexOf("\n") === line.length - 1));
+  const [{ time, ...first }, second] = written.map((line) => JSON.parse(line));
+  assert.equal(new Date(time).toISOString(), time);
+  assert.deepEqual(first, { level: "info", pid: 7, msg: "ready" });
+  assert.deepEqual([second.level, second.conn, second.msg], ["error", "127.0.0.1:1 - cid:5", 'a "b"\nc']);
+});
+
+test("log_format applies to rotation notices too, and a reload changes it", async () => {
+  const dir = directory();
+  const file = join(dir, "log");
+  const optionsOf = (text: string) =>
+    loadConfigText(nodeHost(), `log_file: "${file}", log_size_limit: 200, ${text}`).options;
+  assert.throws(() => optionsOf("log_format: xml"), /log_format must be 'nats' or 'json'/);
+  const log = await ServerLog.open(optionsOf("log_format: json, logtime: false"));
+  log.write("warn", "x".repeat(200));
+  const entries = readdirSync(dir).toSorted().map((name) => JSON.parse(readFileSync(join(dir, name), "utf8")));
+  assert.match(entries[0].msg, /^Rotated log/);
+  assert.deepEqual(entries[1], { level: "warn", pid: process.pid, msg: "x".repeat(200) });
+  await log.change(optionsOf("logtime: false"));
+  log.write("warn", "y");
+  await log.close();
+  assert.ok(readdirSync(dir).some((name) => readFileSync(join(dir, name), "utf8").includes("[WRN] y")));
+});

@@ -16,6 +16,7 @@ type LogOptions = Pick<
   | "trace"
   | "logtime"
   | "logtimeUtc"
+  | "logFormat"
   | "logFile"
   | "logSizeLimit"
   | "logMaxNum"
@@ -98,6 +99,7 @@ function sameLog(a: LogOptions, b: LogOptions): boolean {
     a.trace === b.trace &&
     a.logtime === b.logtime &&
     a.logtimeUtc === b.logtimeUtc &&
+    a.logFormat === b.logFormat &&
     a.logFile === b.logFile &&
     a.logSizeLimit === b.logSizeLimit &&
     a.logMaxNum === b.logMaxNum &&
@@ -108,7 +110,8 @@ function sameLog(a: LogOptions, b: LogOptions): boolean {
 
 async function openDestination(options: LogOptions): Promise<Destination> {
   const time = options.logtime ? (options.logtimeUtc ? "utc" : "local") : "none";
-  const format: LineFormat = { pid: process.pid, time, colours: false };
+  const json = options.logFormat === "json";
+  const format: LineFormat = { pid: process.pid, time, colours: false, json };
   if (options.logFile !== null && options.logFile !== "") {
     const file = openFile(options.logFile, options, format);
     return {

@@ -3,6 +3,7 @@ import {
   duration,
   flag,
   integer,
+  oneOf,
   port,
   readListen,
   record,
@@ -183,6 +184,12 @@ export const OPTIONS = defineSchema<Options, "httpHost">({
     trace_headers: traceSwitch("Like `trace`, but log only the headers of messages."),
     logtime: row(flag, true, "hot", "Prefix log lines with the date and time."),
     logtime_utc: row(flag, false, "hot", "Log times in UTC."),
+    log_format: row(
+      oneOf(["nats", "json"], "log_format must be 'nats' or 'json'"),
+      "nats",
+      "hot",
+      "Frond only. With `json`, each line on stderr or in the log file is a JSON object.",
+    ),
     log_file: row(text, null, "hot", "Log to this file instead of stderr.", "logfile"),
     log_size_limit: row(
       size,

@@ -74,6 +74,7 @@ export const SHAPES: Readonly<Record<string, Shape>> = {
   "duration or `always`": duration,
   "duration or `keep` or `drop`": duration,
   "`file` or `memory`": words("file", "memory"),
+  "`nats` or `json`": words("nats", "json"),
   "`old` or `new`": words("old", "new"),
   "list of spools": list(block),
   "`chacha` or `aes`": words("chacha", "aes"),

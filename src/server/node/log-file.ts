@@ -6,7 +6,7 @@
 import { closeSync, fstatSync, openSync, readdirSync, renameSync, unlinkSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import type { LogLevel } from "../../core/index.ts";
-import { type LineFormat, type LineWriter, linePrefix } from "../logger.ts";
+import { formatLine, type LineFormat, type LineWriter } from "../logger.ts";
 import { STDERR, writeFully } from "./standard-error.ts";
 import { fileErrorText, osErrorText } from "./os-error.ts";
 
@@ -35,7 +35,8 @@ export class LogFile implements LineWriter {
     this.#limit = settings.sizeLimit;
     this.#fd = this.#open();
     if (this.#limit > 0 && this.#size > this.#limit) {
-      this.write(`${linePrefix("notice", settings.format)}Rotating logfile...\n`);
+      const entry = { level: "notice", label: "", text: "Rotating logfile..." } as const;
+      this.write(`${formatLine(entry, settings.format)}\n`);
     }
   }
 
@@ -85,7 +86,7 @@ export class LogFile implements LineWriter {
    * rotation.
    */
   #log(level: LogLevel, text: string): void {
-    this.#append(`${linePrefix(level, this.#settings.format)}${text}\r\n`);
+    this.#append(`${formatLine({ level, label: "", text }, this.#settings.format)}\r\n`);
   }
 
   #rotate(fd: number): void {
