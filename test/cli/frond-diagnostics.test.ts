@@ -160,3 +160,11 @@ test("nothing is suggested for a word that resembles no name", () => {
     [null, null, null, null],
   );
 });
+
+test("the doctor says that two leaf nodes with one name replace each other", () => {
+  const leaf = `server_name: edge, ${leafOf("tls://hub.example")}`;
+  const findings = examine([fileWith(leaf), fileWith(leaf)]);
+  const finding = findings.find(({ problem }) => problem.includes('same server_name "edge"'));
+  equal(finding?.severity, "error");
+  match(finding.why, /keep replacing each other/);
+});

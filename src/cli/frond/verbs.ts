@@ -7,6 +7,7 @@ import { addContext } from "./commands/context/context.ts";
 import { addDoctor } from "./commands/doctor/doctor.ts";
 import { addExplain } from "./commands/explain/explain.ts";
 import { addLatency } from "./commands/latency.ts";
+import { addLinks } from "./commands/links/links.ts";
 import { addPlan } from "./commands/service/plan.ts";
 import { addPub } from "./commands/pub.ts";
 import { addReply } from "./commands/reply.ts";
@@ -23,6 +24,7 @@ export const VERBS: readonly ((program: Command) => void)[] = [
   addDoctor,
   addExplain,
   addLatency,
+  addLinks,
   addPlan,
   addPub,
   addReply,

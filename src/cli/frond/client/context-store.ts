@@ -42,7 +42,7 @@ export interface ContextSettings {
   windows_ca_certs_match: string[] | null;
 }
 
-const DEFAULT_URL = "nats://127.0.0.1:4222";
+export const DEFAULT_URL = "nats://127.0.0.1:4222";
 
 /** A context without anything set, not even a URL. */
 export function emptySettings(): ContextSettings {

@@ -137,7 +137,9 @@ export function checkPair(a: Examination, b: Examination): void {
       ["serverName"],
       [
         `${a.file} has the same server_name ${JSON.stringify(one.serverName)}`,
-        "without a cluster it serves as the cluster's name too: the link is refused (Cluster Names Identical)",
+        one.leafnodes.remotes.length > 0 && two.leafnodes.remotes.length > 0
+          ? "a hub takes each of these leaf nodes for a reconnect of the other, so they keep replacing each other (Duplicate Remote LeafNode Connection)"
+          : "without a cluster it serves as the cluster's name too: the link is refused (Cluster Names Identical)",
         "give each server a name of its own",
       ],
     );

@@ -9,10 +9,10 @@ import { nodeHost } from "../../../../server/node/host.ts";
 import { FrondServer } from "../../../../server/server.ts";
 import { Selection } from "../../../../server/spool/selection.ts";
 import { wantedSpools } from "../../../../server/spool/wanted.ts";
-import { monitoringUrl, ownCertificate, reachable } from "../../../own-address.ts";
 import type { Target } from "../../client/connect.ts";
+import { configuredServer, noMonitorText, Unreachable } from "../../client/monitoring.ts";
 import type { Answer, Question, Verdict } from "./explainz-types.ts";
-import { ask, askMonitor, Unreachable } from "./query-server.ts";
+import { ask, askMonitor } from "./query-server.ts";
 
 /** Without `account`, it is that of the file's first remote. */
 export async function askByFile(
@@ -24,22 +24,13 @@ export async function askByFile(
   const loaded = loadConfig(nodeHost(), file);
   const { options } = loaded;
   const question = { subject, account: account ?? options.leafnodes.remotes[0]?.account ?? "$G" };
-  const { server, user, token, creds, nkey, jwt, timeoutMs } = to.globals;
-  if (server !== undefined && /^https?:/i.test(server)) return ask(to, question);
-  const monitor = monitoringUrl(options);
-  if (monitor !== null) {
-    return askMonitor(monitor, question, timeoutMs, ownCertificate(options)).catch((error) => {
-      if (!(error instanceof Unreachable)) throw error;
-      return fromFile(file, loaded, question, error.message);
-    });
-  }
-  if (server !== undefined) return ask(to, question);
-  if ((user ?? token ?? creds ?? nkey ?? jwt) !== undefined && options.port > 0) {
-    const url = `nats://${reachable(options.host, options.port)}`;
-    return ask({ ...to, settings: { ...to.settings, url } }, question);
-  }
-  const why = `${file} has no fixed monitoring port; add http: "127.0.0.1:8222" and restart the server`;
-  return fromFile(file, loaded, question, why);
+  const server = configuredServer(to, options);
+  if (server === null) return fromFile(file, loaded, question, noMonitorText(file));
+  if ("settings" in server) return ask(server, question);
+  return askMonitor(server, question, to.globals.timeoutMs).catch((error) => {
+    if (!(error instanceof Unreachable)) throw error;
+    return fromFile(file, loaded, question, error.message);
+  });
 }
 
 /** Answers from the file alone, with a server that is never started and so opens no connections. */

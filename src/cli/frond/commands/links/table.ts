@@ -1,0 +1,84 @@
+/** Renders `/linkz` reports as tables. Names and errors come from peers, so every cell is escaped. */
+import { printable } from "../../../../core/index.ts";
+import {
+  type AcceptedEntry,
+  linkStatus,
+  type LinkzReport,
+  type RemoteEntry,
+  type SpoolEntry,
+} from "../../../../monitoring/link-status.ts";
+import { bytes, colour, commas } from "../../text/output.ts";
+
+const HEADINGS = ["LINK", "PEER", "ACCOUNT", "RTT", "MSGS IN", "MSGS OUT", "SPOOL", "STATE"];
+const COLOURS = { up: "green", warning: "yellow", down: "red", off: "cyan" } as const;
+const MAX_CELL = 60;
+
+interface Row {
+  readonly cells: readonly string[];
+  readonly state: string;
+}
+
+/** Whether a link is down or has a warning. */
+export function hasProblem({ remotes, accepted, now }: LinkzReport): boolean {
+  return [...remotes, ...accepted].some((entry) =>
+    ["down", "warning"].includes(linkStatus(entry, now).level),
+  );
+}
+
+export function renderLinks(reports: readonly LinkzReport[]): string {
+  return reports.map(renderServer).join("\n\n");
+}
+
+function renderServer(report: LinkzReport): string {
+  const { remotes, accepted, spools = [], now } = report;
+  const name = colour("bold", printable(report.server_name));
+  const rows: Row[] = [
+    ...[...remotes, ...accepted].map((entry) => linkRow(entry, now)),
+    ...spools
+      .filter(({ link_id }) => link_id === null)
+      .map(({ peer, account, spool }) => ({
+        cells: ["incoming", peer, account, "-", "-", "-", spoolText(spool)],
+        state: colour("cyan", "Not connected"),
+      })),
+  ];
+  if (rows.length === 0) return `${name}: no leaf links`;
+  const counts = `remotes: ${report.up} up, ${report.down} down; incoming: ${accepted.length}`;
+  return [`${name} (${counts})`, ...aligned(rows)].join("\n");
+}
+
+function linkRow(entry: RemoteEntry | AcceptedEntry, now: string): Row {
+  const { level, text } = linkStatus(entry, now);
+  const address = "state" in entry ? entry.url.replace(/^.*:\/\//, "") : entry.link.ip;
+  const name = entry.link?.remote_server ?? "";
+  const count = (value: number | null = null): string => (value === null ? "-" : commas(value));
+  const cells = [
+    "state" in entry ? `remote ${entry.id}` : "incoming",
+    name === "" ? address : `${name} (${address})`,
+    entry.account,
+    entry.link === null ? "-" : (entry.rtt.last?.replace(/(\.\d)\d+/, "$1") ?? "-"),
+    count(entry.in?.msgs),
+    count(entry.out.msgs),
+    spoolText(entry.spool),
+  ];
+  return { cells, state: colour(COLOURS[level], printable(text)) };
+}
+
+function spoolText(spool: SpoolEntry | undefined): string {
+  return spool === undefined ? "-" : `${commas(spool.msgs)} (${bytes(spool.bytes)})`;
+}
+
+/** The state comes last and has no border, so that a long one wraps without breaking the table. */
+function aligned(rows: readonly Row[]): string[] {
+  const lines = [HEADINGS, ...rows.map(({ cells, state }) => [...cells.map(cellText), state])];
+  const widths = HEADINGS.map((_, column) =>
+    lines.reduce((width, line) => Math.max(width, line[column]?.length ?? 0), 0),
+  );
+  return lines.map((line) =>
+    line.map((cell, at) => (at === line.length - 1 ? cell : cell.padEnd(widths[at] ?? 0))).join("  "),
+  );
+}
+
+function cellText(text: string): string {
+  const shown = printable(text);
+  return shown.length > MAX_CELL ? `${shown.slice(0, MAX_CELL - 1)}…` : shown;
+}
