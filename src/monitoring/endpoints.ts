@@ -2,6 +2,7 @@
  * The table of monitoring endpoints. It turns a request into a status, headers and body, and leaves
  * the transport to the HTTP server.
  */
+import { PROMETHEUS_CONTENT_TYPE } from "../core/bytes/prometheus.ts";
 import { atOnce, type Task } from "../core/index.ts";
 import { accountz, accountzOptions, accstatz, accstatzOptions } from "./endpoints/accountz.ts";
 import { gatewayz, gatewayzOptions } from "./endpoints/gatewayz.ts";
@@ -13,6 +14,7 @@ import { indexPage } from "./endpoints/index-page.ts";
 import { encodeJson, jsonPieces, type JsonObject } from "./json.ts";
 import { leafz, leafzOptions } from "./endpoints/leafz.ts";
 import { linkz, linkzOptions } from "./endpoints/linkz.ts";
+import { metrics } from "./metrics/metrics.ts";
 import { MonitorError, type Query, queryText } from "./query.ts";
 import { debugVars, ipqueuesz, raftz, stacksz } from "./endpoints/runtime.ts";
 import { routez, routezOptions } from "./endpoints/routez.ts";
@@ -55,6 +57,13 @@ const ENDPOINTS: Readonly<Record<string, Endpoint>> = {
   "/leafz": json("/leafz", (state, query) => leafz(state, leafzOptions(query))),
   "/explainz": json("/explainz", (state, query) => explainz(state, explainOptions(query))),
   "/linkz": json("/linkz", (state, query) => linkz(state, linkzOptions(query))),
+  "/metrics": {
+    counted: "/metrics",
+    *answer(state, query) {
+      const headers = { "Content-Type": PROMETHEUS_CONTENT_TYPE };
+      return { status: 200, headers, body: yield* metrics(state, query), warning: null };
+    },
+  },
   "/subsz": SUBSZ,
   "/subscriptionsz": SUBSZ,
   "/accountz": json("/accountz", (state, query) => accountz(state, accountzOptions(query))),

@@ -52,6 +52,7 @@ export type {
   MonitorState,
   ProcessFacts,
   RemoteView,
+  RuntimeFacts,
   WebSocketFacts,
 } from "./state.ts";
 export { accountJetStream, SERVICE_NAMES, serviceData } from "./services.ts";

@@ -12,7 +12,7 @@ import type {
   RemoteLists,
   WallTime,
 } from "../core/index.ts";
-import type { ClosedConnections } from "./connection-snapshot.ts";
+import type { ClosedConnections, Traffic } from "./connection-snapshot.ts";
 import type { JetStreamView } from "./jetstream-view.ts";
 import type { Json } from "./json.ts";
 import type { SpoolView } from "./spools.ts";
@@ -26,6 +26,8 @@ export interface MonitorState {
   /** `sha256:<hex>`, or "". */
   readonly configDigest: string;
   readonly process: ProcessFacts;
+  /** The first call starts the measurement of the event loop. */
+  runtime(): RuntimeFacts;
   readonly http: HttpFacts;
   /** The number of HTTP requests so far, by path. */
   readonly requests: Map<string, number>;
@@ -42,6 +44,8 @@ export interface MonitorState {
   readonly routeDials: readonly RouteDialView[];
   /** The other clusters that this server dials. */
   readonly gateways: readonly GatewayView[];
+  /** The other servers that report on the system account, also those behind leaf links. */
+  readonly systemPeers: number;
   /** Logins so far that named an account outside `resolver_pinned_accounts`. */
   readonly pinnedAccountFails: number;
   /** An account's configuration or JWT details, or null if there are none. */
@@ -58,6 +62,12 @@ export interface ProcessFacts {
   readonly cpuPercent: number;
   readonly cores: number;
   readonly commandLine: readonly string[];
+}
+
+export interface RuntimeFacts {
+  readonly heapLimit: number;
+  /** Null until there is a sample. */
+  readonly eventLoopDelay: Readonly<Record<"p50" | "p99" | "max", Millis>> | null;
 }
 
 /** The monitoring listener. A port of 0 means that HTTP or HTTPS is off. */
@@ -192,6 +202,8 @@ export interface RemoteView {
   readonly link: Link | null;
   /** The latest round-trip times, newest last. */
   readonly rtts: readonly Millis[];
+  /** The traffic of all connections so far. */
+  readonly traffic: Traffic;
   /** The number of messages dropped because the link's output buffer was full. */
   readonly dropped: number;
   readonly required: boolean;

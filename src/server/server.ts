@@ -479,6 +479,10 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
     return this.#monitoring.state();
   }
 
+  async profileCpu(duration: number): Promise<Uint8Array> {
+    return (await import("./node/diagnostics/cpu-profile.ts")).profileCpu(duration);
+  }
+
   #engineOptions(): EngineOptions {
     const options = engineOptions(this.serverId, this.options, this.listeners.bound);
     const xkey = this.authentication.curve.publicKey;

@@ -169,6 +169,8 @@ export class Fixture {
       start: START,
       configLoadTime: START,
       configDigest: "",
+      systemPeers: 0,
+      runtime: () => ({ heapLimit: 4096, eventLoopDelay: { p50: 1, p99: 2, max: 250 } }),
       process: {
         memory: 1000,
         heapUsed: 100,
@@ -245,6 +247,7 @@ export function remote(changes: Partial<RemoteView> = {}): RemoteView {
     since: START,
     lastError: "",
     changed: START,
+    traffic: { inMsgs: 0, inBytes: 0, outMsgs: 0, outBytes: 0 },
     lastErrorAt: null,
     attempts: 0,
     nextRetry: null,

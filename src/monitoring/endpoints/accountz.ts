@@ -7,6 +7,7 @@ import {
   rfc3339,
   type Task,
 } from "../../core/index.ts";
+import { JETSTREAM_API } from "../../core/subject/jetstream-subjects.ts";
 import { dated } from "../formats.ts";
 import { type JsonObject, omit, sortedObject } from "../json.ts";
 import { MonitorError, type Query, queryBool, queryText } from "../query.ts";
@@ -45,6 +46,8 @@ export function* accountz(state: MonitorState, options: AccountzOptions = {}): T
 /** Describes one account, for `/accountz` and the account INFO request. */
 export function* accountDetail(state: MonitorState, account: Account): Task<JsonObject> {
   const facts = state.account(account.name);
+  const hasJetStream = (state.jetstream?.account(account.name) ?? null) !== null;
+  const implied = hasJetStream ? jetStreamImport(state, facts) : [];
   const revoked = yield* gather(
     facts?.revokedUsers ?? [],
     ([key, at]) => [key, rfc3339(at)] as const,
@@ -55,11 +58,11 @@ export function* accountDetail(state: MonitorState, account: Account): Task<Json
     is_system: omit(account.name === state.engine.options.systemAccount),
     expired: facts?.expired ?? false,
     complete: facts?.complete ?? true,
-    jetstream_enabled: (state.jetstream?.account(account.name) ?? null) !== null,
+    jetstream_enabled: hasJetStream,
     leafnode_connections: account.leaves.size,
     client_connections: account.clients.size,
     subscriptions: account.subscriptionCount,
-    ...(facts === null ? {} : sharing(facts)),
+    ...(facts === null ? {} : sharing({ ...facts, imports: [...facts.imports, ...implied] })),
     jwt: omit(facts?.jwt),
     issuer_key: omit(facts?.issuerKey),
     name_tag: facts?.nameTag || account.name,
@@ -69,6 +72,14 @@ export function* accountDetail(state: MonitorState, account: Account): Task<Json
     sublist_stats: yield* sublistStats(state, [account]),
     responses: omit(sortedObject(pendingResponses(account))),
   };
+}
+
+/** nats-server serves the JetStream API through an import from the system account, and lists it. */
+function jetStreamImport({ engine }: MonitorState, facts: AccountFacts | null): ImportFacts[] {
+  if (facts?.imports.some(({ subject }) => subject === JETSTREAM_API) === true) return [];
+  const subjects = { subject: JETSTREAM_API, to: JETSTREAM_API, localSubject: JETSTREAM_API };
+  const account = engine.options.systemAccount;
+  return [{ ...subjects, account, type: "service", share: true, invalid: false }];
 }
 
 /** The requests from other accounts that still wait for a response. */

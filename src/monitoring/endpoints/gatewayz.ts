@@ -83,16 +83,18 @@ function* entry(
       in_bytes: link.inBytes,
       out_bytes: link.outBytes,
       stalls: omit(link.stalls),
-      subscriptions: [...gateway.accounts.values()].reduce(
-        (sum, { waiting }) => sum + waiting.size,
-        link.subs?.size ?? 0,
-      ),
+      subscriptions: gatewaySubscriptions(link, gateway),
       name: omit(gateway.remoteId),
       tls_version: link.tls?.version,
       tls_cipher_suite: link.tls?.cipher,
     },
     accounts: hasAccounts ? omit(yield* list(link, gateway, options)) : undefined,
   };
+}
+
+/** Also counts the interest in accounts that this server has not loaded. */
+export function gatewaySubscriptions(link: Link, { accounts }: GatewayState): number {
+  return [...accounts.values()].reduce((sum, { waiting }) => sum + waiting.size, link.subs?.size ?? 0);
 }
 
 function* inboundAccounts(

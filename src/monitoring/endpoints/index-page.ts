@@ -14,6 +14,7 @@ const ENTRIES: readonly (readonly [string, string])[] = [
   ["gatewayz", "Gateways"],
   ["jsz", "JetStream"],
   ["healthz", "Health"],
+  ["metrics", "Prometheus metrics"],
   ["debug/vars", "Process"],
 ];
 

@@ -185,7 +185,7 @@ function linkEntry(state: MonitorState, link: Link): JsonObject {
       last_error: omit(leaf?.lastError),
       // Pending bytes wait in this server or its socket. In-flight bytes are sent but not
       // confirmed.
-      pending_bytes: link.queued + (link.paced?.waiting(link) ?? 0),
+      pending_bytes: pendingBytes(link),
       in_flight_bytes: link.paced?.window.inFlight ?? 0,
       window_bytes: Math.round(link.paced?.window.bytes ?? 0),
       last_byte: dated(state, link.lastByte),
@@ -194,6 +194,10 @@ function linkEntry(state: MonitorState, link: Link): JsonObject {
     // `refused` counts the messages that permissions blocked.
     in: { msgs: link.inMsgs, bytes: link.inBytes, refused: leaf?.refusedIn ?? 0 },
   };
+}
+
+export function pendingBytes(link: Link): number {
+  return link.queued + (link.paced?.waiting(link) ?? 0);
 }
 
 function roundTrips(link: Link | null, rtts: readonly Millis[]): JsonObject {

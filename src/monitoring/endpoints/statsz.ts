@@ -41,7 +41,7 @@ export function* statsz(state: MonitorState): Task<JsonObject> {
     stalled_clients: omit(engine.output.stalls.count),
     routes: omit(routeStats(engine)),
     gateways: omit(gatewayStats(engine)),
-    active_servers: 1 + engine.cluster.members.size + engine.cluster.gateways.remoteServers,
+    active_servers: 1 + Math.max(state.systemPeers, connectedServers(state)),
     jetstream: omit(jetStreamBlock(state.jetstream, false)),
     gomaxprocs: process.cores,
   };
@@ -71,4 +71,9 @@ export function serverInfo(state: MonitorState, seq: number): JsonObject {
     seq,
     time: dated(state, state.now),
   };
+}
+
+/** The servers behind routes and gateways, which count even before their first report. */
+function connectedServers({ engine: { cluster } }: MonitorState): number {
+  return cluster.members.size + cluster.gateways.remoteServers;
 }

@@ -36,7 +36,8 @@ export function jetStreamView(
       sync_interval: (isAlways ? DEFAULT_SYNC_INTERVAL : syncInterval) * NANOS_PER_MILLI,
       sync_always: omit(isAlways),
       domain: omit(options.domain),
-      compress_ok: true,
+      // nats-server reports this only if both limits are configured.
+      compress_ok: omit((options.maxMemoryStore ?? 0) > 0 && (options.maxFileStore ?? 0) > 0),
       unique_tag: omit(options.uniqueTag),
       strict: omit(options.strict),
     },

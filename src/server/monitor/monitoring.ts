@@ -8,6 +8,7 @@ import { now } from "../clock.ts";
 import type { Monitor } from "./monitor-server.ts";
 import { urlsOf } from "../listen/urls.ts";
 import { ProcessMeter } from "../node/process-meter.ts";
+import { RuntimeMeter } from "../node/diagnostics/runtime-meter.ts";
 import type { FrondServer } from "../server.ts";
 import { ClosedRing } from "./closed-connections.ts";
 import { configFacts } from "./varz-config.ts";
@@ -17,6 +18,7 @@ export class Monitoring {
   readonly closed: ClosedRing;
   readonly #server: FrondServer;
   readonly #meter: ProcessMeter;
+  readonly #runtime = new RuntimeMeter();
   readonly #requests = new Map<string, number>();
   #monitor: Monitor | null = null;
 
@@ -61,6 +63,7 @@ export class Monitoring {
 
   async close(): Promise<void> {
     await this.#monitor?.close();
+    this.#runtime.stop();
   }
 
   state(): MonitorState {
@@ -79,6 +82,7 @@ export class Monitoring {
       get process() {
         return meter.read();
       },
+      runtime: () => this.#runtime.read(),
       http: {
         host: options.httpHost ?? options.host,
         httpPort: port(options.httpPort),
@@ -107,6 +111,7 @@ export class Monitoring {
       spools: this.#server.spools.service?.views() ?? [],
       routeDials: this.#server.routes.dials,
       gateways: this.#server.gateways.views,
+      systemPeers: this.#server.system.peers.count,
       pinnedAccountFails: operator?.accounts.pinnedFails ?? 0,
       account: (name) =>
         operator === null

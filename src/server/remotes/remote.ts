@@ -20,6 +20,7 @@ import {
   redactedUrl,
   type RemoteSpec,
 } from "../../core/index.ts";
+import { addTraffic, NO_TRAFFIC, type Traffic } from "../../monitoring/connection-snapshot.ts";
 import { joinHostPort } from "../../transports/address-format.ts";
 import { inBackground } from "../background-errors.ts";
 import { Connection, type ConnectionHub } from "../connection.ts";
@@ -66,6 +67,7 @@ export class Remote {
   #handshake: Handshake | null = null;
   /** Messages dropped on this remote's earlier links. */
   #droppedBefore = 0;
+  #trafficBefore = NO_TRAFFIC;
   /** Another remote's link into the same cluster. This remote redials when that link ends. */
   #standbyFor: Link | null = null;
   #rotation: ((options: LeafRemoteOptions) => LeafRemoteOptions) | null = null;
@@ -143,6 +145,10 @@ export class Remote {
   /** Messages dropped because the link's buffer was full. */
   get dropped(): number {
     return this.#droppedBefore + (this.link?.paced?.droppedMsgs ?? 0);
+  }
+
+  get traffic(): Traffic {
+    return addTraffic(this.#trafficBefore, this.link ?? NO_TRAFFIC);
   }
 
   get required(): boolean {
@@ -237,6 +243,7 @@ export class Remote {
     this.link = null;
     this.#standbyFor = link.leaf?.duplicateOf ?? null;
     this.#droppedBefore += link.paced?.droppedMsgs ?? 0;
+    this.#trafficBefore = addTraffic(this.#trafficBefore, link);
     const error = link.leaf?.lastError || this.#handshake?.error || (link.shutdown.reason ?? "");
     this.#handshake = null;
     this.#loop.down(error, link.leaf?.connectDelay ?? 0);

@@ -42,6 +42,10 @@ export class SystemPeers {
     this.#greet = greet;
   }
 
+  get count(): number {
+    return this.#peers.size;
+  }
+
   start(): void {
     const bus = this.#bus;
     if (bus.account === null) return;

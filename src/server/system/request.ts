@@ -48,6 +48,7 @@ const REQUEST = struct("server.EventFilterOptions", {
   subject: string,
   queue: string,
   name: string,
+  duration: int,
   all: bool,
   leader_only: bool,
   streams: bool,

@@ -34,10 +34,11 @@ import {
 } from "../../monitoring/index.ts";
 import { date } from "../clock.ts";
 import type { Answer, SystemBus } from "./bus.ts";
+import { type Profiler, profilez } from "./profilez.ts";
 import { type BadBody, isBad, isForThisServer, type Members, readBody } from "./request.ts";
 import { userInfo } from "./user-info.ts";
 
-export interface SystemServicesHost {
+export interface SystemServicesHost extends Profiler {
   /** Reloads as a signal would. Rejects if the reload fails. */
   requestReload(): Promise<void>;
   log(level: "error", label: string, text: string): void;
@@ -67,9 +68,7 @@ export class SystemServices {
       const prefix = `$SYS.REQ.SERVER.${scope}`;
       bus.subscribe(`${prefix}.IDZ`, (request) => this.#identify(request));
       bus.subscribe(`${prefix}.STATSZ`, (request) => this.#statsz(request));
-      bus.subscribe(`${prefix}.PROFILEZ`, (request) =>
-        this.#answer(request, (_, members) => atOnce(() => noProfile(members))),
-      );
+      bus.subscribe(`${prefix}.PROFILEZ`, (request) => this.#profile(request));
       for (const name of SERVICE_NAMES) {
         bus.subscribe(`${prefix}.${name}`, (request) =>
           this.#answer(request, (state, members) => serviceData(state, name, members)),
@@ -294,6 +293,17 @@ export class SystemServices {
     );
   }
 
+  #profile(request: InternalMessage): void {
+    const bus = this.#bus;
+    const body = this.#read(request);
+    if (isBad(body)) bus.reply(request, this.#refusal(body), false);
+    else if (isForThisServer(bus.state(), body)) {
+      void profilez(body, this.#host).then((data) =>
+        bus.reply(request, { server: bus.info(), data }),
+      );
+    }
+  }
+
   #succeed(request: InternalMessage): void {
     this.#bus.reply(request, { server: this.#bus.info() });
   }
@@ -329,13 +339,4 @@ function* statzOrSilence(
 function textsOf(members: Members): readonly string[] {
   const { accounts } = members;
   return Array.isArray(accounts) ? accounts.filter((one) => typeof one === "string") : [];
-}
-
-function noProfile(members: Members): Json {
-  const { name } = members;
-  const error =
-    typeof name === "string" && name !== ""
-      ? `Profile "${name}" not found`
-      : "Profile name not specified";
-  return { profile: null, error };
 }

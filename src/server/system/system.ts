@@ -2,9 +2,10 @@
 import { SystemBus, type SystemBusHost } from "./bus.ts";
 import { SystemEvents } from "./events.ts";
 import { SystemPeers } from "./peers.ts";
+import type { Profiler } from "./profilez.ts";
 import { SystemServices } from "./services.ts";
 
-export interface SystemHost extends SystemBusHost {
+export interface SystemHost extends SystemBusHost, Profiler {
   readonly onReloadRequest: (() => Promise<void>) | null;
 }
 
@@ -23,6 +24,7 @@ export class System {
     this.#services = new SystemServices(this.bus, {
       requestReload: () => host.onReloadRequest?.() ?? Promise.reject(new Error(NO_FILE)),
       log: (level, label, text) => host.log(level, label, text),
+      profileCpu: (duration) => host.profileCpu(duration),
       publishStatsz: () => this.events.publishStatsz(),
       countElsewhere: (request, done) => this.peers.countSubscribers(request, done),
     });

@@ -1,4 +1,5 @@
 /** `/metrics` in Prometheus's text format. Only local requests see the usage of single accounts. */
+import { labelSet, MetricsWriter, PROMETHEUS_CONTENT_TYPE } from "../../core/bytes/prometheus.ts";
 import { shownState } from "../store/account-row.ts";
 import type { ApiDeps } from "./api-deps.ts";
 import type { HttpAnswer } from "./http-server.ts";
@@ -8,39 +9,30 @@ export function metrics(
   counts: { readonly pushed: number; readonly refused: number },
   isLocal: boolean,
 ): HttpAnswer {
-  const { registry, meter } = deps;
-  const accounts = new Map<string, number>();
-  const used: string[] = [];
-  for (const row of registry.rows()) {
-    const label = `plan=${quoted(row.plan)},state="${shownState(row)}"`;
-    accounts.set(label, (accounts.get(label) ?? 0) + 1);
-    if (!isLocal) continue;
-    const { bytes, messages, connections, leafnodes } = meter.of(row.account);
-    const of = `{account="${row.account}"}`;
-    if (messages + connections + leafnodes === 0) continue;
-    used.push(
-      `frond_account_month_bytes${of} ${bytes}`,
-      `frond_account_month_messages${of} ${messages}`,
-      `frond_account_connections${of} ${connections}`,
-      `frond_account_leafnodes${of} ${leafnodes}`,
-    );
+  const out = new MetricsWriter();
+  out.metric("frond_service_hub_up", "gauge").add("", deps.hubIsUp());
+  const pushes = out.metric("frond_service_pushes_total", "counter");
+  pushes.add(labelSet({ result: "taken" }), counts.pushed);
+  pushes.add(labelSet({ result: "refused" }), counts.refused);
+  const reached = out.metric("frond_service_bound_reached_total", "counter");
+  for (const [bound, times] of deps.limitsReached) reached.add(labelSet({ bound }), times);
+  const accounts = out.metric("frond_service_accounts", "gauge");
+  const accountCounts = new Map<string, number>();
+  for (const row of deps.registry.rows()) {
+    const labels = labelSet({ plan: row.plan, state: shownState(row) });
+    accountCounts.set(labels, (accountCounts.get(labels) ?? 0) + 1);
+    if (isLocal) addUsage(out, deps, row.account);
   }
-  const lines = [
-    "# TYPE frond_service_hub_up gauge",
-    `frond_service_hub_up ${deps.hubIsUp() ? 1 : 0}`,
-    "# TYPE frond_service_pushes_total counter",
-    `frond_service_pushes_total{result="taken"} ${counts.pushed}`,
-    `frond_service_pushes_total{result="refused"} ${counts.refused}`,
-    "# TYPE frond_service_bound_reached_total counter",
-    ...[...deps.limitsReached].map(
-      ([bound, times]) => `frond_service_bound_reached_total{bound="${bound}"} ${times}`,
-    ),
-    "# TYPE frond_service_accounts gauge",
-    ...[...accounts].map(([label, count]) => `frond_service_accounts{${label}} ${count}`),
-    ...used.sort(),
-  ];
-  return { status: 200, type: "text/plain; version=0.0.4", body: `${lines.join("\n")}\n` };
+  for (const [labels, count] of accountCounts) accounts.add(labels, count);
+  return { status: 200, type: PROMETHEUS_CONTENT_TYPE, body: out.text() };
 }
 
-const quoted = (text: string): string =>
-  `"${text.replaceAll("\\", "\\\\").replaceAll('"', '\\"')}"`;
+function addUsage(out: MetricsWriter, { meter }: ApiDeps, account: string): void {
+  const { bytes, messages, connections, leafnodes } = meter.of(account);
+  if (messages + connections + leafnodes === 0) return;
+  const labels = labelSet({ account });
+  out.metric("frond_account_month_bytes", "gauge").add(labels, bytes);
+  out.metric("frond_account_month_messages", "gauge").add(labels, messages);
+  out.metric("frond_account_connections", "gauge").add(labels, connections);
+  out.metric("frond_account_leafnodes", "gauge").add(labels, leafnodes);
+}

@@ -1,0 +1,90 @@
+# Prometheus alert rules for Frond's /metrics. Add this file to `rule_files` in prometheus.yml.
+groups:
+  - name: frond-links
+    rules:
+      - alert: FrondLinkDown
+        expr: frond_link_up == 0 and frond_link_enabled == 1 and frond_link_required == 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.server_name }} has no link to {{ $labels.url }}"
+          description: "`frond links` on that server shows the cause."
+      - alert: FrondRequiredLinkDown
+        expr: frond_link_up == 0 and frond_link_enabled == 1 and frond_link_required == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.server_name }} has no link to {{ $labels.url }}, which is required"
+          description: "`frond links` on that server shows the cause."
+      - alert: FrondLinkFlapping
+        expr: increase(frond_link_flaps_total[15m]) > 5
+        labels: { severity: warning }
+        annotations:
+          summary: "The link from {{ $labels.server_name }} to {{ $labels.url }} keeps going down"
+      - alert: FrondDuplicateServerName
+        expr: max_over_time(frond_link_duplicate_name[5m]) > 0 or max_over_time(frond_leaf_duplicate_names[5m]) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.server_name }} reports two leaf nodes with the same server_name"
+          description: "They keep replacing each other. The hub's log has both addresses."
+      - alert: FrondLinkDroppingMessages
+        expr: increase(frond_link_dropped_messages_total[5m]) > 0 or increase(frond_leaf_dropped_messages_total[5m]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.server_name }} drops messages because a link is too slow"
+      - alert: FrondSpoolUnavailable
+        expr: frond_link_spool_full == 1 or frond_link_spool_failing == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "A spool of {{ $labels.server_name }} is full or cannot be written"
+      - alert: FrondSpoolDiscarding
+        expr: increase(frond_link_spool_discarded_messages_total{reason!="no_interest"}[5m]) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "A spool of {{ $labels.server_name }} discards messages ({{ $labels.reason }})"
+  - name: frond-jetstream
+    rules:
+      - alert: FrondOriginUnreachable
+        expr: frond_sourcing_unreachable == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Stream {{ $labels.stream }} on {{ $labels.server_name }} cannot reach {{ $labels.origin }}"
+      - alert: FrondSourcingLag
+        expr: frond_sourcing_lag_messages > 10000
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "Stream {{ $labels.stream }} on {{ $labels.server_name }} is {{ $value }} messages behind {{ $labels.origin }}"
+  - name: frond-server
+    rules:
+      - alert: FrondScrapeFailing
+        expr: up{job="frond"} == 0
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} does not answer /metrics"
+      - alert: FrondUnhealthy
+        expr: gnatsd_healthz_status != 0
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} fails /healthz"
+      - alert: FrondSlowConsumers
+        expr: increase(gnatsd_varz_slow_consumers[5m]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} reported slow consumers"
+      - alert: FrondEventLoopDelayed
+        expr: frond_event_loop_delay_p99_seconds > 0.1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.server_name }} is overloaded and delays messages by more than 100 ms"
+      - alert: FrondHeapNearLimit
+        expr: frond_heap_used_bytes / frond_heap_limit_bytes > 0.85
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.server_name }} uses more than 85% of its heap limit"

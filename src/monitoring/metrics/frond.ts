@@ -1,0 +1,174 @@
+/** The `frond_*` metrics: remotes, incoming links, spools, mirrors and sources, and the process. */
+import { labelSet } from "../../core/bytes/prometheus.ts";
+import { DIALLER_STATES } from "../../core/links/dialler.ts";
+import { each, type Link, type Task } from "../../core/index.ts";
+import { hasDuplicateName, pendingBytes } from "../endpoints/linkz.ts";
+import { seconds } from "../formats.ts";
+import type { SpoolView } from "../spools.ts";
+import type { RemoteView } from "../state.ts";
+import type { Labels, Scrape } from "./scrape.ts";
+
+/** Every metric's help text, by its name after `frond_`. Names that end in `_total` are counters. */
+const HELP = {
+  link_up: "1 if the remote is connected.",
+  link_state: "1 for the current state of the remote, 0 for the others.",
+  link_enabled: "0 if the remote is disabled or stopped.",
+  link_required: "1 if the remote is configured as required.",
+  link_change_age_seconds: "Time since the remote came up, went down, or was disabled or enabled.",
+  link_attempts: "Failed attempts since the remote was last up.",
+  link_flaps_total: "How often the link went down after it was up.",
+  link_duplicate_name: "1 if a server of the same name replaced the link in the last minute.",
+  link_rtt_seconds: "The last round-trip time. Absent while the link is down.",
+  link_in_messages_total: "Messages received, over all connections of the remote.",
+  link_out_messages_total: "Messages sent, over all connections of the remote.",
+  link_in_bytes_total: "Payload bytes received, over all connections of the remote.",
+  link_out_bytes_total: "Payload bytes sent, over all connections of the remote.",
+  link_dropped_messages_total: "Messages dropped because the link's buffer was full.",
+  link_pending_bytes: "Bytes that wait to be sent.",
+  link_spool_messages: "Messages in the spool.",
+  link_spool_bytes: "Bytes in the spool.",
+  link_spool_oldest_age_seconds: "The age of the oldest message in the spool.",
+  link_spool_full: "1 if the spool is full.",
+  link_spool_failing: "1 if the spool cannot be written.",
+  link_spool_resent_messages_total: "Messages that the spool sent again.",
+  link_spool_discarded_messages_total: "Messages that the spool discarded, by reason.",
+  leaf_pending_bytes: "Bytes that wait to be sent on an incoming link.",
+  leaf_dropped_messages_total: "Messages dropped because an incoming link's buffer was full.",
+  leaf_duplicate_names: "Incoming links whose server_name another running server also uses.",
+  sourcing_lag_messages: "Messages that a mirror or source is behind. Absent before first contact.",
+  sourcing_last_heard_age_seconds: "Time since a mirror or source last heard from its origin.",
+  sourcing_unreachable: "1 if the origin of a mirror or source does not answer.",
+  limit_reached_total: "How often a limit was reached, by limit and account.",
+  heap_used_bytes: "The JavaScript heap in use.",
+  heap_total_bytes: "The JavaScript heap that is allocated.",
+  heap_limit_bytes: "The size at which the JavaScript heap is out of memory.",
+  event_loop_delay_p50_seconds: "The median delay of the event loop in the last one to two minutes.",
+  event_loop_delay_p99_seconds: "The 99th percentile of that delay.",
+  event_loop_delay_max_seconds: "The longest such delay.",
+} as const;
+
+type Name = keyof typeof HELP;
+
+/** `server_name` identifies the server, because its ID changes at every start. */
+function add(
+  { out, state }: Scrape,
+  labels: Labels,
+  values: Partial<Record<Name, number | boolean | null>>,
+): void {
+  const set = labelSet({ server_name: state.engine.options.serverName, ...labels });
+  for (const [name, value] of Object.entries(values)) {
+    const type = name.endsWith("_total") ? "counter" : "gauge";
+    out.metric(`frond_${name}`, type, HELP[name as Name]).add(set, value);
+  }
+}
+
+/** `leaves` are the leaf links that are up. */
+export function* linkMetrics(scrape: Scrape, leaves: readonly Link[]): Task {
+  const { remotes, spools } = scrape.state;
+  const labelsById = new Map<number | null, Labels>();
+  for (const remote of remotes) {
+    const labels = { remote: remote.id, account: remote.account, url: stableUrl(remote) };
+    labelsById.set(remote.id, labels);
+    addRemote(scrape, labels, remote);
+    yield;
+  }
+  for (const spool of spools) {
+    const { remoteId, account, peer } = spool;
+    addSpool(scrape, labelsById.get(remoteId) ?? { account, peer }, spool);
+    yield;
+  }
+  let duplicates = 0;
+  for (const link of leaves) {
+    if (link.leaf === null || link.leaf.solicited) continue;
+    if (link.leaf.namesake !== null) duplicates++;
+    const labels = { account: link.account.name, name: link.name, ip: link.host, port: link.port };
+    add(scrape, labels, {
+      leaf_pending_bytes: pendingBytes(link),
+      leaf_dropped_messages_total: link.paced?.droppedMsgs ?? 0,
+    });
+    yield;
+  }
+  add(scrape, {}, { leaf_duplicate_names: duplicates });
+}
+
+/** The first configured URL without its login, because the current URL changes between attempts. */
+function stableUrl({ configuredUrls: [first = ""] }: RemoteView): string {
+  return first.replace(/^([a-z-]+:\/\/)?.*@/i, "$1");
+}
+
+function addRemote(scrape: Scrape, labels: Labels, remote: RemoteView): void {
+  const { link, state, traffic } = remote;
+  const isMeasured = state === "up" && link !== null && link.rtt > 0;
+  add(scrape, labels, {
+    link_up: state === "up",
+    link_enabled: state !== "disabled" && state !== "stopped",
+    link_required: remote.required,
+    link_change_age_seconds: Math.max(0, Math.floor(seconds(scrape.state.now - remote.changed))),
+    link_attempts: remote.attempts,
+    link_flaps_total: remote.flaps,
+    link_duplicate_name: hasDuplicateName(scrape.state, remote),
+    link_rtt_seconds: isMeasured ? seconds(link.rtt) : null,
+    link_in_messages_total: traffic.inMsgs,
+    link_out_messages_total: traffic.outMsgs,
+    link_in_bytes_total: traffic.inBytes,
+    link_out_bytes_total: traffic.outBytes,
+    link_dropped_messages_total: remote.dropped,
+    link_pending_bytes: link === null ? 0 : pendingBytes(link),
+  });
+  for (const one of Object.keys(DIALLER_STATES)) {
+    add(scrape, { ...labels, state: one }, { link_state: one === state });
+  }
+}
+
+function addSpool(scrape: Scrape, labels: Labels, { state }: SpoolView): void {
+  add(scrape, labels, {
+    link_spool_messages: state.msgs,
+    link_spool_bytes: state.bytes,
+    link_spool_oldest_age_seconds: seconds(Math.ceil(state.oldestAge)),
+    link_spool_full: state.isFull,
+    link_spool_failing: state.error !== "",
+    link_spool_resent_messages_total: state.resent,
+  });
+  const { maxBytes, maxMsgs, maxAge, noInterest } = state.discarded;
+  const counts = { max_bytes: maxBytes, max_msgs: maxMsgs, max_age: maxAge, no_interest: noInterest };
+  for (const [reason, count] of Object.entries({ ...counts, damaged: state.damaged })) {
+    add(scrape, { ...labels, reason }, { link_spool_discarded_messages_total: count });
+  }
+}
+
+export function* sourcingMetrics(scrape: Scrape): Task {
+  const { jetstream, now } = scrape.state;
+  for (const account of jetstream?.accountNames() ?? []) {
+    for (const stream of jetstream?.account(account)?.streams() ?? []) {
+      yield* each(stream.sourcing(), ({ kind, origin, api, filters, state, lag, heardAt }) => {
+        const filter = filters.join(" ");
+        const age = heardAt === null ? null : Math.max(0, Math.floor(seconds(now - heardAt)));
+        const labels = { account, stream: stream.name, kind, origin, api, filter };
+        add(scrape, labels, {
+          sourcing_lag_messages: heardAt === null ? null : lag,
+          sourcing_last_heard_age_seconds: age,
+          sourcing_unreachable: state === "unreachable",
+        });
+      });
+      yield;
+    }
+    yield;
+  }
+}
+
+export function* processMetrics(scrape: Scrape): Task {
+  const { process, engine } = scrape.state;
+  const { heapLimit, eventLoopDelay: delay } = scrape.state.runtime();
+  const values = {
+    heap_used_bytes: process.heapUsed,
+    heap_total_bytes: process.heapTotal,
+    heap_limit_bytes: heapLimit,
+    event_loop_delay_p50_seconds: delay && seconds(delay.p50),
+    event_loop_delay_p99_seconds: delay && seconds(delay.p99),
+    event_loop_delay_max_seconds: delay && seconds(delay.max),
+  };
+  add(scrape, {}, values);
+  yield* each(engine.limits.reached, ({ bound, account, times }) =>
+    add(scrape, { limit: bound, account }, { limit_reached_total: times }),
+  );
+}

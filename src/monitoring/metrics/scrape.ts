@@ -1,0 +1,88 @@
+/** One scrape of `/metrics`: its options, its output, and typed access to the endpoints' JSON. */
+import {
+  isMetricName,
+  labelSet,
+  type MetricType,
+  MetricsWriter,
+} from "../../core/bytes/prometheus.ts";
+import { quoteText } from "../../core/index.ts";
+import type { Json, JsonObject } from "../json.ts";
+import { MonitorError, type Query, queryBool, queryText } from "../query.ts";
+import type { MonitorState } from "../state.ts";
+
+export type Labels = Readonly<Record<string, string | number>>;
+/** Values by the last part of their metric's name. Null means unknown. */
+export type Values = Readonly<Record<string, number | boolean | null>>;
+
+/** The values of `?jsz=`, from the least to the most detail. */
+const JSZ_DETAILS = ["server", "accounts", "streams", "consumers", "all"];
+const MAX_PREFIX = 64;
+
+export class Scrape {
+  readonly state: MonitorState;
+  readonly out = new MetricsWriter();
+  /** The value of the `server_id` label. */
+  readonly serverId: string;
+  /** Whether to report every connection separately. */
+  readonly hasConnections: boolean;
+  readonly jsz: { accounts: boolean; streams: boolean; consumers: boolean };
+  readonly #prefix: string;
+
+  /** The query parameters are named after the flags of `prometheus-nats-exporter`. */
+  constructor(state: MonitorState, query: Query) {
+    const { serverId, serverName } = state.engine.options;
+    this.state = state;
+    this.serverId = queryBool(query, "use_internal_server_name") ? serverName : serverId;
+    this.hasConnections = queryBool(query, "connz_detailed");
+    this.#prefix = queryText(query, "prefix");
+    if (this.#prefix !== "" && (this.#prefix.length > MAX_PREFIX || !isMetricName(this.#prefix))) {
+      const rule = `up to ${MAX_PREFIX} letters, digits and underscores, and no digit first`;
+      throw new MonitorError(400, `prefix must have ${rule}: ${quoteText(this.#prefix)}`);
+    }
+    const jsz = queryText(query, "jsz") || "all";
+    const detail = JSZ_DETAILS.indexOf(jsz.toLowerCase());
+    if (detail < 0) {
+      const choices = JSZ_DETAILS.join(", ");
+      throw new MonitorError(400, `jsz must be one of ${choices}: ${quoteText(jsz)}`);
+    }
+    this.jsz = { accounts: detail >= 1, streams: detail >= 2, consumers: detail >= 3 };
+  }
+
+  /** The label set of an exporter metric, which always has `server_id`. */
+  labels(labels: Labels = {}): string {
+    return labelSet({ server_id: this.serverId, ...labels });
+  }
+
+  /** Adds exporter metrics named `<group>_<key>`. `?prefix=` replaces the group's first word. */
+  add(group: string, labels: string, values: Values, type: MetricType = "gauge"): void {
+    const start = this.#prefix === "" ? group : this.#prefix + group.slice(group.indexOf("_"));
+    for (const [key, value] of Object.entries(values)) {
+      this.out.metric(`${start}_${key}`, type).add(labels, value);
+    }
+  }
+}
+
+export function isObject(value: Json | undefined): value is JsonObject {
+  return typeof value === "object" && value !== null && !Array.isArray(value);
+}
+
+export function objectIn(parent: JsonObject, name: string): JsonObject {
+  const value = parent[name];
+  return isObject(value) ? value : {};
+}
+
+export function objectsIn(parent: JsonObject, name: string): readonly JsonObject[] {
+  const value = parent[name];
+  return Array.isArray(value) ? (value as readonly JsonObject[]) : [];
+}
+
+/** A member that is left out counts as 0, as it does for the exporter. */
+export function numberIn(parent: JsonObject, name: string): number {
+  const value = parent[name];
+  return typeof value === "number" || typeof value === "boolean" ? Number(value) : 0;
+}
+
+export function textIn(parent: JsonObject, name: string): string {
+  const value = parent[name];
+  return typeof value === "string" ? value : "";
+}

@@ -1,0 +1,140 @@
+/** What running servers report about their links: metrics, `active_servers` and duplicate names. */
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { type TestContext, test } from "node:test";
+import { gunzipSync } from "node:zlib";
+import { setTimeout as sleep } from "node:timers/promises";
+import type { LinkzReport } from "../../../src/monitoring/index.ts";
+import { startServer, type Server, type StartOptions } from "../../../src/server/index.ts";
+import { RuntimeMeter } from "../../../src/server/node/diagnostics/runtime-meter.ts";
+import { directory } from "../../../src/testing/servers/directory.ts";
+import { samplesOf } from "../../support/prometheus.ts";
+import { logged, start, until } from "../peers.ts";
+
+const HUB = { serverName: "hub", httpPort: -1, leafnodes: { host: "127.0.0.1", port: -1 } };
+const SYSTEM = { accounts: { SYS: { users: [{ user: "s", password: "s" }] } }, systemAccount: "SYS" };
+
+const get = (server: Server, path: string) => fetch(`${server.monitoringUrl}${path}`);
+const scrape = async (server: Server) => samplesOf(await (await get(server, "/metrics")).text());
+const linkz = async (server: Server) => (await (await get(server, "/linkz")).json()) as LinkzReport;
+
+async function eventually(holds: () => Promise<boolean>): Promise<void> {
+  for (let tries = 0; !(await holds()); tries++) {
+    assert.ok(tries < 3000, `never true: ${String(holds)}`);
+    await sleep(10);
+  }
+}
+
+function leafOf(t: TestContext, hub: Server, options: StartOptions = {}, remote = {}) {
+  const leafnodes = { reconnect: 20, remotes: [{ url: hub.leafUrl, ...remote }] };
+  return start(t, { serverName: "edge", httpPort: -1, leafnodes, ...options });
+}
+
+test("metrics follow a link through an outage, and cover the example rules and dashboard", async (t) => {
+  const { server: hub } = await start(t, HUB);
+  const jetstream = { storeDir: directory() };
+  const spool = { store: "memory", subjects: ["kept.>"] };
+  const { server: leaf } = await leafOf(t, hub, { jetstream }, { spool });
+  await until("link", () => leaf.remotes.get(1)?.state === "up");
+  const nc = await leaf.connect();
+  t.after(() => nc.close());
+  const mirror = { name: "M", mirror: { name: "O" } };
+  await nc.request("$JS.API.STREAM.CREATE.O", JSON.stringify({ name: "O", subjects: ["o"] }));
+  await nc.request("$JS.API.STREAM.CREATE.M", JSON.stringify(mirror));
+  await nc.request("o", "x");
+  const there = await hub.connect();
+  there.subscribe("ping", { callback: (_, message) => void message.respond("pong") });
+  await eventually(() => nc.request("ping", "12345").then(Boolean, () => false));
+  const sometimes = ["sourcing_lag_messages", "link_rtt_seconds", "event_loop_delay_max_seconds"];
+  await eventually(async () => {
+    const { names } = await scrape(leaf);
+    return sometimes.every((name) => names.includes(`frond_${name}`));
+  });
+  const [up, atHub] = [await scrape(leaf), await scrape(hub)];
+  assert.equal(up.value("frond_link_up"), 1);
+  assert.equal(up.value("jetstream_stream_total_messages", { stream_name: "O" }), 1);
+  for (const file of ["alerts.yml", "grafana-dashboard.json"]) {
+    const url = new URL(`../../../../examples/monitoring/${file}`, import.meta.url);
+    for (const name of readFileSync(url, "utf8").match(/\b(?:frond|gnatsd)_\w+/g) ?? []) {
+      assert.ok([...up.names, ...atHub.names].includes(name), `${file} uses ${name}`);
+    }
+  }
+
+  await there.close();
+  await hub.stop();
+  await until("attempts", () => (leaf.remotes.get(1)?.attempts ?? 0) > 1);
+  nc.publish("kept.1", "x");
+  await nc.flush();
+  const down = await scrape(leaf);
+  const values = ["up", "flaps_total", "spool_messages"].map((n) => down.value(`frond_link_${n}`));
+  assert.deepEqual(values, [0, 1, 1]);
+  assert.ok((down.value("frond_link_out_bytes_total") ?? 0) >= 5);
+  const [remote] = (await linkz(leaf)).remotes;
+  assert.ok(Date.parse(remote?.changed ?? "") < Date.parse(remote?.since ?? ""));
+});
+
+test("the event loop is measured from the first scrape until the server stops", async (t) => {
+  const meter = new RuntimeMeter();
+  t.after(() => meter.stop());
+  assert.equal(meter.read().eventLoopDelay, null);
+  await until("a sample", () => meter.read().eventLoopDelay !== null);
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 80);
+  await until("the stall", () => (meter.read().eventLoopDelay?.max ?? 0) >= 50);
+  meter.stop();
+  assert.equal(meter.read().eventLoopDelay, null);
+});
+
+test("two leaf nodes with one name are reported at both ends", async (t) => {
+  const { server: hub, log: hubLog } = await start(t, HUB);
+  const [one, two] = [await leafOf(t, hub), await leafOf(t, hub)];
+  await logged(hubLog, /Two leaf nodes are named "edge" and keep replacing each other/);
+  for (const { server, log } of [one, two]) {
+    await logged(log, /The hub replaced this link with another server named "edge"/);
+    await eventually(async () => (await linkz(server)).remotes[0]?.duplicate_name === true);
+  }
+  await eventually(async () => (await linkz(hub)).accepted[0]?.duplicate_name?.ip === "127.0.0.1");
+  await eventually(async () => (await scrape(hub)).value("frond_leaf_duplicate_names") === 1);
+});
+
+test("a leaf node that restarts is not a duplicate", async (t) => {
+  const { server: hub, log } = await start(t, HUB);
+  const replaced = () => log.filter((line) => line.includes("Replacing connection")).length;
+  // Each earlier process leaves its link open, as after a power cut, and never dials again.
+  const leafnodes = { reconnect: 600_000, remotes: [{ url: hub.leafUrl }] };
+  for (let restarts = 0; restarts < 3; restarts++) {
+    const leaf = await startServer({ serverName: "edge", leafnodes });
+    t.after(() => leaf.stop());
+    await until("link", () => leaf.remotes.get(1)?.state === "up" && replaced() === restarts);
+  }
+  assert.equal((await linkz(hub)).accepted[0]?.duplicate_name, undefined);
+  assert.ok(!log.some((line) => line.includes("Two leaf nodes")));
+});
+
+test("active_servers counts the servers behind leaf links of the system account", async (t) => {
+  const { server: hub } = await start(t, { ...HUB, ...SYSTEM });
+  const url = hub.leafUrl.replace("://", "://s:s@");
+  await leafOf(t, hub, SYSTEM, { url, account: "SYS" });
+  const nc = await hub.connect({ user: "s", pass: "s" });
+  t.after(() => nc.close());
+  await eventually(async () => {
+    const reply = await nc.request("$SYS.REQ.SERVER.PING", '{"server_name":"hub"}');
+    return reply.json<{ statsz: { active_servers: number } }>().statsz.active_servers === 2;
+  });
+});
+
+test("PROFILEZ records one CPU profile at a time, and names what it cannot do", async (t) => {
+  const { server } = await start(t, SYSTEM);
+  const nc = await server.connect({ user: "s", pass: "s" });
+  t.after(() => nc.close());
+  const ask = async (options: object) => {
+    const body = JSON.stringify(options);
+    const reply = await nc.request("$SYS.REQ.SERVER.PING.PROFILEZ", body, { timeout: 60_000 });
+    return reply.json<{ data: { profile: string; error: string } }>().data;
+  };
+  const cpu = { name: "cpu", duration: 50e6 };
+  const [first, second] = await Promise.all([ask(cpu), ask(cpu)]);
+  assert.ok(gunzipSync(Buffer.from(first.profile, "base64")).includes("nanoseconds"));
+  assert.equal(second.error, "Failed to start CPU profile: cpu profiling already in use");
+  assert.equal((await ask({ ...cpu, duration: 16e9 })).error, "Duration 16s should be between 0s and 15s");
+  assert.equal((await ask({ name: "mutex" })).error, 'Profile "mutex" not found');
+});
