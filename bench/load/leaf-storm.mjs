@@ -36,12 +36,12 @@ export async function run(job) {
 }
 
 /**
- * @param {Job} job
+ * @param {Pick<Job, "leafPort" | "subscriptions">} job
  * @param {Buffer} buffer
  * @param {string} name
  * @returns {Promise<RawClient>}
  */
-async function openLeaf(job, buffer, name) {
+export async function openLeaf(job, buffer, name) {
   const leaf = new RawClient(job.leafPort, buffer);
   leaf.answersPings = true;
   await leaf.info();

@@ -7,6 +7,7 @@ import { jetStreamRows } from "./jetstream.mjs";
 import { latencyRows } from "./latency.mjs";
 import { leafRows } from "./leaf.mjs";
 import { messageRows } from "./messages.mjs";
+import { monitoringRows } from "./monitoring.mjs";
 import { processRows } from "./process.mjs";
 import { routeRows } from "./routes.mjs";
 import { serviceRows } from "./service.mjs";
@@ -24,6 +25,7 @@ export const rows = [
   ...jetStreamRows,
   ...processRows,
   ...browserRows,
+  ...monitoringRows,
   ...accountRows,
   ...serviceRows,
 ];
