@@ -576,6 +576,7 @@ interface Options extends Readonly<Limits> {
     readonly traceHeaders: boolean;
     readonly logtime: boolean;
     readonly logtimeUtc: boolean;
+    readonly logFormat: "nats" | "json";
     readonly logFile: string | null;
     /** 0 disables log rotation. */
     readonly logSizeLimit: number;

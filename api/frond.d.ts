@@ -1020,6 +1020,11 @@ interface OptionsInput {
     readonly logtime?: boolean | undefined;
     /** Log times in UTC. Default: `false`. */
     readonly logtimeUtc?: boolean | undefined;
+    /**
+     * Frond only. With `json`, each line on stderr or in the log file is a JSON object. Default:
+     * `nats`.
+     */
+    readonly logFormat?: "nats" | "json" | undefined;
     /** Log to this file instead of stderr. */
     readonly logFile?: string | null | undefined;
     /** Rotate the log file at this size. 0 disables rotation. Default: `0`. */

@@ -11,7 +11,10 @@ import { Desk } from "./frond-helpers.ts";
 import { until } from "./server-process.ts";
 
 const HOSTILE = "hub\u001b[2J\u009b\u202e";
-const SYSTEM = { accounts: { SYS: { users: [{ user: "s", password: "s" }] } }, systemAccount: "SYS" };
+const SYSTEM = {
+  accounts: { SYS: { users: [{ user: "s", password: "s" }] } },
+  systemAccount: "SYS",
+};
 
 /** A leaf node with one remote that is up and one whose password is wrong. */
 async function network(t: TestContext) {
@@ -39,8 +42,14 @@ test("the table says which link is down and why, and escapes names", async (t) =
   const report = (await (await fetch(`${leaf.monitoringUrl}/linkz`)).json()) as LinkzReport;
   const [title, , first = "", second = ""] = renderLinks([report]).split("\n");
   assert.equal(title, "edge (remotes: 1 up, 1 down; incoming: 0)");
-  assert.match(first, /^remote 1 +hub\\x1b\[2J\\x9b\\u202e \(127.0.0.1:\d+\) +SYS .* Up for \d+ s$/);
-  assert.match(second, /Down for \d+ s: the hub rejected the credentials\. Next attempt in \d+ min$/);
+  assert.match(
+    first,
+    /^remote 1 +hub\\x1b\[2J\\x9b\\u202e \(127.0.0.1:\d+\) +SYS .* Up for \d+ s$/,
+  );
+  assert.match(
+    second,
+    /Down for \d+ s: the hub rejected the credentials\. Next attempt in \d+ min$/,
+  );
   assert.equal(hasProblem(report), true);
   assert.equal(hasProblem({ ...report, remotes: report.remotes.slice(0, 1) }), false);
 });

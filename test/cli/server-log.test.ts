@@ -240,7 +240,10 @@ test("the JSON format writes one object per line", () => {
   const [{ time, ...first }, second] = written.map((line) => JSON.parse(line));
   assert.equal(new Date(time).toISOString(), time);
   assert.deepEqual(first, { level: "info", pid: 7, msg: "ready" });
-  assert.deepEqual([second.level, second.conn, second.msg], ["error", "127.0.0.1:1 - cid:5", 'a "b"\nc']);
+  assert.deepEqual(
+    [second.level, second.conn, second.msg],
+    ["error", "127.0.0.1:1 - cid:5", 'a "b"\nc'],
+  );
 });
 
 test("log_format applies to rotation notices too, and a reload changes it", async () => {
@@ -251,11 +254,15 @@ test("log_format applies to rotation notices too, and a reload changes it", asyn
   assert.throws(() => optionsOf("log_format: xml"), /log_format must be 'nats' or 'json'/);
   const log = await ServerLog.open(optionsOf("log_format: json, logtime: false"));
   log.write("warn", "x".repeat(200));
-  const entries = readdirSync(dir).toSorted().map((name) => JSON.parse(readFileSync(join(dir, name), "utf8")));
+  const entries = readdirSync(dir)
+    .toSorted()
+    .map((name) => JSON.parse(readFileSync(join(dir, name), "utf8")));
   assert.match(entries[0].msg, /^Rotated log/);
   assert.deepEqual(entries[1], { level: "warn", pid: process.pid, msg: "x".repeat(200) });
   await log.change(optionsOf("logtime: false"));
   log.write("warn", "y");
   await log.close();
-  assert.ok(readdirSync(dir).some((name) => readFileSync(join(dir, name), "utf8").includes("[WRN] y")));
+  assert.ok(
+    readdirSync(dir).some((name) => readFileSync(join(dir, name), "utf8").includes("[WRN] y")),
+  );
 });

@@ -62,7 +62,9 @@ test("a remote that is down keeps its series, and its labels hold no login", () 
   assert.deepEqual(m.named("frond_link_up")[0], { labels, value: 0 });
   const names = ["change_age_seconds", "attempts", "flaps_total", "dropped_messages_total"];
   assert.deepEqual(
-    [...names, "out_bytes_total", "rtt_seconds"].map((name) => m.value(`frond_link_${name}`, labels)),
+    [...names, "out_bytes_total", "rtt_seconds"].map((name) =>
+      m.value(`frond_link_${name}`, labels),
+    ),
     [90, 7, 2, 5, 4, undefined],
   );
   assert.equal(m.value("frond_link_state", { remote: "1", state: "waiting" }), 1);

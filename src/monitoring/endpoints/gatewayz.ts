@@ -94,7 +94,10 @@ function* entry(
 
 /** Also counts the interest in accounts that this server has not loaded. */
 export function gatewaySubscriptions(link: Link, { accounts }: GatewayState): number {
-  return [...accounts.values()].reduce((sum, { waiting }) => sum + waiting.size, link.subs?.size ?? 0);
+  return [...accounts.values()].reduce(
+    (sum, { waiting }) => sum + waiting.size,
+    link.subs?.size ?? 0,
+  );
 }
 
 function* inboundAccounts(

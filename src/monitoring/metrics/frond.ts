@@ -42,7 +42,8 @@ const HELP = {
   heap_used_bytes: "The JavaScript heap in use.",
   heap_total_bytes: "The JavaScript heap that is allocated.",
   heap_limit_bytes: "The size at which the JavaScript heap is out of memory.",
-  event_loop_delay_p50_seconds: "The median delay of the event loop in the last one to two minutes.",
+  event_loop_delay_p50_seconds:
+    "The median delay of the event loop in the last one to two minutes.",
   event_loop_delay_p99_seconds: "The 99th percentile of that delay.",
   event_loop_delay_max_seconds: "The longest such delay.",
 } as const;
@@ -130,7 +131,12 @@ function addSpool(scrape: Scrape, labels: Labels, { state }: SpoolView): void {
     link_spool_resent_messages_total: state.resent,
   });
   const { maxBytes, maxMsgs, maxAge, noInterest } = state.discarded;
-  const counts = { max_bytes: maxBytes, max_msgs: maxMsgs, max_age: maxAge, no_interest: noInterest };
+  const counts = {
+    max_bytes: maxBytes,
+    max_msgs: maxMsgs,
+    max_age: maxAge,
+    no_interest: noInterest,
+  };
   for (const [reason, count] of Object.entries({ ...counts, damaged: state.damaged })) {
     add(scrape, { ...labels, reason }, { link_spool_discarded_messages_total: count });
   }

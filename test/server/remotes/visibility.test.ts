@@ -12,7 +12,10 @@ import { samplesOf } from "../../support/prometheus.ts";
 import { logged, start, until } from "../peers.ts";
 
 const HUB = { serverName: "hub", httpPort: -1, leafnodes: { host: "127.0.0.1", port: -1 } };
-const SYSTEM = { accounts: { SYS: { users: [{ user: "s", password: "s" }] } }, systemAccount: "SYS" };
+const SYSTEM = {
+  accounts: { SYS: { users: [{ user: "s", password: "s" }] } },
+  systemAccount: "SYS",
+};
 
 const get = (server: Server, path: string) => fetch(`${server.monitoringUrl}${path}`);
 const scrape = async (server: Server) => samplesOf(await (await get(server, "/metrics")).text());
@@ -135,6 +138,9 @@ test("PROFILEZ records one CPU profile at a time, and names what it cannot do", 
   const [first, second] = await Promise.all([ask(cpu), ask(cpu)]);
   assert.ok(gunzipSync(Buffer.from(first.profile, "base64")).includes("nanoseconds"));
   assert.equal(second.error, "Failed to start CPU profile: cpu profiling already in use");
-  assert.equal((await ask({ ...cpu, duration: 16e9 })).error, "Duration 16s should be between 0s and 15s");
+  assert.equal(
+    (await ask({ ...cpu, duration: 16e9 })).error,
+    "Duration 16s should be between 0s and 15s",
+  );
   assert.equal((await ask({ name: "mutex" })).error, 'Profile "mutex" not found');
 });

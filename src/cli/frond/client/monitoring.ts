@@ -37,7 +37,10 @@ export function configuredServer(to: Target, options: Options): Monitor | Target
   if (url !== null) return { url, tls: ownCertificate(options) };
   if (server !== undefined) return to;
   if ((user ?? token ?? creds ?? nkey ?? jwt) === undefined || options.port <= 0) return null;
-  return { ...to, settings: { ...to.settings, url: `nats://${reachable(options.host, options.port)}` } };
+  return {
+    ...to,
+    settings: { ...to.settings, url: `nats://${reachable(options.host, options.port)}` },
+  };
 }
 
 export function noMonitorText(file: string): string {
@@ -63,7 +66,8 @@ export async function getEndpoint<T>(
   const text = await response.text().catch(unreachable);
   const notFrond = `${url} has no /${endpoint}: is it the monitoring URL of a Frond server?`;
   if (response.status === 404) throw new CliError(notFrond);
-  if (!response.ok) throw new CliError(printable(text.trim()) || `${url} answers ${response.status}`);
+  if (!response.ok)
+    throw new CliError(printable(text.trim()) || `${url} answers ${response.status}`);
   try {
     return JSON.parse(text) as T;
   } catch (error) {

@@ -56,7 +56,7 @@ The exit code is 1 if a link is down or has a warning. Disabled remotes do not c
 /** Refreshes until the process is interrupted. A server that stops answering is tried again. */
 async function watch(source: LinkSource, flags: LinksFlags, first: string): Promise<never> {
   const clears = flags.json !== true && process.stdout.isTTY;
-  for (let text = first; ; ) {
+  for (let text = first; ;) {
     out(`${clears ? CLEAR_SCREEN : ""}${text}\n`);
     await sleep(Math.max(MIN_INTERVAL, flags.interval ?? 1000));
     try {

@@ -36,7 +36,9 @@ export async function openSource(
   if ("settings" in server) return systemSource(server, account);
   const { timeoutMs } = to.globals;
   return {
-    read: async () => [await getEndpoint<LinkzReport>(server, "linkz", { acc: account }, timeoutMs)],
+    read: async () => [
+      await getEndpoint<LinkzReport>(server, "linkz", { acc: account }, timeoutMs),
+    ],
     close: () => Promise.resolve(),
   };
 }

@@ -74,7 +74,9 @@ function aligned(rows: readonly Row[]): string[] {
     lines.reduce((width, line) => Math.max(width, line[column]?.length ?? 0), 0),
   );
   return lines.map((line) =>
-    line.map((cell, at) => (at === line.length - 1 ? cell : cell.padEnd(widths[at] ?? 0))).join("  "),
+    line
+      .map((cell, at) => (at === line.length - 1 ? cell : cell.padEnd(widths[at] ?? 0)))
+      .join("  "),
   );
 }
 
