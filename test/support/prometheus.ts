@@ -6,7 +6,14 @@ type Labels = Record<string, string>;
 const LABEL = String.raw`(\w+)="((?:[^"\\\p{Cc}]|\\[\\"n])*)"`;
 const SAMPLE = new RegExp(String.raw`^(\w+)(\{${LABEL}(?:,${LABEL})*\})? (\S+)$`, "u");
 
-export function samplesOf(text: string) {
+interface Samples {
+  readonly names: readonly string[];
+  named(name: string): readonly { labels: Labels; value: number }[];
+  /** The value of the first sample that has these labels. */
+  value(name: string, some?: Labels): number | undefined;
+}
+
+export function samplesOf(text: string): Samples {
   const metrics = new Map<string, { labels: Labels; value: number }[]>();
   const series = new Set<string>();
   let current = "";
@@ -32,8 +39,7 @@ export function samplesOf(text: string) {
   return {
     names: [...metrics.keys()],
     named,
-    /** The value of the first sample that has these labels. */
-    value: (name: string, some: Labels = {}) =>
+    value: (name, some = {}) =>
       named(name).find(({ labels }) => Object.entries(some).every(([k, v]) => labels[k] === v))
         ?.value,
   };
