@@ -12,6 +12,7 @@ import { RateMeter } from "../../src/monitoring/dashboard/rates.ts";
 import { topology } from "../../src/monitoring/dashboard/topology.ts";
 import type { TopologyNode, Views } from "../../src/monitoring/dashboard/views.ts";
 import { type Server, type StartOptions, startServer } from "../../src/server/index.ts";
+import { freePorts } from "../../src/server/node/free-ports.ts";
 import { OpenPages } from "../../src/server/node/dashboard/open-pages.ts";
 
 async function start(t: TestContext, options: StartOptions = {}): Promise<Server> {
@@ -190,6 +191,37 @@ test("dashboard: a hub lists a leaf node that has left, and the leaf node does n
   match(problems[0]?.status ?? "", /^Down for .*disconnected/);
   match((await view(hub, "events")).rows[0]?.text ?? "", /edge .* went down/);
   deepEqual((await view(leaf, "status")).links, { up: 0, warning: 0, down: 0, off: 1 });
+
+  const fleet = new Fleet();
+  const answer = { server: { id: "other" }, data: { leafs: [{ name: "edge", account: "$G" }] } };
+  finish(fleet.read("LEAFZ", JSON.stringify(answer), 0));
+  const history = new LinkHistory();
+  finish(history.sample(hub.inner.monitorState(), fleet.servers));
+  deepEqual(history.rows, [], "a leaf node that moved to another server is not down");
+});
+
+test("dashboard: routes and gateways are links, also those that are down", async (t) => {
+  const [closed] = await freePorts(1);
+  const listen = { host: "127.0.0.1", port: -1 };
+  const west = await start(t, { serverName: "w1", gateway: { name: "west", ...listen } });
+  const gateways = [
+    { name: "west", url: west.gatewayUrl },
+    { name: "north", url: `nats://127.0.0.1:${closed}` },
+  ];
+  const east = (serverName: string, routes: string[]) =>
+    start(t, {
+      serverName,
+      cluster: { name: "east", ...listen, routes },
+      gateway: { name: "east", ...listen, gateways },
+    });
+  const first = await east("e1", []);
+  await east("e2", [first.routeUrl]);
+  await first.ready({ members: 2, clusters: 2 });
+  const { rows } = await view(first, "links");
+  deepEqual(
+    rows.map(({ kind, name, level }) => `${kind} ${name} ${level}`),
+    ["gateway north down", "route e2 up", "gateway west up"],
+  );
 });
 
 test("dashboard: clients are filtered, sorted and paged, and accounts show their limits", async (t) => {

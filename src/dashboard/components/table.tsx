@@ -9,7 +9,7 @@ export interface Column<Row> {
   readonly title: string;
   readonly cell: (row: Row) => ComponentChildren;
   /** `number` aligns right. `wide` takes a whole line on a phone. `extra` needs a wide screen. */
-  readonly look?: "number" | "wide" | "extra";
+  readonly look?: "number" | "narrow" | "wide" | "extra";
   /** The server's name for sorting by this column. */
   readonly sort?: string;
 }

@@ -105,7 +105,7 @@ export function edgePath({ x, y, width, side }: Placed, parent: Placed): string 
   if (side === 0) return `M${parent.x + INDENT / 2} ${parent.y + NODE_HEIGHT}V${toY}H${x}`;
   const [from, to] = side > 0 ? [parent.x + parent.width, x] : [parent.x, x + width];
   // The last stretch is straight, to carry the label.
-  const bend = to - side * 90;
+  const bend = to - side * 80;
   const middle = (from + bend) / 2;
   return `M${from} ${fromY}C${middle} ${fromY} ${middle} ${toY} ${bend} ${toY}H${to}`;
 }

@@ -62,7 +62,7 @@ function Edge({ node, parent }: { node: Placed; parent: Placed }): VNode {
 }
 
 function captionOf({ item, side }: Placed): string {
-  if (item.kind === "more") return item.status || "Not drawn";
+  if (item.kind === "more") return item.status || "Listed in the tables";
   if (item.level !== "up") return item.status.replace(/\. (Next attempt|Connecting now).*/, "");
   const traffic = side === 0 ? trafficOf(item) : null;
   const isOwnCluster = item.cluster === item.name;

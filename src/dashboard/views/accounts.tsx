@@ -63,7 +63,7 @@ export function Accounts(): VNode {
   return (
     <TableCard
       title="Accounts"
-      note="Closest to a limit first"
+      note="Closest to a limit first. Connections on other servers count too."
       state={table}
       live={useView("accounts", table.query)}
       columns={COLUMNS}

@@ -8,6 +8,12 @@ import { clockTime, count } from "../format.ts";
 
 const COLUMNS: readonly Column<EventRow>[] = [
   {
+    title: "Time",
+    look: "narrow",
+    cell: ({ at }) => <time title={new Date(at).toString()}>{clockTime(at)}</time>,
+  },
+  { title: "Topic", look: "narrow", cell: (row) => row.topic },
+  {
     title: "Event",
     look: "wide",
     cell: (row) => (
@@ -15,12 +21,6 @@ const COLUMNS: readonly Column<EventRow>[] = [
         {row.text} {row.count > 1 && <span class="count">{count(row.count)} times</span>}
       </State>
     ),
-  },
-  { title: "Topic", cell: (row) => row.topic },
-  {
-    title: "Time",
-    look: "number",
-    cell: ({ at }) => <time title={new Date(at).toString()}>{clockTime(at)}</time>,
   },
 ];
 

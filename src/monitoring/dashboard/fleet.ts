@@ -9,8 +9,13 @@ import {
   struct,
 } from "../../core/bytes/json-struct.ts";
 import { gather, type Millis, type Task } from "../../core/index.ts";
-import { type FullReport, flowOf, type LinkSample } from "./link-samples.ts";
-import { linkSamples, plainSample } from "./link-samples.ts";
+import {
+  type FullReport,
+  flowOf,
+  type LinkSample,
+  linkSamples,
+  plainSample,
+} from "./link-samples.ts";
 import { RateMeter } from "./rates.ts";
 import type { Flow, LinkRow } from "./views.ts";
 

@@ -4,6 +4,7 @@ import { linkz } from "../endpoints/linkz.ts";
 import { roughDuration } from "../link-status.ts";
 import type { MonitorState } from "../state.ts";
 import { serverTraffic } from "../traffic.ts";
+import type { FleetServer } from "./fleet.ts";
 import { type FullReport, type LinkSample, linkSamples, plainSample } from "./link-samples.ts";
 import { compareNames, SEVERITY } from "./paging.ts";
 import { RateMeter } from "./rates.ts";
@@ -36,10 +37,10 @@ export class LinkHistory {
   /** The number of slots filled so far. */
   #count = 0;
 
-  *sample(state: MonitorState): Task {
+  *sample(state: MonitorState, others: readonly FleetServer[] = []): Task {
     const { now } = state;
     const report = (yield* linkz(state)) as unknown as FullReport;
-    const samples = yield* withDepartedLeaves(state, yield* linkSamples(report));
+    const samples = yield* withDepartedLeaves(state, yield* linkSamples(report), others);
     const { all } = yield* serverTraffic(state);
     const { inMsgs: msgsIn, outMsgs: msgsOut, inBytes: bytesIn, outBytes: bytesOut } = all;
     this.traffic.read({ msgsIn, msgsOut, bytesIn, bytesOut }, now);
@@ -115,30 +116,36 @@ export class LinkHistory {
   }
 }
 
-/** Adds the leaf nodes that disconnected within `HISTORY` and have not returned. */
-function* withDepartedLeaves(state: MonitorState, samples: LinkSample[]): Task<LinkSample[]> {
+/** Adds the leaf nodes that disconnected within `HISTORY`, and are connected to no known server. */
+function* withDepartedLeaves(
+  state: MonitorState,
+  samples: LinkSample[],
+  others: readonly FleetServer[],
+): Task<LinkSample[]> {
   const byKey = new Map<string, LinkSample>();
   yield* each(samples, (sample) => byKey.set(sample.key, sample));
-  // The record of a closed link does not say which side dialled it, so the peer's port decides.
-  const dialledPorts = new Set(
-    state.remotes.flatMap(({ urls }) => urls.map((url) => Number(url.split(":").at(-1)))),
+  const moved = new Set<string>();
+  for (const { links } of others) {
+    yield* each(links, ({ key, level }) => level === "down" || moved.add(key));
+    yield;
+  }
+  yield* each(
+    state.closed.entries,
+    ({ isFromNamedLeaf, name, account, ip, port, stop, reason }) => {
+      const age = state.now - (stop ?? 0);
+      if (!isFromNamedLeaf || age > HISTORY) return;
+      const departed = plainSample("leaf", name, account);
+      const known = byKey.get(departed.key);
+      if (moved.has(departed.key) || (known !== undefined && known.level !== "down")) return;
+      byKey.set(departed.key, {
+        ...departed,
+        address: `${ip}:${port}`,
+        level: "down",
+        status: `Down for ${roughDuration(age)}: disconnected (${reason})`,
+        error: reason ?? "",
+        spool: known?.spool ?? null,
+      });
+    },
   );
-  yield* each(state.closed.entries, ({ kind, name, account, ip, port, stop, reason }) => {
-    const age = state.now - (stop ?? 0);
-    // A leaf node without a `server_name` has a new name after each start.
-    const isNamed = name !== "" && !/^N[A-Z2-7]{55}$/.test(name);
-    if (kind !== "Leafnode" || age > HISTORY || !isNamed || account === "") return;
-    const departed = plainSample("leaf", name, account);
-    const known = byKey.get(departed.key);
-    if (dialledPorts.has(port) || (known !== undefined && known.level !== "down")) return;
-    byKey.set(departed.key, {
-      ...departed,
-      address: `${ip}:${port}`,
-      level: "down",
-      status: `Down for ${roughDuration(age)}: the leaf node disconnected (${reason})`,
-      error: reason ?? "",
-      spool: known?.spool ?? null,
-    });
-  });
   return [...byKey.values()];
 }

@@ -81,7 +81,7 @@ export class Recording {
   }
 
   *#sample(): Task {
-    yield* this.#history.sample(this.#host.monitorState());
+    yield* this.#history.sample(this.#host.monitorState(), this.poller.fleet.servers);
     const errors = new Map<string, string>();
     for (const { key, kind, level, name, error } of this.#history.rows) {
       if (level !== "down" || kind === "leaf" || error === "") continue;
