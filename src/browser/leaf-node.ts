@@ -22,6 +22,7 @@ import { now } from "../server/clock.ts";
 import { closingLine } from "../server/close-log-line.ts";
 import { Connection, ConnectionHub } from "../server/connection.ts";
 import { EngineTimer } from "../server/engine-timer.ts";
+import { PrintableLogger } from "../server/logger.ts";
 import { Events } from "../server/program/events.ts";
 import { ProgramLog } from "../server/program/log.ts";
 import { LeafRemotes } from "../server/remotes/leaf-remotes.ts";
@@ -54,7 +55,7 @@ export class LeafNode implements RemoteHost {
   readonly spools = new SpoolSlot(this, async (directory) =>
     (await import("./indexed-disk.ts")).openIndexedDisk(directory),
   );
-  readonly #log: ProgramLog;
+  readonly #log: PrintableLogger;
   readonly #timer: EngineTimer;
   readonly #listening = new AbortController();
   #stopping: Promise<void> | null = null;
@@ -62,12 +63,13 @@ export class LeafNode implements RemoteHost {
   constructor(input: LeafOptions) {
     // Nothing is signed with the server's key, so its ID needs no private key.
     const serverId = encodePublicKey("server", randomBytes(32));
-    const { options, engine, log, debug } = checkOptions(input, serverId, this.reader);
+    const { options, engine, log: sink, debug } = checkOptions(input, serverId, this.reader);
     this.options = options;
-    this.#log = new ProgramLog({ debug, trace: false }, log, (text) =>
+    const log = new ProgramLog({ debug, trace: false }, sink, (text) =>
       reportError(new Error(text)),
     );
-    this.#log.isRunning = true;
+    log.isRunning = true;
+    this.#log = new PrintableLogger(log);
     this.engine = new BaseEngine(
       engine,
       this.platform.world(this.log.bind(this), () => debug),

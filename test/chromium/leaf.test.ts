@@ -62,11 +62,17 @@ test("a leaf node in a browser", { skip: noChromium }, async (all) => {
       `${kind.name}: the example's notes outlast a cut line and a reload`,
       options,
       async (t) => {
-        const hub = await startHub(t, kind);
+        const rules =
+          'publish: ["notes.new", "office.status"], subscribe: ["office.filed", "_INBOX.>"]';
+        const users = `{ user: page, password: public, permissions: { ${rules} } }, { user: a, password: b }`;
+        const config = `authorization { users: [${users}] }`;
+        const hub = await startHub(t, kind, { config }, { user: "a", pass: "b" });
         const line = await FaultProxy.start({ port: hub.port });
         t.after(() => line.close());
         const login = JSON.stringify({
           url: `ws://127.0.0.1:${line.port}`,
+          user: "page",
+          password: "public",
           ignoreDiscoveredServers: true,
         });
         const page = await open(await serve(t, example, { "/login.json": login }));
@@ -212,6 +218,14 @@ test("a leaf node in a browser", { skip: noChromium }, async (all) => {
         hub.notes,
         Array.from({ length: 5000 }, (_, i) => String(i)),
       );
+
+      // A link that seems to be up is replaced too, because the network has changed.
+      const types = await page.evaluate(async () => {
+        const events = leaf.events();
+        dispatchEvent(new Event("online"));
+        return [(await events.next()).value.type, (await events.next()).value.type];
+      });
+      deepEqual(types, ["link.down", "link.up"]);
       await page.close();
     },
   );
