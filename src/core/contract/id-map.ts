@@ -13,6 +13,14 @@ const LATER_ROWS = 64;
 /** Slots of the index for each row. */
 const SPARSE = 2;
 
+/**
+ * Fibonacci hashing. Without it, sequential ids fill one unbroken run of slots, and a single
+ * collision, such as an id that is deleted and set again, makes every later lookup scan that run.
+ */
+function firstSlot(id: number, mask: number): number {
+  return Math.imul(id, 0x9e3779b1) >>> Math.clz32(mask);
+}
+
 export class IdMap<V extends object> implements Iterable<V> {
   size = 0;
   #ids: number[] = [];
@@ -72,8 +80,7 @@ export class IdMap<V extends object> implements Iterable<V> {
   #row(id: number): number {
     const index = this.#index;
     const mask = index.length - 1;
-    // Ids are sequential, so they need no hash function.
-    for (let slot = id & mask; ; slot = (slot + 1) & mask) {
+    for (let slot = firstSlot(id, mask); ; slot = (slot + 1) & mask) {
       const row = (index[slot] as number) - 1;
       if (row < 0) return -1;
       if (this.#ids[row] === id && this.#values[row] !== null) return row;
@@ -83,7 +90,7 @@ export class IdMap<V extends object> implements Iterable<V> {
   #add(id: number, value: V): void {
     const index = this.#index;
     const mask = index.length - 1;
-    let slot = id & mask;
+    let slot = firstSlot(id, mask);
     while (index[slot] !== 0) slot = (slot + 1) & mask;
     index[slot] = this.#ids.push(id);
     this.#values.push(value);
