@@ -13,8 +13,13 @@ const SAMPLES_PER_CHUNK = 128;
  * escape in this format, so they appear as they do in the log.
  */
 export function labelSet(labels: Readonly<Record<string, string | number>>): string {
-  const pairs = Object.entries(labels).map(([name, value]) => `${name}="${escaped(`${value}`)}"`);
-  return pairs.length === 0 ? "" : `{${pairs.join(",")}}`;
+  // Joining gives one flat string, which every sample with these labels then copies cheaply.
+  const parts: string[] = [];
+  for (const name in labels) {
+    parts.push(parts.length === 0 ? "{" : ",", name, '="', escaped(String(labels[name])), '"');
+  }
+  if (parts.length > 0) parts.push("}");
+  return parts.join("");
 }
 
 function escaped(value: string): string {

@@ -2,6 +2,7 @@
 import {
   isMetricName,
   labelSet,
+  type Metric,
   type MetricType,
   MetricsWriter,
 } from "../../core/bytes/prometheus.ts";
@@ -27,6 +28,8 @@ export class Scrape {
   readonly hasConnections: boolean;
   readonly jsz: { accounts: boolean; streams: boolean; consumers: boolean };
   readonly #prefix: string;
+  /** The metrics by group and key, so that a sample allocates no name. */
+  readonly #groups = new Map<string, Map<string, Metric>>();
 
   /** The query parameters are named after the flags of `prometheus-nats-exporter`. */
   constructor(state: MonitorState, query: Query) {
@@ -55,9 +58,15 @@ export class Scrape {
 
   /** Adds exporter metrics named `<group>_<key>`. `?prefix=` replaces the group's first word. */
   add(group: string, labels: string, values: Values, type: MetricType = "gauge"): void {
-    const start = this.#prefix === "" ? group : this.#prefix + group.slice(group.indexOf("_"));
-    for (const [key, value] of Object.entries(values)) {
-      this.out.metric(`${start}_${key}`, type).add(labels, value);
+    let metrics = this.#groups.get(group);
+    if (metrics === undefined) this.#groups.set(group, (metrics = new Map()));
+    for (const key in values) {
+      let metric = metrics.get(key);
+      if (metric === undefined) {
+        const start = this.#prefix === "" ? group : this.#prefix + group.slice(group.indexOf("_"));
+        metrics.set(key, (metric = this.out.metric(`${start}_${key}`, type)));
+      }
+      metric.add(labels, values[key] ?? null);
     }
   }
 }
