@@ -14,7 +14,7 @@ export interface Column<Row> {
   readonly sort?: string;
 }
 
-export type TableQuery = {
+type TableQuery = {
   readonly q: string;
   readonly offset: number;
   readonly sort: string;

@@ -163,7 +163,7 @@ export interface StreamRow {
   }[];
 }
 
-export type StreamsView = Paged<StreamRow> & { readonly isEnabled: boolean };
+type StreamsView = Paged<StreamRow> & { readonly isEnabled: boolean };
 
 export interface EventRow {
   readonly id: number;
@@ -188,7 +188,7 @@ export interface CrossingRow {
   readonly in: VerdictView;
 }
 
-export type ExplainView = Paged<CrossingRow> & {
+type ExplainView = Paged<CrossingRow> & {
   readonly account: string;
   readonly crossing: number;
   readonly notes: readonly string[];
