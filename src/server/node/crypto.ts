@@ -16,11 +16,11 @@ import { date, now } from "../clock.ts";
 import { BcryptPool } from "./bcrypt-pool.ts";
 import { queueMicrotask } from "../../transports/timers.ts";
 
-/** The DER headers of an Ed25519 public key (SubjectPublicKeyInfo) and private key (PKCS #8). */
-const SPKI_HEADER = Buffer.from("302a300506032b6570032100", "hex");
-const PKCS8_HEADER = Buffer.from("302e020100300506032b657004220420", "hex");
-/** The DER header of an X25519 private key. */
-const CURVE_HEADER = Buffer.from("302e020100300506032b656e04220420", "hex");
+/** The DER headers of private keys (PKCS #8). */
+const PKCS8_HEADERS = {
+  Ed25519: Buffer.from("302e020100300506032b657004220420", "hex"),
+  X25519: Buffer.from("302e020100300506032b656e04220420", "hex"),
+};
 
 /** Ed25519, SHA-256 and bcrypt of this process; `close` ends the workers. */
 export class NodeCrypto implements Crypto {
@@ -62,15 +62,11 @@ export class NodeCrypto implements Crypto {
   }
 
   publicKey(seed: Uint8Array): Uint8Array {
-    const der = createPublicKey(privateKeyObject(seed)).export({ format: "der", type: "spki" });
-    return Uint8Array.from(der.subarray(SPKI_HEADER.length));
+    return publicHalf(privateKeyObject(seed));
   }
 
   curvePublicKey(seed: Uint8Array): Uint8Array {
-    const key = Buffer.concat([CURVE_HEADER, seed]);
-    const pair = createPrivateKey({ key, format: "der", type: "pkcs8" });
-    const der = createPublicKey(pair).export({ format: "der", type: "spki" });
-    return Uint8Array.from(der.subarray(SPKI_HEADER.length));
+    return publicHalf(importSeed("X25519", seed));
   }
 
   bcryptCompare(plain: string, hash: string, from: LoginOrigin, done: (ok: boolean) => void): void {
@@ -126,9 +122,30 @@ function privateKeyObject(seed: Uint8Array): KeyObject {
   const name = Buffer.from(seed.buffer, seed.byteOffset, seed.length).toString("latin1");
   const known = privateKeys.get(name);
   if (known !== undefined) return known;
-  const key = Buffer.concat([PKCS8_HEADER, seed]);
-  const made = createPrivateKey({ key, format: "der", type: "pkcs8" });
+  const made = importSeed("Ed25519", seed);
   if (privateKeys.size >= MAX_PRIVATE_KEYS) privateKeys.clear();
   privateKeys.set(name, made);
   return made;
+}
+
+/** Whether this Node imports a private JWK without its public half. Newer versions do not. */
+let importsBareJwk = true;
+
+/** Prefers JWK, because OpenSSL 3.0 takes a millisecond to read DER. Later versions are fast. */
+function importSeed(crv: keyof typeof PKCS8_HEADERS, seed: Uint8Array): KeyObject {
+  if (importsBareJwk) {
+    try {
+      const d = Buffer.from(seed).toString("base64url");
+      return createPrivateKey({ key: { kty: "OKP", crv, d, x: "" }, format: "jwk" });
+    } catch {
+      importsBareJwk = false;
+    }
+  }
+  const key = Buffer.concat([PKCS8_HEADERS[crv], seed]);
+  return createPrivateKey({ key, format: "der", type: "pkcs8" });
+}
+
+function publicHalf(key: KeyObject): Uint8Array {
+  const { x = "" } = createPublicKey(key).export({ format: "jwk" });
+  return Uint8Array.from(Buffer.from(x, "base64url"));
 }
