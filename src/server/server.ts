@@ -23,6 +23,7 @@ import {
 import type { LimitName } from "../core/contract/limits.ts";
 import { prepareThreads, WebSocketWire, type Wire } from "../transports/node/index.ts";
 import { isQuiet } from "./listen/accept.ts";
+import { warmUpSoon } from "./listen/warm-up.ts";
 import { Authentication } from "./login/authentication.ts";
 import { authenticationHost } from "./node/authentication-host.ts";
 import { applyAccounts } from "./accounts/accounts.ts";
@@ -360,6 +361,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
 
   openLink(kind: WireKind, connection: Connection, place: LinkPlace): Link {
     const link = this.hub.open(connection, () => this.engine.open(kind, place, now()));
+    if (kind === "client" && place.connectionType !== "IN_PROCESS") warmUpSoon(this.engine);
     // The connection was accepted before the listeners closed, or is in-process.
     if (this.isLameDuck) this.closeLink(link, "Server Shutdown");
     // The link is active at once if it needs no authentication.
