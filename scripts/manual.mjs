@@ -116,9 +116,9 @@ function results() {
 /** The README's figures: the label of a benchmark line, and its name in the README. */
 const HEADLINES = {
   "1:1, 128 B": "One publisher, one subscriber, 128 B",
-  "leaf to hub, 128 B": "Leaf to hub, uncompressed, 128 B",
+  "leaf to hub, TLS, 128 B": "Leaf to hub, TLS and default compression, 128 B",
+  "request-reply across a leaf, TLS: p50": "Request across that leaf link, median",
   "JetStream publish, 128 B, file": "Publish to a file stream, 128 B",
-  "request-reply across a leaf: p50": "Request across a leaf link, median",
   "a server with a leaf link, idle: memory": "Memory of an idle leaf node",
   "start of the process to INFO": "Start of the process",
 };
