@@ -616,7 +616,7 @@ interface Options extends Readonly<Limits> {
     readonly cluster: ClusterOptions | null;
     readonly gateway: GatewayOptions | null;
     readonly jetstream: JetStreamOptions;
-    readonly mqtt: null;
+    readonly mqtt: MqttOptions | null;
     readonly ocsp: boolean;
     readonly ocspCache: boolean;
     readonly storeDir: string | null;
@@ -882,6 +882,25 @@ interface WebSocketOptions {
     readonly headers: Readonly<Record<string, string>>;
     /** null uses the top-level value. */
     readonly pingInterval: Millis | null;
+}
+/** A duration or count of 0 stands for the default. */
+interface MqttOptions {
+    readonly host: string;
+    /** 0 disables MQTT. */
+    readonly port: number;
+    readonly tls: TlsOptions | null;
+    readonly authorization: SimpleAuthorizationOptions | null;
+    readonly noAuthUser: string | null;
+    readonly ackWait: Millis;
+    readonly maxAckPending: number;
+    readonly jsDomain: string;
+    readonly jsApiTimeout: Millis;
+    readonly streamReplicas: number;
+    readonly consumerReplicas: number;
+    readonly consumerMemoryStorage: boolean;
+    readonly consumerInactiveThreshold: Millis;
+    readonly rejectQos2Publish: boolean;
+    readonly downgradeQos2Subscribe: boolean;
 }
 interface SimpleAuthorizationOptions {
     readonly user: string;
@@ -1204,6 +1223,7 @@ export type {
   LeafUserOptions,
   LoadedOptions,
   MappingOptions,
+  MqttOptions,
   NkeyUserOptions,
   OptionChange,
   Options,

@@ -19,6 +19,8 @@ declare function destinationPattern(destination: string): string;
 /** `a.*.b.*` -> `a.$1.b.$2`. */
 declare function numberWildcards(subject: string): string;
 
+/** `crc32c`, or a faster implementation that the platform offers. */
+type Crc32c = typeof crc32c;
 /**
  * The CRC-32C of `bytes[start, end)`; `seed` is the result for the bytes before. The result is
  * signed.
@@ -38,10 +40,16 @@ declare class S2Workspace {
     get previous(): Int32Array;
 }
 
+/** Functions for which a platform may have faster versions. */
+interface S2Platform {
+    readonly crc32c: Crc32c;
+    /** The buffer need not be zeroed. */
+    readonly allocate: (length: number) => Uint8Array;
+}
 declare class S2Encoder {
     #private;
     mode: CompressionMode;
-    constructor(mode: CompressionMode, workspace: S2Workspace);
+    constructor(mode: CompressionMode, workspace: S2Workspace, platform?: S2Platform);
     /**
      * Encodes `frames` and appends the output buffers to `pieces`. Some buffers may be views of the
      * frames, so the frames must not change until they are sent.

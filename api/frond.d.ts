@@ -535,6 +535,40 @@ interface WebSocketInput {
     /** Interval between pings to WebSocket clients. Defaults to the top-level value. */
     readonly pingInterval?: number | string | null | undefined;
 }
+interface MqttInput {
+    /** The address to listen on. Sets both `host` and `port`. */
+    readonly listen?: number | string | undefined;
+    /** The interface that accepts MQTT connections. Default: `127.0.0.1`. */
+    readonly host?: string | undefined;
+    /** The port for MQTT. -1 picks a free port, and 0 disables MQTT. Default: `0`. */
+    readonly port?: number | undefined;
+    /** TLS settings for MQTT connections. */
+    readonly tls?: TlsInput | null | undefined;
+    /** Credentials for MQTT clients, replacing the top-level ones. */
+    readonly authorization?: MqttAuthorizationInput | null | undefined;
+    /** The user assumed for MQTT clients that send no credentials. */
+    readonly noAuthUser?: string | null | undefined;
+    /** Time until an unacknowledged delivery is repeated. 0 means 30 s. Default: `0s`. */
+    readonly ackWait?: number | string | undefined;
+    /** Maximum unacknowledged deliveries per client. 0 means 1024. Default: `0`. */
+    readonly maxAckPending?: number | undefined;
+    /** The JetStream domain that holds the MQTT state. */
+    readonly jsDomain?: string | undefined;
+    /** Timeout for requests to that JetStream. 0 means 5 s. Default: `0s`. */
+    readonly jsApiTimeout?: number | string | undefined;
+    /** Replicas of new MQTT streams. 0 means 1. Default: `0`. */
+    readonly streamReplicas?: number | undefined;
+    /** Ignored, with a warning. Default: `0`. */
+    readonly consumerReplicas?: number | undefined;
+    /** Keep the state of new sessions' consumers in memory only. Default: `false`. */
+    readonly consumerMemoryStorage?: boolean | undefined;
+    /** Drop the queued messages of a client that is away this long. 0 means never. Default: `0s`. */
+    readonly consumerInactiveThreshold?: number | string | undefined;
+    /** Close a client that publishes at QoS 2. Default: `false`. */
+    readonly rejectQos2Publish?: boolean | undefined;
+    /** Grant QoS 1 to subscriptions that ask for QoS 2. Default: `false`. */
+    readonly downgradeQos2Subscribe?: boolean | undefined;
+}
 interface BoundsInput {
     /** Maximum header size of a monitoring request or a WebSocket upgrade. Default: `65536`. */
     readonly httpHeaders?: number | undefined;
@@ -784,6 +818,16 @@ interface WebSocketAuthorizationInput {
     /** A shared secret that clients send instead of a user name. */
     readonly token?: string | undefined;
     /** Time for a WebSocket client to authenticate. */
+    readonly timeout?: number | null | undefined;
+}
+interface MqttAuthorizationInput {
+    /** The user name, if there is only a single user. */
+    readonly user?: string | undefined;
+    /** The single user's password, as plain text or a bcrypt hash. */
+    readonly password?: string | undefined;
+    /** A shared secret that clients send instead of a user name. */
+    readonly token?: string | undefined;
+    /** Time for an MQTT client to authenticate. */
     readonly timeout?: number | null | undefined;
 }
 interface LeafnodesUserInput {
@@ -1096,8 +1140,8 @@ interface OptionsInput {
     readonly gateway?: GatewayInput | null | undefined;
     /** Streams, consumers, key-value and object stores. */
     readonly jetstream?: boolean | "enabled" | "disabled" | JetstreamInput | undefined;
-    /** Not supported yet. A block without a port is accepted. */
-    readonly mqtt?: Readonly<Record<string, never>> | null | undefined;
+    /** The listener for MQTT clients. */
+    readonly mqtt?: MqttInput | null | undefined;
     /** Not supported yet. `false` is accepted. Default: `false`. */
     readonly ocsp?: false | Readonly<Record<string, never>> | undefined;
     /** Not supported yet. `false` is accepted. Default: `false`. */
@@ -1635,6 +1679,8 @@ declare class Server {
     get gatewayUrl(): string;
     /** The URL for WebSocket clients; "" without a WebSocket listener. */
     get websocketUrl(): string;
+    /** The URL for MQTT clients; "" without an MQTT listener. */
+    get mqttUrl(): string;
     /** The base URL of `/varz`, `/healthz` and the other endpoints; "" without a monitoring port. */
     get monitoringUrl(): string;
     /** The spools of this server's remotes and, at a hub, those for its leaf nodes. */
@@ -1773,6 +1819,8 @@ export type {
   MessageErrorCode,
   MessageHandler,
   MigrateInput,
+  MqttAuthorizationInput,
+  MqttInput,
   MsgTraceInput,
   OptionChanges,
   OptionsInput,

@@ -9,6 +9,8 @@ const NAMES = {
   leafnodes: "LeafNodesInput",
   "leafnodes.remotes": "RemoteOptionsInput",
   "gateway.gateways": "RemoteGatewayInput",
+  mqtt: "MqttInput",
+  "mqtt.authorization": "MqttAuthorizationInput",
   websocket: "WebSocketInput",
   "websocket.authorization": "WebSocketAuthorizationInput",
 };

@@ -225,6 +225,41 @@ export interface WebSocketInput {
   readonly pingInterval?: number | string | null | undefined;
 }
 
+export interface MqttInput {
+  /** The address to listen on. Sets both `host` and `port`. */
+  readonly listen?: number | string | undefined;
+  /** The interface that accepts MQTT connections. Default: `127.0.0.1`. */
+  readonly host?: string | undefined;
+  /** The port for MQTT. -1 picks a free port, and 0 disables MQTT. Default: `0`. */
+  readonly port?: number | undefined;
+  /** TLS settings for MQTT connections. */
+  readonly tls?: TlsInput | null | undefined;
+  /** Credentials for MQTT clients, replacing the top-level ones. */
+  readonly authorization?: MqttAuthorizationInput | null | undefined;
+  /** The user assumed for MQTT clients that send no credentials. */
+  readonly noAuthUser?: string | null | undefined;
+  /** Time until an unacknowledged delivery is repeated. 0 means 30 s. Default: `0s`. */
+  readonly ackWait?: number | string | undefined;
+  /** Maximum unacknowledged deliveries per client. 0 means 1024. Default: `0`. */
+  readonly maxAckPending?: number | undefined;
+  /** The JetStream domain that holds the MQTT state. */
+  readonly jsDomain?: string | undefined;
+  /** Timeout for requests to that JetStream. 0 means 5 s. Default: `0s`. */
+  readonly jsApiTimeout?: number | string | undefined;
+  /** Replicas of new MQTT streams. 0 means 1. Default: `0`. */
+  readonly streamReplicas?: number | undefined;
+  /** Ignored, with a warning. Default: `0`. */
+  readonly consumerReplicas?: number | undefined;
+  /** Keep the state of new sessions' consumers in memory only. Default: `false`. */
+  readonly consumerMemoryStorage?: boolean | undefined;
+  /** Drop the queued messages of a client that is away this long. 0 means never. Default: `0s`. */
+  readonly consumerInactiveThreshold?: number | string | undefined;
+  /** Close a client that publishes at QoS 2. Default: `false`. */
+  readonly rejectQos2Publish?: boolean | undefined;
+  /** Grant QoS 1 to subscriptions that ask for QoS 2. Default: `false`. */
+  readonly downgradeQos2Subscribe?: boolean | undefined;
+}
+
 export interface BoundsInput {
   /** Maximum header size of a monitoring request or a WebSocket upgrade. Default: `65536`. */
   readonly httpHeaders?: number | undefined;
@@ -481,6 +516,17 @@ export interface WebSocketAuthorizationInput {
   /** A shared secret that clients send instead of a user name. */
   readonly token?: string | undefined;
   /** Time for a WebSocket client to authenticate. */
+  readonly timeout?: number | null | undefined;
+}
+
+export interface MqttAuthorizationInput {
+  /** The user name, if there is only a single user. */
+  readonly user?: string | undefined;
+  /** The single user's password, as plain text or a bcrypt hash. */
+  readonly password?: string | undefined;
+  /** A shared secret that clients send instead of a user name. */
+  readonly token?: string | undefined;
+  /** Time for an MQTT client to authenticate. */
   readonly timeout?: number | null | undefined;
 }
 

@@ -9,6 +9,7 @@ import type {
   AuthorizationInput,
   BoundsInput,
   LeafNodesInput,
+  MqttInput,
   ProxiesInput,
   TlsInput,
   UiInput,
@@ -142,8 +143,8 @@ export interface OptionsInput {
   readonly gateway?: GatewayInput | null | undefined;
   /** Streams, consumers, key-value and object stores. */
   readonly jetstream?: boolean | "enabled" | "disabled" | JetstreamInput | undefined;
-  /** Not supported yet. A block without a port is accepted. */
-  readonly mqtt?: Readonly<Record<string, never>> | null | undefined;
+  /** The listener for MQTT clients. */
+  readonly mqtt?: MqttInput | null | undefined;
   /** Not supported yet. `false` is accepted. Default: `false`. */
   readonly ocsp?: false | Readonly<Record<string, never>> | undefined;
   /** Not supported yet. `false` is accepted. Default: `false`. */

@@ -79,7 +79,7 @@ export interface Options extends Readonly<Limits> {
   readonly cluster: ClusterOptions | null;
   readonly gateway: GatewayOptions | null;
   readonly jetstream: JetStreamOptions;
-  readonly mqtt: null;
+  readonly mqtt: MqttOptions | null;
   readonly ocsp: boolean;
   readonly ocspCache: boolean;
   readonly storeDir: string | null;
@@ -369,6 +369,26 @@ export interface WebSocketOptions {
   readonly headers: Readonly<Record<string, string>>;
   /** null uses the top-level value. */
   readonly pingInterval: Millis | null;
+}
+
+/** A duration or count of 0 stands for the default. */
+export interface MqttOptions {
+  readonly host: string;
+  /** 0 disables MQTT. */
+  readonly port: number;
+  readonly tls: TlsOptions | null;
+  readonly authorization: SimpleAuthorizationOptions | null;
+  readonly noAuthUser: string | null;
+  readonly ackWait: Millis;
+  readonly maxAckPending: number;
+  readonly jsDomain: string;
+  readonly jsApiTimeout: Millis;
+  readonly streamReplicas: number;
+  readonly consumerReplicas: number;
+  readonly consumerMemoryStorage: boolean;
+  readonly consumerInactiveThreshold: Millis;
+  readonly rejectQos2Publish: boolean;
+  readonly downgradeQos2Subscribe: boolean;
 }
 
 export interface SimpleAuthorizationOptions {

@@ -1,7 +1,7 @@
 /** The exports of the core, which is a NATS server without I/O or a clock. */
 
 export type * from "./contract/contract.ts";
-export { CONNECTION_TYPES } from "./contract/contract.ts";
+export { clientTypeOf, CONNECTION_TYPES } from "./contract/contract.ts";
 export { CLOSED_STATES, type ClosedState } from "./contract/closed-state.ts";
 export { nextState, type StateTable } from "./contract/state-table.ts";
 export { LINK_STATES } from "./contract/link-state.ts";

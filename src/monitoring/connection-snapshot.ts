@@ -24,6 +24,8 @@ export interface ConnectionSnapshot {
   readonly cid: number;
   readonly kind: "Client" | "Leafnode";
   readonly type: "" | "nats" | "websocket" | "mqtt";
+  /** The client identifier of an MQTT client. */
+  readonly mqttClient?: string | undefined;
   readonly ip: string;
   readonly port: number;
   readonly start: Millis;
@@ -112,6 +114,7 @@ export function snapshotLink(link: Link, closed: ClosedFacts | null = null): Con
     cid: link.id,
     kind: isLeaf ? "Leafnode" : "Client",
     type: TYPES[link.connectionType],
+    mqttClient: link.codec?.id,
     ip: link.host,
     port: link.port,
     start: link.opened,

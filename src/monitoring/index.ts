@@ -53,6 +53,7 @@ export type {
   ProcessFacts,
   RemoteView,
   RuntimeFacts,
+  MqttFacts,
   WebSocketFacts,
 } from "./state.ts";
 export { accountJetStream, SERVICE_NAMES, serviceData } from "./services.ts";

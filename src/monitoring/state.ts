@@ -92,6 +92,7 @@ export interface ConfigFacts {
   readonly leaf: LeafFacts | null;
   readonly leafRemotes: readonly LeafRemoteFacts[];
   readonly websocket: WebSocketFacts | null;
+  readonly mqtt?: MqttFacts | undefined;
   readonly tags: readonly string[];
   readonly metadata: Readonly<Record<string, string>>;
   readonly featureFlags: Readonly<Record<string, boolean>>;
@@ -136,6 +137,21 @@ export interface LeafRemoteFacts {
   readonly urls: readonly string[];
   readonly denyImports: readonly string[];
   readonly denyExports: readonly string[];
+}
+
+/** The `mqtt` block. A number is 0 if it is not configured. */
+export interface MqttFacts {
+  readonly host: string;
+  readonly port: number;
+  readonly noAuthUser: string;
+  readonly authTimeout: Millis;
+  readonly tlsMap: boolean;
+  readonly tlsTimeout: Millis;
+  readonly tlsPinnedCerts: readonly string[];
+  readonly tlsCertNotAfter: WallTime | null;
+  readonly jsDomain: string;
+  readonly ackWait: Millis;
+  readonly maxAckPending: number;
 }
 
 export interface WebSocketFacts {

@@ -118,6 +118,11 @@ export class Server {
     return this.inner.ports().websocket[0] ?? "";
   }
 
+  /** The URL for MQTT clients; "" without an MQTT listener. */
+  get mqttUrl(): string {
+    return this.inner.listeners.urls("mqtt")[0] ?? "";
+  }
+
   /** The base URL of `/varz`, `/healthz` and the other endpoints; "" without a monitoring port. */
   get monitoringUrl(): string {
     return this.inner.ports().monitoring[0] ?? "";

@@ -60,6 +60,7 @@ export async function applyReload(
     server.engine.at(now(), () => endRevokedLeaves(server.engine, before, options));
   closeAboveLimit(server, options.maxConnections);
   await server.jetstream.reloaded();
+  server.mqtt.service?.reloaded();
   if (selfDescription(before) !== selfDescription(options)) server.system.events.serverChanged();
 }
 

@@ -44,6 +44,7 @@ import { operatorSettings, withOperator } from "./accounts/operator-settings.ts"
 import { machineUptime } from "./node/world.ts";
 import { Events } from "./program/events.ts";
 import { LeafRemotes } from "./remotes/leaf-remotes.ts";
+import { MqttSlot } from "./mqtt/slot.ts";
 import { SpoolSlot } from "./spool/slot.ts";
 import { StartError } from "./start-error.ts";
 import { publishTrace } from "./system/trace-events.ts";
@@ -110,6 +111,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
   readonly spools = new SpoolSlot(this, async (directory) =>
     (await import("../storage/node/node-disk.ts")).openNodeDisk(directory),
   );
+  readonly mqtt = new MqttSlot();
   /** The source of `server.events()`. */
   readonly events = new Events();
   readonly dashboard: DashboardSlot = new DashboardSlot(this);
@@ -167,7 +169,9 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
       },
       remoteNeedsTls: (link) => this.remotes.of(link)?.needsTls(),
       flushing: () => {
-        this.jetstream.service?.host.scheduler.flushing();
+        // MQTT and JetStream send each other requests and answers.
+        do this.jetstream.service?.host.scheduler.flushing();
+        while (this.mqtt.service?.broker.flushing() === true);
         this.spools.service?.flushing();
       },
       traced: (trace) => publishTrace(this.system.bus, trace),
@@ -234,6 +238,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
       await this.#monitoring.start();
       await this.spools.start();
       await this.jetstream.follow();
+      await this.mqtt.start(this);
       this.checkRunning();
       await this.listeners.open();
     } catch (error) {
@@ -329,6 +334,10 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
 
   get websocketPort(): number {
     return this.listeners.port("websocket");
+  }
+
+  get mqttCodec(): LinkPlace["codec"] {
+    return this.mqtt.service?.broker.codec;
   }
 
   get isStopping(): boolean {
@@ -508,6 +517,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
       this.remotes.of(link)?.ready();
       this.jetstream.service?.linkUp(link);
       this.spools.service?.linkUp(link);
+      this.mqtt.service?.broker.linkUp(link);
     }
     this.system.events.connected(link);
     this.events.connected(link);
@@ -541,6 +551,8 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
   async #stop(): Promise<void> {
     this.#unwatchClock();
     this.log("notice", "", "Initiating Shutdown...");
+    // Wills and sessions are stored while JetStream and the links still run.
+    if (this.mqtt.service !== null) await this.mqtt.service.stop();
     this.system.stop();
     this.dashboard.stop();
     this.slices.stop();

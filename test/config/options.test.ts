@@ -300,15 +300,12 @@ test("one remote may mix plain, TLS and WebSocket URLs", () => {
 });
 
 const UNSUPPORTED = [
-  "mqtt { port: 1883 }",
-
   "ocsp: true",
   "ocsp { mode: never, MODE: always }",
   "ocsp_cache { type: none, typo: local }",
 
   'ocsp { url: "http://x" }',
   "ocsp_cache { type: local }",
-  'mqtt { listen: ":1880" }',
   "ocsp_cache: true",
   "prof_port: 1",
   "prof_block_rate: 1",

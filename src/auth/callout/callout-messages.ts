@@ -2,6 +2,7 @@
  * Encodes auth callout requests and validates the responses. `auth-callout.ts` then checks the user
  * JWT in a response and assigns the account.
  */
+import { clientTypeOf } from "../../core/contract/contract.ts";
 import type { AuthRequest, Millis } from "../../core/index.ts";
 import { latin1, latin1ToUtf8, utf8Bytes } from "../../core/bytes/ascii.ts";
 import { rawUser, type LoginAttempt } from "../login-attempt.ts";
@@ -78,7 +79,6 @@ export function encodeRequest(
 function clientInfo(attempt: LoginAttempt): object {
   const { request, credentials, publicKey, nameTag, tags } = attempt;
   const user = rawUser(credentials, publicKey);
-  const websocket = request.connectionType === "WEBSOCKET";
   return {
     ...present({ host: request.host }),
     id: request.link,
@@ -88,7 +88,8 @@ function clientInfo(attempt: LoginAttempt): object {
       name: request.name,
       name_tag: nameTag,
       kind: request.kind === "leaf" ? "Leafnode" : "Client",
-      type: request.kind === "leaf" ? "" : websocket ? "websocket" : "nats",
+      type: request.kind === "leaf" ? "" : clientTypeOf(request.connectionType),
+      mqtt_id: request.mqttId ?? "",
       nonce: credentials.sig === "" ? "" : request.nonce,
     }),
   };

@@ -67,7 +67,7 @@ export class ConfigAuthenticator implements Authenticator {
 
   required(type: ConnectionType): boolean {
     if (isLeaf(type)) return true;
-    return this.#closed || (isWebsocket(type) && this.#websocketOverrides);
+    return this.#closed || this.#overrides(type) !== null;
   }
 
   advertised(type: ConnectionType): boolean {
@@ -128,9 +128,16 @@ export class ConfigAuthenticator implements Authenticator {
     return this.#users.size + this.#nkeys.size > 0 || user !== "" || token !== "";
   }
 
-  get #websocketOverrides(): boolean {
-    const { user, token, noAuthUser } = this.#options.websocket;
-    return user !== "" || token !== "" || noAuthUser !== "";
+  /** The settings of the `websocket` or `mqtt` block, for its own clients. */
+  #listener(type: ConnectionType): Rules | undefined {
+    if (isWebsocket(type)) return this.#options.websocket;
+    return type === "MQTT" || type === "MQTT_WS" ? this.#options.mqtt : undefined;
+  }
+
+  /** Those settings, if they replace the top-level login. */
+  #overrides(type: ConnectionType): Rules | null {
+    const own = this.#listener(type);
+    return own !== undefined && own.user + own.token + own.noAuthUser !== "" ? own : null;
   }
 
   #rules(request: AuthRequest): Rules {
@@ -145,15 +152,15 @@ export class ConfigAuthenticator implements Authenticator {
         tlsMap: leafnodes.tlsMap,
       };
     }
-    if (!isWebsocket(request.connectionType)) return { ...plain, tlsMap };
-    return this.#websocketOverrides ? websocket : { ...plain, tlsMap: websocket.tlsMap };
+    const type = request.connectionType;
+    return this.#overrides(type) ?? { ...plain, tlsMap: this.#listener(type)?.tlsMap ?? tlsMap };
   }
 
   #decide(attempt: LoginAttempt, later: (verdict: AuthVerdict) => void): AuthVerdict | null {
     const { request } = attempt;
     const untrusted = this.#proxies.identify(attempt);
     if (untrusted !== null) return untrusted;
-    const overridden = isWebsocket(request.connectionType) && this.#websocketOverrides;
+    const overridden = this.#overrides(request.connectionType) !== null;
     if (!this.#closed && !overridden) {
       const bound = request.kind === "leaf" ? this.#options.leafnodes.account : "";
       return accept(attempt, "", bound === "" ? GLOBAL_ACCOUNT : bound);
@@ -293,6 +300,8 @@ export class ConfigAuthenticator implements Authenticator {
     const allowed = (type: ConnectionType): boolean => admits(user.connectionTypes, type);
     if (tlsMap && listening && allowed("STANDARD")) return true;
     if (websocket.tlsMap && websocket.listening && allowed("WEBSOCKET")) return true;
+    const mqttOverWebsocket = websocket.asksCertificates && allowed("MQTT_WS");
+    if (this.#options.mqtt?.tlsMap === true && (allowed("MQTT") || mqttOverWebsocket)) return true;
     if (!leafnodes.tlsMap || !leafnodes.listening || this.#leaf.applies) return false;
     const overWebsocket = websocket.listening && websocket.asksCertificates;
     return allowed("LEAFNODE") || (overWebsocket && allowed("LEAFNODE_WS"));

@@ -84,6 +84,8 @@ export interface ConfigAuthOptions {
   /** The client port is open. */
   readonly listening: boolean;
   readonly websocket: WebsocketAuthOptions;
+  /** Absent if the server has no MQTT listener. */
+  readonly mqtt?: Omit<WebsocketAuthOptions, "listening" | "asksCertificates"> | undefined;
   readonly leafnodes: LeafAuthOptions;
   /** `proxies.trusted`: public nkeys. */
   readonly trustedProxies: readonly string[];

@@ -15,6 +15,7 @@ import type {
   NkeyUserOptions,
   Options,
   UserOptions,
+  MqttOptions,
   WebSocketOptions,
 } from "../options.ts";
 import { snakeCase } from "../tables/rows.ts";
@@ -62,6 +63,7 @@ export function validateOptions(options: Options): readonly string[] {
     noAuthUserFault(options, options.noAuthUser),
     options.cluster && clusterFault(options.cluster),
     options.websocket && webSocketFault(options, options.websocket),
+    options.mqtt && mqttFault(options, options.mqtt),
     systemAccountFault(options),
     jetStreamFault(options),
     monitoringFault(options),
@@ -225,6 +227,26 @@ function webSocketFault(options: Options, websocket: WebSocketOptions): string |
     return `${needed} for JWT authentication via cookie ${quote(websocket.jwtCookie)}`;
   }
   return headerFault(Object.keys(websocket.headers));
+}
+
+function mqttFault(options: Options, mqtt: MqttOptions): string | null {
+  if (mqtt.port === 0) return null;
+  const { cluster, gateway, leafnodes } = options;
+  const isClustered = (cluster?.port ?? 0) !== 0 || (gateway?.port ?? 0) !== 0;
+  if (isClustered && !options.serverName) return "mqtt requires server name to be explicitly set";
+  const fault = noAuthUserFault(options, mqtt.noAuthUser);
+  if (fault !== null) return fault;
+  if (allUsers(options).length > 0 || allNkeys(options).length > 0) {
+    const clash = "not compatible with presence of users/nkeys";
+    if (mqtt.authorization?.user) return `mqtt authentication username ${clash}`;
+    if (mqtt.authorization?.token) return `mqtt authentication token ${clash}`;
+  }
+  if (mqtt.ackWait < 0) return "ack wait must be a positive value";
+  if (mqtt.jsApiTimeout < 0) return "JS API timeout must be a positive value";
+  const isAlone = !isClustered && leafnodes.port === 0 && leafnodes.remotes.length === 0;
+  return isAlone && !options.jetstream.enabled
+    ? "mqtt requires JetStream to be enabled if running in standalone mode"
+    : null;
 }
 
 function originFault(origin: string): string | null {

@@ -7,7 +7,7 @@ import type { LeafAuthorizationOptions, Options, SimpleAuthorizationOptions } fr
 
 /** Replaces each port of -1 with the port that the running server is bound to. */
 export function keepPorts(options: Options, old: Options): Options {
-  const { cluster, gateway, leafnodes, websocket } = options;
+  const { cluster, gateway, leafnodes, websocket, mqtt } = options;
   return {
     ...options,
     port: kept(options.port, old.port),
@@ -15,6 +15,7 @@ export function keepPorts(options: Options, old: Options): Options {
     cluster: cluster && { ...cluster, port: kept(cluster.port, old.cluster?.port) },
     gateway: gateway && { ...gateway, port: kept(gateway.port, old.gateway?.port) },
     leafnodes: { ...leafnodes, port: kept(leafnodes.port, old.leafnodes.port) },
+    mqtt: mqtt && { ...mqtt, port: kept(mqtt.port, old.mqtt?.port) },
     websocket: websocket && { ...websocket, port: kept(websocket.port, old.websocket?.port) },
   };
 }
@@ -23,12 +24,16 @@ const kept = (port: number, old = 0): number => (port === -1 && old !== 0 ? old 
 
 /** Normalizes options, so that configurations with the same effect compare equal. */
 export function effective(options: Options): Options {
-  const { host, httpHost, leafnodes, websocket } = options;
+  const { host, httpHost, leafnodes, websocket, mqtt } = options;
   return {
     ...options,
     httpHost: httpHost ?? host,
 
     leafnodes: { ...leafnodes, authorization: unlessEmpty(leafnodes.authorization) },
+    mqtt:
+      mqtt === null || mqtt.port === 0
+        ? null
+        : { ...mqtt, authorization: unlessEmpty(mqtt.authorization) },
     websocket:
       websocket === null || websocket.port === 0
         ? null

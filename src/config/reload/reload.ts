@@ -9,6 +9,7 @@ import type { Options, TlsOptions } from "../options.ts";
 import { type OptionChange, type OptionsDiff, diffLeafNodes } from "./leafnodes.ts";
 import { startupLimitsLog, advancedLimitsLog, withoutStartupLimits } from "./limits.ts";
 import { diffCluster } from "./cluster.ts";
+import { diffMqtt } from "./mqtt.ts";
 import { diffJetStream } from "./jetstream.ts";
 import { effective } from "./normalize.ts";
 import { showMillis, showOption } from "./format.ts";
@@ -74,6 +75,7 @@ const SPECIAL = new Set<Member>([
   "jetstream",
   "storeDir",
   "websocket",
+  "mqtt",
   "proxies",
   "noAuthUser",
   "systemAccount",
@@ -105,6 +107,7 @@ export function diffOptions(old: Options, next: Options): OptionsDiff {
     diffCluster(before, after),
     diffGateway(before, after),
     diffJetStream(before, after),
+    diffMqtt(before, after),
   ]) {
     diff.changes.push(...block.changes);
     diff.refusals.push(...block.refusals);

@@ -25,7 +25,7 @@ import { cluster } from "./cluster.ts";
 import { keyList, operators, preload, resolver, trustedKeys } from "./resolver.ts";
 import { tlsRow } from "./tls.ts";
 import { gateway } from "./gateway.ts";
-import { mqtt } from "./unsupported-listeners.ts";
+import { MQTT } from "./mqtt.ts";
 import { jetstream, JETSTREAM_OFF } from "./jetstream.ts";
 import { onlyOff } from "./unsupported.ts";
 import { UI, UI_DEFAULTS } from "./ui.ts";
@@ -338,10 +338,7 @@ export const OPTIONS = defineSchema<Options, "httpHost">({
         if (storeDir !== null) draft.storeDir = storeDir;
       },
     },
-    mqtt: {
-      ...row(mqtt, null, "restart", "Not supported yet. A block without a port is accepted."),
-      unsupported: true,
-    },
+    mqtt: row(block(MQTT), null, "hot", "The listener for MQTT clients."),
     ocsp: {
       ...row(onlyOff("ocsp", false), false, "restart", "Not supported yet. `false` is accepted."),
       unsupported: true,

@@ -3,7 +3,7 @@ import { singleUser } from "./authorization.ts";
 import { parseDuration } from "../../core/bytes/duration.ts";
 import { duration, flag, port, record, text, textList } from "./value-readers.ts";
 import type { SimpleAuthorizationOptions, WebSocketOptions } from "../options.ts";
-import { type Kind, block, defineSchema } from "./rows.ts";
+import { type Kind, block, defineSchema, type Schema } from "./rows.ts";
 import { ANY_HOST, listenDirective } from "./leafnodes.ts";
 import { tlsRow } from "./tls.ts";
 import { typeName } from "../language/value.ts";
@@ -49,27 +49,32 @@ const cookie = (what: string) =>
     doc: `The cookie that holds the ${what}.`,
   }) as const;
 
-const WEBSOCKET_AUTHORIZATION = defineSchema<SimpleAuthorizationOptions>({
-  name: "websocket.authorization",
-  computed: {},
-  rows: {
-    ...singleUser("restart"),
-    token: {
-      aliases: [],
-      kind: text,
-      fallback: "",
-      reload: "restart",
-      doc: "A shared secret that clients send instead of a user name.",
+/** The `authorization` table of a listener. `client` names its clients, with an article. */
+export const simpleAuthorization = (
+  listener: string,
+  client: string,
+): Schema<SimpleAuthorizationOptions> =>
+  defineSchema<SimpleAuthorizationOptions>({
+    name: `${listener}.authorization`,
+    computed: {},
+    rows: {
+      ...singleUser("restart"),
+      token: {
+        aliases: [],
+        kind: text,
+        fallback: "",
+        reload: "restart",
+        doc: "A shared secret that clients send instead of a user name.",
+      },
+      timeout: {
+        aliases: [],
+        kind: simpleTimeout,
+        fallback: null,
+        reload: "restart",
+        doc: `Time for ${client} client to authenticate.`,
+      },
     },
-    timeout: {
-      aliases: [],
-      kind: simpleTimeout,
-      fallback: null,
-      reload: "restart",
-      doc: "Time for a WebSocket client to authenticate.",
-    },
-  },
-});
+  });
 
 export const WEBSOCKET = defineSchema<WebSocketOptions>({
   name: "websocket",
@@ -136,7 +141,7 @@ export const WEBSOCKET = defineSchema<WebSocketOptions>({
     },
     authorization: {
       aliases: ["authentication"],
-      kind: block(WEBSOCKET_AUTHORIZATION),
+      kind: block(simpleAuthorization("websocket", "a WebSocket")),
       fallback: null,
       reload: "restart",
       doc: "Credentials for WebSocket clients, replacing the top-level ones.",

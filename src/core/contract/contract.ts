@@ -92,6 +92,12 @@ export const CONNECTION_TYPES = [
 ] as const;
 export type ConnectionType = (typeof CONNECTION_TYPES)[number];
 
+/** A client's protocol, as monitoring, events and auth callout name it. */
+export function clientTypeOf(type: ConnectionType): "nats" | "websocket" | "mqtt" {
+  if (type === "MQTT" || type === "MQTT_WS") return "mqtt";
+  return type === "WEBSOCKET" ? "websocket" : "nats";
+}
+
 /** What is known of a link's TLS; null on plain links. */
 export interface TlsState {
   readonly version: string;
@@ -137,6 +143,8 @@ export interface AuthRequest {
   readonly version: string;
   /** The client's protocol number; for auth callout. */
   readonly protocol?: number;
+  /** The client identifier of an MQTT client; for auth callout. */
+  readonly mqttId?: string;
   /** The text that was sent as `nonce` in INFO, or "". */
   readonly nonce: string;
   /** The peer's IP address. */

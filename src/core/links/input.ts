@@ -56,7 +56,9 @@ export class Input {
     router.incoming.begin(owned);
     let taken = chunk.length;
     try {
-      taken = parseChunk(protocolOf(engine.protocols, link), link, chunk, output.pool);
+      taken =
+        link.codec?.parse(chunk) ??
+        parseChunk(protocolOf(engine.protocols, link), link, chunk, output.pool);
     } catch (error) {
       router.reset();
       failed(engine, link, "receive", error);
@@ -82,7 +84,11 @@ export function roomFor(engine: LinksHost, link: Link, unpacked: number): number
   if (link.state !== "awaitingConnect")
     return link.deflate && link.maxPayload > 0 ? link.maxPayload : Infinity;
   const line = engine.options.maxControlLine * link.kind.controlLines + LINE_OVERHEAD;
-  if (!link.kind.isServer && engine.authenticator.admitsWithoutConnect(link.connectionType))
+  if (
+    !link.kind.isServer &&
+    link.codec === null &&
+    engine.authenticator.admitsWithoutConnect(link.connectionType)
+  )
     return Infinity;
   return Math.max(1, Math.min(line, 2 * line - unpacked));
 }

@@ -6,6 +6,7 @@ import type { AuthVerdict } from "../contract/contract.ts";
 import type { MemberInfo } from "../contract/route-spec.ts";
 import type { ClosedState } from "../contract/closed-state.ts";
 import type { Link } from "./link/link.ts";
+import type { Message } from "./message.ts";
 import type { MessageTrace } from "./message-trace.ts";
 
 export interface EngineObserver {
@@ -39,6 +40,8 @@ export interface EngineObserver {
   clusterRenamed?(name: string, isDynamic: boolean): void;
   /** A client or leaf link sent a PING. If this returns true, the observer calls `send` later. */
   holdsPong?(link: Link, send: () => void): boolean;
+  /** A permitted message has headers. If this returns true, the observer has routed it. */
+  takesMessage?(link: Link, m: Message): boolean;
   accountCreated?(account: Account): void;
   /** The handshake of a gateway connection is complete. */
   gatewayUp?(link: Link): void;

@@ -18,6 +18,7 @@ type Step = (engine: RegistryHost, link: Link, reason: ClosedState, flush: boole
 const STEPS: readonly Step[] = [
   (engine, link) => engine.output.stalls.forget(link),
   (engine, link) => engine.observer.closing?.(link),
+  (_, link, reason) => link.codec?.closing(reason),
   (engine, link) => engine.cluster.gateways.remove(link),
   dropSubscriptions,
   (engine, link, _, flush) => {

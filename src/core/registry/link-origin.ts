@@ -6,7 +6,7 @@ import type { EngineOptions } from "../contract/options.ts";
 import type { Cookies } from "../model/link/credentials.ts";
 import { serverSubscriptions } from "./link-limits.ts";
 import type { LinkKind } from "../model/link/kinds.ts";
-import type { Link, LinkOrigin } from "../model/link/link.ts";
+import type { Link, LinkCodec, LinkOrigin } from "../model/link/link.ts";
 
 export interface LinkPlace {
   readonly host: string;
@@ -24,12 +24,15 @@ export interface LinkPlace {
   readonly headerBytes?: number;
   /** permessage-deflate was agreed. */
   readonly deflate?: boolean;
+  /** Creates the codec of an MQTT client. */
+  readonly codec?: ((link: Link) => LinkCodec) | undefined;
 }
 
 /** The prefix of a link's log lines, such as `127.0.0.1:4222 - cid:5`. */
 export function labelOf(place: LinkPlace, kind: LinkKind, id: LinkId): string {
   const ws = place.connectionType === "WEBSOCKET" || place.connectionType === "LEAFNODE_WS";
-  const tag = ws ? kind.websocketTag : kind.tag;
+  const mqtt = place.connectionType === "MQTT_WS" ? "mid_ws" : "mid";
+  const tag = place.codec !== undefined ? mqtt : ws ? kind.websocketTag : kind.tag;
   const forwarded = place.forwardedFor ? `${bracketed(place.forwardedFor)}/` : "";
   return `${forwarded}${bracketed(place.host)}:${place.port} - ${tag}:${id}`;
 }

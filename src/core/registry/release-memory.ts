@@ -20,6 +20,7 @@ const MAX_NAME = 128;
 export function releaseMemory(link: Link): void {
   const { leaf, route, server } = link;
   link.login.cookies = link.login.credentials = link.tls = link.user = link.peer = null;
+  link.codec = null;
   link.label = shortened(link.label);
   if (route !== null) route.pendingConnect = null;
   if (leaf !== null) leaf.pendingInfo = null;

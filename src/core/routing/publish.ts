@@ -78,6 +78,7 @@ function admitReply(engine: RoutingHost, link: Link, m: Message, match: Match): 
     }
   }
   if (link.verbose) sendOk(engine, link);
+  if (m.headerEnd !== 0 && engine.observer.takesMessage?.(link, m) === true) return;
   deliverOrAnswer(engine, link, m, match);
 }
 

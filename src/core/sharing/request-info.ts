@@ -2,6 +2,7 @@
  * Builds the JSON that describes a client, for the `Nats-Request-Info` header of service imports,
  * for latency metrics and for advisories.
  */
+import { clientTypeOf } from "../contract/contract.ts";
 import { latin1, type Latin1, latin1ToUtf8, utf8Bytes } from "../bytes/ascii.ts";
 import { rfc3339 } from "../bytes/time.ts";
 import type { SharingHost } from "./host.ts";
@@ -58,7 +59,7 @@ export function clientInfoJson(engine: SharingHost, link: Link, detail: InfoDeta
     parts.push(`"tags":${JSON.stringify(user.tags)}`);
   if (full) {
     parts.push(`"kind":"${isLeaf ? "Leafnode" : "Client"}"`);
-    const type = link.connectionType === "WEBSOCKET" ? "websocket" : "nats";
+    const type = clientTypeOf(link.connectionType);
     if (!isLeaf) parts.push(`"client_type":"${type}"`);
   }
   return `{${parts.join(",")}}`;

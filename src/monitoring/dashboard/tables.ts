@@ -49,7 +49,7 @@ export function* clients(state: MonitorState, query: Query): Task<Views["clients
 function clientRow(one: ConnectionSnapshot, now: number): ClientRow {
   return {
     cid: one.cid,
-    name: ("mqttClient" in one && String(one.mqttClient)) || one.name,
+    name: one.mqttClient || one.name,
     type: one.type || "nats",
     library: `${one.lang} ${one.version}`.trim(),
     address: one.port === 0 ? "in process" : `${one.ip}:${one.port}`,

@@ -107,7 +107,7 @@ export function* connz(state: MonitorState, options: ConnzOptions = {}): Task<Js
   const found = yield* gather(all, (one) =>
     (cid === 0 || one.cid === cid) &&
     (user === "" || one.authorizedUser === user) &&
-    (mqttClient === "" || one.type === "mqtt")
+    (mqttClient === "" || one.mqttClient === mqttClient)
       ? one
       : undefined,
   );
@@ -244,6 +244,7 @@ function* connection(
         ? undefined
         : omit(auth.nameTag),
     tags: omit(auth?.tags),
+    mqtt_client: omit(one.mqttClient),
     proxy: one.proxyKey === "" ? undefined : { key: one.proxyKey },
   };
 }

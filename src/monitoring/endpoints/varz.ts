@@ -9,6 +9,7 @@ import type {
   ConfigFacts,
   LeafRemoteFacts,
   MonitorState,
+  MqttFacts,
   WebSocketFacts,
 } from "../state.ts";
 import { leafLinks, serverTraffic, subscriptionCount, sumOf } from "../traffic.ts";
@@ -65,7 +66,7 @@ function configuration(state: MonitorState): JsonObject {
     cluster: clusterBlock(config.cluster, options.clusterName, options.gateway !== null),
     gateway: gatewayBlock(state),
     leaf: leafBlock(config),
-    mqtt: {},
+    mqtt: config.mqtt === undefined ? {} : mqttBlock(config.mqtt),
     websocket: config.websocket === null ? {} : websocketBlock(config.websocket),
     jetstream: jetStreamBlock(state.jetstream, true),
     tls_timeout: seconds(config.tlsTimeout),
@@ -214,6 +215,22 @@ function leafRemote(remote: LeafRemoteFacts): JsonObject {
     tls_timeout: omit(seconds(remote.tlsTimeout)),
     urls: omit(remote.urls),
     deny: denies ? { exports: omit(denyExports), imports: omit(denyImports) } : undefined,
+  };
+}
+
+function mqttBlock(mqtt: MqttFacts): JsonObject {
+  return {
+    host: omit(mqtt.host),
+    port: omit(mqtt.port),
+    no_auth_user: omit(mqtt.noAuthUser),
+    auth_timeout: omit(seconds(mqtt.authTimeout)),
+    tls_map: omit(mqtt.tlsMap),
+    tls_timeout: omit(seconds(mqtt.tlsTimeout)),
+    tls_pinned_certs: omit(mqtt.tlsPinnedCerts),
+    js_domain: omit(mqtt.jsDomain),
+    ack_wait: omit(nanoseconds(mqtt.ackWait)),
+    max_ack_pending: omit(mqtt.maxAckPending),
+    tls_cert_not_after: expiry(mqtt.tlsCertNotAfter),
   };
 }
 

@@ -39,6 +39,8 @@ export interface AcceptRules {
   /** A PROXY header may come first. */
   readonly proxyProtocol: boolean;
   readonly handshakes: RateLimit | null;
+  /** Set on the MQTT listener. */
+  readonly codec?: LinkPlace["codec"];
 }
 
 export interface AcceptHost {
@@ -170,7 +172,8 @@ function open(
   return host.openLink(rules.kind, connection, {
     host: wire.remoteHost,
     port: wire.remotePort,
-    connectionType: rules.kind === "leaf" ? "LEAFNODE" : "STANDARD",
+    connectionType: rules.kind === "leaf" ? "LEAFNODE" : rules.codec ? "MQTT" : "STANDARD",
+    codec: rules.codec,
     tls,
     tlsOptional: false,
     addressPending: rules.proxyProtocol && tls === null,

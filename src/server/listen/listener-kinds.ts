@@ -1,6 +1,6 @@
 /** The table of listeners: a new kind of port is one row here. */
 import type { Options, TlsOptions } from "../../config/index.ts";
-import type { WireKind } from "../../core/index.ts";
+import type { LinkPlace, WireKind } from "../../core/index.ts";
 import type { ListenerView } from "../../monitoring/index.ts";
 import { joinHostPort } from "../../transports/address-format.ts";
 import { type ServerTls, type SocketWire, WebSocketAcceptor } from "../../transports/node/index.ts";
@@ -16,6 +16,8 @@ export interface ListenersHost extends AcceptHost {
   readonly options: Options;
   /** Whether there is a port for clients. */
   readonly takesClients: boolean;
+  /** Creates the codec of an MQTT client. Undefined without MQTT. */
+  readonly mqttCodec: LinkPlace["codec"];
 }
 
 /** A configured host and port; -1 asks for any free port. */
@@ -91,6 +93,23 @@ export const LISTENERS = {
       host.log("notice", "", `Listening for leafnode connections on ${address}`),
     acceptor: (host) => ({
       accept: (wire, tls) => accept(host, wire, rules("leaf", tls, host.options.leafnodes.tls)),
+    }),
+  },
+  mqtt: {
+    endpoint: ({ options }) => ifEnabled(options.mqtt),
+    tls: ({ mqtt }) => mqtt?.tls ?? null,
+    schemes: { plain: "mqtt", tls: "mqtts" },
+    health: { name: "mqtt", rank: 4 },
+    listenError: (_, reason) => `Unable to listen for MQTT connections: ${reason}`,
+    announce(host, address) {
+      const scheme = (host.options.mqtt?.tls ?? null) === null ? "mqtt" : "tls";
+      host.log("notice", "", `Listening for MQTT clients on ${scheme}://${address}`);
+    },
+    acceptor: (host) => ({
+      accept(wire, tls) {
+        const usual = rules("client", tls, host.options.mqtt?.tls ?? null);
+        accept(host, wire, { ...usual, handshakeFirst: TLS_FIRST, codec: host.mqttCodec });
+      },
     }),
   },
   clients: {
@@ -176,7 +195,7 @@ function webSocketAcceptor(host: ListenersHost): Acceptor {
       const { websocket, maxPayload, leafnodes } = host.options;
       if (websocket === null) return wire.destroy();
       acceptor ??= new WebSocketAcceptor(websocket, () => host.options.bounds);
-      acceptor.settings = websocket;
+      acceptor.settings = { ...websocket, acceptsMqtt: host.mqttCodec !== undefined };
       const accepted = acceptWebSocket(host, wire, {
         acceptor,
         tls,
@@ -184,6 +203,7 @@ function webSocketAcceptor(host: ListenersHost): Acceptor {
         maxPayload,
         cookies: websocket,
         acceptsLeaves: leafnodes.port !== 0,
+        mqttCodec: host.mqttCodec,
       });
       return inBackground(host.log.bind(host), "accept", accepted, () => wire.destroy());
     },

@@ -9,6 +9,7 @@ type Pins = ReadonlySet<string>;
 interface ChangedPins {
   readonly clients: Pins | null;
   readonly websocket: Pins | null;
+  readonly mqtt: Pins | null;
   readonly leaves: Pins | null;
   readonly gateways: Pins | null;
 }
@@ -25,6 +26,7 @@ export function recheckPinnedCerts(
   const pins: ChangedPins = {
     clients: changed(before.tls?.pinnedCerts, after.tls?.pinnedCerts),
     websocket: changed(before.websocket?.tls?.pinnedCerts, after.websocket?.tls?.pinnedCerts),
+    mqtt: changed(before.mqtt?.tls?.pinnedCerts, after.mqtt?.tls?.pinnedCerts),
     gateways: changed(before.gateway?.tls?.pinnedCerts, after.gateway?.tls?.pinnedCerts),
     leaves: changed(before.leafnodes.tls?.pinnedCerts, after.leafnodes.tls?.pinnedCerts),
   };
@@ -53,6 +55,8 @@ function pinsFor(link: Link, pins: ChangedPins): Pins | null {
   if (link.kind === KIND_LEAF) return pins.leaves;
   if (link.gateway !== null) return pins.gateways;
   if (link.kind !== KIND_CLIENT) return null;
-  if (link.connectionType === "WEBSOCKET") return pins.websocket;
+  if (link.connectionType === "MQTT") return pins.mqtt;
+  if (link.connectionType === "WEBSOCKET" || link.connectionType === "MQTT_WS")
+    return pins.websocket;
   return link.connectionType === "STANDARD" ? pins.clients : null;
 }

@@ -1,9 +1,9 @@
 /**
  * Turns a TCP connection on the `websocket {}` listener into a link: TLS, then the HTTP upgrade.
- * The request path decides whether the peer is a client or a leaf node.
+ * The request path decides whether the peer is a NATS client, an MQTT client or a leaf node.
  */
 import type { WebSocketOptions } from "../../config/index.ts";
-import { type Cookies, detached, type Link, messageOf } from "../../core/index.ts";
+import { type Cookies, detached, type Link, type LinkPlace, messageOf } from "../../core/index.ts";
 import {
   upgradeServerTls,
   type AcceptedWebSocket,
@@ -28,6 +28,7 @@ export interface WebSocketRules {
   >;
   /** Leaf nodes may connect over WebSockets only if the server also has a leaf listener. */
   readonly acceptsLeaves: boolean;
+  readonly mqttCodec?: LinkPlace["codec"];
 }
 
 export async function acceptWebSocket(
@@ -67,11 +68,14 @@ export function openWebSocket(
   host: AcceptHost,
   connection: Connection,
   accepted: AcceptedWebSocket,
-  rules: Pick<WebSocketRules, "cookies" | "acceptsLeaves"> & { readonly tlsOptional?: boolean },
+  rules: Pick<WebSocketRules, "cookies" | "acceptsLeaves" | "mqttCodec"> & {
+    readonly tlsOptional?: boolean;
+  },
 ): Link | null {
   const { wire, request } = accepted;
   connection.wire = wire;
   const isLeaf = request.endpoint === "leafnode";
+  const isMqtt = request.endpoint === "mqtt";
   if (isLeaf && !rules.acceptsLeaves) {
     host.log("error", "", "Not configured to accept leaf node connections");
     wire.inner.end(REFUSAL_FLUSH_MS);
@@ -80,7 +84,8 @@ export function openWebSocket(
   const link = host.openLink(isLeaf ? "leaf" : "client", connection, {
     host: wire.remoteHost,
     port: wire.remotePort,
-    connectionType: isLeaf ? "LEAFNODE_WS" : "WEBSOCKET",
+    connectionType: isLeaf ? "LEAFNODE_WS" : isMqtt ? "MQTT_WS" : "WEBSOCKET",
+    codec: isMqtt ? rules.mqttCodec : undefined,
     tls: wire.tls,
     forwardedFor: detached(request.realIp),
     cookies: cookiesOf(request, rules),

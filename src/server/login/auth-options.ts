@@ -3,7 +3,7 @@ import type { ConfigAuthOptions, UserEntry } from "../../auth/index.ts";
 import type { NkeyUserOptions, Options, UserOptions } from "../../config/index.ts";
 
 export function authOptions(options: Options, inventedUser: string): ConfigAuthOptions {
-  const { authorization, websocket, leafnodes } = options;
+  const { authorization, websocket, leafnodes, mqtt } = options;
   const definesSystem = options.accounts?.some((account) => account.name === "$SYS") === true;
   return {
     authorization: {
@@ -33,6 +33,16 @@ export function authOptions(options: Options, inventedUser: string): ConfigAuthO
       tlsMap: websocket?.tls?.verifyAndMap === true,
       asksCertificates: websocket?.tls?.verify === true || websocket?.tls?.verifyAndMap === true,
     },
+    mqtt:
+      mqtt === null || mqtt.port === 0
+        ? undefined
+        : {
+            user: mqtt.authorization?.user ?? "",
+            pass: mqtt.authorization?.password ?? "",
+            token: mqtt.authorization?.token ?? "",
+            noAuthUser: mqtt.noAuthUser ?? "",
+            tlsMap: mqtt.tls?.verifyAndMap === true,
+          },
     leafnodes: {
       user: leafnodes.authorization?.user ?? "",
       pass: leafnodes.authorization?.password ?? "",

@@ -98,6 +98,8 @@ export class Monitoring {
         routeAuthTimeout: engine.options.route?.authTimeout ?? 0,
         websocketPort: listeners.port("websocket"),
         websocketAuthTimeout: options.websocket?.authorization?.timeout ?? 0,
+        mqttPort: listeners.port("mqtt"),
+        mqttTls: listeners.tls("mqtt"),
         clientTls: listeners.tls("clients"),
         leafTls: listeners.tls("leaves"),
         websocketTls: listeners.tls("websocket"),

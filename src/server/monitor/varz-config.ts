@@ -12,6 +12,7 @@ import type {
   ConfigFacts,
   GatewayFacts,
   LeafRemoteFacts,
+  MqttFacts,
   WebSocketFacts,
 } from "../../monitoring/index.ts";
 import { joinHostPort } from "../../transports/address-format.ts";
@@ -28,6 +29,8 @@ export interface BoundFacts {
   readonly routeAuthTimeout: Millis;
   readonly websocketPort: number;
   readonly websocketAuthTimeout: Millis;
+  readonly mqttPort: number;
+  readonly mqttTls: ServerTls | null;
   readonly clientTls: ServerTls | null;
   readonly leafTls: ServerTls | null;
   readonly websocketTls: ServerTls | null;
@@ -58,6 +61,7 @@ export function configFacts(options: Options, bound: BoundFacts): ConfigFacts {
           },
     leafRemotes: leaf.remotes.map(leafRemoteFacts),
     websocket: websocket === null ? null : websocketFacts(websocket, bound),
+    mqtt: mqttFacts(options, bound),
     tags: options.serverTags,
     metadata: options.serverMetadata,
     featureFlags: options.featureFlags,
@@ -109,6 +113,23 @@ function leafRemoteFacts(remote: LeafRemoteOptions): LeafRemoteFacts {
     urls: remote.urls.map((url) => joinHostPort(url.host, url.port)),
     denyImports: remote.denyImports,
     denyExports: remote.denyExports,
+  };
+}
+
+function mqttFacts({ mqtt }: Options, bound: BoundFacts): MqttFacts | undefined {
+  if (mqtt === null || mqtt.port === 0) return undefined;
+  return {
+    host: mqtt.host,
+    port: bound.mqttPort,
+    noAuthUser: mqtt.noAuthUser ?? "",
+    authTimeout: mqtt.authorization?.timeout ?? 0,
+    tlsMap: mqtt.tls?.verifyAndMap === true,
+    tlsTimeout: mqtt.tls?.timeout ?? TLS_TIMEOUT,
+    tlsPinnedCerts: mqtt.tls?.pinnedCerts ?? [],
+    tlsCertNotAfter: expiry(bound.mqttTls),
+    jsDomain: mqtt.jsDomain,
+    ackWait: mqtt.ackWait,
+    maxAckPending: mqtt.maxAckPending,
   };
 }
 

@@ -45,7 +45,7 @@ function hasUsers(options: Options, hasCheck: boolean): boolean {
 
 const USER_PATHS: readonly Path[] = [["authorization"], ["accounts"], ["operator"]];
 
-const listener = (block: "leafnodes" | "websocket", who: string): Protection => ({
+const listener = (block: "leafnodes" | "websocket" | "mqtt", who: string): Protection => ({
   name: `authentication of ${who}`,
   holds: (options, hasCheck) =>
     (options[block]?.port ?? 0) === 0 ||
@@ -56,7 +56,7 @@ const listener = (block: "leafnodes" | "websocket", who: string): Protection => 
 });
 
 const encryption = (
-  block: "leafnodes" | "websocket" | "cluster" | "gateway",
+  block: "leafnodes" | "websocket" | "mqtt" | "cluster" | "gateway",
   who: string,
 ): Protection => ({
   name: `TLS for ${who}`,
@@ -72,6 +72,7 @@ const PROTECTIONS: readonly Protection[] = [
   },
   listener("leafnodes", "leaf nodes"),
   listener("websocket", "WebSocket clients"),
+  listener("mqtt", "MQTT clients"),
   {
     name: "authentication of routes",
     holds: ({ cluster }) =>
@@ -81,6 +82,7 @@ const PROTECTIONS: readonly Protection[] = [
   { name: "TLS for clients", holds: ({ tls }) => tls !== null, paths: [["tls"]] },
   encryption("leafnodes", "leaf nodes"),
   encryption("websocket", "WebSocket clients"),
+  encryption("mqtt", "MQTT clients"),
   encryption("cluster", "routes"),
   encryption("gateway", "gateways"),
 ];

@@ -119,7 +119,14 @@ const LOOPBACK = "127.0.0.1";
 /** Applies the defaults of an embedded server: the loopback address and a free client port. */
 function locally(loaded: LoadedOptions): LoadedOptions {
   const { explicit } = loaded.origin;
-  const { port, leafnodes, websocket, cluster, gateway } = loaded.options;
+  const { port, leafnodes, websocket, cluster, gateway, mqtt, jetstream } = loaded.options;
+  // MQTT needs a JetStream. Unless one is named, it gets its own, by default in memory.
+  const needsStore =
+    mqtt !== null &&
+    mqtt.port !== 0 &&
+    mqtt.jsDomain === "" &&
+    Object.keys(loaded.options.defaultJsDomain).length === 0 &&
+    !explicit.has("jetstream");
   const hostOf = (path: string, host: string): string => (explicit.has(path) ? host : LOOPBACK);
   const options: Options = {
     ...loaded.options,
@@ -128,6 +135,8 @@ function locally(loaded: LoadedOptions): LoadedOptions {
     leafnodes: { ...leafnodes, host: hostOf("leafnodes.host", leafnodes.host) },
     cluster: cluster && { ...cluster, host: hostOf("cluster.host", cluster.host) },
     gateway: gateway && { ...gateway, host: hostOf("gateway.host", gateway.host) },
+    mqtt: mqtt && { ...mqtt, host: hostOf("mqtt.host", mqtt.host) },
+    jetstream: needsStore ? { ...jetstream, enabled: true } : jetstream,
     websocket: websocket && { ...websocket, host: hostOf("websocket.host", websocket.host) },
   };
   return { ...loaded, options };

@@ -109,7 +109,11 @@ export class LinkSpool implements Relay, SpoolView {
     this.#subscriptions = options.subjects.map((text, index) => {
       const subject = utf8ToLatin1(text);
       const receive = (source: Link | null, m: Message): number => this.#take(source, m, index);
-      const sub = engine.internal.prepare(account, subject, "", { takesImports: true, receive });
+      const sub = engine.internal.prepare(account, subject, "", {
+        takesImports: true,
+        isRelay: true,
+        receive,
+      });
       account.insert(sub);
       account.observer?.added(sub);
       return sub;

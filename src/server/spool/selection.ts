@@ -5,6 +5,13 @@ import type { WantedSpool } from "./wanted.ts";
 
 const [DOLLAR, UNDERSCORE] = [36, 95];
 
+/** Adds the subjects on which MQTT stores a message at QoS 1 or 2, and a retained message. */
+export function withMqttCopies(subjects: readonly string[]): string[] {
+  const topics = subjects.filter((subject) => !subject.startsWith("$MQTT."));
+  const copies = topics.flatMap((subject) => [`$MQTT.msgs.${subject}`, `$MQTT.rmsgs.${subject}`]);
+  return [...new Set([...subjects, ...copies])];
+}
+
 export class Selection {
   readonly #subjects: readonly Uint8Array[];
   readonly #denied: readonly Uint8Array[];
@@ -15,7 +22,7 @@ export class Selection {
     const patterns = (list: readonly string[]): Uint8Array[] => list.map((one) => utf8Bytes(one));
     const { denyExports = [], allowExports = null } = remote?.options ?? {};
     this.#subjects = patterns(options.subjects);
-    this.#denied = patterns(denyExports);
+    this.#denied = patterns(withMqttCopies(denyExports));
     this.#allowed = allowExports && patterns(allowExports);
     this.#takesRequests = options.requests;
   }

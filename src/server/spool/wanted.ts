@@ -10,6 +10,7 @@ import {
   type SpoolOptions,
 } from "../../config/index.ts";
 import type { SpoolOwner } from "../../spool/index.ts";
+import { withMqttCopies } from "./selection.ts";
 import { joinHostPort } from "../../transports/address-format.ts";
 
 export interface WantedSpool {
@@ -36,6 +37,7 @@ export interface SpoolsOptions extends Pick<
   "serverName" | "storeDir" | "authorization" | "accounts"
 > {
   readonly leafnodes: Pick<Options["leafnodes"], "remotes" | "spools" | "authorization">;
+  readonly mqtt?: { readonly port: number } | null;
 }
 
 export function wantedSpools(
@@ -66,7 +68,12 @@ export function wantedSpools(
     const place = { directory: directoryOf(leaf), peer: peers.join(", ") };
     wanted.set(leaf, { options: leaf, owner, ...place, remote: null, leaf });
   }
-  return [...wanted.values()];
+  const spools = [...wanted.values()];
+  if ((all.mqtt?.port ?? 0) === 0) return spools;
+  return spools.map((one) => ({
+    ...one,
+    options: { ...one.options, subjects: withMqttCopies(one.options.subjects) },
+  }));
 }
 
 function accountOf({ account, user }: LeafSpoolOptions, options: SpoolsOptions): string {

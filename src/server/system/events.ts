@@ -2,6 +2,7 @@
  * Publishes the server's advisories on the system account: connects, disconnects, failed logins,
  * connection counts per account, statistics and shutdown.
  */
+import { clientTypeOf } from "../../core/contract/contract.ts";
 import {
   KIND_LEAF,
   IdMap,
@@ -182,7 +183,6 @@ export class SystemEvents {
 function clientJson(state: MonitorState, link: Link, stop: Millis | null): JsonObject {
   const { user, account, peer } = link;
   const isLeaf = link.kind === KIND_LEAF;
-  const type = link.connectionType === "WEBSOCKET" ? "websocket" : "nats";
   return {
     start: dated(state, link.opened),
     host: link.host,
@@ -199,6 +199,7 @@ function clientJson(state: MonitorState, link: Link, stop: Millis | null): JsonO
     name_tag: account.nameTag,
     tags: omit(user?.tags),
     kind: isLeaf ? "Leafnode" : "Client",
-    client_type: isLeaf ? undefined : type,
+    client_type: isLeaf ? undefined : clientTypeOf(link.connectionType),
+    client_id: omit(link.codec?.id),
   };
 }

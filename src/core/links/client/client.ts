@@ -1,6 +1,6 @@
 /** The client protocol: a handler for each client operation. Only `accept` is on the hot path. */
 import { goQuote, latin1, type Latin1, latin1ToUtf8, parseSize } from "../../bytes/ascii.ts";
-import type { AcceptedUser, AuthVerdict } from "../../contract/contract.ts";
+import type { AcceptedUser, AuthVerdict, Credentials } from "../../contract/contract.ts";
 import { BaseProtocol, exceededLimit } from "../base-protocol.ts";
 import type { LinksHost } from "../host.ts";
 import { INFO } from "../../protocol/connect.ts";
@@ -30,6 +30,7 @@ import {
   addSubscription,
   removeSubscription,
 } from "../../registry/subscriptions.ts";
+import type { LinkPlace } from "../../registry/link-origin.ts";
 import { MAX_HASHED } from "../../subject/long-text-map.ts";
 
 export class ClientProtocol extends BaseProtocol implements Protocol {
@@ -48,11 +49,9 @@ export class ClientProtocol extends BaseProtocol implements Protocol {
   }
 
   /** Sends the first INFO, checks the limit on connections, starts the timers. */
-  opened(
-    link: Link,
-    place: { readonly tlsOptional?: boolean; readonly addressPending?: boolean },
-  ): void {
+  opened(link: Link, place: LinkPlace): void {
     const engine = this.#engine;
+    link.codec = place.codec?.(link) ?? null;
     engine.output.counters.clients++;
     engine.output.counters.totalClients++;
     link.account.clients.set(link.id, link);
@@ -62,10 +61,15 @@ export class ClientProtocol extends BaseProtocol implements Protocol {
     engine.log("debug", link, "Client connection created");
     const { tlsOptional = false, addressPending = false } = place;
     const occasion = { tlsOptional, addressPending, first: true, ldm: false };
-    this.#sendInfo(link, this.#greetings, occasion);
+    if (link.codec === null) this.#sendInfo(link, this.#greetings, occasion);
     if (options.maxConnections < 0 || engine.output.counters.clients > options.maxConnections) {
       engine.limits.report("max_connections", link.account.name);
       refuse(engine, link, "maxConnections");
+      return;
+    }
+    if (link.codec !== null) {
+      link.deadlines.auth = engine.now + link.codec.connectTimeout;
+      link.deadlines.schedule();
       return;
     }
     if (!required) {
@@ -156,6 +160,11 @@ export class ClientProtocol extends BaseProtocol implements Protocol {
 
   decided(link: Link, verdict: AuthVerdict): void {
     this.#login.decided(link, verdict);
+  }
+
+  /** Logs in a client whose codec has read these credentials. */
+  logIn(link: Link, credentials: Credentials): void {
+    this.#login.withCredentials(link, credentials);
   }
 
   reauthorize(link: Link): void {

@@ -4,7 +4,12 @@
  */
 import { quoteText } from "../../bytes/ascii.ts";
 import { loggable } from "../../bytes/redaction.ts";
-import type { AcceptedUser, AuthRequest, AuthVerdict } from "../../contract/contract.ts";
+import type {
+  AcceptedUser,
+  AuthRequest,
+  AuthVerdict,
+  Credentials,
+} from "../../contract/contract.ts";
 import type { IdMap } from "../../contract/id-map.ts";
 import type { LinksHost } from "../host.ts";
 import { WIRE_ERRORS } from "../../protocol/errors.ts";
@@ -76,6 +81,7 @@ export class ClientLogin {
     if (link.verbose && link.peer !== null) sendOk(engine, link);
     endOverfull(engine, link);
     engine.observer.ready?.(link);
+    link.codec?.accepted();
   }
 
   /** Applies the user's permissions and limits, at login and after a reload. */
@@ -184,6 +190,15 @@ export class ClientLogin {
     this.#authenticate(link, null);
   }
 
+  /** Logs in a client that has its own codec, and so is sent no PING. */
+  withCredentials(link: Link, credentials: Credentials): void {
+    link.enter("connect");
+    link.deadlines.auth = 0;
+    link.verbose = false;
+    link.login.credentials = credentials;
+    this.#authenticate(link, null);
+  }
+
   /** Enters the authentication phase and cancels the authentication timeout. */
   #begin(link: Link): void {
     link.enter("connect");
@@ -246,6 +261,7 @@ export class ClientLogin {
       lang: link.peer?.lang ?? "",
       version: link.peer?.version ?? "",
       protocol: link.login.protocol,
+      mqttId: link.codec?.id ?? "",
       nonce: link.login.nonce,
       host: link.host,
       isWaiting: () => isOpen(link),

@@ -276,6 +276,8 @@ export interface Mappings {
    * Returns true if a mapping delivered or dropped the message, so the caller must not deliver it.
    */
   take(link: Link, m: Message): boolean;
+  /** The mapped subject, or null if it is unchanged. An empty subject drops the message. */
+  choose(m: Message): { readonly text: Latin1 } | null;
 }
 
 export interface PendingResponses {

@@ -120,7 +120,7 @@ export class MatchResult {
     const [fan] = fans;
     this.sole = null;
     if (others === 0 && singles.length === 1 && fans.length === 0 && single !== undefined) {
-      this.sole = single.link.kind === KIND_CLIENT ? single : null;
+      this.sole = single.link.kind === KIND_CLIENT && single.link.codec === null ? single : null;
     } else if (others === 0 && singles.length === 0 && fans.length === 1 && fan !== undefined) {
       this.sole = fan;
     } else if (others === 1 && singles.length === 0 && fans.length === 0) {
@@ -318,7 +318,7 @@ function joined(name: Latin1, groups: readonly QueueGroup[]): QueueGroup {
 
 function shareable(sub: Subscription): boolean {
   const link = sub.link;
-  return link.kind === KIND_CLIENT && !link.checksDelivery && sub.max === 0;
+  return link.kind === KIND_CLIENT && link.codec === null && !link.checksDelivery && sub.max === 0;
 }
 
 function addTo<K, V>(lists: Map<K, V[]>, key: K, value: V): void {

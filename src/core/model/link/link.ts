@@ -4,6 +4,7 @@
  * set in one order, so that the hot path stays monomorphic. The rest is in `link-parts.ts`.
  */
 import type { Account } from "../account/account.ts";
+import type { ClosedState } from "../../contract/closed-state.ts";
 import { nextState } from "../../contract/state-table.ts";
 import {
   LINK_STATES,
@@ -62,10 +63,31 @@ export interface Receiver {
   readonly isLocal?: boolean;
   /** It gets the messages of its account's stream imports, as a client does. */
   readonly takesImports?: boolean;
+  /** It keeps messages for another server, as a spool does. */
+  readonly isRelay?: boolean;
   /** For a shadow subscription, the subscription that it forwards to. */
   readonly target?: Subscription;
   /** Takes a message; returns how many it was delivered to. */
   receive(source: Link | null, m: Message, queue: Latin1): number;
+}
+
+/**
+ * The wire format of a client that does not speak the NATS protocol, such as MQTT. The engine
+ * passes it the link's input and messages, and writes no NATS line to the link.
+ */
+export interface LinkCodec {
+  /** The identifier that the client has given itself, or "". */
+  readonly id: string;
+  /** The time that the client has to log in. */
+  readonly connectTimeout: Millis;
+  /** Like `parseChunk`: returns the number of bytes consumed. */
+  parse(chunk: Uint8Array): number;
+  /** Returns 1 if the subscription took the message, else 0. */
+  deliver(source: Link | null, m: Message, sub: Subscription): number;
+  /** The login was accepted. */
+  accepted(): void;
+  /** The link is closing. What is written now is still sent. */
+  closing(reason: ClosedState): void;
 }
 
 export interface SubscriptionNames {
@@ -155,6 +177,8 @@ export class Link {
   /** The send window of a leaf link. Null where the transport alone sets the pace. */
   readonly paced: PacedOutput | null;
   readonly parse: ParseState;
+  /** Null for the NATS protocol. */
+  codec: LinkCodec | null = null;
   /** Output bytes that the transport has not written yet. */
   queued = 0;
   /** The link is on the engine's list of links to flush. */

@@ -42,6 +42,7 @@ export function deliverToSub(
   if (link.kind === KIND_INTERNAL) return deliverInternal(source, m, sub, queue);
   if (link.full && engine.output.stalls.skips(source, link)) return 0;
   if (link.checksDelivery && !deliverChecked(engine, sub, m, queue)) return 0;
+  if (link.codec !== null) return link.codec.deliver(source, m, sub);
   writeMsg(engine, link, m, sub.sidPart);
   sub.delivered++;
   countOut(engine, link, m.size);

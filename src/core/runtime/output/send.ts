@@ -14,6 +14,7 @@ export function send(
   middle = "",
   end = "",
 ): void {
+  if (link.codec !== null) return;
   const length = text.length + middle.length + end.length;
   const paced = link.paced;
   const out = paced === null ? link.out : paced.controlBox(link, output.pool);

@@ -49,11 +49,13 @@ export interface WebSocketSettings {
   /** 0 selects `HANDSHAKE_MS`. */
   readonly handshakeTimeout: number;
   readonly headers: Readonly<Record<string, string>>;
+  /** Whether a path that ends in `/mqtt` is served. */
+  readonly acceptsMqtt?: boolean;
 }
 
 /** The data of a valid upgrade request. */
 export interface WebSocketRequest {
-  readonly endpoint: "client" | "leafnode";
+  readonly endpoint: "client" | "leafnode" | "mqtt";
   /** The first address of `X-Forwarded-For`, or "". */
   readonly realIp: string;
   /** The first value of each cookie. Empty for leaf nodes. */
@@ -225,7 +227,7 @@ function checkRequest(
   const bad = (text: string): WebSocketHandshakeError => new WebSocketHandshakeError(400, text);
   const { headers } = message;
   if (headers.host === undefined) return new WebSocketHandshakeError(400, "", false);
-  if (requestPath(message).endsWith("/mqtt")) {
+  if (requestPath(message).endsWith("/mqtt") && settings.acceptsMqtt !== true) {
     return new WebSocketHandshakeError(404, "mqtt websocket endpoint not enabled");
   }
   if (message.method !== "GET") {
@@ -305,7 +307,12 @@ function sameOrigin(a: Origin, b: Origin): boolean {
 
 function readRequest(message: IncomingMessage, settings: WebSocketSettings): WebSocketRequest {
   const { headers } = message;
-  const endpoint = requestPath(message).endsWith("/leafnode") ? "leafnode" : "client";
+  const path = requestPath(message);
+  const endpoint = path.endsWith("/leafnode")
+    ? "leafnode"
+    : path.endsWith("/mqtt")
+      ? "mqtt"
+      : "client";
   const offered = (headers["sec-websocket-extensions"] ?? "").split(",");
   const deflate = offered.some(
     (one) => one.split(";")[0]?.trim().toLowerCase() === "permessage-deflate",
@@ -318,7 +325,7 @@ function readRequest(message: IncomingMessage, settings: WebSocketSettings): Web
     endpoint,
     // Reject zones, which Node accepts at any length.
     realIp: isIP(forwarded) === 0 || forwarded.includes("%") ? "" : forwarded,
-    cookies: endpoint === "client" ? parseCookies(headers.cookie ?? "") : new Map(),
+    cookies: endpoint !== "leafnode" ? parseCookies(headers.cookie ?? "") : new Map(),
     browser: (headers["user-agent"] ?? "").startsWith("Mozilla/"),
     compression: settings.compression && deflate,
     noMasking: contains(headers["nats-no-masking"], "true"),
@@ -352,6 +359,7 @@ function acceptance(
     `Sec-WebSocket-Accept: ${acceptKey(message.headers["sec-websocket-key"] ?? "")}`,
   ];
   if (request.compression) lines.push(`Sec-WebSocket-Extensions: ${DEFLATE_RESPONSE}`);
+  if (request.endpoint === "mqtt") lines.push("Sec-WebSocket-Protocol: mqtt");
   if (request.noMasking) lines.push("Nats-No-Masking: true");
   for (const [name, value] of Object.entries(settings.headers)) lines.push(`${name}: ${value}`);
   return `${lines.join("\r\n")}\r\n\r\n`;

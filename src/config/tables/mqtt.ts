@@ -1,0 +1,105 @@
+/** The table of the `mqtt` block. */
+import { typeName } from "../language/value.ts";
+import type { MqttOptions } from "../options.ts";
+import { ANY_HOST, listenDirective } from "./leafnodes.ts";
+import { block, defineSchema, type Kind, type ReloadClass } from "./rows.ts";
+import { tlsRow } from "./tls.ts";
+import { duration, flag, integer, port, text } from "./value-readers.ts";
+import { simpleAuthorization } from "./websocket.ts";
+
+const MAX_WINDOW = 0xffff;
+
+const window: Kind<number> = {
+  ...integer,
+  read(node, reading, key) {
+    const value = integer.read(node, reading, key);
+    if (value === undefined || (value >= 0 && value <= MAX_WINDOW)) return value;
+    return reading.error(node, `invalid value ${value}, should in [0..${MAX_WINDOW}] range`);
+  },
+};
+
+const ignoredReplicas: Kind<number> = {
+  ...integer,
+  read(node, reading, key) {
+    reading.warn(node, key, "consumer replicas setting ignored in this server version");
+    return 0;
+  },
+};
+
+const row = <T, F>(
+  kind: Kind<T>,
+  fallback: F,
+  reload: ReloadClass,
+  doc: string,
+  ...aliases: string[]
+) => ({ kind, fallback, reload, doc, aliases }) as const;
+
+export const MQTT = defineSchema<MqttOptions>({
+  name: "mqtt",
+  computed: {},
+  directives: { listen: listenDirective() },
+  notMap: (node) => `Expected mqtt to be a map, got ${typeName(node)}`,
+  rows: {
+    host: row(text, ANY_HOST, "restart", "The interface that accepts MQTT connections.", "net"),
+    port: row(port, 0, "restart", "The port for MQTT. -1 picks a free port, and 0 disables MQTT."),
+    tls: tlsRow("TLS settings for MQTT connections."),
+    authorization: row(
+      block(simpleAuthorization("mqtt", "an MQTT")),
+      null,
+      "restart",
+      "Credentials for MQTT clients, replacing the top-level ones.",
+      "authentication",
+    ),
+    no_auth_user: row(
+      text,
+      null,
+      "restart",
+      "The user assumed for MQTT clients that send no credentials.",
+    ),
+    ack_wait: row(
+      duration("ack_wait"),
+      0,
+      "hot",
+      "Time until an unacknowledged delivery is repeated. 0 means 30 s.",
+      "ackwait",
+    ),
+    max_ack_pending: row(
+      window,
+      0,
+      "hot",
+      "Maximum unacknowledged deliveries per client. 0 means 1024.",
+      "max_pending",
+      "max_inflight",
+    ),
+    js_domain: row(text, "", "restart", "The JetStream domain that holds the MQTT state."),
+    js_api_timeout: row(
+      duration("js_api_timeout"),
+      0,
+      "restart",
+      "Timeout for requests to that JetStream. 0 means 5 s.",
+      "api_timeout",
+    ),
+    stream_replicas: row(integer, 0, "hot", "Replicas of new MQTT streams. 0 means 1."),
+    consumer_replicas: row(ignoredReplicas, 0, "hot", "Ignored, with a warning."),
+    consumer_memory_storage: row(
+      flag,
+      false,
+      "hot",
+      "Keep the state of new sessions' consumers in memory only.",
+    ),
+    consumer_inactive_threshold: row(
+      duration("consumer_inactive_threshold"),
+      0,
+      "hot",
+      "Drop the queued messages of a client that is away this long. 0 means never.",
+      "consumer_auto_cleanup",
+    ),
+    reject_qos2_publish: row(flag, false, "restart", "Close a client that publishes at QoS 2."),
+    downgrade_qos2_subscribe: row(
+      flag,
+      false,
+      "restart",
+      "Grant QoS 1 to subscriptions that ask for QoS 2.",
+    ),
+  },
+});

@@ -1,0 +1,266 @@
+/**
+ * The MQTT state of one account on this server: its store, and the connections by client
+ * identifier. Connects and disconnects of one identifier run one after the other.
+ */
+import {
+  type Account,
+  latin1,
+  type Latin1,
+  latin1Bytes,
+  latin1ToUtf8,
+  type Link,
+  type Millis,
+  sha256,
+  type Timer,
+} from "../core/index.ts";
+import type { Message } from "../core/model/message.ts";
+import { type Procedure, StoreError, waitFor } from "./deferred.ts";
+import type { Context } from "./host.ts";
+import { type HeldMessage, Publisher, textRange } from "./messages/publisher.ts";
+import { Responses } from "./messages/responses.ts";
+import { NEVER } from "./packets/connect.ts";
+import type { Session } from "./session/session.ts";
+import { CONSUMER_NOT_FOUND } from "./store/feed.ts";
+import { RetainedMessages } from "./store/retained.ts";
+import { NO_PROGRESS, parseRecord, type SessionRecord } from "./store/session-record.ts";
+import { MESSAGES, SESSIONS, Store, type Waiter } from "./store/store.ts";
+
+/** After a takeover, another connection with the identifier is held this long and then closed. */
+export const TAKEOVER_PAUSE: Millis = 1000;
+const RESYNC_RETRY: Millis = 1000;
+
+/** A connection that holds, or is about to hold, a client identifier. */
+export interface Holder {
+  readonly link: Link;
+  readonly session: Session | null;
+  /** Closes the connection without its will. `isRemote`: the session moved to another server. */
+  takenOver(isRemote: boolean): void;
+  storeFailed(error: unknown): void;
+}
+
+/** A will that waits for its delay, or the expiry of a disconnected session. */
+interface Pending {
+  readonly timer: Timer;
+  readonly run: () => void;
+}
+
+/** 96 bits of a client identifier's hash, so that no client can choose another's key. */
+export function keyOf(clientId: Latin1): string {
+  const hash = sha256(latin1Bytes(clientId)).subarray(0, 12);
+  return Array.from(hash, (byte) => byte.toString(16).padStart(2, "0")).join("");
+}
+
+export class AccountBroker implements Waiter {
+  readonly context: Context;
+  readonly store: Store;
+  readonly retained: RetainedMessages;
+  readonly publisher: Publisher;
+  /** All by session key. */
+  readonly holders = new Map<string, Holder>();
+  readonly #turns = new Map<string, (() => void)[]>();
+  readonly #takeovers = new Map<string, Millis>();
+  readonly #wills = new Map<string, Pending>();
+  readonly #expiries = new Map<string, Timer>();
+  /** Marks this server's takeover notices. */
+  readonly #name: string;
+  #responses: Responses | null = null;
+  #opening: ((error: unknown) => void)[] | null = null;
+  #resyncs = 0;
+
+  constructor(context: Context, account: Account) {
+    this.context = context;
+    this.store = new Store(context, account);
+    this.retained = new RetainedMessages(this.store);
+    this.publisher = new Publisher(context, account, this.store, this.retained);
+    this.#name = context.randomName();
+    this.store.listen("$MQTT.takeover", (source, m) => this.#noticed(source, m));
+  }
+
+  get responses(): Responses {
+    return (this.#responses ??= new Responses(this.context, this.store.account));
+  }
+
+  /** Whether no request is open, and no connect or disconnect is in progress. */
+  get isIdle(): boolean {
+    return this.store.isIdle && this.#turns.size === 0;
+  }
+
+  /** The account is the `Waiter` for writes that no client waits for. */
+  expect(): void {}
+
+  answered(error: string | null): void {
+    if (error !== null) this.store.warn(new StoreError(`unable to store a message: ${error}`));
+  }
+
+  /** Makes sure that the streams exist and that the retained messages are loaded. */
+  *open(): Procedure {
+    if (this.store.isOpen) return;
+    if (this.#opening === null) {
+      const waiting: ((error: unknown) => void)[] = (this.#opening = []);
+      this.context.deferred.start(this.#open(), (error) => {
+        this.#opening = null;
+        this.store.isOpen = error === null;
+        for (const done of waiting) done(error);
+      });
+    }
+    const error = yield* waitFor<unknown>((done) => this.#opening?.push(done));
+    if (error !== null) throw error;
+  }
+
+  /** Runs a procedure after the earlier ones for the same session. */
+  *inTurn(key: string, procedure: Procedure): Procedure {
+    const waiting = this.#turns.get(key);
+    if (waiting === undefined) this.#turns.set(key, []);
+    else yield (resume) => waiting.push(resume);
+    try {
+      yield* procedure;
+    } finally {
+      const next = this.#turns.get(key)?.shift();
+      if (next === undefined) this.#turns.delete(key);
+      else next();
+    }
+  }
+
+  /** Closes the connection that holds the identifier. Returns false if it was just taken over. */
+  claim(key: string, holder: Holder): boolean {
+    const { now } = this.context.engine;
+    for (const [oldest, at] of this.#takeovers) {
+      if (at + TAKEOVER_PAUSE > now) break;
+      this.#takeovers.delete(oldest);
+    }
+    if (this.#takeovers.has(key)) return false;
+    const old = this.holders.get(key);
+    if (old !== undefined) this.#takeovers.set(key, now);
+    old?.takenOver(false);
+    this.holders.set(key, holder);
+    return true;
+  }
+
+  /** Returns the session that a connection continues, or erases it and returns null. */
+  *load(key: string, cleanStart: boolean): Procedure<SessionRecord | null> {
+    const { store } = this;
+    yield* this.open();
+    store.send("$MQTT.takeover", textRange(`${store.identity} ${key} ${this.#name}`));
+    const stored = yield* store.load(SESSIONS, store.sessionPrefix + key);
+    const record = stored === null ? null : parseRecord(stored.payload);
+    const continues = record !== null && !cleanStart && !this.#hasExpired(record);
+    // A delayed will is due when its session ends, and is void if the session continues.
+    if (!continues) this.#wills.get(key)?.run();
+    this.#cancelTimers(key);
+    if (record === null) return null;
+    if (!continues) {
+      yield* this.erase(key, record.consumer, true);
+      return null;
+    }
+    if (record.store === store.identity) return record;
+    const filters = record.filters.map((filter) => ({ ...filter, since: 0 }));
+    return { ...record, ...NO_PROGRESS, released: record.released, filters };
+  }
+
+  /** Deletes a session's consumer, and its record and held messages if it `isStored`. */
+  *erase(key: string, consumer: string | null, isStored: boolean): Procedure {
+    const { store } = this;
+    if (consumer !== null)
+      yield* store.call(`CONSUMER.DELETE.${MESSAGES.name}.${consumer}`, null, CONSUMER_NOT_FOUND);
+    if (!isStored) return;
+    const subject = latin1ToUtf8((store.sessionPrefix + key) as Latin1);
+    for (const filter of [`${subject}.*`, subject])
+      yield* store.call(`STREAM.PURGE.${SESSIONS.name}`, { filter });
+  }
+
+  /** Erases a disconnected session when it expires, unless it has connected elsewhere meanwhile. */
+  expireLater({ key, expiry, consumer }: Session, recordSeq: number): void {
+    if (expiry === NEVER) return;
+    const { engine, deferred } = this.context;
+    const timer = engine.scheduler.timers.create("MQTT session", () => {
+      this.#expiries.delete(key);
+      const expire = this.#expire(key, consumer, recordSeq);
+      deferred.start(this.inTurn(key, expire), (error) => this.store.warn(error));
+    });
+    timer.set(engine.now + expiry * 1000);
+    this.#expiries.set(key, timer);
+  }
+
+  /** Publishes a will after `delay`. `make` builds it then, so that its expiry counts from there. */
+  publishWill(key: string, delay: Millis, make: () => HeldMessage): void {
+    const { engine, deferred } = this.context;
+    const run = (): void => {
+      this.#wills.get(key)?.timer.cancel();
+      this.#wills.delete(key);
+      deferred.add(() => void this.publisher.publishHeld(null, make(), this));
+    };
+    if (delay === 0) return run();
+    const timer = engine.scheduler.timers.create("MQTT will", run);
+    timer.set(engine.now + delay);
+    this.#wills.set(key, { timer, run });
+  }
+
+  /** Publishes the delayed wills at once, because the server stops. */
+  flushWills(): void {
+    for (const { run } of this.#wills.values()) run();
+  }
+
+  /** Catches up with a store behind a link that was down, and tries until that succeeds. */
+  *resync(): Procedure {
+    const attempt = ++this.#resyncs;
+    this.store.isOpen = false;
+    while (this.holders.size > 0 && attempt === this.#resyncs) {
+      try {
+        yield* this.open();
+      } catch (error) {
+        this.store.warn(error);
+        yield* this.context.deferred.sleep(RESYNC_RETRY);
+        continue;
+      }
+      for (const holder of this.holders.values()) {
+        if (holder.session === null) continue;
+        this.context.deferred.start(holder.session.resync(), (error) => {
+          if (error !== null) holder.storeFailed(error);
+        });
+      }
+      return;
+    }
+  }
+
+  *#open(): Procedure {
+    const before = this.store.identity;
+    yield* this.store.open();
+    if (before !== "" && before !== this.store.identity) {
+      const error = new StoreError("the MQTT streams were created again");
+      for (const holder of this.holders.values())
+        if (holder.session !== null) holder.storeFailed(error);
+    }
+    yield* this.retained.follow();
+  }
+
+  *#expire(key: string, consumer: string, recordSeq: number): Procedure {
+    const stored = yield* this.store.load(SESSIONS, this.store.sessionPrefix + key);
+    // The stream may already have removed the record by its TTL.
+    if (stored === null || stored.seq === recordSeq) yield* this.erase(key, consumer, true);
+  }
+
+  #hasExpired({ expiry, closed }: SessionRecord): boolean {
+    const { world, now } = this.context.engine;
+    if (expiry === 0 || expiry === NEVER) return expiry === 0;
+    return closed !== null && closed + expiry * 1000 <= world.date(now);
+  }
+
+  #cancelTimers(key: string): void {
+    this.#wills.get(key)?.timer.cancel();
+    this.#wills.delete(key);
+    this.#expiries.get(key)?.cancel();
+    this.#expiries.delete(key);
+  }
+
+  /** Another server that uses the same store has a new connection for a session. */
+  #noticed(source: Link | null, m: Message): number {
+    if (source?.kind.isServer !== true) return 1;
+    const text = latin1(m.bytes, m.payloadStart + m.headerLength, m.payloadStart + m.size);
+    const [identity, key = "", name] = text.split(" ");
+    if (identity !== this.store.identity || name === this.#name) return 1;
+    this.#cancelTimers(key);
+    const holder = this.holders.get(key);
+    if (holder !== undefined) this.context.deferred.add(() => holder.takenOver(true));
+    return 1;
+  }
+}

@@ -1,0 +1,382 @@
+/**
+ * One MQTT connection. To the engine it is a client link with its own codec, so logins, limits,
+ * backpressure and monitoring work as for NATS clients.
+ */
+import {
+  type ClosedState,
+  isOpen,
+  type Latin1,
+  latin1Bytes,
+  latin1ToUtf8,
+  type Link,
+  messageOf,
+  type Subscription,
+  type Timer,
+} from "../core/index.ts";
+import type { LinkCodec } from "../core/model/link/link.ts";
+import type { Message } from "../core/model/message.ts";
+import { traceOperation } from "../core/runtime/log/protocol-trace.ts";
+import { type AccountBroker, type Holder, keyOf, TAKEOVER_PAUSE } from "./account-broker.ts";
+import type { Procedure } from "./deferred.ts";
+import type { Context } from "./host.ts";
+import { propertyLines } from "./messages/headers.ts";
+import { authorOf } from "./messages/publisher.ts";
+import * as codes from "./packets/codes.ts";
+import { CONNACK_311, PacketError, REASON, REASON_OF_STATE, violation } from "./packets/codes.ts";
+import { type Connect, readConnect, readVersion, type Will } from "./packets/connect.ts";
+import { PROPERTY } from "./packets/properties.ts";
+import type { Reader } from "./packets/reader.ts";
+import {
+  checkFlags,
+  PACKET_NAMES,
+  readAck,
+  readDisconnect,
+  readSubscribe,
+  readUnsubscribe,
+  type Subscribe,
+} from "./packets/requests.ts";
+import type { PacketHandler, Splitter } from "./packets/splitter.ts";
+import { byte, field, sendPacket, uint16, uint32, varint } from "./packets/writer.ts";
+import { Incoming, MAX_TOPIC_ALIAS } from "./session/incoming.ts";
+import { Session } from "./session/session.ts";
+
+/** The longest CONNECT. It has room for a will of the greatest size and for a JWT. */
+const MAX_CONNECT = 96 * 1024;
+/** A packet may exceed `max_payload` by a topic and a packet identifier. */
+const MAX_OVERHEAD = 2 + codes.MAX_STRING + 2;
+const KEEP_ALIVE_MILLIS = 1500;
+
+export interface ConnectionHost extends Context {
+  readonly splitter: Splitter;
+  accountOf(link: Link): AccountBroker;
+}
+
+export class Connection implements LinkCodec, PacketHandler, Holder {
+  readonly link: Link;
+  clientId: Latin1 = "";
+  isV5 = false;
+  receiveMaximum: number = codes.MAX_PACKET_ID;
+  maxPacketSize = Infinity;
+  /** Null until CONNACK has been sent. */
+  session: Session | null = null;
+  readonly #host: ConnectionHost;
+  /** The CONNECT, until it has been answered. */
+  #connect: Connect | null = null;
+  #account: AccountBroker | null = null;
+  #key = "";
+  #will: Will | null = null;
+  #incoming: Incoming | null = null;
+  #keepAlive: Timer | null = null;
+  /** Why the connection is closed, if the link's closed state does not say. */
+  #error: PacketError | null = null;
+  #hasMoved = false;
+  #hasNewExpiry = false;
+
+  constructor(host: ConnectionHost, link: Link) {
+    this.#host = host;
+    this.link = link;
+  }
+
+  get id(): string {
+    return latin1ToUtf8(this.clientId);
+  }
+
+  get connectTimeout(): number {
+    return this.#host.host.settings.authTimeout;
+  }
+
+  parse(chunk: Uint8Array): number {
+    try {
+      return this.#host.splitter.split(this, chunk);
+    } catch (error) {
+      if (!(error instanceof PacketError)) throw error;
+      const isTooLarge = error.reason === REASON.tooLarge;
+      this.#fail(error, isTooLarge ? "Maximum Message Payload Exceeded" : "Protocol Violation");
+      return chunk.length;
+    }
+  }
+
+  deliver(source: Link | null, m: Message, sub: Subscription): number {
+    return this.session?.deliveries.live(source, m, sub) ?? 0;
+  }
+
+  checkHeader(first: number, length: number): void {
+    const { link } = this;
+    if (this.session !== null) {
+      if (link.maxPayload >= 0 && length > link.maxPayload + MAX_OVERHEAD)
+        throw new PacketError(
+          REASON.tooLarge,
+          `maximum payload exceeded: ${length} vs ${link.maxPayload}`,
+        );
+      if (first >> 4 !== codes.PUBLISH) checkFlags(first);
+      return;
+    }
+    if (first !== codes.CONNECT << 4) throw violation("the first packet should be a CONNECT");
+    if (length > MAX_CONNECT)
+      throw new PacketError(REASON.tooLarge, `CONNECT of ${length} bytes exceeds ${MAX_CONNECT}`);
+    link.login.longestLine = length;
+    this.#host.engine.limits.preAuth.chargeLogin(link);
+  }
+
+  packet(first: number, reader: Reader): void {
+    const { session, link } = this;
+    const { engine } = this.#host;
+    const type = first >> 4;
+    if (engine.options.trace)
+      traceOperation(engine, link, "<<-", `${PACKET_NAMES[type]} size=${reader.end - reader.at}`);
+    if (session === null) this.#logIn(reader);
+    else if (type === codes.PUBLISH) this.#incomingOf(session).publish(first & 15, reader);
+    else if (type <= codes.PUBCOMP) this.#acknowledgement(session, type, reader);
+    else this.#request(session, type, reader);
+  }
+
+  /** The login has been accepted. CONNACK follows when the session is loaded. */
+  accepted(): void {
+    const connect = this.#connect;
+    if (connect === null || !isOpen(this.link)) return;
+    this.#account = this.#host.accountOf(this.link);
+    this.#key = keyOf(this.clientId);
+    this.exclusively(this.#start(this.#account, connect));
+  }
+
+  closing(state: ClosedState): void {
+    this.#sendReason(state);
+    this.#keepAlive?.cancel();
+    this.#connect = this.#incoming = null;
+    const { session } = this;
+    const account = this.#account;
+    if (account?.holders.get(this.#key) === this) account.holders.delete(this.#key);
+    if (account === null || session === null) return;
+    this.session = null;
+    const mayHaveConsumer = session.close();
+    if (this.#will !== null) this.#sendWill(account, session, this.#will);
+    this.#will = null;
+    if (this.#hasMoved && session.isStored) return;
+    const end = account.inTurn(this.#key, this.#end(account, session, mayHaveConsumer));
+    this.#host.deferred.start(end, (error) => account.store.warn(error));
+  }
+
+  takenOver(isRemote: boolean): void {
+    // MQTT 5 treats a takeover like any other disconnect. The will delay covers a reconnect.
+    if (!this.isV5 || (isRemote && this.#will?.properties.numbers.has(PROPERTY.willDelay) === true))
+      this.#will = null;
+    this.#hasMoved = isRemote;
+    const { engine } = this.#host;
+    engine.log("warn", this.link, "Closing because a new connection has the same client ID");
+    engine.close(this.link, "Duplicate Client ID");
+  }
+
+  storeFailed(error: unknown): void {
+    const failure = new PacketError(REASON.unavailable, `MQTT store: ${messageOf(error)}`);
+    this.#host.deferred.add(() => this.#fail(failure, "Protocol Violation"));
+  }
+
+  /** Runs a procedure, and reads no further packet until it ends. */
+  exclusively(procedure: Procedure): void {
+    const { engine, deferred } = this.#host;
+    const { deferredInput } = engine.scheduler;
+    deferredInput.hold(this.link, procedure);
+    deferred.start(procedure, (error) => {
+      if (error === null) deferredInput.release(this.link, procedure);
+      else this.storeFailed(error);
+    });
+  }
+
+  #incomingOf(session: Session): Incoming {
+    return (this.#incoming ??= new Incoming(this.#account as AccountBroker, this, session));
+  }
+
+  #logIn(reader: Reader): void {
+    const { engine, host } = this.#host;
+    this.isV5 = readVersion(reader);
+    const connect = (this.#connect = readConnect(reader, this.isV5));
+    if (connect.will?.qos === 2 && host.settings.rejectQos2Publish)
+      throw new PacketError(REASON.unsupportedQos, "server does not accept QoS2 for Will messages");
+    this.clientId = connect.clientId || (this.#host.randomName() as Latin1);
+    this.receiveMaximum = connect.receiveMaximum;
+    this.maxPacketSize = connect.maxPacketSize;
+    const pass = latin1ToUtf8(connect.password);
+    // The `jwt` credential appears in events, so an ordinary password must not be put there.
+    const jwt = host.takesJwts && pass.startsWith("eyJ") ? pass : "";
+    const user = latin1ToUtf8(connect.user);
+    const credentials = { user, pass, authToken: pass, jwt, nkey: "", sig: "", proxySig: "" };
+    engine.protocols.client.logIn(this.link, credentials);
+  }
+
+  *#start(account: AccountBroker, connect: Connect): Procedure {
+    if (!isOpen(this.link)) return;
+    if (account.claim(this.#key, this)) {
+      // The disconnect of the connection that was taken over gets its turn first.
+      yield (resume) => resume();
+      yield* account.inTurn(this.#key, this.#openSession(account, connect));
+      return;
+    }
+    yield* this.#host.deferred.sleep(TAKEOVER_PAUSE);
+    this.#error = new PacketError(REASON.unavailable, "the client ID was just taken over");
+    this.#host.engine.close(this.link, "Duplicate Client ID");
+  }
+
+  *#openSession(account: AccountBroker, connect: Connect): Procedure {
+    const { link } = this;
+    if (!isOpen(link)) return;
+    const earlier = yield* account.load(this.#key, connect.cleanStart);
+    const session = new Session(account.store, this, this.#key, connect.sessionExpiry, earlier);
+    if (session.isStored && isOpen(link)) yield* session.save();
+    if (!isOpen(link)) return;
+    this.session = session;
+    this.#will = connect.will;
+    this.#connect = null;
+    this.#sendConnack(session, connect);
+    if (connect.keepAlive > 0) this.#watchKeepAlive(connect.keepAlive * KEEP_ALIVE_MILLIS);
+    yield* session.restore(account.retained);
+  }
+
+  #sendConnack(session: Session, connect: Connect): void {
+    const { engine, host } = this.#host;
+    const { maxPayload } = this.link;
+    let properties = byte(PROPERTY.topicAliasMaximum) + uint16(MAX_TOPIC_ALIAS);
+    if (maxPayload > 0) properties += byte(PROPERTY.maximumPacketSize) + uint32(maxPayload);
+    if (host.settings.rejectQos2Publish) properties += byte(PROPERTY.maximumQos) + byte(1);
+    if (connect.clientId === "")
+      properties += byte(PROPERTY.assignedClientId) + field(this.clientId);
+    const rest = this.isV5 ? varint(properties.length) + properties : "";
+    sendPacket(engine, this.link, codes.CONNACK, byte(session.isPresent ? 1 : 0) + byte(0) + rest);
+  }
+
+  #watchKeepAlive(limit: number): void {
+    const { engine } = this.#host;
+    const { link } = this;
+    const timer = engine.scheduler.timers.create("MQTT keep-alive", (now) => {
+      // The server is not reading from a paused link, so its silence means nothing.
+      const isPaused = link.stalled || engine.scheduler.deferredInput.has(link);
+      const due = (isPaused ? now : link.lastByte) + limit;
+      if (due > now) return timer.set(due);
+      engine.output.counters.staleConnections.clients++;
+      engine.close(link, "Stale Connection");
+    });
+    timer.set(engine.now + limit);
+    this.#keepAlive = timer;
+  }
+
+  #acknowledgement(session: Session, type: number, reader: Reader): void {
+    const id = reader.packetId();
+    const isRefusal = readAck(reader, this.isV5) >= REASON.unspecified;
+    if (type === codes.PUBREL) return this.#incomingOf(session).release(id);
+    const { outgoing } = session.deliveries;
+    if (type === codes.PUBACK) outgoing.acknowledged(id, 1);
+    else if (type === codes.PUBREC && isRefusal) outgoing.acknowledged(id, 2);
+    else if (type === codes.PUBREC) outgoing.received(id);
+    else if (outgoing.completed(id)) session.saveSoon(() => {});
+  }
+
+  #request(session: Session, type: number, reader: Reader): void {
+    const { engine } = this.#host;
+    const { link, isV5 } = this;
+    link.lastActivity = engine.now;
+    if (type === codes.SUBSCRIBE)
+      this.exclusively(this.#subscribe(session, readSubscribe(reader, isV5)));
+    else if (type === codes.UNSUBSCRIBE) {
+      const id = reader.packetId();
+      this.exclusively(this.#unsubscribe(session, id, readUnsubscribe(reader, isV5)));
+    } else if (type === codes.PINGREQ) {
+      reader.expectEnd();
+      sendPacket(engine, link, codes.PINGRESP);
+    } else {
+      const { reason, expiry = session.expiry } = readDisconnect(reader, isV5);
+      if (session.expiry === 0 && expiry > 0)
+        throw violation("DISCONNECT cannot make a session persistent");
+      this.#hasNewExpiry = expiry !== session.expiry;
+      session.expiry = expiry;
+      if (reason === REASON.success) this.#will = null;
+      engine.close(link, "Client Closed");
+    }
+  }
+
+  *#subscribe(session: Session, request: Subscribe): Procedure {
+    const { retained } = this.#account as AccountBroker;
+    const { deliveries } = session;
+    const granted = yield* session.subscribe(request.filters, request.subscriptionId);
+    const shown = granted.codes.map((code) =>
+      this.isV5 ? code : Math.min(code, REASON.unspecified),
+    );
+    this.#sendCodes(codes.SUBACK, request.packetId, shown);
+    for (const filter of granted.wantRetained) {
+      for (const entry of filter.subs.flatMap(({ subject }) => retained.match(subject))) {
+        const message = deliveries.mayRetain(filter, entry) ? yield* retained.read(entry) : null;
+        if (!isOpen(this.link)) return;
+        if (message !== null) deliveries.sendRetained(filter, entry, message);
+      }
+    }
+    if (deliveries.isOverfull) this.#host.engine.close(this.link, "Slow Consumer (Pending Bytes)");
+  }
+
+  *#unsubscribe(session: Session, id: number, filters: readonly Latin1[]): Procedure {
+    const results = yield* session.unsubscribe(filters);
+    this.#sendCodes(codes.UNSUBACK, id, this.isV5 ? results : []);
+  }
+
+  #sendCodes(type: number, id: number, results: readonly number[]): void {
+    const body = uint16(id) + (this.isV5 ? varint(0) : "") + results.map(byte).join("");
+    if (isOpen(this.link)) sendPacket(this.#host.engine, this.link, type, body);
+  }
+
+  #fail(error: PacketError, state: ClosedState): void {
+    const { engine } = this.#host;
+    if (!isOpen(this.link)) return;
+    this.#error = error;
+    engine.log("error", this.link, error.message);
+    engine.close(this.link, state);
+  }
+
+  /** Sends the CONNACK or DISCONNECT that tells the client why it is closed, if there is one. */
+  #sendReason(state: ClosedState): void {
+    const { engine, host } = this.#host;
+    let reason = this.#error?.reason ?? REASON_OF_STATE[state];
+    if (reason === undefined) return;
+    if (reason === REASON.shuttingDown && host.isLameDuck) reason = REASON.useAnotherServer;
+    if (this.session === null) {
+      const isOfDisconnect = [REASON.shuttingDown, REASON.takenOver].some((one) => one === reason);
+      const code5 = isOfDisconnect ? REASON.unavailable : reason;
+      const code = this.isV5 ? code5 : (this.#error?.code311 ?? CONNACK_311.get(reason));
+      if (code !== undefined)
+        sendPacket(engine, this.link, codes.CONNACK, uint16(code) + (this.isV5 ? varint(0) : ""));
+    } else if (this.isV5) {
+      // Two codes are defined for CONNACK only.
+      if (reason === REASON.badLogin) reason = REASON.notAuthorized;
+      if (reason === REASON.unavailable) reason = REASON.implementationError;
+      sendPacket(engine, this.link, codes.DISCONNECT, byte(reason) + varint(0));
+    }
+  }
+
+  #sendWill(account: AccountBroker, session: Session, will: Will): void {
+    const { engine } = this.#host;
+    const { link, isV5 } = this;
+    const { qos, retain, properties } = will;
+    // The permissions are released with the link, so they are checked now.
+    const subject = account.publisher.admit(link, will.subject);
+    if (subject === null || subject === "") return;
+    const author = authorOf(link);
+    const delay = Math.min(properties.numbers.get(PROPERTY.willDelay) ?? 0, session.expiry);
+    account.publishWill(session.key, delay * 1000, () => {
+      const flag = isV5 && retain ? "Nmqtt-Retain:1\r\n" : "";
+      const lines = flag + propertyLines(properties, engine.world.date(engine.now));
+      const payload = latin1Bytes(will.payload);
+      return { subject, payload, qos, retain, author, lines, storeLines: "", reply: "" };
+    });
+  }
+
+  /** Stores a persistent session after the disconnect, and erases any other. */
+  *#end(account: AccountBroker, session: Session, mayHaveConsumer: boolean): Procedure {
+    const { world, now } = this.#host.engine;
+    if (session.expiry === 0) {
+      yield* account.erase(
+        session.key,
+        mayHaveConsumer ? session.consumer : null,
+        session.isStored,
+      );
+      return;
+    }
+    account.expireLater(session, yield* session.save(Math.floor(world.date(now))));
+    if (this.#hasNewExpiry) yield* session.updateLifetime();
+  }
+}

@@ -1,0 +1,36 @@
+/** A queue in an array, for the many short queues of connections. */
+
+/** The array is compacted after this many items have been taken from it. */
+const MAX_TAKEN = 1024;
+
+export class Fifo<T> {
+  #items: (T | undefined)[] = [];
+  #head = 0;
+
+  get size(): number {
+    return this.#items.length - this.#head;
+  }
+
+  get first(): T | undefined {
+    return this.#head < this.#items.length ? this.#items[this.#head] : undefined;
+  }
+
+  push(item: T): void {
+    this.#items.push(item);
+  }
+
+  shift(): T | undefined {
+    const item = this.first;
+    if (item === undefined) return undefined;
+    this.#items[this.#head++] = undefined;
+    if (this.size === 0 || (this.#head > MAX_TAKEN && this.#head > this.size)) {
+      this.#items = this.#items.slice(this.#head);
+      this.#head = 0;
+    }
+    return item;
+  }
+
+  values(): T[] {
+    return this.#items.filter((item) => item !== undefined);
+  }
+}

@@ -1,0 +1,48 @@
+/** What the MQTT layer needs from the server, and what its parts share. */
+import type { Engine, Millis } from "../core/index.ts";
+import type { Deferred } from "./deferred.ts";
+import type { Frames } from "./messages/frames.ts";
+import type { PublishEncoder } from "./messages/publish-encoder.ts";
+
+/** The `mqtt` block with its defaults applied. */
+export interface MqttSettings {
+  readonly authTimeout: Millis;
+  readonly ackWait: Millis;
+  readonly maxAckPending: number;
+  readonly apiTimeout: Millis;
+  readonly streamReplicas: number;
+  readonly consumerMemoryStorage: boolean;
+  /** 0 means never. */
+  readonly consumerInactiveThreshold: Millis;
+  readonly rejectQos2Publish: boolean;
+  readonly downgradeQos2Subscribe: boolean;
+}
+
+/** The JetStream that holds an account's MQTT state. */
+export interface StoreLocation {
+  /** Whether it is this server's own JetStream. */
+  readonly isLocal: boolean;
+  /** Its domain, or "". */
+  readonly domain: string;
+}
+
+export interface MqttHost {
+  readonly engine: Engine;
+  /** The current settings. A reload replaces them. */
+  readonly settings: MqttSettings;
+  /** In operator mode the password is a user JWT. */
+  readonly takesJwts: boolean;
+  readonly isLameDuck: boolean;
+  locate(account: string): StoreLocation;
+}
+
+/** The state that all connections of one broker share. */
+export interface Context {
+  readonly host: MqttHost;
+  readonly engine: Engine;
+  readonly deferred: Deferred;
+  readonly frames: Frames;
+  readonly encoder: PublishEncoder;
+  /** A random name that is valid as a subject token and as a consumer name. */
+  randomName(): string;
+}

@@ -1,0 +1,78 @@
+/**
+ * Lets NATS services answer MQTT 5 requests. A request gets a reply subject that stands for its
+ * response topic and correlation data. An answer on that subject is published on the response topic.
+ */
+import type { Account, InternalMessage, Latin1, Millis } from "../../core/index.ts";
+import { latin1, latin1Bytes } from "../../core/index.ts";
+import { hasGatewayPrefix } from "../../core/subject/gateway-reply.ts";
+import type { Context } from "../host.ts";
+import { encodeValue, headerBlock, linesOf } from "./headers.ts";
+
+const LIFETIME: Millis = 120_000;
+/** The memory for one account's open requests. Above it, the oldest are evicted. */
+const MAX_BYTES = 16 * 1024 * 1024;
+const REQUEST_BYTES = 200;
+
+interface OpenRequest {
+  readonly subject: Latin1;
+  /** The header line with the correlation data, or "". */
+  readonly line: string;
+  readonly expires: Millis;
+}
+
+const sizeOf = ({ subject, line }: OpenRequest): number =>
+  REQUEST_BYTES + subject.length + line.length;
+
+export class Responses {
+  readonly #context: Context;
+  readonly #account: Account;
+  readonly #prefix: string;
+  readonly #open = new Map<string, OpenRequest>();
+  #bytes = 0;
+
+  constructor(context: Context, account: Account) {
+    this.#context = context;
+    this.#account = account;
+    this.#prefix = `_INBOX.${context.randomName()}.`;
+    const inbox = `${this.#prefix}*` as Latin1;
+    context.engine.subscribeInternal(account, inbox, "", (answer) => this.#answered(answer));
+  }
+
+  /** The reply subject for a request, or "" if answers may not be published on `subject`. */
+  open(subject: Latin1, correlation: string | undefined): string {
+    // The server publishes the answer, so it must not reach an API or a reserved reply subject.
+    if (subject.startsWith("$") || subject.startsWith("_R_.") || hasGatewayPrefix(subject))
+      return "";
+    const { now } = this.#context.engine;
+    for (const [reply, oldest] of this.#open) {
+      if (oldest.expires > now && this.#bytes < MAX_BYTES) break;
+      this.#open.delete(reply);
+      this.#bytes -= sizeOf(oldest);
+    }
+    const line =
+      correlation === undefined ? "" : `Nmqtt-Correlation-Data:${encodeValue(correlation)}\r\n`;
+    const request = { subject, line, expires: now + LIFETIME };
+    const reply = this.#prefix + this.#context.randomName();
+    this.#open.set(reply, request);
+    this.#bytes += sizeOf(request);
+    return reply;
+  }
+
+  #answered({ subject, header, payload }: InternalMessage): void {
+    const { engine } = this.#context;
+    const request = this.#open.get(subject);
+    if (request === undefined || request.expires <= engine.now) return;
+    const given = header === null ? "" : linesOf(latin1(header, 0, header.length));
+    // A service that returns the request's headers must not mark the answer as stored.
+    const lines = given.replace(/^nmqtt-(pub|response-topic):.*\r\n/gim, "") + request.line;
+    engine.router.queue.add({
+      account: this.#account,
+      subject: request.subject,
+      reply: "",
+      header: lines === "" ? null : latin1Bytes(headerBlock(lines)),
+      payload,
+      source: null,
+      queues: null,
+    });
+  }
+}

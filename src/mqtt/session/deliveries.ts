@@ -1,0 +1,179 @@
+/**
+ * HOT PATH (MQTT benchmarks). Turns messages into PUBLISH packets for one client. A message comes
+ * live from the engine, from a consumer of `$MQTT_msgs`, or from the retained messages.
+ */
+import { latin1, latin1Bytes, type Link, type Subscription } from "../../core/index.ts";
+import { IMPORTED_NOT, type Message, replyOf } from "../../core/model/message.ts";
+import type { Context } from "../host.ts";
+import { replyProperty } from "../messages/headers.ts";
+import { RETAIN } from "../packets/codes.ts";
+import { deliveryInfo, type Receipt } from "../store/feed.ts";
+import type { RetainedEntry, RetainedMessage } from "../store/retained.ts";
+import type { Progress } from "../store/session-record.ts";
+import { type Filter, NO_LOCAL, RETAIN_AS_PUBLISHED } from "./filter.ts";
+import { Delivery, Outgoing, type OutgoingClient, SHARED_COPY } from "./outgoing.ts";
+
+const DOLLAR = 36;
+
+export class Deliveries {
+  /** The filter that each of the link's subscriptions belongs to. */
+  readonly filters = new Map<Subscription, Filter>();
+  /** The filters that read the session's consumer. */
+  stored: readonly Filter[] = [];
+  /** Stored messages up to this sequence may have been sent on an earlier connection. */
+  sentBefore = 0;
+  readonly #context: Context;
+  readonly #client: OutgoingClient;
+  readonly #sessionKey: string;
+  readonly #save: (saved: () => void) => void;
+  #outgoing: Outgoing | null = null;
+  /** What an earlier connection recorded about copies above the floor, by `sequence copy`. */
+  #earlier: Map<string, number> | null = null;
+
+  constructor(
+    context: Context,
+    client: OutgoingClient,
+    sessionKey: string,
+    save: (saved: () => void) => void,
+  ) {
+    this.#context = context;
+    this.#client = client;
+    this.#sessionKey = sessionKey;
+    this.#save = save;
+  }
+
+  /** Created on first use, because an idle client needs none. */
+  get outgoing(): Outgoing {
+    return (this.#outgoing ??= new Outgoing(this.#context, this.#client, this.#save));
+  }
+
+  /** Whether the waiting messages that are not stored exceed `max_pending`. */
+  get isOverfull(): boolean {
+    return (this.#outgoing?.unstoredBytes ?? 0) > this.#context.engine.options.maxPending;
+  }
+
+  resume({ copies, released }: Progress): void {
+    if (copies.length > 0)
+      this.#earlier = new Map(copies.map(([seq, copy, id]) => [`${seq} ${copy}`, id]));
+    for (const id of released) this.outgoing.resumeRelease(id);
+  }
+
+  /** The progress so far, including what was recorded earlier and has not been delivered again. */
+  progress(feed: { readonly floor: number } | null): Progress {
+    const { outgoing } = this;
+    const progress = outgoing.progress(feed);
+    const earlier = [...(this.#earlier ?? [])].flatMap(([key, id]) => {
+      const [seq = 0, copy = 0] = key.split(" ").map(Number);
+      return seq > progress.floor ? [[seq, copy, id] as const] : [];
+    });
+    const sent = Math.max(this.sentBefore, outgoing.lastSent);
+    return { ...progress, sent, copies: [...progress.copies, ...earlier] };
+  }
+
+  close(): void {
+    this.#outgoing?.close();
+  }
+
+  /** Returns 1 if the subscription took the message, else 0. */
+  live(source: Link | null, m: Message, sub: Subscription): number {
+    const filter = this.filters.get(sub);
+    if (filter === undefined) return 0;
+    const { encoder, frames, engine } = this.#context;
+    const client = this.#client;
+    const { options } = filter;
+    if (filter.skipsDollar && m.bytes[m.subjectStart] === DOLLAR) return 0;
+    if ((options & NO_LOCAL) !== 0 && source === client.link) return 0;
+    if (!encoder.load(m, m.subjectStart, m.subjectEnd, false)) return 0;
+    const { facts } = encoder;
+    const hasStoredCopy = facts.qos > 0 && m.imported === IMPORTED_NOT && !facts.isRepublished;
+    if (hasStoredCopy && filter.qos > 0) return 1;
+    const isRetained = facts.retain || frames.isRetained;
+    const retain = (options & RETAIN_AS_PUBLISHED) !== 0 && isRetained ? RETAIN : 0;
+    const isRequest = client.isV5 && m.replyEnd !== 0 && !facts.hasResponseTopic;
+    const more = isRequest ? replyProperty(replyOf(m)) : "";
+    const qos = Math.min(filter.qos, facts.qos || facts.requestedQos);
+    sub.delivered++;
+    if (qos === 0) encoder.send(client, retain, filter.id, more);
+    else if (this.isOverfull)
+      this.#context.deferred.add(() => engine.close(client.link, "Slow Consumer (Pending Bytes)"));
+    else this.#addUnstored(filter, qos, retain, more);
+    return 1;
+  }
+
+  /** Delivers a message of the session's consumer, once for each filter that matches it. */
+  takeStored(m: Message, receipt: Receipt): void {
+    if (!this.#context.encoder.load(m, deliveryInfo.subjectStart, m.replyEnd, true)) return;
+    let copy = 0;
+    for (const filter of this.stored) {
+      if (receipt.seq <= filter.since || !this.#wants(filter, m)) continue;
+      const key = this.#earlier === null ? "" : `${receipt.seq} ${copy}`;
+      const id = this.#earlier?.get(key);
+      if (this.#earlier?.delete(key) === true && this.#earlier.size === 0) this.#earlier = null;
+      if (id === 0) this.outgoing.remember(receipt, copy);
+      else this.#addStored(filter, receipt, copy, id ?? 0, receipt.seq <= this.sentBefore);
+      copy++;
+    }
+  }
+
+  /** Delivers a message of a shared subscription's consumer. */
+  takeShared(filter: Filter, m: Message, receipt: Receipt): void {
+    const isLoaded = this.#context.encoder.load(m, deliveryInfo.subjectStart, m.replyEnd, true);
+    if (isLoaded && this.#wants(filter, m)) this.#addStored(filter, receipt, SHARED_COPY, 0, false);
+  }
+
+  /** Whether a filter matches a retained message, and the client may see it. */
+  mayRetain(filter: Filter, { subject }: RetainedEntry): boolean {
+    const isDenied = this.#client.link.permissions?.subscribe.denies(subject, "") === true;
+    return !isDenied && filter.match(latin1Bytes(subject), 0, subject.length) !== null;
+  }
+
+  /** `id` is the packet identifier that the message had on an earlier connection, or 0. */
+  sendRetained(filter: Filter, entry: RetainedEntry, message: RetainedMessage, id = 0): void {
+    const { encoder } = this.#context;
+    const { header, payload } = message;
+    if (payload.length === 0 || !encoder.loadRetained(latin1Bytes(entry.subject), header, payload))
+      return;
+    const qos = Math.min(filter.qos, entry.qos);
+    if (qos === 0) return encoder.send(this.#client, RETAIN, filter.id);
+    const packet = encoder.keep(this.#client, (qos << 1) | RETAIN, filter.id);
+    if (packet === null) return;
+    const details = { id, filter, isDuplicate: id !== 0, retained: entry.subject };
+    this.outgoing.add(Object.assign(new Delivery(packet, qos, null), details));
+  }
+
+  #wants(filter: Filter, m: Message): boolean {
+    const { subjectStart } = deliveryInfo;
+    const sub = filter.match(m.bytes, subjectStart, m.replyEnd);
+    if (sub === null) return false;
+    if ((filter.options & NO_LOCAL) !== 0 && this.#context.encoder.facts.from === this.#sessionKey)
+      return false;
+    const rules = this.#client.link.permissions?.subscribe;
+    if (
+      rules?.hasDeny === true &&
+      rules.denies(latin1(m.bytes, subjectStart, m.replyEnd), sub.queue)
+    )
+      return false;
+    sub.delivered++;
+    return true;
+  }
+
+  #addStored(filter: Filter, receipt: Receipt, copy: number, id: number, isRepeat: boolean): void {
+    const { encoder } = this.#context;
+    const { facts } = encoder;
+    const qos = Math.min(filter.qos, facts.qos || 1);
+    const retain = (filter.options & RETAIN_AS_PUBLISHED) !== 0 && facts.retain ? RETAIN : 0;
+    const packet = encoder.keep(this.#client, (qos << 1) | retain, filter.id);
+    if (packet === null) return;
+    const delivery = new Delivery(packet, qos, receipt);
+    delivery.filter = filter;
+    delivery.copy = copy;
+    delivery.id = id;
+    delivery.isDuplicate = isRepeat;
+    this.outgoing.add(delivery);
+  }
+
+  #addUnstored(filter: Filter, qos: number, retain: number, more: string): void {
+    const packet = this.#context.encoder.keep(this.#client, (qos << 1) | retain, filter.id, more);
+    if (packet !== null) this.outgoing.add(new Delivery(packet, qos, null));
+  }
+}

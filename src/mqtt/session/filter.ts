@@ -1,0 +1,93 @@
+/** One topic filter of a session, and the NATS subscriptions that stand for it. */
+import { refusalOf } from "../../core/links/client/subscribe-check.ts";
+import {
+  type Engine,
+  type Latin1,
+  latin1Bytes,
+  type Link,
+  matchesBytes,
+  type Subscription,
+} from "../../core/index.ts";
+import { addSubscription, newSubscription } from "../../core/registry/subscriptions.ts";
+import { MAX_HASHED } from "../../core/subject/long-text-map.ts";
+import { isValidInterest } from "../../core/subject/subject.ts";
+import { TextMap } from "../../core/subject/text-map.ts";
+import { type ParsedFilter, subjectsOf } from "../messages/topic.ts";
+import { REASON } from "../packets/codes.ts";
+
+/** The bits of the subscription options, beside the QoS. */
+export const NO_LOCAL = 4;
+export const RETAIN_AS_PUBLISHED = 8;
+export const retainHandling = (options: number): number => (options >> 4) & 3;
+
+const DOLLAR = 36;
+
+export class Filter {
+  readonly text: Latin1;
+  readonly subject: Latin1;
+  readonly queue: Latin1;
+  /** A filter that begins with a wildcard does not match topics that begin with `$`. */
+  readonly skipsDollar: boolean;
+  options = 0;
+  /** The subscription identifier, or 0. */
+  id = 0;
+  /** Only stored messages after this sequence belong to the filter. */
+  since = 0;
+  isRemoved = false;
+  subs: readonly Subscription[] = [];
+  #patterns: readonly Uint8Array[] | null = null;
+
+  constructor(text: Latin1, { subject, queue }: ParsedFilter) {
+    this.text = text;
+    this.subject = subject;
+    this.queue = queue;
+    this.skipsDollar = /^[*>](\.|$)/.test(subject);
+  }
+
+  get qos(): number {
+    return this.options & 3;
+  }
+
+  /** Subscribes the link. Returns 0, or the reason code of the refusal. */
+  subscribe(engine: Engine, link: Link): number {
+    const { subject, queue } = this;
+    const rules = link.permissions?.subscribe;
+    if (subject.startsWith("$MQTT.")) return REASON.notAuthorized;
+    const isLong = queue.length > engine.options.bounds.queueNameLength;
+    if (!isValidInterest(subject) || isLong || subject.length > MAX_HASHED) return REASON.badFilter;
+    const subs: Subscription[] = [];
+    this.subs = subs;
+    for (const one of subjectsOf(subject)) {
+      const isPermitted = rules?.allowsSubscription(one, queue) !== false;
+      // Permission for `a.>` is enough for `a/#`. The client then does not get `a`.
+      if (!isPermitted && one !== subject) continue;
+      const sid = `${queue === "" ? "" : `${queue} | `}${one}${one === subject ? "" : " fwc"}`;
+      const names = { subject: one, queue, sid: sid as Latin1 };
+      if (refusalOf(engine, link, names) !== null) {
+        this.unsubscribe(engine);
+        return isPermitted ? REASON.quota : REASON.notAuthorized;
+      }
+      const sub = newSubscription(engine, link, names);
+      (link.subs ??= new TextMap()).set(names.sid, sub);
+      addSubscription(engine, sub);
+      subs.push(sub);
+    }
+    return REASON.success;
+  }
+
+  unsubscribe(engine: Engine): void {
+    this.isRemoved = true;
+    for (const sub of this.subs) engine.removeSubscription(sub);
+  }
+
+  /** HOT PATH. The open subscription that matches a subject, or null. */
+  match(bytes: Uint8Array, start: number, end: number): Subscription | null {
+    if (this.skipsDollar && bytes[start] === DOLLAR) return null;
+    const patterns = (this.#patterns ??= this.subs.map(({ subject }) => latin1Bytes(subject)));
+    for (let i = 0; i < patterns.length; i++) {
+      const sub = this.subs[i] as Subscription;
+      if (!sub.closed && matchesBytes(patterns[i] as Uint8Array, bytes, start, end)) return sub;
+    }
+    return null;
+  }
+}

@@ -1,0 +1,249 @@
+/**
+ * HOT PATH (MQTT benchmarks). Handles a client's PUBLISH and PUBREL packets. A message at QoS 2 is
+ * held until its PUBREL: in memory, and for a persistent session also in the store.
+ */
+import { copyOf } from "../../core/bytes/ascii.ts";
+import { isBeyond, type Latin1, latin1ToUtf8 } from "../../core/index.ts";
+import type { AccountBroker } from "../account-broker.ts";
+import { type Procedure, StoreError, waitFor } from "../deferred.ts";
+import { Range } from "../messages/frames.ts";
+import { PLAIN_HEADERS, propertyLines } from "../messages/headers.ts";
+import { authorOf, type HeldMessage, type Publication } from "../messages/publisher.ts";
+import { responseSubjectOf } from "../messages/topic.ts";
+import {
+  DUP,
+  malformed,
+  PacketError,
+  PUBACK,
+  PUBCOMP,
+  PUBREC,
+  REASON,
+  RETAIN,
+  violation,
+} from "../packets/codes.ts";
+import { NO_PROPERTIES, type Properties, PROPERTY, readProperties } from "../packets/properties.ts";
+import { isMqttText, type Reader } from "../packets/reader.ts";
+import { heldHeader, heldMessageOf } from "../store/held-message.ts";
+import { SESSIONS } from "../store/store.ts";
+import { type Ack, type AckClient, Acks } from "./acks.ts";
+import type { Session } from "./session.ts";
+
+export const MAX_TOPIC_ALIAS = 128;
+const PLAIN_HEADER_SIZE = PLAIN_HEADERS[0]?.length ?? 0;
+
+export interface IncomingClient extends AckClient {
+  /** Runs a procedure, and reads no further packet until it ends. */
+  exclusively(procedure: Procedure): void;
+}
+
+/** Both are reused for every packet. */
+const payload = new Range();
+const publication: Publication = {
+  qos: 0,
+  retain: false,
+  lines: "",
+  storeLines: "",
+  reply: "",
+  author: "",
+};
+
+const sizeOf = (held: HeldMessage): number =>
+  held.subject.length + held.lines.length + held.payload.length;
+
+export class Incoming {
+  readonly #account: AccountBroker;
+  readonly #client: IncomingClient;
+  readonly #session: Session;
+  readonly #acks: Acks;
+  #aliases: Map<number, Uint8Array> | null = null;
+  /** By packet identifier. Null while a released message is being removed from the store. */
+  readonly #held = new Map<number, HeldMessage | null>();
+  #heldBytes = 0;
+
+  constructor(account: AccountBroker, client: IncomingClient, session: Session) {
+    this.#account = account;
+    this.#client = client;
+    this.#session = session;
+    this.#acks = new Acks(account.context, client);
+  }
+
+  publish(flags: number, reader: Reader): void {
+    const { engine, host } = this.#account.context;
+    const { link, isV5 } = this.#client;
+    const qos = (flags >> 1) & 3;
+    if (qos === 3 || (qos === 0 && (flags & DUP) !== 0)) throw malformed("invalid PUBLISH flags");
+    if (qos === 2 && host.settings.rejectQos2Publish)
+      throw new PacketError(REASON.unsupportedQos, "QoS 2 is disabled for PUBLISH messages");
+    const topicStart = reader.skip(reader.uint16());
+    const topicEnd = reader.at;
+    const id = qos === 0 ? 0 : reader.packetId();
+    const properties = isV5 ? readProperties(reader, "publish") : NO_PROPERTIES;
+    this.#setTopic(reader.bytes, topicStart, topicEnd, properties);
+    payload.set(reader, reader.at, reader.end);
+    const message = this.#describe(qos, (flags & RETAIN) !== 0, properties);
+    const size = PLAIN_HEADER_SIZE + message.lines.length + payload.length;
+    if (isBeyond(link.maxPayload, size))
+      throw new PacketError(
+        REASON.tooLarge,
+        `maximum payload exceeded: ${size} vs ${link.maxPayload}`,
+      );
+    link.inMsgs++;
+    link.inBytes += payload.length;
+    link.lastActivity = engine.now;
+    const { publisher } = this.#account;
+    if (qos === 2) this.#hold(id, message);
+    else if (qos === 0 && !message.retain) publisher.publish(link, message, payload, this.#account);
+    else {
+      const ack = this.#acks.add(qos === 0 ? 0 : PUBACK, id);
+      if (!publisher.publish(link, message, payload, ack)) ack.reason = REASON.notAuthorized;
+      this.#acks.awaitSpools(ack);
+      ack.done();
+    }
+  }
+
+  /** Handles PUBREL. */
+  release(id: number): void {
+    const ack = this.#acks.add(PUBCOMP, id);
+    const held = this.#held.get(id);
+    if (held === undefined && this.#session.isPresent)
+      return this.#client.exclusively(this.#releaseStored(id, ack));
+    if (held === undefined) ack.reason = REASON.unknownPacketId;
+    if (held === undefined || held === null) return ack.done();
+    this.#heldBytes -= sizeOf(held);
+    this.#deliver(id, held, ack);
+  }
+
+  #setTopic(bytes: Uint8Array, start: number, end: number, properties: Properties): void {
+    const { frames } = this.#account.context;
+    const alias =
+      properties === NO_PROPERTIES ? undefined : properties.numbers.get(PROPERTY.topicAlias);
+    if (alias === 0 || (alias ?? 0) > MAX_TOPIC_ALIAS)
+      throw new PacketError(REASON.badAlias, `topic alias ${alias} is out of range`);
+    if (start === end) {
+      const topic = this.#aliases?.get(alias ?? 0);
+      if (topic === undefined) throw violation("topic cannot be empty");
+      frames.setTopic(topic, 0, topic.length);
+    } else if (!frames.setTopic(bytes, start, end)) {
+      if (!isMqttText(bytes, start, end)) throw malformed("invalid UTF-8 in topic");
+      throw new PacketError(REASON.badTopic, "wildcard or unsupported character in topic");
+    } else if (alias !== undefined)
+      (this.#aliases ??= new Map()).set(alias, copyOf(bytes, start, end));
+  }
+
+  #describe(qos: number, retain: boolean, properties: Properties): Publication {
+    const { link, isV5 } = this.#client;
+    const session = this.#session;
+    const message = publication;
+    message.qos = qos;
+    message.retain = retain;
+    message.author = retain ? authorOf(link) : "";
+    message.storeLines = qos > 0 && session.hasNoLocal ? `Nmqtt-From:${session.key}\r\n` : "";
+    message.lines = isV5 && retain ? "Nmqtt-Retain:1\r\n" : "";
+    message.reply = "";
+    if (properties === NO_PROPERTIES) return message;
+    const { engine } = this.#account.context;
+    message.lines += propertyLines(properties, engine.world.date(engine.now));
+    const subject = responseSubjectOf(properties);
+    if (subject !== "")
+      message.reply = this.#account.responses.open(
+        subject,
+        properties.texts.get(PROPERTY.correlation),
+      );
+    return message;
+  }
+
+  #hold(id: number, message: Publication): void {
+    const { context, publisher, store } = this.#account;
+    const { link } = this.#client;
+    const ack = this.#acks.add(PUBREC, id);
+    if (this.#held.get(id)) return ack.done();
+    const subject = context.frames.subjectText;
+    // Only MQTT 5 can be told of a refusal. Permissions are checked again at the release.
+    if (this.#client.isV5 && publisher.admit(link, subject) === null) {
+      ack.reason = REASON.notAuthorized;
+      return ack.done();
+    }
+    // If a crash repeats the release, the stream recognises the message by this identifier.
+    const unique = this.#session.isStored ? `Nats-Msg-Id:${context.randomName()}\r\n` : "";
+    const held = {
+      ...message,
+      storeLines: message.storeLines + unique,
+      subject,
+      payload: payload.copy(),
+    };
+    this.#heldBytes += sizeOf(held);
+    if (this.#heldBytes > context.engine.options.maxPending)
+      throw new PacketError(REASON.quota, "unreleased QoS 2 messages exceed max_pending");
+    this.#held.set(id, held);
+    if (!this.#session.isStored) return ack.done();
+    const save = store.save(this.#heldSubject(id), heldHeader(held), Range.of(held.payload));
+    this.#finish(ack, save);
+  }
+
+  /** Releases a message that an earlier connection of the session has left in the store. */
+  *#releaseStored(id: number, ack: Ack): Procedure {
+    const stored = yield* this.#account.store.load(SESSIONS, this.#heldSubject(id));
+    if (stored === null) {
+      ack.reason = REASON.unknownPacketId;
+      ack.done();
+    } else if (this.#client.link.state === "active") {
+      const held = heldMessageOf(stored.header, stored.payload, authorOf(this.#client.link));
+      this.#deliver(id, held, ack);
+    }
+  }
+
+  #deliver(id: number, held: HeldMessage, ack: Ack): void {
+    const { publisher } = this.#account;
+    const { link } = this.#client;
+    if (!this.#session.isStored) {
+      this.#held.delete(id);
+      publisher.publishHeld(link, held, ack);
+      this.#acks.awaitSpools(ack);
+      return ack.done();
+    }
+    this.#held.set(id, null);
+    const writes = new Writes();
+    publisher.publishHeld(link, held, writes);
+    this.#acks.awaitSpools(ack);
+    this.#finish(ack, this.#forget(id, writes));
+  }
+
+  /** Removes a held message from the store, once its copies are stored. */
+  *#forget(id: number, writes: Writes): Procedure {
+    yield* writes.all();
+    const filter = latin1ToUtf8(this.#heldSubject(id) as Latin1);
+    yield* this.#account.store.call(`STREAM.PURGE.${SESSIONS.name}`, { filter });
+    if (this.#held.get(id) === null) this.#held.delete(id);
+  }
+
+  #finish(ack: Ack, procedure: Procedure<unknown>): void {
+    this.#account.context.deferred.start(procedure, (error) =>
+      error === null ? ack.done() : this.#client.storeFailed(error),
+    );
+  }
+
+  #heldSubject(id: number): string {
+    return `${this.#session.subject}.${id}`;
+  }
+}
+
+/** Collects the answers to the writes of one message. */
+class Writes {
+  #waiting = 0;
+  #error: string | null = null;
+  #onDone: ((value: null) => void) | null = null;
+
+  expect(): void {
+    this.#waiting++;
+  }
+
+  answered(error: string | null): void {
+    this.#error ??= error;
+    if (--this.#waiting === 0) this.#onDone?.(null);
+  }
+
+  *all(): Procedure {
+    if (this.#waiting > 0) yield* waitFor<null>((done) => (this.#onDone = done));
+    if (this.#error !== null) throw new StoreError(`unable to store a message: ${this.#error}`);
+  }
+}

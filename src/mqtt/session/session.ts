@@ -1,0 +1,345 @@
+/**
+ * The session of a connected client: its filters, its consumer and its stored record.
+ *
+ * A session has at most one consumer, for all its filters at QoS 1 and 2. Only a persistent session
+ * writes a record, and a disconnected one takes no memory.
+ */
+import {
+  isSubset,
+  type Latin1,
+  latin1ToUtf8,
+  type Millis,
+  utf8Bytes,
+  utf8ToLatin1,
+} from "../../core/index.ts";
+import type { Message } from "../../core/model/message.ts";
+import type { Procedure } from "../deferred.ts";
+import { Range } from "../messages/frames.ts";
+import { parseFilter } from "../messages/topic.ts";
+import { MAX_PACKET_ID, REASON } from "../packets/codes.ts";
+import { NEVER } from "../packets/connect.ts";
+import { Feed, type FeedReader, type Receipt } from "../store/feed.ts";
+import type { RetainedMessages } from "../store/retained.ts";
+import { RECORD_VERSION, type SessionRecord } from "../store/session-record.ts";
+import { MESSAGES, NANOS_PER_MILLI, type Store } from "../store/store.ts";
+import { Deliveries } from "./deliveries.ts";
+import { Filter, NO_LOCAL, retainHandling } from "./filter.ts";
+import type { OutgoingClient } from "./outgoing.ts";
+import { Share } from "./share.ts";
+
+/** How long the consumer of a session that is not persistent outlives a crash or a link failure. */
+const CLEAN_CONSUMER_LIFETIME: Millis = 300_000;
+/** The consumer's window exceeds the client's, so that acknowledgements may come in any order. */
+const READ_AHEAD = 256;
+
+export interface SessionClient extends OutgoingClient {
+  readonly clientId: Latin1;
+  /** Closes the connection because the store failed. */
+  storeFailed(error: unknown): void;
+}
+
+export interface FilterRequest {
+  readonly filter: Latin1;
+  readonly options: number;
+}
+
+/** The answer to a SUBSCRIBE: a reason code for each request, and who gets retained messages. */
+export interface Granted {
+  readonly codes: readonly number[];
+  readonly wantRetained: readonly Filter[];
+}
+
+export class Session implements FeedReader {
+  /** A hash of the client identifier, which names the session in subjects. */
+  readonly key: string;
+  /** The session expiry interval in seconds. */
+  expiry: number;
+  /** Whether the session continues an earlier one. */
+  readonly isPresent: boolean;
+  /** Whether a record exists or will be written. */
+  readonly isStored: boolean;
+  hasNoLocal = false;
+  readonly deliveries: Deliveries;
+  readonly consumer: string;
+  readonly #store: Store;
+  readonly #client: SessionClient;
+  readonly #inMemory: boolean;
+  readonly #filters = new Map<Latin1, Filter>();
+  #shares: Map<Filter, Share> | null = null;
+  #feed: Feed | null = null;
+  /** The subjects that the consumer is configured for. */
+  #subjects = "";
+  /** The earlier record, until its filters have been restored. */
+  #earlier: SessionRecord | null;
+  #afterSave: (() => void)[] | null = null;
+  #isClosed = false;
+
+  constructor(
+    store: Store,
+    client: SessionClient,
+    key: string,
+    expiry: number,
+    earlier: SessionRecord | null,
+  ) {
+    const { context } = store;
+    this.#store = store;
+    this.#client = client;
+    this.key = key;
+    this.expiry = expiry;
+    this.#earlier = earlier;
+    this.isPresent = earlier !== null;
+    this.isStored = expiry > 0 || earlier !== null;
+    this.consumer = earlier?.consumer ?? `${key}_${context.randomName()}`;
+    this.#inMemory =
+      earlier?.inMemory ??
+      (context.host.settings.consumerMemoryStorage || (expiry === 0 && store.location.isLocal));
+    this.deliveries = new Deliveries(context, client, key, (saved) => this.saveSoon(saved));
+  }
+
+  get isReading(): boolean {
+    const { state, shutdown } = this.#client.link;
+    return state === "active" && shutdown.transport === "open";
+  }
+
+  /** The subject of the record. The subjects below it hold QoS 2 messages until their PUBREL. */
+  get subject(): string {
+    return this.#store.sessionPrefix + this.key;
+  }
+
+  get #lifetime(): Millis {
+    return this.expiry === NEVER ? Infinity : this.expiry * 1000;
+  }
+
+  take(m: Message, receipt: Receipt): void {
+    this.deliveries.takeStored(m, receipt);
+  }
+
+  /** Continues the earlier session after CONNACK: its filters, then its unfinished deliveries. */
+  *restore(retained: RetainedMessages): Procedure {
+    const earlier = this.#earlier;
+    if (earlier === null || !this.isReading) return;
+    for (const { filter: text, options, id, since } of earlier.filters) {
+      const filter = this.#filterFor(utf8ToLatin1(text));
+      if (typeof filter !== "number") Object.assign(filter, { options, id, since });
+    }
+    this.#listFilters();
+    const { deliveries } = this;
+    deliveries.resume(earlier);
+    deliveries.sentBefore = earlier.sent ?? 0;
+    for (const [subject, qos, id] of earlier.retained) {
+      const [entry] = retained.match(utf8ToLatin1(subject));
+      const message = entry === undefined ? null : yield* retained.read(entry);
+      if (entry === undefined || message === null) continue;
+      const filter = deliveries.stored.find((one) => deliveries.mayRetain(one, entry));
+      if (filter !== undefined) deliveries.sendRetained(filter, { ...entry, qos }, message, id);
+    }
+    if (!this.isReading) return;
+    this.#earlier = null;
+    const hadFeed = earlier.filters.some(({ options }) => (options & 3) > 0);
+    if (hadFeed) this.#feed = new Feed(this.#store, MESSAGES, this.consumer, this, earlier.floor);
+    yield* this.#configure(deliveries.stored, true);
+    deliveries.sentBefore = earlier.sent ?? this.#feed?.deliveredBefore ?? 0;
+    yield* this.#updateShares();
+  }
+
+  /** Adds or replaces filters. When it returns, the store has them. */
+  *subscribe(requests: readonly FilterRequest[], id: number): Procedure<Granted> {
+    const { downgradeQos2Subscribe } = this.#store.context.host.settings;
+    const wanted = new Map<Filter, number>();
+    const wantRetained: Filter[] = [];
+    const codes = requests.map(({ filter: text, options }) => {
+      const known = this.#filters.get(text);
+      const filter = this.#filterFor(text);
+      if (typeof filter === "number") return filter;
+      const qos = Math.min(options & 3, downgradeQos2Subscribe || filter.queue !== "" ? 1 : 2);
+      wanted.set(filter, (options & ~3) | qos);
+      const handling = filter.queue === "" ? retainHandling(options) : 2;
+      if (handling === 0 || (handling === 1 && known !== filter)) wantRetained.push(filter);
+      return qos;
+    });
+    // The consumer may be behind, and the stream may hold older messages for other sessions.
+    const added = [...wanted].filter(([filter, options]) => filter.qos === 0 && (options & 3) > 0);
+    const since = this.#feed === null || added.length === 0 ? 0 : yield* this.#lastSequence();
+    for (const [filter] of added) filter.since = since;
+    for (const [filter, options] of wanted) Object.assign(filter, { options, id });
+    yield* this.#apply();
+    return { codes, wantRetained };
+  }
+
+  /** Removes filters. Returns a reason code for each. */
+  *unsubscribe(texts: readonly Latin1[]): Procedure<number[]> {
+    const codes = texts.map((text) => {
+      const filter = this.#filters.get(text);
+      if (filter !== undefined) this.#remove(filter);
+      return filter === undefined ? REASON.noSubscription : REASON.success;
+    });
+    yield* this.#apply();
+    return codes;
+  }
+
+  /** Recreates and rewinds the consumers, after the link to the store was down. */
+  *resync(): Procedure {
+    if (!this.isReading || this.#earlier !== null) return;
+    yield* this.#configure(this.deliveries.stored, true);
+    this.#feed?.reset();
+    for (const share of this.#shares?.values() ?? []) yield* share.join(this.#lifetime);
+  }
+
+  /** Writes the record at the next flush, once for all callers. `saved` runs during no routing. */
+  saveSoon(saved: () => void): void {
+    if (!this.isStored) return saved();
+    if (this.#afterSave !== null) return void this.#afterSave.push(saved);
+    const waiting = (this.#afterSave = [saved]);
+    this.#store.context.deferred.start(this.#saveBatch(), (error) => {
+      if (error === null) for (const next of waiting) next();
+      else this.#client.storeFailed(error);
+    });
+  }
+
+  /** Writes the record. `closed` is the time of the disconnect. Returns the record's sequence. */
+  *save(closed: number | null = null): Procedure<number> {
+    const progress = this.#earlier ?? this.deliveries.progress(this.#feed);
+    const record: SessionRecord = {
+      ...progress,
+      version: RECORD_VERSION,
+      id: latin1ToUtf8(this.#client.clientId),
+      store: this.#store.identity,
+      expiry: this.expiry,
+      closed,
+      consumer: this.consumer,
+      inMemory: this.#inMemory,
+      sent: closed === null ? null : progress.sent,
+      filters:
+        this.#earlier?.filters ??
+        [...this.#filters.values()].map(({ text, options, id, since }) => ({
+          filter: latin1ToUtf8(text),
+          options,
+          id,
+          since,
+        })),
+    };
+    const payload = Range.of(utf8Bytes(JSON.stringify(record)));
+    const expires = closed === null || this.expiry === NEVER ? 0 : closed + this.#lifetime;
+    return yield* this.#store.save(this.subject, "", payload, expires);
+  }
+
+  /** Stops all deliveries. Returns whether the session may have a consumer. */
+  close(): boolean {
+    this.#isClosed = true;
+    this.deliveries.close();
+    this.#feed?.close();
+    for (const share of this.#shares?.values() ?? []) share.leave();
+    return this.#feed !== null || this.isPresent;
+  }
+
+  /** Gives the consumer the lifetime that DISCONNECT has set. */
+  *updateLifetime(): Procedure {
+    if (this.#feed !== null) yield* this.#configure(this.deliveries.stored, true);
+  }
+
+  *#saveBatch(): Procedure {
+    this.#afterSave = null;
+    if (!this.#isClosed) yield* this.save();
+  }
+
+  /** The filter of this text, which is subscribed if it is new, or the reason for its refusal. */
+  #filterFor(text: Latin1): Filter | number {
+    const known = this.#filters.get(text);
+    // A reload may have removed its subscriptions.
+    if (known?.subs.some(({ closed }) => closed) === false) return known;
+    const { link } = this.#client;
+    if (link.state !== "active" || link.shutdown.isDisconnected) return known ?? REASON.unspecified;
+    if (known !== undefined) this.#remove(known);
+    const parsed = parseFilter(text);
+    if (parsed === null) return REASON.badFilter;
+    const filter = new Filter(text, parsed);
+    const code = filter.subscribe(this.#store.context.engine, link);
+    if (code !== REASON.success) return code;
+    this.#filters.set(text, filter);
+    return filter;
+  }
+
+  #remove(filter: Filter): void {
+    filter.unsubscribe(this.#store.context.engine);
+    this.#filters.delete(filter.text);
+    for (const sub of filter.subs) this.deliveries.filters.delete(sub);
+  }
+
+  #listFilters(): void {
+    const filters = [...this.#filters.values()];
+    for (const filter of filters)
+      for (const sub of filter.subs) this.deliveries.filters.set(sub, filter);
+    this.deliveries.stored = filters.filter(({ qos, queue }) => qos > 0 && queue === "");
+    this.hasNoLocal = filters.some(({ options }) => (options & NO_LOCAL) !== 0);
+  }
+
+  /** Stores a change of the filters. The record comes first, so that no consumer is left unlisted. */
+  *#apply(): Procedure {
+    if (this.#isClosed) return;
+    this.#listFilters();
+    if (this.isStored) yield* this.save();
+    if (this.#isClosed) return;
+    yield* this.#configure(this.deliveries.stored, false);
+    yield* this.#updateShares();
+  }
+
+  *#lastSequence(): Procedure<number> {
+    const { state } = yield* this.#store.call(`STREAM.INFO.${MESSAGES.name}`, null);
+    return state?.last_seq ?? 0;
+  }
+
+  /** Creates, updates or deletes the consumer. Without `always`, only if its subjects changed. */
+  *#configure(filters: readonly Filter[], always: boolean): Procedure {
+    const subjects = withoutSubsets(filters.flatMap(({ subs }) => subs.map((sub) => sub.subject)));
+    if (!always && subjects.join(" ") === this.#subjects) return;
+    this.#subjects = subjects.join(" ");
+    if (subjects.length === 0) {
+      const feed = this.#feed;
+      this.#feed = null;
+      if (feed !== null) yield* feed.remove();
+      return;
+    }
+    const { ackWait, maxAckPending, consumerInactiveThreshold } = this.#store.context.host.settings;
+    // A consumer must outlive a link failure, however short the session's expiry is.
+    const lifetime = Math.min(
+      Math.max(this.#lifetime, CLEAN_CONSUMER_LIFETIME),
+      consumerInactiveThreshold || Infinity,
+    );
+    this.#feed ??= new Feed(this.#store, MESSAGES, this.consumer, this);
+    yield* this.#feed.configure({
+      deliver_policy: "new",
+      filter_subjects: subjects.map((subject) => MESSAGES.prefix + latin1ToUtf8(subject)),
+      ack_wait: ackWait * NANOS_PER_MILLI,
+      max_ack_pending: Math.min(MAX_PACKET_ID, maxAckPending + READ_AHEAD),
+      inactive_threshold: lifetime === Infinity ? 0 : lifetime * NANOS_PER_MILLI,
+      mem_storage: this.#inMemory,
+    });
+  }
+
+  *#updateShares(): Procedure {
+    for (const [filter, share] of this.#shares ?? []) {
+      if (!filter.isRemoved && filter.qos > 0) continue;
+      share.leave();
+      this.#shares?.delete(filter);
+    }
+    for (const filter of this.#filters.values()) {
+      if (filter.queue === "" || filter.qos === 0 || this.#shares?.has(filter) === true) continue;
+      const isReading = (): boolean => this.isReading;
+      const share = new Share(this.#store, filter, {
+        get isReading() {
+          return isReading();
+        },
+        take: (m, receipt) => this.deliveries.takeShared(filter, m, receipt),
+      });
+      (this.#shares ??= new Map()).set(filter, share);
+      yield* share.join(this.#lifetime);
+    }
+  }
+}
+
+/** JetStream refuses a consumer whose one filter covers another. */
+function withoutSubsets(subjects: readonly Latin1[]): Latin1[] {
+  const distinct = [...new Set(subjects)];
+  const wide = distinct.filter((subject) => /[*>]/.test(subject));
+  return distinct.filter((one) => !wide.some((other) => other !== one && isSubset(one, other)));
+}

@@ -1,0 +1,100 @@
+/**
+ * A client's membership in a shared subscription at QoS 1. The group has one consumer, which
+ * delivers to a queue group. A member that leaves returns its unacknowledged messages to the group.
+ */
+import {
+  accountHash,
+  latin1,
+  latin1ToUtf8,
+  type Latin1,
+  type Link,
+  type Millis,
+  type Subscription,
+} from "../../core/index.ts";
+import type { Message } from "../../core/model/message.ts";
+import { addSubscription } from "../../core/registry/subscriptions.ts";
+import type { Procedure } from "../deferred.ts";
+import { textRange } from "../messages/publisher.ts";
+import { deliveryInfo, type FeedReader, type Receipt } from "../store/feed.ts";
+import { MESSAGES, NANOS_PER_MILLI, type Store } from "../store/store.ts";
+import type { Filter } from "./filter.ts";
+
+/** How long a group's queue is kept while no member is connected: at least and at most. */
+const MIN_LIFETIME: Millis = 5000;
+const MAX_LIFETIME: Millis = 24 * 3_600_000;
+const CONSUMER_EXISTS = 10148;
+const QUEUE = "members" as Latin1;
+const ACK = textRange("");
+const NAK = textRange("-NAK");
+
+export class Share {
+  readonly #store: Store;
+  readonly #filter: Filter;
+  readonly #reader: FeedReader;
+  /** The acknowledgement subjects of the open deliveries, by sequence. */
+  readonly #open = new Map<number, string>();
+  #sub: Subscription | null = null;
+
+  constructor(store: Store, filter: Filter, reader: FeedReader) {
+    this.#store = store;
+    this.#filter = filter;
+    this.#reader = reader;
+  }
+
+  /** Creates the group's consumer if necessary. A persistent member extends its lifetime. */
+  *join(sessionLifetime: Millis): Procedure {
+    const store = this.#store;
+    const { engine, host } = store.context;
+    const { ackWait, maxAckPending, consumerInactiveThreshold } = host.settings;
+    const subjects = this.#filter.subs.map(
+      ({ subject }) => MESSAGES.prefix + latin1ToUtf8(subject),
+    );
+    const name = `share_${accountHash(`${this.#filter.queue} ${subjects.join(" ")}`)}`;
+    const subject = `$MQTT.sub.${store.identity}_${name}` as Latin1;
+    const lifetime = Math.min(sessionLifetime, consumerInactiveThreshold || MAX_LIFETIME);
+    const config = {
+      durable_name: name,
+      deliver_subject: subject,
+      deliver_group: QUEUE,
+      deliver_policy: "new",
+      filter_subjects: subjects,
+      ack_policy: "explicit",
+      ack_wait: ackWait * NANOS_PER_MILLI,
+      max_ack_pending: maxAckPending,
+      inactive_threshold: Math.max(MIN_LIFETIME, lifetime) * NANOS_PER_MILLI,
+    };
+    const request = { stream_name: MESSAGES.name, config, action: lifetime > 0 ? "" : "create" };
+    yield* store.call(`CONSUMER.CREATE.${MESSAGES.name}.${name}`, request, CONSUMER_EXISTS);
+    if (this.#sub !== null || this.#filter.isRemoved || !this.#reader.isReading) return;
+    const receive = (source: Link | null, m: Message): number => this.#receive(source, m);
+    this.#sub = engine.internal.prepare(store.account, subject, QUEUE, { receive });
+    addSubscription(engine, this.#sub);
+  }
+
+  leave(): void {
+    const { engine, deferred } = this.#store.context;
+    if (this.#sub !== null) engine.removeSubscription(this.#sub);
+    const open = [...this.#open.values()];
+    this.#open.clear();
+    deferred.add(() => {
+      for (const subject of open) this.#store.send(subject, NAK);
+    });
+  }
+
+  #receive(source: Link | null, m: Message): number {
+    if (!this.#reader.isReading || !deliveryInfo.read(source, m, MESSAGES)) return 0;
+    const { seq, ackEnd } = deliveryInfo;
+    if (this.#open.has(seq)) return 1;
+    const subject = latin1(m.bytes, m.replyStart, ackEnd);
+    this.#open.set(seq, subject);
+    const settled = (): void => {
+      if (receipt.open > 0 || !this.#open.delete(seq)) return;
+      this.#store.context.deferred.add(() => this.#store.send(subject, ACK));
+    };
+    const receipt: Receipt = { seq, open: 1, isPassed: true, feed: { settled } };
+    this.#reader.take(m, receipt);
+    receipt.open--;
+    settled();
+    return 1;
+  }
+}

@@ -1,0 +1,190 @@
+/**
+ * HOT PATH (MQTT QoS 1 benchmark). Reads a stream in order through a push consumer.
+ *
+ * The feed acknowledges only its floor, the sequence up to which everything is settled, once per
+ * flush. It passes each sequence on once. If a delivery is missing, as after a link failure, it
+ * resets the consumer to the floor.
+ */
+import { latin1, type Link, type Subscription } from "../../core/index.ts";
+import type { Message } from "../../core/model/message.ts";
+import { ACK_NUMBERS, storedSubjectAt } from "../../core/subject/jetstream-subjects.ts";
+import type { Procedure } from "../deferred.ts";
+import { Range } from "../messages/frames.ts";
+import { Fifo } from "../fifo.ts";
+import type { Store, StreamName } from "./store.ts";
+
+export const CONSUMER_NOT_FOUND = 10014;
+const DOT = 46;
+const NOTHING = new Range();
+
+/** The numbers in the reply subject of a delivery. One instance is reused. */
+export class DeliveryInfo {
+  seq = 0;
+  consumerSeq = 0;
+  pending = 0;
+  /** Positions in the frame: of the first number, of the `@`, and of the subject without prefix. */
+  numbersAt = 0;
+  ackEnd = 0;
+  subjectStart = 0;
+
+  /** Returns false if the message is not a delivery of JetStream. */
+  read(source: Link | null, m: Message, { prefix }: StreamName): boolean {
+    const { bytes } = m;
+    const end = storedSubjectAt(bytes, m.replyStart, m.replyEnd);
+    if (end < 0 || (source !== null && !source.kind.isServer)) return false;
+    // From the end: pending, time (skipped), consumer sequence, stream sequence, attempt.
+    let at = end;
+    for (let k = ACK_NUMBERS; k > 0; k--) {
+      let value = 0;
+      for (let scale = 1; bytes[--at] !== DOT; scale *= 10)
+        if (k !== 4) value += ((bytes[at] as number) - 48) * scale;
+      if (k === 5) this.pending = value;
+      else if (k === 3) this.consumerSeq = value;
+      else if (k === 2) this.seq = value;
+    }
+    this.numbersAt = at + 1;
+    this.ackEnd = end;
+    this.subjectStart = end + 1 + prefix.length;
+    return this.subjectStart < m.replyEnd;
+  }
+}
+
+export const deliveryInfo = new DeliveryInfo();
+
+/** A stored message that has not been settled. `open` counts the deliveries that it waits for. */
+export interface Receipt {
+  readonly seq: number;
+  open: number;
+  /** The feed's floor has reached it. */
+  isPassed: boolean;
+  readonly feed: { settled(): void };
+}
+
+export interface FeedReader {
+  /** False while the reader is about to close. Messages are then left for the next reader. */
+  readonly isReading: boolean;
+  /** Takes the message that `deliveryInfo` describes. It may raise `receipt.open`. */
+  take(m: Message, receipt: Receipt): void;
+}
+
+export class Feed {
+  /** Every message up to this sequence is settled. */
+  floor: number;
+  /** The highest sequence that the consumer had delivered before this feed started. */
+  deliveredBefore = 0;
+  readonly #store: Store;
+  readonly #stream: StreamName;
+  readonly #name: string;
+  readonly #reader: FeedReader;
+  readonly #receipts = new Fifo<Receipt>();
+  #sub: Subscription | null = null;
+  #lastTaken: number;
+  /** The last delivery since the consumer was reset. */
+  #lastSeq = 0;
+  #lastConsumerSeq = 0;
+  #ackPrefix = "";
+  #isAckDue = false;
+  #resetAt = -Infinity;
+  #isClosed = false;
+
+  constructor(store: Store, stream: StreamName, name: string, reader: FeedReader, floor = 0) {
+    this.#store = store;
+    this.#stream = stream;
+    this.#name = name;
+    this.#reader = reader;
+    this.floor = this.#lastTaken = floor;
+  }
+
+  /** Creates or updates the consumer, and starts reading. Returns the number of messages waiting. */
+  *configure(settings: object): Procedure<number> {
+    const { name } = this.#stream;
+    const subject = `$MQTT.sub.${this.#name}`;
+    const config = {
+      durable_name: this.#name,
+      deliver_subject: subject,
+      ack_policy: "all",
+      ...settings,
+    };
+    const action = `CONSUMER.CREATE.${name}.${this.#name}`;
+    const info = yield* this.#store.call(action, { stream_name: name, config });
+    if (this.#sub === null && !this.#isClosed) {
+      this.deliveredBefore = info.delivered?.stream_seq ?? 0;
+      this.#lastConsumerSeq = info.delivered?.consumer_seq ?? 0;
+      this.#sub = this.#store.listen(subject, (source, m) => this.#receive(source, m));
+      if ((info.num_ack_pending ?? 0) > 0) this.reset();
+    }
+    return (info.num_pending ?? 0) + (info.num_ack_pending ?? 0);
+  }
+
+  /** Asks for all unacknowledged messages again. The consumer then counts deliveries from 1. */
+  reset(): void {
+    this.#resetAt = this.#store.context.engine.now;
+    this.#lastConsumerSeq = this.#lastSeq = 0;
+    this.#store.callLater(`CONSUMER.RESET.${this.#stream.name}.${this.#name}`, null);
+  }
+
+  /** Called when the `open` count of a receipt has dropped. */
+  settled(): void {
+    const receipts = this.#receipts;
+    if (receipts.first?.open !== 0) return;
+    while (receipts.first?.open === 0) {
+      const receipt = receipts.shift() as Receipt;
+      receipt.isPassed = true;
+      this.floor = receipt.seq;
+    }
+    this.#ackSoon();
+  }
+
+  /** Stops reading. The consumer stays. */
+  close(): void {
+    this.#isClosed = true;
+    if (this.#sub !== null) this.#store.context.engine.removeSubscription(this.#sub);
+  }
+
+  /** Stops reading and deletes the consumer. */
+  *remove(): Procedure {
+    this.close();
+    const action = `CONSUMER.DELETE.${this.#stream.name}.${this.#name}`;
+    yield* this.#store.call(action, null, CONSUMER_NOT_FOUND);
+  }
+
+  #receive(source: Link | null, m: Message): number {
+    const info = deliveryInfo;
+    if (!this.#reader.isReading || !info.read(source, m, this.#stream)) return 1;
+    const { seq, consumerSeq } = info;
+    if (consumerSeq !== 1 && consumerSeq !== this.#lastConsumerSeq + 1) {
+      const { engine, host } = this.#store.context;
+      if (this.#lastConsumerSeq > 0 || engine.now - this.#resetAt > host.settings.apiTimeout)
+        this.reset();
+      return 1;
+    }
+    this.#lastSeq = consumerSeq === 1 ? seq : Math.max(seq, this.#lastSeq);
+    this.#lastConsumerSeq = consumerSeq;
+    this.#ackPrefix ||= latin1(m.bytes, m.replyStart, info.numbersAt);
+    if (seq <= this.#lastTaken) {
+      // The acknowledgement may have been lost.
+      if (seq <= this.floor) this.#ackSoon();
+      return 1;
+    }
+    this.#lastTaken = seq;
+    const receipt = { seq, open: 1, isPassed: false, feed: this };
+    this.#receipts.push(receipt);
+    this.#reader.take(m, receipt);
+    receipt.open--;
+    this.settled();
+    return 1;
+  }
+
+  #ackSoon(): void {
+    if (this.#isAckDue) return;
+    this.#isAckDue = true;
+    this.#store.context.deferred.add(() => {
+      this.#isAckDue = false;
+      // JetStream ignores the acknowledgement of a sequence that it has not delivered.
+      const seq = Math.min(this.floor, this.#lastSeq);
+      if (seq === 0) return;
+      const consumerSeq = Math.max(1, this.#lastConsumerSeq - this.#receipts.size);
+      this.#store.send(`${this.#ackPrefix}1.${seq}.${consumerSeq}.0.0`, NOTHING);
+    });
+  }
+}

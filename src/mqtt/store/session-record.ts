@@ -1,0 +1,64 @@
+/** The stored form of a persistent session. `docs/mqtt.md` describes the format. */
+import { latin1 } from "../../core/index.ts";
+import { StoreError } from "../deferred.ts";
+import { objectOf } from "./json.ts";
+
+export const RECORD_VERSION = 1;
+
+export interface StoredFilter {
+  readonly filter: string;
+  /** The subscription options byte of MQTT 5, with the granted QoS. */
+  readonly options: number;
+  /** The subscription identifier, or 0. */
+  readonly id: number;
+  /** The subscription gets only stored messages after this sequence. */
+  readonly since: number;
+}
+
+/** How far the deliveries to a client have come. */
+export interface Progress {
+  /** Messages up to this sequence are complete. */
+  readonly floor: number;
+  /** The highest sequence sent. Null while connected, because the record is then out of date. */
+  readonly sent: number | null;
+  /** `[sequence, copy, packet identifier]` for later messages. An identifier of 0 means complete. */
+  readonly copies: readonly (readonly [number, number, number])[];
+  /** The identifiers whose PUBREL is not acknowledged. */
+  readonly released: readonly number[];
+  /** `[subject, QoS, packet identifier]` of unacknowledged retained messages. */
+  readonly retained: readonly (readonly [string, number, number])[];
+}
+
+export interface SessionRecord extends Progress {
+  readonly version: number;
+  readonly id: string;
+  /** The identity of the store that the sequences refer to. */
+  readonly store: string;
+  /** The session expiry interval in seconds. */
+  readonly expiry: number;
+  /** The wall-clock time of the disconnect. Null while connected. */
+  readonly closed: number | null;
+  /** The name of the session's consumer, and whether its state is kept in memory only. */
+  readonly consumer: string;
+  readonly inMemory: boolean;
+  readonly filters: readonly StoredFilter[];
+}
+
+export const NO_PROGRESS: Progress = {
+  floor: 0,
+  sent: null,
+  copies: [],
+  released: [],
+  retained: [],
+};
+
+/** Throws a `StoreError` for a record that this version cannot read, so that it is not replaced. */
+export function parseRecord(payload: Uint8Array): SessionRecord {
+  const record: Partial<SessionRecord> = objectOf(latin1(payload, 0, payload.length));
+  if (record.version !== RECORD_VERSION)
+    throw new StoreError(`the session record has the unknown version ${record.version}`);
+  const { filters, copies, released, retained, consumer } = record;
+  if (![filters, copies, released, retained].every(Array.isArray) || !/^\w+$/.test(consumer ?? ""))
+    throw new StoreError("the session record is damaged");
+  return record as SessionRecord;
+}

@@ -1,0 +1,344 @@
+/**
+ * An account's connection to the JetStream that holds its MQTT state. It uses the ordinary API, so
+ * that JetStream may be this server's, or a Frond's or nats-server's behind a link.
+ */
+import { decodeSignature } from "../../core/bytes/base64.ts";
+import {
+  type Account,
+  accountHash,
+  latin1,
+  type Latin1,
+  latin1ToUtf8,
+  type Link,
+  type Millis,
+  type Subscription,
+  type Timer,
+  utf8Bytes,
+  utf8ToLatin1,
+} from "../../core/index.ts";
+import { MatchResult } from "../../core/model/account/match.ts";
+import type { Message } from "../../core/model/message.ts";
+import { deliver } from "../../core/routing/deliver/deliver.ts";
+import { type Procedure, StoreError, waitFor } from "../deferred.ts";
+import type { Context, StoreLocation } from "../host.ts";
+import { Range } from "../messages/frames.ts";
+import { objectOf } from "./json.ts";
+
+export interface StreamName {
+  readonly name: string;
+  readonly prefix: string;
+}
+
+export const MESSAGES: StreamName = { name: "$MQTT_msgs", prefix: "$MQTT.msgs." };
+export const RETAINED: StreamName = { name: "$MQTT_rmsgs", prefix: "$MQTT.rmsgs." };
+export const SESSIONS: StreamName = { name: "$MQTT_sess", prefix: "$MQTT.sess." };
+
+const STREAM_NOT_FOUND = 10059;
+const STREAM_EXISTS = 10058;
+const NO_MESSAGE = 10037;
+/** How often a request is repeated while nothing subscribes to the API, as when a link is down. */
+const RETRY_INTERVAL: Millis = 200;
+const NO_ANSWER = "timeout waiting for JetStream";
+export const NANOS_PER_MILLI = 1e6;
+
+/** The members of JetStream's answers that MQTT reads. */
+export interface Answer {
+  readonly error?: { readonly err_code?: number; readonly description?: string };
+  readonly seq?: number;
+  readonly created?: string;
+  readonly config?: { readonly allow_msg_ttl?: boolean };
+  readonly state?: { readonly last_seq?: number };
+  readonly message?: { readonly seq?: number; readonly hdrs?: string; readonly data?: string };
+  readonly delivered?: { readonly consumer_seq?: number; readonly stream_seq?: number };
+  readonly num_ack_pending?: number;
+  readonly num_pending?: number;
+}
+
+export interface StoredMessage {
+  readonly seq: number;
+  readonly header: string;
+  readonly payload: Uint8Array;
+}
+
+/** Waits for JetStream's answers. `answered` runs during routing, so it must not publish. */
+export interface Waiter {
+  /** Called for each request, before its answer. */
+  expect(): void;
+  /** `error` is null if `text` is an answer that reports success. */
+  answered(error: string | null, text: string): void;
+}
+
+interface Request {
+  readonly waiter: Waiter;
+  readonly deadline: Millis;
+  readonly isWrite: boolean;
+}
+
+export const answerOf = (text: string): Answer => objectOf(text);
+
+const isRelay = ({ receiver }: Subscription): boolean => receiver?.isRelay === true;
+
+export class Store {
+  readonly context: Context;
+  readonly account: Account;
+  readonly location: StoreLocation;
+  /** Tells this store from others, and from an earlier one whose sequences no longer apply. */
+  identity = "";
+  /** False until the streams are known to exist, and again after a write has failed. */
+  isOpen = false;
+  readonly #inbox: string;
+  readonly #api: string;
+  /** The domain as JetStream's answers name it. */
+  readonly #domainMember: string;
+  /** In the order of their deadlines. */
+  readonly #requests = new Map<number, Request>();
+  readonly #timer: Timer;
+  readonly #allowsTtl = new Set<StreamName>();
+  #lastId = 0;
+  #lastResult: { whole: MatchResult; here: MatchResult; away: MatchResult } | null = null;
+
+  constructor(context: Context, account: Account) {
+    const { engine, host } = context;
+    this.context = context;
+    this.account = account;
+    this.location = host.locate(account.name);
+    const { isLocal, domain } = this.location;
+    this.#api = isLocal || domain === "" ? "$JS.API." : `$JS.${utf8ToLatin1(domain)}.API.`;
+    this.#domainMember = isLocal || domain === "" ? "" : utf8ToLatin1(JSON.stringify(domain));
+    this.#inbox = `$MQTT.JSA.${context.randomName()}.R.`;
+    this.#timer = engine.scheduler.timers.create("MQTT request", (now) => this.#expire(now));
+    this.listen(`${this.#inbox}*`, (_, m) => this.#receive(m));
+  }
+
+  get isIdle(): boolean {
+    return this.#requests.size === 0;
+  }
+
+  /** The subjects of session records. Each domain has its own. */
+  get sessionPrefix(): string {
+    const { domain } = this.location;
+    return domain === "" ? SESSIONS.prefix : `${SESSIONS.prefix}${utf8ToLatin1(domain)}.`;
+  }
+
+  /** Subscribes in the account. `receive` runs during routing, so it must not publish. */
+  listen(subject: string, receive: (source: Link | null, m: Message) => number): Subscription {
+    return this.context.engine.internal.receive(this.account, subject as Latin1, { receive });
+  }
+
+  /** Creates the streams that are missing, with the settings that nats-server uses. */
+  *open(): Procedure {
+    const last = { retention: "limits", max_msgs_per_subject: 1 };
+    yield* this.#ensure(SESSIONS, this.sessionPrefix, last);
+    const messages = yield* this.#ensure(MESSAGES, MESSAGES.prefix, { retention: "interest" });
+    yield* this.#ensure(RETAINED, RETAINED.prefix, last);
+    this.identity = accountHash(`${this.location.domain} ${Date.parse(messages.created ?? "")}`);
+  }
+
+  /** Calls the API. Throws a `StoreError` for any error whose code is not in `expected`. */
+  *call(action: string, body: object | null, ...expected: number[]): Procedure<Answer> {
+    const payload = Range.of(utf8Bytes(body === null ? "" : JSON.stringify(body)));
+    const { engine, host, deferred } = this.context;
+    const deadline = engine.now + host.settings.apiTimeout;
+    const subject = (this.#api + action) as Latin1;
+    while (!this.#hasReceivers(subject)) {
+      if (engine.now >= deadline) throw new StoreError(`${action}: no JetStream is reachable`);
+      yield* deferred.sleep(RETRY_INTERVAL);
+    }
+    const answer = yield* this.#ask(false, (reply) => this.send(subject, payload, reply));
+    if (answer.error === undefined || expected.includes(answer.error.err_code ?? 0)) return answer;
+    throw new StoreError(`${action}: ${answer.error.description ?? ""}`);
+  }
+
+  /** Calls the API without waiting. A failure is logged. */
+  callLater(action: string, body: object | null, ...expected: number[]): void {
+    const call = this.call(action, body, ...expected);
+    this.context.deferred.start(call, (error) => this.warn(error));
+  }
+
+  /** The last message on a subject, or null. */
+  *load({ name }: StreamName, subject: string): Procedure<StoredMessage | null> {
+    const request = { last_by_subj: latin1ToUtf8(subject as Latin1) };
+    const { message } = yield* this.call(`STREAM.MSG.GET.${name}`, request, NO_MESSAGE);
+    if (message === undefined) return null;
+    const header = decodeSignature(message.hdrs ?? "") ?? new Uint8Array(0);
+    const payload = decodeSignature(message.data ?? "") ?? new Uint8Array(0);
+    return { seq: message.seq ?? 0, header: latin1(header, 0, header.length), payload };
+  }
+
+  /** Writes a message to the session stream and returns its sequence. */
+  *save(subject: string, header: string, payload: Range, expires = 0): Procedure<number> {
+    const { seq = 0, error } = yield* this.#ask(true, (reply) => {
+      const full = this.#withTtl(SESSIONS, header, expires);
+      const m = this.context.frames.setSubject(subject).layOut("", reply, full, payload);
+      this.#route(m, this.location.isLocal ? this.#split(m).here : null);
+    });
+    if (error !== undefined) throw new StoreError(error.description);
+    return seq;
+  }
+
+  /**
+   * HOT PATH. Writes the message whose subject is in `context.frames` to a stream that other
+   * servers' stores listen to as well. If the store is local, those servers get a copy without a
+   * reply subject, which a spool can take.
+   */
+  saveShared(
+    link: Link | null,
+    stream: StreamName,
+    header: string,
+    payload: Range,
+    expires: number,
+    waiter: Waiter,
+  ): void {
+    const { engine, frames } = this.context;
+    const reply = this.#register(waiter, true);
+    if (!this.location.isLocal) {
+      this.#route(frames.layOut(stream.prefix, reply, header, payload), null);
+      return;
+    }
+    const m = frames.layOut(stream.prefix, reply, this.#withTtl(stream, header, expires), payload);
+    const { here, away } = this.#split(m);
+    this.#route(m, here);
+    if (away.count === 0) return;
+    // A link that denies the subject must not get its stored copy either.
+    const allowed = away.servers.filter(
+      ({ link: { leaf } }) => leaf?.sendFilter?.denies(frames.subjectText, "") !== true,
+    );
+    const isWhole = allowed.length === away.servers.length;
+    const result = isWhole ? away : new MatchResult(away.singles, [], allowed, null, []);
+    const copy = frames.layOut(stream.prefix, "", header, payload);
+    engine.output.announcer.announceNow();
+    deliver(engine, link, copy, result.shared);
+    copy.release();
+  }
+
+  /** Publishes a message of the server's own, such as an acknowledgement. */
+  send(subject: string, payload: Range, reply = ""): void {
+    const m = this.#mapped(subject, payload, reply);
+    const { engine } = this.context;
+    engine.output.announcer.announceNow();
+    deliver(engine, engine.internal.of(this.account), m, this.account.resolve(m));
+    m.release();
+  }
+
+  /** Logs the error that ended a procedure, if any. */
+  warn(error: unknown): void {
+    if (!(error instanceof StoreError)) return;
+    const text = `MQTT store of account "${this.account.name}": ${error.message}`;
+    this.context.engine.log("warn", null, text);
+  }
+
+  /** Applies the mappings that lead API requests to their domain. */
+  #mapped(subject: string, payload: Range, reply: string): Message {
+    const { frames } = this.context;
+    const m = frames.setSubject(subject).layOut("", reply, "", payload);
+    const mapped = subject.startsWith(this.#api) ? this.account.mappings?.choose(m) : null;
+    return mapped?.text ? frames.setSubject(mapped.text).layOut("", reply, "", payload) : m;
+  }
+
+  #hasReceivers(subject: string): boolean {
+    return this.account.resolve(this.#mapped(subject, new Range(), "")).result.count > 0;
+  }
+
+  *#ensure(stream: StreamName, prefix: string, settings: object): Procedure<Answer> {
+    const { name } = stream;
+    let info = yield* this.call(`STREAM.INFO.${name}`, null, STREAM_NOT_FOUND);
+    if (info.error !== undefined) {
+      const config = {
+        name,
+        subjects: [`${latin1ToUtf8(prefix as Latin1)}>`],
+        storage: "file",
+        num_replicas: this.context.host.settings.streamReplicas,
+        allow_msg_ttl: true,
+        ...settings,
+      };
+      info = yield* this.call(`STREAM.CREATE.${name}`, config, STREAM_EXISTS);
+      if (info.error !== undefined) info = yield* this.call(`STREAM.INFO.${name}`, null);
+    }
+    if (info.config?.allow_msg_ttl === true) this.#allowsTtl.add(stream);
+    else this.#allowsTtl.delete(stream);
+    return info;
+  }
+
+  #withTtl(stream: StreamName, header: string, expires: number): string {
+    if (!(expires > 0) || !this.#allowsTtl.has(stream)) return header;
+    const seconds = Math.max(1, this.context.encoder.secondsLeft(expires));
+    return `${header === "" ? "NATS/1.0\r\n" : header.slice(0, -2)}Nats-TTL:${seconds}\r\n\r\n`;
+  }
+
+  /** Separates the receivers in this server from other servers and their spools. */
+  #split(m: Message): { readonly here: MatchResult; readonly away: MatchResult } {
+    const whole = this.account.resolve(m).result;
+    if (this.#lastResult?.whole !== whole) {
+      const here = new MatchResult(
+        whole.singles.filter((sub) => !isRelay(sub)),
+        whole.fans,
+        [],
+        null,
+        [],
+      );
+      const away = new MatchResult(
+        whole.singles.filter(isRelay),
+        [],
+        whole.servers,
+        whole.leafBatch,
+        [],
+      );
+      this.#lastResult = { whole, here, away };
+    }
+    return this.#lastResult;
+  }
+
+  #route(m: Message, result: MatchResult | null): void {
+    const { engine } = this.context;
+    if (result === null) engine.output.announcer.announceNow();
+    deliver(engine, null, m, result?.shared ?? this.account.resolve(m));
+    m.release();
+  }
+
+  *#ask(isWrite: boolean, send: (reply: string) => void): Procedure<Answer> {
+    return yield* waitFor<Answer>((done) => {
+      const answered = (error: string | null, text: string): void =>
+        done(text === "" ? { error: { description: error ?? "" } } : answerOf(text));
+      send(this.#register({ expect() {}, answered }, isWrite));
+    });
+  }
+
+  /** Returns the reply subject for a new request. */
+  #register(waiter: Waiter, isWrite: boolean): string {
+    const { engine, host } = this.context;
+    const deadline = engine.now + host.settings.apiTimeout;
+    const id = (this.#lastId = (this.#lastId % 0x3fffffff) + 1);
+    this.#requests.set(id, { waiter, deadline, isWrite });
+    if (this.#timer.at === 0) this.#timer.set(deadline);
+    waiter.expect();
+    return this.#inbox + id;
+  }
+
+  #receive(m: Message): number {
+    const { bytes } = m;
+    let id = 0;
+    for (let i = m.subjectStart + this.#inbox.length; i < m.subjectEnd; i++)
+      id = id * 10 + (bytes[i] as number) - 48;
+    const request = this.#requests.get(id);
+    if (request === undefined || m.size === m.headerLength) return 1;
+    const text = latin1(bytes, m.payloadStart + m.headerLength, m.payloadStart + m.size);
+    // The stores of other domains also answer what is written to the shared subjects.
+    if (request.isWrite && !text.includes(this.#domainMember)) return 1;
+    const isError = text.includes('"error"');
+    this.#finish(id, request, isError ? (answerOf(text).error?.description ?? null) : null, text);
+    return 1;
+  }
+
+  #expire(now: Millis): void {
+    for (const [id, request] of this.#requests) {
+      if (request.deadline > now) return this.#timer.set(request.deadline);
+      this.isOpen = false;
+      this.#finish(id, request, NO_ANSWER, "");
+    }
+  }
+
+  #finish(id: number, { waiter }: Request, error: string | null, text: string): void {
+    this.#requests.delete(id);
+    waiter.answered(error, text);
+  }
+}

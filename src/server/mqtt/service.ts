@@ -1,0 +1,91 @@
+/** MQTT in a running server: translates the options for the broker, and reloads and stops it. */
+import { collectUsers } from "../../auth/users/users.ts";
+import type { MqttOptions } from "../../config/index.ts";
+import type { Engine } from "../../core/index.ts";
+import { Broker, type MqttHost, type MqttSettings, type StoreLocation } from "../../mqtt/index.ts";
+import { authOptions } from "../login/auth-options.ts";
+import { Timer } from "../timer.ts";
+import type { MqttServer } from "./slot.ts";
+
+const ACK_WAIT = 30_000;
+const MAX_ACK_PENDING = 1024;
+const API_TIMEOUT = 5000;
+/** The time for CONNECT if no login is needed. Devices on slow networks need more than 2 s. */
+const CONNECT_TIMEOUT = 10_000;
+
+export class MqttService implements MqttHost {
+  readonly engine: Engine;
+  readonly broker: Broker;
+  settings: MqttSettings;
+  readonly #server: MqttServer;
+
+  constructor(server: MqttServer, options: MqttOptions) {
+    this.#server = server;
+    this.engine = server.engine;
+    this.settings = this.#settingsOf(options);
+    this.broker = new Broker(this);
+    this.engine.observer.takesMessage = (link, m) => this.broker.takesMessage(link, m);
+  }
+
+  get takesJwts(): boolean {
+    return this.#server.authentication.operator !== null;
+  }
+
+  get isLameDuck(): boolean {
+    return this.#server.isLameDuck;
+  }
+
+  locate(account: string): StoreLocation {
+    const { jetstream, defaultJsDomain, mqtt } = this.#server.options;
+    const byAccount = Object.hasOwn(defaultJsDomain, account) ? defaultJsDomain[account] : "";
+    const domain = byAccount || mqtt?.jsDomain || jetstream.domain;
+    return { domain, isLocal: jetstream.enabled && domain === jetstream.domain };
+  }
+
+  reloaded(): void {
+    const { options, authentication } = this.#server;
+    if (options.mqtt !== null) this.settings = this.#settingsOf(options.mqtt);
+    const { users } = collectUsers(authOptions(options, ""));
+    // Only a list of users can tell that an author has been removed.
+    const hasOthers =
+      authentication.program.check !== null ||
+      (options.authorization?.authCallout ?? null) !== null;
+    if (users.size === 0 || hasOthers) return;
+    const { permissions } = this.engine.accounts;
+    this.#server.drive(() =>
+      this.broker.revokeRetained((account, name, subject) => {
+        const user = users.get(name);
+        if (user?.account !== account) return false;
+        return (
+          user.permissions === null || permissions.of(user.permissions).publish.allows(subject)
+        );
+      }),
+    );
+  }
+
+  /** Closes the clients. Resolves when their wills and sessions are stored, or on a timeout. */
+  async stop(): Promise<void> {
+    let timer: Timer | undefined;
+    await new Promise<void>((resolve) => {
+      timer = new Timer(resolve).after(this.settings.apiTimeout);
+      this.#server.drive(() => this.broker.stop(resolve));
+    });
+    timer?.cancel();
+  }
+
+  #settingsOf(options: MqttOptions): MqttSettings {
+    const { authenticator, options: own } = this.engine;
+    const usualTimeout = authenticator.required("MQTT") ? own.authTimeout : CONNECT_TIMEOUT;
+    return {
+      authTimeout: options.authorization?.timeout || usualTimeout,
+      ackWait: options.ackWait || ACK_WAIT,
+      maxAckPending: options.maxAckPending || MAX_ACK_PENDING,
+      apiTimeout: options.jsApiTimeout || API_TIMEOUT,
+      streamReplicas: Math.max(1, options.streamReplicas),
+      consumerMemoryStorage: options.consumerMemoryStorage,
+      consumerInactiveThreshold: Math.max(0, options.consumerInactiveThreshold),
+      rejectQos2Publish: options.rejectQos2Publish,
+      downgradeQos2Subscribe: options.downgradeQos2Subscribe,
+    };
+  }
+}

@@ -1,0 +1,29 @@
+/**
+ * A server's place for MQTT. The code of the broker is loaded only if the `mqtt` block has a port.
+ */
+import type { Options } from "../../config/index.ts";
+import type { Engine } from "../../core/index.ts";
+import type { MqttService } from "./service.ts";
+
+export interface MqttServer {
+  readonly engine: Engine;
+  readonly options: Options;
+  readonly isLameDuck: boolean;
+  readonly authentication: {
+    readonly operator: object | null;
+    readonly program: { readonly check: object | null };
+  };
+  drive(work: () => void): void;
+}
+
+export class MqttSlot {
+  /** Null without MQTT. A reload cannot switch it on or off. */
+  service: MqttService | null = null;
+
+  async start(server: MqttServer): Promise<void> {
+    const { mqtt } = server.options;
+    if (mqtt === null || mqtt.port === 0) return;
+    const { MqttService } = await import("./service.ts");
+    this.service = new MqttService(server, mqtt);
+  }
+}
