@@ -1,6 +1,7 @@
 /** Queries a Frond server's own endpoints, at its monitoring port or through its system account. */
 import { readFileSync } from "node:fs";
 import type { ConnectionOptions } from "node:tls";
+import type { Msg } from "@nats-io/transport-node";
 import type { Options } from "../../../config/index.ts";
 import { messageOf, printable } from "../../../core/index.ts";
 import { fetchWithSystemRoots } from "../../../transports/node/http/fetch.ts";
@@ -88,8 +89,8 @@ export function noSystemAnswer(cause?: unknown): CliError {
 }
 
 /** The `data` of a system account's reply. */
-export function replyData<T>(reply: { json<R>(): R }): T {
-  const { data, error } = reply.json<{ data?: T; error?: { description?: string } }>();
+export function replyData(reply: Msg): unknown {
+  const { data, error } = reply.json<{ data?: unknown; error?: { description?: string } }>();
   if (data !== undefined) return data;
   throw new CliError(printable(error?.description ?? "the server's answer is empty"));
 }

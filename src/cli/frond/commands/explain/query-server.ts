@@ -21,7 +21,7 @@ export async function ask(to: Target, question: Question): Promise<Answer> {
       throw noSystemAnswer(error);
     })
     .finally(() => link.close());
-  return replyData(reply);
+  return replyData(reply) as Answer;
 }
 
 export function askMonitor(monitor: Monitor, question: Question, timeout: number): Promise<Answer> {

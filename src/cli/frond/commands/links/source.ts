@@ -68,7 +68,7 @@ async function systemSource(to: Target, account: string): Promise<LinkSource> {
       throw noSystemAnswer(error);
     }
     if (replies.length === 0) throw noSystemAnswer();
-    const reports = replies.map((reply) => replyData<LinkzReport>(reply));
+    const reports = replies.map((reply) => replyData(reply) as LinkzReport);
     return reports.sort((a, b) => a.server_name.localeCompare(b.server_name));
   };
   return { read, close: () => link.close() };
