@@ -61,7 +61,7 @@ export interface AcceptedEntry extends EntryBase {
   readonly link: LinkDetails;
 }
 
-export interface LinkDetails {
+interface LinkDetails {
   readonly id: number;
   readonly ip: string;
   readonly port: number;
