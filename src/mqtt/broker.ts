@@ -49,6 +49,10 @@ export class Broker implements ConnectionHost {
   /** The codec for a new link. Pass this function to `Engine.open` in the link's place. */
   readonly codec = (link: Link): LinkCodec => new Connection(this, link);
 
+  get isStopping(): boolean {
+    return this.#onIdle !== null;
+  }
+
   randomName(): string {
     return nuidOf(this.engine.world.randomBytes(NAME_LENGTH));
   }

@@ -43,6 +43,7 @@ export interface Context {
   readonly deferred: Deferred;
   readonly frames: Frames;
   readonly encoder: PublishEncoder;
+  readonly isStopping: boolean;
   /** A random name that is valid as a subject token and as a consumer name. */
   randomName(): string;
 }

@@ -85,8 +85,9 @@ export class Deliveries {
     if ((options & NO_LOCAL) !== 0 && source === client.link) return 0;
     if (!encoder.load(m, m.subjectStart, m.subjectEnd, false)) return 0;
     const { facts } = encoder;
-    const hasStoredCopy = facts.qos > 0 && m.imported === IMPORTED_NOT && !facts.isRepublished;
-    if (hasStoredCopy && filter.qos > 0) return 1;
+    // The stored copy of a message stays in the account and on the subject where it was published.
+    const isImported = m.imported !== IMPORTED_NOT || (source ?? sub).account !== sub.account;
+    if (facts.qos > 0 && filter.qos > 0 && !isImported && !facts.isRepublished) return 1;
     const isRetained = facts.retain || frames.isRetained;
     const retain = (options & RETAIN_AS_PUBLISHED) !== 0 && isRetained ? RETAIN : 0;
     const isRequest = client.isV5 && m.replyEnd !== 0 && !facts.hasResponseTopic;

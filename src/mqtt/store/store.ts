@@ -141,7 +141,8 @@ export class Store {
     const deadline = engine.now + host.settings.apiTimeout;
     const subject = (this.#api + action) as Latin1;
     while (!this.#hasReceivers(subject)) {
-      if (engine.now >= deadline) throw new StoreError(`${action}: no JetStream is reachable`);
+      if (engine.now >= deadline || this.context.isStopping)
+        throw new StoreError(`${action}: no JetStream is reachable`);
       yield* deferred.sleep(RETRY_INTERVAL);
     }
     const answer = yield* this.#ask(false, (reply) => this.send(subject, payload, reply));

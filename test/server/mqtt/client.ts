@@ -1,0 +1,205 @@
+/** A raw MQTT client for tests. It feeds the server directly, so a test controls every chunk. */
+import assert from "node:assert/strict";
+import type { TestContext } from "node:test";
+import { type Server, type StartOptions, startServer } from "../../../src/server/index.ts";
+import { Connection } from "../../../src/server/connection.ts";
+
+export const [CONNACK, PUBLISH, PUBACK, PUBREC, PUBREL, PUBCOMP] = [2, 3, 4, 5, 6, 7];
+export const [SUBACK, UNSUBACK, PINGRESP, DISCONNECT] = [9, 11, 13, 14];
+
+/** Packets are strings with one character per byte. */
+export const bytes = (...values: number[]): string => String.fromCharCode(...values);
+export const u16 = (n: number): string => bytes(n >> 8, n & 255);
+export const u32 = (n: number): string => u16(n >>> 16) + u16(n & 0xffff);
+export const field = (text: string): string => u16(text.length) + text;
+const varint = (n: number): string =>
+  n < 128 ? bytes(n) : bytes((n & 127) | 128) + varint(n >> 7);
+export const sized = (text: string): string => varint(text.length) + text;
+export const packet = (first: number, body = ""): string => bytes(first) + sized(body);
+export const userProperty = (name: string, value: string): string =>
+  bytes(0x26) + field(name) + field(value);
+
+export interface Login {
+  readonly id?: string;
+  readonly v5?: boolean;
+  readonly resume?: boolean;
+  readonly properties?: string;
+  readonly user?: string;
+  readonly will?: { topic: string; payload: string; qos?: number; properties?: string };
+}
+
+export function connectPacket({ id = "", v5, resume, properties = "", user, will }: Login): string {
+  const list = (text = ""): string => (v5 ? sized(text) : "");
+  const flags = (resume ? 0 : 2) | (will ? 4 | ((will.qos ?? 0) << 3) : 0) | (user ? 192 : 0);
+  const lastWill = will ? list(will.properties) + field(will.topic) + field(will.payload) : "";
+  const head = field("MQTT") + bytes(v5 ? 5 : 4, flags) + u16(0) + list(properties);
+  return packet(0x10, head + field(id) + lastWill + (user ? field(user) + field("pw") : ""));
+}
+
+export interface Received {
+  readonly topic: string;
+  readonly payload: string;
+  readonly qos: number;
+  readonly retain: boolean;
+  readonly dup: boolean;
+  readonly id: number;
+  readonly properties: string;
+}
+
+export class Client {
+  received = "";
+  isClosed = false;
+  isPresent = false;
+  readonly v5: boolean;
+  send: (text: string) => void = () => {};
+  drop: () => void = () => {};
+  readonly #packets: { first: number; body: string }[] = [];
+  #unread = "";
+  #lastId = 0;
+
+  constructor(v5 = false) {
+    this.v5 = v5;
+  }
+
+  static open({ inner }: Server, v5 = false): Client {
+    const client = new Client(v5);
+    const write = (frame: Uint8Array): number => (client.take(frame), 0);
+    const close = (): void => void (client.isClosed = true);
+    const wire = {
+      write,
+      writev: (frames: Uint8Array[]) => (frames.forEach(write), 0),
+      pause() {},
+      resume() {},
+      end: close,
+      destroy: close,
+      whenClosed: (done: () => void) => done(),
+    };
+    const place = { host: "::1", port: 1, connectionType: "MQTT", codec: inner.mqttCodec } as const;
+    const { id } = inner.openLink("client", new Connection(wire as never, inner.hub), place);
+    client.send = (text) => inner.hub.received(id, Buffer.from(text, "latin1"));
+    client.drop = () => inner.hub.gone(id, null);
+    return client;
+  }
+
+  static connect(server: Server, login: Login = {}): Promise<Client> {
+    return Client.open(server, login.v5).logIn(login);
+  }
+
+  async logIn(login: Login): Promise<Client> {
+    this.send(connectPacket(login));
+    const connack = await this.next(CONNACK);
+    assert.equal(connack.charCodeAt(1), 0);
+    this.isPresent = connack.charCodeAt(0) === 1;
+    return this;
+  }
+
+  take(chunk: Uint8Array): void {
+    const text = Buffer.from(chunk).toString("latin1");
+    this.received += text;
+    this.#unread += text;
+    for (;;) {
+      const [body, rest] = splitSized(this.#unread.slice(1));
+      if (body === null) return;
+      this.#packets.push({ first: this.#unread.charCodeAt(0), body });
+      this.#unread = rest;
+    }
+  }
+
+  /** The body of the oldest packet of this type. */
+  async next(type: number): Promise<string> {
+    return (await this.#next(type)).body;
+  }
+
+  async message(): Promise<Received> {
+    const { first, body } = await this.#next(PUBLISH);
+    const qos = (first >> 1) & 3;
+    const number = (at: number): number => body.charCodeAt(at) * 256 + body.charCodeAt(at + 1);
+    const end = 2 + number(0);
+    const rest = body.slice(end + (qos > 0 ? 2 : 0));
+    const [properties, payload] = this.v5 ? splitSized(rest) : ["", rest];
+    const flags = { qos, retain: (first & 1) > 0, dup: (first & 8) > 0 };
+    const id = qos > 0 ? number(end) : 0;
+    return { topic: body.slice(2, end), payload, ...flags, id, properties: properties ?? "" };
+  }
+
+  /** Acknowledges all messages at QoS 1 that come until the server has nothing more to do. */
+  async drain(acknowledge = true): Promise<Received[]> {
+    const all: Received[] = [];
+    for (let quiet = 0; quiet < 20; quiet++) {
+      await new Promise(setImmediate);
+      while (this.#packets.some(({ first }) => first >> 4 === PUBLISH)) {
+        const message = await this.message();
+        if (acknowledge && message.qos === 1) this.ack(PUBACK, message.id);
+        all.push(message);
+        quiet = 0;
+      }
+    }
+    return all;
+  }
+
+  async payloads(): Promise<string[]> {
+    return (await this.drain()).map(({ payload }) => payload);
+  }
+
+  ack(type: number, id: number): void {
+    this.send(packet((type << 4) | (type === PUBREL ? 2 : 0), u16(id)));
+  }
+
+  /** Returns the reason code. */
+  async subscribe(filter: string, options = 0, properties = ""): Promise<number> {
+    this.send(packet(0x82, u16(1) + this.#list(properties) + field(filter) + bytes(options)));
+    return (await this.next(SUBACK)).at(-1)?.charCodeAt(0) ?? -1;
+  }
+
+  async unsubscribe(filter: string): Promise<string> {
+    this.send(packet(0xa2, u16(1) + this.#list("") + field(filter)));
+    return this.next(UNSUBACK);
+  }
+
+  /** Publishes at QoS 0 or 1, or up to PUBREC. Returns the reason code. */
+  async publish(
+    topic: string,
+    payload: string,
+    qos = 0,
+    retain = false,
+    properties = "",
+  ): Promise<number> {
+    const id = qos > 0 ? u16(++this.#lastId) : "";
+    const first = 0x30 | (qos << 1) | Number(retain);
+    this.send(packet(first, field(topic) + id + this.#list(properties) + payload));
+    return qos === 0 ? 0 : (await this.next(qos === 1 ? PUBACK : PUBREC)).charCodeAt(2) || 0;
+  }
+
+  #list(properties: string): string {
+    return this.v5 ? sized(properties) : "";
+  }
+
+  async #next(type: number): Promise<{ first: number; body: string }> {
+    for (const deadline = Date.now() + 20_000; Date.now() < deadline;) {
+      const at = this.#packets.findIndex(({ first }) => first >> 4 === type);
+      const [found] = at < 0 ? [] : this.#packets.splice(at, 1);
+      if (found !== undefined) return found;
+      if (this.isClosed) break;
+      await new Promise(setImmediate);
+    }
+    throw new Error(`no packet of type ${type} in ${JSON.stringify(this.received.slice(-200))}`);
+  }
+}
+
+/** Splits off the bytes that a variable integer announces. Null if they are incomplete. */
+function splitSized(text: string): [string | null, string] {
+  let length = 0;
+  for (let at = 0; at < text.length; at++) {
+    length |= (text.charCodeAt(at) & 127) << (7 * at);
+    if (text.charCodeAt(at) > 127) continue;
+    const end = at + 1 + length;
+    return end > text.length ? [null, ""] : [text.slice(at + 1, end), text.slice(end)];
+  }
+  return [null, ""];
+}
+
+export async function start(t: TestContext, options: StartOptions): Promise<Server> {
+  const server = await startServer(options);
+  t.after(() => server.stop());
+  return server;
+}
