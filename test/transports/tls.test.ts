@@ -95,6 +95,24 @@ describe("tls", () => {
     await pair.serverSaw.until((saw) => saw.drains.at(-1) === 0);
   });
 
+  test("a frame that is reported as sent may be overwritten at once", async (t) => {
+    const pair = await socketPair(t);
+    await handshakes(pair, serverSettings(), clientSettings());
+    pair.server.resume();
+    pair.client.resume();
+    const texts = ["one", "two", "three"];
+    const queued = texts.map((text) => {
+      const frame = encode(text);
+      const left = pair.server.write(frame);
+      if (left === 0) frame.fill(0);
+      return left;
+    });
+    assert.equal(queued[0], 0);
+    await pair.clientSaw.until((saw) => saw.bytes === texts.join("").length);
+    assert.equal(pair.clientSaw.text, texts.join(""));
+    await pair.serverSaw.until((saw) => saw.drains.at(-1) === 0);
+  });
+
   test("a paused wire delivers nothing, and later all its records before the end", async (t) => {
     const pair = await socketPair(t);
     await handshakes(pair, serverSettings(), clientSettings());

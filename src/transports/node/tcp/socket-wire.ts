@@ -111,7 +111,7 @@ export class SocketWire implements Wire, SendQueue {
   }
 
   get queued(): number {
-    return this.#socket.writableLength;
+    return this.#queued === 0 ? 0 : this.#socket.writableLength;
   }
 
   get progress(): number {
@@ -132,16 +132,16 @@ export class SocketWire implements Wire, SendQueue {
 
   write(frame: Uint8Array): number {
     if (this.#writer !== null) return this.writev([frame]);
-    if (this.#state === "ending" || this.#state === "closed") return 0;
-    this.#send(frame);
-    return this.#sent();
+    return this.isEnding ? 0 : this.#writeOne(frame);
   }
 
   writev(frames: readonly Uint8Array[]): number {
-    if (this.#state === "ending" || this.#state === "closed") return 0;
+    if (this.isEnding) return 0;
+    const pieces = this.#writer?.compress(frames) ?? frames;
+    if (pieces.length === 1) return this.#writeOne(pieces[0] as Uint8Array);
     const socket = this.#socket;
     socket.cork();
-    for (const piece of this.#writer?.compress(frames) ?? frames) this.#send(piece);
+    for (const piece of pieces) this.#send(piece);
     socket.uncork();
     return this.#sent();
   }
@@ -292,6 +292,18 @@ export class SocketWire implements Wire, SendQueue {
     this.#socket = socket;
     this.#own(socket);
     return true;
+  }
+
+  /**
+   * An idle TLS socket encrypts and sends a small frame at once, but confirms that only in the next
+   * iteration. Reporting the frame as queued would make the engine track a backlog for every write.
+   */
+  #writeOne(frame: Uint8Array): number {
+    const isAtOnce =
+      this.#hasTls && frame.length <= SMALL_WRITE && this.#socket.writableLength === 0;
+    this.#send(frame);
+    if (isAtOnce && memberOf(this.#handle, "writeQueueSize") === 0) return (this.#queued = 0);
+    return this.#sent();
   }
 
   /**
