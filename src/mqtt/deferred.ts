@@ -20,6 +20,9 @@ export function* waitFor<T>(start: (done: (value: T) => void) => void): Procedur
 /** JetStream refused a request, or did not answer in time. */
 export class StoreError extends Error {}
 
+/** JetStream refused a consumer because of a limit. */
+export class StoreFull extends StoreError {}
+
 export class Deferred {
   readonly #engine: Engine;
   /** Wakes the engine for work that was added after its last flush. */

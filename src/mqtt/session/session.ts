@@ -13,7 +13,7 @@ import {
   utf8ToLatin1,
 } from "../../core/index.ts";
 import type { Message } from "../../core/model/message.ts";
-import type { Procedure } from "../deferred.ts";
+import { type Procedure, StoreFull } from "../deferred.ts";
 import { Range } from "../messages/frames.ts";
 import { parseFilter } from "../messages/topic.ts";
 import { MAX_PACKET_ID, REASON } from "../packets/codes.ts";
@@ -162,8 +162,22 @@ export class Session implements FeedReader {
     const since = this.#feed === null || added.length === 0 ? 0 : yield* this.#lastSequence();
     for (const [filter] of added) filter.since = since;
     for (const [filter, options] of wanted) Object.assign(filter, { options, id });
-    yield* this.#apply();
-    return { codes, wantRetained };
+    try {
+      yield* this.#apply();
+    } catch (error) {
+      if (!(error instanceof StoreFull)) throw error;
+      this.#store.warn(error);
+      for (const [filter] of added) this.#remove(filter);
+      yield* this.#apply();
+    }
+    const isKept = ({ filter }: FilterRequest): boolean => this.#filters.has(filter);
+    return {
+      codes: requests.map((one, i) => {
+        const code = codes[i] ?? 0;
+        return code >= REASON.unspecified || isKept(one) ? code : REASON.quota;
+      }),
+      wantRetained: wantRetained.filter(({ isRemoved }) => !isRemoved),
+    };
   }
 
   /** Removes filters. Returns a reason code for each. */

@@ -19,7 +19,7 @@ import {
 import { MatchResult } from "../../core/model/account/match.ts";
 import type { Message } from "../../core/model/message.ts";
 import { deliver } from "../../core/routing/deliver/deliver.ts";
-import { type Procedure, StoreError, waitFor } from "../deferred.ts";
+import { type Procedure, StoreError, StoreFull, waitFor } from "../deferred.ts";
 import type { Context, StoreLocation } from "../host.ts";
 import { Range } from "../messages/frames.ts";
 import { objectOf } from "./json.ts";
@@ -35,9 +35,12 @@ export const SESSIONS: StreamName = { name: "$MQTT_sess", prefix: "$MQTT.sess." 
 
 const STREAM_NOT_FOUND = 10059;
 const STREAM_EXISTS = 10058;
+const TOO_MANY_CONSUMERS = 10026;
 const NO_MESSAGE = 10037;
 /** How often a request is repeated while nothing subscribes to the API, as when a link is down. */
 const RETRY_INTERVAL: Millis = 200;
+/** Without its own limit, a stream gets `default_max_consumers`, which is too low for devices. */
+const MAX_SESSIONS = 1_000_000;
 const NO_ANSWER = "timeout waiting for JetStream";
 export const NANOS_PER_MILLI = 1e6;
 
@@ -128,8 +131,9 @@ export class Store {
   /** Creates the streams that are missing, with the settings that nats-server uses. */
   *open(): Procedure {
     const last = { retention: "limits", max_msgs_per_subject: 1 };
+    const queue = { retention: "interest", max_consumers: MAX_SESSIONS };
     yield* this.#ensure(SESSIONS, this.sessionPrefix, last);
-    const messages = yield* this.#ensure(MESSAGES, MESSAGES.prefix, { retention: "interest" });
+    const messages = yield* this.#ensure(MESSAGES, MESSAGES.prefix, queue);
     yield* this.#ensure(RETAINED, RETAINED.prefix, last);
     this.identity = accountHash(`${this.location.domain} ${Date.parse(messages.created ?? "")}`);
   }
@@ -147,7 +151,8 @@ export class Store {
     }
     const answer = yield* this.#ask(false, (reply) => this.send(subject, payload, reply));
     if (answer.error === undefined || expected.includes(answer.error.err_code ?? 0)) return answer;
-    throw new StoreError(`${action}: ${answer.error.description ?? ""}`);
+    const text = `${action}: ${answer.error.description ?? ""}`;
+    throw answer.error.err_code === TOO_MANY_CONSUMERS ? new StoreFull(text) : new StoreError(text);
   }
 
   /** Calls the API without waiting. A failure is logged. */
@@ -252,7 +257,11 @@ export class Store {
         allow_msg_ttl: true,
         ...settings,
       };
-      info = yield* this.call(`STREAM.CREATE.${name}`, config, STREAM_EXISTS);
+      const create = `STREAM.CREATE.${name}`;
+      info = yield* this.call(create, config, STREAM_EXISTS, TOO_MANY_CONSUMERS);
+      // The account has a lower limit on consumers, which then applies.
+      if (info.error?.err_code === TOO_MANY_CONSUMERS)
+        info = yield* this.call(create, { ...config, max_consumers: -1 }, STREAM_EXISTS);
       if (info.error !== undefined) info = yield* this.call(`STREAM.INFO.${name}`, null);
     }
     if (info.config?.allow_msg_ttl === true) this.#allowsTtl.add(stream);

@@ -317,3 +317,11 @@ test("a session whose store is at the hub catches up after an outage", async (t)
   await until("the last message", () => device.received.endsWith("4"));
   assert.deepEqual(await device.payloads(), numbers(5));
 });
+
+test("the account's consumer limit refuses a filter and keeps the connection", async (t) => {
+  const account = { jetstream: { maxConsumers: 1 }, users: [{ user: "a", password: "pw" }] };
+  const server = await start(t, { ...MQTT, accounts: { A: account } });
+  const first = await Client.connect(server, { user: "a", v5: true });
+  const second = await Client.connect(server, { user: "a", v5: true });
+  assert.deepEqual([await first.subscribe("t", 1), await second.subscribe("t", 1), await second.subscribe("t")], [1, 0x97, 0]);
+});
