@@ -9,7 +9,7 @@ import { replyProperty } from "../messages/headers.ts";
 import { RETAIN } from "../packets/codes.ts";
 import { deliveryInfo, type Receipt } from "../store/feed.ts";
 import type { RetainedEntry, RetainedMessage } from "../store/retained.ts";
-import type { Progress } from "../store/session-record.ts";
+import { NO_PROGRESS, type Progress } from "../store/session-record.ts";
 import { type Filter, NO_LOCAL, RETAIN_AS_PUBLISHED } from "./filter.ts";
 import { Delivery, Outgoing, type OutgoingClient, SHARED_COPY } from "./outgoing.ts";
 
@@ -60,13 +60,13 @@ export class Deliveries {
 
   /** The progress so far, including what was recorded earlier and has not been delivered again. */
   progress(feed: { readonly floor: number } | null): Progress {
-    const { outgoing } = this;
-    const progress = outgoing.progress(feed);
+    const outgoing = this.#outgoing;
+    const progress = outgoing?.progress(feed) ?? { ...NO_PROGRESS, floor: feed?.floor ?? 0 };
     const earlier = [...(this.#earlier ?? [])].flatMap(([key, id]) => {
       const [seq = 0, copy = 0] = key.split(" ").map(Number);
       return seq > progress.floor ? [[seq, copy, id] as const] : [];
     });
-    const sent = Math.max(this.sentBefore, outgoing.lastSent);
+    const sent = Math.max(this.sentBefore, outgoing?.lastSent ?? 0);
     return { ...progress, sent, copies: [...progress.copies, ...earlier] };
   }
 

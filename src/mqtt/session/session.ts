@@ -199,7 +199,7 @@ export class Session implements FeedReader {
     for (const share of this.#shares?.values() ?? []) yield* share.join(this.#lifetime);
   }
 
-  /** Writes the record at the next flush, once for all callers. `saved` runs during no routing. */
+  /** Writes the record at the next flush, once for all callers. */
   saveSoon(saved: () => void): void {
     if (!this.isStored) return saved();
     if (this.#afterSave !== null) return void this.#afterSave.push(saved);

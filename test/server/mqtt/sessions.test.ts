@@ -323,5 +323,8 @@ test("the account's consumer limit refuses a filter and keeps the connection", a
   const server = await start(t, { ...MQTT, accounts: { A: account } });
   const first = await Client.connect(server, { user: "a", v5: true });
   const second = await Client.connect(server, { user: "a", v5: true });
-  assert.deepEqual([await first.subscribe("t", 1), await second.subscribe("t", 1), await second.subscribe("t")], [1, 0x97, 0]);
+  assert.deepEqual(
+    [await first.subscribe("t", 1), await second.subscribe("t", 1), await second.subscribe("t")],
+    [1, 0x97, 0],
+  );
 });
