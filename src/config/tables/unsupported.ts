@@ -8,7 +8,7 @@ export const refuse = (key: string, node: ConfigNode, reading: Reading): undefin
 const OFF_WORDS = ["", "false", "off", "disable", "disabled", "none", "never"];
 
 /** Whether a value is off or empty: `false`, 0, "", an empty list, or a block of such values. */
-export function isOff({ value }: ConfigNode): boolean {
+function isOff({ value }: ConfigNode): boolean {
   switch (value.kind) {
     case "boolean":
       return !value.value;

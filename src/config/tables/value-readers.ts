@@ -212,7 +212,7 @@ export function parseInteger(digits: string): number | null {
 }
 
 /** Splits `host:port` or `[v6]:port`. Returns null for any other format. */
-export function splitHostPort(address: string): { host: string; port: string } | null {
+function splitHostPort(address: string): { host: string; port: string } | null {
   const bracketed = /^\[([^\][]*)\]:([^:\][]*)$/.exec(address);
   const plain = /^([^:\][]*):([^:\][]*)$/.exec(address);
   const match = bracketed ?? plain;

@@ -18,7 +18,7 @@ const DOT = 46;
 const NOTHING = new Range();
 
 /** The numbers in the reply subject of a delivery. One instance is reused. */
-export class DeliveryInfo {
+class DeliveryInfo {
   seq = 0;
   consumerSeq = 0;
   pending = 0;

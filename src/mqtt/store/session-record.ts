@@ -5,7 +5,7 @@ import { objectOf } from "./json.ts";
 
 export const RECORD_VERSION = 1;
 
-export interface StoredFilter {
+interface StoredFilter {
   readonly filter: string;
   /** The subscription options byte of MQTT 5, with the granted QoS. */
   readonly options: number;

@@ -4,8 +4,9 @@ import type { TestContext } from "node:test";
 import { type Server, type StartOptions, startServer } from "../../../src/server/index.ts";
 import { Connection } from "../../../src/server/connection.ts";
 
-export const [CONNACK, PUBLISH, PUBACK, PUBREC, PUBREL, PUBCOMP] = [2, 3, 4, 5, 6, 7];
-export const [SUBACK, UNSUBACK, PINGRESP, DISCONNECT] = [9, 11, 13, 14];
+export const [CONNACK, PUBACK, PUBREC, PUBREL, PUBCOMP] = [2, 4, 5, 6, 7];
+export const [PINGRESP, DISCONNECT] = [13, 14];
+const [PUBLISH, SUBACK, UNSUBACK] = [3, 9, 11];
 
 /** Packets are strings with one character per byte. */
 export const bytes = (...values: number[]): string => String.fromCharCode(...values);
