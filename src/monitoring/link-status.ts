@@ -74,13 +74,15 @@ export interface SpoolEntry {
   readonly msgs: number;
   readonly bytes: number;
   readonly full: boolean;
+  /** 0 means no limit. */
+  readonly limits?: { readonly max_bytes: number; readonly max_msgs: number };
   readonly error?: string;
 }
 
 export interface LinkStatus {
   /** `warning`: up, with a problem. `off`: disabled or stopped on purpose. */
   readonly level: "up" | "warning" | "down" | "off";
-  /** For example "Down for 3 min: certificate expired. Next attempt in 12 s". */
+  /** For example "Down for 3 min: the hub's certificate expired. Next attempt in 12 s". */
   readonly text: string;
 }
 
@@ -88,11 +90,23 @@ const DUPLICATE_NAME = "another server uses the same server_name";
 
 /** Short causes for error texts. The first match applies. */
 const CAUSES: readonly (readonly [RegExp, string])[] = [
-  [/certificate has expired/, "certificate expired"],
+  [
+    /remote error: tls: expired certificate|this server's certificate has expired/,
+    "this server's certificate expired",
+  ],
+  [
+    /current time .*is before/,
+    "the hub's certificate is not valid yet, or this server's clock is behind",
+  ],
+  [/certificate has expired/, "the hub's certificate expired"],
   [/remote error: tls: certificate required/, "the hub requires a client certificate"],
   [/remote error: tls: .*certificate/, "the hub rejected this server's certificate"],
-  [/signed by unknown authority/, "certificate signed by an unknown authority"],
-  [/x509: certificate is (not )?valid for/, "certificate is for another host name"],
+  [
+    /may not accept this server's certificate/,
+    "the hub may have rejected this server's certificate",
+  ],
+  [/signed by unknown authority/, "the hub's certificate is signed by an unknown authority"],
+  [/x509: certificate is (not )?valid for/, "the hub's certificate is for another host name"],
   [/connection refused/, "connection refused"],
   [/no such host|ENOTFOUND/, "host name not found"],
   [/no route to host|network is unreachable/, "host unreachable"],
@@ -108,8 +122,9 @@ const CAUSES: readonly (readonly [RegExp, string])[] = [
 ];
 
 /** The cause of a `last_error` in a few words. An unknown error is returned as it is. */
-export function shortCause(error: string): string {
-  return CAUSES.find(([pattern]) => pattern.test(error))?.[1] ?? error.replace(/\.$/, "");
+export function shortCause(error: string, peer = "the hub"): string {
+  const cause = CAUSES.find(([pattern]) => pattern.test(error))?.[1];
+  return cause?.replace("the hub", peer) ?? error.replace(/\.$/, "");
 }
 
 /** A duration in milliseconds, in its largest unit: "12 s", "3 min", "5 h", "2 d". */

@@ -37,6 +37,8 @@ export class Connection implements WireHandler {
   /** Starts the TLS handshake of an outgoing connection when the engine asks for it. */
   startTls: (() => void) | null = null;
   onGone: ((error: Error | null) => void) | null = null;
+  /** Set if the connection ended while its link was open, with the error if there was one. */
+  loss: { readonly error: Error | null } | null = null;
   readonly #hub: ConnectionHub;
 
   constructor(wire: Wire, hub: ConnectionHub) {
@@ -73,6 +75,7 @@ export class Connection implements WireHandler {
   }
 
   mayKeep(bytes: number, error: Error | null): boolean {
+    this.#lost(error);
     return this.link !== null && this.#hub.going(this.link.id, error, bytes);
   }
 
@@ -90,14 +93,20 @@ export class Connection implements WireHandler {
 
   ended(): void {
     const link = this.link;
+    this.#lost(null);
     if (link === null) this.wire.destroy();
     else this.#hub.ended(link.id);
   }
 
   closed(error: Error | null): void {
     const link = this.link;
+    this.#lost(error);
     if (link !== null) this.#hub.gone(link.id, error);
     this.onGone?.(error);
+  }
+
+  #lost(error: Error | null): void {
+    if (this.link !== null) this.loss ??= { error };
   }
 }
 

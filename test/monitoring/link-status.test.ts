@@ -27,11 +27,11 @@ test("a remote that is down says for how long, why, and when it tries again", ()
   };
   assert.deepEqual(statusOf(down), {
     level: "down",
-    text: "Down for 3 min: certificate expired. Next attempt in 12 s",
+    text: "Down for 3 min: the hub's certificate expired. Next attempt in 12 s",
   });
   assert.equal(
     statusOf({ ...down, state: "handshake", nextRetry: null }).text,
-    "Down for 3 min: certificate expired. Connecting now",
+    "Down for 3 min: the hub's certificate expired. Connecting now",
   );
   assert.equal(statusOf({ state: "connecting" }).text, "Down for 0 s. Connecting now");
 });
@@ -57,6 +57,10 @@ test("a remote that was replaced within the last minute has a warning while it i
 test("known errors are shortened, and others are kept", () => {
   assert.equal(shortCause("dial tcp h:1: connect: connection refused"), "connection refused");
   assert.equal(shortCause("Authorization Violation"), "the hub rejected the credentials");
+  assert.equal(
+    shortCause("Stale Connection", "the other server"),
+    "the other server stopped answering",
+  );
   assert.equal(shortCause("Something new"), "Something new");
   assert.deepEqual([-5, 59_999, 60_000, 172_800_000].map(roughDuration), [
     "0 s",

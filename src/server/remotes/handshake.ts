@@ -18,6 +18,16 @@ const PROXY_TLS_MISMATCH =
   "TLS configuration mismatch: Hub requires TLS but leafnode remote is not configured for TLS. " +
   "When using a proxy, ensure TLS leafnode configuration matches the Hub requirements.";
 
+/** Go's names for the TLS alerts that OpenSSL names differently. */
+const ALERT_NAMES: Readonly<Record<string, string>> = {
+  CERTIFICATE_EXPIRED: "expired certificate",
+  CERTIFICATE_REVOKED: "revoked certificate",
+  CERTIFICATE_UNKNOWN: "unknown certificate",
+  UNKNOWN_CA: "unknown certificate authority",
+};
+
+const CLOSED_AFTER_TLS = "closed by the hub after the TLS handshake";
+
 export interface HandshakeHost {
   log(level: LogLevel, label: string, text: string): void;
   tlsEstablished(link: Link, tls: TlsState): void;
@@ -52,6 +62,7 @@ export class Handshake {
   readonly #remote: HandshakeRemote;
   readonly #connection: Connection;
   readonly #upgrade: Upgrade;
+  #ownCertificate: TlsState["ownCertificate"];
 
   constructor(
     host: HandshakeHost,
@@ -115,10 +126,28 @@ export class Handshake {
     }
   }
 
+  /**
+   * Why the hub ended the connection before the link was up, or "". In TLS 1.3 a hub rejects a
+   * client certificate only after the client's handshake has ended, and not always with an alert.
+   */
+  rejection(): string {
+    const { loss } = this.#connection;
+    if (loss === null) return "";
+    const code = loss.error !== null && "code" in loss.error ? String(loss.error.code) : "";
+    const alert = /^ERR_SSL_.*_ALERT_(\w+)$/.exec(code)?.[1];
+    if (alert !== undefined)
+      return `remote error: tls: ${ALERT_NAMES[alert] ?? alert.toLowerCase().replaceAll("_", " ")}`;
+    if (this.#ownCertificate === undefined) return "";
+    return this.#ownCertificate === "expired"
+      ? `${CLOSED_AFTER_TLS}: this server's certificate has expired`
+      : `${CLOSED_AFTER_TLS}: it may not accept this server's certificate`;
+  }
+
   async #startTls(link: Link): Promise<void> {
     const { options, dialler } = this.#remote;
     const timeoutMs = options.tls?.timeout ?? TLS_TIMEOUT;
     const state = await this.#upgrade.tls({ serverName: dialler.serverName, timeoutMs });
+    this.#ownCertificate = state.ownCertificate;
     this.#host.tlsEstablished(link, state);
   }
 

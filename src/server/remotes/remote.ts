@@ -244,7 +244,11 @@ export class Remote {
     this.#standbyFor = link.leaf?.duplicateOf ?? null;
     this.#droppedBefore += link.paced?.droppedMsgs ?? 0;
     this.#trafficBefore = addTraffic(this.#trafficBefore, link);
-    const error = link.leaf?.lastError || this.#handshake?.error || (link.shutdown.reason ?? "");
+    const stated = link.leaf?.lastError || this.#handshake?.error;
+    const rejection = stated || this.state === "up" ? "" : this.#handshake?.rejection();
+    if (rejection)
+      this.#host.log("error", link.label, `TLS leafnode handshake error: ${rejection}`);
+    const error = stated || rejection || (link.shutdown.reason ?? "");
     this.#handshake = null;
     this.#loop.down(error, link.leaf?.connectDelay ?? 0);
   }

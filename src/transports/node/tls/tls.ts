@@ -131,9 +131,12 @@ export function upgradeClientTls(
     host: options.serverName,
     ...(isAddress ? {} : { servername: options.serverName }),
   });
-  return handshake(wire, socket, options.timeoutMs, "secureConnect", () =>
-    checkPinned(socket, tls.pinnedCerts),
-  );
+  return handshake(wire, socket, options.timeoutMs, "secureConnect", () => {
+    const state = checkPinned(socket, tls.pinnedCerts);
+    const { valid_to: end }: { valid_to?: string } = socket.getCertificate() ?? {};
+    if (end === undefined) return state;
+    return { ...state, ownCertificate: Date.parse(end) < Date.now() ? "expired" : "current" };
+  });
 }
 
 /**
@@ -263,7 +266,7 @@ const GO_TEXTS: Readonly<Record<string, { text: string; probe: boolean }>> = {
     probe: false,
   },
   CERT_NOT_YET_VALID: {
-    text: "tls: failed to verify certificate: x509: certificate has expired or is not yet valid",
+    text: "tls: failed to verify certificate: x509: certificate has expired or is not yet valid: current time is before its start",
     probe: false,
   },
   ERR_SSL_WRONG_VERSION_NUMBER: notTls(),
@@ -289,6 +292,8 @@ const GO_TEXTS: Readonly<Record<string, { text: string; probe: boolean }>> = {
     text: "remote error: tls: bad certificate",
     probe: false,
   },
+  ERR_SSL_SSLV3_ALERT_CERTIFICATE_EXPIRED: ownCertificateExpired(),
+  "ERR_SSL_SSL/TLS_ALERT_CERTIFICATE_EXPIRED": ownCertificateExpired(),
   ERR_SSL_SSLV3_ALERT_CERTIFICATE_UNKNOWN: {
     text: "remote error: tls: unknown certificate",
     probe: false,
@@ -306,6 +311,10 @@ function unknownAuthority(): { text: string; probe: boolean } {
     text: "tls: failed to verify certificate: x509: certificate signed by unknown authority",
     probe: false,
   };
+}
+
+function ownCertificateExpired(): { text: string; probe: boolean } {
+  return { text: "remote error: tls: expired certificate", probe: false };
 }
 
 function notTls(): { text: string; probe: boolean } {
