@@ -23,13 +23,15 @@ export interface SpoolView {
     readonly isFull: boolean;
     readonly error: string;
   };
+  /** 0 means no limit. */
+  readonly limits: { readonly maxBytes: number; readonly maxMsgs: number };
   /** Whether the spool takes messages on this subject. */
   covers(subject: Latin1): boolean;
 }
 
 export function spoolJson(view: SpoolView | undefined): JsonObject | undefined {
   if (view === undefined) return undefined;
-  const { state } = view;
+  const { state, limits } = view;
   const { maxBytes, maxMsgs, maxAge, noInterest } = state.discarded;
   return {
     msgs: state.msgs,
@@ -40,6 +42,7 @@ export function spoolJson(view: SpoolView | undefined): JsonObject | undefined {
     discarded: { max_bytes: maxBytes, max_msgs: maxMsgs, max_age: maxAge, no_interest: noInterest },
     damaged: state.damaged,
     full: state.isFull,
+    limits: { max_bytes: limits.maxBytes, max_msgs: limits.maxMsgs },
     error: omit(state.error),
     path: omit(view.path),
   };

@@ -22,6 +22,26 @@ export function labelSet(labels: Readonly<Record<string, string | number>>): str
   return parts.join("");
 }
 
+/**
+ * Keeps the label sets of a list apart, because Prometheus drops or rejects a repeated series. The
+ * second equal set gets the label `duplicate="2"`, and so on.
+ */
+export class DistinctLabels {
+  readonly #counts = new Map<string, number>();
+
+  /** `labels` comes from `labelSet`, and is not empty. */
+  of(labels: string): string {
+    const count = (this.#counts.get(labels) ?? 0) + 1;
+    this.#counts.set(labels, count);
+    return count === 1 ? labels : withLabel(labels, "duplicate", count);
+  }
+}
+
+/** Adds a label to a label set that is not empty. */
+export function withLabel(labels: string, name: string, value: string | number): string {
+  return [labels.slice(0, -1), ",", name, '="', escaped(String(value)), '"}'].join("");
+}
+
 function escaped(value: string): string {
   if (!/[^ !#-[\]-~]/.test(value)) return value;
   const lines = value.split("\n").map((line) => printable(line).replace(/["\\]/g, "\\$&"));

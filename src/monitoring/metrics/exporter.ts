@@ -2,7 +2,7 @@
  * The `gnatsd_*` metrics, with the names, labels and units of `prometheus-nats-exporter`. Lists that
  * can be long are read from the engine, so that a scrape builds no JSON per connection.
  */
-import { isMetricName } from "../../core/bytes/prometheus.ts";
+import { DistinctLabels, isMetricName } from "../../core/bytes/prometheus.ts";
 import { each, KIND_CLIENT, KIND_LEAF, type Link, type Task } from "../../core/index.ts";
 import { snapshotLink } from "../connection-snapshot.ts";
 import { accountStat } from "../endpoints/accountz.ts";
@@ -130,8 +130,10 @@ function leafLabels(scrape: Scrape, { account, host, port, name }: Link): string
 
 export function* leafMetrics(scrape: Scrape, links: readonly Link[]): Task {
   scrape.add("gnatsd_leafz", scrape.labels(), { conn_nodes_total: links.length });
+  // Two remotes of one account can lead to different accounts of the same hub.
+  const distinct = new DistinctLabels();
   for (const link of links) {
-    scrape.add("gnatsd_leafz", leafLabels(scrape, link), {
+    scrape.add("gnatsd_leafz", distinct.of(leafLabels(scrape, link)), {
       info: 1,
       conn_rtt: seconds(link.rtt),
       conn_in_msgs: link.inMsgs,

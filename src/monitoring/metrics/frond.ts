@@ -1,5 +1,5 @@
 /** The `frond_*` metrics: remotes, incoming links, spools, mirrors and sources, and the process. */
-import { labelSet } from "../../core/bytes/prometheus.ts";
+import { DistinctLabels, labelSet, withLabel } from "../../core/bytes/prometheus.ts";
 import { DIALLER_STATES } from "../../core/links/dialler.ts";
 import { each, type Link, type Task } from "../../core/index.ts";
 import { hasDuplicateName, pendingBytes } from "../endpoints/linkz.ts";
@@ -27,6 +27,8 @@ const HELP = {
   link_pending_bytes: "Bytes that wait to be sent.",
   link_spool_messages: "Messages in the spool.",
   link_spool_bytes: "Bytes in the spool.",
+  link_spool_max_messages: "The spool's max_msgs. Absent without that limit.",
+  link_spool_max_bytes: "The spool's max_bytes. Absent without that limit.",
   link_spool_oldest_age_seconds: "The age of the oldest message in the spool.",
   link_spool_full: "1 if the spool is full.",
   link_spool_failing: "1 if the spool cannot be written.",
@@ -51,31 +53,40 @@ const HELP = {
 type Name = keyof typeof HELP;
 
 /** `server_name` identifies the server, because its ID changes at every start. */
+function labelsOf({ state }: Scrape, labels: Labels = {}): string {
+  return labelSet({ server_name: state.engine.options.serverName, ...labels });
+}
+
 function add(
-  { out, state }: Scrape,
-  labels: Labels,
+  { out }: Scrape,
+  labels: string,
   values: Partial<Record<Name, number | boolean | null>>,
 ): void {
-  const set = labelSet({ server_name: state.engine.options.serverName, ...labels });
   for (const [name, value] of Object.entries(values)) {
     const type = name.endsWith("_total") ? "counter" : "gauge";
-    out.metric(`frond_${name}`, type, HELP[name as Name]).add(set, value);
+    out.metric(`frond_${name}`, type, HELP[name as Name]).add(labels, value);
   }
 }
 
 /** `leaves` are the leaf links that are up. */
 export function* linkMetrics(scrape: Scrape, leaves: readonly Link[]): Task {
   const { remotes, spools } = scrape.state;
-  const labelsById = new Map<number | null, Labels>();
+  const labelsById = new Map<number | null, string>();
+  const distinct = new DistinctLabels();
   for (const remote of remotes) {
-    const labels = { remote: remote.id, account: remote.account, url: stableUrl(remote) };
+    const labels = labelsOf(scrape, {
+      remote: remote.id,
+      account: remote.account,
+      url: stableUrl(remote),
+    });
     labelsById.set(remote.id, labels);
     addRemote(scrape, labels, remote);
     yield;
   }
   for (const spool of spools) {
     const { remoteId, account, peer } = spool;
-    addSpool(scrape, labelsById.get(remoteId) ?? { account, peer }, spool);
+    const labels = labelsById.get(remoteId) ?? distinct.of(labelsOf(scrape, { account, peer }));
+    addSpool(scrape, labels, spool);
     yield;
   }
   let duplicates = 0;
@@ -83,13 +94,13 @@ export function* linkMetrics(scrape: Scrape, leaves: readonly Link[]): Task {
     if (link.leaf === null || link.leaf.solicited) continue;
     if (link.leaf.namesake !== null) duplicates++;
     const labels = { account: link.account.name, name: link.name, ip: link.host, port: link.port };
-    add(scrape, labels, {
+    add(scrape, distinct.of(labelsOf(scrape, labels)), {
       leaf_pending_bytes: pendingBytes(link),
       leaf_dropped_messages_total: link.paced?.droppedMsgs ?? 0,
     });
     yield;
   }
-  add(scrape, {}, { leaf_duplicate_names: duplicates });
+  add(scrape, labelsOf(scrape), { leaf_duplicate_names: duplicates });
 }
 
 /** The first configured URL without its login, because the current URL changes between attempts. */
@@ -97,7 +108,7 @@ function stableUrl({ configuredUrls: [first = ""] }: RemoteView): string {
   return first.replace(/^([a-z-]+:\/\/)?.*@/i, "$1");
 }
 
-function addRemote(scrape: Scrape, labels: Labels, remote: RemoteView): void {
+function addRemote(scrape: Scrape, labels: string, remote: RemoteView): void {
   const { link, state, traffic } = remote;
   const isMeasured = state === "up" && link !== null && link.rtt > 0;
   add(scrape, labels, {
@@ -117,14 +128,16 @@ function addRemote(scrape: Scrape, labels: Labels, remote: RemoteView): void {
     link_pending_bytes: link === null ? 0 : pendingBytes(link),
   });
   for (const one of Object.keys(DIALLER_STATES)) {
-    add(scrape, { ...labels, state: one }, { link_state: one === state });
+    add(scrape, withLabel(labels, "state", one), { link_state: one === state });
   }
 }
 
-function addSpool(scrape: Scrape, labels: Labels, { state }: SpoolView): void {
+function addSpool(scrape: Scrape, labels: string, { state, limits }: SpoolView): void {
   add(scrape, labels, {
     link_spool_messages: state.msgs,
     link_spool_bytes: state.bytes,
+    link_spool_max_messages: limits.maxMsgs || null,
+    link_spool_max_bytes: limits.maxBytes || null,
     link_spool_oldest_age_seconds: seconds(Math.ceil(state.oldestAge)),
     link_spool_full: state.isFull,
     link_spool_failing: state.error !== "",
@@ -138,19 +151,23 @@ function addSpool(scrape: Scrape, labels: Labels, { state }: SpoolView): void {
     no_interest: noInterest,
   };
   for (const [reason, count] of Object.entries({ ...counts, damaged: state.damaged })) {
-    add(scrape, { ...labels, reason }, { link_spool_discarded_messages_total: count });
+    add(scrape, withLabel(labels, "reason", reason), {
+      link_spool_discarded_messages_total: count,
+    });
   }
 }
 
 export function* sourcingMetrics(scrape: Scrape): Task {
   const { jetstream, now } = scrape.state;
+  // Sources can differ only in their transforms.
+  const distinct = new DistinctLabels();
   for (const account of jetstream?.accountNames() ?? []) {
     for (const stream of jetstream?.account(account)?.streams() ?? []) {
       yield* each(stream.sourcing(), ({ kind, origin, api, filters, state, lag, heardAt }) => {
         const filter = filters.join(" ");
         const age = heardAt === null ? null : Math.max(0, Math.floor(seconds(now - heardAt)));
         const labels = { account, stream: stream.name, kind, origin, api, filter };
-        add(scrape, labels, {
+        add(scrape, distinct.of(labelsOf(scrape, labels)), {
           sourcing_lag_messages: heardAt === null ? null : lag,
           sourcing_last_heard_age_seconds: age,
           sourcing_unreachable: state === "unreachable",
@@ -173,8 +190,8 @@ export function* processMetrics(scrape: Scrape): Task {
     event_loop_delay_p99_seconds: delay && seconds(delay.p99),
     event_loop_delay_max_seconds: delay && seconds(delay.max),
   };
-  add(scrape, {}, values);
+  add(scrape, labelsOf(scrape), values);
   yield* each(engine.limits.reached, ({ bound, account, times }) =>
-    add(scrape, { limit: bound, account }, { limit_reached_total: times }),
+    add(scrape, labelsOf(scrape, { limit: bound, account }), { limit_reached_total: times }),
   );
 }

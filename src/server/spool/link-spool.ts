@@ -83,6 +83,10 @@ export class LinkSpool implements Relay, SpoolView {
     return this.spool.state;
   }
 
+  get limits(): SpoolView["limits"] {
+    return this.spool.settings;
+  }
+
   get isSending(): boolean {
     return this.#peer?.isSending === true;
   }

@@ -4,11 +4,12 @@ import { readFileSync } from "node:fs";
 import { type TestContext, test } from "node:test";
 import { gunzipSync } from "node:zlib";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { LinkzReport } from "../../../src/monitoring/index.ts";
+import { linkStatus, type LinkzReport } from "../../../src/monitoring/index.ts";
 import { startServer, type Server, type StartOptions } from "../../../src/server/index.ts";
 import { RuntimeMeter } from "../../../src/server/node/diagnostics/runtime-meter.ts";
 import { directory } from "../../../src/testing/servers/directory.ts";
 import { samplesOf } from "../../support/prometheus.ts";
+import { issue, saved } from "../../transports/x509.ts";
 import { logged, start, until } from "../peers.ts";
 
 const HUB = { serverName: "hub", httpPort: -1, leafnodes: { host: "127.0.0.1", port: -1 } };
@@ -143,4 +144,62 @@ test("PROFILEZ records one CPU profile at a time, and names what it cannot do", 
     "Duration 16s should be between 0s and 15s",
   );
   assert.equal((await ask({ name: "mutex" })).error, 'Profile "mutex" not found');
+});
+
+test("a link's state says whose certificate is at fault", async (t) => {
+  const folder = directory();
+  const ca = issue({ subject: "/CN=ca" });
+  const caFile = saved(ca, folder, "ca").certFile;
+  const tls = (name: string, days: number, issuer = ca) => ({
+    ...saved(
+      issue({ subject: `/CN=${name}`, altNames: ["IP:127.0.0.1"], issuer, days }),
+      folder,
+      name,
+    ),
+    caFile,
+  });
+  const [good, old] = [tls("good", 2), tls("old", -1)];
+  const cases = [
+    [old, good, /: the hub's certificate expired/],
+    [good, old, /: this server's certificate expired/],
+    [good, { caFile }, /: the hub requires a client certificate/],
+    [
+      good,
+      tls("foreign", 2, issue({ subject: "/CN=other" })),
+      /rejected this server's certificate/,
+    ],
+  ] as const;
+  for (const [atHub, atLeaf, expected] of cases) {
+    const leafnodes = { ...HUB.leafnodes, tls: { ...atHub, verify: true } };
+    const { server: hub } = await start(t, { leafnodes });
+    const { server: leaf } = await leafOf(t, hub, {}, { tls: atLeaf });
+    await eventually(async () => {
+      const { remotes, now } = await linkz(leaf);
+      return remotes.some((remote) => expected.test(linkStatus(remote, now).text));
+    });
+    await leaf.stop();
+  }
+});
+
+test("links and sources that look alike have distinct series", async (t) => {
+  const accounts = Object.fromEntries(
+    ["x", "y"].map((user) => [user, { users: [{ user, password: "p" }] }]),
+  );
+  const { server: hub } = await start(t, { ...HUB, accounts });
+  const remotes = ["x", "y"].map((user) => ({ url: hub.leafUrl.replace("//", `//${user}:p@`) }));
+  const jetstream = { storeDir: directory() };
+  const { server: leaf } = await start(t, { httpPort: -1, jetstream, leafnodes: { remotes } });
+  await leaf.ready({ links: true });
+  const sources = ["b", "c"].map((dest) => ({
+    name: "O",
+    subject_transforms: [{ src: "a", dest }],
+  }));
+  await leaf.request("$JS.API.STREAM.CREATE.S", JSON.stringify({ name: "S", sources }));
+  const samples = await scrape(leaf);
+  for (const name of ["gnatsd_leafz_info", "frond_sourcing_unreachable"]) {
+    assert.deepEqual(
+      samples.named(name).map(({ labels }) => labels["duplicate"]),
+      [undefined, "2"],
+    );
+  }
 });
