@@ -1,5 +1,5 @@
 /** Formats numbers, sizes and times for the page. */
-import type { TopologyNode } from "../monitoring/dashboard/views.ts";
+import type { SpoolSize, TopologyNode } from "../monitoring/dashboard/views.ts";
 
 export { roughDuration as duration } from "../monitoring/link-status.ts";
 
@@ -30,6 +30,14 @@ export function size(bytes: number): string {
   const value = bytes / 1024 ** power;
   return `${Number(value.toFixed(power === 0 || value >= 100 ? 0 : 1))} ${SIZE_UNITS[power]}`;
 }
+
+/** "540 of 10,000 msgs", or "540 msgs" without a limit. */
+export const spoolCount = ({ msgs, maxMsgs }: SpoolSize, noun: string): string =>
+  maxMsgs > 0 ? `${count(msgs)} of ${plural(maxMsgs, noun)}` : plural(msgs, noun);
+
+/** "153 KiB of 1 GiB", or "153 KiB" without a limit. */
+export const spoolBytes = ({ bytes, maxBytes }: SpoolSize): string =>
+  maxBytes > 0 ? `${size(bytes)} of ${size(maxBytes)}` : size(bytes);
 
 export function roundTrip(ms: number | null): string {
   if (ms === null || ms === 0) return NONE;

@@ -42,9 +42,12 @@ test("the dashboard in Chromium", { skip: noChromium }, async (t) => {
     await site.expire("billing");
     for (let i = 0; i < 3; i++) site.leaf.publish("billing.invoice", "x");
     await row("billing")
-      .getByText(/certificate expired\. Next attempt in \d+\ss/)
+      .getByText(/the hub's certificate expired\. Next attempt in \d+\ss/)
       .waitFor();
     await row("billing").getByText("3 msgs").waitFor();
+    await row("billing")
+      .getByText(/B of \d+ [MG]iB/)
+      .waitFor();
     await page.getByRole("heading", { name: "1 of 5 links is down" }).waitFor();
     await page.locator(".node.down").getByText("billing").waitFor();
     await checkAccessibility(page);

@@ -6,6 +6,7 @@ import type { AddressInfo } from "node:net";
 import { test, type TestContext } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { finish } from "../../src/core/index.ts";
+import { BackgroundSamples } from "../../src/monitoring/dashboard/background-samples.ts";
 import { Fleet } from "../../src/monitoring/dashboard/fleet.ts";
 import { LinkHistory } from "../../src/monitoring/dashboard/link-history.ts";
 import { RateMeter } from "../../src/monitoring/dashboard/rates.ts";
@@ -133,7 +134,7 @@ test("dashboard: open pages are limited, and 0 turns it off", async (t) => {
   );
 });
 
-test("dashboard: nothing is recorded before a page opens, unless keep_history is set", async (t) => {
+test("dashboard: no event is recorded before a page opens, unless keep_history is set", async (t) => {
   for (const keepHistory of [false, true]) {
     const server = await start(t, { ui: { keepHistory } });
     // The files need no recording, but loading them waits for the dashboard's code.
@@ -349,6 +350,43 @@ test("dashboard: the history holds the last 15 minutes", async (t) => {
   const { times, series } = history.chart(history.rows[0], (at) => at - state.now);
   deepEqual([times[0], times.at(-1)], [100_000, 998_000]);
   deepEqual([series.msgsOut[0], series.msgsOut.at(-1)], [50, 499]);
+});
+
+test("dashboard: charts start with the background samples of the last 15 minutes", async (t) => {
+  const { hub, leaf } = await hubAndLeaf(t);
+  for (const server of [hub, leaf]) {
+    const state = server.inner.monitorState();
+    const link = [...state.engine.links].find((one) => one.leaf !== null);
+    ok(link);
+    const background = new BackgroundSamples();
+    for (let i = 0; i <= 100; i++) {
+      link.outMsgs += 10 * i;
+      finish(background.sample({ ...state, now: state.now + 10_000 * i }));
+    }
+    const history = new LinkHistory();
+    const now = state.now + 1_004_000;
+    finish(history.recall(background, now));
+    finish(history.sample({ ...state, now }));
+    ok(history.rows[0]);
+    const { times, series } = history.chart(history.rows[0], (at) => at - state.now);
+    deepEqual([times[0], times.at(-1)], [110_000, 1_004_000]);
+    deepEqual([series.msgsOut[2], series.msgsOut.at(-2)], [12, 100]);
+  }
+});
+
+test("dashboard: a page that opens after an outage knows the hub's name", async (t) => {
+  const { leaf } = await hubAndLeaf(t);
+  await leaf.inner.dashboard.sampleLinks();
+  await leaf.inner.slices.caughtUp();
+  leaf.remotes.disable(1);
+  equal((await view(leaf, "links")).rows[0]?.name, "hub");
+});
+
+test("dashboard: control characters in names are escaped, and the link's page opens", async (t) => {
+  const { hub } = await hubAndLeaf(t, { serverName: "a\u202eb" });
+  const [row] = (await view(hub, "links")).rows;
+  equal(row?.name, String.raw`a\u202eb`);
+  equal((await view(hub, "link", `key=${encodeURIComponent(row.key)}`)).link.name, row.name);
 });
 
 test("dashboard: rates survive a counter that restarts", () => {

@@ -47,7 +47,7 @@ export const UI = defineSchema<UiOptions>({
       kind: flag,
       fallback: UI_DEFAULTS.keepHistory,
       reload: "hot",
-      doc: "Record charts and events also while no page is open.",
+      doc: "Record events and detailed charts of all links also while no page is open.",
     },
   },
 });

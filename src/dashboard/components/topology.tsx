@@ -22,6 +22,7 @@ export function Topology(): VNode {
     <section class="card" aria-label="Topology">
       <div class="card-head">
         <h2>Topology</h2>
+        <p class="muted">Each rate is the link's messages in and out together.</p>
       </div>
       <div class="topology" ref={box} style={{ height: `${height}px` }}>
         <svg class="edges" aria-hidden="true">

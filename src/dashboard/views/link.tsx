@@ -5,7 +5,7 @@ import { useView } from "../api.ts";
 import { Actions } from "../components/actions.tsx";
 import { Chart } from "../components/charts.tsx";
 import { State } from "../components/status.tsx";
-import { KIND_NAMES, plural, rate, roundTrip, sentence, size } from "../format.ts";
+import { KIND_NAMES, rate, roundTrip, sentence, size, spoolBytes, spoolCount } from "../format.ts";
 
 export function LinkPage({ id, status }: { id: string; status: Status }): VNode {
   const { data, failure } = useView("link", { key: id });
@@ -32,7 +32,7 @@ function Details({
     ["Kind", KIND_NAMES[link.kind]],
     ["Address", link.address],
     ["Account", link.account],
-    ["Spool", spool ? `${plural(spool.msgs, "message")}, ${size(spool.bytes)}` : ""],
+    ["Spool", spool ? `${spoolCount(spool, "message")}, ${spoolBytes(spool)}` : ""],
     ...link.details,
   ];
   return (

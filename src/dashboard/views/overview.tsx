@@ -6,7 +6,18 @@ import { Sparkline } from "../components/charts.tsx";
 import { Icon, Pair, Rate, State } from "../components/status.tsx";
 import { type Column, TableCard, useTable } from "../components/table.tsx";
 import { Topology } from "../components/topology.tsx";
-import { count, KIND_NAMES, linkHref, NONE, plural, rate, roundTrip, size } from "../format.ts";
+import {
+  count,
+  KIND_NAMES,
+  linkHref,
+  NONE,
+  plural,
+  rate,
+  roundTrip,
+  size,
+  spoolBytes,
+  spoolCount,
+} from "../format.ts";
 
 type Row = LinksView["rows"][number];
 
@@ -32,7 +43,7 @@ const COLUMNS: readonly Column<Row>[] = [
     title: "Spool",
     look: "number",
     cell: ({ spool }) =>
-      spool ? <Pair below={size(spool.bytes)}>{plural(spool.msgs, "msg")}</Pair> : NONE,
+      spool ? <Pair below={spoolBytes(spool)}>{spoolCount(spool, "msg")}</Pair> : NONE,
   },
   { title: "Traffic", look: "extra", cell: (row) => <Sparkline values={row.trend} /> },
 ];
@@ -46,6 +57,11 @@ export function Overview({ status }: { status: Status }): VNode {
       <Topology />
       <TableCard
         title="Links"
+        note={
+          status.spooled
+            ? "A spool keeps outgoing messages until the other server has received them."
+            : ""
+        }
         state={table}
         live={useView("links", table.query)}
         columns={COLUMNS}
@@ -90,7 +106,7 @@ function Problems({ status }: { status: Status }): VNode {
                 <a href={linkHref(key)}>{name}</a> — {text}.
                 {spool !== null &&
                   spool.msgs > 0 &&
-                  ` Its spool holds ${plural(spool.msgs, "message")}.`}
+                  ` The spool keeps ${spoolCount(spool, "message")} (${spoolBytes(spool)}) to send later.`}
               </p>
             ))}
             {unlisted > 0 && <p>The table of links lists {count(unlisted)} more.</p>}
@@ -122,7 +138,9 @@ function Figures({ status }: { status: Status }): VNode {
       rates ? `${rate(rates.msgsOut)}/s` : NONE,
       rates ? `${size(rates.bytesOut)}/s` : "",
     ],
-    ...(spooled ? [["Spooled messages", count(spooled.msgs), size(spooled.bytes)]] : []),
+    ...(spooled
+      ? [["Waiting in spools", count(spooled.msgs), `msgs, ${size(spooled.bytes)}`]]
+      : []),
   ];
   return (
     <dl class="figures">

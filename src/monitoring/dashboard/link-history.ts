@@ -4,6 +4,7 @@ import { linkz } from "../endpoints/linkz.ts";
 import { roughDuration } from "../link-status.ts";
 import type { MonitorState } from "../state.ts";
 import { serverTraffic } from "../traffic.ts";
+import { type BackgroundSamples, COLUMNS, HISTORY } from "./background-samples.ts";
 import type { FleetServer } from "./fleet.ts";
 import { type FullReport, type LinkSample, linkSamples, plainSample } from "./link-samples.ts";
 import { compareNames, SEVERITY } from "./paging.ts";
@@ -11,11 +12,9 @@ import { RateMeter } from "./rates.ts";
 import type { LinkRow, LinkView, Series } from "./views.ts";
 
 export const SAMPLE_INTERVAL: Millis = 2000;
-export const HISTORY: Millis = 15 * 60_000;
 const SLOTS = HISTORY / SAMPLE_INTERVAL;
 /** Each link's history takes 11 kB. Further links have rates but no charts. */
 const MAX_CHARTED_LINKS = 2000;
-const COLUMNS = ["msgsIn", "msgsOut", "bytesIn", "bytesOut", "rtt", "spool"] as const;
 const TREND_POINTS = 45;
 
 interface Track {
@@ -37,6 +36,27 @@ export class LinkHistory {
   /** The number of slots filled so far. */
   #count = 0;
 
+  /** Fills the history up to `now` with the samples from before the recording. Call it first. */
+  *recall(background: BackgroundSamples, now: Millis): Task {
+    const length = Math.min(
+      SLOTS - 1,
+      Math.floor((now - (background.since ?? now)) / SAMPLE_INTERVAL),
+    );
+    for (; this.#count < length; this.#count++)
+      this.#times[this.#count] = now - (length - this.#count) * SAMPLE_INTERVAL;
+    const sources = Array.from(this.#times.subarray(0, length), (at) => background.slotAt(at));
+    for (const [key, earlier] of background.tracks) {
+      const track = this.#newTrack(earlier.name);
+      this.#tracks.set(key, track);
+      for (const i of COLUMNS.keys())
+        track.values?.set(
+          sources.map((slot) => earlier.value(slot, i)),
+          i * SLOTS,
+        );
+      yield;
+    }
+  }
+
   *sample(state: MonitorState, others: readonly FleetServer[] = []): Task {
     const { now } = state;
     const report = (yield* linkz(state)) as unknown as FullReport;
@@ -54,7 +74,7 @@ export class LinkHistory {
       const track = this.#tracks.get(sample.key) ?? this.#newTrack(sample.name);
       tracks.set(sample.key, track);
       if (track.values !== null) charted++;
-      if (totals !== null) track.name = sample.name;
+      if (totals !== null || track.name === "") track.name = sample.name;
       const row = { ...sample, name: track.name, rates: track.meter.read(totals, now) };
       const point = { ...row.rates, rtt: row.rtt, spool: row.spool?.bytes };
       for (const [i, column] of COLUMNS.entries())

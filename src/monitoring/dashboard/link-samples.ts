@@ -9,6 +9,7 @@ import {
   shortCause,
   type SpoolEntry,
 } from "../link-status.ts";
+import { linkKey, remoteKey } from "./background-samples.ts";
 import type { Flow, LinkKind, LinkRow } from "./views.ts";
 
 export interface LinkSample extends Omit<LinkRow, "rates"> {
@@ -55,7 +56,7 @@ export function flowOf(received: Counts | undefined, sent: Counts | undefined): 
 /** A link that is up, of which only the name is known. */
 export function plainSample(kind: LinkKind, name: string, account = ""): LinkSample {
   return {
-    key: JSON.stringify([kind, account, name]),
+    key: linkKey(kind, account, name),
     kind,
     remoteId: null,
     name,
@@ -114,7 +115,7 @@ function remoteSample(entry: RemoteEntry, now: string): LinkSample {
   const address = entry.url.replace(/^\w[\w-]*:\/\//, "");
   return {
     ...sample,
-    key: `remote:${entry.id}`,
+    key: remoteKey(entry.id),
     kind: "remote",
     remoteId: entry.id,
     name: sample.name || address,
@@ -168,13 +169,16 @@ function downSample(kind: LinkKind, name: string, address: string, dial: Dialled
     ...plainSample(kind, name),
     address,
     level: "down",
-    status: error === "" ? "Down. Connecting now" : `Down: ${shortCause(error)}`,
+    status:
+      error === "" ? "Down. Connecting now" : `Down: ${shortCause(error, "the other server")}`,
     error,
     details: [["Failed attempts", String(dial.attempts)]],
   };
 }
 
-const sizeOf = ({ msgs, bytes }: SpoolEntry): LinkRow["spool"] => ({ msgs, bytes });
+function sizeOf({ msgs, bytes, limits }: SpoolEntry): LinkRow["spool"] {
+  return { msgs, bytes, maxMsgs: limits?.max_msgs ?? 0, maxBytes: limits?.max_bytes ?? 0 };
+}
 
 /** Null for a round trip that has not been measured. */
 function millis(duration: string | null | undefined): number | null {

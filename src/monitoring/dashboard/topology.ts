@@ -22,7 +22,7 @@ export function* topology(self: FleetServer, others: readonly FleetServer[]): Ta
   const byName = new Map(others.map((server) => [server.name, server]));
   const placed = new Set([self.name]);
   const clusters = new Set([self.cluster]);
-  const root = branch({ ...plainEdge(self.name, "self"), rates: self.rates }, self.cluster, null);
+  const root = branch(plainEdge(self.name, "self"), self.cluster, null);
   const queue = [root];
   for (const parent of queue) {
     const edges =

@@ -21,6 +21,14 @@ export interface Paged<Row> {
   readonly rows: readonly Row[];
 }
 
+/** A limit of 0 means none. */
+export interface SpoolSize {
+  readonly msgs: number;
+  readonly bytes: number;
+  readonly maxMsgs: number;
+  readonly maxBytes: number;
+}
+
 export interface LinkRow {
   /** Identifies the link across reconnections. */
   readonly key: string;
@@ -37,7 +45,7 @@ export interface LinkRow {
   readonly rtt: number | null;
   /** Null while the link is down, and until it has been sampled twice. */
   readonly rates: Flow | null;
-  readonly spool: { readonly msgs: number; readonly bytes: number } | null;
+  readonly spool: SpoolSize | null;
   /** Further labels and values for the link's own page. */
   readonly details: readonly (readonly [string, string])[];
 }

@@ -123,6 +123,7 @@ export function attach(
     inBackground(server.log.bind(server), "ui", check(), () => response.writeHead(401).end());
     return true;
   };
+  if (ui !== false) server.dashboard.attached();
   const { upgrades, requests } = handlersOf(from as Emitter);
   upgrades.add(take);
   requests.add(serve);

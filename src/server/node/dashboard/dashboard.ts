@@ -1,10 +1,11 @@
 /**
- * Answers the requests below `/ui`: the page's files, its data and its actions. It records history
- * only while a page is open, unless `keep_history` is set.
+ * Answers the requests below `/ui`: the page's files, its data and its actions. It records the full
+ * history only while a page is open, unless `keep_history` is set.
  */
 import { createHash } from "node:crypto";
 import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from "node:http";
-import { type Millis, stackOf, type Task } from "../../../core/index.ts";
+import { type Millis, printable, stackOf, type Task } from "../../../core/index.ts";
+import type { BackgroundSamples } from "../../../monitoring/dashboard/background-samples.ts";
 import { SAMPLE_INTERVAL } from "../../../monitoring/dashboard/link-history.ts";
 import type { Views } from "../../../monitoring/dashboard/views.ts";
 import { MonitorError } from "../../../monitoring/index.ts";
@@ -37,13 +38,15 @@ interface Reply {
 
 export class Dashboard {
   readonly #host: DashboardHost;
+  readonly #background: () => BackgroundSamples | null;
   readonly #pages = new OpenPages();
   readonly #timer = new Timer(() => this.#tick(), { unref: true });
   #recording: Recording | null = null;
   #lastRequest: Millis = -Infinity;
 
-  constructor(host: DashboardHost) {
+  constructor(host: DashboardHost, background: () => BackgroundSamples | null) {
     this.#host = host;
+    this.#background = background;
   }
 
   /** `path` is the part after `/ui`. */
@@ -72,12 +75,13 @@ export class Dashboard {
   #started(): Recording {
     if (this.#host.isStopping) throw new MonitorError(503, "the server is stopping");
     if (this.#recording === null) this.#timer.after(SAMPLE_INTERVAL);
-    return (this.#recording ??= new Recording(this.#host));
+    return (this.#recording ??= new Recording(this.#host, this.#background()));
   }
 
   #tick(): void {
     const recording = this.#recording;
-    if (!this.#host.options.ui.keepHistory && now() - this.#lastRequest > LINGER) this.stop();
+    const { keepHistory, maxPages } = this.#host.options.ui;
+    if (maxPages === 0 || (!keepHistory && now() - this.#lastRequest > LINGER)) this.stop();
     else {
       // The next sample is scheduled after this one, so that samples cannot pile up under load.
       void recording?.sample().then(() => {
@@ -130,7 +134,7 @@ export class Dashboard {
 
   *#render({ views }: Recording, name: keyof Views, query: URLSearchParams): Task<Reply> {
     try {
-      const body = JSON.stringify(yield* views[name](this.#host.monitorState(), query));
+      const body = JSON.stringify(yield* views[name](this.#host.monitorState(), query), escapeText);
       return { status: 200, headers: { "Content-Type": "application/json" }, body };
     } catch (error) {
       if (error instanceof MonitorError) return refusal(error);
@@ -156,6 +160,14 @@ export class Dashboard {
     await this.#recording?.sample();
     return { status: 204 };
   }
+}
+
+/**
+ * Escapes texts as the log does. A bidirectional control in a name would otherwise reorder the text
+ * next to it. The page sends keys back, so they stay as they are.
+ */
+function escapeText(member: string, value: unknown): unknown {
+  return typeof value === "string" && member !== "key" ? printable(value) : value;
 }
 
 function refusal(error: unknown): Reply {

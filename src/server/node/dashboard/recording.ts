@@ -1,7 +1,11 @@
 /** Everything that the dashboard collects over time, and the views that are made from it. */
 import { gather, sorted, type Task, atOnce } from "../../../core/index.ts";
 import type { FleetServer } from "../../../monitoring/dashboard/fleet.ts";
-import { HISTORY, LinkHistory } from "../../../monitoring/dashboard/link-history.ts";
+import {
+  type BackgroundSamples,
+  HISTORY,
+} from "../../../monitoring/dashboard/background-samples.ts";
+import { LinkHistory } from "../../../monitoring/dashboard/link-history.ts";
 import { compareNames, isProblem, matching, pageOf } from "../../../monitoring/dashboard/paging.ts";
 import * as tables from "../../../monitoring/dashboard/tables.ts";
 import { topology } from "../../../monitoring/dashboard/topology.ts";
@@ -43,12 +47,14 @@ export class Recording {
     explain: (state, query) => tables.explanation(state, query, this.#history.rows),
   };
 
-  constructor(host: DashboardHost) {
+  constructor(host: DashboardHost, background: BackgroundSamples | null) {
     this.#host = host;
     this.poller = new FleetPoller(host);
     this.#source = host.events.read();
     inBackground(host.log.bind(host), "dashboard", this.#readEvents(), () => {});
-    host.slices.add(this.#recallClosed(host.monitorState()));
+    const state = host.monitorState();
+    host.slices.add(this.#recallClosed(state));
+    if (background !== null) host.slices.add(this.#history.recall(background, state.now));
     this.ready = this.sample();
   }
 
