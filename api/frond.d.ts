@@ -347,7 +347,9 @@ interface UiInput {
      * The most dashboard pages that may be open at once. 0 turns the dashboard off. Default: `16`.
      */
     readonly maxPages?: number | undefined;
-    /** Record charts and events also while no page is open. Default: `false`. */
+    /**
+     * Record events and detailed charts of all links also while no page is open. Default: `false`.
+     */
     readonly keepHistory?: boolean | undefined;
 }
 interface AuthorizationInput {
