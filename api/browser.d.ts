@@ -683,7 +683,8 @@ declare class Leaf {
     request(subject: string, data?: Data, options?: RequestOptions & InAccount): Promise<Message>;
     /**
      * Resolves when everything published so far has been routed or stored in its spool, and the
-     * connected hubs have received the subscriptions.
+     * connected hubs have received the subscriptions. Rejects with `STORE_FAILED` if the browser's
+     * storage refuses a spool's messages. They then wait in memory, so do not publish them again.
      */
     flush(options?: InAccount): Promise<void>;
     /** Yields the leaf node's events from now until it stops. */
@@ -694,7 +695,7 @@ declare class Leaf {
     }): Explanation;
     /** Connects an official client (`@nats-io/nats-core`) to this leaf node without a socket. */
     connect(options?: ConnectionOptions): Promise<NatsConnection>;
-    /** Closes the links and the spools. Another tab can then open the same spools. */
+    /** Stores what was published, and closes the links and the spools for another tab to open. */
     stop(): Promise<void>;
     [Symbol.asyncDispose](): Promise<void>;
 }

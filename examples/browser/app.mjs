@@ -49,8 +49,9 @@ element("compose").addEventListener("submit", (event) => {
   element("text").value = "";
 });
 
-// ...and another reacts, with or without a hub. flush() resolves when the note is stored.
-leaf.subscribe("notes.new", () => void leaf.flush().then(render));
+// ...and another reacts, with or without a hub. flush() settles when the note is stored,
+// or when the storage has failed; `render` shows that too.
+leaf.subscribe("notes.new", () => void leaf.flush().then(render, render));
 
 leaf.subscribe("office.filed", (message) => element("filed").prepend(item(message.string())));
 

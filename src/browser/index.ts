@@ -16,6 +16,7 @@ import type { Data, Message } from "../server/program/message.ts";
 import { interestReady, linksReady } from "../server/program/ready.ts";
 import type { RequestOptions } from "../server/program/requests.ts";
 import { type ProgramSpool, programSpools } from "../server/program/spools.ts";
+import { StartError } from "../server/start-error.ts";
 import { Remotes } from "../server/remotes/remotes.ts";
 import type { LeafOptions, LeafRemoteInput } from "./input.ts";
 import { LeafNode } from "./leaf-node.ts";
@@ -123,10 +124,15 @@ export class Leaf {
 
   /**
    * Resolves when everything published so far has been routed or stored in its spool, and the
-   * connected hubs have received the subscriptions.
+   * connected hubs have received the subscriptions. Rejects with `STORE_FAILED` if the browser's
+   * storage refuses a spool's messages. They then wait in memory, so do not publish them again.
    */
   async flush(options: InAccount = {}): Promise<void> {
     await this.#clients.of(options.account).flush();
+    for (const { peer, error, msgs } of this.spools) {
+      if (error === "" || msgs === 0) continue;
+      throw new StartError("STORE_FAILED", `Can't write the spool for ${peer}: ${error}`);
+    }
   }
 
   /** Yields the leaf node's events from now until it stops. */
@@ -148,8 +154,9 @@ export class Leaf {
     return connect(this.#node, options);
   }
 
-  /** Closes the links and the spools. Another tab can then open the same spools. */
+  /** Stores what was published, and closes the links and the spools for another tab to open. */
   stop(): Promise<void> {
+    this.#clients.sendNow();
     return this.#node.stop();
   }
 

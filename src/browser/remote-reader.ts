@@ -41,6 +41,11 @@ const URLS = list<ServerUrl>({
   },
 });
 
+const RULES = list<string>({
+  expected: "a subject without {{account-hash()}}",
+  read: (value) => SUBJECTS.read([value])?.find((subject) => !subject.includes("{{")),
+});
+
 const SEED: Kind<string> = {
   expected: "a user seed (SU…)",
   read: (value) => (typeof value === "string" && isUserSeed(value) ? value : undefined),
@@ -63,8 +68,8 @@ export class BrowserRemoteReader implements RemoteReader<LeafRemoteInput> {
     const remote: LeafRemoteOptions = {
       urls: urls.map((url) => (login === null ? url : withUser(url, login))),
       ...this.#keys(fields),
-      denyImports: fields.get("denyImports", SUBJECTS) ?? [],
-      denyExports: fields.get("denyExports", SUBJECTS) ?? [],
+      denyImports: fields.get("denyImports", RULES) ?? [],
+      denyExports: fields.get("denyExports", RULES) ?? [],
       allowImports: fields.get("allowImports", SUBJECTS),
       allowExports: fields.get("allowExports", SUBJECTS),
       noRandomize: fields.get("noRandomize", FLAG) ?? false,
@@ -135,6 +140,8 @@ function readSpool(fields: Fields): SpoolOptions {
     `but not 1 to ${MIN_SPOOL_BYTES - 1}`,
     (n) => n === 0 || n >= MIN_SPOOL_BYTES,
   );
+  // Each IndexedDB write is durable. "always" would only make `flush()` hang on a full storage.
+  const sync = fields.get("sync", either(word("always"), INTERVAL));
   const spool: SpoolOptions = {
     subjects: fields.get("subjects", SUBJECTS) ?? [],
     store: fields.get("store", word("file", "memory")) ?? "file",
@@ -143,7 +150,7 @@ function readSpool(fields: Fields): SpoolOptions {
     maxMsgs: fields.get("maxMsgs", COUNT) ?? 0,
     maxAge: fields.get("maxAge", DURATION) ?? 24 * 3_600_000,
     discard: fields.get("discard", word("old", "new")) ?? "old",
-    sync: fields.get("sync", either(word("always"), INTERVAL)) ?? 120_000,
+    sync: typeof sync === "number" ? sync : 120_000,
     rate: fields.get("rate", COUNT) ?? 0,
     noInterest: fields.get("noInterest", either(word("keep", "drop"), INTERVAL)) ?? "keep",
     requests: fields.get("requests", FLAG) ?? false,

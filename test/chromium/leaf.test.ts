@@ -3,7 +3,7 @@ import { deepEqual, equal, match, ok, rejects } from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { credsAuthenticator } from "@nats-io/transport-node";
+import { credsAuthenticator, headers } from "@nats-io/transport-node";
 import type { Page, Worker } from "playwright-core";
 import { build } from "vite";
 import type { LeafRemoteInput } from "../../src/browser/index.ts";
@@ -161,6 +161,33 @@ test("a leaf node in a browser", { skip: noChromium }, async (all) => {
     );
 
     await all.test(
+      `${kind.name}: queue groups and rules work, and a trace-only message stays at the hub`,
+      options,
+      async (t) => {
+        const hub = await startHub(t, kind);
+        const page = await open();
+        await ask(page, { url: hub.url, denyExports: "notes.secret" });
+        await page.evaluate(async () => {
+          const note = (text: string) => void leaf.publish("notes.new", text);
+          leaf.subscribe("job", (message) => note(message.string()), { queue: "workers" });
+          leaf.subscribe("job", (message) => note(message.string()), { queue: "workers" });
+          leaf.subscribe("plain", (message) => note(message.string()));
+          leaf.publish("notes.secret", "denied");
+          await leaf.flush();
+        });
+        const traceOnly = headers();
+        traceOnly.set("Nats-Trace-Dest", "trace");
+        traceOnly.set("Nats-Trace-Only", "true");
+        hub.client.publish("plain", "traced", { headers: traceOnly });
+        hub.client.publish("job", "once");
+        hub.client.publish("plain", "last");
+        await arrived(hub, 2);
+        deepEqual(hub.notes, ["once", "last"]);
+        await page.close();
+      },
+    );
+
+    await all.test(
       `${kind.name}: credentials over wss, and large messages both ways`,
       options,
       async (t) => {
@@ -275,15 +302,39 @@ test("a leaf node in a browser", { skip: noChromium }, async (all) => {
     const error = await page.evaluate(async () => {
       for (let i = 0; i < 20; i++)
         leaf.publish("notes.new", crypto.getRandomValues(new Uint8Array(60_000)));
-      await leaf.flush();
-      return leaf.spools[0]?.error ?? "";
+      return leaf.flush().catch(({ code, message }) => `${code}: ${message}`);
     });
-    match(error, /storage for this site is full/);
+    match(error ?? "", /^STORE_FAILED: .*storage for this site is full/);
     await devtools.send("Storage.overrideQuotaForOrigin", { origin: site });
     await page.waitForFunction(() => leaf.spools[0]?.error === "");
+    await page.evaluate(() => leaf.flush());
     await page.reload();
     equal(await start(page), 20);
   });
+
+  await all.test(
+    "stop() stores the last message, and a cleared storage fails flush()",
+    async () => {
+      const page = await open();
+      await start(page);
+      await page.evaluate(() => (leaf.publish("notes.new", "last"), leaf.stop()));
+      const kept = await page.evaluate(async () => {
+        const spool = { subjects: "notes.>", sync: "always" } as const;
+        const remotes = [{ url: "ws://hub.invalid", disabled: true, spool }];
+        globalThis.leaf = await frond.startLeaf({ remotes });
+        return leaf.spools[0]?.msgs;
+      });
+      equal(kept, 1);
+      const devtools = await page.context().newCDPSession(page);
+      await devtools.send("Storage.clearDataForOrigin", {
+        origin: site,
+        storageTypes: "indexeddb",
+      });
+      const publish = page.evaluate(() => (leaf.publish("notes.new", "next"), leaf.flush()));
+      await rejects(publish, /Can't write the spool/);
+      await page.close();
+    },
+  );
 
   await all.test("a denied storage is reported", async () => {
     const page = await open();

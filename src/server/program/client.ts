@@ -167,6 +167,11 @@ export class ProgramClient implements Wire {
     });
   }
 
+  /** Passes the buffered output to the engine without waiting for the microtask. */
+  sendNow(): void {
+    this.#send();
+  }
+
   // The `Wire` interface, which the engine calls.
 
   get queued(): number {

@@ -31,6 +31,11 @@ export class ProgramClients {
     this.#isConfigured = isConfigured;
   }
 
+  /** Call this before a stop, which would drop the messages that were published in this turn. */
+  sendNow(): void {
+    for (const client of this.#clients.values()) client.sendNow();
+  }
+
   /** Returns the account's client, creating it on first use. */
   of(account = "$G"): ProgramClient {
     const server = this.#server;
