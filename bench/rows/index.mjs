@@ -8,6 +8,7 @@ import { latencyRows } from "./latency.mjs";
 import { leafRows } from "./leaf.mjs";
 import { messageRows } from "./messages.mjs";
 import { monitoringRows } from "./monitoring.mjs";
+import { mqttRows } from "./mqtt.mjs";
 import { processRows } from "./process.mjs";
 import { routeRows } from "./routes.mjs";
 import { serviceRows } from "./service.mjs";
@@ -23,6 +24,7 @@ export const rows = [
   ...latencyRows,
   ...burstRows,
   ...jetStreamRows,
+  ...mqttRows,
   ...processRows,
   ...browserRows,
   ...monitoringRows,
