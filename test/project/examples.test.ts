@@ -53,6 +53,18 @@ slowTest("jetstream.mjs: an outbox and a mirrored bucket work without the link",
   });
 });
 
+slowTest("mqtt-sensor.mjs: readings reach the hub after an outage", () => {
+  deepEqual(run("examples/mqtt-sensor.mjs"), {
+    code: 0,
+    lines: [
+      "offline: 3 readings in the spool",
+      "hub receives sensors.cellar.temperature: 11.5 °C",
+      "hub receives sensors.cellar.temperature: 11.8 °C",
+      "hub receives sensors.cellar.temperature: 12.1 °C",
+    ],
+  });
+});
+
 slowTest("cluster.mjs: a service that goes on when its server stops", () => {
   deepEqual(run("examples/cluster.mjs"), { code: 0, lines: ["42", "42 from n2"] });
 });
