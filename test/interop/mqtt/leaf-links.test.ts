@@ -133,10 +133,10 @@ for (const [pair, hubKind, leafKind] of [
 }
 
 test("MQTT 5 works through a nats-server hub", options("Frond's extensions"), async (t) => {
-  const hub = await startHub(t, natsServer, "");
+  const hub = await startHub(t, natsServer, store("hub"));
   const [east, west] = await Promise.all([
-    startLeaf(t, brokerProgram, hub, MQTT),
-    startLeaf(t, brokerProgram, hub, MQTT),
+    startLeaf(t, brokerProgram, hub, MQTT_IN_HUB_STORE),
+    startLeaf(t, brokerProgram, hub, MQTT_IN_HUB_STORE),
   ]);
   const asker = await deviceAt(t, east, { protocolVersion: 5 });
   const watcher = await deviceAt(t, west, { protocolVersion: 5 });
