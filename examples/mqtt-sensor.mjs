@@ -33,7 +33,7 @@ for (const degrees of ["11.5", "11.8", "12.1"]) {
     properties: { userProperties: { unit: "°C" } },
   });
 }
-console.log(`offline: ${leaf.spools[0]?.msgs} readings in the spool`);
+console.log(`offline: ${leaf.spools[0]?.msgs} messages in the spool`);
 
 // The link returns.
 leaf.remotes.enable(id);
