@@ -33,6 +33,7 @@ for (const degrees of ["11.5", "11.8", "12.1"]) {
     properties: { userProperties: { unit: "°C" } },
   });
 }
+// A reading at QoS 1 is spooled twice: for NATS subscribers, and for the MQTT sessions of the hub.
 console.log(`offline: ${leaf.spools[0]?.msgs} messages in the spool`);
 
 // The link returns.

@@ -57,7 +57,7 @@ slowTest("mqtt-sensor.mjs: readings reach the hub after an outage", () => {
   deepEqual(run("examples/mqtt-sensor.mjs"), {
     code: 0,
     lines: [
-      "offline: 3 messages in the spool",
+      "offline: 6 messages in the spool",
       "hub receives sensors.cellar.temperature: 11.5 °C",
       "hub receives sensors.cellar.temperature: 11.8 °C",
       "hub receives sensors.cellar.temperature: 12.1 °C",
