@@ -36,6 +36,18 @@ const VERBS: readonly (readonly [string, string, readonly RegExp[]])[] = [
   ["app", "account info", [/Account: APP/, /JetStream Account Information/]],
   ["app", "account report statistics", [/Server Statistics/, /\bdeep\b/]],
   ["app", "account report connections", [/NATS CLI/]],
+  ["app", "kv add K", []],
+  ["app", "kv put K key value", []],
+  ["app", "server check kv --bucket K --key key", [/OK/]],
+  ["app", "--js-domain deep stream add S --subjects s --defaults", []],
+  ["app", "request s hello", [/"domain":"deep"/]],
+  ["app", "--js-domain deep server check message --stream S --subject s --content hello", [/OK/]],
+  ["app", "--js-domain deep account backup saved -f", []],
+  ["app", "--js-domain deep stream rm S -f", []],
+  ["app", "--js-domain deep account restore saved", []],
+  ["app", "--js-domain deep stream get S 1", [/hello/]],
+  ["sys", "server request connections --name deep 1", [/"kind":"Leafnode"/]],
+  ["sys", "server account purge APP -f", [/initiated/]],
   ["sys", "server config reload DEEP -f", [/Server information for deep/]],
 ];
 
