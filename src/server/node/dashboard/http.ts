@@ -23,13 +23,16 @@ export const SECURITY_HEADERS = {
   "X-Content-Type-Options": "nosniff",
 };
 
+const CROSS_ORIGIN =
+  "cross-origin requests are refused; a proxy must pass on Host or send X-Forwarded-Host";
+
 const digest = (text: string): Buffer => createHash("sha256").update(text).digest();
 
 /** Throws unless the request may change something. `token` is the configured one. */
 export function authorize(request: IncomingMessage, token: string | null): void {
   if (token === null)
     throw new MonitorError(403, "the dashboard is read-only, because ui { token } is not set");
-  if (!isSameOrigin(request)) throw new MonitorError(403, "cross-origin requests are refused");
+  if (!isSameOrigin(request)) throw new MonitorError(403, CROSS_ORIGIN);
   // The `Authorization` header stays free for a proxy's own login.
   const given = String(request.headers["x-frond-token"] ?? "");
   // Digests have equal lengths, so the comparison does not reveal the token's length either.
