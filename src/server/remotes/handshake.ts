@@ -7,6 +7,7 @@ import { type ClosedState, type Link, type LogLevel, messageOf } from "../../cor
 import type { TlsState } from "../../core/index.ts";
 import { joinHostPort } from "../../transports/address-format.ts";
 import { NO_HANDLER, type Wire } from "../../transports/wire.ts";
+import { date } from "../clock.ts";
 import type { Connection } from "../connection.ts";
 import { TLS_TIMEOUT } from "../engine-options.ts";
 import type { Upgrade } from "../platform.ts";
@@ -62,7 +63,7 @@ export class Handshake {
   readonly #remote: HandshakeRemote;
   readonly #connection: Connection;
   readonly #upgrade: Upgrade;
-  #ownCertificate: TlsState["ownCertificate"];
+  #ownNotAfter: number | undefined;
 
   constructor(
     host: HandshakeHost,
@@ -137,8 +138,8 @@ export class Handshake {
     const alert = /^ERR_SSL_.*_ALERT_(\w+)$/.exec(code)?.[1];
     if (alert !== undefined)
       return `remote error: tls: ${ALERT_NAMES[alert] ?? alert.toLowerCase().replaceAll("_", " ")}`;
-    if (this.#ownCertificate === undefined) return "";
-    return this.#ownCertificate === "expired"
+    if (this.#ownNotAfter === undefined) return "";
+    return this.#ownNotAfter < date()
       ? `${CLOSED_AFTER_TLS}: this server's certificate has expired`
       : `${CLOSED_AFTER_TLS}: it may not accept this server's certificate`;
   }
@@ -147,7 +148,7 @@ export class Handshake {
     const { options, dialler } = this.#remote;
     const timeoutMs = options.tls?.timeout ?? TLS_TIMEOUT;
     const state = await this.#upgrade.tls({ serverName: dialler.serverName, timeoutMs });
-    this.#ownCertificate = state.ownCertificate;
+    this.#ownNotAfter = state.ownNotAfter;
     this.#host.tlsEstablished(link, state);
   }
 

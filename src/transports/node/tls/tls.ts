@@ -16,7 +16,7 @@ import { peek } from "../tcp/peek.ts";
 import type { SocketWire } from "../tcp/socket-wire.ts";
 import type { ClientTls, ServerTls } from "./tls-options.ts";
 import { isPinned } from "../../certificate-pins.ts";
-import { clearTimeout, dateNow, setTimeout } from "../../timers.ts";
+import { clearTimeout, setTimeout } from "../../timers.ts";
 
 /** The first byte of a TLS handshake record. */
 const TLS_HANDSHAKE = 0x16;
@@ -134,8 +134,7 @@ export function upgradeClientTls(
   return handshake(wire, socket, options.timeoutMs, "secureConnect", () => {
     const state = checkPinned(socket, tls.pinnedCerts);
     const { valid_to: end }: { valid_to?: string } = socket.getCertificate() ?? {};
-    if (end === undefined) return state;
-    return { ...state, ownCertificate: Date.parse(end) < dateNow() ? "expired" : "current" };
+    return end === undefined ? state : { ...state, ownNotAfter: Date.parse(end) };
   });
 }
 
