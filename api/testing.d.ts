@@ -51,8 +51,8 @@ interface TlsState {
     readonly peerCertificates: readonly PeerCertificate[];
     /** For a verified peer, the PEM chain from its certificate up to the trusted one in `ca_file`. */
     readonly verifiedChain?: () => readonly string[];
-    /** On an outgoing connection, the state of this side's certificate, if it has one. */
-    readonly ownCertificate?: "current" | "expired";
+    /** On an outgoing connection, when this side's certificate expires, in Unix milliseconds. */
+    readonly ownNotAfter?: number;
 }
 interface PeerCertificate {
     /** RFC 2253 text of the subject, most specific first (`CN=www,OU=Eng,O=Acme`). */
