@@ -133,10 +133,10 @@ for (const [pair, hubKind, leafKind] of [
 }
 
 test("MQTT 5 works through a nats-server hub", options("Frond's extensions"), async (t) => {
-  const hub = await startHub(t, natsServer, store("hub"));
+  const hub = await startHub(t, natsServer, "");
   const [east, west] = await Promise.all([
-    startLeaf(t, brokerProgram, hub, MQTT_IN_HUB_STORE),
-    startLeaf(t, brokerProgram, hub, MQTT_IN_HUB_STORE),
+    startLeaf(t, brokerProgram, hub, `${store("east")}\n${MQTT}`),
+    startLeaf(t, brokerProgram, hub, `${store("west")}\n${MQTT}`),
   ]);
   const asker = await deviceAt(t, east, { protocolVersion: 5 });
   const watcher = await deviceAt(t, west, { protocolVersion: 5 });
@@ -169,7 +169,8 @@ test("a spool replays MQTT messages to nats-server", options("Frond's extensions
   t.after(() => line.close());
   line.refuse(true);
   const link = remote(line.port, 'reconnect_max: "200ms", spool { subjects: "readings.>" }');
-  const sensor = await deviceAt(t, await start(t, brokerProgram, `${link}\n${MQTT}`));
+  const leaf = await start(t, brokerProgram, `${link}\n${store("leaf")}\n${MQTT}`);
+  const sensor = await deviceAt(t, leaf);
   for (const qos of EVERY_QOS) await sensor.publish("readings/a", `at ${qos}`, { qos });
   line.refuse(false);
   await sensor.publish("readings/a", "end");

@@ -323,7 +323,10 @@ onOneBroker("MQTT 5 reason codes", { skip: skipUnless("Frond's extensions"), con
       const device = await connect(scene, LOGIN);
       const limit = device.connack.properties?.maximumPacketSize ?? 0;
       ok(limit > 0);
-      device.client.publish(scene.id, "x".repeat(limit), () => {});
+      // MQTT.js refuses to send such a packet, so the test writes it to the socket.
+      const body = Buffer.concat([Buffer.from("\0\x01a\0"), Buffer.alloc(limit)]);
+      device.client.stream.write(Buffer.of(0x30, (body.length & 127) | 128, body.length >> 7));
+      device.client.stream.write(body);
       equal((await device.packet("disconnect")).reasonCode, 0x95);
     },
   },
