@@ -14,18 +14,27 @@ const GROUPS = "/proc/self/cgroup";
 /** With this many threads available, the limit is not reached by accident. */
 const PLENTY = 1024;
 
-/** If no thread is available, check again after this many ms. */
+/** The limits are read again after this many ms, until the pool has started. */
 const RETRY_INTERVAL = 1000;
 
 let size: number | undefined;
 let checkedAt = 0;
+let plentyUntil = 0;
 
 /**
  * Starts the pool now if the thread limit is tight or unknown, so that a peer cannot trigger it at
  * a bad time. Returns false if no thread is available.
  */
 export function prepareThreads(): boolean {
-  return (size === undefined && !isProcHidden() && threadsLeft() >= PLENTY) || poolThreads() > 0;
+  return (size === undefined && hasPlenty()) || poolThreads() > 0;
+}
+
+/** Reading the limits is a sixth of a server's start, so servers that start together share it. */
+function hasPlenty(): boolean {
+  if (performanceNow() < plentyUntil) return true;
+  if (isProcHidden() || threadsLeft() < PLENTY) return false;
+  plentyUntil = performanceNow() + RETRY_INTERVAL;
+  return true;
 }
 
 /** The pool's size; check it before each use. The first call starts as many threads as fit. */
