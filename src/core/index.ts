@@ -136,6 +136,7 @@ export {
 export { accountHash, withAccountHashes, type HashedAccounts } from "./subject/account-hash.ts";
 export type { EvictableCache, CacheBudget, CacheShare } from "./subject/cache-budget.ts";
 export { Sublist } from "./subject/sublist.ts";
+export { withoutSubsets } from "./subject/subsets.ts";
 export { crc32c, maskedCrc } from "./bytes/crc32c.ts";
 export { S2Decoder } from "./bytes/s2-decode.ts";
 export { roomFor } from "./links/input.ts";

@@ -2,9 +2,9 @@
 import {
   formatDuration,
   hasWildcard,
-  isSubset,
   isTextSubset,
   isValidSubject,
+  withoutSubsets,
 } from "../../core/index.ts";
 import { MAX_DESCRIPTION_LENGTH, MAX_METADATA_SIZE, NANOS_PER_MILLI } from "../constants.ts";
 import { apiError, type ApiErrorName } from "../errors.ts";
@@ -143,13 +143,9 @@ function checkFilters(config: ConsumerConfig): void {
     ],
     [filters.includes(""), "consumerEmptyFilter"],
     [!filters.every(isValidSubject), "streamInvalidConfig", "invalid subject"],
-    [new Set(filters).size < filters.length, "consumerOverlappingSubjectFilters"],
   ]);
-  // Only a pattern with wildcards can cover a different one.
-  for (const wide of filters.filter(hasWildcard)) {
-    const covers = filters.some((filter) => filter !== wide && isSubset(filter, wide));
-    if (covers) throw apiError("consumerOverlappingSubjectFilters");
-  }
+  if (withoutSubsets(filters).length < filters.length)
+    throw apiError("consumerOverlappingSubjectFilters");
 }
 
 function checkStart(config: ConsumerConfig): void {
