@@ -2,6 +2,7 @@
 import {
   type Account,
   type Engine,
+  isBeyond,
   latin1,
   type Latin1,
   type Link,
@@ -112,12 +113,15 @@ export class Broker implements ConnectionHost {
     const topic = reply === "" || hasResponseTopic ? null : topicOfSubject(reply);
     const storeLines = topic === null ? "" : `Nmqtt-Response-Topic:${encodeValue(topic)}\r\n`;
     const message = { subject, qos, retain, lines, storeLines, reply, author: authorOf(link) };
-    const live = this.frames
-      .setSubject(subject)
-      .layOut("", reply, messageHeader(qos, lines), payload);
+    const broker = this.accountOf(link);
+    this.frames.setSubject(subject);
+    if (isBeyond(link.maxPayload, broker.publisher.sizeOf(message, payload.length))) {
+      this.engine.log("warn", link, "Not stored for MQTT: the stored copy exceeds max_payload");
+      return false;
+    }
+    const live = this.frames.layOut("", reply, messageHeader(qos, lines), payload);
     deliverOrAnswer(this.engine, link, live, link.account.resolve(live));
     live.release();
-    const broker = this.accountOf(link);
     if (broker.store.isOpen) broker.publisher.store(link, message, payload, broker);
     else {
       const held = { ...message, payload: payload.copy() };

@@ -4,6 +4,7 @@
  */
 import {
   type ClosedState,
+  isBeyond,
   isOpen,
   type Latin1,
   latin1Bytes,
@@ -20,7 +21,7 @@ import { type AccountBroker, type Holder, keyOf, TAKEOVER_PAUSE } from "./accoun
 import type { Procedure } from "./deferred.ts";
 import type { Context } from "./host.ts";
 import { propertyLines } from "./messages/headers.ts";
-import { authorOf } from "./messages/publisher.ts";
+import { authorOf, type HeldMessage } from "./messages/publisher.ts";
 import * as codes from "./packets/codes.ts";
 import { CONNACK_311, PacketError, REASON, REASON_OF_STATE, violation } from "./packets/codes.ts";
 import { type Connect, readConnect, readVersion, type Will } from "./packets/connect.ts";
@@ -205,6 +206,10 @@ export class Connection implements LinkCodec, PacketHandler, Holder {
 
   *#start(account: AccountBroker, connect: Connect): Procedure {
     if (!isOpen(this.link)) return;
+    if (connect.will !== null && !this.#fits(account, connect.will)) {
+      const error = new PacketError(REASON.tooLarge, "the Will message exceeds max_payload");
+      return this.#fail(error, "Maximum Message Payload Exceeded");
+    }
     if (account.claim(this.#key, this)) {
       // The disconnect of the connection that was taken over gets its turn first.
       yield (resume) => resume();
@@ -221,7 +226,8 @@ export class Connection implements LinkCodec, PacketHandler, Holder {
     if (!isOpen(link)) return;
     const earlier = yield* account.load(this.#key, connect.cleanStart);
     const session = new Session(account.store, this, this.#key, connect.sessionExpiry, earlier);
-    if (session.isStored && isOpen(link)) yield* session.save();
+    if (session.isStored && isOpen(link))
+      yield* session.isPresent ? session.saveProgress() : session.save();
     if (!isOpen(link)) return;
     this.session = session;
     this.#will = connect.will;
@@ -305,9 +311,10 @@ export class Connection implements LinkCodec, PacketHandler, Holder {
         const message = deliveries.mayRetain(filter, entry) ? yield* retained.read(entry) : null;
         if (!isOpen(this.link)) return;
         if (message !== null) deliveries.sendRetained(filter, entry, message);
+        if (deliveries.isOverfull)
+          return this.#host.engine.close(this.link, "Slow Consumer (Pending Bytes)");
       }
     }
-    if (deliveries.isOverfull) this.#host.engine.close(this.link, "Slow Consumer (Pending Bytes)");
   }
 
   *#unsubscribe(session: Session, id: number, filters: readonly Latin1[]): Procedure {
@@ -349,20 +356,27 @@ export class Connection implements LinkCodec, PacketHandler, Holder {
   }
 
   #sendWill(account: AccountBroker, session: Session, will: Will): void {
-    const { engine } = this.#host;
-    const { link, isV5 } = this;
-    const { qos, retain, properties } = will;
+    const { link } = this;
     // The permissions are released with the link, so they are checked now.
     const subject = account.publisher.admit(link, will.subject);
     if (subject === null || subject === "") return;
     const author = authorOf(link);
-    const delay = Math.min(properties.numbers.get(PROPERTY.willDelay) ?? 0, session.expiry);
-    account.publishWill(session.key, delay * 1000, () => {
-      const flag = isV5 && retain ? "Nmqtt-Retain:1\r\n" : "";
-      const lines = flag + propertyLines(properties, engine.world.date(engine.now));
-      const payload = latin1Bytes(will.payload);
-      return { subject, payload, qos, retain, author, lines, storeLines: "", reply: "" };
-    });
+    const delay = Math.min(will.properties.numbers.get(PROPERTY.willDelay) ?? 0, session.expiry);
+    account.publishWill(session.key, delay * 1000, () => this.#messageOf(will, subject, author));
+  }
+
+  #messageOf({ qos, retain, ...will }: Will, subject: Latin1, author: string): HeldMessage {
+    const { engine } = this.#host;
+    const flag = this.isV5 && retain ? "Nmqtt-Retain:1\r\n" : "";
+    const lines = flag + propertyLines(will.properties, engine.world.date(engine.now));
+    const payload = latin1Bytes(will.payload);
+    return { subject, payload, qos, retain, author, lines, storeLines: "", reply: "" };
+  }
+
+  #fits({ publisher }: AccountBroker, will: Will): boolean {
+    const message = this.#messageOf(will, will.subject, authorOf(this.link));
+    this.#host.frames.setSubject(will.subject);
+    return !isBeyond(this.link.maxPayload, publisher.sizeOf(message, message.payload.length));
   }
 
   /** Stores a persistent session after the disconnect, and erases any other. */

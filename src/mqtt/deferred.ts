@@ -20,7 +20,7 @@ export function* waitFor<T>(start: (done: (value: T) => void) => void): Procedur
 /** JetStream refused a request, or did not answer in time. */
 export class StoreError extends Error {}
 
-/** JetStream refused a consumer because of a limit. */
+/** JetStream refused a consumer or a write, as it does at a limit or on a full disk. */
 export class StoreFull extends StoreError {}
 
 export class Deferred {

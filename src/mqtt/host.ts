@@ -33,6 +33,8 @@ export interface MqttHost {
   /** In operator mode the password is a user JWT. */
   readonly takesJwts: boolean;
   readonly isLameDuck: boolean;
+  /** Whether messages may go to other servers. */
+  readonly hasLinks: boolean;
   locate(account: string): StoreLocation;
 }
 

@@ -10,8 +10,11 @@ import { byte, field } from "../packets/writer.ts";
 import { subjectOfTopic, topicOfSubject } from "./topic.ts";
 
 const FIRST_LINE = "NATS/1.0\r\n";
-/** A name that a header can hold, and that is not one of the server's. */
-const PLAIN_NAME = /^(?!nmqtt-)[!-9;-~]+$/i;
+/**
+ * A name that a header can hold, and that servers do not set or obey. Another server would publish
+ * a trace on `Nats-Trace-Dest` without the client's permissions.
+ */
+const PLAIN_NAME = /^(?!nmqtt-|nats-(trace-|request-info$|last-sequence$))[!-9;-~]+$/i;
 /** A value that keeps its bytes in a header. Clients trim blanks at both ends. */
 const UNSAFE_VALUE = /[\r\n]|^[ \t]|[ \t]$/;
 

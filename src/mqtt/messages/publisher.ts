@@ -2,7 +2,14 @@
  * HOT PATH (MQTT benchmarks). Publishes an MQTT message in an account: live on its subject, to
  * `$MQTT.msgs` at QoS 1 and 2, and to `$MQTT.rmsgs` if it is retained.
  */
-import { type Account, hashBytes, type Latin1, type Link, latin1Bytes } from "../../core/index.ts";
+import {
+  type Account,
+  hashBytes,
+  type Latin1,
+  type Link,
+  latin1Bytes,
+  utf8ToLatin1,
+} from "../../core/index.ts";
 import { Message } from "../../core/model/message.ts";
 import { deliver } from "../../core/routing/deliver/deliver.ts";
 import { isReserved, refusePublish } from "../../core/routing/publish.ts";
@@ -11,10 +18,14 @@ import type { Context } from "../host.ts";
 import type { RetainedMessages } from "../store/retained.ts";
 import { MESSAGES, type Store, type Waiter } from "../store/store.ts";
 import { Range } from "./frames.ts";
-import { headerValue, messageHeader, storedLines } from "./headers.ts";
+import { headerValue, messageHeader, PLAIN_HEADERS, storedLines } from "./headers.ts";
 import { CERTIFICATES, isBirth } from "./sparkplug.ts";
 
 const [DOLLAR, UNDERSCORE] = [36, 95];
+const PLAIN_HEADER_SIZE = PLAIN_HEADERS[0]?.length ?? 0;
+/** Upper bounds of the header bytes that a copy adds, besides the topic and the author. */
+const RETAINED_OVERHEAD = 64;
+const QOS_2_OVERHEAD = 36;
 
 /** A message, without its subject and payload. */
 export interface Publication {
@@ -81,6 +92,20 @@ export class Publisher {
     if (isBirth(frames.subject.bytes, 0, frames.subjectLength))
       this.#certify(message, payload, waiter);
     return true;
+  }
+
+  /**
+   * The size that counts against `max_payload`. A server closes a link for a larger message, so on
+   * a server with links the headers of the stored and the retained copy count too.
+   */
+  sizeOf({ qos, retain, lines, storeLines, author }: Publication, payloadSize: number): number {
+    const { host, frames } = this.#context;
+    const size = PLAIN_HEADER_SIZE + payloadSize;
+    const isRetained = retain || isBirth(frames.subject.bytes, 0, frames.subjectLength);
+    if ((qos === 0 && !isRetained) || !host.hasLinks) return size + lines.length;
+    const origin = frames.subjectLength + (retain ? utf8ToLatin1(author) : CERTIFICATES).length;
+    const stored = storedLines(lines).length + storeLines.length + (qos === 2 ? QOS_2_OVERHEAD : 0);
+    return size + stored + (isRetained ? RETAINED_OVERHEAD + origin : 0);
   }
 
   publishHeld(link: Link | null, message: HeldMessage, waiter: Waiter): boolean {

@@ -2,8 +2,9 @@
  * Lets NATS services answer MQTT 5 requests. A request gets a reply subject that stands for its
  * response topic and correlation data. An answer on that subject is published on the response topic.
  */
-import type { Account, InternalMessage, Latin1, Millis } from "../../core/index.ts";
-import { latin1, latin1Bytes } from "../../core/index.ts";
+import type { Account, InternalMessage, Latin1, Link, Millis } from "../../core/index.ts";
+import { goQuote, latin1, latin1Bytes } from "../../core/index.ts";
+import { logViolation } from "../../core/runtime/log/violations.ts";
 import { hasGatewayPrefix } from "../../core/subject/gateway-reply.ts";
 import type { Context } from "../host.ts";
 import { encodeValue, headerBlock, linesOf } from "./headers.ts";
@@ -23,6 +24,12 @@ interface OpenRequest {
 const sizeOf = ({ subject, line }: OpenRequest): number =>
   REQUEST_BYTES + subject.length + line.length;
 
+/** A service needs the permission that it would need if the response topic were the reply. */
+function mayAnswerOn({ leaf, publishFilter, permissions }: Link, subject: Latin1): boolean {
+  const filter = leaf === null ? publishFilter : leaf.receiveFilter;
+  return filter?.allows(subject) !== false || (permissions?.source.responses ?? null) !== null;
+}
+
 export class Responses {
   readonly #context: Context;
   readonly #account: Account;
@@ -39,10 +46,15 @@ export class Responses {
   }
 
   /** The reply subject for a request, or "" if answers may not be published on `subject`. */
-  open(subject: Latin1, correlation: string | undefined): string {
+  open({ permissions }: Link, subject: Latin1, correlation: string | undefined): string {
     // The server publishes the answer, so it must not reach an API or a reserved reply subject.
     if (subject.startsWith("$") || subject.startsWith("_R_.") || hasGatewayPrefix(subject))
       return "";
+    const isUsable =
+      permissions === null ||
+      permissions.subscribe.allowsSubscription(subject, "") ||
+      permissions.publish.allows(subject);
+    if (!isUsable) return "";
     const { now } = this.#context.engine;
     for (const [reply, oldest] of this.#open) {
       if (oldest.expires > now && this.#bytes < MAX_BYTES) break;
@@ -58,10 +70,14 @@ export class Responses {
     return reply;
   }
 
-  #answered({ subject, header, payload }: InternalMessage): void {
+  #answered({ subject, header, payload, source }: InternalMessage): void {
     const { engine } = this.#context;
     const request = this.#open.get(subject);
     if (request === undefined || request.expires <= engine.now) return;
+    if (source?.account === this.#account && !mayAnswerOn(source, request.subject)) {
+      const text = `Publish Violation - Response topic as subject ${goQuote(request.subject)}`;
+      return logViolation(engine, source, text);
+    }
     const given = header === null ? "" : linesOf(latin1(header, 0, header.length));
     // A service that returns the request's headers must not mark the answer as stored.
     const lines = given.replace(/^nmqtt-(pub|response-topic):.*\r\n/gim, "") + request.line;

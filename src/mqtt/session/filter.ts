@@ -14,6 +14,7 @@ import { isValidInterest } from "../../core/subject/subject.ts";
 import { TextMap } from "../../core/subject/text-map.ts";
 import { type ParsedFilter, subjectsOf } from "../messages/topic.ts";
 import { REASON } from "../packets/codes.ts";
+import { MESSAGES } from "../store/store.ts";
 
 /** The bits of the subscription options, beside the QoS. */
 export const NO_LOCAL = 4;
@@ -54,7 +55,9 @@ export class Filter {
     const rules = link.permissions?.subscribe;
     if (subject.startsWith("$MQTT.")) return REASON.notAuthorized;
     const isLong = queue.length > engine.options.bounds.queueNameLength;
-    if (!isValidInterest(subject) || isLong || subject.length > MAX_HASHED) return REASON.badFilter;
+    // The consumer's filter has two more tokens.
+    const isValid = isValidInterest(MESSAGES.prefix + subject);
+    if (!isValid || isLong || subject.length > MAX_HASHED) return REASON.badFilter;
     const subs: Subscription[] = [];
     this.subs = subs;
     for (const one of subjectsOf(subject)) {

@@ -7,7 +7,7 @@ import { isBeyond, type Latin1, latin1ToUtf8 } from "../../core/index.ts";
 import type { AccountBroker } from "../account-broker.ts";
 import { type Procedure, StoreError, waitFor } from "../deferred.ts";
 import { Range } from "../messages/frames.ts";
-import { PLAIN_HEADERS, propertyLines } from "../messages/headers.ts";
+import { propertyLines } from "../messages/headers.ts";
 import { authorOf, type HeldMessage, type Publication } from "../messages/publisher.ts";
 import { responseSubjectOf } from "../messages/topic.ts";
 import {
@@ -29,7 +29,6 @@ import { type Ack, type AckClient, Acks } from "./acks.ts";
 import type { Session } from "./session.ts";
 
 export const MAX_TOPIC_ALIAS = 128;
-const PLAIN_HEADER_SIZE = PLAIN_HEADERS[0]?.length ?? 0;
 
 export interface IncomingClient extends AckClient {
   /** Runs a procedure, and reads no further packet until it ends. */
@@ -81,7 +80,8 @@ export class Incoming {
     this.#setTopic(reader.bytes, topicStart, topicEnd, properties);
     payload.set(reader, reader.at, reader.end);
     const message = this.#describe(qos, (flags & RETAIN) !== 0, properties);
-    const size = PLAIN_HEADER_SIZE + message.lines.length + payload.length;
+    const { publisher } = this.#account;
+    const size = publisher.sizeOf(message, payload.length);
     if (isBeyond(link.maxPayload, size))
       throw new PacketError(
         REASON.tooLarge,
@@ -90,7 +90,6 @@ export class Incoming {
     link.inMsgs++;
     link.inBytes += payload.length;
     link.lastActivity = engine.now;
-    const { publisher } = this.#account;
     if (qos === 2) this.#hold(id, message);
     else if (qos === 0 && !message.retain) publisher.publish(link, message, payload, this.#account);
     else {
@@ -146,6 +145,7 @@ export class Incoming {
     const subject = responseSubjectOf(properties);
     if (subject !== "")
       message.reply = this.#account.responses.open(
+        link,
         subject,
         properties.texts.get(PROPERTY.correlation),
       );

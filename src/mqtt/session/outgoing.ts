@@ -17,6 +17,8 @@ import type { Progress } from "../store/session-record.ts";
 
 /** The distance between the identifiers of a message's copies for overlapping filters. */
 const COPY_STRIDE = 8191;
+/** The share of `max_pending` that may be in flight, so that a backlog makes no slow consumer. */
+const IN_FLIGHT_SHARE = 1 / 4;
 
 export class Delivery {
   /** Null once the client has sent PUBREC. */
@@ -61,6 +63,7 @@ export class Outgoing {
   readonly #waiting = new Fifo<Delivery>();
   /** By packet identifier, in the order of their last transmission. */
   readonly #inFlight = new Map<number, Delivery>();
+  #inFlightBytes = 0;
   /** Completed copies that the feed's floor has not passed yet. */
   readonly #completed = new Fifo<Copy>();
   readonly #timer: Timer;
@@ -93,6 +96,7 @@ export class Outgoing {
     const delivery = this.#inFlight.get(id);
     if (delivery?.qos !== qos) return;
     this.#inFlight.delete(id);
+    this.#inFlightBytes -= sizeOf(delivery);
     this.#settle(delivery);
     this.#fill();
   }
@@ -105,6 +109,7 @@ export class Outgoing {
       sendAck(this.#context.engine, link, PUBREL, id, isV5 ? REASON.unknownPacketId : 0);
       return;
     }
+    this.#inFlightBytes -= sizeOf(delivery);
     delivery.packet = null;
     delivery.sentAt = Infinity;
     this.#save(() => {
@@ -153,11 +158,14 @@ export class Outgoing {
   }
 
   #fill(): void {
-    const { host, encoder } = this.#context;
+    const { engine, host, encoder } = this.#context;
+    const maxBytes = engine.options.maxPending * IN_FLIGHT_SHARE;
     const window = Math.min(host.settings.maxAckPending, this.#client.receiveMaximum);
     while (this.#inFlight.size < window) {
-      const delivery = this.#waiting.shift();
+      const delivery = this.#waiting.first;
       if (delivery === undefined) return;
+      if (this.#inFlightBytes > 0 && this.#inFlightBytes + sizeOf(delivery) > maxBytes) return;
+      this.#waiting.shift();
       const { receipt, packet } = delivery;
       if (receipt === null) this.unstoredBytes -= sizeOf(delivery);
       const hasExpired =
@@ -171,6 +179,7 @@ export class Outgoing {
         (receipt === null ? this.#unstoredId() : usualId(receipt.seq, delivery.copy));
       while (this.#inFlight.has(id)) id = (id % MAX_PACKET_ID) + 1;
       delivery.id = id;
+      this.#inFlightBytes += sizeOf(delivery);
       if (receipt !== null && delivery.copy >= 0) this.lastSent = receipt.seq;
       this.#transmit(delivery);
     }

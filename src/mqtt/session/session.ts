@@ -5,12 +5,12 @@
  * writes a record, and a disconnected one takes no memory.
  */
 import {
-  isSubset,
   type Latin1,
   latin1ToUtf8,
   type Millis,
   utf8Bytes,
   utf8ToLatin1,
+  withoutSubsets,
 } from "../../core/index.ts";
 import type { Message } from "../../core/model/message.ts";
 import { type Procedure, StoreFull } from "../deferred.ts";
@@ -147,12 +147,15 @@ export class Session implements FeedReader {
     const { downgradeQos2Subscribe } = this.#store.context.host.settings;
     const wanted = new Map<Filter, number>();
     const wantRetained: Filter[] = [];
+    let isChanged = false;
     const codes = requests.map(({ filter: text, options }) => {
       const known = this.#filters.get(text);
       const filter = this.#filterFor(text);
       if (typeof filter === "number") return filter;
       const qos = Math.min(options & 3, downgradeQos2Subscribe || filter.queue !== "" ? 1 : 2);
-      wanted.set(filter, (options & ~3) | qos);
+      const granted = (options & ~3) | qos;
+      wanted.set(filter, granted);
+      isChanged ||= known !== filter || filter.options !== granted || filter.id !== id;
       const handling = filter.queue === "" ? retainHandling(options) : 2;
       if (handling === 0 || (handling === 1 && known !== filter)) wantRetained.push(filter);
       return qos;
@@ -163,7 +166,7 @@ export class Session implements FeedReader {
     for (const [filter] of added) filter.since = since;
     for (const [filter, options] of wanted) Object.assign(filter, { options, id });
     try {
-      yield* this.#apply();
+      yield* this.#apply(isChanged);
     } catch (error) {
       if (!(error instanceof StoreFull)) throw error;
       this.#store.warn(error);
@@ -210,6 +213,19 @@ export class Session implements FeedReader {
     });
   }
 
+  /**
+   * Writes the record of a connected session whose filters are stored. A full store is no error
+   * here, because the client must be able to take the messages that fill it.
+   */
+  *saveProgress(): Procedure {
+    try {
+      yield* this.save();
+    } catch (error) {
+      if (!(error instanceof StoreFull)) throw error;
+      this.#store.warn(error);
+    }
+  }
+
   /** Writes the record. `closed` is the time of the disconnect. Returns the record's sequence. */
   *save(closed: number | null = null): Procedure<number> {
     const progress = this.#earlier ?? this.deliveries.progress(this.#feed);
@@ -253,7 +269,7 @@ export class Session implements FeedReader {
 
   *#saveBatch(): Procedure {
     this.#afterSave = null;
-    if (!this.#isClosed) yield* this.save();
+    if (!this.#isClosed) yield* this.saveProgress();
   }
 
   /** The filter of this text, which is subscribed if it is new, or the reason for its refusal. */
@@ -288,10 +304,10 @@ export class Session implements FeedReader {
   }
 
   /** Stores a change of the filters. The record comes first, so that no consumer is left unlisted. */
-  *#apply(): Procedure {
+  *#apply(isChanged = true): Procedure {
     if (this.#isClosed) return;
     this.#listFilters();
-    if (this.isStored) yield* this.save();
+    if (this.isStored && isChanged) yield* this.save();
     if (this.#isClosed) return;
     yield* this.#configure(this.deliveries.stored, false);
     yield* this.#updateShares();
@@ -304,6 +320,7 @@ export class Session implements FeedReader {
 
   /** Creates, updates or deletes the consumer. Without `always`, only if its subjects changed. */
   *#configure(filters: readonly Filter[], always: boolean): Procedure {
+    // JetStream refuses a consumer whose one filter covers another.
     const subjects = withoutSubsets(filters.flatMap(({ subs }) => subs.map((sub) => sub.subject)));
     if (!always && subjects.join(" ") === this.#subjects) return;
     this.#subjects = subjects.join(" ");
@@ -349,11 +366,4 @@ export class Session implements FeedReader {
       yield* share.join(this.#lifetime);
     }
   }
-}
-
-/** JetStream refuses a consumer whose one filter covers another. */
-function withoutSubsets(subjects: readonly Latin1[]): Latin1[] {
-  const distinct = [...new Set(subjects)];
-  const wide = distinct.filter((subject) => /[*>]/.test(subject));
-  return distinct.filter((one) => !wide.some((other) => other !== one && isSubset(one, other)));
 }

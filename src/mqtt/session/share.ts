@@ -4,12 +4,14 @@
  */
 import {
   accountHash,
+  collide,
   latin1,
   latin1ToUtf8,
   type Latin1,
   type Link,
   type Millis,
   type Subscription,
+  utf8ToLatin1,
 } from "../../core/index.ts";
 import type { Message } from "../../core/model/message.ts";
 import { addSubscription } from "../../core/registry/subscriptions.ts";
@@ -49,7 +51,8 @@ export class Share {
     const subjects = this.#filter.subs.map(
       ({ subject }) => MESSAGES.prefix + latin1ToUtf8(subject),
     );
-    const name = `share_${accountHash(`${this.#filter.queue} ${subjects.join(" ")}`)}`;
+    const parts = [this.#filter.queue, ...subjects, ...this.#denied()];
+    const name = `share_${accountHash(parts.join(" "))}`;
     const subject = `$MQTT.sub.${store.identity}_${name}` as Latin1;
     const lifetime = Math.min(sessionLifetime, consumerInactiveThreshold || MAX_LIFETIME);
     const config = {
@@ -81,6 +84,19 @@ export class Share {
     });
   }
 
+  /**
+   * The member's deny rules that cut into the filter. Members with other rules read another
+   * consumer, because a member discards the messages that it may not see.
+   */
+  #denied(): string[] {
+    const rules = this.#filter.subs.flatMap(({ link, subject }) =>
+      (link.permissions?.subscribe.rules.deny ?? []).filter((rule) =>
+        collide(utf8ToLatin1(rule.trim().split(/\s/)[0] ?? ""), subject),
+      ),
+    );
+    return rules.toSorted().map((rule) => `!${rule}`);
+  }
+
   #receive(source: Link | null, m: Message): number {
     if (!this.#reader.isReading || !deliveryInfo.read(source, m, MESSAGES)) return 0;
     const { seq, ackEnd } = deliveryInfo;
@@ -91,7 +107,7 @@ export class Share {
       if (receipt.open > 0 || !this.#open.delete(seq)) return;
       this.#store.context.deferred.add(() => this.#store.send(subject, ACK));
     };
-    const receipt: Receipt = { seq, open: 1, isPassed: true, feed: { settled } };
+    const receipt: Receipt = { seq, open: 1, size: 0, isPassed: true, feed: { settled } };
     this.#reader.take(m, receipt);
     receipt.open--;
     settled();

@@ -3,7 +3,7 @@
  *
  * The feed acknowledges only its floor, the sequence up to which everything is settled, once per
  * flush. It passes each sequence on once. If a delivery is missing, as after a link failure, it
- * resets the consumer to the floor.
+ * resets the consumer to the floor. It also does so after it has skipped messages to limit memory.
  */
 import { latin1, type Link, type Subscription } from "../../core/index.ts";
 import type { Message } from "../../core/model/message.ts";
@@ -14,6 +14,8 @@ import { Fifo } from "../fifo.ts";
 import type { Store, StreamName } from "./store.ts";
 
 export const CONSUMER_NOT_FOUND = 10014;
+/** The share of `max_pending` that unsettled messages may take. A consumer only counts messages. */
+const READ_AHEAD_SHARE = 1 / 2;
 const DOT = 46;
 const NOTHING = new Range();
 
@@ -55,6 +57,8 @@ export const deliveryInfo = new DeliveryInfo();
 export interface Receipt {
   readonly seq: number;
   open: number;
+  /** The memory that its deliveries take. */
+  size: number;
   /** The feed's floor has reached it. */
   isPassed: boolean;
   readonly feed: { settled(): void };
@@ -77,6 +81,10 @@ export class Feed {
   readonly #name: string;
   readonly #reader: FeedReader;
   readonly #receipts = new Fifo<Receipt>();
+  #receiptBytes = 0;
+  /** While messages are skipped, the number of messages that fitted into memory. Otherwise 0. */
+  #fitted = 0;
+  #settings: object = {};
   #sub: Subscription | null = null;
   #lastTaken: number;
   /** The last delivery since the consumer was reset. */
@@ -99,6 +107,7 @@ export class Feed {
   *configure(settings: object): Procedure<number> {
     const { name } = this.#stream;
     const subject = `$MQTT.sub.${this.#name}`;
+    this.#settings = settings;
     const config = {
       durable_name: this.#name,
       deliver_subject: subject,
@@ -130,9 +139,17 @@ export class Feed {
     while (receipts.first?.open === 0) {
       const receipt = receipts.shift() as Receipt;
       receipt.isPassed = true;
+      this.#receiptBytes -= receipt.size;
       this.floor = receipt.seq;
     }
     this.#ackSoon();
+    if (this.#fitted === 0 || receipts.size > 0) return;
+    const store = this.#store;
+    store.context.deferred.start(this.#narrow(), (error) => {
+      store.warn(error);
+      this.#fitted = 0;
+      if (!this.#isClosed) this.reset();
+    });
   }
 
   /** Stops reading. The consumer stays. */
@@ -146,6 +163,12 @@ export class Feed {
     this.close();
     const action = `CONSUMER.DELETE.${this.#stream.name}.${this.#name}`;
     yield* this.#store.call(action, null, CONSUMER_NOT_FOUND);
+  }
+
+  /** Lowers the consumer's window to what fitted, so that the next messages are read only once. */
+  *#narrow(): Procedure {
+    if (!this.#isClosed)
+      yield* this.configure({ ...this.#settings, max_ack_pending: this.#fitted });
   }
 
   #receive(source: Link | null, m: Message): number {
@@ -166,11 +189,15 @@ export class Feed {
       if (seq <= this.floor) this.#ackSoon();
       return 1;
     }
+    if (this.#receiptBytes > this.#store.context.engine.options.maxPending * READ_AHEAD_SHARE)
+      this.#fitted ||= this.#receipts.size;
+    if (this.#fitted > 0) return 1;
     this.#lastTaken = seq;
-    const receipt = { seq, open: 1, isPassed: false, feed: this };
+    const receipt = { seq, open: 1, size: 0, isPassed: false, feed: this };
     this.#receipts.push(receipt);
     this.#reader.take(m, receipt);
     receipt.open--;
+    this.#receiptBytes += receipt.size = m.size * receipt.open;
     this.settled();
     return 1;
   }

@@ -49,7 +49,7 @@ export interface Answer {
   readonly error?: { readonly err_code?: number; readonly description?: string };
   readonly seq?: number;
   readonly created?: string;
-  readonly config?: { readonly allow_msg_ttl?: boolean };
+  readonly config?: { readonly allow_msg_ttl?: boolean; readonly subjects?: readonly string[] };
   readonly state?: { readonly last_seq?: number };
   readonly message?: { readonly seq?: number; readonly hdrs?: string; readonly data?: string };
   readonly delivered?: { readonly consumer_seq?: number; readonly stream_seq?: number };
@@ -87,6 +87,8 @@ export class Store {
   readonly location: StoreLocation;
   /** Tells this store from others, and from an earlier one whose sequences no longer apply. */
   identity = "";
+  /** The subjects of session records. They keep the domain that the stream was created in. */
+  sessionPrefix = SESSIONS.prefix;
   /** False until the streams are known to exist, and again after a write has failed. */
   isOpen = false;
   readonly #inbox: string;
@@ -117,12 +119,6 @@ export class Store {
     return this.#requests.size === 0;
   }
 
-  /** The subjects of session records. Each domain has its own. */
-  get sessionPrefix(): string {
-    const { domain } = this.location;
-    return domain === "" ? SESSIONS.prefix : `${SESSIONS.prefix}${utf8ToLatin1(domain)}.`;
-  }
-
   /** Subscribes in the account. `receive` runs during routing, so it must not publish. */
   listen(subject: string, receive: (source: Link | null, m: Message) => number): Subscription {
     return this.context.engine.internal.receive(this.account, subject as Latin1, { receive });
@@ -132,16 +128,21 @@ export class Store {
   *open(): Procedure {
     const last = { retention: "limits", max_msgs_per_subject: 1 };
     const queue = { retention: "interest", max_consumers: MAX_SESSIONS };
-    yield* this.#ensure(SESSIONS, this.sessionPrefix, last);
+    const { domain } = this.location;
+    const prefix = SESSIONS.prefix + (domain === "" ? "" : `${utf8ToLatin1(domain)}.`);
+    const sessions = yield* this.#ensure(SESSIONS, prefix, last);
+    const existing = sessions.config?.subjects?.find((subject) => subject.endsWith(".>"));
+    this.sessionPrefix = existing === undefined ? prefix : utf8ToLatin1(existing.slice(0, -1));
     const messages = yield* this.#ensure(MESSAGES, MESSAGES.prefix, queue);
     yield* this.#ensure(RETAINED, RETAINED.prefix, last);
-    this.identity = accountHash(`${this.location.domain} ${Date.parse(messages.created ?? "")}`);
+    this.identity = accountHash(`${this.sessionPrefix} ${Date.parse(messages.created ?? "")}`);
   }
 
   /** Calls the API. Throws a `StoreError` for any error whose code is not in `expected`. */
   *call(action: string, body: object | null, ...expected: number[]): Procedure<Answer> {
     const payload = Range.of(utf8Bytes(body === null ? "" : JSON.stringify(body)));
     const { engine, host, deferred } = this.context;
+    this.#checkSize(payload.length);
     const deadline = engine.now + host.settings.apiTimeout;
     const subject = (this.#api + action) as Latin1;
     while (!this.#hasReceivers(subject)) {
@@ -173,13 +174,14 @@ export class Store {
 
   /** Writes a message to the session stream and returns its sequence. */
   *save(subject: string, header: string, payload: Range, expires = 0): Procedure<number> {
+    const full = this.#withTtl(SESSIONS, header, expires);
+    this.#checkSize(full.length + payload.length);
     const { seq = 0, error } = yield* this.#ask(true, (reply) => {
-      const full = this.#withTtl(SESSIONS, header, expires);
       const m = this.context.frames.setSubject(subject).layOut("", reply, full, payload);
       this.#route(m, this.location.isLocal ? this.#split(m).here : null);
     });
-    if (error !== undefined) throw new StoreError(error.description);
-    return seq;
+    if (error === undefined) return seq;
+    throw new (error.err_code === undefined ? StoreError : StoreFull)(error.description);
   }
 
   /**
@@ -231,6 +233,13 @@ export class Store {
     if (!(error instanceof StoreError)) return;
     const text = `MQTT store of account "${this.account.name}": ${error.message}`;
     this.context.engine.log("warn", null, text);
+  }
+
+  /** The server that has the store would close the link for a message above `max_payload`. */
+  #checkSize(size: number): void {
+    const { maxPayload } = this.context.engine.options;
+    if (!this.location.isLocal && size > maxPayload)
+      throw new StoreError(`the session's state exceeds max_payload: ${size} vs ${maxPayload}`);
   }
 
   /** Applies the mappings that lead API requests to their domain. */

@@ -35,6 +35,12 @@ export class MqttService implements MqttHost {
     return this.#server.isLameDuck;
   }
 
+  get hasLinks(): boolean {
+    const { leafnodes, cluster, gateway } = this.#server.options;
+    const listens = leafnodes.port !== 0 || (cluster?.port ?? 0) !== 0 || gateway !== null;
+    return listens || this.#server.remotes.all.length > 0;
+  }
+
   locate(account: string): StoreLocation {
     const { jetstream, defaultJsDomain, mqtt } = this.#server.options;
     const byAccount = Object.hasOwn(defaultJsDomain, account) ? defaultJsDomain[account] : "";

@@ -3,6 +3,7 @@
  */
 import type { Options } from "../../config/index.ts";
 import type { Engine } from "../../core/index.ts";
+import { withMqttCopies } from "../spool/selection.ts";
 import type { MqttService } from "./service.ts";
 
 export interface MqttServer {
@@ -13,12 +14,21 @@ export interface MqttServer {
     readonly operator: object | null;
     readonly program: { readonly check: object | null };
   };
+  readonly remotes: { readonly all: readonly object[] };
   drive(work: () => void): void;
 }
 
 export class MqttSlot {
   /** Null without MQTT. A reload cannot switch it on or off. */
   service: MqttService | null = null;
+
+  /**
+   * A remote's deny list, with the subjects of the stored and retained copies. If the store is
+   * behind the link, the copies must cross it.
+   */
+  denyList(account: string, subjects: readonly string[]): readonly string[] {
+    return this.service?.locate(account).isLocal === true ? withMqttCopies(subjects) : subjects;
+  }
 
   async start(server: MqttServer): Promise<void> {
     const { mqtt } = server.options;

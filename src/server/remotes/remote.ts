@@ -44,6 +44,7 @@ export interface RemoteHost extends HandshakeHost {
   readonly options: DialOptions;
   readonly engine: BaseEngine;
   readonly hub: ConnectionHub;
+  readonly mqtt?: { denyList(account: string, subjects: readonly string[]): readonly string[] };
   /** Why no link can be bound to this account now, as a log line; null if one can. */
   accountFault(account: string): Promise<string | null>;
   closeLink(link: Link, reason: ClosedState): void;
@@ -354,13 +355,15 @@ export class Remote {
   /** What the engine needs to know of this remote for one connection. */
   #spec(): RemoteSpec {
     const { options, currentUrl: url } = this;
+    const denied = (subjects: readonly string[]): readonly string[] =>
+      this.#host.mqtt?.denyList(options.account, subjects) ?? subjects;
     return {
       id: String(this.id),
       address: joinHostPort(url.host, url.port),
       account: options.account,
       hub: options.hub,
-      denyImports: options.denyImports,
-      denyExports: options.denyExports,
+      denyImports: denied(options.denyImports),
+      denyExports: denied(options.denyExports),
       allowImports: options.allowImports,
       allowExports: options.allowExports,
       isolated: options.isolateLeafnodeInterest,
