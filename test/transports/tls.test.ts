@@ -1,10 +1,11 @@
 import assert from "node:assert/strict";
-import { createHash, X509Certificate } from "node:crypto";
+import { createHash, randomBytes, X509Certificate } from "node:crypto";
 import { once } from "node:events";
 import { readFileSync, writeFileSync } from "node:fs";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { before, describe, test } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
 import { connect as connectTls, createServer, type TLSSocket } from "node:tls";
 import type { TlsState } from "../../src/core/index.ts";
 import {
@@ -25,6 +26,7 @@ import { Recorder, socketPair, type WirePair } from "./wires.ts";
 const HANDSHAKE_MS = 120_000;
 
 const encode = (text: string): Uint8Array => new TextEncoder().encode(text);
+const randomHex = (bytes: number): string => randomBytes(bytes).toString("hex");
 
 /** What a peer without roots knows of the issuer is what came with the certificate. */
 const sentIssuer = (socket: TLSSocket): boolean =>
@@ -113,27 +115,48 @@ describe("tls", () => {
     await pair.serverSaw.until((saw) => saw.drains.at(-1) === 0);
   });
 
-  test("a paused wire delivers nothing, and later all its records before the end", async (t) => {
+  for (const mode of ["off", "s2_uncompressed", "s2_fast"] as const)
+    test(`a paused wire delivers nothing, and later all before the end (${mode})`, async (t) => {
+      const pair = await socketPair(t);
+      await handshakes(pair, serverSettings(), clientSettings());
+      const { client, server, serverSaw } = pair;
+      client.compress("write", mode);
+      server.compress("read", mode);
+      const record = serverSaw.data.bind(serverSaw);
+      let isPaused = false;
+      serverSaw.data = (chunk) => {
+        record(isPaused ? encode("while paused") : chunk);
+        isPaused = true;
+        server.pause();
+        setTimeout(() => {
+          isPaused = false;
+          server.resume();
+        }, 1);
+      };
+      // Each TLS record holds several S2 chunks, and each read several records.
+      const texts = Array.from({ length: 40 }, (_, i) => `${i},`.repeat(1000) + randomHex(1000));
+      for (const text of texts) client.write(encode(text));
+      client.end(120_000);
+      server.resume();
+      await serverSaw.until((saw) => saw.closes.length === 1);
+      assert.equal(serverSaw.text, texts.join(""));
+    });
+
+  test("all records that were read before the wire opened are delivered", async (t) => {
     const pair = await socketPair(t);
     await handshakes(pair, serverSettings(), clientSettings());
-    const { server, serverSaw } = pair;
-    const record = serverSaw.data.bind(serverSaw);
-    let isPaused = false;
-    serverSaw.data = (chunk) => {
-      record(isPaused ? encode("while paused") : chunk);
-      isPaused = true;
-      server.pause();
-      setTimeout(() => {
-        isPaused = false;
-        server.resume();
-      }, 5);
-    };
-    const text = Array.from({ length: 30_000 }, (_, i) => i).join();
-    pair.client.write(encode(text));
+    const socket = pair.server.lend();
+    let sent = "";
+    for (const text of ["one", "two", "three"]) {
+      pair.client.write(encode(text));
+      sent += text;
+      while (socket.readableLength < sent.length) await sleep(1);
+    }
+    pair.server.giveBack(socket);
+    pair.server.resume();
     pair.client.end(120_000);
-    server.resume();
-    await serverSaw.until((saw) => saw.closes.length === 1);
-    assert.equal(serverSaw.text, text);
+    await pair.serverSaw.until((saw) => saw.closes.length === 1);
+    assert.equal(pair.serverSaw.text, sent);
   });
 
   test("a client certificate is verified and described", async (t) => {

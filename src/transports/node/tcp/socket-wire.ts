@@ -155,9 +155,10 @@ export class SocketWire implements Wire, SendQueue {
     this.#paused = false;
     if (this.#state === "idle") this.#open();
     if (this.#state !== "open") return;
+    // After a pause, both the S2 reader and `#early` may hold input. The latter is then appended.
     if (this.#early !== null) nextTick(deliverEarly, this);
-    else if (this.#reader?.guard.isHolding === true) this.#reader.guard.resume();
-    else this.#socket.resume();
+    if (this.#reader?.guard.isHolding === true) this.#reader.guard.resume();
+    else if (this.#early === null) this.#socket.resume();
   }
 
   end(timeoutMs: number, _reason?: ClosedState): void {
@@ -264,8 +265,8 @@ export class SocketWire implements Wire, SendQueue {
     const socket = this.#socket;
     // A half-closed peer may still read.
     socket.allowHalfOpen = true;
-    // Bytes that a peek or the HTTP parser read ahead.
-    const early: unknown = socket.readableLength > 0 ? socket.read() : null;
+    // Bytes that a peek, TLS or the HTTP parser read ahead. Without a size, Node 26 reads one chunk.
+    const early: unknown = socket.readableLength > 0 ? socket.read(socket.readableLength) : null;
     if (early instanceof Uint8Array) this.#early = early;
     const isShared =
       !this.#isForeign &&
