@@ -22,14 +22,16 @@ const STAND_INS = `${root}dist/src/browser/stand-ins.js`;
  * @type {[expression: RegExp, value: string][]}
  */
 const CONSTANTS = [
-  [/(^|\.)options\.(trace|jetstream)$/, "false"],
+  [/(^|\.)options\.(trace|jetstream|noStall|tlsRequired|tlsVerify|tlsAvailable)$/, "false"],
   [/(^|\.)options\.(route|gateway|websocket)$/, "null"],
   [/(^|\.)(link|source)\??\.(route|gateway)$/, "null"],
-  [/(^|\.)account\.(mappedReplies|mappings|responses)$/, "null"],
+  [/(^|\.)account\.(mappedReplies|mappings|responses|observer)$/, "null"],
   [/(^|\.)interest\.(members|gateways)$/, "null"],
   [/(^|\.)options\.(systemAccount|domain)$/, '""'],
   [/^this\.#acceptor$/, "null"],
   [/^m\.trace$/, "null"],
+  [/(^|\.)output\.lameDuck$/, "false"],
+  [/^link\.publishFilter$/, "null"],
   [/(^|\.)kind\.carriesManyAccounts$/, "false"],
   [/(^|\.)leaf\.(solicited|isSpoke)$/, "true"],
 ];
