@@ -28,6 +28,9 @@ import { MESSAGES, SESSIONS, Store, type Waiter } from "./store/store.ts";
 /** After a takeover, another connection with the identifier is held this long and then closed. */
 export const TAKEOVER_PAUSE: Millis = 1000;
 const RESYNC_RETRY: Millis = 1000;
+/** The memory for one account's delayed wills. Above it, the oldest are published early. */
+const MAX_WILL_BYTES = 32 * 1024 * 1024;
+const WILL_OVERHEAD = 512;
 
 /** A connection that holds, or is about to hold, a client identifier. */
 export interface Holder {
@@ -38,8 +41,9 @@ export interface Holder {
   storeFailed(error: unknown): void;
 }
 
-/** A will that waits for its delay, or the expiry of a disconnected session. */
+/** A will that waits for its delay. */
 interface Pending {
+  readonly size: number;
   readonly timer: Timer;
   readonly run: () => void;
 }
@@ -66,6 +70,7 @@ export class AccountBroker implements Waiter {
   #responses: Responses | null = null;
   #opening: ((error: unknown) => void)[] | null = null;
   #resyncs = 0;
+  #willBytes = 0;
 
   constructor(context: Context, account: Account) {
     this.context = context;
@@ -185,14 +190,21 @@ export class AccountBroker implements Waiter {
   publishWill(key: string, delay: Millis, make: () => HeldMessage): void {
     const { engine, deferred } = this.context;
     const run = (): void => {
-      this.#wills.get(key)?.timer.cancel();
-      this.#wills.delete(key);
+      this.#removeWill(key);
       deferred.add(() => void this.publisher.publishHeld(null, make(), this));
     };
     if (delay === 0) return run();
     const timer = engine.scheduler.timers.create("MQTT will", run);
     timer.set(engine.now + delay);
-    this.#wills.set(key, { timer, run });
+    const { subject, lines, payload } = make();
+    const size = WILL_OVERHEAD + subject.length + lines.length + payload.length;
+    this.#removeWill(key);
+    this.#wills.set(key, { size, timer, run });
+    this.#willBytes += size;
+    for (const oldest of this.#wills.values()) {
+      if (this.#willBytes <= MAX_WILL_BYTES) break;
+      oldest.run();
+    }
   }
 
   /** Publishes the delayed wills at once, because the server stops. */
@@ -245,9 +257,15 @@ export class AccountBroker implements Waiter {
     return closed !== null && closed + expiry * 1000 <= world.date(now);
   }
 
-  #cancelTimers(key: string): void {
-    this.#wills.get(key)?.timer.cancel();
+  #removeWill(key: string): void {
+    const will = this.#wills.get(key);
+    will?.timer.cancel();
+    this.#willBytes -= will?.size ?? 0;
     this.#wills.delete(key);
+  }
+
+  #cancelTimers(key: string): void {
+    this.#removeWill(key);
     this.#expiries.get(key)?.cancel();
     this.#expiries.delete(key);
   }

@@ -21,7 +21,7 @@ import { type AccountBroker, type Holder, keyOf, TAKEOVER_PAUSE } from "./accoun
 import type { Procedure } from "./deferred.ts";
 import type { Context } from "./host.ts";
 import { propertyLines } from "./messages/headers.ts";
-import { authorOf, type HeldMessage } from "./messages/publisher.ts";
+import { authorOf, type HeldMessage, PLAIN_HEADER_SIZE } from "./messages/publisher.ts";
 import * as codes from "./packets/codes.ts";
 import { CONNACK_311, PacketError, REASON, REASON_OF_STATE, violation } from "./packets/codes.ts";
 import { type Connect, readConnect, readVersion, type Will } from "./packets/connect.ts";
@@ -241,7 +241,9 @@ export class Connection implements LinkCodec, PacketHandler, Holder {
     const { engine, host } = this.#host;
     const { maxPayload } = this.link;
     let properties = byte(PROPERTY.topicAliasMaximum) + uint16(MAX_TOPIC_ALIAS);
-    if (maxPayload > 0) properties += byte(PROPERTY.maximumPacketSize) + uint32(maxPayload);
+    // The NATS header counts against `max_payload`, so a packet must leave room for it.
+    const maxPacket = Math.max(1, maxPayload - PLAIN_HEADER_SIZE);
+    if (maxPayload > 0) properties += byte(PROPERTY.maximumPacketSize) + uint32(maxPacket);
     if (host.settings.rejectQos2Publish) properties += byte(PROPERTY.maximumQos) + byte(1);
     if (connect.clientId === "")
       properties += byte(PROPERTY.assignedClientId) + field(this.clientId);

@@ -22,7 +22,7 @@ import { headerValue, messageHeader, PLAIN_HEADERS, storedLines } from "./header
 import { CERTIFICATES, isBirth } from "./sparkplug.ts";
 
 const [DOLLAR, UNDERSCORE] = [36, 95];
-const PLAIN_HEADER_SIZE = PLAIN_HEADERS[0]?.length ?? 0;
+export const PLAIN_HEADER_SIZE = PLAIN_HEADERS[0]?.length ?? 0;
 /** Upper bounds of the header bytes that a copy adds, besides the topic and the author. */
 const RETAINED_OVERHEAD = 64;
 const QOS_2_OVERHEAD = 36;

@@ -17,7 +17,7 @@ import type { Message } from "../../core/model/message.ts";
 import { addSubscription } from "../../core/registry/subscriptions.ts";
 import type { Procedure } from "../deferred.ts";
 import { textRange } from "../messages/publisher.ts";
-import { deliveryInfo, type FeedReader, type Receipt } from "../store/feed.ts";
+import { deliveryInfo, type FeedReader, READ_AHEAD_SHARE, type Receipt } from "../store/feed.ts";
 import { MESSAGES, NANOS_PER_MILLI, type Store } from "../store/store.ts";
 import type { Filter } from "./filter.ts";
 
@@ -35,6 +35,9 @@ export class Share {
   readonly #reader: FeedReader;
   /** The acknowledgement subjects of the open deliveries, by sequence. */
   readonly #open = new Map<number, string>();
+  #openBytes = 0;
+  /** Like `#open`, for the messages that did not fit into memory and must be requested again. */
+  readonly #skipped = new Map<number, string>();
   #sub: Subscription | null = null;
 
   constructor(store: Store, filter: Filter, reader: FeedReader) {
@@ -77,8 +80,9 @@ export class Share {
   leave(): void {
     const { engine, deferred } = this.#store.context;
     if (this.#sub !== null) engine.removeSubscription(this.#sub);
-    const open = [...this.#open.values()];
+    const open = [...this.#open.values(), ...this.#skipped.values()];
     this.#open.clear();
+    this.#skipped.clear();
     deferred.add(() => {
       for (const subject of open) this.#store.send(subject, NAK);
     });
@@ -97,17 +101,35 @@ export class Share {
     return rules.toSorted().map((rule) => `!${rule}`);
   }
 
+  /** Returns one skipped message to the group, or all of them if no delivery is open. */
+  #requestSkipped(): void {
+    for (const [seq, subject] of this.#skipped) {
+      this.#skipped.delete(seq);
+      this.#store.context.deferred.add(() => this.#store.send(subject, NAK));
+      if (this.#open.size > 0) return;
+    }
+  }
+
   #receive(source: Link | null, m: Message): number {
     if (!this.#reader.isReading || !deliveryInfo.read(source, m, MESSAGES)) return 0;
     const { seq, ackEnd } = deliveryInfo;
     if (this.#open.has(seq)) return 1;
     const subject = latin1(m.bytes, m.replyStart, ackEnd);
+    if (this.#openBytes > this.#store.context.engine.options.maxPending * READ_AHEAD_SHARE) {
+      this.#skipped.set(seq, subject);
+      return 1;
+    }
+    const { size } = m;
+    this.#skipped.delete(seq);
     this.#open.set(seq, subject);
+    this.#openBytes += size;
     const settled = (): void => {
       if (receipt.open > 0 || !this.#open.delete(seq)) return;
+      this.#openBytes -= size;
+      this.#requestSkipped();
       this.#store.context.deferred.add(() => this.#store.send(subject, ACK));
     };
-    const receipt: Receipt = { seq, open: 1, size: 0, isPassed: true, feed: { settled } };
+    const receipt: Receipt = { seq, open: 1, size, isPassed: true, feed: { settled } };
     this.#reader.take(m, receipt);
     receipt.open--;
     settled();

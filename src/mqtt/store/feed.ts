@@ -15,7 +15,7 @@ import type { Store, StreamName } from "./store.ts";
 
 export const CONSUMER_NOT_FOUND = 10014;
 /** The share of `max_pending` that unsettled messages may take. A consumer only counts messages. */
-const READ_AHEAD_SHARE = 1 / 2;
+export const READ_AHEAD_SHARE = 1 / 2;
 const DOT = 46;
 const NOTHING = new Range();
 

@@ -17,6 +17,7 @@ import {
   PUBREC,
   PUBREL,
   start,
+  u32,
   userProperty,
 } from "./client.ts";
 
@@ -189,4 +190,37 @@ test("a filter with too many levels for a consumer is refused, and the session s
   const client = await Client.connect(await start(t, MQTT), SESSION);
   assert.equal(await client.subscribe("a/".repeat(2047) + "a", 1), 0x80);
   assert.equal(await client.subscribe("a", 1), 1);
+});
+
+test("a shared subscription's backlog above max_pending arrives completely", async (t) => {
+  const server = await start(t, { ...MQTT, maxPayload: 10_000, maxPending: 100_000 });
+  const member = await Client.connect(server);
+  await member.subscribe("$share/g/t", 1);
+  const publisher = await Client.connect(server);
+  for (let n = 0; n < 60; n++) await publisher.publish("t", String(n).padEnd(5000), 1);
+  await receiveAll(member, 60);
+});
+
+test("a packet of the announced maximum size is accepted", async (t) => {
+  const client = Client.open(await start(t, { ...MQTT, maxPayload: 100 }), true);
+  client.send(connectPacket({ id: "c", v5: true }));
+  const connack = await client.next(CONNACK);
+  const limit = connack.charCodeAt(connack.indexOf(bytes(0x27)) + 4);
+  // The fixed header, the topic, the packet identifier and the empty properties take 8 bytes.
+  assert.equal(await client.publish("t", "x".repeat(limit - 8), 1), 0);
+});
+
+test("the oldest delayed will is published early when the wills exceed their memory", async (t) => {
+  const server = await start(t, MQTT);
+  const watcher = await Client.connect(server);
+  await watcher.subscribe("will/+");
+  const payload = "x".repeat(65_000);
+  for (let n = 0; n < 520; n++) {
+    const will = { topic: `will/${n}`, payload, properties: bytes(0x18) + u32(3600) };
+    (await Client.connect(server, { v5: true, properties: bytes(0x11) + u32(3600), will })).drop();
+  }
+  const early = await watcher.drain();
+  watcher.drop();
+  assert.equal(early[0]?.topic, "will/0");
+  assert.ok(early.length < 20);
 });
