@@ -119,6 +119,7 @@ export { JsonFault, JsonCursor } from "./bytes/json-cursor.ts";
 export { loggable, loggableLines, printable, redactedUrl } from "./bytes/redaction.ts";
 export {
   collide,
+  hasEmptyToken,
   hasWildcard,
   isSubset,
   isTextSubset,

@@ -20,7 +20,14 @@ import type { RemovalReason, StreamConsumer } from "../stream/attachments.ts";
 import type { Stream } from "../stream/stream.ts";
 import { prefixesOf } from "./ack-subject.ts";
 import { Acks } from "./acks.ts";
-import { CONSUMER_CONFIG, type ConsumerConfig, filtersOf, isPush, pauseEnd } from "./config.ts";
+import {
+  CONSUMER_CONFIG,
+  type ConsumerConfig,
+  filtersOf,
+  isInternal,
+  isPush,
+  pauseEnd,
+} from "./config.ts";
 import { Cursor } from "./cursor.ts";
 import { Delivery } from "./delivery.ts";
 import { Inactivity } from "./inactivity.ts";
@@ -35,12 +42,15 @@ import { serveReset } from "./reset.ts";
 import { ConsumerState } from "./state/consumer-state.ts";
 import { type ConsumerMeta, encodeMeta, type SavedState } from "./state/format.ts";
 
+const EVERYTHING = [">" as Latin1];
+
 export class Consumer implements StreamConsumer {
   readonly stream: Stream;
   readonly name: string;
   /** RFC 3339. */
   readonly created: string;
   readonly isHidden: boolean;
+  readonly isInternal: boolean;
   /** Replaced by `update`. */
   config: ConsumerConfig;
   lastDelivery: WallTime | null = null;
@@ -70,6 +80,7 @@ export class Consumer implements StreamConsumer {
     this.name = config.durable_name || config.name;
     this.created = created;
     this.isHidden = config.direct;
+    this.isInternal = isInternal(config);
     this.config = config;
     this.#store = store;
     const ackPrefixes = prefixesOf("ACK", stream, this.name);
@@ -99,6 +110,11 @@ export class Consumer implements StreamConsumer {
   /** Changes when a stream is deleted and created again, so that its sources can notice. */
   get streamIdentity(): string {
     return accountHash(this.stream.created);
+  }
+
+  patterns(): readonly Latin1[] {
+    const { filter } = this.cursor;
+    return filter === null || this.#awaitsAckOutsideFilter() ? EVERYTHING : filter.patterns;
   }
 
   matches(subject: Latin1): boolean {
@@ -156,7 +172,7 @@ export class Consumer implements StreamConsumer {
       this.cursor.filter = stream.store.filter(filtersOf(config));
       this.cursor.seek(this.cursor.next, state.initialEnd);
       this.journal.writeSnapshot();
-      if (stream.config.retention === "interest") stream.removeUnneeded();
+      stream.filterChanged(this);
     }
     this.#configure();
     if (pauseEnd(config) !== pauseEnd(previous)) this.pause.announce();
@@ -168,13 +184,14 @@ export class Consumer implements StreamConsumer {
   reset(start: number): void {
     const { state, stream, outlet } = this;
     const isInitial = this.config.deliver_policy === "last_per_subject";
+    const patterns = this.patterns();
     state.restart(start);
     state.initialEnd = isInitial ? stream.store.lastSeq : 0;
     this.cursor.seek(start, state.initialEnd);
     this.lastDelivery = this.lastAck = null;
     this.journal.writeSnapshot();
     if (outlet instanceof PushOutlet) outlet.resetFlowControl();
-    if (stream.config.retention === "interest") stream.removeUnneeded();
+    if (stream.config.retention === "interest") stream.removeUnneeded(patterns);
     this.delivery.wake();
   }
 
@@ -306,6 +323,19 @@ export class Consumer implements StreamConsumer {
     state.initialEnd = Math.min(state.initialEnd, lastSeq);
     this.cursor.seek(Math.max(state.deliveredStream + 1, state.completeFrom), state.initialEnd);
     this.#dropMissing();
+  }
+
+  /** Whether a message that an earlier filter matched still lacks its acknowledgement. */
+  #awaitsAckOutsideFilter(): boolean {
+    const { pending, exhausted } = this.state;
+    const isOutside = (seq: number): boolean => {
+      const subject = this.stream.store.subjectAt(seq);
+      return subject !== null && !this.matches(subject);
+    };
+    for (let slot = pending.first; slot !== NO_SLOT; slot = pending.after(slot)) {
+      if (isOutside(pending.sequence(slot))) return true;
+    }
+    return [...exhausted.keys()].some(isOutside);
   }
 
   /** Forgets the delivered messages that the stream no longer has. */

@@ -146,10 +146,10 @@ function unusedName(stream: Stream): string {
 
 /** Throws if the limits or the rules of a work queue do not allow one more such consumer. */
 function checkRoom(stream: Stream, config: ConsumerConfig): void {
-  const count = consumersOf(stream).filter((other) => !isInternal(other.config)).length;
+  const count = stream.consumers.size - stream.internalConsumerCount;
   if (isInternal(config)) {
     const { maxConsumers: limit } = stream.account.requireLimits();
-    if (limit > 0 && stream.consumers.size - count >= limit + MAX_EXTRA_INTERNAL_CONSUMERS) {
+    if (limit > 0 && stream.internalConsumerCount >= limit + MAX_EXTRA_INTERNAL_CONSUMERS) {
       throw apiError("maximumConsumersLimit");
     }
   } else {

@@ -17,15 +17,19 @@ export interface StreamConsumer {
   readonly name: string;
   /** A `direct` consumer of a mirror or source. It is neither listed nor counted. */
   readonly isHidden: boolean;
+  /** It serves a mirror or source, and has a limit of its own. */
+  readonly isInternal: boolean;
   /** What an update of the stream's `consumer_limits` is checked against. */
   readonly config: { readonly max_ack_pending: number; readonly inactive_threshold: number };
   /** The members of `ConsumerInfo`. `isListed` leaves out the server's version. */
   info(isListed: boolean): JsonObject;
+  /** Patterns that cover its filter and its unacknowledged messages. */
+  patterns(): readonly Latin1[];
   /** Whether the consumer's filter matches. */
   matches(subject: Latin1): boolean;
   /** Whether the message matches and the consumer has yet to deliver it or get its ack. */
   needs(seq: number, subject: Latin1): boolean;
-  /** HOT PATH. Called for every stored message, before limits may remove it again. */
+  /** HOT PATH. Called for a stored message that may match, before limits may remove it again. */
   stored(seq: number, subject: Latin1): void;
   removed(seq: number, subject: Latin1, reason: RemovalReason): void;
   /** Many messages were removed at once. `filter` is empty unless the purge had one. */

@@ -11,6 +11,7 @@ import type { MessageStore } from "../store/index.ts";
 import type { Usage } from "../usage.ts";
 import type { RemovalReason, StreamConsumer, StreamSourcing } from "./attachments.ts";
 import { settingsOf, STREAM_CONFIG, type StreamConfig } from "./config.ts";
+import { ConsumerSet } from "./consumer-set.ts";
 import { DirectGet } from "./direct-get.ts";
 import { Expiry } from "./expiry.ts";
 import { enforceAllLimits } from "./limits.ts";
@@ -54,9 +55,7 @@ export class Stream {
   readonly offlineConsumers = new Map<string, { readonly reason: string; destroy(): void }>();
   sourcing: StreamSourcing | null = null;
   readonly #ingest: Ingest;
-  readonly #consumersByName = new Map<string, StreamConsumer>();
-  /** Replaced on each change, so that a loop over it is safe. */
-  #consumers: readonly StreamConsumer[] = [];
+  #consumers = new ConsumerSet();
   #config: StreamConfig;
   #removalReason: RemovalReason = "limits";
   #countedBytes = 0;
@@ -95,17 +94,22 @@ export class Stream {
   }
 
   get consumers(): ReadonlyMap<string, StreamConsumer> {
-    return this.#consumersByName;
+    return this.#consumers.byName;
   }
 
   /** The number of consumers that are not hidden. */
   get consumerCount(): number {
-    return this.#consumers.reduce((count, consumer) => count + (consumer.isHidden ? 0 : 1), 0);
+    return this.#consumers.size - this.#consumers.hiddenCount;
+  }
+
+  /** The number of consumers that serve mirrors and sources. */
+  get internalConsumerCount(): number {
+    return this.#consumers.internalCount;
   }
 
   /** Whether a mirror or source copies from this stream. */
   get isCopied(): boolean {
-    return this.#consumers.some((consumer) => consumer.isHidden);
+    return this.#consumers.hiddenCount > 0;
   }
 
   /** Applies the limits to what is stored, and subscribes. Consumers are attached by now. */
@@ -150,22 +154,27 @@ export class Stream {
   }
 
   addConsumer(consumer: StreamConsumer): void {
-    this.#consumersByName.set(consumer.name, consumer);
-    this.#consumers = [...this.#consumersByName.values()];
+    this.#consumers.put(consumer);
+  }
+
+  /** Under interest retention, this also removes the messages that only the old filter needed. */
+  filterChanged(consumer: StreamConsumer): void {
+    const earlier = this.#consumers.put(consumer);
+    if (this.#config.retention === "interest") this.removeUnneeded(earlier);
   }
 
   /** Under interest retention, this also removes the messages that only this consumer needed. */
   removeConsumer(consumer: StreamConsumer): void {
-    if (this.#consumersByName.get(consumer.name) !== consumer) return;
-    this.#consumersByName.delete(consumer.name);
-    this.#consumers = [...this.#consumersByName.values()];
-    if (this.#config.retention === "interest" && !this.#isStopped) this.removeUnneeded();
+    const patterns = this.#consumers.delete(consumer);
+    if (patterns === null || this.#isStopped) return;
+    if (this.#config.retention === "interest") this.removeUnneeded(patterns);
   }
 
   /** Whether some consumer's filter matches the subject. That of an offline consumer may. */
   hasConsumerFor(subject: Latin1): boolean {
     if (this.offlineConsumers.size > 0) return true;
-    return this.#consumers.some((consumer) => consumer.matches(subject));
+    for (const one of this.#consumers.concerned(subject)) if (one.matches(subject)) return true;
+    return false;
   }
 
   /** HOT PATH. A consumer no longer needs this message; retention decides whether it goes. */
@@ -173,15 +182,16 @@ export class Stream {
     if (this.#config.retention !== "limits" && !this.#isNeeded(seq)) this.remove(seq, "ack");
   }
 
-  /** Removes every message that no consumer needs. Only for interest retention. */
-  removeUnneeded(): void {
+  /** Removes the messages on these subjects that no consumer needs. Only for interest retention. */
+  removeUnneeded(patterns: readonly Latin1[] = []): void {
     const { store } = this;
     if (this.offlineConsumers.size > 0) return;
-    if (this.#consumers.length === 0) {
+    if (this.#consumers.size === 0) {
       if (store.messages > 0) this.purge();
       return;
     }
-    for (let seq = store.nextSeq(null, 0); seq !== 0; seq = store.nextSeq(null, seq + 1)) {
+    const filter = store.filter(patterns);
+    for (let seq = store.nextSeq(filter, 0); seq !== 0; seq = store.nextSeq(filter, seq + 1)) {
       if (!this.#isNeeded(seq)) this.remove(seq, "ack");
     }
   }
@@ -190,9 +200,9 @@ export class Stream {
   stored(seq: number): void {
     this.countUsage();
     const consumers = this.#consumers;
-    if (consumers.length === 0) return;
+    if (consumers.size === 0) return;
     const subject = this.store.subjectAt(seq) ?? "";
-    for (const consumer of consumers) consumer.stored(seq, subject);
+    for (const consumer of consumers.concerned(subject)) consumer.stored(seq, subject);
   }
 
   /** False if there is no such message. */
@@ -220,7 +230,7 @@ export class Stream {
     }
     this.#wasPurged ||= filter === "" && below === 0 && keep === 0;
     this.countUsage();
-    for (const consumer of this.#consumers) consumer.purged(filter);
+    for (const consumer of this.#consumers.all) consumer.purged(filter);
     return purged;
   }
 
@@ -277,7 +287,7 @@ export class Stream {
    */
   #removeAcknowledged(): void {
     const { store } = this;
-    if (this.#consumers.length === 0 || this.offlineConsumers.size > 0) return;
+    if (this.#consumers.size === 0 || this.offlineConsumers.size > 0) return;
     for (let seq = store.nextSeq(null, 0); seq !== 0; seq = store.nextSeq(null, seq + 1)) {
       if (this.#isNeeded(seq) || !this.hasConsumerFor(store.subjectAt(seq) ?? "")) continue;
       this.remove(seq, "ack");
@@ -288,14 +298,16 @@ export class Stream {
     const subject = this.store.subjectAt(seq);
     if (subject === null) return false;
     if (this.offlineConsumers.size > 0 && this.#config.retention === "interest") return true;
-    for (const consumer of this.#consumers) if (consumer.needs(seq, subject)) return true;
+    for (const consumer of this.#consumers.concerned(subject))
+      if (consumer.needs(seq, subject)) return true;
     return false;
   }
 
   #removed(seq: number, subject: Latin1): void {
     const reason = this.#removalReason;
     this.countUsage();
-    for (const consumer of this.#consumers) consumer.removed(seq, subject, reason);
+    for (const consumer of this.#consumers.concerned(subject))
+      consumer.removed(seq, subject, reason);
   }
 
   #reserve({ max_bytes }: StreamConfig, sign: 1 | -1): void {
@@ -312,9 +324,8 @@ export class Stream {
     this.expiry.stop();
     this.writer.stop();
     this.sourcing?.stop(isDeleted);
-    for (const consumer of this.#consumers) consumer.stop(isDeleted);
-    this.#consumers = [];
-    this.#consumersByName.clear();
+    for (const consumer of this.#consumers.all) consumer.stop(isDeleted);
+    this.#consumers = new ConsumerSet();
     this.store.listener = null;
     this.#reserve(this.#config, -1);
     this.countUsage();

@@ -36,10 +36,16 @@ interface Watcher {
   hadInterest: boolean;
 }
 
+function firstToken(subject: string): string {
+  const dot = subject.indexOf(".");
+  return dot < 0 ? subject : subject.slice(0, dot);
+}
+
 export class AccountBus implements Bus {
   readonly account: Account;
   readonly context: BusContext;
-  readonly #watchers = new Map<Latin1, Set<Watcher>>();
+  /** By first token and subject, so that a wildcard subscription is compared with few subjects. */
+  readonly #watchers = new Map<string, Map<Latin1, Set<Watcher>>>();
   /** Watched subjects whose subscriptions have changed. */
   readonly #changed = new Set<Latin1>();
 
@@ -127,12 +133,16 @@ export class AccountBus implements Bus {
   watch(target: Target, changed: (hasInterest: boolean) => void): Closable {
     const { subject } = target;
     const watcher = { target, changed, hadInterest: target.hasInterest() };
-    const watchers = this.#watchers.get(subject) ?? new Set();
-    this.#watchers.set(subject, watchers.add(watcher));
+    const first = firstToken(subject);
+    const group = this.#watchers.get(first) ?? new Map<Latin1, Set<Watcher>>();
+    const watchers = group.get(subject) ?? new Set();
+    this.#watchers.set(first, group.set(subject, watchers.add(watcher)));
     this.account.onInterestChange = this.#interestChanged;
     return {
       close: () => {
-        if (watchers.delete(watcher) && watchers.size === 0) this.#watchers.delete(subject);
+        if (!watchers.delete(watcher)) return;
+        if (watchers.size === 0) group.delete(subject);
+        if (group.size === 0) this.#watchers.delete(first);
         if (this.#watchers.size === 0) this.account.onInterestChange = null;
       },
     };
@@ -140,19 +150,28 @@ export class AccountBus implements Bus {
 
   readonly #interestChanged = (pattern: Latin1): void => {
     const wasIdle = this.#changed.size === 0;
-    if (hasWildcard(pattern)) {
-      for (const subject of this.#watchers.keys()) {
-        if (isSubset(subject, pattern)) this.#changed.add(subject);
-      }
-    } else if (this.#watchers.has(pattern)) this.#changed.add(pattern);
+    const first = firstToken(pattern);
+    if (first === "*" || first === ">") {
+      for (const group of this.#watchers.values()) this.#markChanged(group, pattern);
+    } else {
+      const group = this.#watchers.get(first);
+      if (group !== undefined) this.#markChanged(group, pattern);
+    }
     if (wasIdle && this.#changed.size > 0) this.context.scheduler.defer(this.#notify);
   };
+
+  #markChanged(group: ReadonlyMap<Latin1, unknown>, pattern: Latin1): void {
+    if (hasWildcard(pattern)) {
+      for (const subject of group.keys())
+        if (isSubset(subject, pattern)) this.#changed.add(subject);
+    } else if (group.has(pattern)) this.#changed.add(pattern);
+  }
 
   readonly #notify = (): void => {
     const subjects = [...this.#changed];
     this.#changed.clear();
     for (const subject of subjects) {
-      for (const watcher of this.#watchers.get(subject) ?? []) {
+      for (const watcher of this.#watchers.get(firstToken(subject))?.get(subject) ?? []) {
         if (watcher.target.hasInterest() === watcher.hadInterest) continue;
         watcher.hadInterest = !watcher.hadInterest;
         watcher.changed(watcher.hadInterest);

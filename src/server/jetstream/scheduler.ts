@@ -2,7 +2,14 @@
  * Decides when JetStream's code runs inside an engine: in a message's delivery, in a timer, or just
  * before the engine flushes. Calls into JetStream never nest, and an error in one is only logged.
  */
-import { type Engine, type Link, type Millis, stackOf, type WallTime } from "../../core/index.ts";
+import {
+  type Engine,
+  type Link,
+  type Millis,
+  stackOf,
+  type Timer as EngineTimer,
+  type WallTime,
+} from "../../core/index.ts";
 import type { Inbound, Timer } from "../../jetstream/index.ts";
 import { InboundQueue, type Recipient } from "./inbound-queue.ts";
 
@@ -17,6 +24,30 @@ export interface SchedulerDriver {
 const DATE_STEP = 2 ** -12;
 /** A deadline must lie after the current call to leave the network a turn. */
 const MIN_DELAY = 0.001;
+
+/** Each consumer has several timers that may never be set, so the engine's is made on first use. */
+class LazyTimer implements Timer {
+  readonly #scheduler: Scheduler;
+  readonly #callback: () => void;
+  #timer: EngineTimer | null = null;
+
+  constructor(scheduler: Scheduler, callback: () => void) {
+    this.#scheduler = scheduler;
+    this.#callback = callback;
+  }
+
+  get isSet(): boolean {
+    return this.#timer !== null && this.#timer.at !== 0;
+  }
+
+  set(delay: Millis): void {
+    this.#timer = this.#scheduler.arm(this.#timer, delay, this.#callback);
+  }
+
+  clear(): void {
+    this.#timer?.cancel();
+  }
+}
 
 export class Scheduler {
   /** The connection whose message is being handled. */
@@ -55,18 +86,16 @@ export class Scheduler {
   }
 
   timer(callback: () => void): Timer {
-    const timer = this.#engine.scheduler.timers.create("JetStream", () => this.run(callback));
-    return {
-      get isSet() {
-        return timer.at !== 0;
-      },
-      set: (delay) => {
-        if (this.#isStopped) return;
-        timer.set(this.now() + Math.max(delay, MIN_DELAY));
-        this.needsFlush();
-      },
-      clear: () => timer.cancel(),
-    };
+    return new LazyTimer(this, callback);
+  }
+
+  /** Sets an engine timer, which it creates if `timer` is null. */
+  arm(timer: EngineTimer | null, delay: Millis, callback: () => void): EngineTimer | null {
+    if (this.#isStopped) return timer;
+    timer ??= this.#engine.scheduler.timers.create("JetStream", this.run.bind(this, callback));
+    timer.set(this.now() + Math.max(delay, MIN_DELAY));
+    this.needsFlush();
+    return timer;
   }
 
   defer(task: () => void): void {

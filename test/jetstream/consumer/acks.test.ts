@@ -165,3 +165,22 @@ test("an interest stream keeps a message until no consumer needs it", () => {
   f.api("CONSUMER.DELETE.S.N");
   deepEqual(f.seqs(), [3]);
 });
+
+test("among many consumers, a message concerns those that match it or have not acknowledged it", () => {
+  const f = new Fixture({ retention: "interest" });
+  for (let i = 0; i < 40; i++) f.add({ filter_subject: `s.${i}` }, `D${i}`);
+  f.add({ filter_subjects: ["s.*.x", "s.wide.*"] }, "W");
+  const waiting = f.pull({ batch: 9 }, "W");
+  f.fill(5, ["s.1", "s.nobody", "s.wide.x", "s.2", "s.3"]);
+  deepEqual([f.seqs(), seen(waiting)], [[1, 3, 4, 5], [3]]);
+  f.ack(waiting[0]);
+  f.api("CONSUMER.DELETE.S.D3");
+  deepEqual(f.seqs(), [1, 4]);
+
+  const [unacknowledged] = f.fetch(1, "D1");
+  f.add({ filter_subject: "s.new" }, "D1").add({ filter_subject: "s.other" }, "D2");
+  f.fill(2, ["s.new", "s.1"]);
+  deepEqual([f.seqs(), f.counts("D1").unacked], [[1, 6], 1]);
+  f.ack(unacknowledged);
+  deepEqual([f.seqs(), seen(f.fetch(9, "D1"))], [[6], [6]]);
+});

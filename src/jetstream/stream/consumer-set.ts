@@ -1,0 +1,89 @@
+/**
+ * The consumers of one stream, by name and by subject. The cost of a message depends on the
+ * consumers that it concerns, so a stream can have one for each of many thousand devices.
+ */
+import { hasEmptyToken, type Latin1, Sublist } from "../../core/index.ts";
+import type { StreamConsumer } from "./attachments.ts";
+
+/** Up to this many consumers, asking each one is cheaper than a lookup. */
+const MAX_SCANNED = 16;
+
+export class ConsumerSet {
+  readonly #byName = new Map<string, StreamConsumer>();
+  readonly #bySubject = new Sublist<StreamConsumer>();
+  /** The patterns under which each consumer is indexed. */
+  readonly #patterns = new Map<StreamConsumer, readonly Latin1[]>();
+  /** Lists are replaced after a change, so that a loop over one is safe. */
+  #all: readonly StreamConsumer[] | null = null;
+  #lastSubject: Latin1 | null = null;
+  #lastFound: readonly StreamConsumer[] = [];
+  #hiddenCount = 0;
+  #internalCount = 0;
+
+  get byName(): ReadonlyMap<string, StreamConsumer> {
+    return this.#byName;
+  }
+
+  get size(): number {
+    return this.#byName.size;
+  }
+
+  get hiddenCount(): number {
+    return this.#hiddenCount;
+  }
+
+  get internalCount(): number {
+    return this.#internalCount;
+  }
+
+  get all(): readonly StreamConsumer[] {
+    return (this.#all ??= [...this.#byName.values()]);
+  }
+
+  /** Adds a consumer, or indexes it again. Returns its earlier patterns. */
+  put(consumer: StreamConsumer): readonly Latin1[] {
+    const known = this.#byName.get(consumer.name);
+    const earlier = known === undefined ? [] : this.#unindex(known);
+    const patterns = consumer.patterns();
+    this.#byName.set(consumer.name, consumer);
+    this.#patterns.set(consumer, patterns);
+    for (const pattern of patterns) this.#bySubject.insert(pattern, consumer);
+    this.#count(consumer, 1);
+    return earlier;
+  }
+
+  /** Returns the consumer's patterns, or null if it is not in the set. */
+  delete(consumer: StreamConsumer): readonly Latin1[] | null {
+    if (this.#byName.get(consumer.name) !== consumer) return null;
+    this.#byName.delete(consumer.name);
+    return this.#unindex(consumer);
+  }
+
+  /** HOT PATH. Each consumer that a message on this subject may concern, once. */
+  concerned(subject: Latin1): readonly StreamConsumer[] {
+    if (this.#byName.size <= MAX_SCANNED) return this.all;
+    if (subject === this.#lastSubject) return this.#lastFound;
+    // Such a subject matches nothing in a `Sublist`, but it may match a filter.
+    if (hasEmptyToken(subject)) return this.all;
+    const buckets = this.#bySubject.buckets(subject);
+    const found: StreamConsumer[] = [];
+    for (const { values } of buckets) for (const consumer of values) found.push(consumer);
+    this.#lastSubject = subject;
+    return (this.#lastFound = buckets.length > 1 ? [...new Set(found)] : found);
+  }
+
+  #unindex(consumer: StreamConsumer): readonly Latin1[] {
+    const patterns = this.#patterns.get(consumer) ?? [];
+    this.#patterns.delete(consumer);
+    for (const pattern of patterns) this.#bySubject.remove(pattern, consumer);
+    this.#count(consumer, -1);
+    return patterns;
+  }
+
+  #count({ isHidden, isInternal }: StreamConsumer, change: 1 | -1): void {
+    if (isHidden) this.#hiddenCount += change;
+    if (isInternal) this.#internalCount += change;
+    this.#all = this.#lastSubject = null;
+    this.#lastFound = [];
+  }
+}
