@@ -37,7 +37,7 @@ import {
   type Subscribe,
 } from "./packets/requests.ts";
 import type { PacketHandler, Splitter } from "./packets/splitter.ts";
-import { byte, field, sendPacket, uint16, uint32, varint } from "./packets/writer.ts";
+import { byte, field, sendPacket, uint16, uint32, varint, varintSize } from "./packets/writer.ts";
 import { Incoming, MAX_TOPIC_ALIAS } from "./session/incoming.ts";
 import { Session } from "./session/session.ts";
 
@@ -46,6 +46,10 @@ const MAX_CONNECT = 96 * 1024;
 /** A packet may exceed `max_payload` by a topic and a packet identifier. */
 const MAX_OVERHEAD = 2 + codes.MAX_STRING + 2;
 const KEEP_ALIVE_MILLIS = 1500;
+
+/** The maximum packet size for MQTT 5. The NATS header counts against `max_payload` too. */
+const maxPacketOf = ({ maxPayload }: Link): number =>
+  maxPayload > 0 ? Math.max(1, maxPayload - PLAIN_HEADER_SIZE) : Infinity;
 
 export interface ConnectionHost extends Context {
   readonly splitter: Splitter;
@@ -110,6 +114,8 @@ export class Connection implements LinkCodec, PacketHandler, Holder {
           `maximum payload exceeded: ${length} vs ${link.maxPayload}`,
         );
       if (first >> 4 !== codes.PUBLISH) checkFlags(first);
+      else if (this.isV5 && 1 + varintSize(length) + length > maxPacketOf(link))
+        throw new PacketError(REASON.tooLarge, `packet exceeds ${maxPacketOf(link)} bytes`);
       return;
     }
     if (first !== codes.CONNECT << 4) throw violation("the first packet should be a CONNECT");
@@ -239,11 +245,9 @@ export class Connection implements LinkCodec, PacketHandler, Holder {
 
   #sendConnack(session: Session, connect: Connect): void {
     const { engine, host } = this.#host;
-    const { maxPayload } = this.link;
+    const maxPacket = maxPacketOf(this.link);
     let properties = byte(PROPERTY.topicAliasMaximum) + uint16(MAX_TOPIC_ALIAS);
-    // The NATS header counts against `max_payload`, so a packet must leave room for it.
-    const maxPacket = Math.max(1, maxPayload - PLAIN_HEADER_SIZE);
-    if (maxPayload > 0) properties += byte(PROPERTY.maximumPacketSize) + uint32(maxPacket);
+    if (maxPacket < Infinity) properties += byte(PROPERTY.maximumPacketSize) + uint32(maxPacket);
     if (host.settings.rejectQos2Publish) properties += byte(PROPERTY.maximumQos) + byte(1);
     if (connect.clientId === "")
       properties += byte(PROPERTY.assignedClientId) + field(this.clientId);

@@ -201,13 +201,15 @@ test("a shared subscription's backlog above max_pending arrives completely", asy
   await receiveAll(member, 60);
 });
 
-test("a packet of the announced maximum size is accepted", async (t) => {
+test("a packet of the announced maximum size is accepted, and a larger one is not", async (t) => {
   const client = Client.open(await start(t, { ...MQTT, maxPayload: 100 }), true);
   client.send(connectPacket({ id: "c", v5: true }));
   const connack = await client.next(CONNACK);
   const limit = connack.charCodeAt(connack.indexOf(bytes(0x27)) + 4);
   // The fixed header, the topic, the packet identifier and the empty properties take 8 bytes.
   assert.equal(await client.publish("t", "x".repeat(limit - 8), 1), 0);
+  await client.publish("t", "x".repeat(limit - 5));
+  assert.equal((await client.next(DISCONNECT)).charCodeAt(0), 0x95);
 });
 
 test("the oldest delayed will is published early when the wills exceed their memory", async (t) => {
