@@ -1,9 +1,13 @@
 import assert from "node:assert/strict";
-import { writeFileSync } from "node:fs";
+import { once } from "node:events";
+import { readFileSync, writeFileSync } from "node:fs";
+import { type AddressInfo, connect, createServer } from "node:net";
 import { join } from "node:path";
+import { pipeline } from "node:stream";
 import { type TestContext, test } from "node:test";
+import { createServer as createTlsServer } from "node:tls";
 import { startServer, type Server, type StartOptions } from "../../../src/server/index.ts";
-import { logged, start, until } from "../peers.ts";
+import { logged, makeCertificate, start, until } from "../peers.ts";
 import { directory } from "../../../src/testing/servers/directory.ts";
 import { freePorts } from "../../../src/server/node/free-ports.ts";
 import { slowTest } from "../../support/slow.ts";
@@ -266,4 +270,25 @@ test("a tls:// URL joins no hub without TLS, and the log says why", async (t) =>
   const { server: leaf, log } = await start(t, { leafnodes: { remotes: [{ url }] } });
   await logged(log, /^error .*TLS leafnode handshake error: /);
   assert.notEqual(leaf.remotes.get(1)?.state, "up");
+});
+
+// This file also runs in Bun and Deno, where Frond cannot be the TLS hub.
+test("a remote starts TLS after the hub's plain INFO", async (t) => {
+  const { certFile, keyFile } = makeCertificate();
+  let received = "";
+  const identity = { cert: readFileSync(certFile), key: readFileSync(keyFile) };
+  const secure = createTlsServer(identity, (socket) => {
+    socket.on("error", () => {}).on("data", (chunk) => (received += String(chunk)));
+  });
+  await once(secure.listen(0, "127.0.0.1"), "listening");
+  const hub = createServer((socket) => {
+    socket.write('INFO {"server_id":"HUB","client_id":1,"leafnode_urls":[],"tls_required":true}\r\n');
+    const inner = connect((secure.address() as AddressInfo).port, "127.0.0.1");
+    pipeline(socket, inner, socket, () => {});
+  });
+  await once(hub.listen(0, "127.0.0.1"), "listening");
+  t.after(() => [hub, secure].forEach((listener) => listener.close()));
+  const url = `nats://127.0.0.1:${(hub.address() as AddressInfo).port}`;
+  await start(t, { leafnodes: { remotes: [{ url, tls: { insecure: true } }] } });
+  await until("CONNECT arrives through TLS", () => received.startsWith("CONNECT {"));
 });

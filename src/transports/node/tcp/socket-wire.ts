@@ -280,6 +280,8 @@ export class SocketWire implements Wire, SendQueue {
    */
   #moveHandle(old: OwnedSocket): boolean {
     if (old[SHARED] === true) return true;
+    // Deno cannot upgrade such a socket to TLS, which a leaf link does after the hub's INFO.
+    if ("deno" in process.versions) return false;
     // `_handle` is internal to Node, so check every assumption before changing anything.
     const handle: unknown = Reflect.get(old, "_handle");
     if (!isTcpHandle(handle)) return false;
