@@ -282,7 +282,9 @@ test("a remote starts TLS after the hub's plain INFO", async (t) => {
   });
   await once(secure.listen(0, "127.0.0.1"), "listening");
   const hub = createServer((socket) => {
-    socket.write('INFO {"server_id":"HUB","client_id":1,"leafnode_urls":[],"tls_required":true}\r\n');
+    socket.write(
+      'INFO {"server_id":"HUB","client_id":1,"leafnode_urls":[],"tls_required":true}\r\n',
+    );
     const inner = connect((secure.address() as AddressInfo).port, "127.0.0.1");
     pipeline(socket, inner, socket, () => {});
   });
