@@ -172,6 +172,7 @@ export class Server {
   /** Closes all listeners and connections. The server then no longer keeps the process alive. */
   stop(): Promise<void> {
     for (const detach of this.#detach.splice(0)) detach();
+    this.#clients.sendNow();
     return this.inner.stop();
   }
 

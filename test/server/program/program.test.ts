@@ -10,6 +10,16 @@ async function start(t: TestContext, options: StartOptions = {}): Promise<Server
   return server;
 }
 
+test("a message published just before stop() still crosses the leaf link", async (t) => {
+  const hub = await start(t, { leafnodes: { port: -1 } });
+  const got = new Promise((resolve) => void hub.subscribe("bye", (m) => resolve(m.string())));
+  const leaf = await start(t, { leafnodes: { remotes: [{ url: hub.leafUrl }] } });
+  await leaf.ready({ interest: "bye", timeout: 60_000 });
+  leaf.publish("bye", "last words");
+  await leaf.stop();
+  equal(await got, "last words");
+});
+
 test("every size and kind of message arrives whole and in order", async (t) => {
   const server = await start(t);
   const sent: string[] = [];
