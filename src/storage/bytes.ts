@@ -11,6 +11,8 @@ const MAX_WORD_COPY = 256;
 export const viewOf = (bytes: Uint8Array): DataView =>
   new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 
+const NO_VIEW = viewOf(NO_BYTES);
+
 export const textOf = (utf8: Uint8Array): string => latin1ToUtf8(latin1(utf8, 0, utf8.length));
 
 /** Copies `from[start, end)` to `to[at]` and returns the position after it. */
@@ -33,7 +35,7 @@ export function copyBytes(
 export class Copier {
   #source = NO_BYTES;
   #previous = NO_BYTES;
-  #view = viewOf(NO_BYTES);
+  #view = NO_VIEW;
 
   /** Copies `from[start, end)` to `to.bytes[at]` and returns the position after it. */
   copy(from: Uint8Array, start: number, end: number, to: ByteWriter, at: number): number {
@@ -65,7 +67,7 @@ export class Copier {
 /** A byte array that grows as it is written. */
 export class ByteWriter {
   bytes = NO_BYTES;
-  view = viewOf(NO_BYTES);
+  view = NO_VIEW;
   length = 0;
 
   /** Adds `count` bytes with undefined content and returns where they start. */
@@ -114,7 +116,7 @@ export class ByteWriter {
 
   /** Empties the writer and gives up its memory, so that views of it stay valid. */
   release(): void {
-    if (this.bytes !== NO_BYTES) this.view = viewOf(NO_BYTES);
+    this.view = NO_VIEW;
     this.bytes = NO_BYTES;
     this.length = 0;
   }

@@ -26,7 +26,9 @@ export class Delivery {
   /** Whether a receiver waits and only a message is missing. */
   wantsMessages = false;
   readonly #consumer: Consumer;
-  readonly #ackSubject: AckSubjectWriter;
+  readonly #ackPrefix: Latin1;
+  /** Made for the first delivery. */
+  #ackSubject: AckSubjectWriter | null = null;
   readonly #pacer: Pacer;
   readonly #later: Deadline;
   readonly #stored = new MessageView({ isTransient: true });
@@ -39,7 +41,7 @@ export class Delivery {
   constructor(consumer: Consumer, ackPrefix: Latin1) {
     const { config, stream } = consumer;
     this.#consumer = consumer;
-    this.#ackSubject = new AckSubjectWriter(ackPrefix);
+    this.#ackPrefix = ackPrefix;
     this.#pacer = new Pacer(config.replay_policy === "original" ? stream.store.lastSeq : 0);
     this.#later = new Deadline(stream.host, this.wake);
   }
@@ -138,6 +140,7 @@ export class Delivery {
     const stored = this.#stored;
     const message = this.#message;
     const consumerSequence = this.#consumer.state.deliveredConsumer + 1;
+    this.#ackSubject ??= new AckSubjectWriter(this.#ackPrefix);
     this.#ackSubject.write(message, stored, deliveries, consumerSequence, numPending);
     message.setSubject(stored.subjectBytes, stored.subjectStart, stored.subjectEnd);
     message.setHeader(stored.headerBytes, stored.headerStart, stored.headerEnd);

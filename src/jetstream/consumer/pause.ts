@@ -7,26 +7,22 @@ import type { Consumer } from "./consumer.ts";
 
 export class Pause {
   readonly #consumer: Consumer;
-  readonly #timer: Timer;
+  #timer: Timer | null = null;
   /** Milliseconds since 1970; 0 without a pause. */
   #end = 0;
 
   constructor(consumer: Consumer) {
     this.#consumer = consumer;
-    this.#timer = consumer.stream.host.timer(() => {
-      // The wall clock may lag behind the timer's clock.
-      if (this.configure()) return;
-      this.announce();
-      consumer.delivery.wake();
-    });
   }
 
   /** Returns whether the consumer is paused. */
   configure(): boolean {
     this.#end = pauseEnd(this.#consumer.config);
     const remaining = this.remaining();
-    if (remaining > 0) this.#timer.set(Math.ceil(remaining));
-    else this.#timer.clear();
+    if (remaining > 0) {
+      this.#timer ??= this.#consumer.stream.host.timer(() => this.#ended());
+      this.#timer.set(Math.ceil(remaining));
+    } else this.#timer?.clear();
     return remaining > 0;
   }
 
@@ -46,6 +42,13 @@ export class Pause {
   }
 
   close(): void {
-    this.#timer.clear();
+    this.#timer?.clear();
+  }
+
+  #ended(): void {
+    // The wall clock may lag behind the timer's clock.
+    if (this.configure()) return;
+    this.announce();
+    this.#consumer.delivery.wake();
   }
 }
