@@ -16,7 +16,7 @@ import { freePort } from "../lib/servers.mjs";
 
 const DEVICES = 10_000;
 const MAX_KILOBYTES_EACH = 15;
-const THROUGHPUT = { payloadBytes: 128, seconds: 3, warmupSeconds: 1.5 };
+const THROUGHPUT = { payloadBytes: 128, seconds: 3, warmupSeconds: 3 };
 const RATE = /** @type {const} */ ({ unit: "msgs/s", better: "higher" });
 const MEMORY = /** @type {const} */ ({ unit: "KB", better: "lower" });
 

@@ -10,8 +10,8 @@ import { MAX_STRING } from "../packets/codes.ts";
 import { putText } from "../packets/writer.ts";
 import { MAX_GROWTH, writeSubject } from "./topic.ts";
 
-/** Blanks, line ends and the digits of two lengths. */
-const LINE_ROOM = 32;
+/** Blanks, line ends and the digits of two lengths and a reply's number. */
+const LINE_ROOM = 48;
 /** Below the size at which receivers keep slices of a frame. */
 const SCRATCH_SIZE = 32 * 1024;
 const NOTHING = new Slab(new Uint8Array(0));
@@ -76,8 +76,11 @@ export class Frames {
     return this;
   }
 
-  /** Lays out a message on `prefix` and the subject. Call `release` on it after routing. */
-  layOut(prefix: string, reply: string, header: string, payload: Range): Message {
+  /**
+   * Lays out a message on `prefix` and the subject. Call `release` on it after routing. A `replyId`
+   * other than 0 is appended to the reply subject.
+   */
+  layOut(prefix: string, reply: string, header: string, payload: Range, replyId = 0): Message {
     const m = this.message;
     const size = header.length + payload.length;
     const room = prefix.length + this.subjectLength + reply.length + size + LINE_ROOM;
@@ -98,7 +101,8 @@ export class Frames {
     m.restStart = at;
     if (reply !== "") {
       m.replyStart = at;
-      m.replyEnd = at = putText(bytes, at, reply);
+      at = putText(bytes, at, reply);
+      m.replyEnd = at = replyId === 0 ? at : putNumber(bytes, at, replyId);
       bytes[at++] = 32;
     }
     if (header !== "") {

@@ -4,7 +4,7 @@
  */
 import { Slab } from "../../core/bytes/buffer-pool.ts";
 import { isText } from "../../core/bytes/ascii.ts";
-import { type Engine, latin1, type Link } from "../../core/index.ts";
+import { type Engine, latin1, latin1Bytes, type Link } from "../../core/index.ts";
 import { copyBytes } from "../../core/model/flow/outbox.ts";
 import type { Message } from "../../core/model/message.ts";
 import { countOut } from "../../core/routing/deliver/deliver-one.ts";
@@ -23,6 +23,7 @@ const PLAIN_FACTS = [0, 1, 2].map(noFacts);
 const [PLAIN_HEADER = ""] = PLAIN_HEADERS;
 /** The position of the QoS in a plain header. */
 const QOS_AT = PLAIN_HEADER.indexOf(":") + 1;
+const PLAIN_VIEWS = PLAIN_HEADERS.map((header) => new Slab(latin1Bytes(header)).view);
 
 /** What the encoding depends on in a client. */
 export interface Recipient {
@@ -41,6 +42,14 @@ export interface KeptPacket {
   readonly expiryAt: number;
   readonly expires: number;
   readonly payloadSize: number;
+}
+
+/** Compares `length` bytes, which must be at least 4, word by word. */
+function isSame(expected: DataView, view: DataView, start: number, length: number): boolean {
+  const last = length - 4;
+  for (let i = 0; i < last; i += 4)
+    if (view.getInt32(start + i, true) !== expected.getInt32(i, true)) return false;
+  return view.getInt32(start + last, true) === expected.getInt32(last, true);
 }
 
 export class PublishEncoder {
@@ -121,12 +130,16 @@ export class PublishEncoder {
     return this.#topicLength > 0;
   }
 
-  #factsOf({ bytes, payloadStart: start, headerLength }: Message, isStored: boolean): MessageFacts {
+  #factsOf(
+    { bytes, view, payloadStart: start, headerLength }: Message,
+    isStored: boolean,
+  ): MessageFacts {
     const end = start + headerLength;
     if (headerLength === PLAIN_HEADER.length) {
       const qos = (bytes[start + QOS_AT] as number) - 48;
-      const facts = PLAIN_FACTS[qos];
-      if (facts !== undefined && isText(PLAIN_HEADERS[qos] ?? "", bytes, start, end)) return facts;
+      const plain = PLAIN_VIEWS[qos];
+      if (plain !== undefined && isSame(plain, view, start, headerLength))
+        return PLAIN_FACTS[qos] as MessageFacts;
     }
     if (this.#parsed.isStored !== isStored || !isText(this.#parsed.block, bytes, start, end)) {
       const block = latin1(bytes, start, end);

@@ -2,6 +2,7 @@
  * An account's connection to the JetStream that holds its MQTT state. It uses the ordinary API, so
  * that JetStream may be this server's, or a Frond's or nats-server's behind a link.
  */
+import { isText } from "../../core/bytes/ascii.ts";
 import { decodeSignature } from "../../core/bytes/base64.ts";
 import {
   type Account,
@@ -41,6 +42,8 @@ const NO_MESSAGE = 10037;
 const RETRY_INTERVAL: Millis = 200;
 /** Without its own limit, a stream gets `default_max_consumers`, which is too low for devices. */
 const MAX_SESSIONS = 1_000_000;
+/** How this server's JetStream begins a successful answer to a write. */
+const STORED = '{"stream":';
 const NO_ANSWER = "timeout waiting for JetStream";
 export const NANOS_PER_MILLI = 1e6;
 
@@ -67,15 +70,18 @@ export interface StoredMessage {
 export interface Waiter {
   /** Called for each request, before its answer. */
   expect(): void;
-  /** `error` is null if `text` is an answer that reports success. */
+  /** `error` is null if the answer reports success. `text` may then be empty for `MESSAGES`. */
   answered(error: string | null, text: string): void;
 }
 
 interface Request {
   readonly waiter: Waiter;
   readonly deadline: Millis;
-  readonly isWrite: boolean;
+  /** The waiter of a "message" needs no text of a successful answer. */
+  readonly kind: RequestKind;
 }
+
+type RequestKind = "call" | "record" | "message";
 
 export const answerOf = (text: string): Answer => objectOf(text);
 
@@ -150,7 +156,7 @@ export class Store {
         throw new StoreError(`${action}: no JetStream is reachable`);
       yield* deferred.sleep(RETRY_INTERVAL);
     }
-    const answer = yield* this.#ask(false, (reply) => this.send(subject, payload, reply));
+    const answer = yield* this.#ask("call", (reply) => this.send(subject, payload, reply));
     if (answer.error === undefined || expected.includes(answer.error.err_code ?? 0)) return answer;
     const text = `${action}: ${answer.error.description ?? ""}`;
     throw answer.error.err_code === TOO_MANY_CONSUMERS ? new StoreFull(text) : new StoreError(text);
@@ -176,7 +182,7 @@ export class Store {
   *save(subject: string, header: string, payload: Range, expires = 0): Procedure<number> {
     const full = this.#withTtl(SESSIONS, header, expires);
     this.#checkSize(full.length + payload.length);
-    const { seq = 0, error } = yield* this.#ask(true, (reply) => {
+    const { seq = 0, error } = yield* this.#ask("record", (reply) => {
       const m = this.context.frames.setSubject(subject).layOut("", reply, full, payload);
       this.#route(m, this.location.isLocal ? this.#split(m).here : null);
     });
@@ -198,12 +204,13 @@ export class Store {
     waiter: Waiter,
   ): void {
     const { engine, frames } = this.context;
-    const reply = this.#register(waiter, true);
+    const id = this.#register(waiter, stream === MESSAGES ? "message" : "record");
     if (!this.location.isLocal) {
-      this.#route(frames.layOut(stream.prefix, reply, header, payload), null);
+      this.#route(frames.layOut(stream.prefix, this.#inbox, header, payload, id), null);
       return;
     }
-    const m = frames.layOut(stream.prefix, reply, this.#withTtl(stream, header, expires), payload);
+    const withTtl = this.#withTtl(stream, header, expires);
+    const m = frames.layOut(stream.prefix, this.#inbox, withTtl, payload, id);
     const { here, away } = this.#split(m);
     this.#route(m, here);
     if (away.count === 0) return;
@@ -314,23 +321,23 @@ export class Store {
     m.release();
   }
 
-  *#ask(isWrite: boolean, send: (reply: string) => void): Procedure<Answer> {
+  *#ask(kind: RequestKind, send: (reply: string) => void): Procedure<Answer> {
     return yield* waitFor<Answer>((done) => {
       const answered = (error: string | null, text: string): void =>
         done(text === "" ? { error: { description: error ?? "" } } : answerOf(text));
-      send(this.#register({ expect() {}, answered }, isWrite));
+      send(this.#inbox + this.#register({ expect() {}, answered }, kind));
     });
   }
 
-  /** Returns the reply subject for a new request. */
-  #register(waiter: Waiter, isWrite: boolean): string {
+  /** Returns the number of a new request, which is the last token of its reply subject. */
+  #register(waiter: Waiter, kind: RequestKind): number {
     const { engine, host } = this.context;
     const deadline = engine.now + host.settings.apiTimeout;
     const id = (this.#lastId = (this.#lastId % 0x3fffffff) + 1);
-    this.#requests.set(id, { waiter, deadline, isWrite });
+    this.#requests.set(id, { waiter, deadline, kind });
     if (this.#timer.at === 0) this.#timer.set(deadline);
     waiter.expect();
-    return this.#inbox + id;
+    return id;
   }
 
   #receive(m: Message): number {
@@ -340,9 +347,16 @@ export class Store {
       id = id * 10 + (bytes[i] as number) - 48;
     const request = this.#requests.get(id);
     if (request === undefined || m.size === m.headerLength) return 1;
-    const text = latin1(bytes, m.payloadStart + m.headerLength, m.payloadStart + m.size);
+    const start = m.payloadStart + m.headerLength;
+    const end = m.payloadStart + m.size;
+    const isLocalMessage = request.kind === "message" && this.location.isLocal;
+    if (isLocalMessage && isText(STORED, bytes, start, Math.min(end, start + STORED.length))) {
+      this.#finish(id, request, null, "");
+      return 1;
+    }
+    const text = latin1(bytes, start, end);
     // The stores of other domains also answer what is written to the shared subjects.
-    if (request.isWrite && !text.includes(this.#domainMember)) return 1;
+    if (request.kind !== "call" && !text.includes(this.#domainMember)) return 1;
     const isError = text.includes('"error"');
     this.#finish(id, request, isError ? (answerOf(text).error?.description ?? null) : null, text);
     return 1;
