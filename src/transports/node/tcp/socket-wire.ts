@@ -38,6 +38,8 @@ const yielding: OwnedSocket[] = [];
 const readBuffer = new Uint8Array(READ_BUFFER_BYTES);
 const NOTHING = new Uint8Array(0);
 const SMALL_WRITE = 16 * 1024;
+/** Deno cannot start TLS on a socket that reads into the shared buffer, as leaf links need to. */
+const CAN_UPGRADE_SHARED = !("deno" in process.versions);
 const WIRE = Symbol("wire");
 /** Set on sockets that read into the shared buffer. */
 const SHARED = Symbol("shared");
@@ -270,6 +272,7 @@ export class SocketWire implements Wire, SendQueue {
     if (early instanceof Uint8Array) this.#early = early;
     const isShared =
       !this.#isForeign &&
+      CAN_UPGRADE_SHARED &&
       (this.#hasTls ? readInto(socket, readBuffer, onDecrypted) : this.#moveHandle(socket));
     if (!isShared) socket.on("data", onData);
     if (socket === this.#socket) socket.pause();
@@ -280,8 +283,6 @@ export class SocketWire implements Wire, SendQueue {
    */
   #moveHandle(old: OwnedSocket): boolean {
     if (old[SHARED] === true) return true;
-    // Deno cannot upgrade such a socket to TLS, which a leaf link does after the hub's INFO.
-    if ("deno" in process.versions) return false;
     // `_handle` is internal to Node, so check every assumption before changing anything.
     const handle: unknown = Reflect.get(old, "_handle");
     if (!isTcpHandle(handle)) return false;
