@@ -17,24 +17,19 @@ const root = fileURLToPath(new URL("..", import.meta.url));
 const STAND_INS = `${root}dist/src/browser/stand-ins.js`;
 
 /**
- * Expressions whose value never changes in a page (see `src/browser/options.ts`). The bundler
- * removes the branches that depend on them.
- * @type {[expression: RegExp, value: string][]}
+ * Expressions whose value never changes in a page (see `src/browser/options.ts`), listed by value.
+ * Each also matches as the end of a longer expression. The bundler removes the dead branches.
  */
-const CONSTANTS = [
-  [/(^|\.)options\.(trace|jetstream|noStall|tlsRequired|tlsVerify|tlsAvailable)$/, "false"],
-  [/(^|\.)options\.(route|gateway|websocket)$/, "null"],
-  [/(^|\.)(link|source)\??\.(route|gateway)$/, "null"],
-  [/(^|\.)account\.(mappedReplies|mappings|responses|observer)$/, "null"],
-  [/(^|\.)interest\.(members|gateways)$/, "null"],
-  [/(^|\.)options\.(systemAccount|domain)$/, '""'],
-  [/^this\.#acceptor$/, "null"],
-  [/^m\.trace$/, "null"],
-  [/(^|\.)output\.lameDuck$/, "false"],
-  [/^link\.publishFilter$/, "null"],
-  [/(^|\.)kind\.carriesManyAccounts$/, "false"],
-  [/(^|\.)leaf\.(solicited|isSpoke)$/, "true"],
-];
+const CONSTANTS = Object.entries({
+  false: `options.trace options.jetstream options.noStall options.tlsRequired options.tlsVerify
+    options.tlsAvailable output.lameDuck kind.carriesManyAccounts`,
+  true: "leaf.solicited leaf.isSpoke",
+  null: `options.route options.gateway options.websocket link.route link.gateway source.route
+    source?.route account.mappedReplies account.mappings account.responses account.observer
+    interest.members interest.gateways this.#acceptor m.trace link.publishFilter link.codec
+    link.permissions user.permissions`,
+  '""': "options.systemAccount options.domain",
+}).flatMap(([value, list]) => list.split(/\s+/).map((expression) => ({ expression, value })));
 
 /** Methods for delayed logins, reloads, TLS, S2 and system services. They are made to throw. */
 const UNREACHABLE_METHODS = new Set([
@@ -109,10 +104,32 @@ function exportsOf(statement) {
   ].flatMap((id) => (id?.type === "Identifier" ? id.name : []));
 }
 
-/** Replaces constants and stand-ins in the core, and shortens its tables. @returns {Plugin} */
+/**
+ * Removes the private methods that their class no longer calls.
+ * @param {string} code
+ * @returns {string}
+ */
+function withoutUnusedPrivateMethods(code) {
+  const edits = nodesOf(parseAst(code)).flatMap(([node, parent]) => {
+    if (node.type !== "MethodDefinition" || node.key.type !== "PrivateIdentifier") return [];
+    const body = code.slice(parent?.start, parent?.end);
+    return body.includes(`.#${node.key.name}`) ? [] : removalOf(node, code);
+  });
+  return edits.length === 0 ? code : withoutUnusedPrivateMethods(edited(code, edits));
+}
+
+/**
+ * Replaces constants and stand-ins in the core, and shortens its tables. The build fails if one of
+ * the replacements matches nothing, so that a rename in the core is noticed.
+ * @returns {Plugin}
+ */
 export function withoutServerParts() {
   const standIns = new Set(parseAst(readFileSync(STAND_INS, "utf8")).body.flatMap(exportsOf));
-  const unused = new Set(standIns);
+  const unused = new Set([
+    ...standIns,
+    ...UNREACHABLE_METHODS,
+    ...CONSTANTS.map(({ expression }) => expression),
+  ]);
   return {
     name: "without-server-parts",
     transform(code, id) {
@@ -123,12 +140,17 @@ export function withoutServerParts() {
       for (const [node, parent] of nodesOf(parseAst(code))) {
         const { start, end } = node;
         if (node.type === "MemberExpression") {
-          const value = CONSTANTS.find(([pattern]) => pattern.test(textOf(node)))?.[1];
+          const text = `.${textOf(node)}`;
+          const constant = CONSTANTS.find(({ expression }) => text.endsWith(`.${expression}`));
           const isWritten = parent?.type === "AssignmentExpression" && parent.left === node;
-          if (value !== undefined && !isWritten) edits.push({ start, end, text: value });
+          if (constant === undefined || isWritten) continue;
+          unused.delete(constant.expression);
+          edits.push({ start, end, text: constant.value });
         } else if (node.type === "MethodDefinition") {
-          if (UNREACHABLE_METHODS.has(nameIn(node)?.name ?? ""))
-            edits.push({ ...node.value, text: '() { throw new Error("not in frond/browser"); }' });
+          const name = nameIn(node)?.name ?? "";
+          if (!UNREACHABLE_METHODS.has(name)) continue;
+          unused.delete(name);
+          edits.push({ ...node.value, text: '() { throw new Error("not in frond/browser"); }' });
         } else if (parent?.type === "ObjectExpression" && TABLES.test(id)) {
           if (UNREAD_COLUMNS.test(nameIn(node)?.name ?? "")) edits.push(removalOf(node, code));
         } else if (node.type === "ExportNamedDeclaration" && node.declaration !== null) {
@@ -139,11 +161,11 @@ export function withoutServerParts() {
           edits.push({ start, end, text: `import { ${name} } from ${from}; export { ${name} };` });
         }
       }
-      return edited(code, edits);
+      return edits.length === 0 ? null : withoutUnusedPrivateMethods(edited(code, edits));
     },
     buildEnd(error) {
       if (error === undefined && unused.size > 0)
-        this.error(`the core no longer exports what these replace: ${[...unused].join(", ")}`);
+        this.error(`nothing in the core matches these replacements: ${[...unused].join(", ")}`);
     },
   };
 }

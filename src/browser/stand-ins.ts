@@ -121,6 +121,11 @@ class NoCache {
 
 export { NoCache as AckCache, NoCache as InboxCache };
 
+/** The page's clients have no permissions. A hub's permissions become filters of the link. */
+export class PermissionsCache {
+  readonly of = unreachable;
+}
+
 /** A page belongs to no supercluster. */
 export class Gateways {
   readonly onAccount = null;
