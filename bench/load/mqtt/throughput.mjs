@@ -20,6 +20,7 @@ const MAX_AHEAD = 16_384;
 const MAX_UNACKNOWLEDGED = 1000;
 const PUBACK_SIZE = 4;
 const STUCK_MS = 30_000;
+const MAX_WARMUP_STEPS = 20;
 
 class Flow {
   sent = 0;
@@ -121,6 +122,17 @@ class Flow {
 }
 
 /**
+ * Counts the warm-up in the server's CPU time, so that its code is compiled on a busy machine too.
+ * @param {Flow} flow
+ * @param {Job} job
+ */
+async function warmUp(flow, { pid, warmupSeconds }) {
+  const warm = cpuSeconds(pid) + warmupSeconds;
+  for (let step = 0; step < MAX_WARMUP_STEPS && cpuSeconds(pid) < warm; step++)
+    await flow.run(warmupSeconds / 4);
+}
+
+/**
  * @param {Job} job
  * @returns {Promise<Record<string, number>>}
  */
@@ -128,7 +140,7 @@ export async function run(job) {
   const subscriber = await Client.open(job.port, "subscriber", job.qos === 1);
   await subscriber.subscribe(TOPIC, job.qos);
   const flow = new Flow(job, await Client.open(job.port, "publisher", false), subscriber);
-  await flow.run(job.warmupSeconds);
+  await warmUp(flow, job);
   const [serverBefore, generatorBefore] = [cpuSeconds(job.pid), process.cpuUsage()];
   const { messages, seconds } = await flow.run(job.seconds);
   const generator = process.cpuUsage(generatorBefore);
