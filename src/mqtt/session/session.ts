@@ -2,7 +2,7 @@
  * The session of a connected client: its filters, its consumer and its stored record.
  *
  * A session has at most one consumer, for all its filters at QoS 1 and 2. Only a persistent session
- * writes a record, and a disconnected one takes no memory.
+ * writes a record, and of a disconnected one only the consumer stays in memory.
  */
 import {
   type Latin1,
