@@ -5,6 +5,7 @@
  */
 import { type Latin1, utf8ToLatin1 } from "../bytes/ascii.ts";
 import type { SharingHost } from "./host.ts";
+import { withoutStoredCopy } from "./mqtt-header.ts";
 import { KIND_LEAF } from "../model/link/kinds.ts";
 import type { Link, Receiver, Subscription } from "../model/link/link.ts";
 import { type StoredNames, storedNames } from "../routing/rewrite/stored-subject.ts";
@@ -14,7 +15,7 @@ import { deliverToSub, MIN_SLICE_SIZE } from "../routing/deliver/deliver-one.ts"
 import { deliverTraced } from "../routing/trace/deliver-traced.ts";
 import type { DeferredCopy } from "../routing/deliver/deferred-copies.ts";
 import { permitsQueue } from "../routing/forward/export-permissions.ts";
-import { KEEP_REPLY } from "../routing/rewrite/rewrite.ts";
+import { KEEP_REPLY, sameSubject } from "../routing/rewrite/rewrite.ts";
 import { effort } from "../contract/effort.ts";
 import { RewriteCache } from "../routing/rewrite/rewrite-cache.ts";
 import {
@@ -196,10 +197,14 @@ export class StreamImport {
     const stored = storedNames(engine, source, m);
     const view = stored === null ? this.#enter(engine, m) : this.#enterStored(engine, m, stored);
     if (view === null) return 0;
+    const { imported } = view;
+    // An MQTT subscriber must not wait for a stored copy of the message.
+    if (target.link.codec !== null) view.imported = IMPORTED_AS_STREAM;
     const delivered =
       view.trace !== null
         ? this.#passTraced(engine, source, view, shadow, queue)
         : deliverToSub(engine, source, view, target, queue);
+    view.imported = imported;
     leave(engine, m, view);
     return delivered;
   }
@@ -214,6 +219,13 @@ export class StreamImport {
     const view = engine.router.rewriter.enter(m, local, KEEP_REPLY, null);
     if (view !== null) view.subjectText = local.text;
     return passage === null ? view : passage.keep("renamed", view);
+  }
+
+  /** Like `#enter`, with another header. The copy is not kept for other receivers. */
+  #enterWith(engine: SharingHost, m: Message, header: Uint8Array): Message | null {
+    const local = this.#rewrite?.of(m) ?? null;
+    if (local?.subjectEnd === 0) return null;
+    return engine.router.rewriter.enter(m, local ?? sameSubject(m), KEEP_REPLY, header);
   }
 
   #enterStored(engine: SharingHost, m: Message, { subject, reply }: StoredNames): Message | null {
@@ -276,7 +288,9 @@ export class StreamImport {
 
   #passToLeaves(engine: SharingHost, source: Link | null, passage: Passage): number {
     const { m, leaves } = passage;
-    const view = this.#enter(engine, m, passage);
+    const header = withoutStoredCopy(m);
+    const view =
+      header === null ? this.#enter(engine, m, passage) : this.#enterWith(engine, m, header);
     if (view === null) return 0;
     const { imported } = view;
     view.imported = IMPORTED_AS_STREAM;

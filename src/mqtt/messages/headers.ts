@@ -2,7 +2,7 @@
  * Converts between the properties of an MQTT message and NATS headers. User properties are headers
  * of the same name. Everything else is in headers that begin with `Nmqtt-`.
  */
-import { latin1Bytes } from "../../core/index.ts";
+import { type Latin1, latin1Bytes } from "../../core/index.ts";
 import { MAX_STRING } from "../packets/codes.ts";
 import { type Properties, PROPERTY } from "../packets/properties.ts";
 import { isMqttText } from "../packets/reader.ts";
@@ -89,9 +89,11 @@ export interface MessageFacts {
   expires: number;
   /** The publisher's session, if it has a No Local subscription. */
   from: string;
-  /** A stream has published the message again, without a stored copy. */
+  /** A stream or a service import has published the message again, without a stored copy. */
   isRepublished: boolean;
   hasResponseTopic: boolean;
+  /** The response topic as a subject, or "". */
+  responseSubject: Latin1;
   /** The encoded MQTT 5 properties, without the expiry. */
   properties: string;
 }
@@ -104,6 +106,7 @@ export const noFacts = (qos = 0): MessageFacts => ({
   from: "",
   isRepublished: false,
   hasResponseTopic: false,
+  responseSubject: "",
   properties: "",
 });
 
@@ -129,7 +132,7 @@ export function factsOf(block: string, isStored: boolean): MessageFacts {
     const lower = name.toLowerCase();
     if (lower.startsWith("nmqtt-")) readOwn(facts, single, lower.slice("nmqtt-".length), value);
     else if (!isStored || !lower.startsWith("nats-")) facts.properties += userProperty(name, value);
-    if (name === "Nats-Last-Sequence") facts.isRepublished = true;
+    if (name === "Nats-Last-Sequence" || name === "Nats-Request-Info") facts.isRepublished = true;
   }
   facts.hasResponseTopic = single.has(PROPERTY.responseTopic);
   for (const [id, value] of single) facts.properties += byte(id) + value;
@@ -153,9 +156,12 @@ function readOwn(
   else if (name === "content-type" && isText(value)) single.set(PROPERTY.contentType, field(value));
   else if (name === "correlation-data" && value.length <= MAX_STRING)
     single.set(PROPERTY.correlation, field(value));
-  else if (name === "response-topic" && isText(value) && subjectOfTopic(value) !== null)
+  else if (name === "response-topic" && isText(value)) {
+    const subject = subjectOfTopic(value);
+    if (subject === null) return;
+    facts.responseSubject = subject;
     single.set(PROPERTY.responseTopic, field(value));
-  else if (name === "property" && raw.includes("=")) {
+  } else if (name === "property" && raw.includes("=")) {
     const at = raw.indexOf("=");
     facts.properties += userProperty(decodeValue(raw.slice(0, at)), decodeValue(raw.slice(at + 1)));
   }

@@ -24,6 +24,10 @@ interface OpenRequest {
 const sizeOf = ({ subject, line }: OpenRequest): number =>
   REQUEST_BYTES + subject.length + line.length;
 
+/** The requester chooses the subject, so it must not be an API or a reserved reply subject. */
+export const isResponseSubject = (subject: Latin1): boolean =>
+  !subject.startsWith("$") && !subject.startsWith("_R_.") && !hasGatewayPrefix(subject);
+
 /** A service needs the permission that it would need if the response topic were the reply. */
 function mayAnswerOn({ leaf, publishFilter, permissions }: Link, subject: Latin1): boolean {
   const filter = leaf === null ? publishFilter : leaf.receiveFilter;
@@ -47,9 +51,7 @@ export class Responses {
 
   /** The reply subject for a request, or "" if answers may not be published on `subject`. */
   open({ permissions }: Link, subject: Latin1, correlation: string | undefined): string {
-    // The server publishes the answer, so it must not reach an API or a reserved reply subject.
-    if (subject.startsWith("$") || subject.startsWith("_R_.") || hasGatewayPrefix(subject))
-      return "";
+    if (!isResponseSubject(subject)) return "";
     const isUsable =
       permissions === null ||
       permissions.subscribe.allowsSubscription(subject, "") ||

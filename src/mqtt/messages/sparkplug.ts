@@ -1,11 +1,12 @@
 /** The two duties of a Sparkplug B aware broker: birth certificates and the time of deaths. */
+import { isText } from "../../core/bytes/ascii.ts";
 import { latin1, latin1Bytes } from "../../core/index.ts";
 
 export const CERTIFICATES = "$sparkplug.certificates.";
 
 const BIRTH = /^spBv1\/\/0\.[^.]+\.[ND]BIRTH(\.[^.]+){1,2}$/;
 const DEATH = /^spBv1\/\/0\.[^.]+\.[ND]DEATH(\.[^.]+){1,2}$/;
-const [LOWER_S, UPPER_B] = [115, 66];
+const [DOLLAR, LOWER_S, UPPER_B] = [36, 115, 66];
 /** The protobuf key of field 1 as a varint. */
 const TIMESTAMP = 8;
 /** The bytes that follow a key, by wire type. A varint has been read by then. */
@@ -26,6 +27,13 @@ function matches(pattern: RegExp, bytes: Uint8Array, start: number, end: number)
 
 export const isBirth = (bytes: Uint8Array, start: number, end: number): boolean =>
   matches(BIRTH, bytes, start, end);
+
+/** HOT PATH. Sparkplug requires the retain flag on a certificate, also for present subscribers. */
+export function isCertificate(bytes: Uint8Array, start: number, end: number): boolean {
+  const birth = start + CERTIFICATES.length;
+  if (bytes[start] !== DOLLAR || birth >= end) return false;
+  return isText(CERTIFICATES, bytes, start, birth) && isBirth(bytes, birth, end);
+}
 
 export const isDeath = (bytes: Uint8Array, start: number, end: number): boolean =>
   matches(DEATH, bytes, start, end);

@@ -4,8 +4,11 @@
  */
 import { latin1, latin1Bytes, type Link, type Subscription } from "../../core/index.ts";
 import { IMPORTED_NOT, type Message, replyOf } from "../../core/model/message.ts";
+import { trackReply } from "../../core/routing/replies/reply-permissions.ts";
 import type { Context } from "../host.ts";
 import { replyProperty } from "../messages/headers.ts";
+import { isResponseSubject } from "../messages/responses.ts";
+import { isCertificate } from "../messages/sparkplug.ts";
 import { RETAIN } from "../packets/codes.ts";
 import { deliveryInfo, type Receipt } from "../store/feed.ts";
 import type { RetainedEntry, RetainedMessage } from "../store/retained.ts";
@@ -86,14 +89,15 @@ export class Deliveries {
     if (!encoder.load(m, m.subjectStart, m.subjectEnd, false)) return 0;
     const { facts } = encoder;
     // The stored copy of a message stays in the account and on the subject where it was published.
-    const isImported = m.imported !== IMPORTED_NOT || (source ?? sub).account !== sub.account;
+    const isImported = m.imported !== IMPORTED_NOT;
     if (facts.qos > 0 && filter.qos > 0 && !isImported && !facts.isRepublished) return 1;
-    const isRetained = facts.retain || frames.isRetained;
-    const retain = (options & RETAIN_AS_PUBLISHED) !== 0 && isRetained ? RETAIN : 0;
+    const isRetained = (options & RETAIN_AS_PUBLISHED) !== 0 && (facts.retain || frames.isRetained);
+    const retain = isRetained || isCertificate(m.bytes, m.subjectStart, m.subjectEnd) ? RETAIN : 0;
     const isRequest = client.isV5 && m.replyEnd !== 0 && !facts.hasResponseTopic;
     const more = isRequest ? replyProperty(replyOf(m)) : "";
     const qos = Math.min(filter.qos, facts.qos || facts.requestedQos);
     sub.delivered++;
+    if (facts.hasResponseTopic) this.#allowAnswer(m);
     if (qos === 0) encoder.send(client, retain, filter.id, more);
     else if (this.isOverfull)
       this.#context.deferred.add(() => engine.close(client.link, "Slow Consumer (Pending Bytes)"));
@@ -155,7 +159,18 @@ export class Deliveries {
     )
       return false;
     sub.delivered++;
+    if (this.#context.encoder.facts.hasResponseTopic) this.#allowAnswer(m);
     return true;
+  }
+
+  /** Applies `allow_responses` to the loaded message's response topic, as to a reply subject. */
+  #allowAnswer(m: Message): void {
+    const { engine, encoder } = this.#context;
+    const { link, isV5 } = this.#client;
+    const subject = encoder.facts.responseSubject;
+    if (!isV5 || (link.permissions?.source.responses ?? null) === null) return;
+    if (isResponseSubject(subject) && link.publishFilter?.allows(subject) === false)
+      trackReply(engine, link, m, subject);
   }
 
   #addStored(filter: Filter, receipt: Receipt, copy: number, id: number, isRepeat: boolean): void {

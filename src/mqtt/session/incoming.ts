@@ -159,7 +159,9 @@ export class Incoming {
     if (this.#held.get(id)) return ack.done();
     const subject = context.frames.subjectText;
     // Only MQTT 5 can be told of a refusal. Permissions are checked again at the release.
-    if (this.#client.isV5 && publisher.admit(link, subject) === null) {
+    // The check would use up an answer that `allow_responses` permits.
+    const isAnswer = link.replies?.get(subject) !== undefined;
+    if (this.#client.isV5 && !isAnswer && publisher.admit(link, subject) === null) {
       ack.reason = REASON.notAuthorized;
       return ack.done();
     }

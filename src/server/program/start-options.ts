@@ -121,7 +121,10 @@ function locally(loaded: LoadedOptions): LoadedOptions {
   const { explicit } = loaded.origin;
   const { port, leafnodes, websocket, cluster, gateway, mqtt, jetstream } = loaded.options;
   // MQTT needs a JetStream. Unless one is named, it gets its own, by default in memory.
+  // A server with routes or gateways cannot have one, and uses that of another server.
   const needsStore =
+    (cluster?.port ?? 0) === 0 &&
+    (gateway?.port ?? 0) === 0 &&
     mqtt !== null &&
     mqtt.port !== 0 &&
     mqtt.jsDomain === "" &&

@@ -26,15 +26,17 @@ export interface Login {
   readonly resume?: boolean;
   readonly properties?: string;
   readonly user?: string;
+  readonly password?: string;
   readonly will?: { topic: string; payload: string; qos?: number; properties?: string };
 }
 
-export function connectPacket({ id = "", v5, resume, properties = "", user, will }: Login): string {
+export function connectPacket(login: Login): string {
+  const { id = "", v5, resume, properties = "", user, password = "pw", will } = login;
   const list = (text = ""): string => (v5 ? sized(text) : "");
   const flags = (resume ? 0 : 2) | (will ? 4 | ((will.qos ?? 0) << 3) : 0) | (user ? 192 : 0);
   const lastWill = will ? list(will.properties) + field(will.topic) + field(will.payload) : "";
   const head = field("MQTT") + bytes(v5 ? 5 : 4, flags) + u16(0) + list(properties);
-  return packet(0x10, head + field(id) + lastWill + (user ? field(user) + field("pw") : ""));
+  return packet(0x10, head + field(id) + lastWill + (user ? field(user) + field(password) : ""));
 }
 
 export interface Received {
