@@ -1,7 +1,8 @@
-/** MQTT across leaf links, with nats-server as the hub and as the leaf node. */
+/** MQTT with nats-server as the hub, as the leaf node, and as the JetStream of a cluster. */
 import { deepEqual, equal } from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import type { NatsConnection } from "@nats-io/transport-node";
+import { freePorts } from "../../../src/server/node/free-ports.ts";
 import { FaultProxy } from "../../../src/testing/index.ts";
 import { natsServer, type Program, ServerUnderTest, skipWithout } from "../servers.ts";
 import { brokerProgram, type Feature, mqttPort, skipUnless } from "./brokers.ts";
@@ -178,4 +179,19 @@ test("a spool replays MQTT messages to nats-server", options("Frond's extensions
     (await readings.take(4)).map((message) => message.string()),
     ["at 0", "at 1", "at 2", "end"],
   );
+});
+
+test("a cluster member uses the JetStream of nats-server members", options(), async (t) => {
+  const ports = await freePorts(2);
+  const routes = JSON.stringify(ports.map((port) => `nats://127.0.0.1:${port}`));
+  const member = (port: number) => `server_name: m${port}\n${MQTT}
+    cluster { name: C, listen: "127.0.0.1:${port}", routes: ${routes} }`;
+  const stored = (port = 0) => start(t, natsServer, `${member(port)}\njetstream { store_dir: s }`);
+  const [reference] = await Promise.all([stored(ports[0]), stored(ports[1])]);
+  await reference.server.said(/JetStream cluster (new )?metadata leader/);
+  const own = await start(t, brokerProgram, member(-1));
+  await settle(own, reference);
+  await crosses(t, own, own, "own", 2);
+  await crosses(t, own, reference, "out", 1);
+  await crosses(t, reference, own, "in", 1);
 });
