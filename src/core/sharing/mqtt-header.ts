@@ -12,7 +12,11 @@ const ZERO = 48;
  * `Nmqtt-Pub` above 0 tells another server that a stored copy follows, but that copy stays in the
  * exporting account. Returns the header with `Nmqtt-QoS` in its place, or null for other messages.
  */
-export function withoutStoredCopy({ bytes, payloadStart, headerLength }: Message): Uint8Array | null {
+export function withoutStoredCopy({
+  bytes,
+  payloadStart,
+  headerLength,
+}: Message): Uint8Array | null {
   const qosAt = payloadStart + STORED.length;
   if (headerLength <= STORED.length || bytes[qosAt] === ZERO) return null;
   if (!isText(STORED, bytes, payloadStart, qosAt)) return null;

@@ -19,6 +19,8 @@ interface OpenRequest {
   /** The header line with the correlation data, or "". */
   readonly line: string;
   readonly expires: Millis;
+  /** The requester may publish on `subject` itself, so a service needs no permission for it. */
+  readonly isDelegated: boolean;
 }
 
 const sizeOf = ({ subject, line }: OpenRequest): number =>
@@ -52,11 +54,8 @@ export class Responses {
   /** The reply subject for a request, or "" if answers may not be published on `subject`. */
   open({ permissions }: Link, subject: Latin1, correlation: string | undefined): string {
     if (!isResponseSubject(subject)) return "";
-    const isUsable =
-      permissions === null ||
-      permissions.subscribe.allowsSubscription(subject, "") ||
-      permissions.publish.allows(subject);
-    if (!isUsable) return "";
+    const isDelegated = permissions?.publish.allows(subject) !== false;
+    if (!isDelegated && permissions?.subscribe.allowsSubscription(subject, "") !== true) return "";
     const { now } = this.#context.engine;
     for (const [reply, oldest] of this.#open) {
       if (oldest.expires > now && this.#bytes < MAX_BYTES) break;
@@ -65,7 +64,7 @@ export class Responses {
     }
     const line =
       correlation === undefined ? "" : `Nmqtt-Correlation-Data:${encodeValue(correlation)}\r\n`;
-    const request = { subject, line, expires: now + LIFETIME };
+    const request = { subject, line, expires: now + LIFETIME, isDelegated };
     const reply = this.#prefix + this.#context.randomName();
     this.#open.set(reply, request);
     this.#bytes += sizeOf(request);
@@ -76,7 +75,8 @@ export class Responses {
     const { engine } = this.#context;
     const request = this.#open.get(subject);
     if (request === undefined || request.expires <= engine.now) return;
-    if (source?.account === this.#account && !mayAnswerOn(source, request.subject)) {
+    const isChecked = !request.isDelegated && source?.account === this.#account;
+    if (isChecked && !mayAnswerOn(source, request.subject)) {
       const text = `Publish Violation - Response topic as subject ${goQuote(request.subject)}`;
       return logViolation(engine, source, text);
     }

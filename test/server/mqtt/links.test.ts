@@ -36,9 +36,18 @@ for (const [kind, to] of [
   test(`a ${kind} import to "${to}" reaches a QoS 1 subscriber behind a leaf link`, async (t) => {
     const sharing =
       kind === "stream"
-        ? [{ exports: [{ stream: "t" }] }, { imports: [{ stream: { account: "A", subject: "t" }, to }] }]
-        : [{ imports: [{ service: { account: "B", subject: "t" } }] }, { exports: [{ service: "t" }] }];
-    const accounts = { A: { ...account("a"), ...sharing[0] }, B: { ...account("b"), ...sharing[1] } };
+        ? [
+            { exports: [{ stream: "t" }] },
+            { imports: [{ stream: { account: "A", subject: "t" }, to }] },
+          ]
+        : [
+            { imports: [{ service: { account: "B", subject: "t" } }] },
+            { exports: [{ service: "t" }] },
+          ];
+    const accounts = {
+      A: { ...account("a"), ...sharing[0] },
+      B: { ...account("b"), ...sharing[1] },
+    };
     const jetstream = { domain: "hub" };
     const hub = await start(t, { ...MQTT, accounts, jetstream, leafnodes: { port: -1 } });
     const remotes = [{ url: hub.leafUrl.replace("//", "//b:pw@") }];
@@ -121,8 +130,14 @@ test("cluster members use the JetStream of a leaf node", async (t) => {
 });
 
 test("gateway servers use the JetStream of a leaf node", async (t) => {
-  const one = await start(t, { ...CLUSTERED, serverName: "one", gateway: { name: "ONE", port: -1 } });
-  const gateways = [{ name: "ONE", url: `nats://127.0.0.1:${one.inner.listeners.port("gateways")}` }];
+  const one = await start(t, {
+    ...CLUSTERED,
+    serverName: "one",
+    gateway: { name: "ONE", port: -1 },
+  });
+  const gateways = [
+    { name: "ONE", url: `nats://127.0.0.1:${one.inner.listeners.port("gateways")}` },
+  ];
   const gateway = { name: "OTHER", port: -1, gateways };
   const other = await start(t, { ...CLUSTERED, serverName: "other", gateway });
   await start(t, storeAt(other));
@@ -137,6 +152,9 @@ for (const block of ["cluster", "gateway"]) {
     const client = Client.open(server, true);
     client.send(connectPacket({ v5: true }));
     assert.equal((await client.next(CONNACK)).charCodeAt(1), 0x88);
-    assert.match(log.join("\n"), /MQTT store: .*(no JetStream is reachable|timeout waiting for JetStream)/);
+    assert.match(
+      log.join("\n"),
+      /MQTT store: .*(no JetStream is reachable|timeout waiting for JetStream)/,
+    );
   });
 }

@@ -109,3 +109,20 @@ test("allow_responses lets an MQTT client answer a NATS request", async (t) => {
   assert.equal(await device.publish("box/1", "answer", 1), 0);
   await peer.until(/answer/);
 });
+
+test("a service that may publish only to inboxes answers where the requester may publish", async (t) => {
+  const users = [
+    { user: "asker", password: "pw", permissions: { publish: ["ask", "answer.>"] } },
+    { user: "service", password: "pw", permissions: { publish: ["_INBOX.>"] } },
+  ];
+  const server = await start(t, { mqtt: { port: -1 }, authorization: { users } });
+  const peer = dialPlain(t, server.inner.clientPort);
+  peer.send('CONNECT {"user":"service","pass":"pw"}\r\nSUB ask 1\r\nPING\r\n');
+  await peer.until(/PONG/);
+  const asker = await Client.connect(server, { user: "asker", v5: true });
+  await asker.subscribe("answer/1");
+  await asker.publish("ask", "", 0, false, bytes(8) + field("answer/1"));
+  await peer.until(/_INBOX\S+ 0/);
+  peer.send(`PUB ${/_INBOX\S+/.exec(peer.received)?.[0]} 2\r\nok\r\n`);
+  assert.equal((await asker.message()).payload, "ok");
+});
