@@ -55,7 +55,7 @@ export class Responses {
   open({ permissions }: Link, subject: Latin1, correlation: string | undefined): string {
     if (!isResponseSubject(subject)) return "";
     const isDelegated = permissions?.publish.allows(subject) !== false;
-    if (!isDelegated && permissions?.subscribe.allowsSubscription(subject, "") !== true) return "";
+    if (!isDelegated && !permissions.subscribe.allowsSubscription(subject, "")) return "";
     const { now } = this.#context.engine;
     for (const [reply, oldest] of this.#open) {
       if (oldest.expires > now && this.#bytes < MAX_BYTES) break;
