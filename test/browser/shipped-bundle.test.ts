@@ -42,8 +42,9 @@ function stable(value: unknown, name = ""): unknown {
   if (typeof value !== "object" || value === null) return value;
   if (value instanceof Uint8Array) return Buffer.from(value).toString();
   if (Array.isArray(value) || value instanceof Map) return [...value].map((one) => stable(one));
-  const members = value instanceof Error ? { ...value, message: value.message } : value;
-  return Object.fromEntries(Object.entries(members).map(([k, one]) => [k, stable(one, k)]));
+  const members = Object.entries(value);
+  if (value instanceof Error) members.push(["message", value.message]);
+  return Object.fromEntries(members.map(([k, one]) => [k, stable(one, k)]));
 }
 
 function contents(message: sources.Message) {
