@@ -2,6 +2,7 @@
 import { deepEqual, equal } from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { connect, type ConnectionOptions } from "@nats-io/transport-node";
+import { freePorts } from "../../src/server/node/free-ports.ts";
 import { Client, eventually, external, numbers } from "../server/jetstream/client.ts";
 import { start } from "../server/peers.ts";
 import { natsServer, oldNatsServer, ServerUnderTest, skipWithout } from "./servers.ts";
@@ -129,19 +130,39 @@ test(
       cluster { name: c, listen: "127.0.0.1:-1", routes: [ "${server.routeUrl}" ] }`;
       await ServerUnderTest.start(t, natsServer, config);
     }
-    const client = await Client.of(t, server);
-    // Requests are lost while the members elect a leader.
-    await eventually("a stream", async () => {
-      const request = client.nc.request("$JS.API.STREAM.CREATE.S", '{"name":"S"}');
-      return request.then(
-        (reply) => !reply.string().includes('"error"'),
-        () => false,
-      );
-    });
-    await eventually("the stream's interest", () =>
-      client.put("S", "1").catch(() => false as const),
-    );
-    // A pull gets a 503 until the new consumer's interest has crossed the route.
-    await eventually("the stored message", async () => (await client.texts("S")).join() === "1");
+    await storesAndReads(await Client.of(t, server));
   },
 );
+
+test(
+  "a server without JetStream passes requests through a gateway",
+  { skip: skipWithout(natsServer) },
+  async (t) => {
+    const { server } = await start(t, { serverName: "frond", gateway: { name: "f", port: -1 } });
+    const routes = (await freePorts(2)).map((port) => `127.0.0.1:${port}`);
+    for (const [i, listen] of routes.entries()) {
+      const config = `listen: "127.0.0.1:-1", server_name: n${i}, jetstream { store_dir: "./js" }
+      cluster { name: c, listen: "${listen}", routes: [ "nats://${routes[1 - i]}" ] }
+      gateway { name: c, listen: "127.0.0.1:-1", gateways: [ { name: f, url: "${server.gatewayUrl}" } ] }`;
+      await ServerUnderTest.start(t, natsServer, config);
+    }
+    await storesAndReads(await Client.of(t, server), { placement: { cluster: "c" } });
+  },
+);
+
+async function storesAndReads(client: Client, config = {}): Promise<void> {
+  // Requests are lost while the members elect a leader.
+  await eventually("a stream", async () => {
+    const request = client.nc.request(
+      "$JS.API.STREAM.CREATE.S",
+      JSON.stringify({ name: "S", ...config }),
+    );
+    return request.then(
+      (reply) => !reply.string().includes('"error"'),
+      () => false,
+    );
+  });
+  await eventually("the stream's interest", () => client.put("S", "1").catch(() => false as const));
+  // A pull gets a 503 until the new consumer's interest has crossed the route.
+  await eventually("the stored message", async () => (await client.texts("S")).join() === "1");
+}

@@ -39,7 +39,7 @@ export function withDomains(spec: AccountSpec, options: Options): AccountSpec {
 
 /**
  * A server without JetStream passes requests to the system account, where the nats-server members
- * of its cluster, or a hub of the same domain, answer them.
+ * of its cluster or super-cluster, or a hub of the same domain, answer them.
  */
 export function remoteApiImports(
   { name, jetstream }: { readonly name: string; readonly jetstream?: object | boolean | null },
@@ -51,8 +51,8 @@ export function remoteApiImports(
     name === GLOBAL &&
     options.operator.length === 0 &&
     (options.accounts ?? []).every((other) => other.name === system || other.name === GLOBAL);
-  const isInCluster = (options.cluster?.port ?? 0) !== 0;
-  if (!jetstream && !(isOnlyAccount && isInCluster)) return [];
+  const hasPeers = (options.cluster?.port ?? 0) !== 0 || (options.gateway?.port ?? 0) !== 0;
+  if (!jetstream && !(isOnlyAccount && hasPeers)) return [];
   return [
     { kind: "service", account: system, subject: JETSTREAM_API, to: JETSTREAM_API, share: true },
   ];
