@@ -181,7 +181,7 @@ export class LeafNode implements RemoteHost {
     return `remotes[${index}].${/^(deny|allow)_/.test(rule) ? camelCase(rule) : "url"}`;
   }
 
-  /** A socket from before the change is probably dead, and the browser may not notice for minutes. */
+  /** After a network change the old socket is probably dead, and the browser may notice that late. */
   #networkChanged(): void {
     for (const remote of this.remotes.all) {
       if (remote.state === "disabled") continue;

@@ -3,15 +3,13 @@ import { readFileSync } from "node:fs";
 import type { ConnectionOptions } from "node:tls";
 import type { Options } from "../config/index.ts";
 import { normalBasePath } from "../monitoring/index.ts";
+import { isWildcard, joinHostPort } from "../transports/address-format.ts";
 
 /** The address to dial for a listener on `host`. */
-export const reachableHost = (host: string): string =>
-  ["", "0.0.0.0", "::"].includes(host) ? "127.0.0.1" : host;
+export const reachableHost = (host: string): string => (isWildcard(host) ? "127.0.0.1" : host);
 
-export function reachable(host: string, port: number): string {
-  const name = reachableHost(host);
-  return `${name.includes(":") && !name.startsWith("[") ? `[${name}]` : name}:${port}`;
-}
+export const reachable = (host: string, port: number): string =>
+  joinHostPort(reachableHost(host), port);
 
 /** Null if the options have no fixed monitoring port. */
 export function monitoringUrl(options: Options): string | null {

@@ -22,7 +22,7 @@ export interface LinkProtocol extends Protocol {
   userChanged(link: Link, user: AcceptedUser): void;
 }
 
-/** What every engine has. Its driver opens no link of a kind that has no protocol. */
+/** The part of an engine that Node and browsers share. A link needs a protocol for its kind. */
 export interface BaseProtocols extends Readonly<Partial<Record<WireKind, LinkProtocol>>> {
   readonly client: ClientProtocol;
   readonly leaf: LeafProtocol;

@@ -272,7 +272,7 @@ export class Session implements FeedReader {
     if (!this.#isClosed) yield* this.saveProgress();
   }
 
-  /** The filter of this text, which is subscribed if it is new, or the reason for its refusal. */
+  /** Finds the filter with this text, or subscribes to it. Returns the reason if it is refused. */
   #filterFor(text: Latin1): Filter | number {
     const known = this.#filters.get(text);
     // A reload may have removed its subscriptions.

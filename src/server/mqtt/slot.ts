@@ -1,5 +1,5 @@
 /**
- * A server's place for MQTT. The code of the broker is loaded only if the `mqtt` block has a port.
+ * Holds a server's MQTT broker, whose code is loaded only if the `mqtt` block has a port.
  */
 import type { Options } from "../../config/index.ts";
 import type { Engine } from "../../core/index.ts";

@@ -1,5 +1,5 @@
 /**
- * A server's place for the dashboard. The dashboard's code is loaded by the first request for it,
+ * Holds a server's dashboard. The dashboard's code is loaded by the first request for it,
  * or by `keep_history`. Until then, a server that offers the dashboard only samples its leaf links.
  */
 import type { IncomingMessage, ServerResponse } from "node:http";
