@@ -42,8 +42,8 @@ export async function openIndexedDisk(directory: string): Promise<LockedDisk> {
     database = await resultOf(opening);
     const store = database.transaction(STORE).objectStore(STORE);
     const [keys, pages] = await Promise.all([
-      resultOf(store.getAllKeys()),
-      resultOf(store.getAll()),
+      resultOf(store.getAllKeys(), database),
+      resultOf(store.getAll(), database),
     ]);
     return new IndexedDisk(database, unlock, keys as PageKey[], pages as Uint8Array[]);
   } catch (error) {
@@ -69,8 +69,17 @@ function lock(name: string): Promise<() => void> {
   });
 }
 
-function resultOf<T>(request: IDBRequest<T>): Promise<T> {
+/**
+ * The browser closes a database when the user clears the site's data. Chromium then fires no event
+ * for a request or a transaction that has just begun, so their callers also listen here.
+ */
+function onForcedClose(database: IDBDatabase, fail: (cause: Error) => void): void {
+  database.addEventListener("close", () => fail(new Error("the browser closed the database")));
+}
+
+function resultOf<T>(request: IDBRequest<T>, database?: IDBDatabase): Promise<T> {
   return new Promise((resolve, reject) => {
+    if (database !== undefined) onForcedClose(database, reject);
     request.addEventListener("success", () => resolve(request.result));
     request.addEventListener("error", () => reject(request.error ?? new Error("request failed")));
   });
@@ -105,6 +114,9 @@ class IndexedDisk extends MemoryDisk implements LockedDisk {
     for (const [i, [path, page]] of keys.entries()) {
       this.created(path).write(page * PAGE_BYTES, pages[i] as Uint8Array);
     }
+    onForcedClose(database, (cause) => {
+      if (this.#running !== null) this.#ended(this.#running, cause);
+    });
   }
 
   override describe(path: string): string {
@@ -207,6 +219,8 @@ class IndexedDisk extends MemoryDisk implements LockedDisk {
   }
 
   #ended(changes: Changes, cause: unknown): void {
+    // A forced close and an abort may both end the same transaction.
+    if (changes !== this.#running) return;
     const error = cause === null ? null : storageError(this.#database.name, cause);
     if (error !== null) {
       // The next transaction tries these changes again.

@@ -18,6 +18,9 @@ if (executablePath === undefined && process.env["FROND_REQUIRE_REFERENCE"] === "
 export const noChromium: string | false =
   executablePath === undefined && "Chromium is not installed here";
 
+/** `page.evaluate` waits without a limit. With this one, a hang fails and the report names the test. */
+export const HANG_TIMEOUT = 300_000;
+
 /** A browser that closes with the test. It makes no requests of its own. */
 export async function startChromium(t: TestContext): Promise<Browser> {
   const browser = await chromium.launch({

@@ -7,7 +7,7 @@ import { test } from "node:test";
 import axe from "axe-core";
 import type { Page } from "playwright-core";
 import { startServer } from "../../src/server/index.ts";
-import { noChromium, startChromium } from "./chromium.ts";
+import { HANG_TIMEOUT, noChromium, startChromium } from "./chromium.ts";
 import { startSite, TOKEN } from "./dashboard-site.ts";
 
 const HOSTILE = "<img/src=x/onerror=alert(1)>";
@@ -23,7 +23,7 @@ async function checkAccessibility(page: Page): Promise<void> {
   );
 }
 
-test("the dashboard in Chromium", { skip: noChromium }, async (t) => {
+test("the dashboard in Chromium", { skip: noChromium, timeout: HANG_TIMEOUT }, async (t) => {
   const [browser, site] = await Promise.all([startChromium(t), startSite()]);
   t.after(site.stop);
   const page = await browser.newPage();

@@ -13,7 +13,7 @@ import { Key } from "../auth/fixtures.ts";
 import { frondServer, natsServer, skipWithout, until } from "../interop/servers.ts";
 import { credsFile, Operator } from "../server/operators.ts";
 import { makeCertificates } from "../transports/certificates.ts";
-import { noChromium, startChromium } from "./chromium.ts";
+import { HANG_TIMEOUT, noChromium, startChromium } from "./chromium.ts";
 import { blankSite, type Hub, ROOT, serve, startHub } from "./leaf-rig.ts";
 
 const arrived = (hub: Hub, count: number): Promise<boolean> =>
@@ -43,7 +43,7 @@ const texts = (page: Page): Promise<string[] | undefined> =>
     leaf.spools[0]?.peek().map(({ payload }) => new TextDecoder().decode(payload)),
   );
 
-test("a leaf node in a browser", { skip: noChromium }, async (all) => {
+test("a leaf node in a browser", { skip: noChromium, timeout: HANG_TIMEOUT }, async (all) => {
   const browser = await startChromium(all);
   const site = await blankSite(all);
   const example = directory();
@@ -53,6 +53,10 @@ test("a leaf node in a browser", { skip: noChromium }, async (all) => {
     const page = await browser.newPage({ ignoreHTTPSErrors: true });
     await page.goto(url);
     return page;
+  };
+  const clearStorage = async (page: Page): Promise<void> => {
+    const devtools = await page.context().newCDPSession(page);
+    await devtools.send("Storage.clearDataForOrigin", { origin: site, storageTypes: "indexeddb" });
   };
 
   for (const kind of [frondServer, natsServer]) {
@@ -325,16 +329,30 @@ test("a leaf node in a browser", { skip: noChromium }, async (all) => {
         return leaf.spools[0]?.msgs;
       });
       equal(kept, 1);
-      const devtools = await page.context().newCDPSession(page);
-      await devtools.send("Storage.clearDataForOrigin", {
-        origin: site,
-        storageTypes: "indexeddb",
-      });
+      await clearStorage(page);
       const publish = page.evaluate(() => (leaf.publish("notes.new", "next"), leaf.flush()));
       await rejects(publish, /Can't write the spool/);
       await page.close();
     },
   );
+
+  await all.test("clearing the storage ends a transaction that gets no event", async () => {
+    const page = await open();
+    await start(page);
+    await page.evaluate(() => leaf.flush());
+    const begun = page.waitForEvent("console");
+    const flushed = page.evaluate(() => {
+      IDBTransaction.prototype.addEventListener = () => console.log("begun");
+      leaf.publish("notes.new", "next");
+      return leaf.flush();
+    });
+    await Promise.all([
+      rejects(flushed, /Can't write the spool/),
+      begun.then(() => clearStorage(page)),
+    ]);
+    await page.evaluate(() => leaf.stop());
+    await page.close();
+  });
 
   await all.test("a denied storage is reported", async () => {
     const page = await open();
