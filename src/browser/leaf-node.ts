@@ -52,8 +52,11 @@ export class LeafNode implements RemoteHost {
   readonly hub = new ConnectionHub();
   readonly remotes = new LeafRemotes(this);
   readonly events = new Events();
-  readonly spools = new SpoolSlot(this, async (directory) =>
-    (await import("./indexed-disk.ts")).openIndexedDisk(directory),
+  readonly spools = new SpoolSlot(
+    this,
+    async (directory) => (await import("./indexed-disk.ts")).openIndexedDisk(directory),
+    // A database belongs to one application, whose tokens may change with each visit.
+    () => "page",
   );
   readonly #log: PrintableLogger;
   readonly #timer: EngineTimer;

@@ -2,6 +2,7 @@
  * The composition root of a server. It creates the engine, its timer, the listeners, the remotes
  * and the monitor from the options, and starts and stops them in order.
  */
+import { resolve } from "node:path";
 import { encodePublicKey, encodeSeed, exceedsTimeWindow } from "../auth/index.ts";
 import { type Options, type OptionsOrigin } from "../config/index.ts";
 import {
@@ -108,8 +109,10 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
   readonly gateways = new Gateways(this);
   readonly system: System;
   readonly jetstream: JetStreamSlot;
-  readonly spools = new SpoolSlot(this, async (directory) =>
-    (await import("../storage/node/node-disk.ts")).openNodeDisk(directory),
+  readonly spools = new SpoolSlot(
+    this,
+    async (directory) => (await import("../storage/node/node-disk.ts")).openNodeDisk(directory),
+    () => (this.origin?.file ? resolve(this.origin.file) : ""),
   );
   readonly mqtt = new MqttSlot();
   /** The source of `server.events()`. */

@@ -3,24 +3,32 @@ import type { SpoolOwner } from "./folder.ts";
 
 interface Claim {
   readonly owner: SpoolOwner;
+  /** The running server has this spool open. */
+  readonly isOpen?: boolean;
 }
 
 type Rule = (wanted: SpoolOwner, found: SpoolOwner) => boolean;
 
 const samePeers: Rule = (a, b) => a.peers.toSorted().join() === b.peers.toSorted().join();
 const sharePeer: Rule = (a, b) => a.kind === "remote" && a.peers.some((p) => b.peers.includes(p));
+const sameLink: Rule = (a, b) => (samePeers(a, b) || sharePeer(a, b)) && a.login === b.login;
+
+/** Whether both have the same `server_name`, or else the same configuration file. */
+export const isSameServer: Rule = (a, b) =>
+  (a.server !== "" && a.server === b.server) || (a.config !== "" && a.config === b.config);
 
 /** The best match comes first. */
 const RULES: readonly Rule[] = [
   (a, b) => samePeers(a, b) && a.login === b.login,
-  (a, b) => sharePeer(a, b) && a.login === b.login,
+  sameLink,
   (a, b) => !b.removed && sharePeer(a, b),
   sharePeer,
 ];
 
 /**
  * Pairs wanted spools with existing ones of the same account. If exactly one remote and one spool
- * are left, the hub has moved, and they are paired too.
+ * are left, the hub has moved, and they are paired too. A spool that another server may have
+ * written is paired only with the same peer and login, because its messages are meant for those.
  */
 export function assign<W extends Claim, F extends Claim>(
   wanted: readonly W[],
@@ -28,7 +36,7 @@ export function assign<W extends Claim, F extends Claim>(
 ): Map<W, F> {
   const pairs = new Map<W, F>();
   const free = new Set(found);
-  const candidates = (one: W): F[] => [...free].filter((other) => isAlike(one, other));
+  const candidates = (one: W): F[] => [...free].filter((other) => mayTake(one, other));
   const pair = (one: W, other: F | undefined): void => {
     if (other !== undefined && free.delete(other)) pairs.set(one, other);
   };
@@ -50,4 +58,9 @@ export function assign<W extends Claim, F extends Claim>(
 
 function isAlike({ owner: a }: Claim, { owner: b }: Claim): boolean {
   return a.kind === b.kind && a.account === b.account;
+}
+
+function mayTake(wanted: Claim, found: Claim): boolean {
+  const [a, b] = [wanted.owner, found.owner];
+  return isAlike(wanted, found) && (found.isOpen === true || isSameServer(a, b) || sameLink(a, b));
 }

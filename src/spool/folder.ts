@@ -1,5 +1,5 @@
 /** The folders of a spool directory. Each holds one log, and a file that says whose it is. */
-import { parseJson, utf8Bytes } from "../core/index.ts";
+import { parseJson, sha256, utf8Bytes } from "../core/index.ts";
 import {
   type Disk,
   folderName,
@@ -20,12 +20,14 @@ export const PURGE_FILE = "purge";
 export interface SpoolOwner {
   /** The `server_name`, or "". */
   readonly server: string;
+  /** The absolute path of the configuration file, or "". It identifies a server without a name. */
+  readonly config: string;
   readonly account: string;
   /** A remote that this server dials, or a leaf node that it accepts. */
   readonly kind: "remote" | "leaf";
   /** The `host:port` of each URL, or the user and name of a leaf node. */
   readonly peers: readonly string[];
-  /** Tells apart remotes with the same URLs: the user name or the credentials file. */
+  /** Tells apart remotes with the same URLs: the user name, a file, or a short checksum. */
   readonly login: string;
   /** A reload removed the spool from the configuration. */
   readonly removed: boolean;
@@ -58,7 +60,16 @@ function readOwner(disk: Disk, path: string): SpoolOwner | null {
   if (typeof server !== "string" || typeof account !== "string") return null;
   if (typeof login !== "string" || !Array.isArray(peers)) return null;
   if (kind !== "remote" && kind !== "leaf") return null;
-  return { server, account, kind, peers: peers.map(String), login, removed: removed === true };
+  const config = typeof fields["config"] === "string" ? fields["config"] : "";
+  return {
+    server,
+    config,
+    account,
+    kind,
+    peers: peers.map(String),
+    login,
+    removed: removed === true,
+  };
 }
 
 export function writeOwner(disk: Disk, folder: string, owner: SpoolOwner): Steps {
@@ -66,11 +77,21 @@ export function writeOwner(disk: Disk, folder: string, owner: SpoolOwner): Steps
   return replaceFile(disk, `${folder}/${OWNER_FILE}`, utf8Bytes(json));
 }
 
-/** The first name for this owner's folder that is free. */
+/**
+ * The first name for this owner's folder that is free. It depends on the login, so that a folder
+ * whose `spool.json` is lost goes to no other login.
+ */
 export function newFolderName(owner: SpoolOwner, isTaken: (folder: string) => boolean): string {
   const name = `${owner.account}_${owner.peers[0] ?? ""}`.replace(/[^\w-]/g, "_");
+  const login = owner.login && `_${loginChecksum(owner.login)}`;
   for (let number = 1; ; number++) {
-    const folder = folderName(number === 1 ? name : `${name}_${number}`);
+    const folder = folderName(`${name}${login}${number === 1 ? "" : `_${number}`}`);
     if (!isTaken(folder)) return folder;
   }
+}
+
+/** Two bytes of a hash tell logins apart, and are too few to reveal a secret. */
+export function loginChecksum(text: string): string {
+  const [high = 0, low = 0] = sha256(utf8Bytes(text));
+  return (high * 256 + low).toString(16);
 }

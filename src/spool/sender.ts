@@ -36,6 +36,8 @@ export interface Peer {
   readonly confirmed: number;
   /** Whether a message can be sent at this moment. `room` is 0 if not. */
   readonly isReady: boolean;
+  /** The messages per second of a backlog if `rate` is not set, or 0 for no limit. */
+  readonly safeRate: number;
   /** The bytes that may be sent now without delaying other traffic. */
   room(): number;
   judge(record: SpoolRecord): Verdict;
@@ -190,8 +192,10 @@ export class Sender {
     const peer = this.#peer;
     const record = this.#record;
     const end = peer.position + peer.room();
+    const rate = settings.rate || peer.safeRate;
     for (let steps = 0; peer.position < end; steps++) {
       if (steps === MAX_STEPS) return now;
+      if (!peer.isReady) break;
       if (!queue.next(this.#cursor, record)) {
         if (queue.log.index.next(this.#cursor) !== 0) return now + READ_RETRY_DELAY;
         this.#cursor = queue.log.lastSeq + 1;
@@ -203,7 +207,7 @@ export class Sender {
         this.#skip(verdict, now);
         this.#openFlight = null;
       } else {
-        const wait = settings.rate > 0 && seq <= this.#replayEnd ? this.#takeToken(now) : 0;
+        const wait = rate > 0 && seq <= this.#replayEnd ? this.#takeToken(rate, now) : 0;
         if (wait > 0) return now + wait;
         this.#transmit(record);
       }
@@ -248,8 +252,8 @@ export class Sender {
   }
 
   /** Returns 0 if a message may go now, or else how long to wait. */
-  #takeToken(now: Millis): Millis {
-    const perMilli = this.#owner.settings.rate / 1000;
+  #takeToken(rate: number, now: Millis): Millis {
+    const perMilli = rate / 1000;
     const earned = (now - this.#tokensAt) * perMilli;
     this.#tokens = Math.min(this.#tokens + earned, 1 + perMilli * BURST_TIME);
     this.#tokensAt = now;

@@ -8,14 +8,15 @@ import { connect, type NatsConnection } from "@nats-io/transport-node";
 import { FaultProxy } from "../../src/testing/index.ts";
 import { directory } from "../../src/testing/servers/directory.ts";
 import { CASES, type Hub, HUB_CONFIG } from "../server/spool/against-hub.ts";
-import { Inbox } from "../server/spool/site.ts";
+import { logged } from "../server/peers.ts";
+import { drained, Inbox, numbers, Site } from "../server/spool/site.ts";
 import { frondServer, natsServer, ServerUnderTest, skipWithout, until } from "./servers.ts";
 
 const skip = skipWithout(natsServer);
 const SOAK_SECONDS = Number(process.env["FROND_SPOOL_SOAK_SECONDS"] ?? 8);
 
-async function startHub(t: TestContext, more = ""): Promise<Hub> {
-  const config = `listen: "127.0.0.1:-1"\n${HUB_CONFIG}\n${more}`;
+async function startHub(t: TestContext, more = "", base = HUB_CONFIG): Promise<Hub> {
+  const config = `listen: "127.0.0.1:-1"\n${base}\n${more}`;
   const hub = await ServerUnderTest.start(t, natsServer, config);
   const nc = await connect({ port: await hub.clientPort(), user: "app", pass: "p" });
   t.after(() => nc.close());
@@ -25,6 +26,42 @@ async function startHub(t: TestContext, more = ""): Promise<Hub> {
 for (const [name, run] of Object.entries(CASES)) {
   test(`below nats-server: ${name}`, { skip }, async (t) => run(t, await startHub(t)));
 }
+
+test("below nats-server, a replay waits for the stream's queue", { skip }, async (t) => {
+  const count = 100_000;
+  const hub = await startHub(t, 'jetstream { store_dir: "js", max_buffered_msgs: 30000 }');
+  const api = async (subject: string, body = "") =>
+    JSON.parse((await hub.nc.request(`$JS.API.${subject}`, body, { timeout: 60_000 })).string());
+  await api("STREAM.CREATE.T", JSON.stringify({ name: "T", subjects: ["t.>"] }));
+  const inbox = await Inbox.open(hub.nc, "t.seen");
+  const site = await Site.start(t, hub.leafPort, {}, "edge:p@");
+  await site.publish("t.seen", numbers(1, 5000));
+  await site.publish("t.a", numbers(5001, count));
+  await site.up();
+  await drained(site.server);
+  // The stream acknowledges this message after all earlier ones.
+  equal(
+    JSON.parse((await hub.nc.request("t.end", "", { timeout: 60_000 })).string()).seq,
+    count + 1,
+  );
+  deepEqual(await inbox.bodies(5000), numbers(1, 5000), "a subscriber sees no probe");
+  ok(!site.log.some((line) => line.includes("Cannot see")));
+});
+
+test("below nats-server, a replay is paced if the link may not probe", { skip }, async (t) => {
+  const limited = HUB_CONFIG.replace('"t.secret"', '"_INBOX.>"');
+  const hub = await startHub(t, "", limited);
+  const inbox = await Inbox.open(hub.nc, "t.>");
+  const site = await Site.start(t, hub.leafPort, {}, "edge:p@");
+  await site.publish("t.a", numbers(1, 2000));
+  await site.up();
+  deepEqual(await inbox.bodies(2000), numbers(1, 2000));
+  await logged(
+    site.log,
+    /may not publish and subscribe to "_INBOX.>"; .* 10000 messages per second/,
+  );
+  equal(site.server.remotes.list()[0]?.flaps, 0);
+});
 
 /** Publishes rising numbers until the connection ends, and lists those that a flush confirmed. */
 async function publish(nc: NatsConnection, next: () => number, flushed: number[]): Promise<void> {

@@ -33,6 +33,7 @@ export class ScriptedPeer implements Peer {
   readonly sent: Sent[] = [];
   readonly wanted = new Set<string>();
   confirmed = -1;
+  safeRate = 0;
   window = 1000;
   isAsked = false;
 

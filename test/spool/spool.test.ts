@@ -211,7 +211,14 @@ test("a torn file loses only its incomplete message", () => {
 
 test("a spool follows its remote through new credentials and a new address", () => {
   const owner = (peer: string, more: Partial<SpoolOwner> = {}): { owner: SpoolOwner } => {
-    const base = { server: "", account: "A", kind: "remote", login: "", removed: false } as const;
+    const base = {
+      server: "",
+      config: "/a.conf",
+      account: "A",
+      kind: "remote",
+      login: "",
+      removed: false,
+    } as const;
     return { owner: { ...base, peers: [peer], ...more } };
   };
   const [x, y] = [owner("h:1", { login: "x" }), owner("h:1", { login: "y" })];
@@ -222,6 +229,16 @@ test("a spool follows its remote through new credentials and a new address", () 
   equal(assign([moved], [x, y]).size, 0);
   equal(assign([moved], [owner("h:1", { removed: true })]).size, 0);
   equal(assign([x], [owner("h:1", { account: "B" })]).size, 0);
+  for (const config of ["/b.conf", ""]) {
+    const other = owner("h:1", { login: "x", config });
+    deepEqual(
+      [x, renamed, moved].map((one) => assign([one], [other]).size),
+      [1, 0, 0],
+    );
+    equal(assign([moved], [{ ...other, isOpen: true }]).size, 1);
+  }
+  const named = owner("h:1", { server: "edge", config: "" });
+  equal(assign([owner("h:2", { server: "edge" })], [named]).size, 1);
 });
 
 test("a folder of a newer version is refused", () => {
@@ -257,4 +274,16 @@ test("files of format version 1 open", () => {
     ],
   );
   match(messages[1]?.header ?? "", /Colour: red\r\nNats-Msg-Id: /);
+});
+
+test("the peer's safe rate paces a backlog, unless rate is set", () => {
+  const sentInOneSecond = (rate: number): number => {
+    const h = filled({ rate }, 500);
+    const peer = h.connect("a");
+    peer.safeRate = 100;
+    h.confirm();
+    h.advance(1000);
+    return Math.round(peer.sent.length / 100);
+  };
+  deepEqual([0, 300].map(sentInOneSecond), [1, 3]);
 });

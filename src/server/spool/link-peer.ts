@@ -14,6 +14,7 @@ import { forwardIfLineFits } from "../../core/routing/forward/forward.ts";
 import { pendingLimit, waitingFor } from "../../core/runtime/output/leaf-backpressure.ts";
 import type { Peer, SpoolRecord, Verdict } from "../../spool/index.ts";
 import { ByteWriter } from "../../storage/index.ts";
+import { StreamProbes } from "./stream-probes.ts";
 
 /** The most that waits behind a full window, and so in front of live traffic. */
 const MAX_WAITING_BYTES = 32 * 1024;
@@ -24,6 +25,8 @@ export class LinkPeer implements Peer {
   isSending = false;
   /** The size of the largest message sent. */
   largest = 0;
+  /** Null unless the peer is a nats-server hub. Frond stores a message before it reads on. */
+  readonly probes: StreamProbes | null;
   readonly #engine: BaseEngine;
   readonly #leaf: LeafState;
   readonly #output: PacedOutput;
@@ -37,7 +40,13 @@ export class LinkPeer implements Peer {
   #sendFilter: SubjectFilter | null;
 
   /** `maxPayload` is a limit that earlier links revealed, or Infinity. */
-  constructor(engine: BaseEngine, link: Link, label: string, maxPayload: number) {
+  constructor(
+    engine: BaseEngine,
+    link: Link,
+    label: string,
+    maxPayload: number,
+    random: () => number,
+  ) {
     this.link = link;
     this.#engine = engine;
     this.#leaf = link.leaf as LeafState;
@@ -46,6 +55,17 @@ export class LinkPeer implements Peer {
     this.#maxPayload = maxPayload;
     this.#sendFilter = this.#leaf.sendFilter;
     this.#message.owned = true;
+    this.probes = this.#output.window.trusted
+      ? null
+      : new StreamProbes(engine, this, label, random);
+  }
+
+  get maxPayload(): number {
+    return Math.min(this.#leaf.peerMaxPayload || this.#engine.options.maxPayload, this.#maxPayload);
+  }
+
+  get safeRate(): number {
+    return this.probes?.safeRate ?? 0;
   }
 
   get position(): number {
@@ -61,6 +81,7 @@ export class LinkPeer implements Peer {
    * the link could not rewrite a message for its filter, and would drop it.
    */
   get isReady(): boolean {
+    if (this.probes?.isWaiting === true) return false;
     return this.link.state === "active" && !this.#engine.router.rewriter.isFull;
   }
 
@@ -82,7 +103,7 @@ export class LinkPeer implements Peer {
 
   judge(record: SpoolRecord): Verdict {
     const { link } = this;
-    const { sendFilter, quietSend, peerMaxPayload } = this.#leaf;
+    const { sendFilter, quietSend } = this.#leaf;
     const m = this.#point(record);
     const { account } = link;
     const match = sendFilter === null ? account.resolve(m) : account.resolveForFilters(m);
@@ -90,7 +111,7 @@ export class LinkPeer implements Peer {
       (sendFilter === null || match.allows(sendFilter, this.#subject)) &&
       (quietSend === null || !record.isReserved || quietSend.allows(record.subject));
     if (!isPermitted) return this.#blocked("the link's permissions do not allow it");
-    const limit = Math.min(peerMaxPayload || this.#engine.options.maxPayload, this.#maxPayload);
+    const limit = this.maxPayload;
     if (link.headers && record.size > limit && record.addedBytes > 0) {
       this.#point(record.withoutId());
       if (m.size <= limit) this.#log("warn", "sends", "without Nats-Msg-Id, to fit max_payload");
@@ -106,7 +127,7 @@ export class LinkPeer implements Peer {
     return verdict;
   }
 
-  send(): void {
+  send(record: SpoolRecord): void {
     const m = this.#message;
     if (m.size > this.largest) this.largest = m.size;
     // Interest in a reply subject must reach the peer before the request does.
@@ -117,6 +138,7 @@ export class LinkPeer implements Peer {
     } finally {
       this.isSending = false;
     }
+    this.probes?.sent(record);
   }
 
   askToConfirm(): void {

@@ -24,6 +24,7 @@ import type { SpoolView } from "../../monitoring/index.ts";
 import type { Spool, SpoolState } from "../../spool/index.ts";
 import { LinkPeer } from "./link-peer.ts";
 import { Selection } from "./selection.ts";
+import type { SpoolServer } from "./slot.ts";
 import type { WantedSpool } from "./wanted.ts";
 
 const EVERYTHING = ">" as Latin1;
@@ -40,6 +41,7 @@ export class LinkSpool implements Relay, SpoolView {
   /** The spool has been configured, and so was part of a running configuration. */
   wasUsed = false;
   readonly #engine: BaseEngine;
+  readonly #random: () => number;
   readonly #account: Account;
   #selection: Selection;
   #subscriptions: Subscription[] = [];
@@ -54,8 +56,9 @@ export class LinkSpool implements Relay, SpoolView {
   readonly #written = new WeakMap<Link, number>();
   #writer: Link | null = null;
 
-  constructor(engine: BaseEngine, spool: Spool, path: string, wanted: WantedSpool) {
+  constructor({ engine, platform }: SpoolServer, spool: Spool, path: string, wanted: WantedSpool) {
     this.#engine = engine;
+    this.#random = () => platform.random();
     this.spool = spool;
     this.path = path;
     this.wanted = wanted;
@@ -132,7 +135,8 @@ export class LinkSpool implements Relay, SpoolView {
     const absent = this.#absentLink.leaf;
     if (leaf === null || absent === null) return;
     leaf.relay = this;
-    this.#peer = new LinkPeer(this.#engine, link, labelOf(this.wanted), this.#maxPayload);
+    const label = labelOf(this.wanted);
+    this.#peer = new LinkPeer(this.#engine, link, label, this.#maxPayload, this.#random);
     this.#announce();
     absent.remoteCluster = leaf.remoteCluster;
     this.spool.connect(this.#peer);
@@ -143,6 +147,7 @@ export class LinkSpool implements Relay, SpoolView {
     if (peer === null) return;
     this.spool.disconnect();
     this.#peer = null;
+    peer.probes?.close();
     const { leaf } = peer.link;
     if (leaf !== null) leaf.relay = null;
     // An account's limit is not in INFO. Without this, one message would close every new link.
@@ -160,6 +165,7 @@ export class LinkSpool implements Relay, SpoolView {
 
   run(): void {
     if (this.#peer?.hasNewRules() === true) this.spool.reconsider(EVERYTHING);
+    this.#peer?.probes?.run();
     this.spool.run();
   }
 

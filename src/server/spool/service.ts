@@ -3,6 +3,7 @@ import { friendlyBytes, type Link, quoteText } from "../../core/index.ts";
 import {
   assign,
   type FolderEntry,
+  isSameServer,
   newFolderName,
   readFolders,
   Spool,
@@ -13,6 +14,7 @@ import {
 import { type Completion, MemoryDisk, runSteps } from "../../storage/index.ts";
 import { CommitPongs } from "./held-pongs.ts";
 import { ServerSpoolHost } from "./host.ts";
+import { withIdentity } from "./identity.ts";
 import { labelOf, LinkSpool } from "./link-spool.ts";
 import type { LockedDisk, OpenDisk, SpoolServer } from "./slot.ts";
 import type { WantedSpool } from "./wanted.ts";
@@ -56,8 +58,13 @@ export class SpoolService {
   }
 
   /** Finds or opens a spool for each wanted one. They take no messages before `commit`. */
-  async prepare(wanted: readonly WantedSpool[]): Promise<Plan> {
-    const open = [...this.#entries].map((entry) => ({ entry, owner: entry.linked.wanted.owner }));
+  async prepare(configured: readonly WantedSpool[], configFile: string): Promise<Plan> {
+    const wanted = configured.map((one) => withIdentity(one, configFile));
+    const open = [...this.#entries].map((entry) => ({
+      entry,
+      owner: entry.linked.wanted.owner,
+      isOpen: true,
+    }));
     const plan = new Map<WantedSpool, Entry>();
     this.#orphans = [];
     this.#isCommitted = false;
@@ -223,20 +230,22 @@ export class SpoolService {
       plan.set(one, this.#open(one, disk, folder, owner));
     }
     for (const { folder, owner } of folders.filter((one) => !isOpen(one.folder))) {
-      if (owner?.removed === false) this.#orphans.push({ disk, folder, owner });
+      const isOurs = owner !== null && wanted.some((one) => isSameServer(one.owner, owner));
+      if (isOurs && !owner.removed) this.#orphans.push({ disk, folder, owner });
       const text = `The spool in ${disk.describe(folder)} belongs to no configured link`;
-      this.#host.log("warn", `${text}; it stays on the disk`);
+      const why = isOurs || owner === null ? "" : ", and another configuration may have written it";
+      this.#host.log("warn", `${text}${why}; it stays on the disk`);
     }
   }
 
-  /** The folders of removed spools that match a wanted spool of the same directory. */
+  /** The closed folders that match a wanted spool of the same directory. */
   #returning(wanted: readonly WantedSpool[]): { entry: null; owner: SpoolOwner }[] {
     return [...this.#disks].flatMap(([directory, disk]) => {
       const here = wanted.filter((one) => this.#normal(one.directory) === directory);
-      const removed = this.#closedFolders(disk).flatMap(({ owner }) =>
-        owner?.removed === true ? [{ entry: null, owner }] : [],
+      const closed = this.#closedFolders(disk).flatMap(({ owner }) =>
+        owner === null ? [] : [{ entry: null, owner }],
       );
-      return [...assign(here, removed).values()];
+      return [...assign(here, closed).values()];
     });
   }
 
@@ -264,7 +273,7 @@ export class SpoolService {
     const unlimited = { ...wanted.options, maxBytes: 0, maxMsgs: 0 };
     const spool = new Spool(this.#host, place, unlimited, notify);
     const path = disk?.describe(folder) ?? "";
-    const linked: LinkSpool = new LinkSpool(this.#server.engine, spool, path, wanted);
+    const linked: LinkSpool = new LinkSpool(this.#server, spool, path, wanted);
     const entry = { linked, disk, folder, savedOwner };
     this.#entries.add(entry);
     return entry;

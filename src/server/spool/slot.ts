@@ -33,13 +33,16 @@ export class SpoolSlot {
   service: SpoolService | null = null;
   readonly #server: SpoolServer;
   readonly #openDisk: OpenDisk;
+  readonly #configFile: () => string;
   /** Changes happen one after the other. */
   #lastChange: Promise<unknown> = Promise.resolve();
   #isStopped = false;
 
-  constructor(server: SpoolServer, openDisk: OpenDisk) {
+  /** `configFile` returns an absolute path, or "" if the options come from no file. */
+  constructor(server: SpoolServer, openDisk: OpenDisk, configFile: () => string) {
     this.#server = server;
     this.#openDisk = openDisk;
+    this.#configFile = configFile;
   }
 
   /** Opens the configured spools. Rejects with a StartError. */
@@ -96,7 +99,7 @@ export class SpoolSlot {
     const { SpoolService } = await import("./service.ts");
     const service = (this.service ??= new SpoolService(this.#server, this.#openDisk));
     try {
-      const plan = await service.prepare(wanted).catch((error: unknown) => {
+      const plan = await service.prepare(wanted, this.#configFile()).catch((error: unknown) => {
         throw new StartError("STORE_FAILED", `Can't open the spool: ${messageOf(error)}`, error);
       });
       apply();

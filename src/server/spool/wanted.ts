@@ -15,6 +15,7 @@ import { joinHostPort } from "../../transports/address-format.ts";
 
 export interface WantedSpool {
   readonly options: SpoolOptions;
+  /** `withIdentity` completes it. */
   readonly owner: SpoolOwner;
   /** "" for a spool in memory. */
   readonly directory: string;
@@ -44,7 +45,7 @@ export function wantedSpools(
   all: SpoolsOptions,
   remotes: readonly (LeafRemoteOptions | IdentifiedRemote)[],
 ): WantedSpool[] {
-  const common = { server: all.serverName ?? "", removed: false };
+  const common = { server: all.serverName ?? "", config: "", removed: false };
   const directoryOf = (options: SpoolOptions): string =>
     options.store === "memory" ? "" : spoolDirectory(options, all.storeDir);
   const wanted = new Map<unknown, WantedSpool>();

@@ -91,6 +91,47 @@ test("a removed remote's messages wait for that remote, and go to no other", asy
   deepEqual(counts(server), [1]);
 });
 
+test("unnamed servers that use one directory in turn each keep their own messages", async (t) => {
+  const spool = { subjects: ["t.>"], dir: directory(), maxMsgs: 5 };
+  const urls = ["a:p@127.0.0.1:1", "a:p@127.0.0.1:2", "b:p@127.0.0.1:1", "127.0.0.1:1"];
+  const tokens = ["first-token@127.0.0.1:1", "second-token@127.0.0.1:1"];
+  for (const isBack of [false, true]) {
+    for (const url of [...urls, ...tokens]) {
+      const remotes = [{ url: `nats://${url}`, disabled: true, spool }];
+      const { server } = await start(t, { leafnodes: { remotes } });
+      const held = spoolOf(server)
+        .peek()
+        .map(({ payload }) => Buffer.from(payload).toString());
+      deepEqual(held, isBack ? [url] : []);
+      ok(!readFileSync(join(spoolOf(server).path, "spool.json"), "utf8").includes("-token"));
+      server.publish("t.a", url);
+      await server.flush();
+      await server.stop();
+    }
+  }
+});
+
+test("after a restart, a spool follows the edits of its own configuration file only", async (t) => {
+  const dir = directory();
+  const backlogOf = async (file: string, url: string): Promise<number> => {
+    const configFile = join(dir, file);
+    const spool = `spool { subjects: "t.>", dir: ${JSON.stringify(join(dir, "spool"))} }`;
+    const remote = `url: "nats://${url}", disabled: true, ${spool}`;
+    writeFileSync(configFile, `listen: "127.0.0.1:-1", leafnodes { remotes: [ { ${remote} } ] }`);
+    const { server } = await start(t, { configFile });
+    const { msgs } = spoolOf(server);
+    server.publish("t.a", "1");
+    await server.flush();
+    await server.stop();
+    return msgs;
+  };
+  equal(await backlogOf("a.conf", "a:p@127.0.0.1:1"), 0);
+  equal(await backlogOf("b.conf", "b:p@127.0.0.1:2"), 0);
+  equal(await backlogOf("a.conf", "new:p@127.0.0.1:1"), 1);
+  equal(await backlogOf("a.conf", "new:p@127.0.0.1:3"), 2);
+  equal(await backlogOf("moved.conf", "b:p@127.0.0.1:2"), 1);
+});
+
 slowTest("a slow disk pauses the publisher, and nothing is lost", async (t) => {
   const { server } = await Site.start(t, 1);
   const waiting: (() => void)[] = [];
