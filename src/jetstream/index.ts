@@ -10,6 +10,7 @@ export { memoryStorage, openStorage } from "./open-storage.ts";
 export { JetStream } from "./jetstream.ts";
 export { DEFAULT_OPTIONS, NO_ACCOUNT_LIMITS } from "./options.ts";
 export type { AccountLimits, JetStreamOptions, TieredLimits } from "./options.ts";
+export type { StreamWatcher } from "./stream/attachments.ts";
 export type { Stream } from "./stream/stream.ts";
 export { type Json, writeJson } from "./api/json-write.ts";
 export { headerOf } from "./headers.ts";

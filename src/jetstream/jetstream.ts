@@ -6,6 +6,7 @@ import { FEATURES } from "./features.ts";
 import type { Bus, Host } from "./host.ts";
 import type { JetStreamOptions, TieredLimits } from "./options.ts";
 import type { StreamStorage } from "./store/index.ts";
+import type { StreamWatcher } from "./stream/attachments.ts";
 import type { Stream } from "./stream/stream.ts";
 import { type ApiStats, UsageByKind } from "./usage.ts";
 
@@ -23,6 +24,7 @@ export class JetStream {
   readonly apiStats: ApiStats = { total: 0, errors: 0 };
   /** Open atomic and fast batches of all streams, and the bytes that the atomic ones hold. */
   readonly openBatches = { atomic: 0, fast: 0, bytes: 0 };
+  watcher: StreamWatcher | null = null;
   readonly #accounts = new Map<string, JetStreamAccount>();
   readonly #recentWarnings = new Set<string>();
   #warningsSince: Millis = 0;

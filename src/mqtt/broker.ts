@@ -16,7 +16,7 @@ import { Connection, type ConnectionHost } from "./connection.ts";
 import { Deferred, type Procedure } from "./deferred.ts";
 import type { MqttHost } from "./host.ts";
 import { Frames, Range } from "./messages/frames.ts";
-import { encodeValue, factsOf, linesOf, messageHeader } from "./messages/headers.ts";
+import { encodeValue, factsOf, linesOf } from "./messages/headers.ts";
 import { authorOf, type HeldMessage } from "./messages/publisher.ts";
 import { PublishEncoder } from "./messages/publish-encoder.ts";
 import { topicOfSubject } from "./messages/topic.ts";
@@ -119,7 +119,7 @@ export class Broker implements ConnectionHost {
       this.engine.log("warn", link, "Not stored for MQTT: the stored copy exceeds max_payload");
       return false;
     }
-    const live = this.frames.layOut("", reply, messageHeader(qos, lines), payload);
+    const live = broker.publisher.layOutLive(message, payload);
     deliverOrAnswer(this.engine, link, live, link.account.resolve(live));
     live.release();
     if (broker.store.isOpen) broker.publisher.store(link, message, payload, broker);

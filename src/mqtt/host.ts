@@ -1,5 +1,5 @@
 /** What the MQTT layer needs from the server, and what its parts share. */
-import type { Engine, Millis } from "../core/index.ts";
+import type { Account, Engine, Millis } from "../core/index.ts";
 import type { Deferred } from "./deferred.ts";
 import type { Frames } from "./messages/frames.ts";
 import type { PublishEncoder } from "./messages/publish-encoder.ts";
@@ -36,6 +36,11 @@ export interface MqttHost {
   /** Whether messages may go to other servers. */
   readonly hasLinks: boolean;
   locate(account: string): StoreLocation;
+  /**
+   * Returns a function that tells whether the linked stores know the filters that the account's
+   * consumers have now. It also returns true once waiting for them has timed out.
+   */
+  watchAnnouncement(account: Account): () => boolean;
 }
 
 /** The state that all connections of one broker share. */

@@ -45,6 +45,7 @@ import { operatorSettings, withOperator } from "./accounts/operator-settings.ts"
 import { machineUptime } from "./node/world.ts";
 import { Events } from "./program/events.ts";
 import { LeafRemotes } from "./remotes/leaf-remotes.ts";
+import type { StreamWatcher } from "../jetstream/index.ts";
 import { MqttSlot } from "./mqtt/slot.ts";
 import { SpoolSlot } from "./spool/slot.ts";
 import { StartError } from "./start-error.ts";
@@ -240,8 +241,9 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
       this.system.serve();
       await this.#monitoring.start();
       await this.spools.start();
-      await this.jetstream.follow();
+      // MQTT comes first, because it watches the streams that JetStream recovers.
       await this.mqtt.start(this);
+      await this.jetstream.follow();
       this.checkRunning();
       await this.listeners.open();
     } catch (error) {
@@ -337,6 +339,10 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
 
   get websocketPort(): number {
     return this.listeners.port("websocket");
+  }
+
+  get streamWatcher(): StreamWatcher | null {
+    return this.mqtt.service?.interest ?? null;
   }
 
   get mqttCodec(): LinkPlace["codec"] {
@@ -538,7 +544,9 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
     this.gateways.closed(link);
     this.authentication.program.forget(link.id);
     this.remotes.closed(link);
-    if (link.leaf !== null) this.spools.service?.linkClosed(link);
+    if (link.leaf === null) return;
+    this.spools.service?.linkClosed(link);
+    this.mqtt.service?.interest.linkClosed(link);
   }
 
   /** Re-evaluates everything that expires at a date, after the system clock has changed. */

@@ -23,7 +23,7 @@ const READ_RETRY_DELAY: Millis = 1000;
 /**
  * - `wanted`: the peer has a subscriber.
  * - `unwanted`: it has none.
- * - `served`: it has only queue groups that got the message elsewhere.
+ * - `served`: it has only queue groups that got the message elsewhere, or it will never want it.
  * - `blocked`: it would refuse the message, which is kept whatever `no_interest` says.
  */
 export type Verdict = "wanted" | "unwanted" | "served" | "blocked";

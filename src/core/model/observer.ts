@@ -40,6 +40,8 @@ export interface EngineObserver {
   clusterRenamed?(name: string, isDynamic: boolean): void;
   /** A client or leaf link sent a PING. If this returns true, the observer calls `send` later. */
   holdsPong?(link: Link, send: () => void): boolean;
+  /** A leaf link has announced or withdrawn interest in a subject. */
+  leafInterest?(link: Link, subject: string): void;
   /** A permitted message has headers. If this returns true, the observer has routed it. */
   takesMessage?(link: Link, m: Message): boolean;
   accountCreated?(account: Account): void;

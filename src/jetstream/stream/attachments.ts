@@ -2,6 +2,7 @@
 import type { Latin1 } from "../../core/index.ts";
 import type { JsonObject } from "../api/json-write.ts";
 import type { SourcingStatus } from "../sourcing/sourcing.ts";
+import type { Stream } from "./stream.ts";
 
 /**
  * Why one message left the stream: an acknowledgement under interest or work-queue retention, the
@@ -36,6 +37,14 @@ export interface StreamConsumer {
   purged(filter: Latin1): void;
   /** The stream stops, or is deleted together with the consumer's data. */
   stop(isDeleted: boolean): void;
+}
+
+/** Lets the server follow which messages the consumers of a stream want. */
+export interface StreamWatcher {
+  /** The stream has started or got a new config, or is about to stop. */
+  changed(stream: Stream): void;
+  /** The patterns of a consumer have changed, also by its creation or deletion. */
+  patternsChanged(stream: Stream, added: readonly Latin1[], removed: readonly Latin1[]): void;
 }
 
 /** The mirror or the sources of one stream. */

@@ -40,6 +40,10 @@ export class ConsumerSet {
     return (this.#all ??= [...this.#byName.values()]);
   }
 
+  get patterns(): readonly Latin1[] {
+    return [...this.#patterns.values()].flat();
+  }
+
   /** Adds a consumer, or indexes it again. Returns its earlier patterns. */
   put(consumer: StreamConsumer): readonly Latin1[] {
     const known = this.#byName.get(consumer.name);

@@ -97,6 +97,11 @@ export class Stream {
     return this.#consumers.byName;
   }
 
+  /** The patterns of all consumers, with repeats. */
+  get consumerPatterns(): readonly Latin1[] {
+    return this.#consumers.patterns;
+  }
+
   /** The number of consumers that are not hidden. */
   get consumerCount(): number {
     return this.#consumers.size - this.#consumers.hiddenCount;
@@ -120,6 +125,7 @@ export class Stream {
     if (this.#config.retention === "interest") this.#removeAcknowledged();
     this.#ingest.configure();
     this.direct.configure();
+    this.js.watcher?.changed(this);
   }
 
   /** Applies a config that has passed `checkStreamUpdate`. `saved` runs when it is stored. */
@@ -136,6 +142,7 @@ export class Stream {
     this.#ingest.configure();
     this.direct.configure();
     this.sourcing?.update();
+    this.js.watcher?.changed(this);
     this.advise("modify");
     this.store.saveMeta(encodeStreamMeta({ config, created: this.created }), saved);
   }
@@ -154,12 +161,12 @@ export class Stream {
   }
 
   addConsumer(consumer: StreamConsumer): void {
-    this.#consumers.put(consumer);
+    this.#index(consumer);
   }
 
   /** Under interest retention, this also removes the messages that only the old filter needed. */
   filterChanged(consumer: StreamConsumer): void {
-    const earlier = this.#consumers.put(consumer);
+    const earlier = this.#index(consumer);
     if (this.#config.retention === "interest") this.removeUnneeded(earlier);
   }
 
@@ -167,6 +174,7 @@ export class Stream {
   removeConsumer(consumer: StreamConsumer): void {
     const patterns = this.#consumers.delete(consumer);
     if (patterns === null || this.#isStopped) return;
+    this.js.watcher?.patternsChanged(this, [], patterns);
     if (this.#config.retention === "interest") this.removeUnneeded(patterns);
   }
 
@@ -294,6 +302,13 @@ export class Stream {
     }
   }
 
+  /** Returns the consumer's earlier patterns. */
+  #index(consumer: StreamConsumer): readonly Latin1[] {
+    const earlier = this.#consumers.put(consumer);
+    this.js.watcher?.patternsChanged(this, consumer.patterns(), earlier);
+    return earlier;
+  }
+
   #isNeeded(seq: number): boolean {
     const subject = this.store.subjectAt(seq);
     if (subject === null) return false;
@@ -319,6 +334,7 @@ export class Stream {
   #shutDown(isDeleted: boolean): void {
     this.#isStopped = true;
     this.account.streams.delete(this.name);
+    this.js.watcher?.changed(this);
     this.#ingest.stop();
     this.direct.stop();
     this.expiry.stop();

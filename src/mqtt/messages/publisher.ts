@@ -71,12 +71,12 @@ export class Publisher {
    */
   publish(link: Link | null, message: Publication, payload: Range, waiter: Waiter): boolean {
     const { engine, frames } = this.#context;
-    const header = messageHeader(message.qos, message.lines);
-    let m = frames.layOut("", message.reply, header, payload);
+    let m = this.layOutLive(message, payload);
     const mapped = link === null ? null : (this.#account.mappings?.choose(m) ?? null);
     if (mapped !== null) {
       if (mapped.text === "") return true;
-      m = frames.setSubject(mapped.text).layOut("", message.reply, header, payload);
+      frames.setSubject(mapped.text);
+      m = this.layOutLive(message, payload);
     }
     if (link !== null && !this.#permits(link, m)) return false;
     const match = this.#account.resolve(m);
@@ -94,6 +94,15 @@ export class Publisher {
     return true;
   }
 
+  /** Lays out the live message. If no stored copy follows, it asks for its QoS itself. */
+  layOutLive({ qos, lines, reply }: Publication, payload: Range): Message {
+    const { frames } = this.#context;
+    const header = messageHeader(qos, lines);
+    const isUnstored = qos > 0 && this.#store.rules.deniesExport(frames);
+    const own = isUnstored ? header.replace("Nmqtt-Pub", "Nmqtt-QoS") : header;
+    return frames.layOut("", reply, own, payload);
+  }
+
   /**
    * The size that counts against `max_payload`. A server closes a link for a larger message, so on
    * a server with links the headers of the stored and the retained copy count too.
@@ -105,7 +114,8 @@ export class Publisher {
     if ((qos === 0 && !isRetained) || !host.hasLinks) return size + lines.length;
     const origin = frames.subjectLength + (retain ? utf8ToLatin1(author) : CERTIFICATES).length;
     const stored = storedLines(lines).length + storeLines.length + (qos === 2 ? QOS_2_OVERHEAD : 0);
-    return size + stored + (isRetained ? RETAINED_OVERHEAD + origin : 0);
+    const mark = this.#store.rules.originLine(frames).length;
+    return size + stored + mark + (isRetained ? RETAINED_OVERHEAD + origin : 0);
   }
 
   publishHeld(link: Link | null, message: HeldMessage, waiter: Waiter): boolean {
@@ -118,9 +128,14 @@ export class Publisher {
     const lines = storedLines(message.lines);
     const expires = lines === "" ? 0 : Number(headerValue(`\n${lines}`, "Nmqtt-Expires"));
     if (message.retain) this.#retained.save(link, { ...message, lines }, payload, expires, waiter);
-    if (message.qos === 0) return;
+    const { frames } = this.#context;
+    const { rules } = this.#store;
+    if (message.qos === 0 || rules.deniesExport(frames)) return;
     const flag = message.retain ? "Nmqtt-Retain:1\r\n" : "";
-    const header = messageHeader(message.qos, lines + flag + message.storeLines);
+    const header = messageHeader(
+      message.qos,
+      lines + flag + message.storeLines + rules.originLine(frames),
+    );
     this.#store.saveShared(link, MESSAGES, header, payload, expires, waiter);
   }
 

@@ -18,7 +18,7 @@ import { Range } from "../messages/frames.ts";
 import { parseFilter } from "../messages/topic.ts";
 import { MAX_PACKET_ID, REASON } from "../packets/codes.ts";
 import { NEVER } from "../packets/connect.ts";
-import { Feed, type FeedReader, type Receipt } from "../store/feed.ts";
+import { deliveryInfo, Feed, type FeedReader, type Receipt } from "../store/feed.ts";
 import type { RetainedMessages } from "../store/retained.ts";
 import { RECORD_VERSION, type SessionRecord } from "../store/session-record.ts";
 import { MESSAGES, NANOS_PER_MILLI, type Store } from "../store/store.ts";
@@ -111,7 +111,7 @@ export class Session implements FeedReader {
   }
 
   take(m: Message, receipt: Receipt): void {
-    this.deliveries.takeStored(m, receipt);
+    if (this.#mayReceive(m)) this.deliveries.takeStored(m, receipt);
   }
 
   /** Continues the earlier session after CONNACK: its filters, then its unfinished deliveries. */
@@ -142,7 +142,7 @@ export class Session implements FeedReader {
     yield* this.#updateShares();
   }
 
-  /** Adds or replaces filters. When it returns, the store has them. */
+  /** Adds or replaces filters. When it returns, the store and the linked stores have them. */
   *subscribe(requests: readonly FilterRequest[], id: number): Procedure<Granted> {
     const { downgradeQos2Subscribe } = this.#store.context.host.settings;
     const wanted = new Map<Filter, number>();
@@ -173,6 +173,7 @@ export class Session implements FeedReader {
       for (const [filter] of added) this.#remove(filter);
       yield* this.#apply();
     }
+    if (added.length > 0) yield* this.#store.awaitAnnouncement();
     const isKept = ({ filter }: FilterRequest): boolean => this.#filters.has(filter);
     return {
       codes: requests.map((one, i) => {
@@ -265,6 +266,10 @@ export class Session implements FeedReader {
   /** Gives the consumer the lifetime that DISCONNECT has set. */
   *updateLifetime(): Procedure {
     if (this.#feed !== null) yield* this.#configure(this.deliveries.stored, true);
+  }
+
+  #mayReceive(m: Message): boolean {
+    return !this.#store.rules.deniesDelivery(m, deliveryInfo.subjectStart);
   }
 
   *#saveBatch(): Procedure {
@@ -360,7 +365,9 @@ export class Session implements FeedReader {
         get isReading() {
           return isReading();
         },
-        take: (m, receipt) => this.deliveries.takeShared(filter, m, receipt),
+        take: (m, receipt) => {
+          if (this.#mayReceive(m)) this.deliveries.takeShared(filter, m, receipt);
+        },
       });
       (this.#shares ??= new Map()).set(filter, share);
       yield* share.join(this.#lifetime);

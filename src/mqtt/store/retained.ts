@@ -4,7 +4,6 @@
  */
 import { copyOf } from "../../core/bytes/ascii.ts";
 import {
-  accountHash,
   latin1,
   type Latin1,
   latin1ToUtf8,
@@ -45,7 +44,7 @@ export interface RetainedEntry {
   readonly author: string;
   readonly isCleared: boolean;
   cached: RetainedMessage | null;
-  /** The number of the feed that last delivered it. */
+  /** The number of the feed that last delivered it. Infinity if it is in memory only. */
   generation: number;
 }
 
@@ -56,19 +55,18 @@ export class RetainedMessages implements FeedReader {
   readonly isReading = true;
   readonly #store: Store;
   readonly #entries = new SubjectTree<RetainedEntry>();
-  readonly #origin: string;
   readonly #markers = new Map<RetainedEntry, Millis>();
   readonly #markerTimer: Timer;
   #cachedBytes = 0;
   #feed: Feed | null = null;
   #generation = 0;
   #taken = 0;
+  #lastSeq = 0;
   #onCaughtUp: ((isCaughtUp: boolean) => void) | null = null;
 
   constructor(store: Store) {
     const { engine } = store.context;
     this.#store = store;
-    this.#origin = accountHash(engine.options.serverName);
     this.#markerTimer = engine.scheduler.timers.create("MQTT markers", (now) => this.#sweep(now));
     store.listen("$MQTT.JSA.*.RD", (source, m) => this.#deletedElsewhere(source, m));
   }
@@ -94,12 +92,15 @@ export class RetainedMessages implements FeedReader {
     const { seq, subjectStart, pending } = deliveryInfo;
     const subject = latin1(m.bytes, subjectStart, m.replyEnd);
     const known = this.#entries.get(subject);
-    const isCurrent = known?.generation === this.#generation || known?.seq === Infinity;
+    const isCurrent = (known?.generation ?? 0) >= this.#generation || known?.seq === Infinity;
     if (known === undefined || !isCurrent || known.seq < seq) {
       const start = m.payloadStart + m.headerLength;
       const header = latin1(m.bytes, m.payloadStart, start);
-      this.#put(subject, seq, { header, payload: copyOf(m.bytes, start, m.payloadStart + m.size) });
+      const payload = copyOf(m.bytes, start, m.payloadStart + m.size);
+      if (!this.#store.rules.deniesImport(subject, header))
+        this.#put(subject, seq, { header, payload });
     }
+    this.#lastSeq = seq;
     this.#taken++;
     if (pending === 0) this.#onCaughtUp?.(true);
   }
@@ -110,7 +111,11 @@ export class RetainedMessages implements FeedReader {
   }
 
   *read({ cached, subject }: RetainedEntry): Procedure<RetainedMessage | null> {
-    return cached ?? (yield* this.#store.load(RETAINED, RETAINED.prefix + subject));
+    if (cached !== null) return cached;
+    const stored = yield* this.#store.load(RETAINED, RETAINED.prefix + subject);
+    return stored === null || this.#store.rules.deniesImport(subject, stored.header)
+      ? null
+      : stored;
   }
 
   /** Retains a message on the subject in `context.frames`. An empty payload clears the topic. */
@@ -126,9 +131,16 @@ export class RetainedMessages implements FeedReader {
     const source = author === "" || /[\r\n]/.test(author) ? "" : utf8ToLatin1(author);
     const header = headerBlock(
       `Nmqtt-RTopic:${topicOfSubject(subject) ?? ""}\r\nNmqtt-RFlags:${flags}\r\n` +
-        `Nmqtt-ROrigin:${this.#origin}\r\n${source && `Nmqtt-RSource:${source}\r\n`}${lines}`,
+        `Nmqtt-ROrigin:${this.#store.rules.origin}\r\n${source && `Nmqtt-RSource:${source}\r\n`}${lines}`,
     );
     const entry = this.#put(subject, Infinity, { header, payload: payload.copy() });
+    if (this.#store.rules.deniesExport(this.#store.context.frames)) {
+      // It stays until a later message replaces it, if the cache has room for it.
+      entry.seq = this.#lastSeq;
+      entry.generation = Infinity;
+      if (entry.cached === null && !entry.isCleared) this.#remove(entry);
+      return;
+    }
     this.#store.saveShared(link, RETAINED, header, payload, expires, {
       expect: () => waiter.expect(),
       answered: (error, text) => {
@@ -171,7 +183,7 @@ export class RetainedMessages implements FeedReader {
     const known = this.#entries.get(subject);
     if (known !== undefined) this.#remove(known);
     const flags = Number.parseInt(headerValue(header, "Nmqtt-RFlags").replace("-", ""), 16);
-    const isOwn = headerValue(header, "Nmqtt-ROrigin") === this.#origin;
+    const isOwn = headerValue(header, "Nmqtt-ROrigin") === this.#store.rules.origin;
     const isCleared = payload.length === 0;
     const fits = !isCleared && this.#cachedBytes + sizeOf(message) <= MAX_CACHED_BYTES;
     const entry = {
@@ -205,7 +217,7 @@ export class RetainedMessages implements FeedReader {
     for (const [entry, due] of this.#markers) {
       if (due > now) return this.#markerTimer.set(due);
       this.#remove(entry);
-      if (entry.seq === Infinity) continue;
+      if (entry.seq === Infinity || entry.generation === Infinity) continue;
       const filter = RETAINED.prefix + latin1ToUtf8(entry.subject);
       this.#store.callLater(`STREAM.PURGE.${RETAINED.name}`, { filter, seq: entry.seq + 1 });
     }

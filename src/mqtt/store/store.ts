@@ -24,6 +24,7 @@ import { type Procedure, StoreError, StoreFull, waitFor } from "../deferred.ts";
 import type { Context, StoreLocation } from "../host.ts";
 import { Range } from "../messages/frames.ts";
 import { objectOf } from "./json.ts";
+import { LinkRules } from "./link-rules.ts";
 
 export interface StreamName {
   readonly name: string;
@@ -34,12 +35,16 @@ export const MESSAGES: StreamName = { name: "$MQTT_msgs", prefix: "$MQTT.msgs." 
 export const RETAINED: StreamName = { name: "$MQTT_rmsgs", prefix: "$MQTT.rmsgs." };
 export const SESSIONS: StreamName = { name: "$MQTT_sess", prefix: "$MQTT.sess." };
 
+/** A server whose store is in another domain subscribes here, so that the store knows of it. */
+export const userSubjectOf = (domain: string): Latin1 => utf8ToLatin1(`$MQTT.uses.${domain}`);
+
 const STREAM_NOT_FOUND = 10059;
 const STREAM_EXISTS = 10058;
 const TOO_MANY_CONSUMERS = 10026;
 const NO_MESSAGE = 10037;
 /** How often a request is repeated while nothing subscribes to the API, as when a link is down. */
 const RETRY_INTERVAL: Millis = 200;
+const MAX_POLL_INTERVAL: Millis = 50;
 /** Without its own limit, a stream gets `default_max_consumers`, which is too low for devices. */
 const MAX_SESSIONS = 1_000_000;
 /** How this server's JetStream begins a successful answer to a write. */
@@ -91,6 +96,7 @@ export class Store {
   readonly context: Context;
   readonly account: Account;
   readonly location: StoreLocation;
+  readonly rules: LinkRules;
   /** Tells this store from others, and from an earlier one whose sequences no longer apply. */
   identity = "";
   /** The subjects of session records. They keep the domain that the stream was created in. */
@@ -113,12 +119,14 @@ export class Store {
     this.context = context;
     this.account = account;
     this.location = host.locate(account.name);
+    this.rules = new LinkRules(engine, account);
     const { isLocal, domain } = this.location;
     this.#api = isLocal || domain === "" ? "$JS.API." : `$JS.${utf8ToLatin1(domain)}.API.`;
     this.#domainMember = isLocal || domain === "" ? "" : utf8ToLatin1(JSON.stringify(domain));
     this.#inbox = `$MQTT.JSA.${context.randomName()}.R.`;
     this.#timer = engine.scheduler.timers.create("MQTT request", (now) => this.#expire(now));
     this.listen(`${this.#inbox}*`, (_, m) => this.#receive(m));
+    if (!isLocal && domain !== "") this.listen(userSubjectOf(domain), () => 0);
   }
 
   get isIdle(): boolean {
@@ -141,6 +149,7 @@ export class Store {
     this.sessionPrefix = existing === undefined ? prefix : utf8ToLatin1(existing.slice(0, -1));
     const messages = yield* this.#ensure(MESSAGES, MESSAGES.prefix, queue);
     yield* this.#ensure(RETAINED, RETAINED.prefix, last);
+    if (!this.location.isLocal) this.rules.locate(`${this.sessionPrefix}>` as Latin1);
     this.identity = accountHash(`${this.sessionPrefix} ${Date.parse(messages.created ?? "")}`);
   }
 
@@ -166,6 +175,14 @@ export class Store {
   callLater(action: string, body: object | null, ...expected: number[]): void {
     const call = this.call(action, body, ...expected);
     this.context.deferred.start(call, (error) => this.warn(error));
+  }
+
+  /** Waits until the linked stores send the messages that the consumers' filters match. */
+  *awaitAnnouncement(): Procedure {
+    const { host, deferred } = this.context;
+    const isDone = host.watchAnnouncement(this.account);
+    for (let delay = 1; !isDone(); delay = Math.min(2 * delay, MAX_POLL_INTERVAL))
+      yield* deferred.sleep(delay);
   }
 
   /** The last message on a subject, or null. */
@@ -206,7 +223,9 @@ export class Store {
     const { engine, frames } = this.context;
     const id = this.#register(waiter, stream === MESSAGES ? "message" : "record");
     if (!this.location.isLocal) {
-      this.#route(frames.layOut(stream.prefix, this.#inbox, header, payload, id), null);
+      const request = frames.layOut(stream.prefix, this.#inbox, header, payload, id);
+      engine.output.announcer.announceNow();
+      this.#route(request, this.#withoutDenying(this.account.resolve(request).result));
       return;
     }
     const withTtl = this.#withTtl(stream, header, expires);
@@ -214,12 +233,7 @@ export class Store {
     const { here, away } = this.#split(m);
     this.#route(m, here);
     if (away.count === 0) return;
-    // A link that denies the subject must not get its stored copy either.
-    const allowed = away.servers.filter(
-      ({ link: { leaf } }) => leaf?.sendFilter?.denies(frames.subjectText, "") !== true,
-    );
-    const isWhole = allowed.length === away.servers.length;
-    const result = isWhole ? away : new MatchResult(away.singles, [], allowed, null, []);
+    const result = this.#withoutDenying(away);
     const copy = frames.layOut(stream.prefix, "", header, payload);
     engine.output.announcer.announceNow();
     deliver(engine, link, copy, result.shared);
@@ -313,6 +327,16 @@ export class Store {
     }
     return this.#lastResult;
   }
+
+  /** A link that denies the subject in `context.frames` must not get its copies either. */
+  #withoutDenying(result: MatchResult): MatchResult {
+    const { singles, fans, servers, queues } = result;
+    if (servers.every(this.#isAllowed)) return result;
+    return new MatchResult(singles, fans, servers.filter(this.#isAllowed), null, queues);
+  }
+
+  readonly #isAllowed = ({ link: { leaf } }: Subscription): boolean =>
+    leaf?.sendFilter?.denies(this.context.frames.subjectText, "") !== true;
 
   #route(m: Message, result: MatchResult | null): void {
     const { engine } = this.context;

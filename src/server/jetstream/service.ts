@@ -61,6 +61,7 @@ export class JetStreamService {
       this.#logSettings(folder, settings);
       const storage = await folder.open(host);
       this.#running = { js: new JetStream(host, storage, settings), folder, capacity };
+      this.#running.js.watcher = this.#server.streamWatcher;
     } catch (error) {
       host.scheduler.stop();
       folder.close();

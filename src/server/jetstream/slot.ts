@@ -4,6 +4,7 @@
  */
 import type { Options } from "../../config/index.ts";
 import { type Engine, type LogLevel, messageOf, type Millis } from "../../core/index.ts";
+import type { StreamWatcher } from "../../jetstream/index.ts";
 import type { OperatorMode } from "../accounts/operator.ts";
 import { StartError } from "../start-error.ts";
 import type { JetStreamService } from "./service.ts";
@@ -13,6 +14,7 @@ export interface JetStreamServer {
   readonly options: Options;
   readonly platform: { readonly clock: { now(): Millis } };
   readonly authentication: { readonly operator: OperatorMode | null };
+  readonly streamWatcher: StreamWatcher | null;
   log(level: LogLevel, label: string, text: string): void;
   drive(work: () => void): void;
 }

@@ -1,11 +1,12 @@
 /** MQTT in a running server: translates the options for the broker, and reloads and stops it. */
 import { collectUsers } from "../../auth/users/users.ts";
 import type { MqttOptions } from "../../config/index.ts";
-import type { Engine } from "../../core/index.ts";
+import type { Account, Engine } from "../../core/index.ts";
 import { Broker, type MqttHost, type MqttSettings, type StoreLocation } from "../../mqtt/index.ts";
 import { authOptions } from "../login/auth-options.ts";
 import { Timer } from "../timer.ts";
 import type { MqttServer } from "./slot.ts";
+import { StoreInterest } from "./store-interest.ts";
 
 const ACK_WAIT = 30_000;
 const MAX_ACK_PENDING = 1024;
@@ -16,6 +17,7 @@ const CONNECT_TIMEOUT = 10_000;
 export class MqttService implements MqttHost {
   readonly engine: Engine;
   readonly broker: Broker;
+  readonly interest: StoreInterest;
   settings: MqttSettings;
   readonly #server: MqttServer;
 
@@ -25,6 +27,8 @@ export class MqttService implements MqttHost {
     this.settings = this.#settingsOf(options);
     this.broker = new Broker(this);
     this.engine.observer.takesMessage = (link, m) => this.broker.takesMessage(link, m);
+    this.interest = new StoreInterest(this.engine);
+    this.engine.observer.leafInterest = (link, subject) => this.interest.peerChanged(link, subject);
   }
 
   get takesJwts(): boolean {
@@ -46,6 +50,10 @@ export class MqttService implements MqttHost {
     const byAccount = Object.hasOwn(defaultJsDomain, account) ? defaultJsDomain[account] : "";
     const domain = byAccount || mqtt?.jsDomain || jetstream.domain;
     return { domain, isLocal: jetstream.enabled && domain === jetstream.domain };
+  }
+
+  watchAnnouncement(account: Account): () => boolean {
+    return this.interest.watchAnnouncement(account);
   }
 
   reloaded(): void {

@@ -15,6 +15,7 @@ import { pendingLimit, waitingFor } from "../../core/runtime/output/leaf-backpre
 import type { Peer, SpoolRecord, Verdict } from "../../spool/index.ts";
 import { ByteWriter } from "../../storage/index.ts";
 import { StreamProbes } from "./stream-probes.ts";
+import { filteredSubjectOf, MQTT_COPIES } from "./selection.ts";
 
 /** The most that waits behind a full window, and so in front of live traffic. */
 const MAX_WAITING_BYTES = 32 * 1024;
@@ -124,7 +125,10 @@ export class LinkPeer implements Peer {
     const { servers, queues } = match.result;
     const verdict = queues.length > 0 ? this.#chooseGroups(record, queues) : "unwanted";
     for (const sub of servers) if (sub.link === link) return "wanted";
-    return verdict;
+    // The other store has no session for this copy, so it is not kept for a later subscriber.
+    const isCopy = record.isReserved && record.subject.startsWith(MQTT_COPIES);
+    const isFiltered = isCopy && link.subs?.has(filteredSubjectOf(this.#leaf.remoteId)) === true;
+    return verdict === "unwanted" && isFiltered ? "served" : verdict;
   }
 
   send(record: SpoolRecord): void {

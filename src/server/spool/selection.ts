@@ -1,5 +1,5 @@
 /** HOT PATH (bench rows with a spool). Decides which messages a spool takes. */
-import { matchesBytes, utf8Bytes } from "../../core/index.ts";
+import { type Latin1, matchesBytes, utf8Bytes } from "../../core/index.ts";
 import type { Message } from "../../core/model/message.ts";
 import type { WantedSpool } from "./wanted.ts";
 
@@ -11,6 +11,15 @@ export function withMqttCopies(subjects: readonly string[]): string[] {
   const copies = topics.flatMap((subject) => [`$MQTT.msgs.${subject}`, `$MQTT.rmsgs.${subject}`]);
   return [...new Set([...subjects, ...copies])];
 }
+
+export const MQTT_COPIES = "$MQTT.msgs.";
+
+/**
+ * The interest by which a server says that it has announced the filters of all its MQTT sessions.
+ * Its store would discard any other copy of a QoS 1 or 2 message.
+ */
+export const filteredSubjectOf = (serverId: string): Latin1 =>
+  `$MQTT.filtered.${serverId}` as Latin1;
 
 export class Selection {
   readonly #subjects: readonly Uint8Array[];

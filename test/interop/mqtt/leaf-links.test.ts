@@ -114,6 +114,24 @@ for (const [pair, hubKind, leafKind] of [
     await crosses(t, hub, leaf, "down", 1);
   });
 
+  test(`${pair}: only wanted copies cross to Frond`, options("Frond's extensions"), async (t) => {
+    const hub = await startHub(t, hubKind, `${store("hub")}\n${MQTT}`);
+    const leaf = await startLeaf(t, leafKind, hub, `${store("leaf")}\n${MQTT}`);
+    const [reference, own] = hubKind === natsServer ? [hub, leaf] : [leaf, hub];
+    const publisher = await deviceAt(t, reference);
+    await settle(reference, own);
+    const before = await deviceAt(t, own, persistent("meter", 4));
+    await before.subscribe("orders", 1);
+    await before.disconnect();
+    await settle(reference, own);
+    for (const topic of ["other", "orders"]) await publisher.publish(topic, topic, { qos: 1 });
+    const after = await deviceAt(t, own, persistent("meter", 4));
+    deepEqual(await after.summaries(1), ["orders orders qos=1"]);
+    // A copy that no consumer wants would have used up a sequence.
+    const info = await own.nc.request("$JS.API.STREAM.INFO.$MQTT_msgs", "", { timeout: 60_000 });
+    equal(info.json<{ state: { last_seq: number } }>().state.last_seq, 1);
+  });
+
   test(`${pair}: the hub's store serves every QoS and outlives a leaf`, options(), async (t) => {
     const hub = await startHub(t, hubKind, `${store("hub")}\n${MQTT}`);
     const leaf = await startLeaf(t, leafKind, hub, MQTT_IN_HUB_STORE);

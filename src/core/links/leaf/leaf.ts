@@ -403,6 +403,7 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
     }
     this.addPeerInterest(link, { subject, queue, sid: key }, weight);
     leaf.relay?.subscribed(subject);
+    engine.observer.leafInterest?.(link, subject);
   }
 
   #unsubscribe(link: Link, key: Latin1): void {
@@ -418,6 +419,7 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
     // Announce pending interest first, so that an LS+ and LS- in one read both reach other links.
     if (engine.output.announcer.isPending) engine.output.announcer.announceNow();
     removeSubscription(engine, sub);
+    engine.observer.leafInterest?.(link, sub.subject);
   }
 
   /**

@@ -107,6 +107,8 @@ export class InterestTable {
   /** Freed slots whose bits have not been cleared from all entries yet. */
   readonly #unclean = new Set<number>();
   #isSweeping = false;
+  /** The entry of `withhold`. Any change of its counts may change what some link must know. */
+  #withheld: InterestEntry | null = null;
   /**
    * Only leaf links need the interest of cluster members, so counting starts with the first leaf
    * link. `#uncounted` works through the earlier subscriptions in steps, and is null when done.
@@ -181,11 +183,22 @@ export class InterestTable {
       this.#dropIfEmpty(entry);
       return;
     }
-    if (entry.queue !== "" || entry.local <= 0 || local <= 0) {
+    if (entry.queue !== "" || entry.local <= 0 || local <= 0 || entry === this.#withheld) {
       this.localChanged = true;
       this.#mark(entry);
     }
     entry.local = local;
+  }
+
+  /**
+   * Hides one local subscription from a link, or shows it again. Other interest in the subject is
+   * still announced. A table can do this for one subject only.
+   */
+  withhold(leaf: LeafState, subject: Latin1, isWithheld: boolean): void {
+    this.#withheld = this.#entry(subject, "");
+    leaf.withheld = isWithheld ? this.#withheld : null;
+    this.localChanged = true;
+    this.#mark(this.#withheld);
   }
 
   /**
@@ -206,7 +219,7 @@ export class InterestTable {
     if (leaf === null) return;
     const entry = this.#entry(subject, queue);
     // Plain interest that local clients share is already announced.
-    if (entry.queue !== "" || entry.local <= 0) this.#mark(entry);
+    if (entry.queue !== "" || entry.local <= 0 || entry === this.#withheld) this.#mark(entry);
     (entry.leaves ??= new KeyedSums()).add(link, delta);
     if (leaf.isSpoke) entry.up += delta;
     else entry.down += delta;
@@ -346,7 +359,7 @@ export class InterestTable {
   wanted(link: Link, entry: InterestEntry): number {
     const leaf = link.leaf;
     if (leaf === null) return 0;
-    let n = entry.local;
+    let n = leaf.withheld === entry ? entry.local - 1 : entry.local;
     if (!leaf.isSpoke)
       n += entry.near + (entry.routed === null ? 0 : routedFor(leaf, entry.routed));
     if (!leaf.isolated) {

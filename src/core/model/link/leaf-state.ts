@@ -55,6 +55,8 @@ export class LeafState extends PeerState {
   unannounced: Iterator<InterestEntry | null> | null = null;
   /** The current walk only follows a permission change, so messages need not wait for it. */
   isReannouncing = false;
+  /** The entry of which one local subscription is not announced to the peer. */
+  withheld: InterestEntry | null = null;
   /** The number of keys currently announced to the peer. */
   announced = 0;
   /** The link's index in its account's interest table, or -1. */

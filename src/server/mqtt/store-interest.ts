@@ -1,0 +1,172 @@
+/**
+ * Decides what interest an MQTT store announces over each leaf link.
+ *
+ * `$MQTT_msgs` subscribes to `$MQTT.msgs.>`, but keeps only what its consumers want: one for each
+ * session, connected or not, and one for each shared group. A peer that has its own store is told
+ * the consumers' filters instead. Any other peer gets the whole subject, because its writes are
+ * requests that only this store can answer.
+ */
+import {
+  type Account,
+  type Engine,
+  isSubset,
+  type Latin1,
+  type LeafState,
+  type Link,
+  type Millis,
+  utf8ToLatin1,
+} from "../../core/index.ts";
+import { mayAnnounceTo } from "../../core/model/link/leaf-state.ts";
+import { send } from "../../core/runtime/output/send.ts";
+import type { Stream, StreamWatcher } from "../../jetstream/index.ts";
+import { MESSAGES, SESSIONS, userSubjectOf } from "../../mqtt/index.ts";
+import { filteredSubjectOf } from "../spool/selection.ts";
+
+const ALL_COPIES = `${MESSAGES.prefix}>` as Latin1;
+/** The longest time that a SUBACK waits for a peer to confirm the new filter. */
+const CONFIRM_TIMEOUT: Millis = 2000;
+
+interface AccountStore {
+  readonly stream: Stream;
+  readonly account: Account;
+  /**
+   * The links that get the filters, each with the output position that it failed to confirm in
+   * time, or -1. Nothing waits for a link until it has confirmed that position.
+   */
+  readonly links: Map<Link, number>;
+  /** Whether the filters count as the account's interest. The first link starts this. */
+  isCounted: boolean;
+}
+
+export class StoreInterest implements StreamWatcher {
+  readonly #engine: Engine;
+  readonly #stores = new Map<string, AccountStore>();
+
+  constructor(engine: Engine) {
+    this.#engine = engine;
+  }
+
+  changed(stream: Stream): void {
+    if (stream.name !== MESSAGES.name) return;
+    const { name } = stream.account;
+    const known = this.#stores.get(name);
+    const { retention, subjects } = stream.config;
+    const isFiltered =
+      !stream.isStopped && retention === "interest" && subjects.includes(ALL_COPIES);
+    if (isFiltered && known === undefined) {
+      const account = this.#engine.account(name);
+      const store = { stream, account, links: new Map<Link, number>(), isCounted: false };
+      this.#stores.set(name, store);
+      for (const link of account.leaves.values()) this.#review(store, link);
+    } else if (!isFiltered && known?.stream === stream) {
+      this.#stores.delete(name);
+      for (const link of known.links.keys()) this.#announceAll(known, link);
+      if (known.isCounted) this.#count(known, stream.consumerPatterns, -1);
+    }
+  }
+
+  patternsChanged(stream: Stream, added: readonly Latin1[], removed: readonly Latin1[]): void {
+    const store = this.#stores.get(stream.account.name);
+    if (store?.stream !== stream || !store.isCounted) return;
+    this.#count(store, added, 1);
+    this.#count(store, removed, -1);
+  }
+
+  /** A leaf link has announced or withdrawn interest in `subject`. */
+  peerChanged(link: Link, subject: string): void {
+    const store = subject.startsWith("$MQTT.") ? this.#stores.get(link.account.name) : undefined;
+    if (store !== undefined) this.#review(store, link);
+  }
+
+  linkClosed(link: Link): void {
+    for (const { links } of this.#stores.values()) links.delete(link);
+  }
+
+  /** See `MqttHost.watchAnnouncement`. A peer confirms with the PONG to a later PING. */
+  watchAnnouncement({ name }: Account): () => boolean {
+    const engine = this.#engine;
+    const links = this.#stores.get(name)?.links;
+    if (links === undefined || links.size === 0) return () => true;
+    engine.output.announcer.announceNow();
+    const deadline = engine.now + CONFIRM_TIMEOUT;
+    const waiting = new Map<Link, number>();
+    for (const [link, overdue] of links) {
+      const { paced, out } = link;
+      if (paced !== null && paced.window.confirmed >= overdue)
+        waiting.set(link, paced.handedOver + out.bytes);
+    }
+    return () => {
+      for (const [link, position] of waiting) {
+        if (!links.has(link) || this.#confirms(link, position)) waiting.delete(link);
+        else if (engine.now >= deadline) links.set(link, position);
+      }
+      return waiting.size === 0 || engine.now >= deadline;
+    };
+  }
+
+  /** Whether the peer has processed the link's output up to `position`. If not, asks for a PONG. */
+  #confirms(link: Link, position: number): boolean {
+    const { paced } = link;
+    if (paced === null) return true;
+    if (paced.window.confirmed >= position && (paced.lane?.bytes ?? 0) === 0) return true;
+    if (paced.window.unanswered > 0) return false;
+    paced.pingWanted = true;
+    if (!link.dirty) this.#engine.output.markDirty(link);
+    return false;
+  }
+
+  #review(store: AccountStore, link: Link): void {
+    const { leaf } = link;
+    if (leaf === null || link.state !== "active") return;
+    const takesFilters =
+      store.stream.offlineConsumers.size === 0 && this.#isIndependent(link, leaf);
+    if (takesFilters === store.links.has(link)) return;
+    if (takesFilters) this.#announceFilters(store, link, leaf);
+    else this.#announceAll(store, link);
+  }
+
+  /** Whether the peer has its own MQTT store, and no Frond behind the link uses this one. */
+  #isIndependent({ subs }: Link, leaf: LeafState): boolean {
+    const { domain, serverId } = this.#engine.options;
+    if (subs === null || leaf.remoteDomain === domain) return false;
+    const scope = leaf.remoteDomain === "" ? "" : `${leaf.remoteDomain}.`;
+    return (
+      subs.has(utf8ToLatin1(`${SESSIONS.prefix}${scope}>`)) &&
+      !subs.has(userSubjectOf(domain)) &&
+      mayAnnounceTo(leaf, filteredSubjectOf(serverId))
+    );
+  }
+
+  /** The filters go first, so that the peer never lacks the interest of a session. */
+  #announceFilters(store: AccountStore, link: Link, leaf: LeafState): void {
+    const { announcer } = this.#engine.output;
+    if (!store.isCounted) this.#count(store, store.stream.consumerPatterns, 1);
+    store.isCounted = true;
+    store.links.set(link, -1);
+    announcer.finish(link);
+    announcer.announceNow();
+    store.account.interest.withhold(leaf, ALL_COPIES, true);
+    announcer.changed(store.account);
+    this.#sendMark(link, "LS+");
+  }
+
+  #announceAll({ account, links }: AccountStore, link: Link): void {
+    links.delete(link);
+    if (link.leaf === null) return;
+    account.interest.withhold(link.leaf, ALL_COPIES, false);
+    this.#engine.output.announcer.changed(account);
+    this.#sendMark(link, "LS-");
+  }
+
+  /** Tells the peer's spool whether it may discard the copies that match no filter. */
+  #sendMark(link: Link, verb: "LS+" | "LS-"): void {
+    const mark = filteredSubjectOf(this.#engine.options.serverId);
+    if (link.state === "active") send(this.#engine, link, `${verb} ${mark}\r\n`);
+  }
+
+  #count({ account }: AccountStore, patterns: readonly Latin1[], delta: 1 | -1): void {
+    for (const pattern of patterns)
+      account.interest.addLocal(isSubset(pattern, ALL_COPIES) ? pattern : ALL_COPIES, "", delta);
+    this.#engine.output.announcer.changed(account);
+  }
+}

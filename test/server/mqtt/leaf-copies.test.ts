@@ -1,0 +1,213 @@
+/** Which stored copies of MQTT messages cross a leaf link. */
+import assert from "node:assert/strict";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { test, type TestContext } from "node:test";
+import type { Server } from "../../../src/server/index.ts";
+import { FaultProxy } from "../../../src/testing/index.ts";
+import { until } from "../peers.ts";
+import { Client, PUBACK, PUBCOMP, PUBREL, start } from "./client.ts";
+
+const MQTT = { mqtt: { port: -1 } };
+const HUB = { ...MQTT, jetstream: { domain: "hub" }, leafnodes: { port: -1 } };
+const IN_HUB_STORE = { mqtt: { port: -1, jsDomain: "hub" } };
+const OWN_STORE = { ...MQTT, jetstream: { domain: "leaf" } };
+
+const dials = (url: string, more = {}) => ({
+  leafnodes: { reconnect: 10, remotes: [{ url, ...more }] },
+});
+
+/** The subjects below `$MQTT.msgs` that the peers of a server have announced to it. */
+function wantedBy({ inner }: Server): string[] {
+  return [...inner.engine.account("$G").leaves.values()]
+    .flatMap(({ subs }) => [...(subs?.values() ?? [])].map(({ subject }) => subject))
+    .filter((subject) => subject.startsWith("$MQTT.msgs."))
+    .map((subject) => subject.slice("$MQTT.msgs.".length))
+    .sort();
+}
+
+const learns = (server: Server, subjects: string[]) =>
+  until(`interest in ${subjects}`, () => String(wantedBy(server)) === String(subjects));
+
+/** Acknowledges the messages before the one that says "end", and returns their QoS and payload. */
+async function untilEnd(subscriber: Client): Promise<string[]> {
+  const seen: string[] = [];
+  for (;;) {
+    const { payload, qos, id } = await subscriber.message();
+    if (qos === 1) subscriber.ack(PUBACK, id);
+    if (payload === "end") return seen;
+    seen.push(`${qos} ${payload}`);
+  }
+}
+
+/** A hub and a leaf that each have a store and a client, and have exchanged their filters. */
+async function twoStores(t: TestContext, remote = {}, hubOptions = {}) {
+  const hub = await start(t, { ...HUB, ...hubOptions });
+  const line = await FaultProxy.start({ port: Number(new URL(hub.leafUrl).port) });
+  t.after(() => line.close());
+  const leaf = await start(t, { ...OWN_STORE, ...dials(`nats://127.0.0.1:${line.port}`, remote) });
+  const [atHub, atLeaf] = [await Client.connect(hub), await Client.connect(leaf)];
+  await atHub.subscribe("hub", 1);
+  await atLeaf.subscribe("leaf", 1);
+  await learns(leaf, ["hub"]);
+  await learns(hub, ["leaf"]);
+  return { hub, leaf, line, atHub, atLeaf };
+}
+
+test("two stores announce the filters of their sessions and shared groups", async (t) => {
+  const { hub, leaf, atHub, atLeaf } = await twoStores(t);
+  await atHub.subscribe("$share/g/jobs/+", 1);
+  await atHub.subscribe("live", 0);
+  await learns(leaf, ["hub", "jobs.*"]);
+  const [link] = hub.inner.engine.account("$G").leaves.values();
+  assert.ok(link);
+  const before = link.inBytes;
+  await atLeaf.publish("unwanted", "x".repeat(50_000), 1);
+  await atLeaf.publish("jobs/1", "job", 1);
+  await atLeaf.publish("hub", "end", 1);
+  await until("both messages", () =>
+    ["jobs/1", "end"].every((one) => atHub.received.includes(one)),
+  );
+  assert.ok(link.inBytes - before < 50_000);
+  await atHub.subscribe("#", 1);
+  await learns(leaf, [">", "jobs.*"]);
+  await atHub.unsubscribe("#");
+  await atHub.unsubscribe("hub");
+  await learns(leaf, ["jobs.*"]);
+});
+
+test("SUBACK waits until the other store has the filter", async (t) => {
+  const { atHub, atLeaf, line } = await twoStores(t);
+  for (const [subscriber, publisher, topic] of [
+    [atHub, atLeaf, "up"],
+    [atLeaf, atHub, "down"],
+  ] as const) {
+    line.stall();
+    const published = subscriber.subscribe(topic, 1).then(() => publisher.publish(topic, topic, 1));
+    await subscriber.drain();
+    line.stall(false);
+    await published;
+    assert.equal((await subscriber.message()).payload, topic);
+  }
+});
+
+test("a silent link delays a SUBACK only until a timeout", async (t) => {
+  const { hub, atLeaf, line } = await twoStores(t);
+  line.stall();
+  assert.equal(await atLeaf.subscribe("a", 1), 1);
+  assert.equal(await atLeaf.subscribe("b", 1), 1);
+  line.stall(false);
+  await learns(hub, ["a", "b", "leaf"]);
+});
+
+test("a disconnected session keeps its interest through a restart", async (t) => {
+  const storeDir = mkdtempSync(join(tmpdir(), "frond-mqtt-"));
+  const hub = await start(t, HUB);
+  const options = { ...MQTT, jetstream: { domain: "leaf", storeDir }, ...dials(hub.leafUrl) };
+  const session = { id: "away", resume: true };
+  const first = await start(t, options);
+  await (await Client.connect(first, session)).subscribe("orders", 1);
+  await first.stop();
+  const publisher = await Client.connect(hub);
+  await learns(hub, []);
+  const leaf = await start(t, options);
+  t.after(() => rmSync(storeDir, { recursive: true }));
+  await learns(hub, ["orders"]);
+  await publisher.publish("orders", "queued", 1);
+  assert.equal((await (await Client.connect(leaf, session)).message()).payload, "queued");
+});
+
+test("a spool drops the copies that the other store does not want", async (t) => {
+  const spool = { subjects: ["site.>"], store: "memory" };
+  const { hub, leaf, line, atHub, atLeaf } = await twoStores(t, { spool });
+  await atHub.subscribe("site/#", 0);
+  await atHub.subscribe("site/wanted", 1);
+  line.refuse(true);
+  line.cut();
+  await learns(leaf, []);
+  for (const topic of ["other", "wanted"]) await atLeaf.publish(`site/${topic}`, topic, 1);
+  line.refuse(false);
+  const messages = [await atHub.message(), await atHub.message(), await atHub.message()];
+  assert.deepEqual(messages.map(({ qos, payload }) => `${qos} ${payload}`).sort(), [
+    "0 other",
+    "0 wanted",
+    "1 wanted",
+  ]);
+  await until("an empty spool", () => leaf.spools[0]?.msgs === 0);
+  assert.equal(leaf.spools[0]?.discarded.noInterest, 0);
+
+  // Without its store, the hub says nothing about its sessions, so the copies wait.
+  hub.publish("$JS.API.STREAM.DELETE.$MQTT_msgs", "", { reply: "_INBOX.x" });
+  await learns(leaf, []);
+  await atLeaf.publish("site/wanted", "kept", 1);
+  await until("the live message", () => atHub.received.includes("kept"));
+  await until("the copy to remain", () => leaf.spools[0]?.inFlight === 0);
+  assert.equal(leaf.spools[0]?.msgs, 1);
+});
+
+test("a peer that needs the store's answers gets the whole subject", async (t) => {
+  const { hub, leaf, atHub } = await twoStores(t);
+  const plain = await start(t, dials(hub.leafUrl));
+  await learns(plain, [">", "hub", "leaf"]);
+  const answer = await plain.request("$MQTT.msgs.unwanted", "x", { headers: { "Nmqtt-Pub": "1" } });
+  assert.match(new TextDecoder().decode(answer.data), /"stream":"\$MQTT_msgs"/);
+  assert.deepEqual(wantedBy(leaf), ["hub"]);
+  await atHub.unsubscribe("hub");
+  await learns(leaf, []);
+});
+
+test("a server behind a leaf with a store can keep its state at the hub", async (t) => {
+  const hub = await start(t, HUB);
+  const leafnodes = { ...dials(hub.leafUrl).leafnodes, port: -1 };
+  const middle = await start(t, { ...OWN_STORE, leafnodes });
+  await Client.connect(middle);
+  await (await Client.connect(hub)).subscribe("hub", 1);
+  await learns(middle, ["hub"]);
+  const far = await start(t, { ...IN_HUB_STORE, ...dials(middle.leafUrl) });
+  assert.equal(await (await Client.connect(far)).publish("unwanted", "x", 1), 0);
+});
+
+async function storeAtHub(t: TestContext, remote: object) {
+  const hub = await start(t, HUB);
+  const leaf = await start(t, { ...IN_HUB_STORE, ...dials(hub.leafUrl, remote) });
+  const [atHub, atLeaf] = [await Client.connect(hub), await Client.connect(leaf)];
+  for (const client of [atHub, atLeaf]) await client.subscribe("t/+", 1);
+  return { hub, leaf, atHub, atLeaf };
+}
+
+/** The retained messages below `t` that a new subscriber gets. */
+async function retainedAt(server: Server): Promise<string[]> {
+  const client = await Client.connect(server);
+  await client.subscribe("t/+");
+  await client.publish("t/last", "end");
+  return untilEnd(client);
+}
+
+test("deny_exports keeps the copies of a subject out of the hub's store", async (t) => {
+  const { hub, leaf, atHub, atLeaf } = await storeAtHub(t, { denyExports: ["t.secret"] });
+  await atLeaf.publish("t/secret", "retained", 1, true);
+  await atLeaf.publish("t/secret", "exactly once", 2);
+  atLeaf.ack(PUBREL, 2);
+  await atLeaf.next(PUBCOMP);
+  await atLeaf.publish("t/open", "end", 1);
+  assert.deepEqual(await untilEnd(atLeaf), ["1 retained", "1 exactly once"]);
+  assert.deepEqual(await untilEnd(atHub), []);
+  assert.deepEqual(await retainedAt(hub), []);
+  assert.deepEqual(await retainedAt(leaf), ["0 retained"]);
+  await atLeaf.publish("t/secret", "", 1, true);
+  assert.deepEqual(await retainedAt(leaf), []);
+});
+
+test("deny_imports discards the stored messages of other servers only", async (t) => {
+  const { leaf, atHub, atLeaf } = await storeAtHub(t, { denyImports: ["t.a", "t.b"] });
+  const member = await Client.connect(leaf);
+  await member.subscribe("$share/g/t/+", 1);
+  await atHub.publish("t/a", "of the hub", 1, true);
+  await atLeaf.publish("t/b", "of the leaf", 1, true);
+  await atHub.publish("t/open", "end", 1);
+  for (const client of [atLeaf, member])
+    assert.deepEqual(await untilEnd(client), ["1 of the leaf"]);
+  assert.deepEqual(await untilEnd(atHub), ["1 of the hub", "1 of the leaf"]);
+  assert.deepEqual(await retainedAt(leaf), ["0 of the leaf"]);
+});
