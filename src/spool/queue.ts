@@ -21,6 +21,8 @@ import type { SpooledMessage } from "./types.ts";
 const CLOCK_NOTE = "clock";
 /** A smaller change of that difference is drift, not a jump. */
 const MIN_CLOCK_JUMP: Millis = 2000;
+/** Short, because V8 discards optimized code when a branch runs for the first time. */
+const CLOCK_CHECK_INTERVAL: Millis = 1;
 /** The spool syncs by its own setting, which a reload can change. This is only the log's backstop. */
 const LOG_SYNC_INTERVAL: Millis = 24 * 3_600_000;
 
@@ -110,7 +112,7 @@ export class SpoolQueue {
   append(m: Incoming, served: string, size: number): void {
     const { log, newest } = this;
     const now = this.#host.now();
-    if (now - this.#clockCheckedAt > MIN_CLOCK_JUMP) {
+    if (now - this.#clockCheckedAt > CLOCK_CHECK_INTERVAL) {
       this.#clockCheckedAt = now;
       this.checkClock();
     }

@@ -14,12 +14,15 @@ const rotate = (word: number, bits: number): number => (word << bits) | (word >>
 const round = (lane: number, word: number): number =>
   Math.imul(rotate((lane + Math.imul(word, PRIME2)) | 0, 13), PRIME1);
 
-/** The hash of `view[start, end)` as a signed integer. */
+/**
+ * The hash of `view[start, end)` as a signed integer. Each sum is truncated at once: otherwise the
+ * first seed that overflows makes V8 discard the optimized code.
+ */
 export function xxh32(view: DataView, start: number, end: number, seed: number): number {
   let at = start;
   let hash = (seed + PRIME5) | 0;
   if (end - start >= 16) {
-    let a = (seed + PRIME1 + PRIME2) | 0;
+    let a = (((seed + PRIME1) | 0) + PRIME2) | 0;
     let b = (seed + PRIME2) | 0;
     let c = seed | 0;
     let d = (seed - PRIME1) | 0;
@@ -29,9 +32,9 @@ export function xxh32(view: DataView, start: number, end: number, seed: number):
       c = round(c, view.getInt32(at + 8, true));
       d = round(d, view.getInt32(at + 12, true));
     }
-    hash = (rotate(a, 1) + rotate(b, 7) + rotate(c, 12) + rotate(d, 18)) | 0;
+    hash = (((rotate(a, 1) + rotate(b, 7)) | 0) + ((rotate(c, 12) + rotate(d, 18)) | 0)) | 0;
   }
-  hash = (hash + end - start) | 0;
+  hash = (hash + (end - start)) | 0;
   for (; at + 4 <= end; at += 4) {
     hash = Math.imul(rotate((hash + Math.imul(view.getInt32(at, true), PRIME3)) | 0, 17), PRIME4);
   }

@@ -10,7 +10,7 @@ export function withIdentity(wanted: WantedSpool, config: string): WantedSpool {
     password === null ? user : null,
     path === "/" ? null : path,
   ]);
-  const parts = new Set([...ofUrls, nkey, tls?.certFile].filter(Boolean).sort());
+  const parts = new Set([...ofUrls, nkey, tls?.certFile].flatMap((part) => part || []).sort());
   const login =
     parts.size === 0 ? owner.login : `${owner.login}#${loginChecksum([...parts].join())}`;
   return { ...wanted, owner: { ...owner, config, login } };

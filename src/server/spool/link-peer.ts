@@ -99,7 +99,8 @@ export class LinkPeer implements Peer {
     const { bytes, inFlight } = this.#output.window;
     // A little more than the window takes makes it grow.
     const extra = Math.min(bytes / 4, MAX_WAITING_BYTES, pendingLimit(this.#engine, link) / 2);
-    return Math.min(Math.max(0, bytes - inFlight) + extra, MAX_BATCH_BYTES) - waitingFor(link);
+    const room = Math.ceil(Math.max(0, bytes - inFlight) + extra);
+    return Math.min(room, MAX_BATCH_BYTES) - waitingFor(link);
   }
 
   judge(record: SpoolRecord): Verdict {
