@@ -151,6 +151,21 @@ for (const [pair, hubKind, leafKind] of [
   });
 }
 
+test(
+  "a store keeps the QoS 2 messages of two nats-server leaf nodes apart",
+  options("Frond's extensions"),
+  async (t) => {
+    const hub = await startHub(t, brokerProgram, `${store("hub")}\n${MQTT}`);
+    const subscriber = await deviceAt(t, hub);
+    await subscriber.subscribe("readings", 2);
+    for (const name of ["east", "west"]) {
+      const leaf = await startLeaf(t, natsServer, hub, `${store(name)}\n${MQTT}`);
+      await (await deviceAt(t, leaf)).publish("readings", name, { qos: 2 });
+      deepEqual(await subscriber.summaries(1), [`readings ${name} qos=2`]);
+    }
+  },
+);
+
 test("MQTT 5 works through a nats-server hub", options("Frond's extensions"), async (t) => {
   const hub = await startHub(t, natsServer, "");
   const [east, west] = await Promise.all([

@@ -9,6 +9,7 @@ import type { Stream } from "../stream.ts";
 import { AtomicBatches } from "./atomic-batch.ts";
 import { checkSingle, DUPLICATE } from "./checks.ts";
 import { FastBatches, fastBatchReply } from "./fast-batch.ts";
+import { qualifyMqttId } from "./mqtt-id.ts";
 import { Publication } from "./publication.ts";
 import { Responses } from "./responses.ts";
 
@@ -66,6 +67,7 @@ export class Ingest {
     const pub = this.#read(message);
     const fastReply = fastBatchReply(message, pub.headers.requestInfo);
     if (pub.headerSize > 0) cleanHeader(pub);
+    if (pub.headers.msgId.startsWith("q2-")) qualifyMqttId(pub, message);
     writer.transformSubject(pub);
     const { traced } = message;
     const report = traced === undefined ? null : this.#reporter(traced, pub.view.subject());
