@@ -23,7 +23,7 @@ import type { Session } from "./session/session.ts";
 import { CONSUMER_NOT_FOUND } from "./store/feed.ts";
 import { RetainedMessages } from "./store/retained.ts";
 import { NO_PROGRESS, parseRecord, type SessionRecord } from "./store/session-record.ts";
-import { MESSAGES, SESSIONS, Store, type Waiter } from "./store/store.ts";
+import { MESSAGES, SESSIONS, Store, type Waiter, writeError } from "./store/store.ts";
 
 /** After a takeover, another connection with the identifier is held this long and then closed. */
 export const TAKEOVER_PAUSE: Millis = 1000;
@@ -94,7 +94,7 @@ export class AccountBroker implements Waiter {
   expect(): void {}
 
   answered(error: string | null): void {
-    if (error !== null) this.store.warn(new StoreError(`unable to store a message: ${error}`));
+    if (error !== null) this.store.warn(writeError(error));
   }
 
   /** Makes sure that the streams exist and that the retained messages are loaded. */

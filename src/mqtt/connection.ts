@@ -18,7 +18,7 @@ import type { LinkCodec } from "../core/model/link/link.ts";
 import type { Message } from "../core/model/message.ts";
 import { traceOperation } from "../core/runtime/log/protocol-trace.ts";
 import { type AccountBroker, type Holder, keyOf, TAKEOVER_PAUSE } from "./account-broker.ts";
-import type { Procedure } from "./deferred.ts";
+import { type Procedure, StoreFull } from "./deferred.ts";
 import type { Context } from "./host.ts";
 import { propertyLines } from "./messages/headers.ts";
 import { authorOf, type HeldMessage, PLAIN_HEADER_SIZE } from "./messages/publisher.ts";
@@ -174,7 +174,8 @@ export class Connection implements LinkCodec, PacketHandler, Holder {
   }
 
   storeFailed(error: unknown): void {
-    const failure = new PacketError(REASON.unavailable, `MQTT store: ${messageOf(error)}`);
+    const reason = error instanceof StoreFull ? REASON.quota : REASON.unavailable;
+    const failure = new PacketError(reason, `MQTT store: ${messageOf(error)}`);
     this.#host.deferred.add(() => this.#fail(failure, "Protocol Violation"));
   }
 

@@ -36,6 +36,8 @@ export interface MqttHost {
   /** Whether messages may go to other servers. */
   readonly hasLinks: boolean;
   locate(account: string): StoreLocation;
+  /** The error that keeps a stream of this server from writing, such as a full disk, or null. */
+  writeFailure(account: string, stream: string): string | null;
   /**
    * Returns a function that tells whether the linked stores know the filters that the account's
    * consumers have now. It also returns true once waiting for them has timed out.

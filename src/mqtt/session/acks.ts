@@ -3,11 +3,10 @@
  * the order of its packets, each when the store and the spools have written the message.
  */
 import type { Link } from "../../core/index.ts";
-import { StoreError } from "../deferred.ts";
 import { Fifo } from "../fifo.ts";
 import type { Context } from "../host.ts";
 import { sendAck } from "../packets/writer.ts";
-import type { Waiter } from "../store/store.ts";
+import { type Waiter, writeError } from "../store/store.ts";
 
 /** Reading from a client pauses while this many acknowledgements are owed. */
 const MAX_OWED = 2048;
@@ -40,7 +39,7 @@ export class Ack implements Waiter {
   answered(error: string | null): void {
     // A retained message at QoS 0 has no acknowledgement to withhold.
     if (error === null || this.type === 0) this.done();
-    else this.#acks.client.storeFailed(new StoreError(`unable to store a message: ${error}`));
+    else this.#acks.client.storeFailed(writeError(error));
   }
 
   done(): void {

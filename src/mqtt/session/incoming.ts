@@ -5,7 +5,7 @@
 import { copyOf } from "../../core/bytes/ascii.ts";
 import { isBeyond, type Latin1, latin1ToUtf8 } from "../../core/index.ts";
 import type { AccountBroker } from "../account-broker.ts";
-import { type Procedure, StoreError, waitFor } from "../deferred.ts";
+import { type Procedure, waitFor } from "../deferred.ts";
 import { Range } from "../messages/frames.ts";
 import { propertyLines } from "../messages/headers.ts";
 import { authorOf, type HeldMessage, type Publication } from "../messages/publisher.ts";
@@ -24,7 +24,7 @@ import {
 import { NO_PROPERTIES, type Properties, PROPERTY, readProperties } from "../packets/properties.ts";
 import { isMqttText, type Reader } from "../packets/reader.ts";
 import { heldHeader, heldMessageOf } from "../store/held-message.ts";
-import { SESSIONS } from "../store/store.ts";
+import { SESSIONS, writeError } from "../store/store.ts";
 import { type Ack, type AckClient, Acks } from "./acks.ts";
 import type { Session } from "./session.ts";
 
@@ -246,6 +246,6 @@ class Writes {
 
   *all(): Procedure {
     if (this.#waiting > 0) yield* waitFor<null>((done) => (this.#onDone = done));
-    if (this.#error !== null) throw new StoreError(`unable to store a message: ${this.#error}`);
+    if (this.#error !== null) throw writeError(this.#error);
   }
 }

@@ -166,6 +166,9 @@ export class Session implements FeedReader {
     for (const [filter] of added) filter.since = since;
     for (const [filter, options] of wanted) Object.assign(filter, { options, id });
     try {
+      // A crash would assign the unwritten sequences again, and the filter would skip them.
+      const failure = added.length > 0 && this.isStored ? this.#store.writeFailure(MESSAGES) : null;
+      if (failure !== null) throw new StoreFull(`unable to add a filter: ${failure}`);
       yield* this.#apply(isChanged);
     } catch (error) {
       if (!(error instanceof StoreFull)) throw error;
@@ -342,14 +345,15 @@ export class Session implements FeedReader {
       consumerInactiveThreshold || Infinity,
     );
     this.#feed ??= new Feed(this.#store, MESSAGES, this.consumer, this);
-    yield* this.#feed.configure({
+    const settings = {
       deliver_policy: "new",
       filter_subjects: subjects.map((subject) => MESSAGES.prefix + latin1ToUtf8(subject)),
       ack_wait: ackWait * NANOS_PER_MILLI,
       max_ack_pending: Math.min(MAX_PACKET_ID, maxAckPending + READ_AHEAD),
       inactive_threshold: lifetime === Infinity ? 0 : lifetime * NANOS_PER_MILLI,
       mem_storage: this.#inMemory,
-    });
+    };
+    yield* this.#feed.configure(settings, always);
   }
 
   *#updateShares(): Procedure {

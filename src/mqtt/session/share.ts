@@ -18,7 +18,7 @@ import { addSubscription } from "../../core/registry/subscriptions.ts";
 import type { Procedure } from "../deferred.ts";
 import { textRange } from "../messages/publisher.ts";
 import { deliveryInfo, type FeedReader, READ_AHEAD_SHARE, type Receipt } from "../store/feed.ts";
-import { MESSAGES, NANOS_PER_MILLI, type Store } from "../store/store.ts";
+import { CONSUMER_NOT_SAVED, MESSAGES, NANOS_PER_MILLI, type Store } from "../store/store.ts";
 import type { Filter } from "./filter.ts";
 
 /** How long a group's queue is kept while no member is connected: at least and at most. */
@@ -70,7 +70,9 @@ export class Share {
       inactive_threshold: Math.max(MIN_LIFETIME, lifetime) * NANOS_PER_MILLI,
     };
     const request = { stream_name: MESSAGES.name, config, action: lifetime > 0 ? "" : "create" };
-    yield* store.call(`CONSUMER.CREATE.${MESSAGES.name}.${name}`, request, CONSUMER_EXISTS);
+    // The members must be able to take the messages that fill a disk.
+    const action = `CONSUMER.CREATE.${MESSAGES.name}.${name}`;
+    yield* store.call(action, request, CONSUMER_EXISTS, CONSUMER_NOT_SAVED);
     if (this.#sub !== null || this.#filter.isRemoved || !this.#reader.isReading) return;
     const receive = (source: Link | null, m: Message): number => this.#receive(source, m);
     this.#sub = engine.internal.prepare(store.account, subject, QUEUE, { receive });

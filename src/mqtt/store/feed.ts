@@ -11,7 +11,7 @@ import { ACK_NUMBERS, storedSubjectAt } from "../../core/subject/jetstream-subje
 import type { Procedure } from "../deferred.ts";
 import { Range } from "../messages/frames.ts";
 import { Fifo } from "../fifo.ts";
-import type { Store, StreamName } from "./store.ts";
+import { CONSUMER_NOT_SAVED, type Store, type StreamName } from "./store.ts";
 
 export const CONSUMER_NOT_FOUND = 10014;
 /** The share of `max_pending` that unsettled messages may take. A consumer only counts messages. */
@@ -103,8 +103,11 @@ export class Feed {
     this.floor = this.#lastTaken = floor;
   }
 
-  /** Creates or updates the consumer, and starts reading. Returns the number of messages waiting. */
-  *configure(settings: object): Procedure<number> {
+  /**
+   * Creates or updates the consumer, and starts reading. Returns the number of messages waiting.
+   * With `isKnown`, a consumer that a full disk keeps from being saved is read all the same.
+   */
+  *configure(settings: object, isKnown = false): Procedure<number> {
     const { name } = this.#stream;
     const subject = `$MQTT.sub.${this.#name}`;
     this.#settings = settings;
@@ -115,7 +118,10 @@ export class Feed {
       ...settings,
     };
     const action = `CONSUMER.CREATE.${name}.${this.#name}`;
-    const info = yield* this.#store.call(action, { stream_name: name, config });
+    const tolerated = isKnown ? [CONSUMER_NOT_SAVED] : [];
+    let info = yield* this.#store.call(action, { stream_name: name, config }, ...tolerated);
+    if (info.error !== undefined)
+      info = yield* this.#store.call(`CONSUMER.INFO.${name}.${this.#name}`, null);
     if (this.#sub === null && !this.#isClosed) {
       this.deliveredBefore = info.delivered?.stream_seq ?? 0;
       this.#lastConsumerSeq = info.delivered?.consumer_seq ?? 0;
@@ -168,7 +174,7 @@ export class Feed {
   /** Lowers the consumer's window to what fitted, so that the next messages are read only once. */
   *#narrow(): Procedure {
     if (!this.#isClosed)
-      yield* this.configure({ ...this.#settings, max_ack_pending: this.#fitted });
+      yield* this.configure({ ...this.#settings, max_ack_pending: this.#fitted }, true);
   }
 
   #receive(source: Link | null, m: Message): number {

@@ -20,7 +20,14 @@ import type { Publication } from "../messages/publisher.ts";
 import { topicOfSubject } from "../messages/topic.ts";
 import { deliveryInfo, Feed, type FeedReader } from "./feed.ts";
 import { objectOf } from "./json.ts";
-import { answerOf, NANOS_PER_MILLI, RETAINED, type Store, type Waiter } from "./store.ts";
+import {
+  answerOf,
+  DISK_CHECK_INTERVAL,
+  NANOS_PER_MILLI,
+  RETAINED,
+  type Store,
+  type Waiter,
+} from "./store.ts";
 import { SubjectTree } from "./subject-tree.ts";
 
 /** The messages that one account keeps in memory. Others are read from the stream when needed. */
@@ -62,7 +69,8 @@ export class RetainedMessages implements FeedReader {
   #generation = 0;
   #taken = 0;
   #lastSeq = 0;
-  #onCaughtUp: ((isCaughtUp: boolean) => void) | null = null;
+  #isCaughtUp = false;
+  #onProgress: (() => void) | null = null;
 
   constructor(store: Store) {
     const { engine } = store.context;
@@ -83,7 +91,8 @@ export class RetainedMessages implements FeedReader {
       inactive_threshold: FOLLOWER_LIFETIME * NANOS_PER_MILLI,
       mem_storage: true,
     });
-    if (waiting > 0) yield* this.#catchUp();
+    this.#isCaughtUp = false;
+    if (waiting > 0 && !(yield* this.#catchUp())) return;
     for (const entry of this.#entries.match(">"))
       if (entry.generation < generation && entry.seq !== Infinity) this.#remove(entry);
   }
@@ -102,7 +111,9 @@ export class RetainedMessages implements FeedReader {
     }
     this.#lastSeq = seq;
     this.#taken++;
-    if (pending === 0) this.#onCaughtUp?.(true);
+    if (pending > 0) return;
+    this.#isCaughtUp = true;
+    this.#onProgress?.();
   }
 
   /** The messages on the subjects that a pattern matches. */
@@ -133,6 +144,7 @@ export class RetainedMessages implements FeedReader {
       `Nmqtt-RTopic:${topicOfSubject(subject) ?? ""}\r\nNmqtt-RFlags:${flags}\r\n` +
         `Nmqtt-ROrigin:${this.#store.rules.origin}\r\n${source && `Nmqtt-RSource:${source}\r\n`}${lines}`,
     );
+    const earlier = this.#entries.get(subject);
     const entry = this.#put(subject, Infinity, { header, payload: payload.copy() });
     if (this.#store.rules.deniesExport(this.#store.context.frames)) {
       // It stays until a later message replaces it, if the cache has room for it.
@@ -145,9 +157,7 @@ export class RetainedMessages implements FeedReader {
       expect: () => waiter.expect(),
       answered: (error, text) => {
         entry.seq = error === null ? (answerOf(text).seq ?? 0) : 0;
-        // The stream may still have an older message, which the next `follow` restores.
-        if (error !== null) this.#store.isOpen = false;
-        if (error !== null) this.#remove(entry);
+        if (error !== null) this.#undo(entry, earlier);
         waiter.answered(error, text);
       },
     });
@@ -162,20 +172,24 @@ export class RetainedMessages implements FeedReader {
     }
   }
 
-  /** Waits for the last stored message, for as long as messages keep coming. */
-  *#catchUp(): Procedure {
+  /**
+   * Waits for the last stored message, for as long as messages keep coming. Returns false if a full
+   * disk holds the rest back. The feed delivers those when they are written.
+   */
+  *#catchUp(): Procedure<boolean> {
     const { engine, host } = this.#store.context;
-    for (let isCaughtUp = false; !isCaughtUp;) {
-      const before = this.#taken;
-      const timer = engine.scheduler.timers.create("MQTT retained", () =>
-        this.#onCaughtUp?.(false),
-      );
-      timer.set(engine.now + host.settings.apiTimeout);
-      isCaughtUp = yield* waitFor<boolean>((done) => (this.#onCaughtUp = done));
+    let deadline = engine.now + host.settings.apiTimeout;
+    const timer = engine.scheduler.timers.create("MQTT retained", () => this.#onProgress?.());
+    for (let before = this.#taken; !this.#isCaughtUp; before = this.#taken) {
+      timer.set(engine.now + DISK_CHECK_INTERVAL);
+      yield* waitFor<void>((done) => (this.#onProgress = done));
       timer.cancel();
-      if (!isCaughtUp && before === this.#taken)
+      if (before !== this.#taken) deadline = engine.now + host.settings.apiTimeout;
+      else if (this.#store.writeFailure(RETAINED) !== null) return false;
+      else if (engine.now >= deadline)
         throw new StoreError("timeout reading the retained messages");
     }
+    return true;
   }
 
   #put(subject: Latin1, seq: number, message: RetainedMessage): RetainedEntry {
@@ -203,6 +217,16 @@ export class RetainedMessages implements FeedReader {
       if (this.#markerTimer.at === 0) this.#markerTimer.set(due);
     }
     return entry;
+  }
+
+  /** Goes back to the earlier message after a failed write. The next `follow` has the last word. */
+  #undo(entry: RetainedEntry, earlier: RetainedEntry | undefined): void {
+    this.#store.isOpen = false;
+    if (this.#entries.get(entry.subject) !== entry) return;
+    this.#remove(entry);
+    if (earlier === undefined || earlier.seq === 0 || earlier.isCleared) return;
+    this.#entries.set(earlier.subject, earlier);
+    this.#cachedBytes += sizeOf(earlier.cached);
   }
 
   #remove(entry: RetainedEntry): void {

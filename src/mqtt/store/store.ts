@@ -41,9 +41,12 @@ export const userSubjectOf = (domain: string): Latin1 => utf8ToLatin1(`$MQTT.use
 const STREAM_NOT_FOUND = 10059;
 const STREAM_EXISTS = 10058;
 const TOO_MANY_CONSUMERS = 10026;
+export const CONSUMER_NOT_SAVED = 10104;
 const NO_MESSAGE = 10037;
 /** How often a request is repeated while nothing subscribes to the API, as when a link is down. */
 const RETRY_INTERVAL: Millis = 200;
+/** JetStream does not answer a write that its disk has refused, so the disk's state is polled. */
+export const DISK_CHECK_INTERVAL: Millis = 100;
 const MAX_POLL_INTERVAL: Millis = 50;
 /** Without its own limit, a stream gets `default_max_consumers`, which is too low for devices. */
 const MAX_SESSIONS = 1_000_000;
@@ -82,11 +85,17 @@ export interface Waiter {
 interface Request {
   readonly waiter: Waiter;
   readonly deadline: Millis;
-  /** The waiter of a "message" needs no text of a successful answer. */
-  readonly kind: RequestKind;
+  /** The stream that is written to, or null for a call of the API. */
+  readonly stream: StreamName | null;
 }
 
-type RequestKind = "call" | "record" | "message";
+/** The error of a write that JetStream has refused or not answered. */
+export function writeError(
+  cause: string,
+  text = `unable to store a message: ${cause}`,
+): StoreError {
+  return cause === NO_ANSWER ? new StoreError(text) : new StoreFull(text);
+}
 
 export const answerOf = (text: string): Answer => objectOf(text);
 
@@ -133,6 +142,11 @@ export class Store {
     return this.#requests.size === 0;
   }
 
+  /** The error that keeps a stream of a local store from writing, or null. */
+  writeFailure({ name }: StreamName): string | null {
+    return this.location.isLocal ? this.context.host.writeFailure(this.account.name, name) : null;
+  }
+
   /** Subscribes in the account. `receive` runs during routing, so it must not publish. */
   listen(subject: string, receive: (source: Link | null, m: Message) => number): Subscription {
     return this.context.engine.internal.receive(this.account, subject as Latin1, { receive });
@@ -165,10 +179,12 @@ export class Store {
         throw new StoreError(`${action}: no JetStream is reachable`);
       yield* deferred.sleep(RETRY_INTERVAL);
     }
-    const answer = yield* this.#ask("call", (reply) => this.send(subject, payload, reply));
+    const answer = yield* this.#ask(null, (reply) => this.send(subject, payload, reply));
     if (answer.error === undefined || expected.includes(answer.error.err_code ?? 0)) return answer;
     const text = `${action}: ${answer.error.description ?? ""}`;
-    throw answer.error.err_code === TOO_MANY_CONSUMERS ? new StoreFull(text) : new StoreError(text);
+    const code = answer.error.err_code;
+    const isFull = code === TOO_MANY_CONSUMERS || code === CONSUMER_NOT_SAVED;
+    throw isFull ? new StoreFull(text) : new StoreError(text);
   }
 
   /** Calls the API without waiting. A failure is logged. */
@@ -199,12 +215,12 @@ export class Store {
   *save(subject: string, header: string, payload: Range, expires = 0): Procedure<number> {
     const full = this.#withTtl(SESSIONS, header, expires);
     this.#checkSize(full.length + payload.length);
-    const { seq = 0, error } = yield* this.#ask("record", (reply) => {
+    const { seq = 0, error } = yield* this.#ask(SESSIONS, (reply) => {
       const m = this.context.frames.setSubject(subject).layOut("", reply, full, payload);
       this.#route(m, this.location.isLocal ? this.#split(m).here : null);
     });
     if (error === undefined) return seq;
-    throw new (error.err_code === undefined ? StoreError : StoreFull)(error.description);
+    throw writeError(error.description ?? "", error.description);
   }
 
   /**
@@ -221,7 +237,7 @@ export class Store {
     waiter: Waiter,
   ): void {
     const { engine, frames } = this.context;
-    const id = this.#register(waiter, stream === MESSAGES ? "message" : "record");
+    const id = this.#register(waiter, stream);
     if (!this.location.isLocal) {
       const request = frames.layOut(stream.prefix, this.#inbox, header, payload, id);
       engine.output.announcer.announceNow();
@@ -345,21 +361,21 @@ export class Store {
     m.release();
   }
 
-  *#ask(kind: RequestKind, send: (reply: string) => void): Procedure<Answer> {
+  *#ask(stream: StreamName | null, send: (reply: string) => void): Procedure<Answer> {
     return yield* waitFor<Answer>((done) => {
       const answered = (error: string | null, text: string): void =>
         done(text === "" ? { error: { description: error ?? "" } } : answerOf(text));
-      send(this.#inbox + this.#register({ expect() {}, answered }, kind));
+      send(this.#inbox + this.#register({ expect() {}, answered }, stream));
     });
   }
 
   /** Returns the number of a new request, which is the last token of its reply subject. */
-  #register(waiter: Waiter, kind: RequestKind): number {
+  #register(waiter: Waiter, stream: StreamName | null): number {
     const { engine, host } = this.context;
     const deadline = engine.now + host.settings.apiTimeout;
     const id = (this.#lastId = (this.#lastId % 0x3fffffff) + 1);
-    this.#requests.set(id, { waiter, deadline, kind });
-    if (this.#timer.at === 0) this.#timer.set(deadline);
+    this.#requests.set(id, { waiter, deadline, stream });
+    if (this.#timer.at === 0) this.#timer.set(this.#nextCheck(deadline));
     waiter.expect();
     return id;
   }
@@ -373,22 +389,33 @@ export class Store {
     if (request === undefined || m.size === m.headerLength) return 1;
     const start = m.payloadStart + m.headerLength;
     const end = m.payloadStart + m.size;
-    const isLocalMessage = request.kind === "message" && this.location.isLocal;
+    const isLocalMessage = request.stream === MESSAGES && this.location.isLocal;
     if (isLocalMessage && isText(STORED, bytes, start, Math.min(end, start + STORED.length))) {
       this.#finish(id, request, null, "");
       return 1;
     }
     const text = latin1(bytes, start, end);
     // The stores of other domains also answer what is written to the shared subjects.
-    if (request.kind !== "call" && !text.includes(this.#domainMember)) return 1;
+    if (request.stream !== null && !text.includes(this.#domainMember)) return 1;
     const isError = text.includes('"error"');
     this.#finish(id, request, isError ? (answerOf(text).error?.description ?? null) : null, text);
     return 1;
   }
 
+  #nextCheck(deadline: Millis): Millis {
+    if (!this.location.isLocal) return deadline;
+    return Math.min(deadline, this.context.engine.now + DISK_CHECK_INTERVAL);
+  }
+
   #expire(now: Millis): void {
+    for (const stream of [MESSAGES, RETAINED, SESSIONS]) {
+      const failure = this.writeFailure(stream);
+      if (failure === null) continue;
+      for (const [id, request] of this.#requests)
+        if (request.stream === stream) this.#finish(id, request, failure, "");
+    }
     for (const [id, request] of this.#requests) {
-      if (request.deadline > now) return this.#timer.set(request.deadline);
+      if (request.deadline > now) return this.#timer.set(this.#nextCheck(request.deadline));
       this.isOpen = false;
       this.#finish(id, request, NO_ANSWER, "");
     }

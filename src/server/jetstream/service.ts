@@ -103,6 +103,12 @@ export class JetStreamService {
     scheduler.needsFlush();
   }
 
+  /** The error that keeps a stream from writing, such as a full disk, or null. */
+  writeFailure(account: string, stream: string): string | null {
+    const found = this.#running?.js.accounts.get(account)?.streams.get(stream);
+    return found?.store.failure?.message ?? null;
+  }
+
   /** Mirrors and sources of the link's account do not wait for their next retry. */
   linkUp({ account }: Link): void {
     const streams = this.#running?.js.accounts.get(account.name)?.streams;

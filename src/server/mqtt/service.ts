@@ -52,6 +52,10 @@ export class MqttService implements MqttHost {
     return { domain, isLocal: jetstream.enabled && domain === jetstream.domain };
   }
 
+  writeFailure(account: string, stream: string): string | null {
+    return this.#server.jetstream.service?.writeFailure(account, stream) ?? null;
+  }
+
   watchAnnouncement(account: Account): () => boolean {
     return this.interest.watchAnnouncement(account);
   }

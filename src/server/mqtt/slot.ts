@@ -15,6 +15,9 @@ export interface MqttServer {
     readonly program: { readonly check: object | null };
   };
   readonly remotes: { readonly all: readonly object[] };
+  readonly jetstream: {
+    readonly service: { writeFailure(account: string, stream: string): string | null } | null;
+  };
   drive(work: () => void): void;
 }
 
