@@ -40,7 +40,7 @@ export class Log {
   readonly #reader: Reader;
   readonly #compactor: Compactor;
   readonly #removals = new Removals();
-  readonly #changedNotes = new Set<string>();
+  #changedNotes: Set<string> | null = null;
   /** The last sequence at the end of the previous batch. */
   #batchAfter = 0;
   #isSkipUnwritten = false;
@@ -67,7 +67,7 @@ export class Log {
       if (files.includes(name)) disk.remove(state.pathOf(name), ignore);
     }
     this.#batchAfter = state.lastSeq;
-    this.#queue = new WriteQueue({ ...options, beforeSync: () => this.#writeMark() });
+    this.#queue = new WriteQueue(options, () => this.#writeMark());
     // The last sequence may be known only from the mark or a torn frame until it is written again.
     const writtenSeq = isIncomplete ? this.index.previous(state.lastSeq) : state.lastSeq;
     this.#queue.adopt(this.index.segments, writtenSeq);
@@ -231,7 +231,7 @@ export class Log {
     if (this.getNote(key) === value) return;
     this.#state.notes.set(key, value ?? "");
     if (this.#state.disk.isVolatile) return;
-    this.#changedNotes.add(key);
+    (this.#changedNotes ??= new Set()).add(key);
     this.#changed();
   }
 
@@ -362,11 +362,11 @@ export class Log {
     } else if (this.#isSkipUnwritten) this.#control(frame.LAST, NO_BYTES);
     this.#isSkipUnwritten = false;
     this.#batchAfter = lastSeq;
-    if (this.#changedNotes.size > 0) {
+    if (this.#changedNotes !== null) {
       for (const key of this.#changedNotes) {
         segment.garbageBytes += this.#encoder.note(lastSeq, key, notes.get(key) ?? "");
       }
-      this.#changedNotes.clear();
+      this.#changedNotes = null;
     }
     this.#encoder.closePack();
     this.#drain();

@@ -8,6 +8,8 @@ export const LENGTH = 1;
 export const OWNER_COLUMN = 2;
 export const REMOVED = -1;
 
+/** V8 keeps a typed array of up to 64 bytes on its heap, which saves an allocation. */
+const MIN_ROWS = 8;
 const NO_ROWS = new Int32Array(0);
 const FILE_NAME = /^(\d{10})-([0-9a-f]{8})\.log$/;
 
@@ -72,7 +74,7 @@ export class Segment {
   /** Adds a row and returns its number. */
   add(seq: number, offset: number, length: number): number {
     const row = this.count;
-    if (row * this.stride === this.table.length) this.resize(Math.max(16, 2 * row));
+    if (row * this.stride === this.table.length) this.resize(Math.max(MIN_ROWS, 2 * row));
     if (row === 0) this.base = seq;
     if (this.seqs === null && seq !== this.base + row) {
       this.seqs = new Float64Array(this.table.length / this.stride);

@@ -29,8 +29,6 @@ export interface WriteQueueOptions {
   readonly host: StorageHost;
   readonly folder: string;
   readonly syncInterval: Millis | "always";
-  /** Called before each round of fsyncs. */
-  beforeSync(): void;
 }
 
 export class WriteQueue {
@@ -46,8 +44,10 @@ export class WriteQueue {
   readonly #chunks: Chunk[] = [];
   readonly #spare: ByteWriter[] = [];
   readonly #options: WriteQueueOptions;
-  readonly #dirty = new Set<string>();
-  readonly #forgotten = new WeakSet<Segment>();
+  readonly #beforeSync: () => void;
+  /** The files that are written and not synced. There is usually one. */
+  #dirty: readonly string[] = [];
+  #forgotten: WeakSet<Segment> | null = null;
   #isFolderDirty = true;
   readonly #writeWaiters: Waiter[] = [];
   readonly #syncWaiters: Waiter[] = [];
@@ -61,13 +61,15 @@ export class WriteQueue {
   #cancelInterval: (() => void) | null = null;
   #whenStopped: (() => void) | null = null;
 
-  constructor(options: WriteQueueOptions) {
+  /** `beforeSync` is called before each round of fsyncs. */
+  constructor(options: WriteQueueOptions, beforeSync: () => void) {
     this.#options = options;
+    this.#beforeSync = beforeSync;
   }
 
   /** Takes over the files that recovery found. */
   adopt(segments: readonly Segment[], lastSeq: number): void {
-    for (const segment of segments) this.#dirty.add(segment.path);
+    this.#dirty = segments.map(({ path }) => path);
     this.writtenSeq = lastSeq;
     if (segments.length > 0) this.#scheduleSync();
   }
@@ -103,11 +105,13 @@ export class WriteQueue {
   /** Frees the spare buffers. */
   trim(): void {
     this.#spare.length = 0;
+    // Setting the length also frees the capacity of an empty array.
+    if (this.#chunks.length === 0) this.#chunks.length = 0;
   }
 
   /** Discards queued writes to a file that is being deleted. */
   forget(segment: Segment): void {
-    this.#forgotten.add(segment);
+    (this.#forgotten ??= new WeakSet()).add(segment);
   }
 
   whenWritten(done: Completion): void {
@@ -177,7 +181,7 @@ export class WriteQueue {
       const chunk = this.#chunks[0];
       if (chunk === undefined) break;
       this.#isWriting = true;
-      if (this.#forgotten.has(chunk.segment)) this.#wrote(null);
+      if (this.#forgotten?.has(chunk.segment) === true) this.#wrote(null);
       else
         this.#options.disk.write(
           chunk.segment.path,
@@ -200,7 +204,7 @@ export class WriteQueue {
     this.pendingBytes -= data.length;
     data.length = 0;
     if (this.#spare.length < MAX_SPARE_BUFFERS) this.#spare.push(data);
-    this.#dirty.add(segment.path);
+    if (this.#dirty.lastIndexOf(segment.path) < 0) this.#dirty = this.#dirty.concat(segment.path);
     if (position === 0) this.#isFolderDirty = true;
     if (this.failure !== null && this.#chunks.length === 0) {
       this.failure = null;
@@ -242,10 +246,10 @@ export class WriteQueue {
     const { written, writtenSeq } = this;
     const paths = [...this.#dirty];
     const withFolder = this.#isFolderDirty;
-    this.#dirty.clear();
+    this.#dirty = [];
     this.#isFolderDirty = false;
     this.#isSyncing = true;
-    this.#options.beforeSync();
+    this.#beforeSync();
     this.#syncFiles(paths, withFolder, (error) => {
       this.#isSyncing = false;
       if (this.#isBroken) return this.#checkStopped();

@@ -38,9 +38,10 @@ export class Acks {
 
   subscribe({ v1, v2 }: Prefixes): void {
     const { bus } = this.#consumer.stream;
+    const [v1Length, v2Length] = [v1.length, v2.length];
     this.#subscriptions = [
-      bus.subscribe(`${v1}*.*.*.*.*` as Latin1, (message) => this.#receive(message, v1.length)),
-      bus.subscribe(`${v2}*.*.*.*.>` as Latin1, (message) => this.#receive(message, v2.length)),
+      bus.subscribe(`${v1}*.*.*.*.*` as Latin1, (message) => this.#receive(message, v1Length)),
+      bus.subscribe(`${v2}*.*.*.*.>` as Latin1, (message) => this.#receive(message, v2Length)),
     ];
   }
 

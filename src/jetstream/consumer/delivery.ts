@@ -8,6 +8,7 @@ import type { Latin1, Millis } from "../../core/index.ts";
 import { ByteWriter } from "../byte-writer.ts";
 import { Outbound } from "../host.ts";
 import { MessageView } from "../store/index.ts";
+import type { Stream } from "../stream/stream.ts";
 import { AckSubjectWriter } from "./ack-subject.ts";
 import { isInternal } from "./config.ts";
 import type { Consumer } from "./consumer.ts";
@@ -22,6 +23,23 @@ const MAX_BYTES_PER_RUN = 512 * 1024;
 const STORE_RETRY_DELAY: Millis = 1000;
 const NO_BYTES = new Uint8Array(0);
 
+/** The views of the message that is being delivered. Runs never nest, so consumers share them. */
+interface Scratch {
+  readonly stored: MessageView;
+  readonly message: Outbound;
+}
+
+const scratches = new WeakMap<Stream, Scratch>();
+
+function scratchOf(stream: Stream): Scratch {
+  const scratch = scratches.get(stream) ?? {
+    stored: new MessageView({ isTransient: true }),
+    message: new Outbound(),
+  };
+  scratches.set(stream, scratch);
+  return scratch;
+}
+
 export class Delivery {
   /** Whether a receiver waits and only a message is missing. */
   wantsMessages = false;
@@ -29,10 +47,11 @@ export class Delivery {
   readonly #ackPrefix: Latin1;
   /** Made for the first delivery. */
   #ackSubject: AckSubjectWriter | null = null;
-  readonly #pacer: Pacer;
-  readonly #later: Deadline;
-  readonly #stored = new MessageView({ isTransient: true });
-  readonly #message = new Outbound();
+  /** Null unless the consumer has had a replay policy or a rate limit. */
+  #pacer: Pacer | null;
+  #later: Deadline | null = null;
+  readonly #stored: MessageView;
+  readonly #message: Outbound;
   #headers: ByteWriter | null = null;
   #isScheduled = false;
   #isWaitingForStore = false;
@@ -42,14 +61,15 @@ export class Delivery {
     const { config, stream } = consumer;
     this.#consumer = consumer;
     this.#ackPrefix = ackPrefix;
-    this.#pacer = new Pacer(config.replay_policy === "original" ? stream.store.lastSeq : 0);
-    this.#later = new Deadline(stream.host, this.wake);
+    this.#pacer = config.replay_policy === "original" ? new Pacer(stream.store.lastSeq) : null;
+    ({ stored: this.#stored, message: this.#message } = scratchOf(stream));
   }
 
   configure(): void {
     const { config, stream } = this.#consumer;
     const { max_msg_size: maxSize } = stream.config;
-    this.#pacer.setRate(
+    if (config.rate_limit_bps > 0) this.#pacer ??= new Pacer(0);
+    this.#pacer?.setRate(
       config.rate_limit_bps,
       maxSize > 0 ? maxSize : stream.js.options.maxPayload,
     );
@@ -59,7 +79,7 @@ export class Delivery {
 
   close(): void {
     this.#isClosed = true;
-    this.#later.clear();
+    this.#later?.clear();
   }
 
   /** HOT PATH. */
@@ -71,6 +91,7 @@ export class Delivery {
   };
 
   wakeAt(time: Millis): void {
+    this.#later ??= new Deadline(this.#consumer.stream.host, this.wake);
     this.#later.noLaterThan(time);
   }
 
@@ -120,11 +141,11 @@ export class Delivery {
       }
       const deliveries = isNew ? 1 : pending.deliveries(slot) + 1;
       const size = this.#build(deliveries, cursor.numPending() - (isNew ? 1 : 0));
-      const dueAt = this.#pacer.isActive ? this.#pacer.dueAt(stored, size) : now;
+      const dueAt = this.#pacer?.isActive === true ? this.#pacer.dueAt(stored, size) : now;
       if (dueAt > now) return this.#resumeAt(dueAt);
       if (!outlet.send(this.#message, size, now)) return "end";
       bytes += size;
-      if (this.#pacer.isActive) this.#pacer.sent(stored, size, now);
+      if (this.#pacer?.isActive === true) this.#pacer.sent(stored, size, now);
       if (isNew) {
         cursor.advance(stored.seq);
         state.delivered(stored.seq, needsAck, now);

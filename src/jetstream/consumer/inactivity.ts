@@ -12,14 +12,14 @@ const MAX_GRACE: Millis = 1000;
 
 export class Inactivity {
   readonly #consumer: Consumer;
-  readonly #deadline: Deadline;
+  /** Made with the first threshold. */
+  #deadline: Deadline | null = null;
   #configured = 0;
   #threshold: Millis = 0;
   #lastUse: Millis = 0;
 
   constructor(consumer: Consumer) {
     this.#consumer = consumer;
-    this.#deadline = new Deadline(consumer.stream.host, () => this.#check());
   }
 
   /** A changed threshold is counted from now. */
@@ -28,12 +28,13 @@ export class Inactivity {
     const configured = Math.max(0, config.inactive_threshold);
     if (configured === this.#configured) return;
     this.#configured = configured;
-    this.#deadline.clear();
+    this.#deadline?.clear();
     if (configured === 0) return;
     const hasGrace = !isPush(config) || configured === DEFAULT_INACTIVE_THRESHOLD;
     const grace = hasGrace ? MIN_GRACE + stream.host.random() * (MAX_GRACE - MIN_GRACE) : 0;
     this.#threshold = configured / NANOS_PER_MILLI + grace;
     this.#lastUse = stream.host.now();
+    this.#deadline ??= new Deadline(stream.host, () => this.#check());
     this.#deadline.noLaterThan(this.#lastUse + this.#threshold);
   }
 
@@ -42,7 +43,7 @@ export class Inactivity {
   }
 
   close(): void {
-    this.#deadline.clear();
+    this.#deadline?.clear();
   }
 
   #check(): void {
@@ -54,6 +55,6 @@ export class Inactivity {
       : Math.max(this.#lastUse, redelivery.lastDeadline());
     if (since + this.#threshold <= now) this.#consumer.delete();
     // An acknowledgement may end the ack wait early, so the wait is not slept through.
-    else this.#deadline.noLaterThan(Math.min(since, now) + this.#threshold);
+    else this.#deadline?.noLaterThan(Math.min(since, now) + this.#threshold);
   }
 }

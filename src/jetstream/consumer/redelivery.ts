@@ -10,14 +10,14 @@ const SCAN_SPACING_PER_MESSAGE: Millis = 1 / 5000;
 
 export class Redelivery {
   readonly #consumer: Consumer;
-  readonly #deadline: Deadline;
+  /** Made for the first delivery. */
+  #deadline: Deadline | null = null;
   /** The wait after the first delivery, the second and so on. The last one repeats. */
   #waits: readonly Millis[] = [];
   #nextScan: Millis = 0;
 
   constructor(consumer: Consumer) {
     this.#consumer = consumer;
-    this.#deadline = new Deadline(consumer.stream.host, () => this.#scan());
   }
 
   configure(): void {
@@ -27,16 +27,16 @@ export class Redelivery {
     this.#waits = waits.map((wait) =>
       config.ack_wait === 0 ? Number.POSITIVE_INFINITY : wait / NANOS_PER_MILLI,
     );
-    if (state.pending.size > 0) this.#deadline.noLaterThan(stream.host.now());
+    if (state.pending.size > 0) this.#scanBy(stream.host.now());
   }
 
   close(): void {
-    this.#deadline.clear();
+    this.#deadline?.clear();
   }
 
   /** HOT PATH. The ack wait of a message with so many deliveries begins at `time`. */
   expect(time: Millis, deliveries: number): void {
-    this.#deadline.noLaterThan(Math.max(time + this.#waitAfter(deliveries), this.#nextScan));
+    this.#scanBy(Math.max(time + this.#waitAfter(deliveries), this.#nextScan));
   }
 
   /**
@@ -71,6 +71,11 @@ export class Redelivery {
     return last;
   }
 
+  #scanBy(time: Millis): void {
+    this.#deadline ??= new Deadline(this.#consumer.stream.host, this.#scan.bind(this));
+    this.#deadline.noLaterThan(time);
+  }
+
   #waitAfter(deliveries: number): Millis {
     return this.#waits[Math.min(deliveries, this.#waits.length) - 1] as Millis;
   }
@@ -89,7 +94,7 @@ export class Redelivery {
     }
     pending.trim();
     this.#nextScan = now + pending.size * SCAN_SPACING_PER_MESSAGE;
-    this.#deadline.noLaterThan(Math.max(earliest, this.#nextScan));
+    this.#scanBy(Math.max(earliest, this.#nextScan));
     delivery.wake();
   }
 

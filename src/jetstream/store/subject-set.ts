@@ -29,7 +29,8 @@ export class SubjectSet implements StoreFilter {
   /** The subjects, if no pattern has a wildcard. */
   readonly literals: readonly Latin1[] | null;
 
-  readonly #literals: ReadonlySet<Latin1>;
+  /** Null for a single pattern, which needs no table. */
+  readonly #literals: ReadonlySet<Latin1> | null;
   readonly #wildcards: readonly Latin1[];
   /** Indexed by the low bits of a subject's id. The name detects collisions and reused ids. */
   #cachedNames: string[] = [];
@@ -38,12 +39,14 @@ export class SubjectSet implements StoreFilter {
   constructor(patterns: readonly Latin1[]) {
     this.patterns = patterns;
     this.#wildcards = patterns.filter(hasWildcard);
-    this.#literals = new Set(patterns.filter((pattern) => !hasWildcard(pattern)));
-    this.literals = this.#wildcards.length === 0 ? [...this.#literals] : null;
+    const literals = new Set(patterns.filter((pattern) => !hasWildcard(pattern)));
+    this.#literals = patterns.length === 1 ? null : literals;
+    this.literals = this.#wildcards.length === 0 ? [...literals] : null;
   }
 
   matches(subject: Latin1): boolean {
     for (const pattern of this.#wildcards) if (matchesPattern(pattern, subject)) return true;
+    if (this.#literals === null) return this.literals?.[0] === subject;
     return this.#literals.size > 0 && this.#literals.has(subject);
   }
 

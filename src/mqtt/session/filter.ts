@@ -58,8 +58,6 @@ export class Filter {
     // The consumer's filter has two more tokens.
     const isValid = isValidInterest(MESSAGES.prefix + subject);
     if (!isValid || isLong || subject.length > MAX_HASHED) return REASON.badFilter;
-    const subs: Subscription[] = [];
-    this.subs = subs;
     for (const one of subjectsOf(subject)) {
       const isPermitted = rules?.allowsSubscription(one, queue) !== false;
       // Permission for `a.>` is enough for `a/#`. The client then does not get `a`.
@@ -73,7 +71,8 @@ export class Filter {
       const sub = newSubscription(engine, link, names);
       (link.subs ??= new TextMap()).set(names.sid, sub);
       addSubscription(engine, sub);
-      subs.push(sub);
+      // Unlike `push`, `concat` reserves no spare capacity.
+      this.subs = this.subs.concat(sub);
     }
     return REASON.success;
   }

@@ -307,7 +307,8 @@ export class Session implements FeedReader {
     const filters = [...this.#filters.values()];
     for (const filter of filters)
       for (const sub of filter.subs) this.deliveries.filters.set(sub, filter);
-    this.deliveries.stored = filters.filter(({ qos, queue }) => qos > 0 && queue === "");
+    // The copy has no spare capacity.
+    this.deliveries.stored = filters.filter(({ qos, queue }) => qos > 0 && queue === "").slice();
     this.hasNoLocal = filters.some(({ options }) => (options & NO_LOCAL) !== 0);
   }
 

@@ -11,6 +11,7 @@ import {
   latin1Bytes,
   type Link,
   type MessageTrace,
+  type Subscription,
 } from "../../core/index.ts";
 import type { Match } from "../../core/model/account/match.ts";
 import type { Receiver } from "../../core/model/link/link.ts";
@@ -30,10 +31,41 @@ export interface BusContext {
   readonly congestion: Congestion;
 }
 
-interface Watcher {
+/** A class and not a closure, which is four times as large: each consumer has four. */
+class Registration implements Closable {
+  readonly #context: BusContext;
+  readonly #sub: Subscription;
+  readonly #listener: Listener;
+
+  constructor(context: BusContext, sub: Subscription, listener: Listener) {
+    this.#context = context;
+    this.#sub = sub;
+    this.#listener = listener;
+  }
+
+  close(): void {
+    this.#listener.isClosed = true;
+    this.#context.engine.removeSubscription(this.#sub);
+    this.#context.scheduler.needsFlush();
+  }
+}
+
+class Watcher implements Closable {
   readonly target: Target;
   readonly changed: (hasInterest: boolean) => void;
   hadInterest: boolean;
+  readonly #bus: AccountBus;
+
+  constructor(bus: AccountBus, target: Target, changed: (hasInterest: boolean) => void) {
+    this.#bus = bus;
+    this.target = target;
+    this.changed = changed;
+    this.hadInterest = target.hasInterest();
+  }
+
+  close(): void {
+    this.#bus.unwatch(this);
+  }
 }
 
 function firstToken(subject: string): string {
@@ -72,13 +104,7 @@ export class AccountBus implements Bus {
     const sub = engine.internal.prepare(this.account, subject, queue, listener);
     addSubscription(engine, sub);
     scheduler.needsFlush();
-    return {
-      close() {
-        listener.isClosed = true;
-        engine.removeSubscription(sub);
-        scheduler.needsFlush();
-      },
-    };
+    return new Registration(this.context, sub, listener);
   }
 
   publish(message: Outbound): void {
@@ -132,20 +158,24 @@ export class AccountBus implements Bus {
 
   watch(target: Target, changed: (hasInterest: boolean) => void): Closable {
     const { subject } = target;
-    const watcher = { target, changed, hadInterest: target.hasInterest() };
+    const watcher = new Watcher(this, target, changed);
     const first = firstToken(subject);
     const group = this.#watchers.get(first) ?? new Map<Latin1, Set<Watcher>>();
     const watchers = group.get(subject) ?? new Set();
     this.#watchers.set(first, group.set(subject, watchers.add(watcher)));
     this.account.onInterestChange = this.#interestChanged;
-    return {
-      close: () => {
-        if (!watchers.delete(watcher)) return;
-        if (watchers.size === 0) group.delete(subject);
-        if (group.size === 0) this.#watchers.delete(first);
-        if (this.#watchers.size === 0) this.account.onInterestChange = null;
-      },
-    };
+    return watcher;
+  }
+
+  unwatch(watcher: Watcher): void {
+    const { subject } = watcher.target;
+    const first = firstToken(subject);
+    const group = this.#watchers.get(first);
+    const watchers = group?.get(subject);
+    if (group === undefined || watchers?.delete(watcher) !== true) return;
+    if (watchers.size === 0) group.delete(subject);
+    if (group.size === 0) this.#watchers.delete(first);
+    if (this.#watchers.size === 0) this.account.onInterestChange = null;
   }
 
   readonly #interestChanged = (pattern: Latin1): void => {

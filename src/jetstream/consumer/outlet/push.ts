@@ -26,7 +26,8 @@ export class PushOutlet implements Outlet {
   /** Whether the deliver subject has interest. */
   isBound = false;
   readonly #consumer: Consumer;
-  readonly #heartbeat: Deadline;
+  /** Null without `idle_heartbeat`. */
+  readonly #heartbeat: Deadline | null;
   readonly #interval: Millis;
   readonly #subscriptions: Closable[] = [];
   readonly #flowPrefix: Latin1 = "";
@@ -48,7 +49,7 @@ export class PushOutlet implements Outlet {
     const { config, stream, name } = consumer;
     this.#consumer = consumer;
     this.#interval = config.idle_heartbeat / NANOS_PER_MILLI;
-    this.#heartbeat = new Deadline(stream.host, () => this.#beat());
+    this.#heartbeat = this.#interval > 0 ? new Deadline(stream.host, () => this.#beat()) : null;
     this.#target = this.#makeTarget();
     this.#watcher = this.#watch();
     if (!config.flow_control) return;
@@ -106,7 +107,7 @@ export class PushOutlet implements Outlet {
 
   close(): void {
     this.#watcher.close();
-    this.#heartbeat.clear();
+    this.#heartbeat?.clear();
     for (const subscription of this.#subscriptions) subscription.close();
   }
 
@@ -129,8 +130,8 @@ export class PushOutlet implements Outlet {
     this.isBound = isBound;
     this.#lastSent = now;
     this.#consumer.inactivity.touch(now);
-    if (isBound && this.#interval > 0) this.#heartbeat.noLaterThan(now + this.#interval);
-    else this.#heartbeat.clear();
+    if (isBound) this.#heartbeat?.noLaterThan(now + this.#interval);
+    else this.#heartbeat?.clear();
   }
 
   #checkCongestion(): boolean {
@@ -163,7 +164,7 @@ export class PushOutlet implements Outlet {
       const isOverdue = now >= pending.time(pending.first) + this.#interval;
       if (isIdle || isOverdue) this.#requestFlowControl();
     }
-    this.#heartbeat.noLaterThan(this.#lastSent + this.#interval);
+    this.#heartbeat?.noLaterThan(this.#lastSent + this.#interval);
   }
 
   #requestFlowControl(): void {

@@ -4,6 +4,7 @@ import { NO_SLOT, PendingTable } from "./pending-table.ts";
 
 /** The `savedThrough` of a consumer without a journal. */
 const NOT_SAVED = -1;
+const NONE_EXHAUSTED: ReadonlyMap<number, number> = new Map();
 
 export class ConsumerState {
   /** The last consumer sequence that was used. Redeliveries take one too. */
@@ -21,13 +22,21 @@ export class ConsumerState {
   initialEnd = 0;
   /** Times are on the monotonic clock. */
   readonly pending = new PendingTable();
-  /** Deliveries by stream sequence, for the messages that reached `max_deliver` unacknowledged. */
-  readonly exhausted = new Map<number, number>();
+  #exhausted: Map<number, number> | null = null;
 
   /** The journal knows the pending messages up to this stream sequence. */
   savedThrough = NOT_SAVED;
   /** Stream sequences whose entry in the journal is out of date. */
   readonly changed: number[] = [];
+
+  /** Deliveries by stream sequence, for the messages that reached `max_deliver` unacknowledged. */
+  get exhausted(): ReadonlyMap<number, number> {
+    return this.#exhausted ?? NONE_EXHAUSTED;
+  }
+
+  addExhausted(sequence: number, deliveries: number): void {
+    (this.#exhausted ??= new Map()).set(sequence, deliveries);
+  }
 
   /** Forgets everything, so that the next delivery is `start` with consumer sequence 1. */
   restart(start: number): void {
@@ -35,7 +44,7 @@ export class ConsumerState {
     this.deliveredStream = this.floorStream = start - 1;
     this.completeFrom = start;
     this.pending.clear();
-    this.exhausted.clear();
+    this.#exhausted?.clear();
   }
 
   /** HOT PATH. Records the first delivery of a message. */
@@ -70,7 +79,7 @@ export class ConsumerState {
   /** Gives up on a message. As in nats-server, the floor stays until the next acknowledgement. */
   exhaust(slot: number): void {
     const sequence = this.pending.sequence(slot);
-    this.exhausted.set(sequence, this.pending.deliveries(slot));
+    this.addExhausted(sequence, this.pending.deliveries(slot));
     this.pending.remove(slot);
     // The journal finds new entries only in `pending`, so this one is noted even if it is new.
     if (this.savedThrough !== NOT_SAVED) this.changed.push(sequence);
@@ -78,7 +87,7 @@ export class ConsumerState {
 
   /** Returns whether the message had reached `max_deliver`. */
   forgetExhausted(sequence: number): boolean {
-    if (this.exhausted.size === 0 || !this.exhausted.delete(sequence)) return false;
+    if (this.#exhausted?.delete(sequence) !== true) return false;
     this.#note(sequence);
     return true;
   }

@@ -70,7 +70,7 @@ export class Journal {
     const offset = this.#clockOffset();
     for (const [sequence, entry] of [...entries].sort(([a], [b]) => a - b)) {
       const { deliveries, consumerSequence, time } = entry;
-      if (consumerSequence === 0) state.exhausted.set(sequence, deliveries);
+      if (consumerSequence === 0) state.addExhausted(sequence, deliveries);
       else state.pending.add(sequence, consumerSequence, time - offset, deliveries);
     }
     if (this.#store !== null) this.#markSaved();
