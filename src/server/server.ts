@@ -28,6 +28,7 @@ import { warmUpSoon } from "./listen/warm-up.ts";
 import { Authentication } from "./login/authentication.ts";
 import { authenticationHost } from "./node/authentication-host.ts";
 import { applyAccounts } from "./accounts/accounts.ts";
+import type { ProfileName } from "./system/profilez.ts";
 import { System } from "./system/system.ts";
 import { date, now, watchClock } from "./clock.ts";
 import { Connection, ConnectionHub } from "./connection.ts";
@@ -499,8 +500,8 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
     return this.#monitoring.state();
   }
 
-  async profileCpu(duration: number): Promise<Uint8Array> {
-    return (await import("./node/diagnostics/cpu-profile.ts")).profileCpu(duration);
+  async profile(name: ProfileName, duration: number): Promise<Uint8Array> {
+    return (await import("./node/diagnostics/profiler.ts")).recordProfile(name, duration);
   }
 
   #engineOptions(): EngineOptions {

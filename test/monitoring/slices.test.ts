@@ -70,7 +70,7 @@ slowTest("no request on the system account looks at much at once, whoever asks",
   const services = new SystemServices(bus, {
     requestReload: () => Promise.resolve(),
     log: () => {},
-    profileCpu: () => Promise.resolve(new Uint8Array(0)),
+    profile: () => Promise.resolve(new Uint8Array(0)),
     publishStatsz: () => {},
     countElsewhere: (_, done) => done(0),
   });

@@ -24,7 +24,7 @@ export class System {
     this.#services = new SystemServices(this.bus, {
       requestReload: () => host.onReloadRequest?.() ?? Promise.reject(new Error(NO_FILE)),
       log: (level, label, text) => host.log(level, label, text),
-      profileCpu: (duration) => host.profileCpu(duration),
+      profile: (name, duration) => host.profile(name, duration),
       publishStatsz: () => this.events.publishStatsz(),
       countElsewhere: (request, done) => this.peers.countSubscribers(request, done),
     });

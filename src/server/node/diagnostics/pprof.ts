@@ -1,5 +1,5 @@
-/** Converts V8's CPU profile to pprof's protocol buffer, which `go tool pprof` reads. */
-import type { Profiler } from "node:inspector";
+/** Encodes a call tree as pprof's protocol buffer, which `go tool pprof` reads. */
+import type { Millis } from "../../../core/index.ts";
 
 /** The field numbers of the messages in pprof's `profile.proto`. */
 const PROFILE = { sampleType: 1, sample: 2, location: 4, function: 5, string: 6, duration: 10 };
@@ -9,24 +9,40 @@ const LOCATION = { id: 1, line: 4 };
 const LINE = { function: 1, line: 2 };
 const FUNCTION = { id: 1, name: 2, file: 4 };
 
-const NANOS_PER_MICRO = 1000;
+const NANOS_PER_MILLI = 1e6;
 
-export function encodePprof(profile: Profiler.Profile, sampleMicros: number): Buffer {
+export interface CallNode {
+  /** `lineNumber` counts from 0, as in V8. */
+  readonly callFrame: { functionName: string; url: string; lineNumber: number };
+  /** What this function used itself, without its callees. */
+  readonly value: number;
+  readonly children: readonly CallNode[];
+}
+
+interface Profile {
+  /** The name and the unit of the values. */
+  readonly type: string;
+  readonly unit: string;
+  readonly duration: Millis;
+  readonly roots: readonly CallNode[];
+}
+
+export function encodePprof({ type, unit, duration, roots }: Profile): Buffer {
   const strings = new Map([["", 0]]);
   const intern = (text: string): number => {
     if (!strings.has(text)) strings.set(text, strings.size);
     return strings.get(text) ?? 0;
   };
-  const parents = new Map<number, number>();
-  for (const { id, children = [] } of profile.nodes) {
-    for (const child of children) parents.set(child, id);
-  }
-  const type = [int(VALUE_TYPE.type, intern("cpu")), int(VALUE_TYPE.unit, intern("nanoseconds"))];
   const fields = [
-    nested(PROFILE.sampleType, type),
-    int(PROFILE.duration, Math.round((profile.endTime - profile.startTime) * NANOS_PER_MICRO)),
+    nested(PROFILE.sampleType, [
+      int(VALUE_TYPE.type, intern(type)),
+      int(VALUE_TYPE.unit, intern(unit)),
+    ]),
+    int(PROFILE.duration, Math.round(duration * NANOS_PER_MILLI)),
   ];
-  for (const { id, callFrame, hitCount = 0 } of profile.nodes) {
+  let lastId = 0;
+  const add = ({ callFrame, value, children }: CallNode, callers: readonly Buffer[]): void => {
+    const id = ++lastId;
     const { functionName, url, lineNumber } = callFrame;
     const line = [int(LINE.function, id), int(LINE.line, Math.max(0, lineNumber + 1))];
     fields.push(
@@ -37,14 +53,11 @@ export function encodePprof(profile: Profiler.Profile, sampleMicros: number): Bu
       ]),
       nested(PROFILE.location, [int(LOCATION.id, id), nested(LOCATION.line, line)]),
     );
-    if (hitCount === 0 || functionName === "(idle)") continue;
-    const sample = [int(SAMPLE.value, hitCount * sampleMicros * NANOS_PER_MICRO)];
-    // The stack goes from the sampled function up to, but not including, V8's root node.
-    for (let at = id; parents.has(at); at = parents.get(at) ?? 0) {
-      sample.push(int(SAMPLE.location, at));
-    }
-    fields.push(nested(PROFILE.sample, sample));
-  }
+    const stack = [int(SAMPLE.location, id), ...callers];
+    if (value > 0) fields.push(nested(PROFILE.sample, [int(SAMPLE.value, value), ...stack]));
+    for (const child of children) add(child, stack);
+  };
+  for (const root of roots) add(root, []);
   for (const text of strings.keys()) fields.push(nested(PROFILE.string, [Buffer.from(text)]));
   return Buffer.concat(fields);
 }
