@@ -1,10 +1,18 @@
 /** The subscription of one account to `$JS.API.>`, which hands requests to the dispatcher. */
-import { clientInfoJson, latin1Bytes, type Link, SERVED_IN_ACCOUNT } from "../../core/index.ts";
+import {
+  clientInfoJson,
+  KIND_CLIENT,
+  latin1Bytes,
+  type Link,
+  SERVED_IN_ACCOUNT,
+  utf8Bytes,
+} from "../../core/index.ts";
 import type { Message } from "../../core/model/message.ts";
 import {
   type ApiRequest,
   headerOf,
   type Inbound,
+  Outbound,
   replyOf,
   send,
   subjectOf,
@@ -19,7 +27,11 @@ const SOURCING_REPLY = /^(\$JSC\.R|_R_)\./;
 export class ApiListener extends Listener {
   constructor(bus: AccountBus, submit: (request: ApiRequest) => void) {
     const { scheduler } = bus.context;
-    super(scheduler, (message) => submit(requestOf(bus, message, scheduler.sender)));
+    super(scheduler, (message) => {
+      const request = requestOf(bus, message, scheduler.sender);
+      showToSystemAccount(bus, request);
+      submit(request);
+    });
   }
 
   /** HOT PATH: pull requests and direct gets match this subscription too. */
@@ -29,6 +41,27 @@ export class ApiListener extends Listener {
     if (source === null && !SOURCING_REPLY.test(replyOf(m))) return 0;
     return super.receive(source, m);
   }
+}
+
+/**
+ * Copies a request to this server's subscribers in the system account, which is how
+ * `nats server watch api` sees it. No link gets the copy, because nats-server would execute it.
+ */
+function showToSystemAccount({ account, context }: AccountBus, request: ApiRequest): void {
+  const { engine, sender, scheduler } = context;
+  const system = engine.accounts.get(engine.options.systemAccount);
+  if (system === undefined || system === account || system.clients.size === 0) return;
+  const watchers = system.sublist
+    .buckets(request.subject)
+    .flatMap(({ values }) => [...values])
+    .filter(({ link, queue }) => link.kind === KIND_CLIENT && queue === "");
+  if (watchers.length === 0) return;
+  const copy = new Outbound()
+    .setSubject(latin1Bytes(request.subject))
+    .setHeader(utf8Bytes(`NATS/1.0\r\nNats-Request-Info: ${request.client()}\r\n\r\n`))
+    .setBody(request.body);
+  for (const watcher of watchers) sender.deliverTo(watcher, copy);
+  scheduler.needsFlush();
 }
 
 function hasPrefix({ bytes, subjectStart, subjectEnd }: Message, prefix: Uint8Array): boolean {

@@ -15,7 +15,7 @@ import {
 import type { Match, MatchResult } from "../../core/model/account/match.ts";
 import { copyBytes } from "../../core/model/flow/outbox.ts";
 import { Message } from "../../core/model/message.ts";
-import { countOut } from "../../core/routing/deliver/deliver-one.ts";
+import { countOut, deliverToSub } from "../../core/routing/deliver/deliver-one.ts";
 import { deliver } from "../../core/routing/deliver/deliver.ts";
 import { deliverFromPeer } from "../../core/routing/rewrite/stored-subject.ts";
 import { hashBytes } from "../../core/subject/hash.ts";
@@ -87,6 +87,13 @@ export class Sender {
     const m = this.#layOut(out, null, false);
     m.hash = this.hash(m.bytes, 0, m.subjectEnd);
     this.#deliver(m, match);
+    m.release();
+  }
+
+  /** Gives a message to one subscription, without routing it. */
+  deliverTo(sub: Subscription, out: Outbound): void {
+    const m = this.#layOut(out, null, false);
+    deliverToSub(this.#engine, null, m, sub, "");
     m.release();
   }
 

@@ -114,3 +114,24 @@ test("the system account's services report JetStream", async (t) => {
   );
   assert.equal((await ask("ACCOUNT.X.JSZ")).error.description, 'account "X" not found');
 });
+
+test("subscribers in the system account see the API requests of other accounts", async (t) => {
+  const server = await hosting(t);
+  const system = await Client.of(t, server, { user: "sys", pass: "p" });
+  const other = await Client.of(t, server, { user: "b", pass: "p" });
+  const seen: unknown[] = [];
+  for (const { nc } of [system, other]) {
+    nc.subscribe("$JS.API.STREAM.>", {
+      callback: (_, { subject, reply, headers, data }) => {
+        const { acc } = JSON.parse(headers?.get("Nats-Request-Info") ?? "{}");
+        seen.push([nc === system.nc, subject, reply ?? "", acc, Buffer.from(data).toString()]);
+      },
+    });
+    await nc.flush();
+  }
+  const client = await Client.of(t, server, { user: "a", pass: "p" });
+  await client.ok("INFO");
+  assert.equal((await client.ok("STREAM.INFO.S", { offset: 0 })).state.messages, 1);
+  await Promise.all([system.nc.flush(), other.nc.flush()]);
+  assert.deepEqual(seen, [[true, "$JS.API.STREAM.INFO.S", "", "A", '{"offset":0}']]);
+});
