@@ -7,19 +7,18 @@ export type MetricType = "counter" | "gauge" | "untyped";
 
 /** The number of samples in one chunk of output. */
 const SAMPLES_PER_CHUNK = 128;
+const NEEDS_ESCAPE = /[^ !#-[\]-~]/;
 
 /**
  * Formats a label set, such as `{account="A"}`. Control characters other than a line feed have no
- * escape in this format, so they appear as they do in the log.
+ * escape in this format, so they appear as they do in the log. `base` is a label set to extend.
  */
-export function labelSet(labels: Readonly<Record<string, string | number>>): string {
+export function labelSet(labels: Readonly<Record<string, string | number>>, base = ""): string {
+  let text = base.slice(0, -1);
+  for (const name in labels)
+    text += `${text === "" ? "{" : ","}${name}="${escaped(String(labels[name]))}"`;
   // Joining gives one flat string, which every sample with these labels then copies cheaply.
-  const parts: string[] = [];
-  for (const name in labels) {
-    parts.push(parts.length === 0 ? "{" : ",", name, '="', escaped(String(labels[name])), '"');
-  }
-  if (parts.length > 0) parts.push("}");
-  return parts.join("");
+  return text === "" ? "" : [text, "}"].join("");
 }
 
 /**
@@ -29,21 +28,16 @@ export function labelSet(labels: Readonly<Record<string, string | number>>): str
 export class DistinctLabels {
   readonly #counts = new Map<string, number>();
 
-  /** `labels` comes from `labelSet`, and is not empty. */
+  /** `labels` comes from `labelSet`. */
   of(labels: string): string {
     const count = (this.#counts.get(labels) ?? 0) + 1;
     this.#counts.set(labels, count);
-    return count === 1 ? labels : withLabel(labels, "duplicate", count);
+    return count === 1 ? labels : labelSet({ duplicate: count }, labels);
   }
 }
 
-/** Adds a label to a label set that is not empty. */
-export function withLabel(labels: string, name: string, value: string | number): string {
-  return [labels.slice(0, -1), ",", name, '="', escaped(String(value)), '"}'].join("");
-}
-
 function escaped(value: string): string {
-  if (!/[^ !#-[\]-~]/.test(value)) return value;
+  if (!NEEDS_ESCAPE.test(value)) return value;
   const lines = value.split("\n").map((line) => printable(line).replace(/["\\]/g, "\\$&"));
   return lines.join("\\n");
 }
@@ -72,11 +66,21 @@ export class Metric {
   }
 
   *chunks(): Generator<string> {
+    // Joining the parts builds no string per line.
+    const parts = [this.#header];
     for (let from = 0; from < this.#values.length; from += SAMPLES_PER_CHUNK) {
-      const lines = this.#values
-        .slice(from, from + SAMPLES_PER_CHUNK)
-        .map((value, at) => `${this.#name}${this.#labels[from + at]} ${numberText(value)}\n`);
-      yield `${from === 0 ? this.#header : ""}${lines.join("")}`;
+      const end = Math.min(this.#values.length, from + SAMPLES_PER_CHUNK);
+      let at = 1;
+      for (let i = from; i < end; i++) {
+        parts[at++] = this.#name;
+        parts[at++] = this.#labels[i] ?? "";
+        parts[at++] = " ";
+        parts[at++] = numberText(this.#values[i] ?? NaN);
+        parts[at++] = "\n";
+      }
+      parts.length = at;
+      yield parts.join("");
+      parts[0] = "";
     }
   }
 }

@@ -70,11 +70,19 @@ export class BackgroundSamples {
         bytesOut: link.outBytes,
       };
       const rtt = link !== null && link.rtt > 0 ? link.rtt : null;
-      const point = { ...track.meter.read(totals, now), rtt, spool: spool?.state.bytes };
-      for (const [i, column] of COLUMNS.entries()) track.values[from + i] = point[column] ?? NaN;
+      const rates = track.meter.read(totals, now);
+      COLUMNS.forEach((column, i) => {
+        const value =
+          column === "rtt" ? rtt : column === "spool" ? spool?.state.bytes : rates?.[column];
+        track.values[from + i] = value ?? NaN;
+      });
     };
-    const byRemote = new Map(spools.map((spool) => [spool.remoteId, spool]));
-    const byLink = new Map(spools.map((spool) => [spool.link, spool]));
+    const byRemote = new Map<number | null, SpoolView>();
+    const byLink = new Map<Link | null, SpoolView>();
+    yield* each(spools, (spool) => {
+      byRemote.set(spool.remoteId, spool);
+      byLink.set(spool.link, spool);
+    });
     yield* each(remotes, ({ id, state, link }) =>
       record(remoteKey(id), state === "up" ? link : null, byRemote.get(id)),
     );

@@ -1,5 +1,5 @@
 /** The `frond_*` metrics: remotes, incoming links, spools, mirrors and sources, and the process. */
-import { DistinctLabels, labelSet, withLabel } from "../../core/bytes/prometheus.ts";
+import { DistinctLabels, labelSet } from "../../core/bytes/prometheus.ts";
 import { DIALLER_STATES } from "../../core/links/dialler.ts";
 import { each, type Link, type Task } from "../../core/index.ts";
 import { hasDuplicateName, pendingBytes } from "../endpoints/linkz.ts";
@@ -52,19 +52,22 @@ const HELP = {
 
 type Name = keyof typeof HELP;
 
-/** `server_name` identifies the server, because its ID changes at every start. */
-function labelsOf({ state }: Scrape, labels: Labels = {}): string {
-  return labelSet({ server_name: state.engine.options.serverName, ...labels });
+function labelsOf({ serverNameLabel }: Scrape, labels: Labels = {}): string {
+  return labelSet(labels, serverNameLabel);
 }
+
+/** The full names, so that a sample allocates no name. */
+const FULL_NAMES = new Map(Object.keys(HELP).map((name) => [name, `frond_${name}`]));
 
 function add(
   { out }: Scrape,
   labels: string,
   values: Partial<Record<Name, number | boolean | null>>,
 ): void {
-  for (const [name, value] of Object.entries(values)) {
+  let name: Name;
+  for (name in values) {
     const type = name.endsWith("_total") ? "counter" : "gauge";
-    out.metric(`frond_${name}`, type, HELP[name as Name]).add(labels, value);
+    out.metric(FULL_NAMES.get(name) ?? "", type, HELP[name]).add(labels, values[name] ?? null);
   }
 }
 
@@ -128,7 +131,7 @@ function addRemote(scrape: Scrape, labels: string, remote: RemoteView): void {
     link_pending_bytes: link === null ? 0 : pendingBytes(link),
   });
   for (const one of Object.keys(DIALLER_STATES)) {
-    add(scrape, withLabel(labels, "state", one), { link_state: one === state });
+    add(scrape, labelSet({ state: one }, labels), { link_state: one === state });
   }
 }
 
@@ -151,7 +154,7 @@ function addSpool(scrape: Scrape, labels: string, { state, limits }: SpoolView):
     no_interest: noInterest,
   };
   for (const [reason, count] of Object.entries({ ...counts, damaged: state.damaged })) {
-    add(scrape, withLabel(labels, "reason", reason), {
+    add(scrape, labelSet({ reason }, labels), {
       link_spool_discarded_messages_total: count,
     });
   }

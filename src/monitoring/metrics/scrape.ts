@@ -24,9 +24,12 @@ export class Scrape {
   readonly out = new MetricsWriter();
   /** The value of the `server_id` label. */
   readonly serverId: string;
+  /** The label set that all `frond_*` metrics extend. The server's ID changes at every start. */
+  readonly serverNameLabel: string;
   /** Whether to report every connection separately. */
   readonly hasConnections: boolean;
   readonly jsz: { accounts: boolean; streams: boolean; consumers: boolean };
+  readonly #serverIdLabel: string;
   readonly #prefix: string;
   /** The metrics by group and key, so that a sample allocates no name. */
   readonly #groups = new Map<string, Map<string, Metric>>();
@@ -36,6 +39,8 @@ export class Scrape {
     const { serverId, serverName } = state.engine.options;
     this.state = state;
     this.serverId = queryBool(query, "use_internal_server_name") ? serverName : serverId;
+    this.#serverIdLabel = labelSet({ server_id: this.serverId });
+    this.serverNameLabel = labelSet({ server_name: serverName });
     this.hasConnections = queryBool(query, "connz_detailed");
     this.#prefix = queryText(query, "prefix");
     if (this.#prefix !== "" && (this.#prefix.length > MAX_PREFIX || !isMetricName(this.#prefix))) {
@@ -53,7 +58,7 @@ export class Scrape {
 
   /** The label set of an exporter metric, which always has `server_id`. */
   labels(labels: Labels = {}): string {
-    return labelSet({ server_id: this.serverId, ...labels });
+    return labelSet(labels, this.#serverIdLabel);
   }
 
   /** Adds exporter metrics named `<group>_<key>`. `?prefix=` replaces the group's first word. */

@@ -8,7 +8,13 @@ import { joinHostPort } from "../../transports/address-format.ts";
 import { type IncomingMessage, type OutgoingHttpHeaders, type ServerResponse } from "node:http";
 import { type Server as TcpServer, type Socket } from "node:net";
 import { type LogLevel, type Millis, stackOf, type Task } from "../../core/index.ts";
-import { answer, countRequest, normalBasePath, type MonitorState } from "../../monitoring/index.ts";
+import {
+  answer,
+  countRequest,
+  normalBasePath,
+  type MonitorReply,
+  type MonitorState,
+} from "../../monitoring/index.ts";
 import {
   bind,
   type BoundAddress,
@@ -25,6 +31,8 @@ import { HardenedHttpServer } from "../../transports/node/http/hardened-server.t
 
 /** The estimated memory of a queued request, excluding its URL. */
 const REQUEST_BYTES = 1024;
+/** Beyond this backlog, a streamed response waits outside the JavaScript heap. */
+const MAX_QUEUED_TEXT = 128 * 1024;
 
 export interface MonitorOptions {
   readonly host: string;
@@ -202,6 +210,20 @@ function handle(
   const endpoint = withoutBase(path, normalBasePath(options.basePath));
   if (options.dashboard?.(endpoint, request, response) === true) return;
   countRequest(options.requests, endpoint);
+  const ask = <A>(text: string | null, work: () => Task<A>, done: (made: A) => void): void => {
+    const bytes = REQUEST_BYTES + url.length;
+    if (options.slices.ask({ who: options, text, bytes, work, answer: done })) return;
+    report(options, "max_waiting_requests");
+    response.writeHead(503).end("too many requests are queued\n");
+  };
+  if (endpoint === "/metrics") {
+    ask(
+      null,
+      () => streamPage(options, endpoint, search, response),
+      () => {},
+    );
+    return;
+  }
   const send = ({ status, headers, body }: Page): void => {
     response.writeHead(status, { ...headers, "Content-Length": body.length });
     response.end(request.method === "HEAD" ? undefined : body);
@@ -210,32 +232,57 @@ function handle(
     send(latest.answer as Page);
     return;
   }
-  const isTaken = options.slices.ask({
-    who: options,
-    text: url,
-    bytes: REQUEST_BYTES + url.length,
-    work: () => pageOf(options, endpoint, search),
-    answer: (page) => {
+  ask(
+    url,
+    () => pageOf(options, endpoint, search),
+    (page) => {
       if (waiting.length > 0) latest.keep(url, page.madeAt, page);
       send(page);
     },
-  });
-  if (isTaken) return;
-  report(options, "max_waiting_requests");
-  response.writeHead(503).end("too many requests are queued\n");
+  );
+}
+
+function* replyOf(options: MonitorOptions, path: string, search: string): Task<MonitorReply> {
+  const reply = yield* answer(options.state(), path, queryOf(search));
+  if (reply.warning !== null) options.log("warn", reply.warning);
+  return reply;
 }
 
 function* pageOf(options: MonitorOptions, path: string, search: string): Task<Page> {
   const madeAt = performanceNow();
   try {
-    const reply = yield* answer(options.state(), path, queryOf(search));
-    if (reply.warning !== null) options.log("warn", reply.warning);
-    const { status, headers } = reply;
-    return { status, headers, body: yield* encoded(reply.body), madeAt };
+    const { status, headers, body } = yield* replyOf(options, path, search);
+    return { status, headers, body: yield* encoded(body), madeAt };
   } catch (error) {
-    const text = stackOf(error);
-    options.log("error", `monitoring: ${path}: ${text}`);
+    options.log("error", `monitoring: ${path}: ${stackOf(error)}`);
     return { status: 500, headers: {}, body: new Uint8Array(0), madeAt };
+  }
+}
+
+/**
+ * Writes a page while it is produced. A buffer for the whole page would outlive the young
+ * generation, so regular requests for a large page would cause full garbage collections.
+ */
+function* streamPage(
+  options: MonitorOptions,
+  path: string,
+  search: string,
+  response: ServerResponse,
+): Task {
+  if (response.destroyed) return;
+  try {
+    const { status, headers, body } = yield* replyOf(options, path, search);
+    response.writeHead(status, headers);
+    for (const text of body) {
+      if (response.destroyed) return;
+      response.write(response.writableLength < MAX_QUEUED_TEXT ? text : Buffer.from(text));
+      yield;
+    }
+    response.end();
+  } catch (error) {
+    options.log("error", `monitoring: ${path}: ${stackOf(error)}`);
+    if (response.headersSent) response.destroy();
+    else response.writeHead(500).end();
   }
 }
 

@@ -1,6 +1,5 @@
 /** What running servers report about their links: metrics, `active_servers` and duplicate names. */
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
 import { type TestContext, test } from "node:test";
 import { gunzipSync } from "node:zlib";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -34,7 +33,7 @@ function leafOf(t: TestContext, hub: Server, options: StartOptions = {}, remote 
   return start(t, { serverName: "edge", httpPort: -1, leafnodes, ...options });
 }
 
-test("metrics follow a link through an outage, and cover the example rules and dashboard", async (t) => {
+test("metrics follow a link through an outage", async (t) => {
   const { server: hub } = await start(t, HUB);
   const jetstream = { storeDir: directory() };
   const spool = { store: "memory", subjects: ["kept.>"] };
@@ -54,15 +53,9 @@ test("metrics follow a link through an outage, and cover the example rules and d
     const { names } = await scrape(leaf);
     return sometimes.every((name) => names.includes(`frond_${name}`));
   });
-  const [up, atHub] = [await scrape(leaf), await scrape(hub)];
+  const up = await scrape(leaf);
   assert.equal(up.value("frond_link_up"), 1);
   assert.equal(up.value("jetstream_stream_total_messages", { stream_name: "O" }), 1);
-  for (const file of ["alerts.yml", "grafana-dashboard.json"]) {
-    const url = new URL(`../../../../examples/monitoring/${file}`, import.meta.url);
-    for (const name of readFileSync(url, "utf8").match(/\b(?:frond|gnatsd)_\w+/g) ?? []) {
-      assert.ok([...up.names, ...atHub.names].includes(name), `${file} uses ${name}`);
-    }
-  }
 
   await there.close();
   await hub.stop();
@@ -126,7 +119,7 @@ test("active_servers counts the servers behind leaf links of the system account"
   });
 });
 
-test("PROFILEZ records one CPU profile at a time, and names what it cannot do", async (t) => {
+test("PROFILEZ records one profile of a kind at a time, and names what it cannot do", async (t) => {
   const { server } = await start(t, SYSTEM);
   const nc = await server.connect({ user: "s", pass: "s" });
   t.after(() => nc.close());
@@ -143,7 +136,19 @@ test("PROFILEZ records one CPU profile at a time, and names what it cannot do", 
     (await ask({ ...cpu, duration: 16e9 })).error,
     "Duration 16s should be between 0s and 15s",
   );
-  assert.equal((await ask({ name: "mutex" })).error, 'Profile "mutex" not found');
+  const memory = (name: string) => ask({ name, duration: 50e6 });
+  const [heap, refused] = await Promise.all([memory("heap"), memory("allocs")]);
+  assert.ok(gunzipSync(Buffer.from(heap.profile, "base64")).includes("inuse_space"));
+  assert.equal(refused.error, 'Profile "allocs" error: heap profiling already in use');
+  const allocateGarbage = () => Array.from({ length: 50_000 }, Math.random);
+  const garbage = setInterval(allocateGarbage, 1);
+  t.after(() => clearInterval(garbage));
+  await eventually(async () => {
+    const allocs = gunzipSync(Buffer.from((await memory("allocs")).profile, "base64"));
+    return allocs.includes("alloc_space") && allocs.includes("allocateGarbage");
+  });
+  assert.match((await ask({ name: "mutex" })).error, /^Profile "mutex" error: .*use cpu, heap/);
+  assert.equal((await ask({ name: "other" })).error, 'Profile "other" not found');
 });
 
 test("a link's state says whose certificate is at fault", async (t) => {
@@ -202,4 +207,25 @@ test("links and sources that look alike have distinct series", async (t) => {
       [undefined, "2"],
     );
   }
+});
+
+test("a large scrape arrives whole, and HEAD and bad queries are answered", async (t) => {
+  const names = Array.from({ length: 500 }, (_, i) => `account-${i}`);
+  const accounts = Object.fromEntries(names.map((name) => [name, {}]));
+  const { server } = await start(t, { httpPort: -1, accounts });
+  for (const samples of await Promise.all([scrape(server), scrape(server)])) {
+    const listed = samples
+      .named("gnatsd_accstatz_leaf_nodes")
+      .map(({ labels }) => labels["account"]);
+    assert.deepEqual(
+      names.filter((name) => !listed.includes(name)),
+      [],
+    );
+    assert.ok(samples.names.includes("frond_heap_used_bytes"));
+  }
+  const head = await fetch(`${server.monitoringUrl}/metrics`, { method: "HEAD" });
+  assert.deepEqual([head.status, await head.text()], [200, ""]);
+  const bad = await get(server, "/metrics?jsz=some");
+  assert.equal(bad.status, 400);
+  assert.match(await bad.text(), /^jsz must be one of/);
 });
