@@ -8,8 +8,11 @@ import {
   explainGateway,
   explainMember,
   gather,
+  isSubset,
   isValidLiteral,
   type Latin1,
+  latin1ToUtf8,
+  quoteText,
   remoteRule,
   utf8ToLatin1,
   type Account,
@@ -152,7 +155,7 @@ export function* explainSubject(state: ExplainState, options: ExplainOptions): T
     gateways: account === undefined ? [] : yield* gateways(state, account, subject),
     notes: [
       ...spools.map(spoolNote),
-      ...notes(state, name, links),
+      ...notes(account, subject, links),
       ...(advice === null ? [] : [advice]),
     ],
   };
@@ -324,11 +327,17 @@ function verdict(state: ExplainState, { crosses, reasons, note }: Verdict): Expl
   };
 }
 
-function notes(state: ExplainState, name: string, links: readonly ExplainedLink[]): string[] {
+function notes(
+  account: Account | undefined,
+  subject: Latin1,
+  links: readonly ExplainedLink[],
+): string[] {
   const found: string[] = [];
-  const account = state.engine.accounts.get(name);
-  if (account !== undefined && account.mappings !== null) {
-    found.push("the account has mappings or service imports, which may rewrite the subject first");
+  const mapping = account?.mappings?.sources.find((source) => isSubset(subject, source));
+  if (mapping !== undefined) {
+    found.push(
+      `the account's mapping of ${quoteText(latin1ToUtf8(mapping))} may rewrite the subject first`,
+    );
   }
   if (links.some((link) => link.remoteId === null)) {
     found.push(

@@ -41,10 +41,7 @@ test("a message crosses where someone asked for it, and is stopped by missing in
   assert.deepEqual(rules(pair.leaf, "a.b"), { out: [], in: ["echo"] });
   assert.deepEqual(rules(pair.hub, "a.b"), { out: ["no-interest"], in: [] });
   const [found] = finish(explain(pair.leaf.engine.global, utf8ToLatin1("c")));
-  assert.equal(
-    found?.out.reasons[0]?.text,
-    '"hub" has not asked for it: no subscription there covers "c"',
-  );
+  assert.equal(found?.out.reasons[0]?.text, '"hub" has no subscription that matches "c"');
 });
 
 test("the remote's own lists are named with their entry", () => {

@@ -272,6 +272,8 @@ function remember(m: Message, match: Match, cache: MatchCache<Match>): Match {
 }
 
 export interface Mappings {
+  /** The source patterns. The first that matches a subject applies. */
+  readonly sources: readonly Latin1[];
   /**
    * Returns true if a mapping delivered or dropped the message, so the caller must not deliver it.
    */

@@ -79,10 +79,10 @@ function* explainIn(account: Account, subject: Latin1, member: Member, link: Lin
   let wanted = 0;
   yield* account.sublist.eachMatching(subject, () => wanted++);
   if (wanted > 0) {
-    const who = "other members or a hub, and a message takes one hop inside a cluster";
-    return stopped("one-hop", `only ${who}, have asked for it`);
+    const rule = "a message takes one hop inside a cluster";
+    return stopped("one-hop", `only other members or a hub subscribe to the subject, and ${rule}`);
   }
-  return stopped("no-interest", `nobody here has asked for it`);
+  return stopped("no-interest", "no subscription on this server matches the subject");
 }
 
 export function stopped(rule: Reason["rule"], text: string): Verdict {

@@ -97,7 +97,7 @@ function* explainIn(link: Link, subject: Latin1, entries: readonly InterestEntry
   if (isAnnounced) return stopped(reasons);
   const first = own ?? entries[0];
   if (first === undefined) {
-    const text = `nobody here has asked for it: no subscription covers ${goQuote(subject)}`;
+    const text = `no subscription on this server matches ${goQuote(subject)}`;
     reasons.push({ ...OF_ROUTING, rule: "no-interest", text });
   } else {
     const why = whyNotAnnounced(link, first, rule !== null);
@@ -120,7 +120,7 @@ function noInterestThere(link: Link, subject: Latin1): Reason {
   return {
     ...OF_ROUTING,
     rule: "no-interest",
-    text: `${peerName(link)} has not asked for it: no subscription there covers ${goQuote(subject)}${isolated}`,
+    text: `${peerName(link)} has no subscription that matches ${goQuote(subject)}${isolated}`,
   };
 }
 
