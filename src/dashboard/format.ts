@@ -28,7 +28,7 @@ export const rate = (value: number): string => SHORT.format(value < 10 ? value :
 export function size(bytes: number): string {
   const power = Math.min(SIZE_UNITS.length - 1, Math.floor(Math.log2(Math.max(1, bytes)) / 10));
   const value = bytes / 1024 ** power;
-  return `${Number(value.toFixed(power === 0 || value >= 100 ? 0 : 1))} ${SIZE_UNITS[power]}`;
+  return `${Number(value.toFixed(power === 0 || value >= 100 ? 0 : 1))}\u00a0${SIZE_UNITS[power]}`;
 }
 
 /** "540 of 10,000 msgs", or "540 msgs" without a limit. */

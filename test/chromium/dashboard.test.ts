@@ -46,7 +46,7 @@ test("the dashboard in Chromium", { skip: noChromium, timeout: HANG_TIMEOUT }, a
       .waitFor();
     await row("billing").getByText("3 msgs").waitFor();
     await row("billing")
-      .getByText(/B of \d+ [MG]iB/)
+      .getByText(/B of \d+\s[MG]iB/)
       .waitFor();
     await page.getByRole("heading", { name: "1 of 5 links is down" }).waitFor();
     await page.locator(".node.down").getByText("billing").waitFor();
