@@ -963,6 +963,7 @@ interface UiOptions {
     readonly token: string | null;
     readonly maxPages: number;
     readonly keepHistory: boolean;
+    readonly hosts: readonly string[];
 }
 
 interface ConfigHost$1 {

@@ -351,6 +351,8 @@ interface UiInput {
      * Record events and detailed charts of all links also while no page is open. Default: `false`.
      */
     readonly keepHistory?: boolean | undefined;
+    /** Host names under which a page without HTTPS may show other servers. */
+    readonly hosts?: string | readonly string[] | undefined;
 }
 interface AuthorizationInput {
     /** Users of the global account `$G`, each with a name and password or with an nkey. */

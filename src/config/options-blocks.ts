@@ -34,6 +34,8 @@ export interface UiInput {
    * Record events and detailed charts of all links also while no page is open. Default: `false`.
    */
   readonly keepHistory?: boolean | undefined;
+  /** Host names under which a page without HTTPS may show other servers. */
+  readonly hosts?: string | readonly string[] | undefined;
 }
 
 export interface AuthorizationInput {

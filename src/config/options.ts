@@ -456,4 +456,5 @@ export interface UiOptions {
   readonly token: string | null;
   readonly maxPages: number;
   readonly keepHistory: boolean;
+  readonly hosts: readonly string[];
 }

@@ -3,6 +3,7 @@ import { deepEqual, equal, match, ok, rejects } from "node:assert/strict";
 import { once } from "node:events";
 import { createServer, request } from "node:http";
 import type { AddressInfo } from "node:net";
+import { text } from "node:stream/consumers";
 import { test, type TestContext } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { finish } from "../../src/core/index.ts";
@@ -42,6 +43,16 @@ function post(server: Server, path: string, headers: Record<string, string> = {}
     const url = `${server.monitoringUrl}/ui/api/${path}`;
     request(url, { method: "POST", headers, agent: false }, (response) =>
       resolve(response.resume().statusCode),
+    )
+      .on("error", reject)
+      .end();
+  });
+}
+
+function get(server: Server, path: string, headers: Record<string, string>) {
+  return new Promise<string>((resolve, reject) => {
+    request(`${server.monitoringUrl}/ui/api/${path}`, { headers, agent: false }, (response) =>
+      resolve(text(response)),
     )
       .on("error", reject)
       .end();
@@ -271,6 +282,12 @@ test("dashboard: explain names the rule that stops a subject", async (t) => {
     equal((await fetch(`${leaf.monitoringUrl}/ui/api/explain?${query}`)).status, 400);
 });
 
+test("dashboard: explain mentions a mapping only if it matches the subject", async (t) => {
+  const server = await start(t, { mappings: { "old.*": "new.{{wildcard(1)}}" } });
+  deepEqual((await view(server, "explain", "subject=other")).notes, []);
+  match((await view(server, "explain", "subject=old.a")).notes.join(), /mapping of "old\.\*"/);
+});
+
 test("dashboard: the topology covers servers two links away on the system account", async (t) => {
   const system = {
     systemAccount: "SYS",
@@ -307,6 +324,23 @@ test("dashboard: the topology covers servers two links away on the system accoun
     ["far", "hub", "near"],
   );
   match(rows[0]?.problems[0]?.status ?? "", /rejected the credentials/);
+
+  // A page that points its own name at this server sees no more than the other endpoints show.
+  const namesOthers = async (headers: Record<string, string>) => {
+    const ask = (name: string) => get(near, name, headers);
+    const [servers, tree, status] = await Promise.all(["servers", "topology", "status"].map(ask));
+    const { hidesOthers, problemsElsewhere } = JSON.parse(status ?? "") as Views["status"];
+    const shown = [servers?.includes('"far"'), tree?.includes('"far"'), problemsElsewhere > 0];
+    deepEqual(shown, [!hidesOthers, !hidesOthers, !hidesOthers]);
+    return !hidesOthers;
+  };
+  for (const Host of ["localhost:8222", "10.0.0.1", "[::1]:8222"]) ok(await namesOthers({ Host }));
+  for (const Host of ["ops.test:8222", "127.0.0.1.ops.test", "localhost.ops.test", "a b"])
+    ok(!(await namesOthers({ Host, "X-Forwarded-Host": "localhost" })), Host);
+  ok(await namesOthers({ Host: "ops.test", "Sec-Fetch-Site": "same-origin" }));
+  await near.update({ ui: { hosts: ["Ops.test", "http://noc.test:80/ui/"] } });
+  for (const Host of ["ops.test:8222", "noc.test"]) ok(await namesOthers({ Host }), Host);
+  ok(!(await namesOthers({ Host: "x.ops.test" })));
 });
 
 test("dashboard: a hub with 1,000 leaf nodes is drawn small, with the broken one in view", () => {

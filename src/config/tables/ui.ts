@@ -2,7 +2,7 @@
 import { typeName } from "../language/value.ts";
 import type { UiOptions } from "../options.ts";
 import { defineSchema, type Kind } from "./rows.ts";
-import { flag, integer, text } from "./value-readers.ts";
+import { flag, integer, text, textList } from "./value-readers.ts";
 
 const token: Kind<string> = {
   label: text.label,
@@ -21,7 +21,7 @@ const pages: Kind<number> = {
   },
 };
 
-export const UI_DEFAULTS: UiOptions = { token: null, maxPages: 16, keepHistory: false };
+export const UI_DEFAULTS: UiOptions = { token: null, maxPages: 16, keepHistory: false, hosts: [] };
 
 export const UI = defineSchema<UiOptions>({
   name: "ui",
@@ -48,6 +48,13 @@ export const UI = defineSchema<UiOptions>({
       fallback: UI_DEFAULTS.keepHistory,
       reload: "hot",
       doc: "Record events and detailed charts of all links also while no page is open.",
+    },
+    hosts: {
+      aliases: [],
+      kind: textList("ui hosts"),
+      fallback: UI_DEFAULTS.hosts,
+      reload: "hot",
+      doc: "Host names under which a page without HTTPS may show other servers.",
     },
   },
 });

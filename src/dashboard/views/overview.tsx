@@ -18,6 +18,7 @@ import {
   spoolBytes,
   spoolCount,
 } from "../format.ts";
+import { HiddenServers } from "./servers.tsx";
 
 type Row = LinksView["rows"][number];
 
@@ -55,6 +56,7 @@ export function Overview({ status }: { status: Status }): VNode {
       <Problems status={status} />
       <Figures status={status} />
       <Topology />
+      {totalOf(status) > 0 && <HiddenServers status={status} />}
       <TableCard
         title="Links"
         note={

@@ -1,6 +1,6 @@
 /** Every server that answers on the system account. */
 import type { VNode } from "preact";
-import type { ServerRow } from "../../monitoring/dashboard/views.ts";
+import type { ServerRow, Status } from "../../monitoring/dashboard/views.ts";
 import { useView } from "../api.ts";
 import { Pair, Rate, State } from "../components/status.tsx";
 import { type Column, TableCard, useTable } from "../components/table.tsx";
@@ -40,17 +40,30 @@ const COLUMNS: readonly Column<ServerRow>[] = [
   { title: "Memory", look: "number", cell: (row) => size(row.memory) },
 ];
 
-export function Servers(): VNode {
+export function HiddenServers({ status }: { status: Status }): VNode | null {
+  if (!status.hidesOthers) return null;
+  return (
+    <p class="muted">
+      Other servers are hidden under this host name. Use HTTPS or an IP address, or configure{" "}
+      <code>{`ui { hosts: ["${location.hostname}"] }`}</code>.
+    </p>
+  );
+}
+
+export function Servers({ status }: { status: Status }): VNode {
   const table = useTable();
   return (
-    <TableCard
-      title="Servers"
-      note="All servers that answer on the system account"
-      state={table}
-      live={useView("servers", table.query)}
-      columns={COLUMNS}
-      rowKey={(row) => row.id}
-      empty="No server has answered."
-    />
+    <>
+      <HiddenServers status={status} />
+      <TableCard
+        title="Servers"
+        note="All servers that answer on the system account"
+        state={table}
+        live={useView("servers", table.query)}
+        columns={COLUMNS}
+        rowKey={(row) => row.id}
+        empty="No server has answered."
+      />
+    </>
   );
 }

@@ -64,6 +64,8 @@ export interface Status {
   readonly problems: readonly LinkRow[];
   /** The number of such links on other servers. */
   readonly problemsElsewhere: number;
+  /** Other servers are left out, because the request named an unknown host. */
+  readonly hidesOthers: boolean;
   readonly allowsActions: boolean;
 }
 

@@ -14,7 +14,7 @@ import { remoteReader } from "../../remotes/remote-reader.ts";
 import { Remotes } from "../../remotes/remotes.ts";
 import { Timer } from "../../timer.ts";
 import type { DashboardHost } from "./host.ts";
-import { authorize, SECURITY_HEADERS } from "./http.ts";
+import { authorize, isKnownHost, SECURITY_HEADERS } from "./http.ts";
 import { OpenPages } from "./open-pages.ts";
 import { Recording } from "./recording.ts";
 
@@ -51,7 +51,9 @@ export class Dashboard {
 
   /** `path` is the part after `/ui`. */
   async serve(path: string, request: IncomingMessage, response: ServerResponse): Promise<void> {
-    const { status, headers, body = "" } = await this.#route(path, request).catch(refusal);
+    const seesOthers = isKnownHost(request, this.#host.options.ui.hosts);
+    const reply = await this.#route(path, request, seesOthers).catch(refusal);
+    const { status, headers, body = "" } = reply;
     response.writeHead(status, {
       ...SECURITY_HEADERS,
       "Cache-Control": "no-store",
@@ -90,7 +92,7 @@ export class Dashboard {
     }
   }
 
-  async #route(path: string, request: IncomingMessage): Promise<Reply> {
+  async #route(path: string, request: IncomingMessage, seesOthers: boolean): Promise<Reply> {
     const query = new URLSearchParams(/\?(.*)/s.exec(request.url ?? "")?.[1]);
     const [, id, action] = ACTION.exec(path) ?? [];
     const methods = action !== undefined || path === "/api/close" ? ["POST"] : ["GET", "HEAD"];
@@ -103,11 +105,11 @@ export class Dashboard {
       this.#pages.close(query.get("page") ?? "");
       return { status: 204 };
     }
-    if (path.startsWith("/api/")) return this.#view(path.slice("/api/".length), query);
+    if (path.startsWith("/api/")) return this.#view(path.slice("/api/".length), query, seesOthers);
     return asset(path.slice(1) || "index.html", request);
   }
 
-  async #view(name: string, query: URLSearchParams): Promise<Reply> {
+  async #view(name: string, query: URLSearchParams, seesOthers: boolean): Promise<Reply> {
     const { maxPages } = this.#host.options.ui;
     if (!this.#pages.admit(query.get("page") ?? "", maxPages, now())) {
       const limit = `ui { max_pages } is ${maxPages}`;
@@ -116,25 +118,32 @@ export class Dashboard {
     this.#lastRequest = now();
     const recording = this.#started();
     if (!Object.hasOwn(recording.views, name)) throw new MonitorError(404, "page not found");
-    recording.poller.poll();
+    if (seesOthers) recording.poller.poll();
     await recording.ready;
     query.delete("page");
-    const text = `${name}?${query.toString()}`;
+    const text = `${seesOthers} ${name}?${query.toString()}`;
     return new Promise((resolve, reject) => {
       const isTaken = this.#host.slices.ask({
         who: this,
         text,
         bytes: REQUEST_BYTES + text.length,
-        work: () => this.#render(recording, name as keyof Views, query),
+        work: () => this.#render(recording, name as keyof Views, query, seesOthers),
         answer: resolve,
       });
       if (!isTaken) reject(new MonitorError(503, "too many requests are queued"));
     });
   }
 
-  *#render({ views }: Recording, name: keyof Views, query: URLSearchParams): Task<Reply> {
+  *#render(
+    { views, poller }: Recording,
+    name: keyof Views,
+    query: URLSearchParams,
+    seesOthers: boolean,
+  ): Task<Reply> {
     try {
-      const body = JSON.stringify(yield* views[name](this.#host.monitorState(), query), escapeText);
+      const others = seesOthers ? poller.fleet.servers : null;
+      const view = yield* views[name](this.#host.monitorState(), query, others);
+      const body = JSON.stringify(view, escapeText);
       return { status: 200, headers: { "Content-Type": "application/json" }, body };
     } catch (error) {
       if (error instanceof MonitorError) return refusal(error);

@@ -1,6 +1,7 @@
-/** The dashboard's HTTP rules: response headers, and the checks before an action. */
+/** The dashboard's HTTP rules: response headers, and the checks of a request's origin and host. */
 import { createHash, timingSafeEqual } from "node:crypto";
 import type { IncomingMessage } from "node:http";
+import { isIP } from "node:net";
 import { MonitorError } from "../../../monitoring/index.ts";
 
 const CONTENT_SECURITY_POLICY = [
@@ -48,6 +49,24 @@ function isSameOrigin({ headers }: IncomingMessage): boolean {
   if (origin === undefined) return true;
   const host = String(headers["x-forwarded-host"] ?? headers.host).split(",")[0];
   return URL.canParse(origin) && new URL(origin).host === host?.trim().toLowerCase();
+}
+
+/**
+ * Whether the request cannot come from a foreign page that resolves its own name to this server
+ * (DNS rebinding). Such a page can set `X-Forwarded-Host`, so that header does not count.
+ */
+export function isKnownHost({ headers }: IncomingMessage, hosts: readonly string[]): boolean {
+  // Browsers send this header only to HTTPS and loopback URLs, and scripts cannot set it.
+  if (headers["sec-fetch-site"] === "same-origin") return true;
+  const name = hostName(headers.host ?? "");
+  if (isIP(name) !== 0 || name === "localhost") return true;
+  return name !== "" && hosts.some((host) => hostName(host) === name);
+}
+
+/** The name or address in `host:port` or in a URL, in lower case. "" if there is none. */
+function hostName(text: string): string {
+  const url = text.includes("://") ? text : `http://${text}`;
+  return URL.canParse(url) ? new URL(url).hostname.replace(/^\[|\]$|\.$/g, "") : "";
 }
 
 /** The page percent-encodes the token, because a header cannot carry every character. */

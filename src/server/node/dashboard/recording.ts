@@ -20,7 +20,13 @@ import type { DashboardHost } from "./host.ts";
 
 const MAX_LISTED_PROBLEMS = 3;
 
-type View<Name extends keyof Views> = (state: MonitorState, query: Query) => Task<Views[Name]>;
+/** The other servers on the system account, or null if the request may not see them. */
+type Others = readonly FleetServer[] | null;
+type View<Name extends keyof Views> = (
+  state: MonitorState,
+  query: Query,
+  others: Others,
+) => Task<Views[Name]>;
 
 export class Recording {
   readonly events = new EventLog();
@@ -34,11 +40,11 @@ export class Recording {
   readonly ready: Promise<void>;
 
   readonly views: { readonly [Name in keyof Views]: View<Name> } = {
-    status: (state) => atOnce(() => this.#status(state)),
-    topology: (state) => topology(this.#self(state), this.poller.fleet.servers),
+    status: (state, _, others) => atOnce(() => this.#status(state, others)),
+    topology: (state, _, others) => topology(this.#self(state), others ?? []),
     links: (_, query) => this.#links(query),
     link: (_, query) => atOnce(() => this.#link(query)),
-    servers: (state, query) => this.#servers(state, query),
+    servers: (state, query, others) => this.#servers(state, query, others),
     events: (_, query) => this.#events(query),
     clients: tables.clients,
     subscriptions: tables.subscriptions,
@@ -112,7 +118,7 @@ export class Recording {
     };
   }
 
-  #status(state: MonitorState): Views["status"] {
+  #status(state: MonitorState, others: Others): Views["status"] {
     const { name, cluster, clients, memory, rates, links: rows } = this.#self(state);
     const links = { up: 0, warning: 0, down: 0, off: 0 };
     for (const { level } of rows) links[level]++;
@@ -129,10 +135,11 @@ export class Recording {
       links,
       spooled: state.spools.length === 0 ? null : { msgs: sum("msgs"), bytes: sum("bytes") },
       problems: rows.slice(0, MAX_LISTED_PROBLEMS).filter(isProblem),
-      problemsElsewhere: this.poller.fleet.servers.reduce(
+      problemsElsewhere: (others ?? []).reduce(
         (total, server) => total + server.links.filter(isProblem).length,
         0,
       ),
+      hidesOthers: others === null && state.engine.options.systemAccount !== "",
       allowsActions: this.#host.options.ui.token !== null,
     };
   }
@@ -156,9 +163,9 @@ export class Recording {
     return this.#history.chart(link, date);
   }
 
-  *#servers(state: MonitorState, query: Query): Task<Views["servers"]> {
+  *#servers(state: MonitorState, query: Query, others: Others): Task<Views["servers"]> {
     const self = this.#self(state);
-    const all = yield* gather([self, ...this.poller.fleet.servers], (server): ServerRow => {
+    const all = yield* gather([self, ...(others ?? [])], (server): ServerRow => {
       const { id, name, cluster, version, clients, memory, rates, links } = server;
       const problems = links
         .filter(isProblem)
