@@ -614,6 +614,58 @@ interface GatewayOptions {
     readonly writeTimeout: WriteTimeout;
 }
 
+/** A message as a remote's filter sees it. Subject and reply are Latin-1. */
+interface CrossingMessage {
+    readonly direction: "out" | "in";
+    readonly subject: Latin1;
+    readonly reply: Latin1;
+    /** The header block with its final empty line; empty if there are no headers. */
+    readonly header: Uint8Array;
+    readonly payload: Uint8Array;
+}
+/** A filter's new subject and header block. Null keeps the original. */
+interface Rewritten {
+    readonly subject: Latin1 | null;
+    readonly header: Uint8Array | null;
+}
+type CrossingFilter = (message: CrossingMessage) => "keep" | "drop" | Rewritten;
+interface RemoteSpec {
+    /** Identifies the remote in logs and monitoring. */
+    readonly id: string;
+    /** `host:port` of the URL that was dialled, for the log. */
+    readonly address: string;
+    /** The local account that the link is bound to. */
+    readonly account: string;
+    readonly hub: boolean;
+    readonly denyImports: readonly string[];
+    readonly denyExports: readonly string[];
+    /** Allow-lists, which nats-server lacks; null = everything. */
+    readonly allowImports: readonly string[] | null;
+    readonly allowExports: readonly string[] | null;
+    readonly isolated: boolean;
+    readonly requestIsolation: boolean;
+    /** The configured mode: `off`, `accept`, `s2_auto`, …. */
+    readonly compression: string;
+    /** Milliseconds of RTT that separate the levels of `s2_auto`. */
+    readonly rttThresholds: readonly number[];
+    readonly firstInfoTimeout: number;
+    /** The backlog limit and policy of this link; null uses `EngineOptions.leaf`. */
+    readonly maxPending: number | null;
+    readonly pendingPolicy: "drop" | "pause" | "close" | null;
+    readonly maxLag: Millis | null;
+    /** A callback for every message that crosses the link, or null. */
+    readonly filter: CrossingFilter | null;
+    /** TLS is wanted whatever INFO says (a `tls {}` block, `wss`). */
+    readonly tls: boolean;
+    /** Whether the transport is a WebSocket, already past its upgrade. */
+    readonly websocket: boolean;
+    /**
+     * Returns the credentials for CONNECT, signed for this nonce. Throws an error for the log if they
+     * cannot be read or are malformed.
+     */
+    credentials(nonce: string): Partial<Credentials>;
+}
+
 type ResponseType = "singleton" | "stream" | "chunked";
 interface LatencySpec {
     /** Where the metrics are published, in the exporting account. */
@@ -689,58 +741,6 @@ interface TraceDestination {
     readonly destination: string;
     /** Percent. */
     readonly sampling: number;
-}
-
-/** A message as a remote's filter sees it. Subject and reply are Latin-1. */
-interface CrossingMessage {
-    readonly direction: "out" | "in";
-    readonly subject: Latin1;
-    readonly reply: Latin1;
-    /** The header block with its final empty line; empty if there are no headers. */
-    readonly header: Uint8Array;
-    readonly payload: Uint8Array;
-}
-/** A filter's new subject and header block. Null keeps the original. */
-interface Rewritten {
-    readonly subject: Latin1 | null;
-    readonly header: Uint8Array | null;
-}
-type CrossingFilter = (message: CrossingMessage) => "keep" | "drop" | Rewritten;
-interface RemoteSpec {
-    /** Identifies the remote in logs and monitoring. */
-    readonly id: string;
-    /** `host:port` of the URL that was dialled, for the log. */
-    readonly address: string;
-    /** The local account that the link is bound to. */
-    readonly account: string;
-    readonly hub: boolean;
-    readonly denyImports: readonly string[];
-    readonly denyExports: readonly string[];
-    /** Allow-lists, which nats-server lacks; null = everything. */
-    readonly allowImports: readonly string[] | null;
-    readonly allowExports: readonly string[] | null;
-    readonly isolated: boolean;
-    readonly requestIsolation: boolean;
-    /** The configured mode: `off`, `accept`, `s2_auto`, …. */
-    readonly compression: string;
-    /** Milliseconds of RTT that separate the levels of `s2_auto`. */
-    readonly rttThresholds: readonly number[];
-    readonly firstInfoTimeout: number;
-    /** The backlog limit and policy of this link; null uses `EngineOptions.leaf`. */
-    readonly maxPending: number | null;
-    readonly pendingPolicy: "drop" | "pause" | "close" | null;
-    readonly maxLag: Millis | null;
-    /** A callback for every message that crosses the link, or null. */
-    readonly filter: CrossingFilter | null;
-    /** TLS is wanted whatever INFO says (a `tls {}` block, `wss`). */
-    readonly tls: boolean;
-    /** Whether the transport is a WebSocket, already past its upgrade. */
-    readonly websocket: boolean;
-    /**
-     * Returns the credentials for CONNECT, signed for this nonce. Throws an error for the log if they
-     * cannot be read or are malformed.
-     */
-    credentials(nonce: string): Partial<Credentials>;
 }
 
 /**
