@@ -23,10 +23,11 @@ const READ_RETRY_DELAY: Millis = 1000;
 /**
  * - `wanted`: the peer has a subscriber.
  * - `unwanted`: it has none.
- * - `served`: it has only queue groups that got the message elsewhere, or it will never want it.
+ * - `served`: it has only queue groups that got the message elsewhere.
+ * - `unneeded`: it has no subscriber, and a later one must not get the message.
  * - `blocked`: it would refuse the message, which is kept whatever `no_interest` says.
  */
-export type Verdict = "wanted" | "unwanted" | "served" | "blocked";
+export type Verdict = "wanted" | "unwanted" | "served" | "unneeded" | "blocked";
 
 /** The other end of one connection. Positions count the bytes of its output. */
 export interface Peer {
@@ -34,6 +35,9 @@ export interface Peer {
   readonly position: number;
   /** The peer has processed everything up to this position. -1 until its first answer. */
   readonly confirmed: number;
+  /** The numbers of answers that were asked for and that have come. */
+  readonly asked: number;
+  readonly answered: number;
   /** Whether a message can be sent at this moment. `room` is 0 if not. */
   readonly isReady: boolean;
   /** The messages per second of a backlog if `rate` is not set, or 0 for no limit. */
@@ -65,6 +69,13 @@ interface Flight {
   evicted: Partial<Record<DiscardReason, number>> | null;
 }
 
+/** A range with `unneeded` messages, and the number of the answer after which they are removed. */
+interface Unneeded {
+  from: number;
+  to: number;
+  readonly answer: number;
+}
+
 export class Sender {
   inFlight = 0;
   readonly #owner: SenderOwner;
@@ -72,6 +83,7 @@ export class Sender {
   readonly #record = new SpoolRecord();
   readonly #parked = new Parked();
   readonly #flights: Flight[] = [];
+  readonly #unneeded: Unneeded[] = [];
   /** The flight that the next message joins. Each `run` and each skipped message ends it. */
   #openFlight: Flight | null = null;
   /** The position up to which `sendNewest` may send, or -1 if it has not asked since `run`. */
@@ -125,8 +137,9 @@ export class Sender {
     }
     const nextSend = this.#rewindTo < Infinity ? Infinity : this.#send(now);
     this.#openFlight = null;
-    if (this.#flights.length > 0) peer.askToConfirm();
-    return Math.min(nextSend, this.#expire(now));
+    const nextRemoval = this.#removeUnneeded(now);
+    if (this.#flights.length + this.#unneeded.length > 0) peer.askToConfirm();
+    return Math.min(nextSend, nextRemoval, this.#expire(now));
   }
 
   /**
@@ -245,10 +258,38 @@ export class Sender {
       this.#owner.discarded("noInterest", 1);
     } else {
       this.#parked.add(record);
+      if (verdict === "unneeded") this.#addUnneeded(record.seq);
       if (verdict === "unwanted" && typeof noInterest === "number") {
         this.#parked.expireLater(record.seq, now, noInterest);
       }
     }
+  }
+
+  /** A subscription may be on its way, so the message waits for the peer's next answer. */
+  #addUnneeded(seq: number): void {
+    const answer = this.#peer.asked + 1;
+    const last = this.#unneeded.at(-1);
+    if (last?.answer === answer && seq > last.to) last.to = seq;
+    else this.#unneeded.push({ from: seq, to: seq, answer });
+  }
+
+  /** Removes the messages that are still unneeded after their answer. Returns when to go on. */
+  #removeUnneeded(now: Millis): Millis {
+    const { queue } = this.#owner;
+    const record = this.#record;
+    for (let steps = 0; steps < MAX_STEPS; steps++) {
+      const range = this.#unneeded[0];
+      if (range === undefined || range.answer > this.#peer.answered) return Infinity;
+      if (!queue.next(range.from, record) || record.seq > range.to) {
+        this.#unneeded.shift();
+        continue;
+      }
+      range.from = record.seq + 1;
+      if (this.#peer.judge(record) !== "unneeded") continue;
+      queue.remove(record.seq);
+      this.#owner.delivered();
+    }
+    return now;
   }
 
   /** Returns 0 if a message may go now, or else how long to wait. */

@@ -33,6 +33,8 @@ export class ScriptedPeer implements Peer {
   readonly sent: Sent[] = [];
   readonly wanted = new Set<string>();
   confirmed = -1;
+  asked = 0;
+  answered = 0;
   safeRate = 0;
   window = 1000;
   isAsked = false;

@@ -73,6 +73,14 @@ export class LinkPeer implements Peer {
     return this.#output.handedOver + this.link.out.bytes;
   }
 
+  get asked(): number {
+    return this.answered + this.#output.window.unanswered;
+  }
+
+  get answered(): number {
+    return this.#output.window.answered;
+  }
+
   get confirmed(): number {
     return this.#output.window.confirmed;
   }
@@ -129,7 +137,7 @@ export class LinkPeer implements Peer {
     // The other store has no session for this copy, so it is not kept for a later subscriber.
     const isCopy = record.isReserved && record.subject.startsWith(MQTT_COPIES);
     const isFiltered = isCopy && link.subs?.has(filteredSubjectOf(this.#leaf.remoteId)) === true;
-    return verdict === "unwanted" && isFiltered ? "served" : verdict;
+    return verdict === "unwanted" && isFiltered ? "unneeded" : verdict;
   }
 
   send(record: SpoolRecord): void {

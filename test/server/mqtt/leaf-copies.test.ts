@@ -13,6 +13,7 @@ const MQTT = { mqtt: { port: -1 } };
 const HUB = { ...MQTT, jetstream: { domain: "hub" }, leafnodes: { port: -1 } };
 const IN_HUB_STORE = { mqtt: { port: -1, jsDomain: "hub" } };
 const OWN_STORE = { ...MQTT, jetstream: { domain: "leaf" } };
+const SPOOL = { subjects: ["site.>"], store: "memory" };
 
 const dials = (url: string, more = {}) => ({
   leafnodes: { reconnect: 10, remotes: [{ url, ...more }] },
@@ -92,13 +93,15 @@ test("SUBACK waits until the other store has the filter", async (t) => {
   }
 });
 
-test("a silent link delays a SUBACK only until a timeout", async (t) => {
-  const { hub, atLeaf, line } = await twoStores(t);
+test("a silent link delays SUBACK only until a timeout, and a spool loses nothing", async (t) => {
+  const { line, atHub, atLeaf } = await twoStores(t, { spool: SPOOL });
   line.stall();
-  assert.equal(await atLeaf.subscribe("a", 1), 1);
-  assert.equal(await atLeaf.subscribe("b", 1), 1);
+  for (const topic of ["site/a", "site/b"]) {
+    assert.equal(await atHub.subscribe(topic, 1), 1);
+    await atLeaf.publish(topic, topic, 1);
+  }
   line.stall(false);
-  await learns(hub, ["a", "b", "leaf"]);
+  for (const topic of ["site/a", "site/b"]) assert.equal((await atHub.message()).payload, topic);
 });
 
 test("a disconnected session keeps its interest through a restart", async (t) => {
@@ -119,8 +122,7 @@ test("a disconnected session keeps its interest through a restart", async (t) =>
 });
 
 test("a spool drops the copies that the other store does not want", async (t) => {
-  const spool = { subjects: ["site.>"], store: "memory" };
-  const { hub, leaf, line, atHub, atLeaf } = await twoStores(t, { spool });
+  const { hub, leaf, line, atHub, atLeaf } = await twoStores(t, { spool: SPOOL });
   await atHub.subscribe("site/#", 0);
   await atHub.subscribe("site/wanted", 1);
   line.refuse(true);

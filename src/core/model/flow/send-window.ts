@@ -68,6 +68,8 @@ export class SendWindow {
   trusted = true;
   /** The peer has processed the link's outbox up to this position. -1 before its first PONG. */
   confirmed = -1;
+  /** The number of PINGs that the peer has answered. */
+  answered = 0;
   #sent = 0;
   #acknowledged = 0;
   #probed = 0;
@@ -140,6 +142,7 @@ export class SendWindow {
     if (probe === undefined) return -1;
     const time = Math.max(now - probe.at, MIN_TIME);
     this.confirmed = probe.position;
+    this.answered++;
     this.#acknowledged = Math.max(this.#acknowledged, probe.offset);
     this.#leastGuess = Math.min(this.#leastGuess, time);
     if (probe.flight <= SMALL_FLIGHT) {
