@@ -29,7 +29,7 @@ function wantedBy({ inner }: Server): string[] {
 }
 
 const learns = (server: Server, subjects: string[]) =>
-  until(`interest in ${subjects}`, () => String(wantedBy(server)) === String(subjects));
+  until(`interest in ${String(subjects)}`, () => String(wantedBy(server)) === String(subjects));
 
 /** Acknowledges the messages before the one that says "end", and returns their QoS and payload. */
 async function untilEnd(subscriber: Client): Promise<string[]> {
