@@ -165,6 +165,12 @@ export interface PeerNames {
   version: string;
 }
 
+/**
+ * The first value of fields that start at 0 and later hold fractions. V8 would store them as
+ * integers, and discard the optimised routing code at the first PING or pause.
+ */
+const FRACTIONAL = 0.5;
+
 export class Link {
   readonly id: LinkId;
   readonly kind: LinkKind;
@@ -226,16 +232,16 @@ export class Link {
   lastByte: Millis;
   lastDrain: Millis;
   pingsOut = 0;
-  pingSent: Millis = 0;
+  pingSent: Millis = FRACTIONAL;
   /** In milliseconds; 0 until it is measured. */
-  rtt = 0;
-  rttAt: Millis = 0;
+  rtt = FRACTIONAL;
+  rttAt: Millis = FRACTIONAL;
 
   // Backpressure on the link as a producer.
   readonly producerStats = new ProducerStats();
   /** Reading is paused because a receiver is slower. */
   stalled = false;
-  stalledAt: Millis = 0;
+  stalledAt: Millis = FRACTIONAL;
   /** The receivers that the paused link waits for. */
   readonly waitsFor = new Set<Link>();
   /** How long the link was paused in the last minute; null if it never was. */
@@ -296,6 +302,7 @@ export class Link {
     this.deflate = where.deflate;
     this.label = where.label;
     this.tls = where.tls;
+    this.pingSent = this.rtt = this.rttAt = this.stalledAt = 0;
     this.opened = now;
     this.lastActivity = now;
     this.lastByte = now;
