@@ -17,6 +17,10 @@ const sameLink: Rule = (a, b) => (samePeers(a, b) || sharePeer(a, b)) && a.login
 export const isSameServer: Rule = (a, b) =>
   (a.server !== "" && a.server === b.server) || (a.config !== "" && a.config === b.config);
 
+/** A program without a name or a file. At the same hub, a new login is probably a renewed one. */
+const isSameProgram: Rule = (a, b) =>
+  [a, b].every(({ server, config }) => server === "" && config === "") && sharePeer(a, b);
+
 /** The best match comes first. */
 const RULES: readonly Rule[] = [
   (a, b) => samePeers(a, b) && a.login === b.login,
@@ -62,5 +66,6 @@ function isAlike({ owner: a }: Claim, { owner: b }: Claim): boolean {
 
 function mayTake(wanted: Claim, found: Claim): boolean {
   const [a, b] = [wanted.owner, found.owner];
-  return isAlike(wanted, found) && (found.isOpen === true || isSameServer(a, b) || sameLink(a, b));
+  if (!isAlike(wanted, found)) return false;
+  return found.isOpen === true || isSameServer(a, b) || isSameProgram(a, b) || sameLink(a, b);
 }

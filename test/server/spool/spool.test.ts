@@ -91,12 +91,11 @@ test("a removed remote's messages wait for that remote, and go to no other", asy
   deepEqual(counts(server), [1]);
 });
 
-test("unnamed servers that use one directory in turn each keep their own messages", async (t) => {
+test("unnamed programs that use one directory for different hubs keep their own messages", async (t) => {
   const spool = { subjects: ["t.>"], dir: directory(), maxMsgs: 5 };
-  const urls = ["a:p@127.0.0.1:1", "a:p@127.0.0.1:2", "b:p@127.0.0.1:1", "127.0.0.1:1"];
-  const tokens = ["first-token@127.0.0.1:1", "second-token@127.0.0.1:1"];
+  const urls = ["a:p@127.0.0.1:1", "a:p@127.0.0.1:2", "a-token@127.0.0.1:3"];
   for (const isBack of [false, true]) {
-    for (const url of [...urls, ...tokens]) {
+    for (const url of urls) {
       const remotes = [{ url: `nats://${url}`, disabled: true, spool }];
       const { server } = await start(t, { leafnodes: { remotes } });
       const held = spoolOf(server)
@@ -108,6 +107,17 @@ test("unnamed servers that use one directory in turn each keep their own message
       await server.flush();
       await server.stop();
     }
+  }
+});
+
+test("an unnamed program gets its spool back after a restart with a new login", async (t) => {
+  const spool = { subjects: ["t.>"], dir: directory() };
+  for (const [count, login] of ["first-token", "second-token", "a:p"].entries()) {
+    const remotes = [{ url: `nats://${login}@127.0.0.1:1`, disabled: true, spool }];
+    const { server } = await start(t, { leafnodes: { remotes } });
+    equal(spoolOf(server).msgs, count);
+    server.publish("t.a", login);
+    await server.stop();
   }
 });
 
@@ -129,6 +139,8 @@ test("after a restart, a spool follows the edits of its own configuration file o
   equal(await backlogOf("b.conf", "b:p@127.0.0.1:2"), 0);
   equal(await backlogOf("a.conf", "new:p@127.0.0.1:1"), 1);
   equal(await backlogOf("a.conf", "new:p@127.0.0.1:3"), 2);
+  equal(await backlogOf("c.conf", "a-token@127.0.0.1:4"), 0);
+  equal(await backlogOf("d.conf", "b-token@127.0.0.1:4"), 0);
   equal(await backlogOf("moved.conf", "b:p@127.0.0.1:2"), 1);
 });
 
