@@ -50,7 +50,7 @@ test("below nats-server, a replay waits for the stream's queue", { skip }, async
 
 test("below nats-server, a replay is paced if the link may not probe", { skip }, async (t) => {
   const limited = HUB_CONFIG.replace('"t.secret"', '"_INBOX.>"');
-  const hub = await startHub(t, "", limited);
+  const hub = await startHub(t, 'jetstream { store_dir: "js" }', limited);
   const inbox = await Inbox.open(hub.nc, "t.>");
   const site = await Site.start(t, hub.leafPort, {}, "edge:p@");
   await site.publish("t.a", numbers(1, 2000));
@@ -61,6 +61,15 @@ test("below nats-server, a replay is paced if the link may not probe", { skip },
     /may not publish and subscribe to "_INBOX.>"; .* 10000 messages per second/,
   );
   equal(site.server.remotes.list()[0]?.flaps, 0);
+});
+
+test("a nats-server without JetStream gets no probes", { skip }, async (t) => {
+  const hub = await startHub(t);
+  const inbox = await Inbox.open(hub.nc, ">");
+  const site = await Site.start(t, hub.leafPort, {}, "edge:p@");
+  await site.publish("t.a", numbers(1, 5000));
+  await site.up();
+  deepEqual(await inbox.bodies(5000), numbers(1, 5000), "a subscriber to all sees no trace event");
 });
 
 /** Publishes rising numbers until the connection ends, and lists those that a flush confirmed. */

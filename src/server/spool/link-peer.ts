@@ -26,7 +26,7 @@ export class LinkPeer implements Peer {
   isSending = false;
   /** The size of the largest message sent. */
   largest = 0;
-  /** Null unless the peer is a nats-server hub. Frond stores a message before it reads on. */
+  /** Only for a nats-server hub that may have streams. Frond stores a message before it reads on. */
   readonly probes: StreamProbes | null;
   readonly #engine: BaseEngine;
   readonly #leaf: LeafState;
@@ -56,9 +56,9 @@ export class LinkPeer implements Peer {
     this.#maxPayload = maxPayload;
     this.#sendFilter = this.#leaf.sendFilter;
     this.#message.owned = true;
-    this.probes = this.#output.window.trusted
-      ? null
-      : new StreamProbes(engine, this, label, random);
+    const mayHaveStreams = this.#leaf.peerHasJetStream || this.#leaf.remoteCluster !== "";
+    const isProbed = mayHaveStreams && !this.#output.window.trusted;
+    this.probes = isProbed ? new StreamProbes(engine, this, label, random) : null;
   }
 
   get maxPayload(): number {

@@ -139,6 +139,7 @@ export class LeafSolicitor {
     leaf.announcesReplies = isBeforeBlocks(fields.string("version"));
     leaf.remoteCluster = cluster;
     leaf.remoteDomain = fields.string("domain");
+    leaf.peerHasJetStream = fields.bool("jetstream") === true;
     setDomainBorder(this.#engine, link);
     leaf.proto = fields.int("proto");
     leaf.peerMaxPayload = Math.max(0, fields.int("max_payload"));

@@ -29,6 +29,8 @@ export class LeafState extends PeerState {
   peerMaxPayload = 0;
   remoteCluster = "";
   remoteDomain = "";
+  /** Whether a hub announced that it runs JetStream. */
+  peerHasJetStream = false;
   /** The account's name on the other side. */
   remoteAccount = "";
   /** The peer's server and account, as a key of `Account.leafPeers`. */
