@@ -18,6 +18,7 @@ const MAX_AHEAD = 32_768;
 const MAX_AHEAD_OF_QUEUED = 1024;
 /** A full queue drops probes too, so an unanswered one is repeated. */
 const RETRY_DELAY: Millis = 1000;
+/** The repeats of one probe during which no probe is answered. */
 const MAX_RETRIES = 30;
 
 export interface ProbeLink {
@@ -32,8 +33,8 @@ interface Probe {
   /** The units that were sent before it. This is also its ID. */
   readonly sent: number;
   readonly position: number;
-  /** Whether each server on the probe's way has answered, by hop. The peer itself is "". */
-  readonly hops: Map<string, boolean>;
+  /** The servers that have answered, by hop, each with its next hops. The peer itself is "". */
+  readonly answers: Map<string, readonly string[]>;
   retryAt: Millis;
   retries: number;
 }
@@ -72,21 +73,30 @@ export class IngestWindow {
     const sent = this.#sent;
     this.#probeAt = sent + MIN_GAP + Math.floor(2 * MIN_GAP * this.#random());
     const position = this.#link.sendProbe(sent, subject);
-    const hops = new Map([["", false]]);
-    this.#probes.push({ subject, sent, position, hops, retryAt: Infinity, retries: 0 });
+    this.#probes.push({
+      subject,
+      sent,
+      position,
+      answers: new Map(),
+      retryAt: Infinity,
+      retries: 0,
+    });
   }
 
   /** The server at `hop` has processed a probe, and has passed it on to the servers at `next`. */
   answered(id: number, hop: string, next: readonly string[]): void {
     const index = this.#probes.findIndex(({ sent }) => sent === id);
-    const hops = this.#probes[index]?.hops;
-    if (hops === undefined) return;
-    hops.set(hop, true);
-    for (const other of next) if (!hops.has(other)) hops.set(other, false);
-    if (![...hops.values()].includes(false)) this.#probes.splice(index, 1);
+    const answers = this.#probes[index]?.answers;
+    if (answers === undefined) return;
+    // The latest answer counts, because a repeat takes another way after a server has failed.
+    answers.set(hop, next);
+    if (!isComplete(answers)) return;
+    this.#probes.splice(index, 1);
+    // The stream makes progress, so the other probes only wait further back in its queue.
+    for (const probe of this.#probes) probe.retries = 0;
   }
 
-  /** Repeats the probes that are late. Returns false if the peer does not answer one. */
+  /** Repeats the probes that are late. Returns false if the peer has stopped answering. */
   retry(now: Millis): boolean {
     for (const probe of this.#probes) {
       if (probe.position > this.#link.confirmed) break;
@@ -98,4 +108,15 @@ export class IngestWindow {
     }
     return true;
   }
+}
+
+/** Whether every server on a probe's way has answered. */
+function isComplete(answers: Probe["answers"]): boolean {
+  const hops = new Set([""]);
+  for (const hop of hops) {
+    const next = answers.get(hop);
+    if (next === undefined) return false;
+    for (const other of next) hops.add(other);
+  }
+  return true;
 }

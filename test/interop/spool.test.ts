@@ -10,6 +10,7 @@ import { directory } from "../../src/testing/servers/directory.ts";
 import { CASES, type Hub, HUB_CONFIG } from "../server/spool/against-hub.ts";
 import { logged } from "../server/peers.ts";
 import { drained, Inbox, numbers, Site } from "../server/spool/site.ts";
+import { Device } from "./mqtt/clients.ts";
 import { frondServer, natsServer, ServerUnderTest, skipWithout, until } from "./servers.ts";
 
 const skip = skipWithout(natsServer);
@@ -70,6 +71,20 @@ test("a nats-server without JetStream gets no probes", { skip }, async (t) => {
   await site.publish("t.a", numbers(1, 5000));
   await site.up();
   deepEqual(await inbox.bodies(5000), numbers(1, 5000), "a subscriber to all sees no trace event");
+});
+
+test("an MQTT subscriber of a nats-server hub gets no probes", { skip }, async (t) => {
+  const config = `listen: "127.0.0.1:-1", server_name: hub, jetstream { store_dir: "js" }
+    mqtt { listen: "127.0.0.1:-1" }, leafnodes { listen: "127.0.0.1:-1" }`;
+  const hub = await ServerUnderTest.start(t, natsServer, config);
+  const device = await Device.connect(t, Number((await hub.said(/mqtt:\/\/.*:(\d+)/))[1]));
+  await device.client.subscribeAsync("t/#");
+  const site = await Site.start(t, await hub.leafPort());
+  await site.publish("t.a", numbers(1, 3000));
+  await site.up();
+  const bodies = (await device.messages.take(3000)).map(({ payload }) => String(payload));
+  deepEqual(bodies, numbers(1, 3000));
+  await logged(site.log, /its MQTT clients would receive the probes; .* 10000 messages per second/);
 });
 
 /** Publishes rising numbers until the connection ends, and lists those that a flush confirmed. */

@@ -136,6 +136,27 @@ test("a lost probe is repeated, and a silent hub is reported after half a minute
   ok(!window.retry(31_000));
 });
 
+test("a probe stops waiting for a server that its repeat no longer reaches", () => {
+  const { window } = waitingLeaf();
+  window.answered(256, "", ["1", "2"]);
+  window.answered(256, "2", ["2.1"]);
+  window.answered(256, "", ["1"]);
+  ok(window.isFull);
+  window.answered(256, "1", []);
+  ok(!window.isFull);
+});
+
+test("a slow stream that keeps answering is not taken for a silent hub", () => {
+  const leaf = new Leaf();
+  leaf.send(30_000, ["a"]);
+  const stream = new Stream(200);
+  for (let now = 0; stream.stored < 30_000; now += 1000) {
+    for (const item of leaf.deliver()) stream.take(item);
+    ok(leaf.window.retry(now), `after ${now} ms`);
+    stream.step();
+  }
+});
+
 test("a probe that is still on a slow line is not late", () => {
   const leaf = new Leaf();
   leaf.send(300, ["a"]);

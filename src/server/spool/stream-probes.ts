@@ -1,7 +1,7 @@
 /**
  * HOT PATH. Keeps a spool from overrunning a stream at a nats-server hub. The probes of its
- * `IngestWindow` are trace-only messages. The hub delivers them to no subscriber and stores none,
- * but it passes them through the stream's ingest queue before it sends the trace event.
+ * `IngestWindow` are trace-only messages. The hub delivers them to no NATS subscriber and stores
+ * none, but it passes them through the stream's ingest queue before it sends the trace event.
  */
 import {
   type BaseEngine,
@@ -26,6 +26,11 @@ const MIN_OWN_PAYLOAD = 64 * 1024;
 const MAX_PROBE_BYTES = 128;
 /** A longer subject might not fit the hub's control line. */
 const MAX_SUBJECT_BYTES = 2048;
+/**
+ * A nats-server subscribes to this before it accepts an account's first MQTT client. It delivers
+ * a trace-only message to MQTT subscribers, as an empty one.
+ */
+const MQTT_INTEREST = "$MQTT.msgs.>" as Latin1;
 /** The `kind` of a route and of a gateway in a trace event. Other leaf nodes may never answer. */
 const AWAITED_KINDS = [1, 2];
 
@@ -126,6 +131,7 @@ export class StreamProbes implements ProbeLink {
     const inbox = `${this.#inbox}0` as Latin1;
     if (proto < TRACING_PROTO || !link.headers) return "it does not support traces";
     if (filter !== null) return "the remote's filter may change subjects";
+    if (link.subs?.has(MQTT_INTEREST) === true) return "its MQTT clients would receive the probes";
     if (maxPayload < MAX_PROBE_BYTES || this.#engine.options.maxPayload < MIN_OWN_PAYLOAD) {
       return "max_payload is too small";
     }
