@@ -210,7 +210,7 @@ export class LeafNode implements RemoteHost {
     const { level, text } = closingLine(link, reason);
     this.log(level, link.label, text);
     this.remotes.closed(link);
-    if (link.leaf !== null) this.spools.service?.linkClosed(link);
+    if (link.leaf !== null) this.spools.service?.linkClosed(link, reason);
   }
 
   async #stop(): Promise<void> {

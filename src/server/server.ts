@@ -546,7 +546,7 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
     this.authentication.program.forget(link.id);
     this.remotes.closed(link);
     if (link.leaf === null) return;
-    this.spools.service?.linkClosed(link);
+    this.spools.service?.linkClosed(link, reason);
     this.mqtt.service?.interest.linkClosed(link);
   }
 

@@ -30,7 +30,8 @@ for (const [name, run] of Object.entries(CASES)) {
 
 test("below nats-server, a replay waits for the stream's queue", { skip }, async (t) => {
   const count = 100_000;
-  const hub = await startHub(t, 'jetstream { store_dir: "js", max_buffered_msgs: 30000 }');
+  // The queue holds a little more than the spool may send after an unanswered probe.
+  const hub = await startHub(t, 'jetstream { store_dir: "js", max_buffered_msgs: 35000 }');
   const api = async (subject: string, body = "") =>
     JSON.parse((await hub.nc.request(`$JS.API.${subject}`, body, { timeout: 60_000 })).string());
   await api("STREAM.CREATE.T", JSON.stringify({ name: "T", subjects: ["t.>"] }));
@@ -85,6 +86,30 @@ test("an MQTT subscriber of a nats-server hub gets no probes", { skip }, async (
   const bodies = (await device.messages.take(3000)).map(({ payload }) => String(payload));
   deepEqual(bodies, numbers(1, 3000));
   await logged(site.log, /its MQTT clients would receive the probes; .* 10000 messages per second/);
+});
+
+test("a trace event above max_payload closes only one link", { skip }, async (t) => {
+  const hub = await startHub(t, 'jetstream { store_dir: "js" }');
+  // An event names each subscription's connection, so a long name makes it large.
+  const name = "n".repeat(3000);
+  const nc = await connect({ servers: hub.nc.getServer(), user: "app", pass: "p", name });
+  t.after(() => nc.close());
+  for (let i = 0; i < 30; i++) await Inbox.open(nc, "t.a");
+  const inbox = await Inbox.open(hub.nc, "t.>");
+  const site = await Site.start(t, hub.leafPort);
+  await site.server.stop();
+  await site.run({ ...site.options({}, "edge:p@"), maxPayload: 65_536 });
+  await site.up();
+  await site.publish("t.a", numbers(1, 300));
+  await drained(site.server);
+  await site.publish("t.a", ["301"]);
+  await logged(site.log, /Leafnode connection closed: Maximum Message Payload Exceeded/);
+  await site.publish("t.a", numbers(302, 1000));
+  await logged(site.log, /a trace event may have exceeded this server's max_payload/);
+  await drained(site.server);
+  await hub.nc.flush();
+  deepEqual([...new Set(await inbox.bodies(1000))], numbers(1, 1000));
+  equal(site.log.filter((line) => line.includes("closed: Maximum Message Payload")).length, 1);
 });
 
 /** Publishes rising numbers until the connection ends, and lists those that a flush confirmed. */

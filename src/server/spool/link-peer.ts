@@ -21,13 +21,24 @@ import { filteredSubjectOf, MQTT_COPIES } from "./selection.ts";
 const MAX_WAITING_BYTES = 32 * 1024;
 const MAX_BATCH_BYTES = 1024 * 1024;
 
+/** What the closing of earlier links has revealed about the peer. A reload resets it. */
+interface LearnedLimits {
+  /** A `max_payload` that the peer did not announce, but closed a link for. */
+  readonly maxPayload: number;
+  /** A trace event may have exceeded this server's `max_payload`. */
+  readonly hasLargeTraces: boolean;
+}
+
+export const NO_LIMITS: LearnedLimits = { maxPayload: Infinity, hasLargeTraces: false };
+
 export class LinkPeer implements Peer {
   readonly link: Link;
   isSending = false;
   /** The size of the largest message sent. */
   largest = 0;
-  /** Only for a nats-server hub that may have streams. Frond stores a message before it reads on. */
+  /** Only for a nats-server hub that may have streams. Frond stores before it reads on. */
   readonly probes: StreamProbes | null;
+  readonly hasLargeTraces: boolean;
   readonly #engine: BaseEngine;
   readonly #leaf: LeafState;
   readonly #output: PacedOutput;
@@ -40,12 +51,11 @@ export class LinkPeer implements Peer {
   #groups: QueueGroup[] | null = null;
   #sendFilter: SubjectFilter | null;
 
-  /** `maxPayload` is a limit that earlier links revealed, or Infinity. */
   constructor(
     engine: BaseEngine,
     link: Link,
     label: string,
-    maxPayload: number,
+    learned: LearnedLimits,
     random: () => number,
   ) {
     this.link = link;
@@ -53,7 +63,8 @@ export class LinkPeer implements Peer {
     this.#leaf = link.leaf as LeafState;
     this.#output = link.paced as PacedOutput;
     this.#label = label;
-    this.#maxPayload = maxPayload;
+    this.#maxPayload = learned.maxPayload;
+    this.hasLargeTraces = learned.hasLargeTraces;
     this.#sendFilter = this.#leaf.sendFilter;
     this.#message.owned = true;
     const mayHaveStreams = this.#leaf.peerHasJetStream || this.#leaf.remoteCluster !== "";

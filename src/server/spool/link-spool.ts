@@ -5,6 +5,7 @@
 import {
   type Account,
   type BaseEngine,
+  type ClosedState,
   isOpen,
   KIND_LEAF,
   type Latin1,
@@ -22,7 +23,7 @@ import { removeSubscription } from "../../core/registry/subscriptions.ts";
 import { isLeafEcho } from "../../core/routing/forward/to-leaf.ts";
 import type { SpoolView } from "../../monitoring/index.ts";
 import type { Spool, SpoolState } from "../../spool/index.ts";
-import { LinkPeer } from "./link-peer.ts";
+import { LinkPeer, NO_LIMITS } from "./link-peer.ts";
 import { Selection } from "./selection.ts";
 import type { SpoolServer } from "./slot.ts";
 import type { WantedSpool } from "./wanted.ts";
@@ -50,8 +51,7 @@ export class LinkSpool implements Relay, SpoolView {
   /** Stands for the link while it is down, in the rules for interest and echoes. */
   readonly #absentLink: Link;
   #peer: LinkPeer | null = null;
-  /** A `max_payload` that the peer did not announce, but closed a link for. */
-  #maxPayload = Infinity;
+  #learned = NO_LIMITS;
   /** The last sequence that each link has stored. `#writer` has stored the newest. */
   readonly #written = new WeakMap<Link, number>();
   #writer: Link | null = null;
@@ -106,7 +106,7 @@ export class LinkSpool implements Relay, SpoolView {
     this.wanted = wanted;
     this.wasUsed = true;
     this.#selection = new Selection(wanted);
-    this.#maxPayload = Infinity;
+    this.#learned = NO_LIMITS;
     this.spool.configure(wanted.options);
     const { remote, leaf, options } = wanted;
     const before = this.#absentLink.leaf;
@@ -136,23 +136,27 @@ export class LinkSpool implements Relay, SpoolView {
     if (leaf === null || absent === null) return;
     leaf.relay = this;
     const label = labelOf(this.wanted);
-    this.#peer = new LinkPeer(this.#engine, link, label, this.#maxPayload, this.#random);
+    this.#peer = new LinkPeer(this.#engine, link, label, this.#learned, this.#random);
     this.#announce();
     absent.remoteCluster = leaf.remoteCluster;
     this.spool.connect(this.#peer);
   }
 
-  disconnect(): void {
+  /** `reason` is given if the link has closed. */
+  disconnect(reason?: ClosedState): void {
     const peer = this.#peer;
     if (peer === null) return;
     this.spool.disconnect();
     this.#peer = null;
+    if (reason === "Maximum Message Payload Exceeded" && peer.probes?.isActive === true) {
+      this.#learned = { ...this.#learned, hasLargeTraces: true };
+    }
     peer.probes?.close();
     const { leaf } = peer.link;
     if (leaf !== null) leaf.relay = null;
     // An account's limit is not in INFO. Without this, one message would close every new link.
     if (/maximum payload/i.test(leaf?.lastError ?? "") && peer.largest > 0) {
-      this.#maxPayload = peer.largest - 1;
+      this.#learned = { ...this.#learned, maxPayload: peer.largest - 1 };
     }
     this.#announce();
   }

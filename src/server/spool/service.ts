@@ -1,5 +1,5 @@
 /** The spools of a running server: opens and closes them, and gives each its link. */
-import { friendlyBytes, type Link, quoteText } from "../../core/index.ts";
+import { type ClosedState, friendlyBytes, type Link, quoteText } from "../../core/index.ts";
 import {
   assign,
   type FolderEntry,
@@ -158,10 +158,10 @@ export class SpoolService {
     this.active.find((linked) => this.#belongs(link, linked))?.connect(link);
   }
 
-  linkClosed(link: Link): void {
+  linkClosed(link: Link, reason: ClosedState): void {
     const linked = this.active.find((one) => one.link === link);
     if (linked === undefined) return;
-    linked.disconnect();
+    linked.disconnect(reason);
     this.#findLink(linked);
   }
 

@@ -42,6 +42,7 @@ const TRACE_EVENT = struct("MsgTraceEvent", {
 export interface ProbedPeer extends Pick<Peer, "position" | "confirmed"> {
   readonly link: Link;
   readonly maxPayload: number;
+  readonly hasLargeTraces: boolean;
 }
 
 export class StreamProbes implements ProbeLink {
@@ -65,6 +66,11 @@ export class StreamProbes implements ProbeLink {
 
   get confirmed(): number {
     return this.#peer.confirmed;
+  }
+
+  /** Whether the hub may be sending trace events. */
+  get isActive(): boolean {
+    return this.#subscription !== null;
   }
 
   /** Whether the sender must wait for the hub's streams. */
@@ -126,12 +132,13 @@ export class StreamProbes implements ProbeLink {
 
   /** Why the hub cannot be probed, or "". */
   #obstacle(): string {
-    const { link, maxPayload } = this.#peer;
+    const { link, maxPayload, hasLargeTraces } = this.#peer;
     const { proto, filter, sendFilter, receiveFilter } = link.leaf as LeafState;
     const inbox = `${this.#inbox}0` as Latin1;
     if (proto < TRACING_PROTO || !link.headers) return "it does not support traces";
     if (filter !== null) return "the remote's filter may change subjects";
     if (link.subs?.has(MQTT_INTEREST) === true) return "its MQTT clients would receive the probes";
+    if (hasLargeTraces) return "a trace event may have exceeded this server's max_payload";
     if (maxPayload < MAX_PROBE_BYTES || this.#engine.options.maxPayload < MIN_OWN_PAYLOAD) {
       return "max_payload is too small";
     }
