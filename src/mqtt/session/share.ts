@@ -92,7 +92,8 @@ export class Share {
 
   /**
    * The member's deny rules that cut into the filter. Members with other rules read another
-   * consumer, because a member discards the messages that it may not see.
+   * consumer, because a member discards the messages that it may not see. If the link to the store
+   * denies a part of the filter, this server's members have a consumer of their own.
    */
   #denied(): string[] {
     const rules = this.#filter.subs.flatMap(({ link, subject }) =>
@@ -100,7 +101,10 @@ export class Share {
         collide(utf8ToLatin1(rule.trim().split(/\s/)[0] ?? ""), subject),
       ),
     );
-    return rules.toSorted().map((rule) => `!${rule}`);
+    const { rules: ofLink } = this.#store;
+    const isLimited = this.#filter.subs.some(({ subject }) => ofLink.deniesPartOf(subject));
+    const parts = rules.toSorted().map((rule) => `!${rule}`);
+    return isLimited ? [...parts, `@${ofLink.origin}`] : parts;
   }
 
   /** Returns one skipped message to the group, or all of them if no delivery is open. */

@@ -5,13 +5,14 @@
 import {
   type Account,
   accountHash,
+  collide,
   type Engine,
   goQuote,
   latin1,
   type Latin1,
   type Link,
 } from "../../core/index.ts";
-import type { SubjectFilter } from "../../core/model/link/permissions.ts";
+import { parseRule, type SubjectFilter } from "../../core/model/link/permissions.ts";
 import type { Message } from "../../core/model/message.ts";
 import type { Frames } from "../messages/frames.ts";
 import { headerValue } from "../messages/headers.ts";
@@ -71,6 +72,13 @@ export class LinkRules {
     if (this.#imports?.denies(subject, "") !== true) return false;
     const origin = headerValue(header, "Nmqtt-Origin") || headerValue(header, "Nmqtt-ROrigin");
     return origin !== this.origin;
+  }
+
+  /** Whether this server discards some of the stored messages that a pattern matches. */
+  deniesPartOf(pattern: Latin1): boolean {
+    this.#refresh();
+    const rules = this.#imports?.rules.deny ?? [];
+    return rules.some((rule) => collide(parseRule(rule).subject, pattern));
   }
 
   /** The hub may change the permissions of a live link. */
