@@ -225,6 +225,20 @@ for (const { name, protocolVersion, needs } of VERSIONS) {
     await after.subscribe("state", 1);
     deepEqual(await after.summaries(1), ["state on qos=1 retained"]);
   });
+
+  const cleared = { skip: skip || skipUnless("Frond's extensions") };
+  test(`MQTT.js, ${name}: a cleared topic stays cleared after kill -9`, cleared, async (t) => {
+    const broker = await startBroker(t);
+    const publisher = await Device.connect(t, broker.port, { protocolVersion });
+    for (const topic of ["state/cleared", "state/kept"])
+      await publisher.publish(topic, "on", { qos: 1, retain: true });
+    await publisher.publish("state/cleared", "", { qos: 1, retain: true });
+    const { port } = await killAndRestart(t, broker);
+    const after = await Device.connect(t, port, { protocolVersion });
+    await after.subscribe("state/+", 1);
+    await after.publish("state/last", "end", { qos: 1 });
+    deepEqual(await after.summaries(2), ["state/kept on qos=1 retained", "state/last end qos=1"]);
+  });
 }
 
 onOneBroker(
