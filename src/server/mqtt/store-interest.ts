@@ -13,7 +13,6 @@ import {
   type Latin1,
   type LeafState,
   type Link,
-  type Millis,
   utf8ToLatin1,
 } from "../../core/index.ts";
 import { mayAnnounceTo } from "../../core/model/link/leaf-state.ts";
@@ -21,19 +20,15 @@ import { send } from "../../core/runtime/output/send.ts";
 import type { Stream, StreamWatcher } from "../../jetstream/index.ts";
 import { MESSAGES, SESSIONS, userSubjectOf } from "../../mqtt/index.ts";
 import { filteredSubjectOf } from "../spool/selection.ts";
+import { FilterConfirmations } from "./filter-confirmations.ts";
 
 const ALL_COPIES = `${MESSAGES.prefix}>` as Latin1;
-/** The longest time that a SUBACK waits for a peer to confirm the new filter. */
-const CONFIRM_TIMEOUT: Millis = 2000;
 
 interface AccountStore {
   readonly stream: Stream;
   readonly account: Account;
-  /**
-   * The links that get the filters, each with the output position that it failed to confirm in
-   * time, or -1. Nothing waits for a link until it has confirmed that position.
-   */
-  readonly links: Map<Link, number>;
+  /** The links that get the filters. */
+  readonly links: Set<Link>;
   /** Whether the filters count as the account's interest. The first link starts this. */
   isCounted: boolean;
 }
@@ -41,9 +36,11 @@ interface AccountStore {
 export class StoreInterest implements StreamWatcher {
   readonly #engine: Engine;
   readonly #stores = new Map<string, AccountStore>();
+  readonly #confirmations: FilterConfirmations;
 
   constructor(engine: Engine) {
     this.#engine = engine;
+    this.#confirmations = new FilterConfirmations(engine);
   }
 
   changed(stream: Stream): void {
@@ -55,12 +52,12 @@ export class StoreInterest implements StreamWatcher {
       !stream.isStopped && retention === "interest" && subjects.includes(ALL_COPIES);
     if (isFiltered && known === undefined) {
       const account = this.#engine.account(name);
-      const store = { stream, account, links: new Map<Link, number>(), isCounted: false };
+      const store = { stream, account, links: new Set<Link>(), isCounted: false };
       this.#stores.set(name, store);
       for (const link of account.leaves.values()) this.#review(store, link);
     } else if (!isFiltered && known?.stream === stream) {
       this.#stores.delete(name);
-      for (const link of known.links.keys()) this.#announceAll(known, link);
+      for (const link of known.links) this.#announceAll(known, link);
       if (known.isCounted) this.#count(known, stream.consumerPatterns, -1);
     }
   }
@@ -74,45 +71,33 @@ export class StoreInterest implements StreamWatcher {
 
   /** A leaf link has announced or withdrawn interest in `subject`. */
   peerChanged(link: Link, subject: string): void {
-    const store = subject.startsWith("$MQTT.") ? this.#stores.get(link.account.name) : undefined;
-    if (store !== undefined) this.#review(store, link);
+    if (!subject.startsWith("$MQTT.")) return;
+    this.#confirmations.peerChanged(link, subject);
+    const store = this.#stores.get(link.account.name);
+    if (store === undefined) return;
+    this.#review(store, link);
+    if (subject.startsWith(MESSAGES.prefix)) this.#relay(store, link, subject as Latin1);
   }
 
   linkClosed(link: Link): void {
     for (const { links } of this.#stores.values()) links.delete(link);
   }
 
-  /** See `MqttHost.watchAnnouncement`. A peer confirms with the PONG to a later PING. */
+  /** See `MqttHost.watchAnnouncement`. */
   watchAnnouncement({ name }: Account): () => boolean {
-    const engine = this.#engine;
-    const links = this.#stores.get(name)?.links;
-    if (links === undefined || links.size === 0) return () => true;
-    engine.output.announcer.announceNow();
-    const deadline = engine.now + CONFIRM_TIMEOUT;
-    const waiting = new Map<Link, number>();
-    for (const [link, overdue] of links) {
-      const { paced, out } = link;
-      if (paced !== null && paced.window.confirmed >= overdue)
-        waiting.set(link, paced.handedOver + out.bytes);
-    }
-    return () => {
-      for (const [link, position] of waiting) {
-        if (!links.has(link) || this.#confirms(link, position)) waiting.delete(link);
-        else if (engine.now >= deadline) links.set(link, position);
-      }
-      return waiting.size === 0 || engine.now >= deadline;
-    };
+    return this.#confirmations.watch(this.#stores.get(name)?.links ?? []);
   }
 
-  /** Whether the peer has processed the link's output up to `position`. If not, asks for a PONG. */
-  #confirms(link: Link, position: number): boolean {
-    const { paced } = link;
-    if (paced === null) return true;
-    if (paced.window.confirmed >= position && (paced.lane?.bytes ?? 0) === 0) return true;
-    if (paced.window.unanswered > 0) return false;
-    paced.pingWanted = true;
-    if (!link.dirty) this.#engine.output.markDirty(link);
-    return false;
+  /** A Frond store that has announced a new filter waits for this store's other peers too. */
+  #relay({ links }: AccountStore, source: Link, filter: Latin1): void {
+    const { leaf, subs } = source;
+    if (leaf === null || subs?.has(filter) !== true) return;
+    if (!subs.has(filteredSubjectOf(leaf.remoteId))) return;
+    // Interest from one hub is not announced to another.
+    const isOther = (link: Link): boolean =>
+      link !== source && link.leaf?.isolated === false && !(leaf.isSpoke && link.leaf.isSpoke);
+    for (const link of links)
+      if (isOther(link)) return this.#confirmations.relay(source, () => [...links].filter(isOther));
   }
 
   #review(store: AccountStore, link: Link): void {
@@ -142,7 +127,7 @@ export class StoreInterest implements StreamWatcher {
     const { announcer } = this.#engine.output;
     if (!store.isCounted) this.#count(store, store.stream.consumerPatterns, 1);
     store.isCounted = true;
-    store.links.set(link, -1);
+    store.links.add(link);
     announcer.finish(link);
     announcer.announceNow();
     store.account.interest.withhold(leaf, ALL_COPIES, true);

@@ -4,6 +4,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
 import type { Server } from "../../../src/server/index.ts";
 import { FaultProxy } from "../../../src/testing/index.ts";
 import { until } from "../peers.ts";
@@ -95,13 +96,63 @@ test("SUBACK waits until the other store has the filter", async (t) => {
 
 test("a silent link delays SUBACK only until a timeout, and a spool loses nothing", async (t) => {
   const { line, atHub, atLeaf } = await twoStores(t, { spool: SPOOL });
+  // With the link's first keepalive PING open, the spool would wait for one more answer.
+  await sleep(1300);
   line.stall();
-  for (const topic of ["site/a", "site/b"]) {
-    assert.equal(await atHub.subscribe(topic, 1), 1);
-    await atLeaf.publish(topic, topic, 1);
-  }
+  // The first timeout closes the hub's send window. A PONG must not overtake the second filter.
+  for (const topic of ["site/a", "site/b"]) assert.equal(await atHub.subscribe(topic, 1), 1);
+  for (const topic of ["site/b", "site/a"]) await atLeaf.publish(topic, topic, 1);
+  // The hub answers the spool's PING before it gets the answer to its own.
+  line.throttle(Infinity, 0);
   line.stall(false);
-  for (const topic of ["site/a", "site/b"]) assert.equal((await atHub.message()).payload, topic);
+  await sleep(50);
+  line.throttle(Infinity, Infinity);
+  const payloads = [(await atHub.message()).payload, (await atHub.message()).payload];
+  assert.deepEqual(payloads.sort(), ["site/a", "site/b"]);
+});
+
+/** Adds a leaf with its own store to a hub, and returns a client of it. */
+async function secondLeaf(t: TestContext, url: string) {
+  const server = await start(t, { ...MQTT, jetstream: { domain: "second" }, ...dials(url) });
+  const client = await Client.connect(server);
+  await client.subscribe("second", 1);
+  return { server, client };
+}
+
+test("SUBACK waits until the stores behind the hub have the filter", async (t) => {
+  const { hub, leaf, line, atLeaf } = await twoStores(t);
+  const { server, client } = await secondLeaf(t, hub.leafUrl);
+  await learns(leaf, ["hub", "second"]);
+  await learns(server, ["hub", "leaf"]);
+  line.stall();
+  const published = client.subscribe("across", 1).then(() => atLeaf.publish("across", "x", 1));
+  await learns(hub, ["across", "leaf", "second"]);
+  // Gives a SUBACK that does not wait the time to arrive.
+  await sleep(50);
+  line.stall(false);
+  await published;
+  assert.equal((await client.message()).payload, "x");
+});
+
+test("a spool behind another store gets the copies while its link is down", async (t) => {
+  const hub = await start(t, HUB);
+  const line = await FaultProxy.start({ port: Number(new URL(hub.leafUrl).port) });
+  t.after(() => line.close());
+  const { leafnodes } = dials(`nats://127.0.0.1:${line.port}`, { spool: SPOOL });
+  const middle = await start(t, { ...OWN_STORE, leafnodes: { ...leafnodes, port: -1 } });
+  const atHub = await Client.connect(hub);
+  await atHub.subscribe("site/a", 1);
+  await (await Client.connect(middle)).subscribe("middle", 1);
+  await learns(middle, ["site.a"]);
+  const { server, client } = await secondLeaf(t, middle.leafUrl);
+  line.refuse(true);
+  line.cut();
+  await learns(middle, ["second"]);
+  await learns(server, ["middle", "site.>"]);
+  await client.publish("site/a", "spooled", 1);
+  await until("the copies", () => middle.spools[0]?.msgs === 2);
+  line.refuse(false);
+  assert.equal((await atHub.message()).payload, "spooled");
 });
 
 test("a disconnected session keeps its interest through a restart", async (t) => {
@@ -212,4 +263,16 @@ test("deny_imports discards the stored messages of other servers only", async (t
     assert.deepEqual(await untilEnd(client), ["1 of the leaf"]);
   assert.deepEqual(await untilEnd(atHub), ["1 of the hub", "1 of the leaf"]);
   assert.deepEqual(await retainedAt(leaf), ["0 of the leaf"]);
+});
+
+test("a member behind deny_imports does not take the messages of its shared group", async (t) => {
+  const { hub, leaf, atHub } = await storeAtHub(t, { denyImports: ["t.a"] });
+  const other = await start(t, { ...IN_HUB_STORE, ...dials(hub.leafUrl) });
+  const [allowed, denied] = [await Client.connect(other), await Client.connect(leaf)];
+  for (const member of [allowed, denied]) await member.subscribe("$share/g/t/+", 1);
+  // The answer to this write shows that the hub has each member's subscription.
+  for (const member of [allowed, denied]) await member.publish("unwanted", "x", 1);
+  const payloads = Array.from({ length: 40 }, (_, i) => String(i));
+  for (const payload of payloads) await atHub.publish("t/a", payload, 1);
+  for (const payload of payloads) assert.equal((await allowed.message()).payload, payload);
 });

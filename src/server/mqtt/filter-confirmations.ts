@@ -1,0 +1,128 @@
+/**
+ * Finds out when the stores behind leaf links know a new filter, so that SUBACK can wait for them.
+ *
+ * A peer confirms with the PONG to a later PING. If it must pass the filter on to other stores, it
+ * first announces interest in `$MQTT.relaying.<its ID>.<number>`, and withdraws that when they have
+ * confirmed. It does not delay the PONG, because that would close the link's send window.
+ */
+import type { Engine, Latin1, Link, Millis } from "../../core/index.ts";
+import { FrameWalk } from "../../core/model/flow/frame-walk.ts";
+import { mayAnnounceTo } from "../../core/model/link/leaf-state.ts";
+import { send } from "../../core/runtime/output/send.ts";
+
+/** The longest time that a SUBACK waits for the confirmations. */
+const CONFIRM_TIMEOUT: Millis = 2000;
+const MAX_POLL_INTERVAL: Millis = 50;
+
+const relayPrefixOf = (serverId: string): string => `$MQTT.relaying.${serverId}.`;
+
+/** What one link must still confirm. */
+interface Expected {
+  /** The number of the PONG. */
+  readonly answer: number;
+  /** The relay subjects that the peer had announced by that PONG, or null before it. */
+  relays: readonly string[] | null;
+}
+
+export class FilterConfirmations {
+  readonly #engine: Engine;
+  /** For a link that has timed out, the number of its PONGs at that time. */
+  readonly #timedOut = new WeakMap<Link, number>();
+  /** The relay subjects that each peer announces now. */
+  readonly #relays = new WeakMap<Link, Set<string>>();
+  /** The links whose relay has not started yet, so that it also covers their next filter. */
+  readonly #starting = new Set<Link>();
+  #lastRelay = 0;
+
+  constructor(engine: Engine) {
+    this.#engine = engine;
+  }
+
+  /** Returns a function that tells whether the links have confirmed, or the wait has timed out. */
+  watch(links: Iterable<Link>): () => boolean {
+    const engine = this.#engine;
+    engine.output.announcer.announceNow();
+    const deadline = engine.now + CONFIRM_TIMEOUT;
+    const waiting = new Map<Link, Expected>();
+    for (const link of links) {
+      if (link.paced === null) continue;
+      this.#writeControlLines(link);
+      const { answered, unanswered } = link.paced.window;
+      waiting.set(link, { answer: answered + unanswered + 1, relays: null });
+    }
+    return () => {
+      for (const [link, expected] of waiting) {
+        if (this.#confirms(link, expected)) waiting.delete(link);
+        else if (engine.now >= deadline && expected.relays === null)
+          this.#timedOut.set(link, link.paced?.window.answered ?? 0);
+      }
+      return waiting.size === 0 || engine.now >= deadline;
+    };
+  }
+
+  /** Tells `source`, which has announced a filter, when the `others` have confirmed it. */
+  relay(source: Link, others: () => Iterable<Link>): void {
+    if (this.#starting.has(source) || source.leaf === null) return;
+    const engine = this.#engine;
+    const subject = `${relayPrefixOf(engine.options.serverId)}${++this.#lastRelay}` as Latin1;
+    if (!mayAnnounceTo(source.leaf, subject)) return;
+    this.#starting.add(source);
+    send(engine, source, `LS+ ${subject}\r\n`);
+    this.#writeControlLines(source);
+    let isDone: (() => boolean) | null = null;
+    let delay = 1;
+    const timer = engine.scheduler.timers.create("MQTT filter relay", (now) => {
+      if (isDone === null) this.#starting.delete(source);
+      if (source.state !== "active") return;
+      isDone ??= this.watch(others());
+      if (isDone()) return send(engine, source, `LS- ${subject}\r\n`);
+      timer.set(now + (delay = Math.min(2 * delay, MAX_POLL_INTERVAL)));
+    });
+    timer.set(engine.now + delay);
+  }
+
+  /** A leaf link has announced or withdrawn interest in `subject`. */
+  peerChanged(link: Link, subject: string): void {
+    if (link.leaf === null || !subject.startsWith(relayPrefixOf(link.leaf.remoteId))) return;
+    const relays = this.#relays.get(link) ?? new Set();
+    this.#relays.set(link, relays);
+    if (link.subs?.has(subject) === true) relays.add(subject);
+    else relays.delete(subject);
+  }
+
+  /** Asks for a PONG if the expected one has not come and no other is on its way. */
+  #confirms(link: Link, expected: Expected): boolean {
+    const { paced } = link;
+    if (paced === null || link.state !== "active") return true;
+    if (paced.window.answered >= expected.answer) {
+      const relays = this.#relays.get(link);
+      expected.relays ??= [...(relays ?? [])];
+      return !expected.relays.some((subject) => relays?.has(subject));
+    }
+    // A link that has timed out is not waited for until it answers again.
+    if (paced.window.unanswered > 0) return this.#timedOut.get(link) === paced.window.answered;
+    paced.pingWanted = true;
+    if (!link.dirty) this.#engine.output.markDirty(link);
+    return false;
+  }
+
+  /**
+   * Writes the waiting interest although the send window is closed. Otherwise a PONG would overtake
+   * it, and the peer's spool would discard the copies that a new filter wants.
+   */
+  #writeControlLines(link: Link): void {
+    const { paced, out } = link;
+    if (paced === null || link.state !== "active" || link.shutdown.isDisconnected) return;
+    const { outlet } = this.#engine;
+    const [waiting, inOutbox] = [paced.waiting(link), out.bytes];
+    const control = paced.lastControl - paced.handedOver;
+    if (link.queued > 0) paced.forcedControl += paced.waitingControl(link);
+    if (paced.lane !== null && paced.lane.bytes > 0)
+      link.queued = paced.lane.flush(outlet, link.id);
+    if (control > 0 && inOutbox > 0)
+      link.queued = out.flushSome(outlet, link.id, control, new FrameWalk());
+    paced.handedOver += inOutbox - out.bytes;
+    paced.window.sent(waiting - paced.waiting(link));
+    if (waiting > paced.waiting(link) && !link.dirty) this.#engine.output.markDirty(link);
+  }
+}
