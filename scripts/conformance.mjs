@@ -22,7 +22,7 @@ const { values, positionals: words } = parseArgs({
   allowPositionals: true,
   options: {
     dir: { type: "string", default: join(root, "..", "shared", "conformance") },
-    jobs: { type: "string", default: "3" },
+    jobs: { type: "string", default: "5" },
     update: { type: "boolean", default: false },
   },
 });
