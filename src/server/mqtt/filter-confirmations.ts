@@ -6,8 +6,8 @@
  * confirmed. It does not delay the PONG, because that would close the link's send window.
  */
 import type { Engine, Latin1, Link, Millis } from "../../core/index.ts";
-import { FrameWalk } from "../../core/model/flow/frame-walk.ts";
 import { mayAnnounceTo } from "../../core/model/link/leaf-state.ts";
+import { flushControlLines } from "../../core/runtime/output/flush.ts";
 import { send } from "../../core/runtime/output/send.ts";
 
 /** The longest time that a SUBACK waits for the confirmations. */
@@ -46,7 +46,8 @@ export class FilterConfirmations {
     const waiting = new Map<Link, Expected>();
     for (const link of links) {
       if (link.paced === null) continue;
-      this.#writeControlLines(link);
+      // Otherwise a PONG overtakes the filter, and the peer's spool discards the copies for it.
+      flushControlLines(engine, link);
       const { answered, unanswered } = link.paced.window;
       waiting.set(link, { answer: answered + unanswered + 1, relays: null });
     }
@@ -68,7 +69,7 @@ export class FilterConfirmations {
     if (!mayAnnounceTo(source.leaf, subject)) return;
     this.#starting.add(source);
     send(engine, source, `LS+ ${subject}\r\n`);
-    this.#writeControlLines(source);
+    flushControlLines(engine, source);
     let isDone: (() => boolean) | null = null;
     let delay = 1;
     const timer = engine.scheduler.timers.create("MQTT filter relay", (now) => {
@@ -104,25 +105,5 @@ export class FilterConfirmations {
     paced.pingWanted = true;
     if (!link.dirty) this.#engine.output.markDirty(link);
     return false;
-  }
-
-  /**
-   * Writes the waiting interest although the send window is closed. Otherwise a PONG would overtake
-   * it, and the peer's spool would discard the copies that a new filter wants.
-   */
-  #writeControlLines(link: Link): void {
-    const { paced, out } = link;
-    if (paced === null || link.state !== "active" || link.shutdown.isDisconnected) return;
-    const { outlet } = this.#engine;
-    const [waiting, inOutbox] = [paced.waiting(link), out.bytes];
-    const control = paced.lastControl - paced.handedOver;
-    if (link.queued > 0) paced.forcedControl += paced.waitingControl(link);
-    if (paced.lane !== null && paced.lane.bytes > 0)
-      link.queued = paced.lane.flush(outlet, link.id);
-    if (control > 0 && inOutbox > 0)
-      link.queued = out.flushSome(outlet, link.id, control, new FrameWalk());
-    paced.handedOver += inOutbox - out.bytes;
-    paced.window.sent(waiting - paced.waiting(link));
-    if (waiting > paced.waiting(link) && !link.dirty) this.#engine.output.markDirty(link);
   }
 }

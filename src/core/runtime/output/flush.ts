@@ -124,6 +124,22 @@ export function flushNow(engine: OutputHost, link: Link): void {
   if (link.queued > 0 && link.deadlines.write === 0) writeBegan(engine, link);
 }
 
+/** Writes a leaf link's output up to its last control line now, ignoring its window. */
+export function flushControlLines(engine: OutputHost, link: Link): void {
+  const { paced, out } = link;
+  if (paced === null || link.state !== "active" || link.shutdown.isDisconnected) return;
+  const { outlet } = engine;
+  const [waiting, inOutbox] = [paced.waiting(link), out.bytes];
+  const control = paced.lastControl - paced.handedOver;
+  if (link.queued > 0) paced.forcedControl += paced.waitingControl(link);
+  if (paced.lane !== null && paced.lane.bytes > 0) link.queued = paced.lane.flush(outlet, link.id);
+  if (control > 0 && inOutbox > 0)
+    link.queued = out.flushSome(outlet, link.id, control, new FrameWalk());
+  paced.handedOver += inOutbox - out.bytes;
+  paced.window.sent(waiting - paced.waiting(link));
+  if (waiting > paced.waiting(link) && !link.dirty) engine.output.markDirty(link);
+}
+
 /** Called when the transport has written buffered output. `queued` bytes are left. */
 export function drained(engine: OutputHost, link: Link, queued: number): void {
   link.queued = queued;
