@@ -159,6 +159,30 @@ describe("tls", () => {
     assert.equal(pair.serverSaw.text, sent);
   });
 
+  test("records that arrive together are one chunk, and those of other sockets stay apart", async (t) => {
+    const pairs = [await socketPair(t), await socketPair(t)];
+    const chunks: string[][] = [[], []];
+    for (const [i, pair] of pairs.entries()) {
+      await handshakes(pair, serverSettings(), clientSettings());
+      pair.server.resume();
+      pair.client.write(encode("hello"));
+      await pair.serverSaw.until((saw) => saw.text === "hello");
+      pair.server.pause();
+      const record = pair.serverSaw.data.bind(pair.serverSaw);
+      pair.serverSaw.data = (chunk) => {
+        chunks[i]?.push(Buffer.from(chunk).toString());
+        record(chunk);
+      };
+      const socket = pair.client.lend();
+      for (const text of ["one", "two", "three"])
+        await new Promise((resolve) => socket.write(`${text}${i} `, resolve));
+      await new Promise<void>((resolve) => socket.end(resolve));
+    }
+    for (const { server } of pairs) server.resume();
+    for (const { serverSaw } of pairs) await serverSaw.until((saw) => saw.closes.length === 1);
+    assert.deepEqual(chunks, [["one0 two0 three0 "], ["one1 two1 three1 "]]);
+  });
+
   test("a client certificate is verified and described", async (t) => {
     const pair = await socketPair(t);
     const client = clientSettings({

@@ -112,7 +112,7 @@ for (const [kind, { pack, reader }] of Object.entries(KINDS)) {
     });
     reader(pair.server).resume();
     // More than a turn unpacks, and then the end at once, as a TLS socket tells it.
-    pair.server.received(pack(Array.from({ length: 50 }, () => letters("a", 50_000))));
+    pair.server.arrived(pack(Array.from({ length: 50 }, () => letters("a", 50_000))));
     pair.server.ended();
     assert.equal(await atEnd, 2_500_000);
   });
@@ -195,7 +195,7 @@ for (const how of ["it ends", "it is reset", "the link pauses", "it is too large
     const wire = KINDS["deflated WebSocket messages"]?.reader(pair.server);
     wire?.resume();
     const messages = [letters("a", 1), LONG, letters("b", 1), LONG];
-    pair.server.received(deflated(messages));
+    pair.server.arrived(deflated(messages));
     assert.equal(saw.text, "a");
     if (how === "it is reset") pair.server.destroy();
     else pair.server.ended();

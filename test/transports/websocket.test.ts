@@ -482,7 +482,7 @@ for (const how of ["resume", "destroy", "no room"] as const)
     wire.resume();
     // Both in one read, with a PONG frame between them so that they are not joined. Masks are zero.
     const frame = (text: string) => [0x82, 0x81, 0, 0, 0, 0, text.charCodeAt(0)];
-    wire.inner.received(Buffer.from([...frame("a"), 0x8a, 0x80, 0, 0, 0, 0, ...frame("b")]));
+    wire.inner.arrived(Buffer.from([...frame("a"), 0x8a, 0x80, 0, 0, 0, 0, ...frame("b")]));
     wire.inner.destroy();
     await new Promise<void>((resolve) => wire.whenClosed(resolve));
     assert.deepEqual([saw.text, saw.closes.length], ["a", how === "no room" ? 1 : 0]);

@@ -22,6 +22,7 @@ import { type SendQueue, watchSendQueue } from "./send-queues.ts";
 import { stayAwake } from "./busy-poll.ts";
 import { isTcpHandle, kernelTook, memberOf, type TcpHandle, unread } from "./tcp-handle.ts";
 import { S2Reader, S2Writer } from "../s2-stream.ts";
+import { addRecord, deliverRecords } from "../tls/record-batch.ts";
 import { readInto } from "../tls/tls-read.ts";
 import type { Wire, WireHandler } from "../../wire.ts";
 import { clearTimeout, nextTick, setImmediate, setTimeout } from "../../timers.ts";
@@ -69,7 +70,7 @@ export class SocketWire implements Wire, SendQueue {
   #state: SocketState = "idle";
   #queued = 0;
   #paused = true;
-  /** Input that was read before the wire opened, or that TLS decrypted after a pause. */
+  /** Input that was read before the wire opened, or that arrived after a pause. */
   #early: Uint8Array | null = null;
   /** The unread input that was recovered when a write failed. */
   #last: Uint8Array | null = null;
@@ -84,6 +85,8 @@ export class SocketWire implements Wire, SendQueue {
   /** Whether the peer has closed its sending side. */
   #hasEnded = false;
   #hasTls = false;
+  /** The bytes that the TCP socket had read at the last TLS record. */
+  #encryptedBytes = 0;
   /** The number of pending write callbacks. */
   #callbacks = 0;
   /** How often the peer was seen reading while the kernel accepted no output. */
@@ -339,8 +342,7 @@ export class SocketWire implements Wire, SendQueue {
     if (this.#state !== "closed") this.handler.drained(this.#queued);
   }
 
-  /** @internal This and the following methods are for the shared event listeners only. */
-  received(chunk: Uint8Array): void {
+  #received(chunk: Uint8Array): void {
     if (this.#state !== "open") return;
     // A full buffer means that more input is ready, so there is no need to poll.
     if (chunk.length < READ_BUFFER_BYTES) stayAwake();
@@ -351,10 +353,20 @@ export class SocketWire implements Wire, SendQueue {
     this.#reader.guard.feed(chunk);
   }
 
-  /** @internal A paused TLS socket still decrypts the records that it has already read. */
-  decrypted(chunk: Uint8Array): void {
-    if (!this.#paused && this.#early === null) this.received(chunk);
+  /**
+   * @internal This and the following methods are for the shared event listeners only. Input that
+   * was read before a pause is kept until `resume`.
+   */
+  arrived(chunk: Uint8Array): void {
+    if (!this.#paused && this.#early === null) this.#received(chunk);
     else if (this.#state === "open") this.#early = Buffer.concat([this.#early ?? NOTHING, chunk]);
+  }
+
+  /** @internal */
+  decrypted(record: Uint8Array): void {
+    const before = this.#encryptedBytes;
+    this.#encryptedBytes = Number(memberOf(this.#handle, "bytesRead") ?? 0);
+    addRecord(this, record, this.#encryptedBytes - before);
   }
 
   /** @internal */
@@ -385,7 +397,7 @@ export class SocketWire implements Wire, SendQueue {
     if (this.#state !== "open" || this.#early === null || this.#paused) return;
     const early = this.#early;
     this.#early = null;
-    this.received(early);
+    this.#received(early);
     this.flow();
     if (this.#hasEnded) this.ended();
   }
@@ -421,7 +433,7 @@ export class SocketWire implements Wire, SendQueue {
     if (socket !== this.#socket) return;
     if (this.#destroyer !== null) clearTimeout(this.#destroyer);
     this.#isGone = true;
-    if (this.#last !== null && this.#early === null) this.received(this.#last);
+    if (this.#last !== null && this.#early === null) this.#received(this.#last);
     this.#close();
   }
 
@@ -505,7 +517,8 @@ export function wireFromSocket(socket: Socket, handler: WireHandler): SocketWire
  * row, so a socket that fills the buffer yields to the others.
  */
 function onRead(this: OwnedSocket, length: number, buffer: Uint8Array): boolean {
-  this[WIRE]?.received(buffer.subarray(0, length));
+  deliverRecords();
+  this[WIRE]?.arrived(buffer.subarray(0, length));
   if (length < READ_BUFFER_BYTES) return true;
   if (yielding.length === 0) setImmediate(readOn);
   yielding.push(this);
@@ -522,7 +535,8 @@ function readOn(): void {
 }
 
 function onData(this: OwnedSocket, chunk: Uint8Array): void {
-  this[WIRE]?.received(chunk);
+  deliverRecords();
+  this[WIRE]?.arrived(chunk);
 }
 
 function onError(this: OwnedSocket, error: Error): void {
@@ -530,10 +544,12 @@ function onError(this: OwnedSocket, error: Error): void {
 }
 
 function onEnd(this: OwnedSocket): void {
+  deliverRecords();
   this[WIRE]?.ended();
 }
 
 function onClose(this: OwnedSocket): void {
+  deliverRecords();
   this[WIRE]?.gone(this);
 }
 
