@@ -21,7 +21,7 @@ const listFile = join(root, ".ci", "conformance-passing.txt");
 const { values, positionals: words } = parseArgs({
   allowPositionals: true,
   options: {
-    dir: { type: "string", default: join(root, "..", "shared", "conformance") },
+    dir: { type: "string", default: join(root, "test", "conformance") },
     jobs: { type: "string", default: "5" },
     update: { type: "boolean", default: false },
   },
