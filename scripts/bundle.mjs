@@ -20,7 +20,6 @@ import {
 import { fileURLToPath } from "node:url";
 import { rolldown } from "rolldown";
 import { parseAst } from "rolldown/parseAst";
-import { PURE_FUNCTIONS, shortMemberNames, withoutServerParts } from "./browser-build.mjs";
 import { buildDashboard } from "./dashboard.mjs";
 
 const COMMANDS = ["frond", "frond-server"];
@@ -143,13 +142,7 @@ await bundle(
   { index: "browser/index" },
   ["@nats-io/"],
   { ...ESM, dir: `${root}/dist/esm/browser`, chunkFileNames: "[name].js" },
-  {
-    platform: "browser",
-    preserveEntrySignatures: "allow-extension",
-    checks: { ineffectiveDynamicImport: false, bundlerTimings: false },
-    treeshake: { moduleSideEffects: false, manualPureFunctions: PURE_FUNCTIONS },
-    plugins: [withoutServerParts(), shortMemberNames(), inLines],
-  },
+  { platform: "browser", preserveEntrySignatures: "strict" },
 );
 copyFileSync(`${root}/api/browser.d.ts`, `${root}/dist/esm/browser/index.d.ts`);
 // The service's thread shares no objects with the program, so one build of it is enough. It has

@@ -1,6 +1,6 @@
 /**
- * The shipped bundle of `frond/browser` behaves like its sources. `scripts/browser-build.mjs`
- * rewrites the engine, so one scenario runs on both, and everything an app can see is compared.
+ * The shipped bundle of `frond/browser` behaves like its sources. Each scenario runs on both, and
+ * everything an app can see is compared.
  */
 import { deepEqual, equal, match } from "node:assert/strict";
 import { test, type TestContext } from "node:test";
@@ -23,8 +23,8 @@ const seed = new TextDecoder().decode(key.getSeed());
 
 /** Members that hold a time. */
 const VARYING = /^(at|age|oldestAge|since|lastErrorAt|nextRetry|last|p50|p99)$/;
-/** The bundle has no log line about JetStream domains, and pings depend on the machine's speed. */
-const IGNORED_LINES = /JetStream using domains|Delaying PING/;
+/** Pings depend on the machine's speed. */
+const IGNORED_LINES = /Delaying PING/;
 
 const stableText = (text: string): string =>
   text
@@ -143,11 +143,7 @@ compare(
   "local messages and errors",
   async (run) => {
     const { frond } = run;
-    // The bundle also has short exports for the parts that load on demand.
-    run.note("exports", [
-      Object.keys(frond).filter((name) => name.length > 2),
-      frond.FROND_VERSION,
-    ]);
+    run.note("exports", [Object.keys(frond), frond.FROND_VERSION]);
     await run.attempt("options", () => frond.startLeaf({ remotes: [{ url: "nats://hub" }] }));
     await run.attempt("options", () => frond.startLeaf({ maxPayloads: 1 } as object));
     const leaf = await run.leaf({ maxPayload: 100, pingInterval: "1m", reconnect: 50 });
