@@ -1,0 +1,122 @@
+/** Writes sample streams, a spool and MQTT state for the record of a release, and reads streams back. */
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { jetstream, jetstreamManager } from "@nats-io/jetstream";
+import { Kvm } from "@nats-io/kv";
+import { headers } from "@nats-io/nats-core";
+import { connectAsync } from "mqtt";
+import { type Server, startServer } from "../../src/server/index.ts";
+
+/** The folders with streams, and the JetStream options that open each. */
+export const STREAM_FOLDERS = { streams: {}, "encrypted-streams": { key: "protects nothing" } };
+export const SPOOLED = 40;
+export const PERSISTENT = {
+  4: { clientId: "old-device", protocolVersion: 4, clean: false },
+  5: {
+    clientId: "new-device",
+    protocolVersion: 5,
+    clean: false,
+    properties: { sessionExpiryInterval: 0xffffffff },
+  },
+} as const;
+
+export function spoolingLeaf(dir: string, url: string): Promise<Server> {
+  const spool = { subjects: ["telemetry.>"], dir, maxAge: 0 };
+  return startServer({ serverName: "edge", leafnodes: { remotes: [{ url, spool }] } });
+}
+
+export async function writeSampleStores(folder: string): Promise<void> {
+  for (const [name, options] of Object.entries(STREAM_FOLDERS)) {
+    const store = { ...options, storeDir: join(folder, name) };
+    await writeStreams(store);
+    const content = JSON.stringify(await readStreams(store));
+    writeFileSync(join(folder, `${name}.json`), `${content}\n`);
+  }
+  await writeSpool(join(folder, "spool"));
+  await writeMqtt(join(folder, "mqtt"));
+}
+
+async function writeStreams(store: { storeDir: string }): Promise<void> {
+  const server = await startServer({ jetstream: store });
+  const client = await server.connect();
+  const [js, manager] = [jetstream(client), await jetstreamManager(client)];
+  await manager.streams.add({ name: "PLAIN", subjects: ["PLAIN.>"] });
+  await manager.streams.add({ name: "PACKED", subjects: ["PACKED.>"], compression: "s2" });
+  await manager.streams.add({ name: "WORK", subjects: ["WORK.>"], retention: "workqueue" });
+  for (const name of ["PLAIN", "PACKED", "WORK"]) {
+    for (let i = 1; i <= 20; i++) {
+      await js.publish(`${name}.${i % 4}`, `message ${i}`, i % 2 === 0 ? { msgID: `id${i}` } : {});
+    }
+    await manager.streams.purge(name, { seq: 3 });
+    await manager.streams.purge(name, { filter: `${name}.3` });
+    await manager.streams.deleteMessage(name, 18);
+    await manager.consumers.add(name, { durable_name: "reader", ack_policy: "explicit" });
+    const consumer = await js.consumers.get(name, "reader");
+    for await (const message of await consumer.fetch({ max_messages: 6 })) {
+      if (message.seq % 2 === 0) await message.ackAck();
+    }
+  }
+  const bucket = await new Kvm(client).create("settings", { history: 2 });
+  for (let i = 0; i < 9; i++) await bucket.put(`key.${i % 3}`, String(i));
+  await bucket.delete("key.1");
+  await client.close();
+  await server.stop();
+}
+
+/** The state, messages and consumer positions of every stream in a store. */
+export async function readStreams(store: { storeDir: string }): Promise<unknown[]> {
+  const server = await startServer({ jetstream: store });
+  const api = async (route: string, body = {}) =>
+    JSON.parse((await server.request(`$JS.API.${route}`, JSON.stringify(body))).string());
+  try {
+    const streams = [];
+    for (const { config, created, state } of (await api("STREAM.LIST")).streams) {
+      const messages = [];
+      for (let seq = 1; seq <= state.last_seq; seq++) {
+        messages.push((await api(`STREAM.MSG.GET.${config.name}`, { seq })).message ?? null);
+      }
+      const consumers = [];
+      for (const info of (await api(`CONSUMER.LIST.${config.name}`)).consumers) {
+        const { name, delivered, ack_floor: floor, num_ack_pending, num_pending } = info;
+        const positions = [delivered.consumer_seq, delivered.stream_seq, floor.stream_seq];
+        consumers.push({ name, positions, num_ack_pending, num_pending });
+      }
+      // The metadata names the version of the running server.
+      streams.push({ config: { ...config, metadata: null }, created, state, messages, consumers });
+    }
+    return streams;
+  } finally {
+    await server.stop();
+  }
+}
+
+async function writeSpool(dir: string): Promise<void> {
+  const hub = await startServer({ leafnodes: { port: -1 } });
+  const url = hub.leafUrl;
+  await hub.stop();
+  const leaf = await spoolingLeaf(dir, url);
+  const client = await leaf.connect();
+  const unit = headers();
+  unit.set("Unit", "bar");
+  for (let i = 0; i < SPOOLED; i++) {
+    client.publish(`telemetry.${i % 3}`, `reading ${i}`, i % 2 === 0 ? { headers: unit } : {});
+  }
+  await client.drain();
+  await leaf.stop();
+}
+
+async function writeMqtt(storeDir: string): Promise<void> {
+  const server = await startServer({ jetstream: { storeDir }, mqtt: { port: -1 } });
+  for (const options of Object.values(PERSISTENT)) {
+    const device = await connectAsync(server.mqttUrl, { ...options });
+    await device.subscribeAsync("commands/#", { qos: 2 });
+    await device.endAsync();
+  }
+  const sender = await connectAsync(server.mqttUrl, { protocolVersion: 5 });
+  await sender.publishAsync("commands/valve", "open", { qos: 1 });
+  await sender.publishAsync("commands/v1.0/pump", "start", { qos: 2 });
+  const properties = { contentType: "text/plain" };
+  await sender.publishAsync("state/living room", "warm", { qos: 1, retain: true, properties });
+  await sender.endAsync();
+  await server.stop();
+}
