@@ -1,16 +1,15 @@
 /** Compares two `cluster` blocks for a reload. Everything but the listen address may change. */
 import type { ClusterOptions, Options } from "../options.ts";
-import type { OptionChange, OptionsDiff } from "./leafnodes.ts";
 import { quote } from "../language/value.ts";
+import { CLUSTER } from "../tables/cluster.ts";
+import { defaultsOf, snakeCase } from "../tables/rows.ts";
+import { diffBlock, type OptionChange, type OptionsDiff, refusalOf, same } from "./block.ts";
 
 export function diffCluster(before: Options, after: Options): OptionsDiff {
   const [old, next] = [before.cluster, after.cluster];
-  const refusals: string[] = [];
-  for (const member of ["host", "port"] as const) {
-    const [was, is] = [place(old, member), place(next, member)];
-    if (was === is) continue;
-    refusals.push(`config reload not supported for cluster ${member}: old=${was}, new=${is}`);
-  }
+  const refusals = diffBlock(CLUSTER, listening(old), listening(next))
+    .filter(({ isHot }) => !isHot)
+    .map((one) => refusalOf(`cluster ${snakeCase(one.member)}`, one.old, one.next));
   const missing = (next?.accounts ?? []).find(
     (name) => old?.accounts.includes(name) !== true && !isKnown(name, before),
   );
@@ -29,9 +28,9 @@ export function diffCluster(before: Options, after: Options): OptionsDiff {
   return { changes, refusals };
 }
 
-function place(cluster: ClusterOptions | null, member: "host" | "port"): string {
-  if (cluster === null || cluster.port === 0) return member === "port" ? "0" : "";
-  return String(cluster[member]);
+/** nats-server shows no host if there is no listener. */
+function listening(cluster: ClusterOptions | null): ClusterOptions {
+  return cluster?.port ? cluster : { ...defaultsOf(CLUSTER), host: "", port: 0 };
 }
 
 /** Whether the account exists. In operator mode any account may, as they are resolved on demand. */
@@ -42,5 +41,3 @@ function isKnown(name: string, { accounts, operator }: Options): boolean {
 
 const withoutRoutes = (cluster: ClusterOptions | null): unknown =>
   cluster && { ...cluster, routes: null };
-
-const same = (a: unknown, b: unknown): boolean => JSON.stringify(a) === JSON.stringify(b);

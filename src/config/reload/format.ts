@@ -17,6 +17,8 @@ export function showMillis(value: unknown): string {
   return formatDuration(typeof value === "number" ? value : 0);
 }
 
+export const showSecret = (text: string | null | undefined): string => (text ? "[REDACTED]" : "");
+
 /** Describes the first difference between two leaf authorizations, with passwords redacted. */
 export function authorizationDifference(
   old: LeafAuthorizationOptions | null,
@@ -24,12 +26,11 @@ export function authorizationDifference(
 ): string {
   const line = (field: string, a: string, b: string): string =>
     `field "${field}": old=${a}, new=${b}`;
-  const secret = (text: string | null | undefined): string => (text ? "[REDACTED]" : "");
   if ((old?.user ?? "") !== (next?.user ?? "")) {
     return line("Username", old?.user ?? "", next?.user ?? "");
   }
   if ((old?.password ?? "") !== (next?.password ?? "")) {
-    return line("Password", secret(old?.password), secret(next?.password));
+    return line("Password", showSecret(old?.password), showSecret(next?.password));
   }
   const names = (block: typeof old): string => showOption(block?.users.map(({ user }) => user));
   if (JSON.stringify(old?.users ?? []) !== JSON.stringify(next?.users ?? [])) {

@@ -2,28 +2,35 @@
 import { friendlyBytes } from "../../core/index.ts";
 import type { JetStreamOptions } from "../jetstream-options.ts";
 import type { Options } from "../options.ts";
-import type { OptionChange, OptionsDiff } from "./leafnodes.ts";
-import { showMillis, showOption } from "./format.ts";
+import { JETSTREAM } from "../tables/jetstream.ts";
+import {
+  diffBlock,
+  type OptionChange,
+  type OptionsDiff,
+  refusalOf,
+  UNSUPPORTED,
+  type Wording,
+} from "./block.ts";
+import { showMillis, showSecret } from "./format.ts";
 
-const UNSUPPORTED = "config reload not supported for";
-
-/** Members that need a restart, by nats-server's names. */
-const FIXED = {
-  domain: "JetStreamDomain",
-  extensionHint: "JetStreamExtHint",
-  key: "JetStreamKey",
-  prevKey: "JetStreamOldKey",
-  cipher: "JetStreamCipher",
-  uniqueTag: "JetStreamUniqueTag",
-  strict: "NoJetStreamStrict",
-  syncInterval: "SyncInterval",
-  maxOutstandingCatchup: "JetStreamMaxCatchup",
-  requestQueueLimit: "JetStreamRequestQueueLimit",
-  infoQueueLimit: "JetStreamInfoQueueLimit",
-  maxConcurrentIo: "JetStreamConcurrentIOs",
-  maxBufferedMsgs: "StreamMaxBufferedMsgs",
-  maxBufferedSize: "StreamMaxBufferedSize",
-} as const;
+const WORDING: Wording<JetStreamOptions> = {
+  domain: { field: "JetStreamDomain" },
+  extensionHint: { field: "JetStreamExtHint" },
+  key: { field: "JetStreamKey", show: (o) => showSecret(o.key) },
+  prevKey: { field: "JetStreamOldKey", show: (o) => showSecret(o.prevKey) },
+  cipher: { field: "JetStreamCipher" },
+  uniqueTag: { field: "JetStreamUniqueTag" },
+  strict: { field: "NoJetStreamStrict", show: (o) => String(!o.strict) },
+  syncInterval: {
+    show: (o) => (o.syncInterval === "always" ? "always" : showMillis(o.syncInterval)),
+  },
+  maxOutstandingCatchup: { field: "JetStreamMaxCatchup" },
+  requestQueueLimit: { field: "JetStreamRequestQueueLimit" },
+  infoQueueLimit: { field: "JetStreamInfoQueueLimit" },
+  maxConcurrentIo: { field: "JetStreamConcurrentIOs" },
+  maxBufferedMsgs: { field: "StreamMaxBufferedMsgs" },
+  maxBufferedSize: { field: "StreamMaxBufferedSize" },
+};
 
 const SIZES = [
   ["maxMemoryStore", "max_mem_store"],
@@ -49,22 +56,11 @@ export function diffJetStream(before: Options, after: Options): OptionsDiff {
     else if (is < was) refusals.push(`${UNSUPPORTED} decreasing jetstream max memory and store`);
     else changed(`Reloaded: JetStream ${name} = ${friendlyBytes(is)}`);
   }
-  if (JSON.stringify(old.limits) !== JSON.stringify(next.limits)) {
-    changed("Reloaded: JetStream limits");
-  }
-  for (const member of Object.keys(FIXED) as (keyof typeof FIXED)[]) {
+  for (const one of diffBlock(JETSTREAM, old, next, WORDING)) {
+    if (one.member === "limits") changed("Reloaded: JetStream limits");
+    if (one.isHot || one.member === "storeDir") continue;
     // Leaf links have announced the domain. The other options are read when JetStream starts.
-    if (old[member] === next[member] || (!staysOn && member !== "domain")) continue;
-    const values = `old=${shown(old, member)}, new=${shown(next, member)}`;
-    refusals.push(`${UNSUPPORTED} ${FIXED[member]}: ${values}`);
+    if (staysOn || one.member === "domain") refusals.push(refusalOf(one.field, one.old, one.next));
   }
   return { changes, refusals };
-}
-
-function shown(options: JetStreamOptions, member: keyof typeof FIXED): string {
-  const value = options[member];
-  if (member === "key" || member === "prevKey") return value === "" ? "" : "[REDACTED]";
-  if (member === "strict") return String(!options.strict);
-  if (member === "syncInterval" && typeof value === "number") return showMillis(value);
-  return showOption(value);
 }

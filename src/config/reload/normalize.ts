@@ -4,6 +4,7 @@
  */
 import { GLOBAL_ACCOUNT } from "../tables/authorization.ts";
 import type { LeafAuthorizationOptions, Options, SimpleAuthorizationOptions } from "../options.ts";
+import { same } from "./block.ts";
 
 /** Replaces each port of -1 with the port that the running server is bound to. */
 export function keepPorts(options: Options, old: Options): Options {
@@ -51,5 +52,3 @@ function unlessEmpty<T extends LeafAuthorizationOptions | SimpleAuthorizationOpt
   );
   return isSet ? block : null;
 }
-
-const same = (a: unknown, b: unknown): boolean => JSON.stringify(a) === JSON.stringify(b);

@@ -6,40 +6,40 @@
  */
 import { formatDuration, redactedUrl } from "../../core/index.ts";
 import type { Options, TlsOptions } from "../options.ts";
-import { type OptionChange, type OptionsDiff, diffLeafNodes } from "./leafnodes.ts";
+import {
+  diffBlock,
+  type Difference,
+  type OptionChange,
+  type OptionsDiff,
+  refusalOf,
+  same,
+  type Wording,
+} from "./block.ts";
+import { diffLeafNodes } from "./leafnodes.ts";
 import { startupLimitsLog, advancedLimitsLog, withoutStartupLimits } from "./limits.ts";
 import { diffCluster } from "./cluster.ts";
-import { diffMqtt } from "./mqtt.ts";
+import { diffGateway, diffMqtt, diffWebSocket } from "./listeners.ts";
 import { diffJetStream } from "./jetstream.ts";
 import { effective } from "./normalize.ts";
-import { showMillis, showOption } from "./format.ts";
 import { snakeCase } from "../tables/rows.ts";
 import { OPTIONS } from "../tables/schema.ts";
 import { allNkeys } from "../checks/validate.ts";
 import { quote } from "../language/value.ts";
-import { diffGateway } from "./gateway.ts";
 
 type Member = keyof Options;
 
-/** nats-server's field names for refusals, where they are not simply the capitalized member. */
-const REFUSAL_NAMES: Partial<Record<Member, string>> = {
-  httpPort: "HTTPPort",
-  httpHost: "HTTPHost",
-  httpsPort: "HTTPSPort",
-  httpBasePath: "HTTPBasePath",
-  maxSubscriptions: "MaxSubs",
-  allowNonTls: "AllowNonTLS",
-  disableSublistCache: "NoSublistCache",
-  logMaxNum: "LogMaxFiles",
-  operator: "TrustedOperators",
-  defaultJsDomain: "JsAccDefaultDomain",
-};
-
-/** Formatters for the values that refusals do not show as they are stored. */
-const SHOWN: Partial<Record<Member, (options: Options) => string>> = {
-  lameDuckDuration: (o) => showMillis(o.lameDuckDuration),
-  lameDuckGracePeriod: (o) => showMillis(o.lameDuckGracePeriod),
-  writeTimeout: (o) => (o.writeTimeout === "default" ? "" : o.writeTimeout),
+const WORDING: Wording<Options> = {
+  httpPort: { field: "HTTPPort" },
+  httpHost: { field: "HTTPHost" },
+  httpsPort: { field: "HTTPSPort" },
+  httpBasePath: { field: "HTTPBasePath" },
+  maxSubscriptions: { field: "MaxSubs" },
+  allowNonTls: { field: "AllowNonTLS" },
+  disableSublistCache: { field: "NoSublistCache" },
+  logMaxNum: { field: "LogMaxFiles" },
+  operator: { field: "TrustedOperators" },
+  defaultJsDomain: { field: "JsAccDefaultDomain" },
+  writeTimeout: { show: (o) => (o.writeTimeout === "default" ? "" : o.writeTimeout) },
 };
 
 /** Custom log lines. Other reloadable options log `Reloaded: <name> = <value>`. */
@@ -51,8 +51,6 @@ const LINES: Partial<Record<Member, (options: Options, before: Options) => reado
   ui: () => ["Reloaded: ui"],
   serverTags: () => ["Reloaded: tags"],
   serverMetadata: () => ["Reloaded: metadata"],
-  pingInterval: (o) => [`Reloaded: ping_interval = ${formatDuration(o.pingInterval)}`],
-  writeDeadline: (o) => [`Reloaded: write_deadline = ${formatDuration(o.writeDeadline)}`],
   noFastProducerStall: (o) => [
     `Reloaded: fast producers will ${o.noFastProducerStall ? "not " : ""}be stalled`,
   ],
@@ -87,10 +85,8 @@ export function diffOptions(old: Options, next: Options): OptionsDiff {
     effective(next.reloadBounds ? withoutStartupLimits(options) : options);
   const [before, after] = [compared(old), compared(next)];
   const diff = { changes: new Array<OptionChange>(), refusals: new Array<string>() };
-  for (const name of OPTIONS.members.keys()) {
-    if (!SPECIAL.has(name) && !same(before[name], after[name])) {
-      diffMember(name, before, after, diff);
-    }
+  for (const one of diffBlock(OPTIONS, before, after, WORDING)) {
+    if (!SPECIAL.has(one.member)) diffMember(one, before, after, diff);
   }
   const log = next.reloadBounds ? startupLimitsLog(old, next) : [];
   if (log.length > 0) diff.changes.push({ name: "bounds", log });
@@ -98,32 +94,16 @@ export function diffOptions(old: Options, next: Options): OptionsDiff {
   diffAuthorization(before, after, diff);
   diffProxies(before, after, diff);
   diffNames(before, after, diff);
-  const leafnodes = diffLeafNodes(before.leafnodes, after.leafnodes);
-  diff.changes.push(...leafnodes.changes);
-  for (const refusal of leafnodes.refusals) {
-    diff.refusals.push(`config reload not supported for LeafNode: ${refusal}`);
-  }
   for (const block of [
+    diffLeafNodes(before.leafnodes, after.leafnodes),
     diffCluster(before, after),
     diffGateway(before, after),
     diffJetStream(before, after),
     diffMqtt(before, after),
+    diffWebSocket(before, after),
   ]) {
     diff.changes.push(...block.changes);
     diff.refusals.push(...block.refusals);
-  }
-  const plain = ({ websocket }: Options) => websocket && { ...websocket, tls: null };
-  const [was, is] = [plain(before), plain(after)];
-  if (!same(was, is)) {
-    // List only the names of the changed options, because some values are passwords.
-    const changed = Object.entries(is ?? {}).filter(
-      ([name, value]) => was !== null && !same(Reflect.get(was, name), value),
-    );
-    const which =
-      changed.length === 0 ? "" : ` (${changed.map(([name]) => snakeCase(name)).join(", ")})`;
-    refuse("Websocket", was?.port ?? "", `${is?.port ?? ""}${which}`, diff);
-  } else if (after.websocket?.tls) {
-    diff.changes.push({ name: "websocket.tls", log: [] });
   }
   return diff;
 }
@@ -134,27 +114,19 @@ interface Draft {
 }
 
 function refuse(name: string, old: unknown, next: unknown, diff: Draft): void {
-  diff.refusals.push(
-    `config reload not supported for ${name}: old=${showOption(old)}, new=${showOption(next)}`,
-  );
+  diff.refusals.push(refusalOf(name, old, next));
 }
 
-function diffMember(name: Member, before: Options, after: Options, diff: Draft): void {
+function diffMember(one: Difference<Options>, before: Options, after: Options, diff: Draft): void {
+  const name = one.member;
   // A port of 0 keeps the current port.
   if (name === "port" && after.port === 0) return;
   if (name === "resolver" && (before.resolver === null) !== (after.resolver === null)) {
     diff.refusals.push("config reload not supported for moving to or from an account resolver");
     return;
   }
-  if (OPTIONS.members.get(name)?.reload !== "hot") {
-    const title = REFUSAL_NAMES[name] ?? name.charAt(0).toUpperCase() + name.slice(1);
-    const show = SHOWN[name] ?? ((options: Options): unknown => options[name]);
-    refuse(title, show(before), show(after), diff);
-    return;
-  }
-  const log = LINES[name]?.(after, before) ?? [
-    `Reloaded: ${snakeCase(name)} = ${showOption(after[name])}`,
-  ];
+  if (!one.isHot) return refuse(one.field, one.old, one.next, diff);
+  const log = LINES[name]?.(after, before) ?? [`Reloaded: ${snakeCase(name)} = ${one.next}`];
   diff.changes.push({ name, log });
 }
 
@@ -277,8 +249,3 @@ function calloutInputs(options: Options): unknown {
 
 const withoutPermissions = (member: string, value: unknown): unknown =>
   member === "permissions" ? undefined : value;
-
-/** Compares by JSON, which works because options are plain data with a fixed member order. */
-function same(a: unknown, b: unknown): boolean {
-  return a === b || JSON.stringify(a) === JSON.stringify(b);
-}

@@ -79,7 +79,7 @@ const row = <T>(
 /** The default pool size, which `pool_size: 0` also selects. */
 const POOL_SIZE = 3;
 
-const CLUSTER = defineSchema<ClusterOptions>({
+export const CLUSTER = defineSchema<ClusterOptions>({
   name: "cluster",
   computed: {},
   directives: { listen: listenDirective() },

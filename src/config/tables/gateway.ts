@@ -70,7 +70,7 @@ const remotes: Kind<readonly RemoteGatewayOptions[]> = {
   },
 };
 
-const GATEWAY = defineSchema<GatewayOptions>({
+export const GATEWAY = defineSchema<GatewayOptions>({
   name: "gateway",
   computed: {},
   directives: { listen: listenDirective() },

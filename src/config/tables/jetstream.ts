@@ -152,7 +152,7 @@ const LIMITS = defineSchema<JetStreamServerLimits>({
   },
 });
 
-const JETSTREAM = defineSchema<JetStreamOptions>({
+export const JETSTREAM = defineSchema<JetStreamOptions>({
   name: "jetstream",
   computed: {},
   rows: {
