@@ -141,7 +141,15 @@ await bundle({ ...LIBRARY, [BCRYPT_WORKER]: BCRYPT_WORKER }, installed, {
 await bundle(
   { index: "browser/index" },
   ["@nats-io/"],
-  { ...ESM, dir: `${root}/dist/esm/browser`, chunkFileNames: "[name].js" },
+  {
+    ...ESM,
+    dir: `${root}/dist/esm/browser`,
+    chunkFileNames: "[name].js",
+    // One file compresses better than several, and the entry point re-exports only the API from it.
+    codeSplitting: {
+      groups: [{ name: "leaf-node", test: (id) => !/browser.index/.test(id), tags: ["$initial"] }],
+    },
+  },
   { platform: "browser", preserveEntrySignatures: "strict" },
 );
 copyFileSync(`${root}/api/browser.d.ts`, `${root}/dist/esm/browser/index.d.ts`);

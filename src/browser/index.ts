@@ -3,7 +3,7 @@
  * semver. `api/` holds their declarations.
  */
 import type { ConnectionOptions, NatsConnection } from "@nats-io/nats-core";
-import type { Explanation } from "../monitoring/index.ts";
+import { explainLeafLinks, type Explanation } from "../monitoring/endpoints/explainz.ts";
 import type {
   MessageHandler,
   ProgramSubscription,
@@ -144,7 +144,7 @@ export class Leaf {
   /** Explains whether a message on `subject` would cross each link, and lists what blocks it. */
   explain(subject: string, options: { readonly account?: string } = {}): Explanation {
     this.#node.checkRunning();
-    return explainNow(this.#node.explainState(), { ...options, subject });
+    return explainNow(explainLeafLinks(this.#node.explainState(), { ...options, subject }));
   }
 
   /** Connects an official client (`@nats-io/nats-core`) to this leaf node without a socket. */

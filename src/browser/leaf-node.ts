@@ -88,7 +88,13 @@ export class LeafNode implements RemoteHost {
           this.remotes.of(link)?.discovered(websocketUrls, true),
         flushing: () => this.spools.service?.flushing(),
       },
-      (host) => ({ client: new ClientProtocol(host), leaf: new LeafProtocol(host, null) }),
+      {
+        protocolsOf: (host) => ({
+          client: new ClientProtocol(host),
+          leaf: new LeafProtocol(host, null),
+        }),
+        clustering: null,
+      },
     );
     this.#timer = new EngineTimer(this.engine, this.platform.clock);
     this.hub.engine = this.engine;
@@ -147,7 +153,6 @@ export class LeafNode implements RemoteHost {
       engine: this.engine,
       remotes: this.remotes.all,
       spools: this.spools.service?.views() ?? [],
-      gateways: [],
       place: (reason) => this.#placeOf(reason),
     };
   }

@@ -22,7 +22,7 @@ import { IdMap } from "./contract/id-map.ts";
 import type { EngineOptions } from "./contract/options.ts";
 
 import { guardCalls } from "./exception-guard.ts";
-import type { DialledSpec, LinksHost } from "./links/host.ts";
+import type { Clustering, DialledSpec, LinksHost } from "./links/host.ts";
 import { Input, protocolOf } from "./links/input.ts";
 import type { BaseProtocols, LinkProtocol } from "./links/protocols.ts";
 import type { Account } from "./model/account/account.ts";
@@ -57,8 +57,13 @@ import { Members } from "./model/link/members.ts";
 import type { Cluster } from "./runtime/host.ts";
 import { Gateways } from "./model/link/gateway-state.ts";
 
+interface EngineParts<Protocols> {
+  readonly protocolsOf: (engine: LinksHost) => Protocols;
+  readonly clustering: Clustering | null;
+}
+
 /**
- * An engine with the protocols that it is given. A bundle contains only the protocols that it
+ * An engine with the optional parts that it is given. A bundle contains only the parts that it
  * names, so code that a browser runs uses this class and not `Engine`.
  */
 export class BaseEngine<Protocols extends BaseProtocols = BaseProtocols> implements LinksHost {
@@ -73,6 +78,7 @@ export class BaseEngine<Protocols extends BaseProtocols = BaseProtocols> impleme
   readonly limits: Limits;
   readonly output: Output;
   readonly cluster: Cluster = { members: new Members(), gateways: new Gateways() };
+  readonly clustering: Clustering | null;
   readonly accounts: Accounts;
   readonly router: Router;
   readonly internal: InternalLinks;
@@ -90,20 +96,21 @@ export class BaseEngine<Protocols extends BaseProtocols = BaseProtocols> impleme
     outlet: Outlet,
     authenticator: Authenticator,
     observer: EngineObserver,
-    protocolsOf: (engine: LinksHost) => Protocols,
+    parts: EngineParts<Protocols>,
   ) {
     this.options = options;
     this.world = world;
     this.outlet = outlet;
     this.authenticator = authenticator;
     this.observer = observer;
+    this.clustering = parts.clustering;
     this.scheduler = new Scheduler(this);
     this.limits = new Limits(this);
     this.output = new Output(this);
     this.accounts = new Accounts(this);
     this.router = new Router(this);
     this.internal = new InternalLinks(this);
-    this.protocols = protocolsOf(this);
+    this.protocols = parts.protocolsOf(this);
     this.#input = new Input(this);
     this.accounts.of(GLOBAL);
   }

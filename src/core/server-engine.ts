@@ -2,6 +2,7 @@
 import type { Authenticator, Outlet, World } from "./contract/contract.ts";
 import type { EngineOptions } from "./contract/options.ts";
 import { BaseEngine } from "./engine.ts";
+import { CLUSTERING } from "./links/clustering.ts";
 import { type Protocols, protocolsOf } from "./links/protocols.ts";
 import type { EngineObserver } from "./model/observer.ts";
 
@@ -13,6 +14,6 @@ export class Engine extends BaseEngine<Protocols> {
     authenticator: Authenticator,
     observer: EngineObserver = {},
   ) {
-    super(options, world, outlet, authenticator, observer, protocolsOf);
+    super(options, world, outlet, authenticator, observer, { protocolsOf, clustering: CLUSTERING });
   }
 }

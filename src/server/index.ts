@@ -3,7 +3,7 @@
  * public API of `frond` and follow semver. `api/` holds their declarations.
  */
 import type { ConnectionOptions, NatsConnection } from "@nats-io/transport-node";
-import type { Explanation } from "../monitoring/index.ts";
+import { type Explanation, explainSubject } from "../monitoring/index.ts";
 import { nodeHost } from "./node/host.ts";
 import { hasAccount } from "./login/callout.ts";
 import { remoteReader } from "./remotes/remote-reader.ts";
@@ -214,7 +214,7 @@ export class Server {
    */
   explain(subject: string, options: { readonly account?: string } = {}): Explanation {
     this.inner.checkRunning();
-    return explainNow(this.inner.monitorState(), { ...options, subject });
+    return explainNow(explainSubject(this.inner.monitorState(), { ...options, subject }));
   }
 
   /**

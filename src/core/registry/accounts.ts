@@ -1,13 +1,11 @@
 /** The accounts of an engine. Each is created on first use. */
 import { nuidOf, utf8ToLatin1 } from "../bytes/ascii.ts";
 import { Account } from "../model/account/account.ts";
-import { MemberInterest } from "../model/interest/member-interest.ts";
 import { InterestTable } from "../model/interest/interest.ts";
 import { PermissionsCache } from "../model/link/permissions.ts";
 import type { OutputHost } from "../runtime/host.ts";
 import { CacheBudget } from "../subject/cache-budget.ts";
 import { HASH_KEY_BYTES, type HashKey, hashKey } from "../subject/hash.ts";
-import { GatewayInterest } from "../model/interest/gateway-interest.ts";
 import { MappedReplies } from "../model/requests/mapped-replies.ts";
 
 /** The account of clients that the configuration assigns to no other. */
@@ -38,10 +36,11 @@ export class Accounts extends Map<string, Account> {
   of(name: string): Account {
     let account = this.get(name);
     if (account === undefined) {
-      const { cluster, observer, options, output, scheduler, world } = this.#host;
+      const { cluster, clustering, observer, options, output, scheduler, world } = this.#host;
       const lds = utf8ToLatin1(`$LDS.${nuidOf(world.randomBytes(22))}`);
-      const members = options.route && new MemberInterest();
-      const table = new InterestTable(lds, members, options.gateway && new GatewayInterest());
+      const members = options.route && clustering && clustering.memberInterest();
+      const gateways = options.gateway && clustering && clustering.gatewayInterest();
+      const table = new InterestTable(lds, members, gateways);
       account = new Account(name, this.hashKey, this.caches.share(name), output.pool, lds, table);
       this.set(name, account);
       account.mappedReplies =

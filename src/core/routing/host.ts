@@ -1,7 +1,11 @@
 /** The part of the engine that routing depends on. */
 import type { EndedRequests } from "./replies/ended-requests.ts";
 import type { Latin1 } from "../bytes/ascii.ts";
-import type { Link } from "../model/link/link.ts";
+import type { Account } from "../model/account/account.ts";
+import type { QueueGroup } from "../model/account/match.ts";
+import type { ClusterInterest } from "../runtime/host.ts";
+import type { Forwarder } from "./forward/forwarder.ts";
+import type { Link, Subscription } from "../model/link/link.ts";
 import type { Message } from "../model/message.ts";
 import type { ServerMessage } from "../model/server-message.ts";
 import type { Repeats } from "../protocol/parser.ts";
@@ -27,6 +31,20 @@ interface SharedRouter {
   reset(): void;
 }
 
+/** Sends messages over routes and gateways. */
+export interface ClusterRouting extends ClusterInterest {
+  readonly toRoute: Forwarder;
+  readonly toGateway: Forwarder;
+  nearestGateway(source: Link | null, m: Message, group: QueueGroup): Subscription | null;
+  answerThroughGateway(
+    engine: RoutingHost,
+    source: Link | null,
+    account: Account,
+    m: Message,
+  ): boolean;
+}
+
 export interface RoutingHost extends RegistryHost {
+  readonly clustering: ClusterRouting | null;
   readonly router: SharedRouter;
 }

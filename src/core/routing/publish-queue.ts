@@ -8,7 +8,6 @@ import { IMPORTED_NOT, Message } from "../model/message.ts";
 import { hashBytes } from "../subject/hash.ts";
 import { failed } from "../runtime/failure.ts";
 import { deliver } from "./deliver/deliver.ts";
-import { answerThroughGateway } from "./replies/gateway-answers.ts";
 
 export class PublishQueue {
   /** The number of messages delivered so far. */
@@ -63,7 +62,8 @@ export class PublishQueue {
     m.isOfHub = message.isOfHub === true;
     const { account, source } = message;
     const isAnswer =
-      account.mappedReplies !== null && answerThroughGateway(engine, source, account, m);
+      account.mappedReplies !== null &&
+      engine.clustering?.answerThroughGateway(engine, source, account, m);
     const delivered = isAnswer ? 1 : deliver(engine, source, m, account.resolve(m));
     m.release();
     message.done?.(delivered);

@@ -20,7 +20,6 @@ import { mayAnswer } from "./replies/reply-permissions.ts";
 import { deliver } from "./deliver/deliver.ts";
 import { send, sendError, sendOk } from "../runtime/output/send.ts";
 import { summaryOf } from "../model/account/shared-results.ts";
-import { answerThroughGateway } from "./replies/gateway-answers.ts";
 
 const UNDERSCORE = 95;
 const DOLLAR = 36;
@@ -88,7 +87,11 @@ function admitReply(engine: RoutingHost, link: Link, m: Message, match: Match): 
  */
 export function deliverOrAnswer(engine: RoutingHost, link: Link, m: Message, match: Match): void {
   const { account } = link;
-  if (account.mappedReplies !== null && answerThroughGateway(engine, link, account, m)) return;
+  if (
+    account.mappedReplies !== null &&
+    engine.clustering?.answerThroughGateway(engine, link, account, m)
+  )
+    return;
   const result = match.result;
   if (result.servers.length > 0 || result.queues.length > 0) engine.output.announcer.announceNow();
   const delivered = result.count === 0 ? 0 : deliver(engine, link, m, match);

@@ -18,6 +18,8 @@ import type { Counters } from "../model/counters.ts";
 import type { TimerQueue } from "../contract/timer-queue.ts";
 import type { LimitName } from "../contract/limits.ts";
 import type { LoginCharge } from "../model/link/link-parts.ts";
+import type { GatewayInterest } from "../model/interest/gateway-interest.ts";
+import type { MemberInterest } from "../model/interest/member-interest.ts";
 import type { Gateways } from "../model/link/gateway-state.ts";
 
 /** Buffers, backpressure and the list of links to flush (`output/output.ts`). */
@@ -60,6 +62,13 @@ interface SharedScheduler {
 export interface Cluster {
   readonly members: Members;
   readonly gateways: Gateways;
+}
+
+/** Tracks and announces interest for routes and gateways. */
+export interface ClusterInterest {
+  memberInterest(): MemberInterest;
+  gatewayInterest(): GatewayInterest;
+  announce(engine: OutputHost, account: Account): void;
 }
 
 interface PreAuthLimit {
@@ -135,6 +144,8 @@ export interface OutputHost {
   readonly limits: SharedLimits;
   readonly scheduler: SharedScheduler;
   readonly cluster: Cluster;
+  /** Null in an engine that has no routes and gateways. See `links/clustering.ts`. */
+  readonly clustering: ClusterInterest | null;
   log(level: LogLevel, link: Link | null, text: string): void;
   /** Closes a link, after writing its pending output if `flush` is set. Never throws. */
   close(link: Link, reason: ClosedState, flush?: boolean): void;

@@ -32,10 +32,7 @@ import { spoolNote } from "../spools.ts";
 import type { MonitorState, RemoteView } from "../state.ts";
 
 /** The part of a server's state that an explanation needs. */
-export interface ExplainState extends Pick<
-  MonitorState,
-  "remotes" | "spools" | "gateways" | "place"
-> {
+export interface ExplainState extends Pick<MonitorState, "remotes" | "spools" | "place"> {
   readonly engine: BaseEngine;
 }
 
@@ -118,7 +115,20 @@ export function explainOptions(query: Query): ExplainOptions {
 }
 
 /** Explains a subject. Throws a `MonitorError` if it is not a valid publish subject. */
-export function* explainSubject(state: ExplainState, options: ExplainOptions): Task<Explanation> {
+export function* explainSubject(state: MonitorState, options: ExplainOptions): Task<Explanation> {
+  const found = yield* explainLeafLinks(state, options);
+  const account = state.engine.accounts.get(found.account);
+  if (account === undefined) return found;
+  const subject = utf8ToLatin1(options.subject);
+  return {
+    ...found,
+    members: yield* members(state, account, subject),
+    gateways: yield* gateways(state, account, subject),
+  };
+}
+
+/** The same for a server without routes and gateways. */
+export function* explainLeafLinks(state: ExplainState, options: ExplainOptions): Task<Explanation> {
   const { engine } = state;
   const name = options.account || engine.global.name;
   const subject = utf8ToLatin1(options.subject);
@@ -151,8 +161,8 @@ export function* explainSubject(state: ExplainState, options: ExplainOptions): T
     serverName: engine.options.serverName,
     accountKnown: account !== undefined || remotes.length > 0,
     links,
-    members: account === undefined ? [] : yield* members(state, account, subject),
-    gateways: account === undefined ? [] : yield* gateways(state, account, subject),
+    members: [],
+    gateways: [],
     notes: [
       ...spools.map(spoolNote),
       ...notes(account, subject, links),
@@ -221,7 +231,7 @@ function* members(state: ExplainState, account: Account, subject: Latin1): Task<
 }
 
 function* gateways(
-  state: ExplainState,
+  state: MonitorState,
   account: Account,
   subject: Latin1,
 ): Task<ExplainedGateway[]> {

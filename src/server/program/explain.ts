@@ -1,12 +1,11 @@
 /** Implements `server.explain()`. */
-import { finish } from "../../core/index.ts";
-import type { ExplainOptions, ExplainState } from "../../monitoring/endpoints/explainz.ts";
-import { type Explanation, explainSubject, MonitorError } from "../../monitoring/index.ts";
+import { finish, type Task } from "../../core/index.ts";
+import { type Explanation, MonitorError } from "../../monitoring/index.ts";
 import { StartError } from "../start-error.ts";
 
-export function explainNow(state: ExplainState, options: ExplainOptions): Explanation {
+export function explainNow(explanation: Task<Explanation>): Explanation {
   try {
-    return finish(explainSubject(state, options));
+    return finish(explanation);
   } catch (error) {
     if (error instanceof MonitorError) throw new StartError("BAD_OPTIONS", error.message, error);
     throw error;

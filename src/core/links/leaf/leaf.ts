@@ -64,7 +64,6 @@ import { removeSubscription } from "../../registry/subscriptions.ts";
 import { readFields } from "../peer-fields.ts";
 import { INFO } from "../../protocol/connect.ts";
 import { flushNow } from "../../runtime/output/flush.ts";
-import { checkHubInterest } from "../gateway/leaf-loops.ts";
 
 const LOOP_DELAY = 30_000;
 const PONG_BYTES = 6;
@@ -390,7 +389,7 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
       this.#loop(link);
       return;
     }
-    if (queue === "" && checkHubInterest(engine, link, subject)) return;
+    if (queue === "" && engine.clustering?.checkHubInterest(engine, link, subject)) return;
     if (!this.#mayAnnounce(link, subject)) return;
     if (end - start > this.#roomOnRoutes(link)) {
       engine.limits.report("server_line", link.account.name);

@@ -13,7 +13,6 @@ import { deliverToSub } from "./deliver-one.ts";
 import { deliverTraced } from "../trace/deliver-traced.ts";
 import { effort } from "../../contract/effort.ts";
 import { mayChoose, mayPassTo } from "../forward/forward.ts";
-import { nearestGateway } from "../forward/to-gateway.ts";
 
 const FEW_TRIES = 4;
 
@@ -33,7 +32,8 @@ export function chooseMember(
     tryMembers(engine, source, m, group, near, subs.length, false) ??
     tryFull(engine, source, m, group) ??
     (source !== null && source.route !== null ? passOn(engine, source, m, group) : null) ??
-    nearestGateway(source, m, group)
+    engine.clustering?.nearestGateway(source, m, group) ??
+    null
   );
 }
 

@@ -10,22 +10,20 @@ import type { ServerKind } from "../../model/link/kinds.ts";
 import type { Link, Subscription } from "../../model/link/link.ts";
 import type { Message } from "../../model/message.ts";
 import { countOut, LINE_ROOM, MAX_RANGES, MIN_SLICE_SIZE } from "../deliver/deliver-one.ts";
-import type { RoutingHost } from "../host.ts";
+import type { ClusterRouting, RoutingHost } from "../host.ts";
 import type { ChosenGroups, Forwarder } from "./forwarder.ts";
 import { hasLongLine, USUAL_LINE } from "./server-frame.ts";
 import { canShareLeafFrame, TO_LEAF, writeLmsg } from "./to-leaf.ts";
-import { TO_ROUTE } from "./to-route.ts";
-import { TO_GATEWAY } from "./to-gateway.ts";
 
 /** A switch, because a lookup by name is slower once a message goes to links of two kinds. */
-function forwarderOf({ kind }: Link): Forwarder {
+function forwarderOf({ clustering }: RoutingHost, { kind }: Link): Forwarder {
   switch (kind.name as ServerKind) {
     case "leaf":
       return TO_LEAF;
     case "route":
-      return TO_ROUTE;
+      return (clustering as ClusterRouting).toRoute;
     case "gateway":
-      return TO_GATEWAY;
+      return (clustering as ClusterRouting).toGateway;
   }
 }
 
@@ -93,7 +91,9 @@ export function mayChoose(
   m: Message,
   sub: Subscription,
 ): boolean {
-  return !forwarderOf(sub.link).isEcho(source, m, sub.link) && mayPassTo(engine, source, m, sub);
+  return (
+    !forwarderOf(engine, sub.link).isEcho(source, m, sub.link) && mayPassTo(engine, source, m, sub)
+  );
 }
 
 /** The same without the echo rule, for a message that a queue group has to pass on. */
@@ -105,7 +105,7 @@ export function mayPassTo(
 ): boolean {
   const { link } = sub;
   if (link.state !== "active" || sub.closed) return false;
-  return forwarderOf(link).permitsMember(engine, source, m, sub);
+  return forwarderOf(engine, link).permitsMember(engine, source, m, sub);
 }
 
 /** Sends one copy over a link, which may belong to an account that imports the message. */
@@ -121,7 +121,7 @@ export function forwardUnlessEcho(
   // The usual case, whose line always fits, has call sites of its own so that V8 can inline them.
   if (link.leaf !== null && groups === null && !hasLongLine(m))
     return TO_LEAF.isEcho(source, m, link) ? 0 : TO_LEAF.send(engine, source, m, match, link, null);
-  if (forwarderOf(link).isEcho(source, m, link)) return 0;
+  if (forwarderOf(engine, link).isEcho(source, m, link)) return 0;
   return forwardIfLineFits(engine, source, m, match, link, groups);
 }
 
@@ -139,7 +139,7 @@ export function forwardIfLineFits(
     if (kept === null) return 0;
     groups = kept.length === 0 ? null : kept;
   }
-  return forwarderOf(link).send(engine, source, m, match, link, groups);
+  return forwarderOf(engine, link).send(engine, source, m, match, link, groups);
 }
 
 /**
@@ -155,7 +155,7 @@ function groupsThatFit(
 ): readonly QueueGroup[] | null {
   const limit = Math.max(USUAL_LINE, engine.options.maxControlLine) * link.kind.controlLines;
   const { account } = groups[0]?.subs[0] ?? groups[0]?.gateways[0] ?? source ?? link;
-  const prefix = forwarderOf(link).prefixLength(source, account);
+  const prefix = forwarderOf(engine, link).prefixLength(source, account);
   let room =
     limit - LINE_ROOM - prefix - (m.subjectEnd - m.subjectStart) - (m.replyEnd - m.replyStart);
   let needed = 0;

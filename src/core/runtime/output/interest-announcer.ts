@@ -8,7 +8,6 @@ import type { Account } from "../../model/account/account.ts";
 import type { Millis } from "../../contract/contract.ts";
 import { effort } from "../../contract/effort.ts";
 import type { OutputHost } from "../host.ts";
-import { announceToMembers } from "./route-interest.ts";
 import { failed } from "../failure.ts";
 import type { Link } from "../../model/link/link.ts";
 import { copyBytes } from "../../model/flow/outbox.ts";
@@ -19,7 +18,6 @@ import {
 } from "../../model/interest/interest.ts";
 import { traceOperation } from "../log/protocol-trace.ts";
 import type { Timer } from "../../contract/timer-queue.ts";
-import { announceToGateways } from "./gateway-interest.ts";
 
 /**
  * Above this number of leaf links in an account, their interest changes are batched for `DELAY`.
@@ -124,8 +122,7 @@ export class Announcer {
     this.#batchTimer.cancel();
     for (const account of this.#dirty) {
       account.interest.announce(this.writeInterest, this.#failed);
-      if (account.interest.members?.isDirty === true) announceToMembers(this.#engine, account);
-      if (account.interest.gateways?.isDirty === true) announceToGateways(this.#engine, account);
+      this.#engine.clustering?.announce(this.#engine, account);
     }
     this.#dirty.clear();
     if (this.#broken.size === 0) return;
