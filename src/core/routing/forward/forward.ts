@@ -10,8 +10,7 @@ import type { ServerKind } from "../../model/link/kinds.ts";
 import type { Link, Subscription } from "../../model/link/link.ts";
 import type { Message } from "../../model/message.ts";
 import { countOut, LINE_ROOM, MAX_RANGES, MIN_SLICE_SIZE } from "../deliver/deliver-one.ts";
-import type { ClusterRouting, RoutingHost } from "../host.ts";
-import type { ChosenGroups, Forwarder } from "./forwarder.ts";
+import type { ChosenGroups, Forwarder, ClusterRouting, RoutingHost } from "../host.ts";
 import { hasLongLine, USUAL_LINE } from "./server-frame.ts";
 import { canShareLeafFrame, TO_LEAF, writeLmsg } from "./to-leaf.ts";
 

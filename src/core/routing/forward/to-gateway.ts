@@ -8,9 +8,8 @@ import type { Match, QueueGroup } from "../../model/account/match.ts";
 import type { Link, Subscription } from "../../model/link/link.ts";
 import { type Message, replyOf, subjectOf } from "../../model/message.ts";
 import { GATEWAY_PREFIX_LENGTH, hasReplyPrefix } from "../../subject/gateway-reply.ts";
-import type { RoutingHost } from "../host.ts";
+import type { ChosenGroups, Forwarder, RoutingHost } from "../host.ts";
 import { sameSubject } from "../rewrite/rewrite.ts";
-import type { ChosenGroups, Forwarder } from "./forwarder.ts";
 import { sendInAccount } from "./to-route.ts";
 
 /** A pattern with more subscriptions than this is not searched, and counts as recent. */

@@ -22,11 +22,10 @@ import {
   MIN_SLICE_SIZE,
   UPPER_H,
 } from "../deliver/deliver-one.ts";
-import type { RoutingHost } from "../host.ts";
+import type { ChosenGroups, Forwarder, RoutingHost } from "../host.ts";
 import { enterForPeer } from "../rewrite/leaf-identity.ts";
 import { deliverTracedToServer } from "../trace/deliver-traced.ts";
 import { permits, permitsQueue } from "./export-permissions.ts";
-import type { ChosenGroups, Forwarder } from "./forwarder.ts";
 import { filtered } from "./link-filter.ts";
 import { hasLongLine, writeArguments } from "./server-frame.ts";
 

@@ -8,7 +8,7 @@
  * A route that is dedicated to one account omits the account's name.
  */
 import { latin1, type Latin1, utf8ToLatin1 } from "../../bytes/ascii.ts";
-import type { RoutingHost } from "../host.ts";
+import type { ChosenGroups, Forwarder, RoutingHost } from "../host.ts";
 import type { Account } from "../../model/account/account.ts";
 import type { Link, Subscription } from "../../model/link/link.ts";
 import type { Match } from "../../model/account/match.ts";
@@ -24,7 +24,6 @@ import {
 } from "../deliver/deliver-one.ts";
 import { writeArguments } from "./server-frame.ts";
 import { isExported } from "./export-permissions.ts";
-import type { ChosenGroups, Forwarder } from "./forwarder.ts";
 import { deliverTracedToServer } from "../trace/deliver-traced.ts";
 
 const UPPER_H = 72;
