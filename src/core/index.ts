@@ -136,6 +136,7 @@ export {
 } from "./subject/transform.ts";
 export { accountHash, withAccountHashes, type HashedAccounts } from "./subject/account-hash.ts";
 export type { EvictableCache, CacheBudget, CacheShare } from "./subject/cache-budget.ts";
+export { SubjectTree } from "./subject/subject-tree.ts";
 export { Sublist } from "./subject/sublist.ts";
 export { withoutSubsets } from "./subject/subsets.ts";
 export { crc32c, maskedCrc } from "./bytes/crc32c.ts";
