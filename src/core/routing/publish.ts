@@ -16,6 +16,7 @@ import { logViolation } from "../runtime/log/violations.ts";
 import type { Message } from "../model/message.ts";
 import { hasGatewayPrefix } from "../subject/gateway-reply.ts";
 import { JETSTREAM_PREFIX } from "../subject/jetstream-subjects.ts";
+import { isBrokerState } from "../subject/mqtt-subjects.ts";
 import { mayAnswer } from "./replies/reply-permissions.ts";
 import { deliver } from "./deliver/deliver.ts";
 import { send, sendError, sendOk } from "../runtime/output/send.ts";
@@ -157,6 +158,7 @@ function reservedSubject(engine: RoutingHost, link: Link, m: Message): boolean {
  */
 export function isReserved(engine: RoutingHost, link: Link, subject: Latin1): boolean {
   if (hasGatewayPrefix(subject)) return link.account.gatewayReplies?.get(subject) === undefined;
+  if (link.publishFilter?.hasDeny === true && isBrokerState(subject)) return true;
   return subject.startsWith("$NRG.") && link.account.name !== engine.options.systemAccount;
 }
 

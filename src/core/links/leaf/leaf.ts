@@ -31,6 +31,7 @@ import { describeFault, NO_QUEUES, readMessageLine } from "../../protocol/messag
 import type { Protocol } from "../../protocol/parser.ts";
 import { LEAF_VERBS, type Verb } from "../../protocol/verbs.ts";
 import { GATEWAY_REPLIES, hasGatewayPrefix, permittedAs } from "../../subject/gateway-reply.ts";
+import { originalsOf } from "../../subject/mqtt-subjects.ts";
 import { hasWildcard } from "../../subject/subject.ts";
 import { filtered } from "../../routing/forward/link-filter.ts";
 import { LINE_ROOM, mayBeReserved } from "../../routing/deliver/deliver-one.ts";
@@ -332,6 +333,8 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
     // If only the gateway prefix is denied, the peer could not have known, so it is no violation.
     if (leaf.isSpoke || isServiceReply(text) || filter?.allows(permittedAs(text)) === true)
       return null;
+    // nats-server does not know that a denial covers the MQTT copies of a subject.
+    if (originalsOf(text).some((original) => filter?.denies(original, ""))) return null;
     const quoted = goQuote(text);
     engine.log("error", link, `Publish Violation on ${quoted} - Check other side configuration`);
     if (leaf.solicited) leaf.connectDelay = LOOP_DELAY;

@@ -8,6 +8,7 @@
 import { type Latin1, trimBlanks, utf8ToLatin1 } from "../../bytes/ascii.ts";
 import type { Permissions, SubjectRules } from "../../contract/contract.ts";
 import { permittedAs } from "../../subject/gateway-reply.ts";
+import { originalsOf } from "../../subject/mqtt-subjects.ts";
 import { nodeBytes, Sublist } from "../../subject/sublist.ts";
 import { isSubset } from "../../subject/subject.ts";
 import { heapBytes } from "../heap-bytes.ts";
@@ -201,9 +202,9 @@ export class SubjectFilter {
     const subject = permittedAs(full);
     const { allow, deny } = this.#tries;
     const denying = deny?.match(subject, []) ?? [];
-    const denial = new Denial(
-      subject === full ? denying : denying.concat(deny?.match(full, []) ?? []),
-    );
+    if (subject !== full) deny?.match(full, denying);
+    for (const original of originalsOf(subject)) deny?.match(original, denying);
+    const denial = new Denial(denying);
     const isAllowed =
       !this.#nothing &&
       !denial.isDenied &&

@@ -2,6 +2,7 @@
  * Deliveries that need more than a byte copy: receivers with deny lists or `allow_responses`,
  * receivers without header support, and the server's internal subscriptions.
  */
+import { isBrokerState, originalsOf } from "../../subject/mqtt-subjects.ts";
 import { isSubset } from "../../subject/subject.ts";
 import { trackReply } from "../replies/reply-permissions.ts";
 import { copyOf, goQuote, latin1, type Latin1 } from "../../bytes/ascii.ts";
@@ -34,7 +35,7 @@ export function deliverChecked(
 /**
  * Whether the receiver's deny list blocks a message that matches its subscription. The subject that
  * JetStream stored is checked only if the subscription matches it too, because nats-server delivers
- * any stored message to an inbox.
+ * any stored message to an inbox. The stored copy of an MQTT message is always checked.
  */
 export function isDeliveryDenied(
   engine: RoutingHost,
@@ -51,8 +52,10 @@ export function isDeliveryDenied(
   if (rules?.hasDeny !== true) return false;
   const shown = subjectOf(m);
   const subject = m.sentTo ?? shown;
-  const isShownAsked = m.sentTo !== null && isSubset(shown, sub.subject);
-  if (!rules.denies(subject, queue) && !(isShownAsked && rules.denies(shown, queue))) return false;
+  const isShownAsked =
+    m.sentTo !== null && (isSubset(shown, sub.subject) || originalsOf(shown).length > 0);
+  const isDenied = rules.denies(subject, queue) || (isShownAsked && rules.denies(shown, queue));
+  if (!isDenied && !isBrokerState(shown)) return false;
   if (engine.world.wantsDebug?.() !== false)
     engine.log("debug", link, `Not permitted to deliver to ${goQuote(subject)}`);
   return true;

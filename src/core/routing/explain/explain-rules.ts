@@ -10,6 +10,7 @@ import { isAwaited } from "../replies/reply-prefixes.ts";
 import { permittedAs } from "../../subject/gateway-reply.ts";
 import type { Link } from "../../model/link/link.ts";
 import type { RemoteSpec } from "../../contract/remote-spec.ts";
+import { originalsOf } from "../../subject/mqtt-subjects.ts";
 import { isSubset } from "../../subject/subject.ts";
 
 export type RuleName =
@@ -63,7 +64,7 @@ export function remoteRule(
 ): Reason | null {
   const out = direction === "out";
   const source = { kind: "remote", id: remote.id } as const;
-  const entry = covering(out ? remote.denyExports : remote.denyImports, subject);
+  const entry = denying(out ? remote.denyExports : remote.denyImports, subject);
   if (entry !== null) {
     const rule = out ? "deny_exports" : "deny_imports";
     const text = `${rule} of the remote holds ${quoteText(entry)}`;
@@ -112,7 +113,7 @@ function judged(filter: SubjectFilter | null, full: Latin1): Latin1 {
 }
 
 function domainRule(rules: SubjectRules, subject: Latin1): Reason | null {
-  const entry = covering(rules.deny, subject);
+  const entry = denying(rules.deny, subject);
   if (entry === null) return null;
   const text = `${quoteText(entry)} stays in its JetStream domain, as the two ends are in different ones`;
   return { rule: "jetstream-domain", entry, list: "deny", source: null, text };
@@ -135,7 +136,7 @@ function blame(link: Link, direction: "out" | "in", subject: Latin1, merged: Sub
   if (own !== null && !passes(own, subject)) {
     return listReason(rule, { kind: "user", label }, who, own, subject);
   }
-  const entry = direction === "out" ? covering(merged.deny, subject) : null;
+  const entry = direction === "out" ? denying(merged.deny, subject) : null;
   if (entry !== null) {
     const text = `deny_imports of the leaf holds ${quoteText(entry)}`;
     return { rule: "deny_imports", entry, list: "deny", source: { kind: "peer" }, text };
@@ -151,7 +152,7 @@ function listReason(
   rules: SubjectRules,
   subject: Latin1,
 ): Reason {
-  const entry = covering(rules.deny, subject);
+  const entry = denying(rules.deny, subject);
   if (entry !== null) {
     return { rule, entry, list: "deny", source, text: `${who} denies ${quoteText(entry)}` };
   }
@@ -160,7 +161,7 @@ function listReason(
 }
 
 function passes(rules: SubjectRules, subject: Latin1): boolean {
-  if (covering(rules.deny, subject) !== null) return false;
+  if (denying(rules.deny, subject) !== null) return false;
   const allow = rules.allow ?? [];
   return allow.length === 0 || allow.some((entry) => isSubset(subject, parseRule(entry).subject));
 }
@@ -168,4 +169,10 @@ function passes(rules: SubjectRules, subject: Latin1): boolean {
 /** The first entry that covers the subject; those for queue groups alone do not count. */
 function covering(entries: readonly string[], subject: Latin1): string | null {
   return entries.find((entry) => isSubset(subject, utf8ToLatin1(entry))) ?? null;
+}
+
+/** Like `covering`, for a deny list, which also covers the MQTT copies of its subjects. */
+function denying(entries: readonly string[], subject: Latin1): string | null {
+  const found = [subject, ...originalsOf(subject)].map((one) => covering(entries, one));
+  return found.find((entry) => entry !== null) ?? null;
 }
