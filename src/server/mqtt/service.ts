@@ -2,7 +2,7 @@
 import { collectUsers } from "../../auth/users/users.ts";
 import type { MqttOptions } from "../../config/index.ts";
 import type { Account, Engine } from "../../core/index.ts";
-import { Broker, type MqttHost, type MqttSettings, type StoreLocation } from "../../mqtt/index.ts";
+import { Broker, COPY_POLICY, type MqttHost, type MqttSettings, type StoreLocation } from "../../mqtt/index.ts";
 import { authOptions } from "../login/auth-options.ts";
 import { Timer } from "../timer.ts";
 import type { MqttServer } from "./slot.ts";
@@ -18,6 +18,7 @@ export class MqttService implements MqttHost {
   readonly engine: Engine;
   readonly broker: Broker;
   readonly interest: StoreInterest;
+  readonly copies = COPY_POLICY;
   settings: MqttSettings;
   readonly #server: MqttServer;
 

@@ -3,7 +3,6 @@
  */
 import type { Options } from "../../config/index.ts";
 import type { Engine } from "../../core/index.ts";
-import { withMqttCopies } from "../spool/selection.ts";
 import type { MqttService } from "./service.ts";
 
 export interface MqttServer {
@@ -25,12 +24,18 @@ export class MqttSlot {
   /** Null without MQTT. A reload cannot switch it on or off. */
   service: MqttService | null = null;
 
+  /** How spools treat the copies of MQTT messages. */
+  get spoolPolicy(): MqttService["copies"] | null {
+    return this.service?.copies ?? null;
+  }
+
   /**
    * A remote's deny list, with the subjects of the stored and retained copies. If the store is
    * behind the link, the copies must cross it.
    */
   denyList(account: string, subjects: readonly string[]): readonly string[] {
-    return this.service?.locate(account).isLocal === true ? withMqttCopies(subjects) : subjects;
+    const { service } = this;
+    return service?.locate(account).isLocal === true ? service.copies.withCopies(subjects) : subjects;
   }
 
   async start(server: MqttServer): Promise<void> {

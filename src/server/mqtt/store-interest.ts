@@ -18,8 +18,7 @@ import {
 import { mayAnnounceTo } from "../../core/model/link/leaf-state.ts";
 import { send } from "../../core/runtime/output/send.ts";
 import type { Stream, StreamWatcher } from "../../jetstream/index.ts";
-import { MESSAGES, SESSIONS, userSubjectOf } from "../../mqtt/index.ts";
-import { filteredSubjectOf } from "../spool/selection.ts";
+import { filteredSubjectOf, MESSAGES, SESSIONS, userSubjectOf } from "../../mqtt/index.ts";
 import { FilterConfirmations } from "./filter-confirmations.ts";
 
 const ALL_COPIES = `${MESSAGES.prefix}>` as Latin1;
