@@ -1,5 +1,5 @@
 /** What the MQTT layer needs from the server, and what its parts share. */
-import type { Account, Engine, Millis } from "../core/index.ts";
+import type { Account, Engine, Link, Millis } from "../core/index.ts";
 import type { Deferred } from "./deferred.ts";
 import type { Frames } from "./messages/frames.ts";
 import type { PublishEncoder } from "./messages/publish-encoder.ts";
@@ -35,6 +35,8 @@ export interface MqttHost {
   readonly isLameDuck: boolean;
   /** Whether messages may go to other servers. */
   readonly hasLinks: boolean;
+  /** Calls `done` when spools have committed the link's messages. False if nothing is pending. */
+  whenSpooled(link: Link, done: () => void): boolean;
   locate(account: string): StoreLocation;
   /** The error that keeps a stream of this server from writing, such as a full disk, or null. */
   writeFailure(account: string, stream: string): string | null;

@@ -241,9 +241,9 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
       this.gateways.loadTls(this.options.gateway);
       this.system.serve();
       await this.#monitoring.start();
-      await this.spools.start();
-      // MQTT comes first, because it watches the streams that JetStream recovers.
+      // MQTT comes first: spools take its copies, and it watches the streams that are recovered.
       await this.mqtt.start(this);
+      await this.spools.start();
       await this.jetstream.follow();
       this.checkRunning();
       await this.listeners.open();

@@ -13,7 +13,7 @@ const NONE: readonly Latin1[] = [];
 /** The subjects whose messages `subject` carries copies of. Denying one of them denies it too. */
 export function originalsOf(subject: Latin1): readonly Latin1[] {
   let originals = NONE;
-  for (let rest = subject; rest.startsWith("$") && originals.length < MAX_NESTING; ) {
+  for (let rest = subject; rest.startsWith("$") && originals.length < MAX_NESTING;) {
     const prefix = COPY_PREFIX.exec(rest)?.[0];
     if (prefix === undefined) break;
     rest = rest.slice(prefix.length) as Latin1;

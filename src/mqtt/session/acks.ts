@@ -73,8 +73,7 @@ export class Acks {
 
   /** Makes the acknowledgement wait for what the client's messages have written to spools. */
   awaitSpools(ack: Ack): void {
-    const { observer } = this.#context.engine;
-    if (observer.holdsPong?.(this.client.link, this.#committed) !== true) return;
+    if (!this.#context.host.whenSpooled(this.client.link, this.#committed)) return;
     ack.expect();
     this.#spooled.push(ack);
   }

@@ -96,6 +96,7 @@ export function attach(
   const base = `/${path.replace(/^\/+|\/+$/g, "")}`;
   const root = base === "/" ? "" : base;
   const paths = [base, `${root}/`, `${root}/leafnode`];
+  server.listeners.wasAttached = true;
   if (authenticate !== undefined) server.authentication.program.knowsUpgrades = true;
   // Node emits upgrades only if there is a listener. If there is no other, this one sends 404.
   const others = (_request: IncomingMessage, socket: Socket): void => {

@@ -30,12 +30,22 @@ import { reachableAddress, urlsOf } from "./urls.ts";
 const KINDS = Object.entries(LISTENERS) as [ListenerName, ListenerKind][];
 
 export class Listeners {
+  /** Set by `attach`. It stays set, because the links of a detached HTTP server stay open. */
+  wasAttached = false;
   readonly #host: ListenersHost;
   readonly #open = new Map<ListenerName, { listener: Listener; acceptor: Acceptor }>();
   #tls = new Map<ListenerName, ServerTls>();
 
   constructor(host: ListenersHost) {
     this.#host = host;
+  }
+
+  /** Whether other servers can open links to this one. */
+  get acceptsLinks(): boolean {
+    const { leafnodes, cluster, gateway } = this.#host.options;
+    return (
+      this.wasAttached || leafnodes.port !== 0 || (cluster?.port ?? 0) !== 0 || gateway !== null
+    );
   }
 
   /** Loads all certificates. If it throws a StartError, nothing has changed. */

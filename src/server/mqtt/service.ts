@@ -1,12 +1,20 @@
 /** MQTT in a running server: translates the options for the broker, and reloads and stops it. */
 import { collectUsers } from "../../auth/users/users.ts";
 import type { MqttOptions } from "../../config/index.ts";
-import type { Account, Engine } from "../../core/index.ts";
-import { Broker, COPY_POLICY, type MqttHost, type MqttSettings, type StoreLocation } from "../../mqtt/index.ts";
+import type { Account, Engine, Link } from "../../core/index.ts";
+import {
+  Broker,
+  COPY_POLICY,
+  type MqttHost,
+  type MqttSettings,
+  type StoreLocation,
+} from "../../mqtt/index.ts";
 import { authOptions } from "../login/auth-options.ts";
 import { Timer } from "../timer.ts";
 import type { MqttServer } from "./slot.ts";
 import { StoreInterest } from "./store-interest.ts";
+
+export { COPY_POLICY };
 
 const ACK_WAIT = 30_000;
 const MAX_ACK_PENDING = 1024;
@@ -41,9 +49,11 @@ export class MqttService implements MqttHost {
   }
 
   get hasLinks(): boolean {
-    const { leafnodes, cluster, gateway } = this.#server.options;
-    const listens = leafnodes.port !== 0 || (cluster?.port ?? 0) !== 0 || gateway !== null;
-    return listens || this.#server.remotes.all.length > 0;
+    return this.#server.listeners.acceptsLinks || this.#server.remotes.all.length > 0;
+  }
+
+  whenSpooled(link: Link, done: () => void): boolean {
+    return this.#server.spools.service?.whenCommitted(link, done) === true;
   }
 
   locate(account: string): StoreLocation {

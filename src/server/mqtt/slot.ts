@@ -2,7 +2,7 @@
  * Holds a server's MQTT broker, whose code is loaded only if the `mqtt` block has a port.
  */
 import type { Options } from "../../config/index.ts";
-import type { Engine } from "../../core/index.ts";
+import type { Engine, Link } from "../../core/index.ts";
 import type { MqttService } from "./service.ts";
 
 export interface MqttServer {
@@ -14,6 +14,10 @@ export interface MqttServer {
     readonly program: { readonly check: object | null };
   };
   readonly remotes: { readonly all: readonly object[] };
+  readonly listeners: { readonly acceptsLinks: boolean };
+  readonly spools: {
+    readonly service: { whenCommitted(link: Link, done: () => void): boolean } | null;
+  };
   readonly jetstream: {
     readonly service: { writeFailure(account: string, stream: string): string | null } | null;
   };
@@ -25,8 +29,8 @@ export class MqttSlot {
   service: MqttService | null = null;
 
   /** How spools treat the copies of MQTT messages. */
-  get spoolPolicy(): MqttService["copies"] | null {
-    return this.service?.copies ?? null;
+  get spoolPolicy(): MqttService["copies"] | undefined {
+    return this.service?.copies;
   }
 
   /**
@@ -35,7 +39,9 @@ export class MqttSlot {
    */
   denyList(account: string, subjects: readonly string[]): readonly string[] {
     const { service } = this;
-    return service?.locate(account).isLocal === true ? service.copies.withCopies(subjects) : subjects;
+    return service?.locate(account).isLocal === true
+      ? service.copies.withCopies(subjects)
+      : subjects;
   }
 
   async start(server: MqttServer): Promise<void> {

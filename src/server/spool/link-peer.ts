@@ -15,7 +15,7 @@ import { pendingLimit, waitingFor } from "../../core/runtime/output/leaf-backpre
 import type { Peer, SpoolRecord, Verdict } from "../../spool/index.ts";
 import { ByteWriter } from "../../storage/index.ts";
 import { StreamProbes } from "./stream-probes.ts";
-import { filteredSubjectOf, MQTT_COPIES } from "./selection.ts";
+import type { SubjectPolicy } from "./wanted.ts";
 
 /** The most that waits behind a full window, and so in front of live traffic. */
 const MAX_WAITING_BYTES = 32 * 1024;
@@ -43,6 +43,7 @@ export class LinkPeer implements Peer {
   readonly #leaf: LeafState;
   readonly #output: PacedOutput;
   readonly #label: string;
+  readonly #policy: SubjectPolicy;
   readonly #maxPayload: number;
   readonly #message = new Message();
   readonly #lastSubject = new ByteWriter();
@@ -57,12 +58,14 @@ export class LinkPeer implements Peer {
     label: string,
     learned: LearnedLimits,
     random: () => number,
+    policy: SubjectPolicy,
   ) {
     this.link = link;
     this.#engine = engine;
     this.#leaf = link.leaf as LeafState;
     this.#output = link.paced as PacedOutput;
     this.#label = label;
+    this.#policy = policy;
     this.#maxPayload = learned.maxPayload;
     this.hasLargeTraces = learned.hasLargeTraces;
     this.#sendFilter = this.#leaf.sendFilter;
@@ -145,10 +148,8 @@ export class LinkPeer implements Peer {
     const { servers, queues } = match.result;
     const verdict = queues.length > 0 ? this.#chooseGroups(record, queues) : "unwanted";
     for (const sub of servers) if (sub.link === link) return "wanted";
-    // The other store has no session for this copy, so it is not kept for a later subscriber.
-    const isCopy = record.isReserved && record.subject.startsWith(MQTT_COPIES);
-    const isFiltered = isCopy && link.subs?.has(filteredSubjectOf(this.#leaf.remoteId)) === true;
-    return verdict === "unwanted" && isFiltered ? "unneeded" : verdict;
+    if (verdict !== "unwanted" || !record.isReserved) return verdict;
+    return this.#policy.isUnneeded(link, record.subject) ? "unneeded" : verdict;
   }
 
   send(record: SpoolRecord): void {

@@ -136,7 +136,14 @@ export class LinkSpool implements Relay, SpoolView {
     if (leaf === null || absent === null) return;
     leaf.relay = this;
     const label = labelOf(this.wanted);
-    this.#peer = new LinkPeer(this.#engine, link, label, this.#learned, this.#random);
+    this.#peer = new LinkPeer(
+      this.#engine,
+      link,
+      label,
+      this.#learned,
+      this.#random,
+      this.wanted.policy,
+    );
     this.#announce();
     absent.remoteCluster = leaf.remoteCluster;
     this.spool.connect(this.#peer);

@@ -1,25 +1,9 @@
 /** HOT PATH (bench rows with a spool). Decides which messages a spool takes. */
-import { type Latin1, matchesBytes, utf8Bytes } from "../../core/index.ts";
+import { matchesBytes, utf8Bytes } from "../../core/index.ts";
 import type { Message } from "../../core/model/message.ts";
 import type { WantedSpool } from "./wanted.ts";
 
 const [DOLLAR, UNDERSCORE] = [36, 95];
-
-/** Adds the subjects on which MQTT stores a message at QoS 1 or 2, and a retained message. */
-export function withMqttCopies(subjects: readonly string[]): string[] {
-  const topics = subjects.filter((subject) => !subject.startsWith("$MQTT."));
-  const copies = topics.flatMap((subject) => [`$MQTT.msgs.${subject}`, `$MQTT.rmsgs.${subject}`]);
-  return [...new Set([...subjects, ...copies])];
-}
-
-export const MQTT_COPIES = "$MQTT.msgs.";
-
-/**
- * The interest by which a server says that it has announced the filters of all its MQTT sessions.
- * Its store would discard any other copy of a QoS 1 or 2 message.
- */
-export const filteredSubjectOf = (serverId: string): Latin1 =>
-  `$MQTT.filtered.${serverId}` as Latin1;
 
 export class Selection {
   readonly #subjects: readonly Uint8Array[];
@@ -27,11 +11,11 @@ export class Selection {
   readonly #allowed: readonly Uint8Array[] | null;
   readonly #takesRequests: boolean;
 
-  constructor({ options, remote }: WantedSpool) {
+  constructor({ options, remote, policy }: WantedSpool) {
     const patterns = (list: readonly string[]): Uint8Array[] => list.map((one) => utf8Bytes(one));
     const { denyExports = [], allowExports = null } = remote?.options ?? {};
     this.#subjects = patterns(options.subjects);
-    this.#denied = patterns(withMqttCopies(denyExports));
+    this.#denied = patterns(policy.withCopies(denyExports));
     this.#allowed = allowExports && patterns(allowExports);
     this.#takesRequests = options.requests;
   }

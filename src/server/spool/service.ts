@@ -54,7 +54,7 @@ export class SpoolService {
     this.#server = server;
     this.#openDisk = openDisk;
     this.#host = new ServerSpoolHost(server);
-    server.engine.observer.holdsPong = (link, send) => this.#holdsPong(link, send);
+    server.engine.observer.holdsPong = (link, send) => this.whenCommitted(link, send);
   }
 
   /** Finds or opens a spool for each wanted one. They take no messages before `commit`. */
@@ -175,11 +175,15 @@ export class SpoolService {
     this.#pongs.release();
   };
 
-  #holdsPong(link: Link, send: () => void): boolean {
+  /**
+   * Calls `done` when the spools have committed what the link has published so far. Returns false
+   * instead if they already have. A link must always pass an equivalent function.
+   */
+  whenCommitted(link: Link, done: () => void): boolean {
     const writes = this.active
       .map((linked) => [linked.spool, linked.writtenBy(link)] as const)
       .filter(([spool, seq]) => !spool.isCommitted(seq));
-    return this.#pongs.hold(link, writes, send);
+    return this.#pongs.hold(link, writes, done);
   }
 
   #findLink(linked: LinkSpool): void {

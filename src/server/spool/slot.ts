@@ -9,7 +9,12 @@ import type { Events } from "../program/events.ts";
 import type { LeafRemotes } from "../remotes/leaf-remotes.ts";
 import { StartError } from "../start-error.ts";
 import type { SpoolService } from "./service.ts";
-import { type SpoolsOptions, type WantedSpool, wantedSpools } from "./wanted.ts";
+import {
+  type SpoolsOptions,
+  type SubjectPolicy,
+  type WantedSpool,
+  wantedSpools,
+} from "./wanted.ts";
 
 export interface SpoolServer {
   readonly engine: BaseEngine;
@@ -17,6 +22,7 @@ export interface SpoolServer {
   readonly platform: LeafPlatform;
   readonly remotes: LeafRemotes;
   readonly events: Events;
+  readonly mqtt?: { readonly spoolPolicy: SubjectPolicy | undefined };
   log(level: LogLevel, label: string, text: string): void;
   drive(work: () => void): void;
 }
@@ -49,7 +55,7 @@ export class SpoolSlot {
   start(): Promise<void> {
     const { options } = this.#server;
     return this.#change(
-      () => wantedSpools(options, options.leafnodes.remotes),
+      () => wantedSpools(options, options.leafnodes.remotes, this.#server.mqtt?.spoolPolicy),
       () => {},
     );
   }
@@ -64,14 +70,19 @@ export class SpoolSlot {
       const { remotes } = options.leafnodes;
       const isSameList = remotes === server.options.leafnodes.remotes;
       const kept = server.remotes.all.filter((remote) => isSameList || remote.addedByProgram);
-      return wantedSpools(options, [...(isSameList ? [] : remotes), ...kept]);
+      return wantedSpools(
+        options,
+        [...(isSameList ? [] : remotes), ...kept],
+        server.mqtt?.spoolPolicy,
+      );
     }, apply);
   }
 
   /** A program added or removed a remote. A failure is logged, and `settled` rejects with it. */
   remotesChanged(): void {
     const server = this.#server;
-    const wanted = (): WantedSpool[] => wantedSpools(server.options, server.remotes.all);
+    const wanted = (): WantedSpool[] =>
+      wantedSpools(server.options, server.remotes.all, server.mqtt?.spoolPolicy);
     const change = this.#change(wanted, () => {});
     this.settled = change;
     change.catch((error: unknown) => server.log("error", "", messageOf(error)));

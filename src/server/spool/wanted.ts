@@ -9,11 +9,22 @@ import {
   spoolDirectory,
   type SpoolOptions,
 } from "../../config/index.ts";
+import type { Latin1, Link } from "../../core/index.ts";
 import type { SpoolOwner } from "../../spool/index.ts";
-import { withMqttCopies } from "./selection.ts";
 import { joinHostPort } from "../../transports/address-format.ts";
 
+/** The rules of a feature that publishes copies of messages on other subjects, as MQTT does. */
+export interface SubjectPolicy {
+  /** The subjects together with those of their copies. */
+  withCopies(subjects: readonly string[]): readonly string[];
+  /** Whether a message for which the peer has no interest is of no use to a later subscriber. */
+  isUnneeded(link: Link, subject: Latin1): boolean;
+}
+
+const NO_COPIES: SubjectPolicy = { withCopies: (subjects) => subjects, isUnneeded: () => false };
+
 export interface WantedSpool {
+  readonly policy: SubjectPolicy;
   readonly options: SpoolOptions;
   /** `withIdentity` completes it. */
   readonly owner: SpoolOwner;
@@ -38,12 +49,12 @@ export interface SpoolsOptions extends Pick<
   "serverName" | "storeDir" | "authorization" | "accounts"
 > {
   readonly leafnodes: Pick<Options["leafnodes"], "remotes" | "spools" | "authorization">;
-  readonly mqtt?: { readonly port: number } | null;
 }
 
 export function wantedSpools(
   all: SpoolsOptions,
   remotes: readonly (LeafRemoteOptions | IdentifiedRemote)[],
+  policy = NO_COPIES,
 ): WantedSpool[] {
   const common = { server: all.serverName ?? "", config: "", removed: false };
   const directoryOf = (options: SpoolOptions): string =>
@@ -58,7 +69,7 @@ export function wantedSpools(
     const login = credentials ?? urls.find((url) => url.password !== null)?.user ?? "";
     const owner = { ...common, kind: "remote", account, peers, login } as const;
     const place = { directory: directoryOf(options), peer: peers[0] ?? "" };
-    wanted.set(remote.identity, { options, owner, ...place, remote, leaf: null });
+    wanted.set(remote.identity, { policy, options, owner, ...place, remote, leaf: null });
   }
   for (const leaf of all.leafnodes.spools) {
     const peers = [leaf.user && `user ${leaf.user}`, leaf.name && `leaf ${leaf.name}`].flatMap(
@@ -67,13 +78,11 @@ export function wantedSpools(
     const account = accountOf(leaf, all);
     const owner = { ...common, kind: "leaf", account, peers, login: "" } as const;
     const place = { directory: directoryOf(leaf), peer: peers.join(", ") };
-    wanted.set(leaf, { options: leaf, owner, ...place, remote: null, leaf });
+    wanted.set(leaf, { policy, options: leaf, owner, ...place, remote: null, leaf });
   }
-  const spools = [...wanted.values()];
-  if ((all.mqtt?.port ?? 0) === 0) return spools;
-  return spools.map((one) => ({
+  return [...wanted.values()].map((one) => ({
     ...one,
-    options: { ...one.options, subjects: withMqttCopies(one.options.subjects) },
+    options: { ...one.options, subjects: policy.withCopies(one.options.subjects) },
   }));
 }
 

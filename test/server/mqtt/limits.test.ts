@@ -1,6 +1,7 @@
 /** MQTT at its limits: large backlogs, a full store, oversized messages and permissions. */
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync } from "node:fs";
+import { createServer } from "node:http";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
@@ -113,6 +114,15 @@ test("no will or retained copy above max_payload reaches a leaf link", async (t)
   }
   await until("the largest message", () => far.received.includes("xxx"));
   assert.equal(link?.state, "active");
+});
+
+test("the headers of copies count against max_payload once leaf nodes can attach", async (t) => {
+  const server = await start(t, { ...MQTT, maxPayload: 1000 });
+  const client = await Client.connect(server, { v5: true });
+  assert.equal(await client.publish("t", "x".repeat(950), 1, true), 0);
+  server.attach(createServer());
+  await assert.rejects(client.publish("t", "x".repeat(950), 1, true));
+  assert.equal((await client.next(DISCONNECT)).charCodeAt(0), 0x95);
 });
 
 test("a remote's deny lists also stop stored and retained copies from other publishers", async (t) => {

@@ -7,6 +7,7 @@ import { finish, utf8Bytes } from "../../../../core/index.ts";
 import { encodeJson, explainz } from "../../../../monitoring/index.ts";
 import { nodeHost } from "../../../../server/node/host.ts";
 import { FrondServer } from "../../../../server/server.ts";
+import { COPY_POLICY } from "../../../../server/mqtt/service.ts";
 import { Selection } from "../../../../server/spool/selection.ts";
 import { wantedSpools } from "../../../../server/spool/wanted.ts";
 import type { Target } from "../../client/connect.ts";
@@ -65,7 +66,8 @@ function fromFile(file: string, loaded: LoadedOptions, question: Question, why: 
 
 function spoolNotes(options: Options, { account, subject }: Question): string[] {
   const bytes = utf8Bytes(subject);
-  return wantedSpools(options, options.leafnodes.remotes)
+  const policy = (options.mqtt?.port ?? 0) === 0 ? undefined : COPY_POLICY;
+  return wantedSpools(options, options.leafnodes.remotes, policy)
     .filter((one) => one.owner.account === account)
     .filter((one) => new Selection(one).indexOfSubject(bytes, 0, bytes.length) >= 0)
     .map(({ peer }) => `the spool for ${peer} keeps messages on this subject until they can cross`);
