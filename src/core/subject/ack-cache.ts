@@ -3,45 +3,29 @@
  * acknowledgements. Each of them occurs once, so a cache by subject never hits. This one ignores
  * the five numbers at the end and keeps one value for each of the last few consumers.
  */
-import { copyOf, type Latin1 } from "../bytes/ascii.ts";
+import { type Latin1 } from "../bytes/ascii.ts";
 import { ACK_NUMBERS, isAckSubject } from "./jetstream-subjects.ts";
 import type { SubjectBytes } from "./match-cache.ts";
 import type { Sublist } from "./sublist.ts";
+import { findPrefix, type PrefixEntries, withPrefix } from "./prefix-entries.ts";
 
-const MAX_ENTRIES = 8;
 /** Longer prefixes are not kept. */
 const MAX_PREFIX_LENGTH = 1024;
 const [DOT, ZERO, NINE] = [46, 48, 57];
 
-interface Entry<V> {
-  /** The subject up to and including the dot before the numbers. */
-  readonly prefix: Uint8Array;
-  readonly value: V;
-}
-
 /** The owner calls `clear` whenever its sublist changes. */
 export class AckCache<V> {
-  #entries: Entry<V>[] | null = null;
+  #entries: PrefixEntries<V> | null = null;
 
   get(subject: SubjectBytes): V | null {
-    if (this.#entries === null) return null;
-    const length = prefixLength(subject);
-    const { bytes, subjectStart } = subject;
-    for (const { prefix, value } of this.#entries) {
-      if (prefix.length !== length) continue;
-      let at = length - 1;
-      while (at >= 0 && prefix[at] === bytes[subjectStart + at]) at--;
-      if (at < 0) return value;
-    }
-    return null;
+    return this.#entries && findPrefix(this.#entries, subject, prefixLength(subject));
   }
 
   /** Keeps what `sublist` gave for the subject, unless other numbers could give something else. */
   offer<T>(subject: SubjectBytes, text: Latin1, sublist: Sublist<T>, value: V): void {
     const length = prefixLength(subject);
     if (length <= 0 || length > MAX_PREFIX_LENGTH || !sublist.ignoresAckNumbers(text)) return;
-    const prefix = copyOf(subject.bytes, subject.subjectStart, subject.subjectStart + length);
-    this.#entries = [{ prefix, value }, ...(this.#entries ?? []).slice(0, MAX_ENTRIES - 1)];
+    this.#entries = withPrefix(this.#entries, subject, length, value);
   }
 
   clear(): void {

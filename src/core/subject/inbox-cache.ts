@@ -3,11 +3,11 @@
  * one with a new token, so a cache by subject never hits. This one ignores the last token and keeps
  * one value for each of a few inboxes.
  */
-import { copyOf, latin1 } from "../bytes/ascii.ts";
+import { latin1 } from "../bytes/ascii.ts";
 import type { SubjectBytes } from "./match-cache.ts";
 import type { Sublist } from "./sublist.ts";
+import { findPrefix, type PrefixEntries, withPrefix } from "./prefix-entries.ts";
 
-const MAX_ENTRIES = 8;
 /** Longer subjects are not kept. */
 const MAX_SUBJECT_LENGTH = 256;
 /** Admission scans the sublist, so it is tried only once per this many misses. */
@@ -16,30 +16,15 @@ const MISSES_PER_ADMISSION = 128;
 const MAX_SUBSCRIPTIONS = 2048;
 const DOT = 46;
 
-interface Entry<V> {
-  /** The subject up to and including its last dot. */
-  readonly prefix: Uint8Array;
-  readonly value: V;
-}
-
 type Subject = Omit<SubjectBytes, "hash">;
 
 /** The owner calls `clear` whenever its sublist changes. */
 export class InboxCache<V> {
-  #entries: Entry<V>[] | null = null;
+  #entries: PrefixEntries<V> | null = null;
   #misses = 0;
 
   get(subject: Subject): V | null {
-    if (this.#entries === null) return null;
-    const length = prefixLength(subject);
-    const { bytes, subjectStart } = subject;
-    for (const { prefix, value } of this.#entries) {
-      if (prefix.length !== length) continue;
-      let at = length - 1;
-      while (at >= 0 && prefix[at] === bytes[subjectStart + at]) at--;
-      if (at < 0) return value;
-    }
-    return null;
+    return this.#entries && findPrefix(this.#entries, subject, prefixLength(subject));
   }
 
   /** May keep what `sublist` gave for the subject, if every other last token gives the same. */
@@ -50,8 +35,7 @@ export class InboxCache<V> {
     if (subjectEnd - subjectStart > MAX_SUBJECT_LENGTH || sublist.count > MAX_SUBSCRIPTIONS) return;
     const end = subjectStart + prefixLength(subject);
     if (end <= subjectStart || !sublist.ignoresTokenAfter(latin1(bytes, subjectStart, end))) return;
-    const entry = { prefix: copyOf(bytes, subjectStart, end), value };
-    this.#entries = [entry, ...(this.#entries ?? []).slice(0, MAX_ENTRIES - 1)];
+    this.#entries = withPrefix(this.#entries, subject, end - subjectStart, value);
   }
 
   clear(): void {

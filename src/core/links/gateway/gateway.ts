@@ -3,7 +3,7 @@
  * on outbound ones. As on a route, `link.account` is the account that the last message named.
  */
 import { goQuote, latin1, type Latin1, latin1Bytes, latin1ToUtf8 } from "../../bytes/ascii.ts";
-import type { AcceptedUser, AuthVerdict } from "../../contract/contract.ts";
+import type { AuthVerdict } from "../../contract/contract.ts";
 import type { Account } from "../../model/account/account.ts";
 import { GatewayState } from "../../model/link/gateway-state.ts";
 import type { Link } from "../../model/link/link.ts";
@@ -19,23 +19,16 @@ import { takeFromPeer } from "../../routing/rewrite/stored-subject.ts";
 import { acceptTraced, mayAskForTrace } from "../../routing/trace/trace-request.ts";
 import { logPeerError } from "../../runtime/log/peer-text.ts";
 import { traceMessage, traceOperation, traceText } from "../../runtime/log/protocol-trace.ts";
-import { refuse, send } from "../../runtime/output/send.ts";
-import { gotPong } from "../../runtime/schedule/deadlines.ts";
+import { refuse } from "../../runtime/output/send.ts";
 import { GATEWAY_PREFIX, shortHash } from "../../subject/gateway-reply.ts";
-import { BaseProtocol } from "../base-protocol.ts";
 import type { DialledSpec, LinksHost } from "../host.ts";
-import { MAX_PAYLOAD } from "../route/route.ts";
 import { announceAccount, refuseAccount, refuseIfUnwanted } from "./announce.ts";
 import { GatewayHandshake } from "./handshake.ts";
 import { RemoteInterest } from "./remote-interest.ts";
+import { TrustedProtocol } from "../trusted-protocol.ts";
 
-const UPPER_C = 67;
-const LOWER_C = 99;
-
-export class GatewayProtocol extends BaseProtocol implements Protocol {
+export class GatewayProtocol extends TrustedProtocol implements Protocol {
   readonly verbs = GATEWAY_VERBS;
-  /** Matches nothing. Each link gets its own, `RMSG <account> `, with its first message. */
-  readonly fastVerb = latin1Bytes("R\n");
   readonly #engine: LinksHost;
   readonly #interest: RemoteInterest;
   readonly #handshake: GatewayHandshake;
@@ -67,28 +60,8 @@ export class GatewayProtocol extends BaseProtocol implements Protocol {
     this.#handshake.membersChanged(newRoute);
   }
 
-  tlsEstablished(): void {
-    // The driver completes the TLS handshake before it opens the link.
-  }
-
   decided(link: Link, verdict: AuthVerdict): void {
     this.#handshake.decided(link, verdict.ok);
-  }
-
-  userChanged(link: Link, user: AcceptedUser): void {
-    link.user = user;
-  }
-
-  mayComeFirst(link: Link, firstByte: number): boolean {
-    if (link.state !== "awaitingConnect" || firstByte === UPPER_C || firstByte === LOWER_C)
-      return true;
-    return this.refuseFirst(link);
-  }
-
-  checkSize(link: Link, size: number): boolean {
-    if (size <= MAX_PAYLOAD) return true;
-    refuse(this.#engine, link, "maxPayload");
-    return false;
   }
 
   accept(link: Link): void {
@@ -136,16 +109,6 @@ export class GatewayProtocol extends BaseProtocol implements Protocol {
       return this.#messageLine(link, gateway, verb === "HMSG", bytes, start, end);
     else this.#interestLine(link, gateway, verb, latin1(bytes, start, end));
     return false;
-  }
-
-  bare(link: Link, verb: Verb): void {
-    const engine = this.#engine;
-    if (engine.options.trace) traceOperation(engine, link, "<<-", verb);
-    if (verb === "PONG") gotPong(engine, link);
-    if (verb !== "PING") return;
-    link.lastActivity = engine.now;
-    send(engine, link, "PONG\r\n");
-    if (engine.options.trace) traceOperation(engine, link, "->>", "PONG");
   }
 
   #messageLine(

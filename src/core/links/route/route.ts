@@ -5,25 +5,15 @@
  * messages of that account take the parser's fast path, which matches the whole prefix `RMSG
  * <account> `.
  */
-import {
-  goQuote,
-  isText,
-  latin1,
-  type Latin1,
-  latin1Bytes,
-  latin1ToUtf8,
-  parseSize,
-} from "../../bytes/ascii.ts";
-import type { AcceptedUser, AuthVerdict } from "../../contract/contract.ts";
+import { goQuote, isText, latin1, type Latin1, latin1Bytes, latin1ToUtf8, parseSize } from "../../bytes/ascii.ts";
+import type { AuthVerdict } from "../../contract/contract.ts";
 import type { RemoteSpec } from "../../contract/remote-spec.ts";
 import type { MemberInfo, RouteSpec } from "../../contract/route-spec.ts";
-import { BaseProtocol } from "../base-protocol.ts";
 import type { LinksHost } from "../host.ts";
 import type { Account } from "../../model/account/account.ts";
 import type { Link } from "../../model/link/link.ts";
 import type { Message } from "../../model/message.ts";
 import { RouteState } from "../../model/link/route-state.ts";
-import { gotPong } from "../../runtime/schedule/deadlines.ts";
 import { logPeerError } from "../../runtime/log/peer-text.ts";
 import type { LinkPlace } from "../../registry/link-origin.ts";
 import { traceOperation, traceMessage, traceText } from "../../runtime/log/protocol-trace.ts";
@@ -39,19 +29,14 @@ import { RouteHandshake } from "./handshake.ts";
 import type { OneSidedAccounts } from "./one-sided-accounts.ts";
 import { NO_DEDICATED_ROUTE } from "./join.ts";
 import { removeSubscription } from "../../registry/subscriptions.ts";
-import { refuse, send } from "../../runtime/output/send.ts";
+import { refuse } from "../../runtime/output/send.ts";
 import { takePrefixed } from "../../routing/replies/gateway-prefixes.ts";
+import { TrustedProtocol } from "../trusted-protocol.ts";
 
-/** The largest `max_payload` that a member can have, plus room for the headers that it adds. */
-export const MAX_PAYLOAD = 65 * 1024 * 1024;
-const CAPITAL_C = 67;
-const SMALL_C = 99;
 const IRREGULAR_BLANKS = /[\t\r]| {2}/;
 
-export class RouteProtocol extends BaseProtocol implements Protocol {
+export class RouteProtocol extends TrustedProtocol implements Protocol {
   readonly verbs = ROUTE_VERBS;
-  /** A placeholder that matches nothing. Each route gets its own prefix with its first message. */
-  readonly fastVerb = latin1Bytes("R\n");
   readonly #engine: LinksHost;
   readonly #handshake: RouteHandshake;
   readonly #tokens = new Tokens();
@@ -96,30 +81,8 @@ export class RouteProtocol extends BaseProtocol implements Protocol {
     this.#handshake.sendInfo(link);
   }
 
-  /** The driver completes a route's TLS handshake before the protocol starts. */
-  tlsEstablished(): void {
-    // Nothing to do.
-  }
-
   decided(link: Link, verdict: AuthVerdict): void {
     this.#handshake.decided(link, verdict.ok);
-  }
-
-  userChanged(link: Link, user: AcceptedUser): void {
-    link.user = user;
-  }
-
-  mayComeFirst(link: Link, firstByte: number): boolean {
-    if (link.state !== "awaitingConnect" || firstByte === CAPITAL_C || firstByte === SMALL_C)
-      return true;
-    return this.refuseFirst(link);
-  }
-
-  /** Only a fixed maximum applies, because the member has enforced its own `max_payload`. */
-  checkSize(link: Link, size: number): boolean {
-    if (size <= MAX_PAYLOAD) return true;
-    refuse(this.#engine, link, "maxPayload");
-    return false;
   }
 
   accept(link: Link): void {
@@ -187,17 +150,9 @@ export class RouteProtocol extends BaseProtocol implements Protocol {
     }
   }
 
-  bare(link: Link, verb: Verb): void {
-    const engine = this.#engine;
-    if (engine.options.trace) traceOperation(engine, link, "<<-", verb);
-    if (verb === "PONG") {
-      gotPong(engine, link);
-      this.#handshake.answered(link);
-    } else if (verb === "PING") {
-      link.lastActivity = engine.now;
-      send(engine, link, "PONG\r\n");
-      if (engine.options.trace) traceOperation(engine, link, "->>", "PONG");
-    }
+  override bare(link: Link, verb: Verb): void {
+    super.bare(link, verb);
+    if (verb === "PONG") this.#handshake.answered(link);
   }
 
   #messageLine(
