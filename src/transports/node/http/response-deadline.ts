@@ -5,7 +5,8 @@
 import type { Socket } from "node:net";
 import { setTimeout, type Timer, unref } from "../../timers.ts";
 import { type SendQueue, watchSendQueue } from "../tcp/send-queues.ts";
-import { memberOf } from "../tcp/tcp-handle.ts";
+import { kernelTook } from "../tcp/tcp-handle.ts";
+import { handleOf, memberOf, tcpHandleOf } from "../handle.ts";
 
 export class ResponseDeadline implements SendQueue {
   readonly #socket: Socket;
@@ -30,9 +31,7 @@ export class ResponseDeadline implements SendQueue {
    * Read from the TCP handle (the parent under TLS), the only counter that grows during a write.
    */
   get taken(): number {
-    const handle = this.#ofHandle("_parent") ?? Reflect.get(this.#socket, "_handle");
-    const count = (name: string): number => Number(memberOf(handle, name) ?? 0);
-    return count("bytesWritten") - count("writeQueueSize");
+    return kernelTook(tcpHandleOf(this.#socket));
   }
 
   get descriptor(): number {
@@ -58,6 +57,6 @@ export class ResponseDeadline implements SendQueue {
   }
 
   #ofHandle(name: string): unknown {
-    return memberOf(Reflect.get(this.#socket, "_handle"), name);
+    return memberOf(handleOf(this.#socket), name);
   }
 }

@@ -10,22 +10,16 @@
  */
 import type { Server, Socket } from "node:net";
 import { Socket as NetSocket } from "node:net";
-import {
-  plainAddress,
-  nextState,
-  type ClosedState,
-  type CompressionMode,
-  type StateTable,
-  type TlsState,
-} from "../../../core/index.ts";
+import { plainAddress, nextState, type ClosedState, type CompressionMode, type StateTable, type TlsState } from "../../../core/index.ts";
 import { type SendQueue, watchSendQueue } from "./send-queues.ts";
 import { stayAwake } from "./busy-poll.ts";
-import { isTcpHandle, kernelTook, memberOf, type TcpHandle, unread } from "./tcp-handle.ts";
+import { isTcpHandle, kernelTook, type TcpHandle, unread } from "./tcp-handle.ts";
 import { S2Reader, S2Writer } from "../s2-stream.ts";
 import { addRecord, deliverRecords } from "../tls/record-batch.ts";
 import { readInto } from "../tls/tls-read.ts";
 import type { Wire, WireHandler } from "../../wire.ts";
 import { clearTimeout, nextTick, setImmediate, setTimeout } from "../../timers.ts";
+import { detachHandle, handleOf, memberOf, tcpHandleOf } from "../handle.ts";
 
 /** Larger reads save system calls, but above this size a chunk no longer fits the L2 cache. */
 const READ_BUFFER_BYTES = 256 * 1024;
@@ -240,10 +234,8 @@ export class SocketWire implements Wire, SendQueue {
     if (this.#state === "ending") socket.resume();
   }
 
-  /** The TCP handle. Under TLS it is the parent of the socket's handle. */
   get #handle(): unknown {
-    const handle: unknown = Reflect.get(this.#socket, "_handle");
-    return memberOf(handle, "_parent") ?? handle;
+    return tcpHandleOf(this.#socket);
   }
 
   #enter(event: SocketEvent): void {
@@ -287,14 +279,14 @@ export class SocketWire implements Wire, SendQueue {
   #moveHandle(old: OwnedSocket): boolean {
     if (old[SHARED] === true) return true;
     // `_handle` is internal to Node, so check every assumption before changing anything.
-    const handle: unknown = Reflect.get(old, "_handle");
+    const handle = handleOf(old);
     if (!isTcpHandle(handle)) return false;
     if (old.destroyed || old.readableEnded || !old.writable || old.connecting) return false;
     if (old.writableLength > 0) return false;
     handle.readStop();
     handle.reading = false;
     this.#release(old);
-    Reflect.set(old, "_handle", null);
+    detachHandle(old);
     const socket = sharedSocket(handle);
     this.#socket = socket;
     this.#own(socket);
@@ -493,7 +485,7 @@ export function acceptShared(
   onConnection: (socket: Socket) => void,
 ): void {
   // `_handle` is internal to Node. If anything is unexpected, Node's own code handles it.
-  const listening: unknown = Reflect.get(server, "_handle");
+  const listening = handleOf(server);
   const usual = memberOf(listening, "onconnection");
   if (typeof listening !== "object" || listening === null || typeof usual !== "function") return;
   const accept = (error: unknown, handle: unknown): void => {

@@ -4,6 +4,7 @@
 import { readSync } from "node:fs";
 import { setImmediate } from "../../timers.ts";
 import type { LastInput } from "../../wire.ts";
+import { memberOf } from "../handle.ts";
 
 /** The members of Node's internal TCP handle that are needed to move it to another socket. */
 export interface TcpHandle {
@@ -24,10 +25,6 @@ export function kernelTook(handle: unknown): number {
   return (
     Number(memberOf(handle, "bytesWritten") ?? 0) - Number(memberOf(handle, "writeQueueSize") ?? 0)
   );
-}
-
-export function memberOf(handle: unknown, name: string): unknown {
-  return typeof handle === "object" && handle !== null ? Reflect.get(handle, name) : undefined;
 }
 
 /** The bytes that `unread` has read in this event loop iteration. Many writes can fail at once. */

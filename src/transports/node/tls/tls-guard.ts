@@ -6,7 +6,7 @@
 import type { TLSSocket } from "node:tls";
 import { DEFAULT_ADVANCED_LIMITS } from "../../../core/contract/limits.ts";
 import { performanceNow } from "../../timers.ts";
-import { memberOf } from "../tcp/tcp-handle.ts";
+import { handleOf, memberOf } from "../handle.ts";
 
 /** The peer sent more than one handshake, or too many records without data. */
 class TlsRecordsError extends Error {
@@ -18,7 +18,7 @@ class TlsRecordsError extends Error {
  * update counts twice. `_handle` and `_tlsError` are internal to Node.
  */
 export function guardTls(socket: TLSSocket, maxRecords = DEFAULT_ADVANCED_LIMITS.tlsRecords): void {
-  const handle: unknown = Reflect.get(socket, "_handle");
+  const handle = handleOf(socket);
   const end = (error: Error): void => {
     if (!socket.destroyed) socket.destroy(error);
   };

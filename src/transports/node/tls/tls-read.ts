@@ -3,7 +3,7 @@
  * the `onread` option for this, but ignores it when TLS wraps an existing socket.
  */
 import type { Socket } from "node:net";
-import { memberOf } from "../tcp/tcp-handle.ts";
+import { handleOf, memberOf } from "../handle.ts";
 
 /** Returns false, and changes nothing, if Node's internals are not as expected. */
 export function readInto(
@@ -14,7 +14,7 @@ export function readInto(
   const symbols = Object.getOwnPropertySymbols(socket);
   const bufferKey = symbols.find(({ description }) => description === "kBuffer");
   const callbackKey = symbols.find(({ description }) => description === "kBufferCb");
-  const handle: unknown = Reflect.get(socket, "_handle");
+  const handle = handleOf(socket);
   const use = memberOf(handle, "useUserBuffer");
   if (bufferKey === undefined || callbackKey === undefined || typeof use !== "function")
     return false;

@@ -9,7 +9,6 @@ import { connect, TLSSocket, type ConnectionOptions } from "node:tls";
 import { errorOf } from "../../../core/bytes/error-text.ts";
 import type { PeerCertificate, TlsState } from "../../../core/index.ts";
 import { chainToRoot, describeCertificate, peerCertificate, tlsStateOf } from "./certificates.ts";
-import { memberOf } from "../tcp/tcp-handle.ts";
 import { KEY_USAGE_ADVICE } from "./key-usage.ts";
 import { guardTls } from "./tls-guard.ts";
 import { peek } from "../tcp/peek.ts";
@@ -17,6 +16,7 @@ import type { SocketWire } from "../tcp/socket-wire.ts";
 import type { ClientTls, ServerTls } from "./tls-options.ts";
 import { isPinned } from "../../certificate-pins.ts";
 import { clearTimeout, setTimeout } from "../../timers.ts";
+import { handleOf, memberOf } from "../handle.ts";
 
 /** The first byte of a TLS handshake record. */
 const TLS_HANDSHAKE = 0x16;
@@ -104,7 +104,7 @@ export function serverSocket(
  */
 function whenNameless(socket: TLSSocket, then: () => void): boolean {
   // `_handle.oncertcb` is not in node's types.
-  const handle: unknown = Reflect.get(socket, "_handle");
+  const handle = handleOf(socket);
   const usual = memberOf(handle, "oncertcb");
   if (typeof handle !== "object" || handle === null || typeof usual !== "function") return false;
   return Reflect.set(handle, "oncertcb", (hello: { servername?: string }): void => {
@@ -178,9 +178,8 @@ function present(socket: TLSSocket, { identities }: ServerTls, name: string): vo
 
 function checkVerified(socket: TLSSocket): void {
   // `_handle.verifyError` is internal to Node. If it is missing, reject every peer.
-  const handle: unknown = Reflect.get(socket, "_handle");
-  const verify: unknown =
-    typeof handle === "object" && handle !== null ? Reflect.get(handle, "verifyError") : null;
+  const handle = handleOf(socket);
+  const verify = memberOf(handle, "verifyError");
   if (typeof verify !== "function") {
     throw new TlsHandshakeError("tls: cannot verify client certificates on this platform", {});
   }

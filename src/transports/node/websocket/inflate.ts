@@ -4,10 +4,10 @@
  * thread pool.
  */
 import { constants, createInflateRaw, inflateRaw, inflateRawSync } from "node:zlib";
-import { memberOf } from "../tcp/tcp-handle.ts";
 import { poolThreads } from "../threads.ts";
 import type { Party } from "../../wire.ts";
 import { FairQueue } from "../../../core/index.ts";
+import { handleOf, memberOf } from "../handle.ts";
 
 /** A longer message could block the event loop for too long. */
 const MAX_INFLATE_HERE = 32 * 1024;
@@ -58,7 +58,7 @@ let inflateShort: ((input: Uint8Array) => Uint8Array | null) | undefined;
 function keptInflater(): (input: Uint8Array) => Uint8Array | null {
   const stream = createInflateRaw();
   // Both members are internal to Node.
-  const [handle, state] = [memberOf(stream, "_handle"), memberOf(stream, "_writeState")];
+  const [handle, state] = [handleOf(stream), memberOf(stream, "_writeState")];
   const write = memberOf(handle, "writeSync");
   if (typeof write !== "function" || !(state instanceof Uint32Array)) return () => null;
   const output = Buffer.allocUnsafeSlow(BUFFER);
