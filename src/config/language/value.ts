@@ -114,13 +114,16 @@ function plainValue(input: unknown, path: string, depth: number): ConfigValue {
   return { kind: "map", entries };
 }
 
-/** Converts a server object to its route URL in `cluster.routes`, or its leaf URL elsewhere. */
+/** Converts a server object to the URL of the listener that the option at `path` connects to. */
 function serverUrl(input: object, path: string): ConfigValue | null {
-  const isRoute = /\broutes(?:\[\d+\])?$/.test(path);
-  const url: unknown = Reflect.get(input, isRoute ? "routeUrl" : "leafUrl");
+  const [block, member] = /\broutes(?:\[\d+\])?$/.test(path)
+    ? ["cluster", "routeUrl"]
+    : /\bgateways\[/.test(path)
+      ? ["gateway", "gatewayUrl"]
+      : ["leafnodes", "leafUrl"];
+  const url: unknown = Reflect.get(input, member);
   if (typeof url !== "string") return null;
   if (url !== "") return { kind: "string", text: url };
-  const block = isRoute ? "cluster" : "leafnodes";
   const what = `a server without a listener for it: start it with ${block}: { port: -1 }`;
   return { kind: "foreign", what, value: input };
 }

@@ -6,6 +6,7 @@ import { test } from "node:test";
 import { testServer, testSuperCluster } from "../../../src/testing/public.ts";
 import { connect } from "@nats-io/transport-node";
 import { slowTest } from "../../support/slow.ts";
+import type { ServerAddress } from "../../../src/config/server-address.ts";
 
 test("two clusters exchange requests, and report each other", async (t) => {
   const clusters = await testSuperCluster(t.after.bind(t), { size: 2, httpPort: -1 });
@@ -23,6 +24,15 @@ test("two clusters exchange requests, and report each other", async (t) => {
   deepEqual([link.name, link.state], ["c2", "up"]);
   equal((await get("/explainz?subject=time")).gateways[0].out.crosses, true);
   equal((await get("/explainz?subject=other")).gateways[0].out.reasons[0].rule, "no-interest");
+});
+
+test("a gateway's url may be a server of the same program", async (t) => {
+  const after = t.after.bind(t);
+  const towards = (url: ServerAddress) =>
+    testServer(after, { gateway: { name: "east", port: -1, gateways: [{ name: "west", url }] } });
+  const east = await towards(await testServer(after, { gateway: { name: "west", port: -1 } }));
+  await east.ready({ clusters: 2, timeout: 60_000 });
+  await rejects(towards(await testServer(after)), /start it with gateway: /);
 });
 
 test("ready names a cluster that cannot be reached, and a reload cannot change the list", async (t) => {
