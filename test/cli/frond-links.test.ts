@@ -18,11 +18,13 @@ const SYSTEM = {
 
 /** A leaf node with one remote that is up and one whose password is wrong. */
 async function network(t: TestContext) {
-  const leafnodes = { host: "127.0.0.1", port: -1 };
+  // Each remote makes only one attempt, so no timeout may end it on a busy machine.
+  const patient = { dialTimeout: 600_000, firstInfoTimeout: 600_000 };
+  const leafnodes = { host: "127.0.0.1", port: -1, authorization: { timeout: 600_000 } };
   const hub = await startServer({ ...SYSTEM, serverName: HOSTILE, leafnodes });
   t.after(() => hub.stop());
   const url = (login: string) => hub.leafUrl.replace("://", `://${login}@`);
-  const remotes = [{ url: url("s:s"), account: "SYS" }, { url: url("s:wrong") }];
+  const remotes = [{ url: url("s:s"), account: "SYS", ...patient }, { url: url("s:wrong"), ...patient }];
   const leaf = await startServer({
     ...SYSTEM,
     serverName: "edge",
