@@ -24,7 +24,10 @@ async function network(t: TestContext) {
   const hub = await startServer({ ...SYSTEM, serverName: HOSTILE, leafnodes });
   t.after(() => hub.stop());
   const url = (login: string) => hub.leafUrl.replace("://", `://${login}@`);
-  const remotes = [{ url: url("s:s"), account: "SYS", ...patient }, { url: url("s:wrong"), ...patient }];
+  const remotes = [
+    { url: url("s:s"), account: "SYS", ...patient },
+    { url: url("s:wrong"), ...patient },
+  ];
   const leaf = await startServer({
     ...SYSTEM,
     serverName: "edge",

@@ -8,7 +8,7 @@ import { type TestContext, test } from "node:test";
 import { ServerLog } from "../../src/cli/server/server-log.ts";
 import { loadConfigText } from "../../src/config/index.ts";
 import { nodeHost } from "../../src/server/node/host.ts";
-import { LogFile } from "../../src/server/node/log-file.ts";
+import { LogFile } from "../../src/server/node/files/log-file.ts";
 import { type LineFormat, SinkLogger, StreamLogger } from "../../src/server/logger.ts";
 import { openSyslog } from "../../src/server/node/syslog.ts";
 import { until } from "./server-process.ts";

@@ -1,11 +1,12 @@
 /** Writes the PID file and the ports file, through which other programs find this process. */
-import { renameSync, unlinkSync, writeFileSync } from "node:fs";
+import { unlinkSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { fileErrorText } from "../../server/node/os-error.ts";
+import { writeAtomicallySync } from "../../server/node/files/atomic-write.ts";
 
 /** Writes the PID file, which is never removed, as in nats-server. Errors are fit to print. */
 export function writePidFile(path: string): void {
-  writeFile(path, String(process.pid), 0o600);
+  explained("open", path, () => writeFileSync(path, String(process.pid), { mode: 0o600 }));
 }
 
 /** `<directory>/<program>_<pid>.ports`. */
@@ -30,24 +31,18 @@ export function writePortsFile(path: string, ports: Ports): void {
   const { nats, monitoring, cluster, websocket, leafnodes } = ports;
   const kinds = Object.entries({ nats, monitoring, cluster, websocket, leafnodes });
   const open = Object.fromEntries(kinds.filter(([, urls]) => urls.length > 0));
-  const part = `${path}.part`;
-  writeFile(part, JSON.stringify(open), 0o666);
-  renameSync(part, path);
+  explained("open", path, () => writeAtomicallySync(path, JSON.stringify(open), { mode: 0o666 }));
 }
 
 /** Throws an error whose message is fit to print. */
 export function removePortsFile(path: string): void {
-  try {
-    unlinkSync(path);
-  } catch (error) {
-    throw new Error(fileErrorText("remove", path, error), { cause: error });
-  }
+  explained("remove", path, () => unlinkSync(path));
 }
 
-function writeFile(path: string, text: string, mode: number): void {
+function explained(operation: "open" | "remove", path: string, action: () => void): void {
   try {
-    writeFileSync(path, text, { mode });
+    action();
   } catch (error) {
-    throw new Error(fileErrorText("open", path, error), { cause: error });
+    throw new Error(fileErrorText(operation, path, error), { cause: error });
   }
 }

@@ -5,7 +5,7 @@
 import { fstatSync } from "node:fs";
 import type { Options } from "../../config/index.ts";
 import { type LogLevel, loggableLines, messageOf } from "../../core/index.ts";
-import { LogFile } from "../../server/node/log-file.ts";
+import { LogFile } from "../../server/node/files/log-file.ts";
 import { type LineFormat, type Logger, StreamLogger } from "../../server/logger.ts";
 import { STDERR } from "../../server/node/standard-error.ts";
 

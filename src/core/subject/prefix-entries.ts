@@ -8,7 +8,11 @@ export type PrefixEntries<V> = readonly { readonly prefix: Uint8Array; readonly 
 type Subject = Pick<SubjectBytes, "bytes" | "subjectStart">;
 
 /** The value for the first `length` bytes of the subject. */
-export function findPrefix<V>(entries: PrefixEntries<V>, subject: Subject, length: number): V | null {
+export function findPrefix<V>(
+  entries: PrefixEntries<V>,
+  subject: Subject,
+  length: number,
+): V | null {
   const { bytes, subjectStart } = subject;
   for (const { prefix, value } of entries) {
     if (prefix.length !== length) continue;
@@ -20,7 +24,12 @@ export function findPrefix<V>(entries: PrefixEntries<V>, subject: Subject, lengt
 }
 
 /** Adds a value for the first `length` bytes of the subject. A full list evicts its oldest entry. */
-export function withPrefix<V>(entries: PrefixEntries<V> | null, { bytes, subjectStart }: Subject, length: number, value: V): PrefixEntries<V> {
+export function withPrefix<V>(
+  entries: PrefixEntries<V> | null,
+  { bytes, subjectStart }: Subject,
+  length: number,
+  value: V,
+): PrefixEntries<V> {
   const prefix = copyOf(bytes, subjectStart, subjectStart + length);
   return [{ prefix, value }, ...(entries ?? []).slice(0, MAX_ENTRIES - 1)];
 }

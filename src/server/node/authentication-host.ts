@@ -9,7 +9,7 @@ import type { JetStreamSlot } from "../jetstream/slot.ts";
 import type { Slices } from "../sliced-tasks.ts";
 import type { System } from "../system/system.ts";
 import type { NodeCrypto } from "./crypto.ts";
-import { JwtDirectory } from "./resolver-files.ts";
+import { JwtDirectory } from "./files/resolver-files.ts";
 import { accountGet } from "./resolver-http.ts";
 
 /**

@@ -1,21 +1,15 @@
 /** Compresses to gzip as a task, one block per step. The blocks form a single standard stream. */
-import { constants, deflateRawSync } from "node:zlib";
+import { constants, crc32, deflateRawSync } from "node:zlib";
 import type { Task } from "../../core/index.ts";
 
 const BLOCK = 32 * 1024;
 /** The gzip header: deflate, no file name, no time, unknown operating system. */
 const HEAD = Uint8Array.from([0x1f, 0x8b, 8, 0, 0, 0, 0, 0, 0, 255]);
 const TAIL_BYTES = 8;
-const POLYNOMIAL = 0xedb88320;
-const TABLE = Int32Array.from({ length: 256 }, (_, byte) => {
-  let crc = byte;
-  for (let bit = 0; bit < 8; bit++) crc = (crc >>> 1) ^ (crc & 1 ? POLYNOMIAL : 0);
-  return crc;
-});
 
 export function* gzipped(payload: Uint8Array): Task<Uint8Array> {
   const parts: Uint8Array[] = [HEAD];
-  let crc = -1;
+  let crc = 0;
   let at = 0;
   do {
     const block = payload.subarray(at, at + BLOCK);
@@ -23,11 +17,11 @@ export function* gzipped(payload: Uint8Array): Task<Uint8Array> {
     const isLast = at >= payload.length;
     const finishFlush = isLast ? constants.Z_FINISH : constants.Z_SYNC_FLUSH;
     parts.push(deflateRawSync(block, { finishFlush }));
-    for (const byte of block) crc = (TABLE[(crc ^ byte) & 255] as number) ^ (crc >>> 8);
+    crc = crc32(block, crc);
     yield;
   } while (at < payload.length);
   const tail = new DataView(new ArrayBuffer(TAIL_BYTES));
-  tail.setInt32(0, ~crc, true);
+  tail.setUint32(0, crc, true);
   tail.setUint32(4, payload.length, true);
   parts.push(new Uint8Array(tail.buffer));
   return new Uint8Array(Buffer.concat(parts));

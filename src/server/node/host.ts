@@ -17,7 +17,7 @@ import { type ConfigHost, textOfBytes, type TlsOptions } from "../../config/inde
 import { buildClientTls, buildServerTls, unreadableFiles } from "../../transports/node/index.ts";
 import { NodeCrypto } from "./crypto.ts";
 import { fileErrorText } from "./os-error.ts";
-import { makeDirectory } from "./resolver-files.ts";
+import { makeDirectory } from "./files/resolver-files.ts";
 
 const CRYPTO = new NodeCrypto();
 

@@ -23,7 +23,7 @@ import { NO_HANDLER, type Wire, type WireHandler } from "../../transports/wire.t
 import { Encoder, sizeOf } from "./encoder.ts";
 import { MessageError } from "./errors.ts";
 import { type Data, headerBlock, Message } from "./message.ts";
-import { type Frame, Reader } from "./reader.ts";
+import { type Frame, FrameReader } from "./reader.ts";
 import { Requests } from "./requests.ts";
 
 /** Output goes to the engine at once when this many bytes are buffered. */
@@ -79,7 +79,7 @@ export class ProgramClient implements Wire {
   readonly #link: Link;
   readonly #out = new Encoder();
   readonly #subs = new Map<number, Sub>();
-  readonly #reader = new Reader({
+  readonly #reader = new FrameReader({
     message: (frame) => this.#message(frame),
     line: (text) => this.#line(text),
   });

@@ -69,11 +69,11 @@ type EventBody = ServerEvent extends infer E ? (E extends At ? Omit<E, "at"> : n
 const MAX_WAITING = 4096;
 
 export class Events {
-  readonly #readers = new Set<Reader>();
+  readonly #readers = new Set<EventIterator>();
 
   /** Yields all events from now until the server stops. */
   read(): AsyncIterableIterator<ServerEvent> {
-    const reader = new Reader(() => this.#readers.delete(reader));
+    const reader = new EventIterator(() => this.#readers.delete(reader));
     this.#readers.add(reader);
     return reader;
   }
@@ -133,7 +133,7 @@ function of(link: Link): { readonly connection: EventConnection } {
   };
 }
 
-class Reader implements AsyncIterableIterator<ServerEvent> {
+class EventIterator implements AsyncIterableIterator<ServerEvent> {
   readonly #leave: () => void;
   #waiting: ServerEvent[] = [];
   #missed = 0;

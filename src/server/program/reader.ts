@@ -5,7 +5,7 @@
  */
 import { latin1 } from "../../core/index.ts";
 
-export interface ReaderHandler {
+export interface FrameHandler {
   /** `replyStart` and `replyEnd` are both 0 if the message has no reply subject. */
   message(frame: Frame): void;
   line(text: string): void;
@@ -27,12 +27,12 @@ export class Frame {
 const UPPER_M = 77;
 const UPPER_H = 72;
 
-export class Reader {
-  readonly #handler: ReaderHandler;
+export class FrameReader {
+  readonly #handler: FrameHandler;
   readonly #frame = new Frame();
   #rest: Uint8Array | null = null;
 
-  constructor(handler: ReaderHandler) {
+  constructor(handler: FrameHandler) {
     this.#handler = handler;
   }
 

@@ -1,11 +1,12 @@
 /** Formats the service's mails, and hands them to a mail server or writes them into a folder. */
 import { randomUUID } from "node:crypto";
-import { mkdir, rename, writeFile } from "node:fs/promises";
+import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
 import MimeNode from "nodemailer/lib/mime-node";
 import type { MailOptions } from "../options.ts";
 import { mailboxOf, oneLine, readAddress } from "./mail-address.ts";
 import { type Delivery, deliver } from "./smtp.ts";
+import { writeAtomically } from "../../server/node/files/atomic-write.ts";
 
 export interface Mail {
   readonly to: string;
@@ -38,7 +39,5 @@ export async function sendMail(
 async function writeMail(dir: string, message: string): Promise<void> {
   await mkdir(dir, { recursive: true, mode: 0o700 });
   const path = join(dir, `${Date.now()}-${randomUUID().slice(0, 8)}.eml`);
-  // The rename hides incomplete mails from a program that watches the folder.
-  await writeFile(`${path}.part`, message, { mode: 0o600 });
-  await rename(`${path}.part`, path);
+  await writeAtomically(path, message);
 }

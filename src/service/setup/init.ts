@@ -14,7 +14,7 @@ import {
   type KeyKind,
 } from "../../auth/index.ts";
 import { nodeHost } from "../../server/node/host.ts";
-import { makeDirectory } from "../../server/node/resolver-files.ts";
+import { makeDirectory } from "../../server/node/files/resolver-files.ts";
 import { syncDirectorySync, syncParents, writeSynced } from "../store/durable-files.ts";
 import { credsText } from "./creds-text.ts";
 import { FILES, hostInUrl } from "./folder.ts";

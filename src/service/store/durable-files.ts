@@ -1,15 +1,8 @@
 /** Writes files so that they survive a power loss, on every platform that Node runs on. */
-import {
-  closeSync,
-  fsync,
-  fsyncSync,
-  mkdirSync,
-  openSync,
-  renameSync,
-  writeFileSync,
-} from "node:fs";
+import { closeSync, fsync, fsyncSync, mkdirSync, openSync, writeFileSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import { promisify } from "node:util";
+import { writeAtomicallySync } from "../../server/node/files/atomic-write.ts";
 
 /** How Windows and some network file systems refuse to open or sync a directory. */
 const NO_DIRECTORY_SYNC = ["EPERM", "EACCES", "EISDIR", "EINVAL", "ENOTSUP"];
@@ -59,8 +52,7 @@ export function writeSynced(path: string, data: string | Uint8Array, mode: numbe
 
 /** Replaces a file: after a crash it has its old content or its new one. */
 export function replaceFile(path: string, text: string, mode = 0o600): void {
-  writeSynced(`${path}.part`, text, mode);
-  renameSync(`${path}.part`, path);
+  writeAtomicallySync(path, text, { mode, flush: true });
   syncDirectorySync(dirname(path));
 }
 

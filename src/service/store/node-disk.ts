@@ -5,21 +5,14 @@
  * Small reads and writes are synchronous, which costs a third of a call through the thread pool.
  * Only syncs, which wait for the disk, use the pool.
  */
-import {
-  closeSync,
-  fdatasync,
-  openSync,
-  readFileSync,
-  renameSync,
-  writeFileSync,
-  writeSync,
-} from "node:fs";
+import { closeSync, fdatasync, openSync, readFileSync, writeSync } from "node:fs";
 import { type FileHandle, open, readdir, readFile, rename } from "node:fs/promises";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { makeDirectory } from "../../server/node/resolver-files.ts";
+import { makeDirectory } from "../../server/node/files/resolver-files.ts";
 import type { ServiceDisk } from "./disk.ts";
 import { hasCode, syncDirectory } from "./durable-files.ts";
+import { writeAtomically, writeAtomicallySync } from "../../server/node/files/atomic-write.ts";
 
 const SUFFIX = ".jwt";
 const MODE = 0o600;
@@ -55,14 +48,7 @@ export class NodeDisk implements ServiceDisk {
 
   async writeIndex(parts: AsyncIterable<Uint8Array>): Promise<void> {
     const path = join(this.#dir, "index");
-    const file = await open(`${path}.part`, "w", MODE);
-    try {
-      for await (const part of parts) await file.write(part);
-      await file.sync();
-    } finally {
-      await file.close();
-    }
-    await rename(`${path}.part`, path);
+    await writeAtomically(path, parts, { flush: true });
     await syncDirectory(this.#dir);
   }
 
@@ -115,9 +101,7 @@ export class NodeDisk implements ServiceDisk {
   }
 
   async writeAccount(account: string, jwt: string): Promise<void> {
-    const path = this.#file(account);
-    writeFileSync(`${path}.part`, jwt, { mode: MODE });
-    renameSync(`${path}.part`, path);
+    writeAtomicallySync(this.#file(account), jwt);
   }
 
   async setAsideAccount(account: string): Promise<void> {

@@ -3,7 +3,7 @@ import { deepEqual, equal } from "node:assert/strict";
 import { mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { JwtDirectory } from "../../../src/server/node/resolver-files.ts";
+import { JwtDirectory } from "../../../src/server/node/files/resolver-files.ts";
 import { directory } from "../../../src/testing/servers/directory.ts";
 
 test("what the other directory holds is read there and not written again, what differs is kept here", () => {

@@ -6,13 +6,14 @@
  *
  * Unknown keys are preserved when a context is saved.
  */
-import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";
 import { parseJson } from "../../../core/index.ts";
 import type { Globals } from "../globals.ts";
 import { CliError } from "../errors.ts";
 import { toJson } from "../text/output.ts";
+import { writeAtomicallySync } from "../../../server/node/files/atomic-write.ts";
 
 /** The keys of a context file, in the order they are written. */
 export interface ContextSettings {
@@ -134,7 +135,7 @@ export class ContextStore {
       );
     }
     mkdirSync(join(this.#root, "context"), { recursive: true, mode: 0o700 });
-    writeWhole(this.path(name), toJson(settings));
+    writeAtomicallySync(this.path(name), toJson(settings), { isShared: true });
   }
 
   remove(name: string): void {
@@ -156,9 +157,10 @@ export class ContextStore {
     if (name !== undefined) this.load(name);
     mkdirSync(join(this.#root, "context"), { recursive: true, mode: 0o700 });
     const before = this.selected();
-    if (before !== undefined) writeWhole(join(this.#root, "previous-context.txt"), before);
+    if (before !== undefined)
+      writeAtomicallySync(join(this.#root, "previous-context.txt"), before, { isShared: true });
     if (name === undefined) rmSync(join(this.#root, "context.txt"), { force: true });
-    else writeWhole(join(this.#root, "context.txt"), name);
+    else writeAtomicallySync(join(this.#root, "context.txt"), name, { isShared: true });
   }
 }
 
@@ -242,11 +244,4 @@ function readName(path: string): string | undefined {
   } catch {
     return undefined;
   }
-}
-
-/** Writes atomically: readers see either the old file or the new one. */
-function writeWhole(path: string, text: string): void {
-  const temporary = `${path}.${process.pid}`;
-  writeFileSync(temporary, text, { mode: 0o600 });
-  renameSync(temporary, path);
 }

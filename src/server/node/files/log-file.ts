@@ -5,10 +5,10 @@
  */
 import { closeSync, fstatSync, openSync, readdirSync, renameSync, unlinkSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
-import type { LogLevel } from "../../core/index.ts";
-import { formatLine, type LineFormat, type LineWriter } from "../logger.ts";
-import { STDERR, writeFully } from "./standard-error.ts";
-import { fileErrorText, osErrorText } from "./os-error.ts";
+import type { LogLevel } from "../../../core/index.ts";
+import { formatLine, type LineFormat, type LineWriter } from "../../logger.ts";
+import { STDERR, writeFully } from "../standard-error.ts";
+import { fileErrorText, osErrorText } from "../os-error.ts";
 
 export interface LogFileSettings {
   /** The size in bytes above which the file is rotated; 0 disables rotation. */

@@ -8,15 +8,14 @@ import {
   renameSync,
   rmSync,
   statSync,
-  writeFileSync,
 } from "node:fs";
 import { dirname, join, resolve } from "node:path";
-import type { JwtFiles } from "../../auth/index.ts";
-import { fileErrorText } from "./os-error.ts";
+import type { JwtFiles } from "../../../auth/index.ts";
+import { fileErrorText } from "../os-error.ts";
+import { writeAtomicallySync } from "./atomic-write.ts";
 
 const SUFFIX = ".jwt";
 const DELETED = ".deleted";
-const PARTIAL = ".part";
 
 export class JwtDirectory implements JwtFiles {
   /** The absolute path, for logs. */
@@ -51,9 +50,7 @@ export class JwtDirectory implements JwtFiles {
       this.remove(account);
       return;
     }
-    const file = this.#file(account);
-    writeFileSync(file + PARTIAL, jwt, { mode: 0o600 });
-    renameSync(file + PARTIAL, file);
+    writeAtomicallySync(this.#file(account), jwt);
   }
 
   /** Never removes a file from the shared directory. */

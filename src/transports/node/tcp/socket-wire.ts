@@ -10,7 +10,14 @@
  */
 import type { Server, Socket } from "node:net";
 import { Socket as NetSocket } from "node:net";
-import { plainAddress, nextState, type ClosedState, type CompressionMode, type StateTable, type TlsState } from "../../../core/index.ts";
+import {
+  plainAddress,
+  nextState,
+  type ClosedState,
+  type CompressionMode,
+  type StateTable,
+  type TlsState,
+} from "../../../core/index.ts";
 import { type SendQueue, watchSendQueue } from "./send-queues.ts";
 import { stayAwake } from "./busy-poll.ts";
 import { isTcpHandle, kernelTook, type TcpHandle, unread } from "./tcp-handle.ts";

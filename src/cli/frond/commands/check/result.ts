@@ -2,8 +2,8 @@
  * Formats the result of a check as Nagios plugin output, JSON, Prometheus metrics or text tables.
  * The worst finding determines the status.
  */
-import { renameSync, writeFileSync } from "node:fs";
 import { outLine, renderTable, toJson } from "../../text/output.ts";
+import { writeAtomicallySync } from "../../../../server/node/files/atomic-write.ts";
 
 const EXIT_CODES = { OK: 0, WARNING: 1, CRITICAL: 2 } as const;
 type CheckStatus = keyof typeof EXIT_CODES;
@@ -84,8 +84,7 @@ export class CheckResult {
     if (file === undefined) {
       outLine(text);
     } else {
-      writeFileSync(`${file}.${process.pid}`, `${text}\n`, { mode: 0o600 });
-      renameSync(`${file}.${process.pid}`, file);
+      writeAtomicallySync(file, `${text}\n`, { isShared: true });
     }
     return format === "prometheus" ? 0 : EXIT_CODES[this.status];
   }

@@ -1,5 +1,5 @@
 /** Finds spools on the disk, reads them without a lock, and purges them with or without a server. */
-import { existsSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, rmSync } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { loadConfig } from "../../../../config/index.ts";
@@ -15,6 +15,7 @@ import {
 import { type Completion, isFolderName, StorageError } from "../../../../storage/index.ts";
 import { NodeDisk, nodeHost, openNodeDisk } from "../../../../storage/node/index.ts";
 import { CliError } from "../../errors.ts";
+import { writeAtomicallySync } from "../../../../server/node/files/atomic-write.ts";
 
 const PURGE_TIMEOUT = 30_000;
 const PURGE_POLL_INTERVAL = 50;
@@ -98,8 +99,7 @@ export class StoredSpool {
     const count = this.read().countOf(subject);
     if (count === 0) return 0;
     const request = join(this.path, PURGE_FILE);
-    writeFileSync(`${request}.tmp`, subject);
-    renameSync(`${request}.tmp`, request);
+    writeAtomicallySync(request, subject, { mode: 0o666 });
     for (const end = performance.now() + PURGE_TIMEOUT; existsSync(request);) {
       await sleep(PURGE_POLL_INTERVAL);
       if (performance.now() < end) continue;
