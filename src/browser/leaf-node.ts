@@ -86,7 +86,6 @@ export class LeafNode implements RemoteHost {
         closed: (link, reason) => this.#closed(link, reason),
         gossip: (link, _urls, websocketUrls) =>
           this.remotes.of(link)?.discovered(websocketUrls, true),
-        flushing: () => this.spools.service?.flushing(),
       },
       {
         protocolsOf: (host) => ({

@@ -29,7 +29,7 @@ import type { Account } from "./model/account/account.ts";
 import type { Counters } from "./model/counters.ts";
 import { KINDS, type WireKind } from "./model/link/kinds.ts";
 import { type InternalHandler, isOpen, Link, type Subscription } from "./model/link/link.ts";
-import type { EngineObserver } from "./model/observer.ts";
+import type { EngineHooks, EngineObserver } from "./model/observer.ts";
 import { expireWithUser, watchDeadlines } from "./runtime/schedule/deadlines.ts";
 import { failed } from "./runtime/failure.ts";
 import { drained, flushAll } from "./runtime/output/flush.ts";
@@ -72,6 +72,7 @@ export class BaseEngine<Protocols extends BaseProtocols = BaseProtocols> impleme
   readonly outlet: Outlet;
   authenticator: Authenticator;
   observer: EngineObserver;
+  readonly hooks: EngineHooks = { holdsPong: null, takesMessage: null, leafInterest: null };
   now: Millis = 0;
   readonly links = new IdMap<Link>();
   readonly scheduler: Scheduler;
@@ -333,7 +334,7 @@ export class BaseEngine<Protocols extends BaseProtocols = BaseProtocols> impleme
     if (router.queue.isDelivering) return;
     do {
       router.queue.deliverAll();
-      this.observer.flushing?.();
+      this.scheduler.work.drain();
       output.announcer.announceSoon();
       flushAll(this, this.#producer);
       // Closing a slow consumer removes its interest, which must be announced in turn.

@@ -17,7 +17,7 @@ export type { EngineObserver } from "./model/observer.ts";
 export { isV4, networkOf, parseAddress, plainAddress } from "./bytes/network.ts";
 export { heapBytes } from "./model/heap-bytes.ts";
 export { shownUser, type Cookies } from "./model/link/credentials.ts";
-export { readdress, type LinkPlace } from "./registry/link-origin.ts";
+export { originOf, readdress, type LinkPlace } from "./registry/link-origin.ts";
 export type {
   EngineOptions,
   LeafOptions,
@@ -44,7 +44,7 @@ export {
 } from "./model/link/kinds.ts";
 export type { RouteState } from "./model/link/route-state.ts";
 export { GOSSIP, type GossipMode, type MemberInfo, type RouteSpec } from "./contract/route-spec.ts";
-export type { LeafState } from "./model/link/leaf-state.ts";
+export { LeafState, mayAnnounceTo } from "./model/link/leaf-state.ts";
 export type { CrossingFilter, CrossingMessage, RemoteSpec } from "./contract/remote-spec.ts";
 export { isBeyond, NO_LIMIT } from "./model/account/limit.ts";
 export {
@@ -69,7 +69,7 @@ export {
 } from "./model/account/account-spec.ts";
 export type { LatencySpec, ResponseType, ServiceExportSpec } from "./model/account/exports.ts";
 export { clientInfoJson, type InfoDetail } from "./sharing/request-info.ts";
-export { LinkPermissions, SubjectFilter } from "./model/link/permissions.ts";
+export { LinkPermissions, parseRule, SubjectFilter } from "./model/link/permissions.ts";
 export type { ServerMessage } from "./model/server-message.ts";
 export type { MessageTrace, TraceRequest, TraceStep } from "./model/message-trace.ts";
 export { explainMember } from "./routing/explain/explain-member.ts";
@@ -100,9 +100,11 @@ export {
   isAddress,
 } from "./links/dialler.ts";
 export {
+  copyOf,
   decodeUtf8,
   detached,
   goQuote,
+  isText,
   type Latin1,
   latin1,
   latin1Bytes,
@@ -123,6 +125,7 @@ export {
   hasWildcard,
   isSubset,
   isTextSubset,
+  isValidInterest,
   isValidLiteral,
   isValidSubject,
   matchesBytes,
@@ -146,6 +149,7 @@ export { ByteAccumulator } from "./bytes/byte-accumulator.ts";
 export { S2Encoder } from "./bytes/s2-encode.ts";
 export { S2Workspace } from "./bytes/s2-compress-block.ts";
 export {
+  ACK_NUMBERS,
   domainApi,
   domainSubjects,
   isAckSubject,
@@ -157,7 +161,7 @@ export { sha256 } from "./bytes/sha256.ts";
 export { encodeBlock } from "./bytes/s2-compress-block.ts";
 export { decodeBlock } from "./bytes/s2-decode.ts";
 export { HASH_KEY_BYTES, hashBytes, hashKey, hashStep, type HashKey } from "./subject/hash.ts";
-export { encodeBase64 } from "./bytes/base64.ts";
+export { decodeSignature, encodeBase64 } from "./bytes/base64.ts";
 export { parseDuration } from "./bytes/duration.ts";
 export { isJetStreamAction } from "./subject/jetstream-subjects.ts";
 export { TRACE_DEST, TRACE_DISABLED } from "./model/message-trace.ts";
@@ -165,3 +169,23 @@ export { friendlyBytes } from "./bytes/size.ts";
 export type { GatewaySpec, KnownCluster } from "./contract/gateway-spec.ts";
 export type { GatewayState } from "./model/link/gateway-state.ts";
 export { explainGateway } from "./routing/explain/explain-gateway.ts";
+
+// The interface for features, and the types and helpers that its users need.
+export { DENIED, FeaturePort, type Origin } from "./features/port.ts";
+export { Outbound } from "./features/outbound.ts";
+export { type Route, Sender } from "./features/sender.ts";
+export * from "./features/client-link.ts";
+export { ExpectedError, type Procedure, runProcedure, waitFor } from "./contract/procedure.ts";
+export { type FeatureIdentity, identityOf, type UserIdentity } from "./model/link/identity.ts";
+export type { LinkCodec, Receiver } from "./model/link/link.ts";
+export type { Relay } from "./model/link/relay.ts";
+export { IMPORTED_NOT, Message, replyOf, subjectOf } from "./model/message.ts";
+export { type Match, MatchResult, type QueueGroup } from "./model/account/match.ts";
+export type { PacedOutput } from "./model/flow/paced-output.ts";
+export { pacedMark, pendingLimit, waitingFor } from "./runtime/output/leaf-backpressure.ts";
+export { isLeafEcho } from "./routing/forward/to-leaf.ts";
+export { hasGatewayPrefix } from "./subject/gateway-reply.ts";
+export { MAX_HASHED } from "./subject/long-text-map.ts";
+export { Slab } from "./bytes/buffer-pool.ts";
+export { copyBytes, putBytes, putNumber, putText, type Source } from "./bytes/put.ts";
+export { any, readStruct } from "./bytes/json-struct.ts";

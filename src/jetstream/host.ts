@@ -5,7 +5,16 @@
  * Calls are never nested: while JetStream code runs, the host calls no handler, timer or watcher.
  * A message that JetStream publishes to one of its own subscriptions is copied and handled later.
  */
-import type { Latin1, LogLevel, Millis, WallTime } from "../core/index.ts";
+import {
+  type Latin1,
+  type LogLevel,
+  type Millis,
+  Outbound,
+  type Task,
+  type WallTime,
+} from "../core/index.ts";
+
+export { Outbound };
 
 export interface Host {
   /** The monotonic clock. */
@@ -57,6 +66,8 @@ export interface Bus {
    * that resumes it. Returns null outside a handler, or if the sender cannot be paused.
    */
   pauseSender(): (() => void) | null;
+  /** Runs long work in slices, from the next turn on. Accounts take turns. `task.return()` cancels. */
+  job(task: Task): void;
   /** Whether the message that is being handled came over a leaf link. */
   isSenderLeaf(): boolean;
 }
@@ -114,53 +125,4 @@ export interface Traced {
   readonly isOnly: boolean;
   /** Adds the stream's step to the trace. `error` is empty if the stream accepts the message. */
   report(step: { stream: string; subject: Latin1; hasNoInterest: boolean; error: string }): void;
-}
-
-const NO_BYTES: Uint8Array = new Uint8Array(0);
-
-/**
- * A message to send, as four byte ranges. Senders reuse one instance, and the host copies what
- * it keeps. An empty range means no reply subject or no headers.
- */
-export class Outbound {
-  subject = NO_BYTES;
-  subjectStart = 0;
-  subjectEnd = 0;
-  reply = NO_BYTES;
-  replyStart = 0;
-  replyEnd = 0;
-  header = NO_BYTES;
-  headerStart = 0;
-  headerEnd = 0;
-  body = NO_BYTES;
-  bodyStart = 0;
-  bodyEnd = 0;
-
-  setSubject(bytes: Uint8Array, start = 0, end = bytes.length): this {
-    this.subject = bytes;
-    this.subjectStart = start;
-    this.subjectEnd = end;
-    return this;
-  }
-
-  setReply(bytes: Uint8Array = NO_BYTES, start = 0, end = bytes.length): this {
-    this.reply = bytes;
-    this.replyStart = start;
-    this.replyEnd = end;
-    return this;
-  }
-
-  setHeader(bytes: Uint8Array = NO_BYTES, start = 0, end = bytes.length): this {
-    this.header = bytes;
-    this.headerStart = start;
-    this.headerEnd = end;
-    return this;
-  }
-
-  setBody(bytes: Uint8Array = NO_BYTES, start = 0, end = bytes.length): this {
-    this.body = bytes;
-    this.bodyStart = start;
-    this.bodyEnd = end;
-    return this;
-  }
 }

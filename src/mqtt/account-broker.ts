@@ -2,6 +2,7 @@
  * The MQTT state of one account on this server: its store, and the connections by client
  * identifier. Connects and disconnects of one identifier run one after the other.
  */
+import { StoreError } from "./errors.ts";
 import {
   type Account,
   latin1,
@@ -9,12 +10,14 @@ import {
   latin1Bytes,
   latin1ToUtf8,
   type Link,
+  type Message,
   type Millis,
+  type Procedure,
   sha256,
   type Timer,
+  type UserIdentity,
+  waitFor,
 } from "../core/index.ts";
-import type { Message } from "../core/model/message.ts";
-import { type Procedure, StoreError, waitFor } from "./deferred.ts";
 import type { Context } from "./host.ts";
 import { type HeldMessage, Publisher, textRange } from "./messages/publisher.ts";
 import { Responses } from "./messages/responses.ts";
@@ -102,7 +105,7 @@ export class AccountBroker implements Waiter {
     if (this.store.isOpen) return;
     if (this.#opening === null) {
       const waiting: ((error: unknown) => void)[] = (this.#opening = []);
-      this.context.deferred.start(this.#open(), (error) => {
+      this.context.port.start(this.#open(), (error) => {
         this.#opening = null;
         this.store.isOpen = error === null;
         for (const done of waiting) done(error);
@@ -176,22 +179,22 @@ export class AccountBroker implements Waiter {
   /** Erases a disconnected session when it expires, unless it has connected elsewhere meanwhile. */
   expireLater({ key, expiry, consumer }: Session, recordSeq: number): void {
     if (expiry === NEVER) return;
-    const { engine, deferred } = this.context;
+    const { engine, port } = this.context;
     const timer = engine.scheduler.timers.create("MQTT session", () => {
       this.#expiries.delete(key);
       const expire = this.#expire(key, consumer, recordSeq);
-      deferred.start(this.inTurn(key, expire), (error) => this.store.warn(error));
+      port.start(this.inTurn(key, expire), (error) => this.store.warn(error));
     });
     timer.set(engine.now + expiry * 1000);
     this.#expiries.set(key, timer);
   }
 
   /** Publishes a will after `delay`. `make` builds it then, so that its expiry counts from there. */
-  publishWill(key: string, delay: Millis, make: () => HeldMessage): void {
-    const { engine, deferred } = this.context;
+  publishWill(key: string, delay: Millis, origin: UserIdentity, make: () => HeldMessage): void {
+    const { engine, port } = this.context;
     const run = (): void => {
       this.#removeWill(key);
-      deferred.add(() => void this.publisher.publishHeld(null, make(), this));
+      port.defer(() => void this.publisher.publishHeld(origin, make(), this));
     };
     if (delay === 0) return run();
     const timer = engine.scheduler.timers.create("MQTT will", run);
@@ -221,12 +224,12 @@ export class AccountBroker implements Waiter {
         yield* this.open();
       } catch (error) {
         this.store.warn(error);
-        yield* this.context.deferred.sleep(RESYNC_RETRY);
+        yield* this.context.port.sleep(RESYNC_RETRY);
         continue;
       }
       for (const holder of this.holders.values()) {
         if (holder.session === null) continue;
-        this.context.deferred.start(holder.session.resync(), (error) => {
+        this.context.port.start(holder.session.resync(), (error) => {
           if (error !== null) holder.storeFailed(error);
         });
       }
@@ -278,7 +281,7 @@ export class AccountBroker implements Waiter {
     if (identity !== this.store.identity || name === this.#name) return 1;
     this.#cancelTimers(key);
     const holder = this.holders.get(key);
-    if (holder !== undefined) this.context.deferred.add(() => holder.takenOver(true));
+    if (holder !== undefined) this.context.port.defer(() => holder.takenOver(true));
     return 1;
   }
 }

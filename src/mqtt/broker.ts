@@ -1,19 +1,24 @@
 /** The entry point of the MQTT layer: one broker serves all MQTT connections of an engine. */
 import {
   type Account,
+  deliverOrAnswer,
   type Engine,
+  FeaturePort,
+  identityOf,
   isBeyond,
   latin1,
   type Latin1,
   type Link,
+  type LinkCodec,
+  type Message,
   nuidOf,
+  type Origin,
+  type Procedure,
+  replyOf,
+  subjectOf,
 } from "../core/index.ts";
-import type { LinkCodec } from "../core/model/link/link.ts";
-import { type Message, replyOf, subjectOf } from "../core/model/message.ts";
-import { deliverOrAnswer } from "../core/routing/publish.ts";
 import { AccountBroker } from "./account-broker.ts";
 import { Connection, type ConnectionHost } from "./connection.ts";
-import { Deferred, type Procedure } from "./deferred.ts";
 import type { MqttHost } from "./host.ts";
 import { Frames, Range } from "./messages/frames.ts";
 import { encodeValue, factsOf, linesOf } from "./messages/headers.ts";
@@ -30,29 +35,25 @@ const REQUEST_LINE = /^nmqtt-(qos|pub|retain):.*\r\n/gim;
 export class Broker implements ConnectionHost {
   readonly host: MqttHost;
   readonly engine: Engine;
-  readonly deferred: Deferred;
+  readonly port: FeaturePort;
   readonly frames: Frames;
   readonly encoder: PublishEncoder;
   readonly splitter: Splitter;
   readonly #accounts = new Map<Account, AccountBroker>();
-  #onIdle: (() => void) | null = null;
+  isStopping = false;
 
   constructor(host: MqttHost) {
     const { engine } = host;
     this.host = host;
     this.engine = engine;
-    this.deferred = new Deferred(engine);
-    this.frames = new Frames(engine);
+    this.port = new FeaturePort(engine, "MQTT");
+    this.frames = new Frames(engine, this.port);
     this.encoder = new PublishEncoder(engine);
     this.splitter = new Splitter(engine);
   }
 
   /** The codec for a new link. Pass this function to `Engine.open` in the link's place. */
   readonly codec = (link: Link): LinkCodec => new Connection(this, link);
-
-  get isStopping(): boolean {
-    return this.#onIdle !== null;
-  }
 
   randomName(): string {
     return nuidOf(this.engine.world.randomBytes(NAME_LENGTH));
@@ -65,21 +66,13 @@ export class Broker implements ConnectionHost {
     return broker;
   }
 
-  /** Call this before each flush, until it returns false. */
-  flushing(): boolean {
-    if (this.deferred.run()) return true;
-    if (this.#onIdle !== null && [...this.#accounts.values()].every(({ isIdle }) => isIdle))
-      this.#onIdle();
-    return false;
-  }
-
   /** A leaf link is up. An account whose store may be behind it catches up. */
   linkUp({ account, leaf }: Link): void {
     const broker = this.#accounts.get(account);
     if (broker === undefined || leaf === null) return;
     const { isLocal, domain } = broker.store.location;
     if (!isLocal && (leaf.solicited || leaf.remoteDomain === domain))
-      this.deferred.start(broker.resync());
+      this.port.start(broker.resync());
   }
 
   /** After a reload, clears the retained messages whose author may no longer publish them. */
@@ -93,7 +86,11 @@ export class Broker implements ConnectionHost {
     for (const link of this.engine.links.values())
       if (link.codec !== null) this.engine.close(link, "Server Shutdown");
     for (const broker of this.#accounts.values()) broker.flushWills();
-    this.#onIdle = done;
+    this.isStopping = true;
+    this.port.beforeFlush(() => {
+      if (this.engine.scheduler.work.length > 0) return;
+      if ([...this.#accounts.values()].every(({ isIdle }) => isIdle)) done();
+    });
   }
 
   /**
@@ -125,15 +122,16 @@ export class Broker implements ConnectionHost {
     if (broker.store.isOpen) broker.publisher.store(link, message, payload, broker);
     else {
       const held = { ...message, payload: payload.copy() };
-      this.deferred.start(this.#storeWhenOpen(broker, held), (error) => broker.store.warn(error));
+      const store = this.#storeWhenOpen(broker, identityOf(link), held);
+      this.port.start(store, (error) => broker.store.warn(error));
     }
     return true;
   }
 
-  *#storeWhenOpen(broker: AccountBroker, message: HeldMessage): Procedure {
+  *#storeWhenOpen(broker: AccountBroker, origin: Origin, message: HeldMessage): Procedure {
     yield* broker.open();
     this.frames.setSubject(message.subject);
-    broker.publisher.store(null, message, Range.of(message.payload), broker);
+    broker.publisher.store(origin, message, Range.of(message.payload), broker);
   }
 }
 

@@ -2,23 +2,25 @@
  * One MQTT connection. To the engine it is a client link with its own codec, so logins, limits,
  * backpressure and monitoring work as for NATS clients.
  */
+import { StoreFull } from "./errors.ts";
 import {
   type ClosedState,
+  identityOf,
   isBeyond,
   isOpen,
   type Latin1,
   latin1Bytes,
   latin1ToUtf8,
   type Link,
+  type LinkCodec,
+  type Message,
   messageOf,
+  type Procedure,
   type Subscription,
   type Timer,
+  traceOperation,
 } from "../core/index.ts";
-import type { LinkCodec } from "../core/model/link/link.ts";
-import type { Message } from "../core/model/message.ts";
-import { traceOperation } from "../core/runtime/log/protocol-trace.ts";
 import { type AccountBroker, type Holder, keyOf, TAKEOVER_PAUSE } from "./account-broker.ts";
-import { type Procedure, StoreFull } from "./deferred.ts";
 import type { Context } from "./host.ts";
 import { propertyLines } from "./messages/headers.ts";
 import { authorOf, type HeldMessage, PLAIN_HEADER_SIZE } from "./messages/publisher.ts";
@@ -160,7 +162,7 @@ export class Connection implements LinkCodec, PacketHandler, Holder {
     this.#will = null;
     if (this.#hasMoved && session.isStored) return;
     const end = account.inTurn(this.#key, this.#end(account, session, mayHaveConsumer));
-    this.#host.deferred.start(end, (error) => account.store.warn(error));
+    this.#host.port.start(end, (error) => account.store.warn(error));
   }
 
   takenOver(isRemote: boolean): void {
@@ -176,16 +178,15 @@ export class Connection implements LinkCodec, PacketHandler, Holder {
   storeFailed(error: unknown): void {
     const reason = error instanceof StoreFull ? REASON.quota : REASON.unavailable;
     const failure = new PacketError(reason, `MQTT store: ${messageOf(error)}`);
-    this.#host.deferred.add(() => this.#fail(failure, "Protocol Violation"));
+    this.#host.port.defer(() => this.#fail(failure, "Protocol Violation"));
   }
 
   /** Runs a procedure, and reads no further packet until it ends. */
   exclusively(procedure: Procedure): void {
-    const { engine, deferred } = this.#host;
-    const { deferredInput } = engine.scheduler;
-    deferredInput.hold(this.link, procedure);
-    deferred.start(procedure, (error) => {
-      if (error === null) deferredInput.release(this.link, procedure);
+    const { port } = this.#host;
+    const resume = port.pause(this.link);
+    port.start(procedure, (error) => {
+      if (error === null) resume();
       else this.storeFailed(error);
     });
   }
@@ -223,7 +224,7 @@ export class Connection implements LinkCodec, PacketHandler, Holder {
       yield* account.inTurn(this.#key, this.#openSession(account, connect));
       return;
     }
-    yield* this.#host.deferred.sleep(TAKEOVER_PAUSE);
+    yield* this.#host.port.sleep(TAKEOVER_PAUSE);
     this.#error = new PacketError(REASON.unavailable, "the client ID was just taken over");
     this.#host.engine.close(this.link, "Duplicate Client ID");
   }
@@ -369,7 +370,9 @@ export class Connection implements LinkCodec, PacketHandler, Holder {
     if (subject === null || subject === "") return;
     const author = authorOf(link);
     const delay = Math.min(will.properties.numbers.get(PROPERTY.willDelay) ?? 0, session.expiry);
-    account.publishWill(session.key, delay * 1000, () => this.#messageOf(will, subject, author));
+    account.publishWill(session.key, delay * 1000, identityOf(link), () =>
+      this.#messageOf(will, subject, author),
+    );
   }
 
   #messageOf({ qos, retain, ...will }: Will, subject: Latin1, author: string): HeldMessage {

@@ -1,6 +1,5 @@
 /** What the MQTT layer needs from the server, and what its parts share. */
-import type { Account, Engine, Link, Millis } from "../core/index.ts";
-import type { Deferred } from "./deferred.ts";
+import type { Account, Engine, FeaturePort, Link, Millis } from "../core/index.ts";
 import type { Frames } from "./messages/frames.ts";
 import type { PublishEncoder } from "./messages/publish-encoder.ts";
 
@@ -51,7 +50,7 @@ export interface MqttHost {
 export interface Context {
   readonly host: MqttHost;
   readonly engine: Engine;
-  readonly deferred: Deferred;
+  readonly port: FeaturePort;
   readonly frames: Frames;
   readonly encoder: PublishEncoder;
   readonly isStopping: boolean;

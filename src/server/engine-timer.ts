@@ -1,4 +1,5 @@
 /** One timer for all deadlines of an engine. Real and simulated servers both use it. */
+import { queueMicrotask } from "../transports/timers.ts";
 import type { BaseEngine } from "../core/index.ts";
 import type { Clock } from "./clock.ts";
 import { Timer } from "./timer.ts";
@@ -14,6 +15,7 @@ export class EngineTimer {
     this.#engine = engine;
     this.#clock = clock;
     this.#timer = new Timer(() => this.#fire(), { clock });
+    engine.scheduler.work.wake = () => queueMicrotask(() => this.#flush());
   }
 
   /**
@@ -38,6 +40,11 @@ export class EngineTimer {
   #clear(): void {
     this.#timer.cancel();
     if (this.#deadline !== -Infinity) this.#deadline = Infinity;
+  }
+
+  #flush(): void {
+    if (this.#engine.scheduler.work.isFlushDue) this.#engine.at(this.#clock.now(), () => {});
+    this.update();
   }
 
   #fire(): void {

@@ -173,12 +173,6 @@ export class FrondServer implements ListenersHost, UnauthenticatedHost {
         remote?.discovered(websocketUrls, true);
       },
       remoteNeedsTls: (link) => this.remotes.of(link)?.needsTls(),
-      flushing: () => {
-        // MQTT and JetStream send each other requests and answers.
-        do this.jetstream.service?.host.scheduler.flushing();
-        while (this.mqtt.service?.broker.flushing() === true);
-        this.spools.service?.flushing();
-      },
       traced: (trace) => publishTrace(this.system.bus, trace),
       ...this.routes.observer,
       ...this.gateways.observer,

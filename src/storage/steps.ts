@@ -1,26 +1,20 @@
 /** Runs a sequence of disk operations, written as a generator, without promises. */
+import { errorOf, type Procedure, runProcedure } from "../core/index.ts";
 import { StorageError, type Completion, type Disk, type StorageHost } from "./disk.ts";
 
-/** Each yielded function starts one operation. Its error is thrown at the `yield`. */
-export type Steps<T = void> = Generator<(done: Completion) => void, T, void>;
+/** A procedure whose operations fail with a `StorageError`. */
+export type Steps<T = void> = Procedure<T>;
 
 /** A step that only gives other work a turn. */
 export const pause = (done: Completion): void => done(null);
 
 /** Other work gets a turn between two steps. `done` receives a `StorageError` that ends them. */
 export function runSteps(host: StorageHost, steps: Steps, done: Completion): void {
-  const resume = (error: StorageError | null): void => {
-    let step;
-    try {
-      step = error === null ? steps.next() : steps.throw(error);
-    } catch (thrown) {
-      if (thrown instanceof StorageError) return done(thrown);
-      throw thrown;
-    }
-    if (step.done === true) done(null);
-    else step.value((result) => host.after(0, () => resume(result)));
+  const ended = (error: unknown): void => {
+    if (error !== null && !(error instanceof StorageError)) throw errorOf(error);
+    done(error);
   };
-  resume(null);
+  runProcedure(steps, (step) => host.after(0, step), ended);
 }
 
 /** The content of a file, or null if it does not exist. */

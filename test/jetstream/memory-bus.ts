@@ -1,5 +1,5 @@
 /** Core NATS for one account, reduced to what JetStream's `Bus` needs. */
-import { isSubset, latin1, latin1Bytes, type Latin1 } from "../../src/core/index.ts";
+import { isSubset, latin1, latin1Bytes, type Latin1, type Task } from "../../src/core/index.ts";
 import type { Bus, Closable, Handler, Outbound, Target } from "../../src/jetstream/index.ts";
 
 /** All members have one character per byte. */
@@ -132,6 +132,12 @@ export class MemoryBus implements Bus {
     if (!this.canPause) return null;
     this.paused++;
     return () => void this.paused--;
+  }
+
+  job(task: Task): void {
+    this.#defer(() => {
+      if (task.next().done !== true) this.job(task);
+    });
   }
 
   isSenderLeaf(): boolean {

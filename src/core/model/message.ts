@@ -2,6 +2,7 @@
  * A message being routed: its parsed frame and its routing state. It is valid only until the next
  * message is parsed, so anything kept longer must be copied.
  */
+import type { Identity } from "./link/identity.ts";
 import { Frame } from "../protocol/message.ts";
 import type { Match } from "./account/match.ts";
 import type { RequesterId } from "./requests/requesters.ts";
@@ -46,6 +47,8 @@ export class Message extends Frame {
   sentTo: Latin1 | null = null;
   /** The sender, set when a job delivers the message and there is no current link. */
   requester: RequesterId | null = null;
+  /** The sender of a message that a feature publishes without a source link. */
+  identity: Identity | null = null;
   /** The subject as a string, cached during a large fan-out. */
   subjectText: Latin1 | null = null;
 

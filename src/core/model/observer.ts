@@ -38,12 +38,6 @@ export interface EngineObserver {
   memberChanged?(link: Link, info: MemberInfo): void;
   memberLameDuck?(link: Link, info: MemberInfo): void;
   clusterRenamed?(name: string, isDynamic: boolean): void;
-  /** A client or leaf link sent a PING. If this returns true, the observer calls `send` later. */
-  holdsPong?(link: Link, send: () => void): boolean;
-  /** A leaf link has announced or withdrawn interest in a subject. */
-  leafInterest?(link: Link, subject: string): void;
-  /** A permitted message has headers. If this returns true, the observer has routed it. */
-  takesMessage?(link: Link, m: Message): boolean;
   accountCreated?(account: Account): void;
   /** The handshake of a gateway connection is complete. */
   gatewayUp?(link: Link): void;
@@ -51,8 +45,16 @@ export interface EngineObserver {
   gatewayHeard?(cluster: string, urls: readonly string[], isComplete: boolean): void;
   /** The other clusters that this server dials, whether or not they are connected. */
   gatewaysKnown?(): readonly KnownCluster[];
-  /** Input has been routed and output is about to be flushed. The callback may add more output. */
-  flushing?(): void;
   /** A trace is complete and should be published to its destination. */
   traced?(trace: MessageTrace): void;
+}
+
+/** Where a feature takes part in processing a link's input. Each hook belongs to one feature. */
+export interface EngineHooks {
+  /** A client or leaf link sent a PING. If this returns true, the feature calls `send` later. */
+  holdsPong: ((link: Link, send: () => void) => boolean) | null;
+  /** A permitted message has headers. If this returns true, the feature has routed it. */
+  takesMessage: ((link: Link, m: Message) => boolean) | null;
+  /** A leaf link has announced or withdrawn interest in a subject. */
+  leafInterest: ((link: Link, subject: string) => void) | null;
 }

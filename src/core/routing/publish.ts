@@ -6,6 +6,7 @@
  * They apply the account's mappings, check publish permissions, look up the receivers, and send a
  * 503 to a requester if there are none.
  */
+import type { Identity } from "../model/link/identity.ts";
 import { goQuote, latin1, type Latin1 } from "../bytes/ascii.ts";
 import { type Match, plainOf } from "../model/account/match.ts";
 import type { RoutingHost } from "./host.ts";
@@ -78,7 +79,7 @@ function admitReply(engine: RoutingHost, link: Link, m: Message, match: Match): 
     }
   }
   if (link.verbose) sendOk(engine, link);
-  if (m.headerEnd !== 0 && engine.observer.takesMessage?.(link, m) === true) return;
+  if (m.headerEnd !== 0 && engine.hooks.takesMessage?.(link, m) === true) return;
   deliverOrAnswer(engine, link, m, match);
 }
 
@@ -156,7 +157,7 @@ function reservedSubject(engine: RoutingHost, link: Link, m: Message): boolean {
 /**
  * Whether only servers or the system account may publish here. Tracked gateway replies are exempt.
  */
-export function isReserved(engine: RoutingHost, link: Link, subject: Latin1): boolean {
+export function isReserved(engine: RoutingHost, link: Identity, subject: Latin1): boolean {
   if (hasGatewayPrefix(subject)) return link.account.gatewayReplies?.get(subject) === undefined;
   if (link.publishFilter?.hasDeny === true && isBrokerState(subject)) return true;
   return subject.startsWith("$NRG.") && link.account.name !== engine.options.systemAccount;

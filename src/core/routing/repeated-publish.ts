@@ -7,13 +7,14 @@
  * Any other operation, or the end of the chunk, closes the run first. The checks made when it
  * opened therefore hold for all its messages.
  */
+import { MIN_SLICE_SIZE } from "../protocol/frame-builder.ts";
+import { copyBytes } from "../bytes/put.ts";
 import type { Fan, Match } from "../model/account/match.ts";
 import type { RoutingHost } from "./host.ts";
 import { isOpen, type Link, type Subscription } from "../model/link/link.ts";
 import { Slab } from "../bytes/buffer-pool.ts";
-import { type Batch, copyBytes, type Outbox } from "../model/flow/outbox.ts";
+import type { Batch, Outbox } from "../model/flow/outbox.ts";
 import type { Message } from "../model/message.ts";
-import { MIN_SLICE_SIZE } from "./deliver/deliver-one.ts";
 import { isExported } from "./forward/export-permissions.ts";
 import { canRepeatToLeaf } from "./forward/to-leaf.ts";
 import { hasReplyPrefix } from "../subject/gateway-reply.ts";

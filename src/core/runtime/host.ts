@@ -2,13 +2,14 @@
  * The parts of the engine that `runtime/` and the folders above it use. They are declared as
  * interfaces, so that the classes behind them do not import each other in a cycle.
  */
+import type { WorkQueue } from "./schedule/work-queue.ts";
 import type { LinkId, LogLevel, Millis, Outlet, World } from "../contract/contract.ts";
 import type { ClosedState } from "../contract/closed-state.ts";
 import type { IdMap } from "../contract/id-map.ts";
 import type { EngineOptions } from "../contract/options.ts";
 import type { Link, Subscription } from "../model/link/link.ts";
 import type { Members } from "../model/link/members.ts";
-import type { EngineObserver } from "../model/observer.ts";
+import type { EngineHooks, EngineObserver } from "../model/observer.ts";
 import type { Batch } from "../model/flow/outbox.ts";
 import type { BufferPool } from "../bytes/buffer-pool.ts";
 import type { Task } from "../contract/task.ts";
@@ -53,6 +54,7 @@ interface SharedLimits {
 interface SharedScheduler {
   readonly timers: TimerQueue;
   readonly jobs: JobQueue;
+  readonly work: WorkQueue;
   readonly deferredInput: DeferredInput;
   /** The link whose input is being parsed. */
   current: Link | null;
@@ -93,6 +95,7 @@ interface InterestAnnouncer {
 
 interface JobQueue {
   add(account: Account, task: Task): boolean;
+  enqueue(account: Account, task: Task): void;
   addFor(link: Link, task: Task): void;
   addInOrder(link: Link, task: Task, sequence: Task[]): void;
   isBusy(account: Account): boolean;
@@ -139,6 +142,7 @@ export interface OutputHost {
   readonly world: World;
   readonly outlet: Outlet;
   readonly observer: EngineObserver;
+  readonly hooks: EngineHooks;
   readonly links: IdMap<Link>;
   readonly output: SharedOutput;
   readonly limits: SharedLimits;

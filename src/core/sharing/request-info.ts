@@ -2,14 +2,14 @@
  * Builds the JSON that describes a client, for the `Nats-Request-Info` header of service imports,
  * for latency metrics and for advisories.
  */
+import type { Identity } from "../model/link/identity.ts";
 import { clientTypeOf } from "../contract/contract.ts";
 import { latin1, type Latin1, latin1ToUtf8, utf8Bytes } from "../bytes/ascii.ts";
 import { rfc3339 } from "../bytes/time.ts";
 import type { SharingHost } from "./host.ts";
 import { linesOf, replaceLines, VERSION_LINE } from "../protocol/header-block.ts";
 import { KIND_LEAF } from "../model/link/kinds.ts";
-import { requesterOf, type Link } from "../model/link/link.ts";
-import type { RequesterId } from "../model/requests/requesters.ts";
+import { requesterOf, Link } from "../model/link/link.ts";
 import type { Message } from "../model/message.ts";
 
 const HEADER = "Nats-Request-Info";
@@ -28,13 +28,21 @@ export interface InfoDetail {
   readonly hidesToken?: boolean;
 }
 
-/** A connection as JSON members in nats-server's order; empty ones are left out. */
-export function clientInfoJson(engine: SharingHost, link: Link, detail: InfoDetail): string {
+/** A sender as JSON members in nats-server's order; empty ones are left out. */
+export function clientInfoJson(engine: SharingHost, link: Identity, detail: InfoDetail): string {
   const { options } = engine;
   const { full } = detail;
+  const server = full || detail.server;
+  if ("feature" in link) {
+    return JSON.stringify({
+      acc: link.account.name,
+      svc: detail.through || undefined,
+      server: server ? options.serverName : undefined,
+      kind: full ? link.feature : undefined,
+    });
+  }
   const user = link.user;
   const isLeaf = link.kind === KIND_LEAF;
-  const server = full || detail.server;
   const members: readonly (readonly [string, string | number])[] = [
     ["start", full ? rfc3339(engine.world.date(link.opened)) : ""],
     ["host", full ? link.host : ""],
@@ -69,8 +77,8 @@ export function clientInfoJson(engine: SharingHost, link: Link, detail: InfoDeta
 export class RequestInfo {
   readonly #engine: SharingHost;
   readonly #detail: InfoDetail;
-  #known: WeakMap<RequesterId, { readonly rtt: number; readonly block: Uint8Array }> | null = null;
-  #requester: RequesterId | null = null;
+  #known: WeakMap<object, { readonly rtt: number; readonly block: Uint8Array }> | null = null;
+  #requester: object | null = null;
   #rtt = 0;
   #block: Uint8Array = new Uint8Array(0);
 
@@ -80,7 +88,7 @@ export class RequestInfo {
   }
 
   /** The message's headers with the request info of `link`, replacing any existing one. */
-  header(link: Link, m: Message, to: Latin1): Uint8Array {
+  header(link: Identity, m: Message, to: Latin1): Uint8Array {
     const sent = this.#engine.router.rewriter.asSent(m);
     const needsReply = sent.replyEnd !== 0 && (isOfFastBatch(sent) || isPull(to, m));
     const block = needsReply ? this.#withReply(link, sent) : this.#blockOf(link);
@@ -93,26 +101,33 @@ export class RequestInfo {
    * Adds the original reply, which the import replaces. JetStream needs it for a fast batch's id
    * and to check that a pull requester is still subscribed.
    */
-  #withReply(link: Link, m: Message): Uint8Array {
+  #withReply(link: Identity, m: Message): Uint8Array {
     const reply = JSON.stringify(latin1ToUtf8(latin1(m.bytes, m.replyStart, m.replyEnd)));
     const json = clientInfoJson(this.#engine, link, this.#detail);
     return blockWith(`${json.slice(0, -1)},"reply":${reply}}`);
   }
 
-  #blockOf(link: Link): Uint8Array {
-    const requester = requesterOf(link);
-    if (requester === this.#requester && link.rtt === this.#rtt) return this.#block;
+  #blockOf(link: Identity): Uint8Array {
+    const requester = link instanceof Link ? requesterOf(link) : link;
+    const rtt = link instanceof Link ? link.rtt : 0;
+    if (requester === this.#requester && rtt === this.#rtt) return this.#block;
     this.#known ??= new WeakMap();
     let known = this.#known.get(requester);
-    if (known === undefined || known.rtt !== link.rtt) {
+    if (known === undefined || known.rtt !== rtt) {
       const json = clientInfoJson(this.#engine, link, this.#detail);
-      known = { rtt: link.rtt, block: blockWith(json) };
+      known = { rtt, block: blockWith(json) };
       this.#known.set(requester, known);
     }
     this.#requester = requester;
     this.#rtt = known.rtt;
     return (this.#block = known.block);
   }
+}
+
+/** The headers of a message that has no sender, without any request info. Null if it has none. */
+export function withoutRequestInfo(m: Message): Uint8Array | null {
+  const block = latin1(m.bytes, m.payloadStart, m.payloadStart + m.headerLength);
+  return block.search(LINES) < 0 ? null : replaceLines(block, LINES, "");
 }
 
 function blockWith(json: string): Uint8Array {

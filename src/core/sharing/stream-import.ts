@@ -3,6 +3,7 @@
  * gets a shadow: an internal subscription in the exporting account that forwards messages to it
  * under the local subject.
  */
+import { MIN_SLICE_SIZE } from "../protocol/frame-builder.ts";
 import { type Latin1, utf8ToLatin1 } from "../bytes/ascii.ts";
 import type { SharingHost } from "./host.ts";
 import { withoutStoredCopy } from "./mqtt-header.ts";
@@ -11,7 +12,7 @@ import type { Link, Receiver, Subscription } from "../model/link/link.ts";
 import { type StoredNames, storedNames } from "../routing/rewrite/stored-subject.ts";
 import { IMPORTED_AS_STREAM, Message, subjectOf } from "../model/message.ts";
 import { isLeafEcho } from "../routing/forward/to-leaf.ts";
-import { deliverToSub, MIN_SLICE_SIZE } from "../routing/deliver/deliver-one.ts";
+import { deliverToSub } from "../routing/deliver/deliver-one.ts";
 import { deliverTraced } from "../routing/trace/deliver-traced.ts";
 import type { DeferredCopy } from "../routing/deliver/deferred-copies.ts";
 import { permitsQueue } from "../routing/forward/export-permissions.ts";

@@ -2,15 +2,21 @@
  * HOT PATH (MQTT benchmarks). Encodes PUBLISH packets. The caller loads a message, and then writes
  * it to an outbox at QoS 0 or keeps it as a packet until it is acknowledged.
  */
-import { Slab } from "../../core/bytes/buffer-pool.ts";
-import { isText } from "../../core/bytes/ascii.ts";
-import { type Engine, latin1, latin1Bytes, type Link } from "../../core/index.ts";
-import { copyBytes } from "../../core/model/flow/outbox.ts";
-import type { Message } from "../../core/model/message.ts";
-import { countOut } from "../../core/routing/deliver/deliver-one.ts";
+import {
+  copyBytes,
+  countOut,
+  type Engine,
+  isText,
+  latin1,
+  latin1Bytes,
+  type Link,
+  type Message,
+  putText,
+  Slab,
+} from "../../core/index.ts";
 import { MAX_REMAINING_LENGTH, MAX_STRING, PUBLISH } from "../packets/codes.ts";
 import { PROPERTY } from "../packets/properties.ts";
-import { byte, putText, putVarint, uint32, varint, varintSize } from "../packets/writer.ts";
+import { byte, putVarint, uint32, varint, varintSize } from "../packets/writer.ts";
 import { Range } from "./frames.ts";
 import { factsOf, type MessageFacts, noFacts, PLAIN_HEADERS } from "./headers.ts";
 import { isDeath, withTimestamp } from "./sparkplug.ts";

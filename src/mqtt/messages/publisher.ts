@@ -4,16 +4,16 @@
  */
 import {
   type Account,
+  DENIED,
   hashBytes,
   type Latin1,
-  type Link,
   latin1Bytes,
+  Link,
+  Message,
+  type Origin,
+  refusePublish,
   utf8ToLatin1,
 } from "../../core/index.ts";
-import { Message } from "../../core/model/message.ts";
-import { deliver } from "../../core/routing/deliver/deliver.ts";
-import { isReserved, refusePublish } from "../../core/routing/publish.ts";
-import { mayAnswer } from "../../core/routing/replies/reply-permissions.ts";
 import type { Context } from "../host.ts";
 import type { RetainedMessages } from "../store/retained.ts";
 import { MESSAGES, type Store, type Waiter } from "../store/store.ts";
@@ -21,7 +21,7 @@ import { Range } from "./frames.ts";
 import { headerValue, messageHeader, PLAIN_HEADERS, storedLines } from "./headers.ts";
 import { CERTIFICATES, isBirth } from "./sparkplug.ts";
 
-const [DOLLAR, UNDERSCORE] = [36, 95];
+const DOLLAR = 36;
 export const PLAIN_HEADER_SIZE = PLAIN_HEADERS[0]?.length ?? 0;
 /** Upper bounds of the header bytes that a copy adds, besides the topic and the author. */
 const RETAINED_OVERHEAD = 64;
@@ -66,29 +66,25 @@ export class Publisher {
   }
 
   /**
-   * Publishes a message for `link`, or for the server if it is null. `waiter` is told of each copy
-   * that is stored. Returns false if the link may not publish there.
+   * Publishes a message for `origin`. `waiter` is told of each copy that is stored. Returns false
+   * if the origin may not publish there.
    */
-  publish(link: Link | null, message: Publication, payload: Range, waiter: Waiter): boolean {
-    const { engine, frames } = this.#context;
+  publish(origin: Origin, message: Publication, payload: Range, waiter: Waiter): boolean {
+    const { port, frames } = this.#context;
     let m = this.layOutLive(message, payload);
-    const mapped = link === null ? null : (this.#account.mappings?.choose(m) ?? null);
+    // The subject of a will was mapped by `admit`.
+    const mapped = origin instanceof Link ? (this.#account.mappings?.choose(m) ?? null) : null;
     if (mapped !== null) {
       if (mapped.text === "") return true;
       frames.setSubject(mapped.text);
       m = this.layOutLive(message, payload);
     }
-    if (link !== null && !this.#permits(link, m)) return false;
-    const match = this.#account.resolve(m);
-    const { result } = match;
-    // Interest in the reply must reach a peer before the message does.
-    if (result.servers.length > 0 || result.queues.length > 0)
-      engine.output.announcer.announceNow();
+    if (m.bytes[0] === DOLLAR && this.#refusesOwnSubject(origin, frames.subjectText)) return false;
     frames.isRetained = message.retain;
-    if (result.count > 0) deliver(engine, link, m, match);
+    const receivers = port.publish(origin, m);
     frames.isRetained = false;
-    m.release();
-    if (message.qos > 0 || message.retain) this.store(link, message, payload, waiter);
+    if (receivers === DENIED) return false;
+    if (message.qos > 0 || message.retain) this.store(origin, message, payload, waiter);
     if (isBirth(frames.subject.bytes, 0, frames.subjectLength))
       this.#certify(message, payload, waiter);
     return true;
@@ -118,16 +114,17 @@ export class Publisher {
     return size + stored + mark + (isRetained ? RETAINED_OVERHEAD + origin : 0);
   }
 
-  publishHeld(link: Link | null, message: HeldMessage, waiter: Waiter): boolean {
+  publishHeld(origin: Origin, message: HeldMessage, waiter: Waiter): boolean {
     this.#context.frames.setSubject(message.subject);
-    return this.publish(link, message, Range.of(message.payload), waiter);
+    return this.publish(origin, message, Range.of(message.payload), waiter);
   }
 
   /** Writes the stored and the retained copy of a message that was published live. */
-  store(link: Link | null, message: Publication, payload: Range, waiter: Waiter): void {
+  store(origin: Origin, message: Publication, payload: Range, waiter: Waiter): void {
     const lines = storedLines(message.lines);
     const expires = lines === "" ? 0 : Number(headerValue(`\n${lines}`, "Nmqtt-Expires"));
-    if (message.retain) this.#retained.save(link, { ...message, lines }, payload, expires, waiter);
+    if (message.retain)
+      this.#retained.save(origin, { ...message, lines }, payload, expires, waiter);
     const { frames } = this.#context;
     const { rules } = this.#store;
     if (message.qos === 0 || rules.deniesExport(frames)) return;
@@ -136,7 +133,7 @@ export class Publisher {
       message.qos,
       lines + flag + message.storeLines + rules.originLine(frames),
     );
-    this.#store.saveShared(link, MESSAGES, header, payload, expires, waiter);
+    this.#store.saveShared(origin, MESSAGES, header, payload, expires, waiter);
   }
 
   /**
@@ -149,38 +146,30 @@ export class Publisher {
     m.subjectEnd = subject.length;
     m.hash = hashBytes(this.#context.engine.accounts.hashKey, m.bytes, 0, subject.length);
     const mapped = this.#account.mappings?.choose(m)?.text ?? subject;
-    return mapped === "" || this.#permitsSubject(link, mapped) ? mapped : null;
+    if (this.#refusesOwnSubject(link, mapped)) return null;
+    return mapped === "" || this.#context.port.permits(link, mapped) ? mapped : null;
   }
 
-  /** Makes no string of a subject that the match cache knows to be allowed. */
-  #permits(link: Link, m: Message): boolean {
-    const first = m.bytes[0];
-    const filter = link.publishFilter;
-    if (first !== DOLLAR && first !== UNDERSCORE) {
-      if (filter === null) return true;
-      if (this.#account.resolveForFilters(m).allows(filter, this.#subject)) return true;
-    }
-    return this.#permitsSubject(link, this.#subject());
+  /** Only the broker publishes on the subjects of its streams. */
+  #refusesOwnSubject(origin: Origin, subject: Latin1): boolean {
+    if (!subject.startsWith("$MQTT.")) return false;
+    if (origin instanceof Link) refusePublish(this.#context.engine, origin, subject, null);
+    return true;
   }
-
-  #permitsSubject(link: Link, subject: Latin1): boolean {
-    const { engine } = this.#context;
-    const isOwn = subject.startsWith("$MQTT.") || isReserved(engine, link, subject);
-    const isAllowed = link.publishFilter?.allows(subject) !== false;
-    if (!isOwn && (isAllowed || mayAnswer(engine, link, subject))) return true;
-    refusePublish(engine, link, subject, null);
-    return false;
-  }
-
-  readonly #subject = (): Latin1 => this.#context.frames.subjectText;
 
   /** Publishes and retains a Sparkplug birth message under the certificates' prefix. */
   #certify(birth: Publication, payload: Range, waiter: Waiter): void {
     const { frames } = this.#context;
     frames.setSubject(CERTIFICATES + frames.subjectText);
     const message = { ...birth, reply: "", author: "", storeLines: "" };
-    this.publish(null, { ...message, qos: 0, retain: false }, payload, waiter);
-    this.#retained.save(null, { ...message, lines: storedLines(birth.lines) }, payload, 0, waiter);
+    this.publish(this.#store.origin, { ...message, qos: 0, retain: false }, payload, waiter);
+    this.#retained.save(
+      this.#store.origin,
+      { ...message, lines: storedLines(birth.lines) },
+      payload,
+      0,
+      waiter,
+    );
   }
 }
 

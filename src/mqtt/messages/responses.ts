@@ -2,10 +2,20 @@
  * Lets NATS services answer MQTT 5 requests. A request gets a reply subject that stands for its
  * response topic and correlation data. An answer on that subject is published on the response topic.
  */
-import type { Account, InternalMessage, Latin1, Link, Millis } from "../../core/index.ts";
-import { goQuote, latin1, latin1Bytes } from "../../core/index.ts";
-import { logViolation } from "../../core/runtime/log/violations.ts";
-import { hasGatewayPrefix } from "../../core/subject/gateway-reply.ts";
+import {
+  type Account,
+  goQuote,
+  hasGatewayPrefix,
+  identityOf,
+  type InternalMessage,
+  latin1,
+  type Latin1,
+  latin1Bytes,
+  type Link,
+  logViolation,
+  type Millis,
+  type UserIdentity,
+} from "../../core/index.ts";
 import type { Context } from "../host.ts";
 import { encodeValue, headerBlock, linesOf } from "./headers.ts";
 
@@ -19,12 +29,10 @@ interface OpenRequest {
   /** The header line with the correlation data, or "". */
   readonly line: string;
   readonly expires: Millis;
-  /** The requester may publish on `subject` itself, so a service needs no permission for it. */
-  readonly isDelegated: boolean;
+  /** The requester, if it may publish on `subject` itself. A service then needs no permission. */
+  readonly delegator: UserIdentity | null;
+  readonly bytes: number;
 }
-
-const sizeOf = ({ subject, line }: OpenRequest): number =>
-  REQUEST_BYTES + subject.length + line.length;
 
 /** The requester chooses the subject, so it must not be an API or a reserved reply subject. */
 export const isResponseSubject = (subject: Latin1): boolean =>
@@ -41,6 +49,7 @@ export class Responses {
   readonly #account: Account;
   readonly #prefix: string;
   readonly #open = new Map<string, OpenRequest>();
+  readonly #identities = new WeakMap<Link, UserIdentity>();
   #bytes = 0;
 
   constructor(context: Context, account: Account) {
@@ -52,30 +61,35 @@ export class Responses {
   }
 
   /** The reply subject for a request, or "" if answers may not be published on `subject`. */
-  open({ permissions }: Link, subject: Latin1, correlation: string | undefined): string {
+  open(link: Link, subject: Latin1, correlation: string | undefined): string {
     if (!isResponseSubject(subject)) return "";
+    const { permissions } = link;
     const isDelegated = permissions?.publish.allows(subject) !== false;
     if (!isDelegated && !permissions.subscribe.allowsSubscription(subject, "")) return "";
     const { now } = this.#context.engine;
     for (const [reply, oldest] of this.#open) {
       if (oldest.expires > now && this.#bytes < MAX_BYTES) break;
       this.#open.delete(reply);
-      this.#bytes -= sizeOf(oldest);
+      this.#bytes -= oldest.bytes;
     }
     const line =
       correlation === undefined ? "" : `Nmqtt-Correlation-Data:${encodeValue(correlation)}\r\n`;
-    const request = { subject, line, expires: now + LIFETIME, isDelegated };
+    // An identity outlives its link, so a link's first request is charged for it.
+    const login = this.#identities.has(link) ? 0 : link.loginBytes;
+    const bytes = REQUEST_BYTES + subject.length + line.length + (isDelegated ? login : 0);
+    const delegator = isDelegated ? this.#identityOf(link) : null;
+    const request = { subject, line, expires: now + LIFETIME, delegator, bytes };
     const reply = this.#prefix + this.#context.randomName();
     this.#open.set(reply, request);
-    this.#bytes += sizeOf(request);
+    this.#bytes += bytes;
     return reply;
   }
 
   #answered({ subject, header, payload, source }: InternalMessage): void {
-    const { engine } = this.#context;
+    const { engine, port } = this.#context;
     const request = this.#open.get(subject);
     if (request === undefined || request.expires <= engine.now) return;
-    const isChecked = !request.isDelegated && source?.account === this.#account;
+    const isChecked = request.delegator === null && source?.account === this.#account;
     if (isChecked && !mayAnswerOn(source, request.subject)) {
       const text = `Publish Violation - Response topic as subject ${goQuote(request.subject)}`;
       return logViolation(engine, source, text);
@@ -83,14 +97,16 @@ export class Responses {
     const given = header === null ? "" : linesOf(latin1(header, 0, header.length));
     // A service that returns the request's headers must not mark the answer as stored.
     const lines = given.replace(/^nmqtt-(pub|response-topic):.*\r\n/gim, "") + request.line;
-    engine.router.queue.add({
-      account: this.#account,
-      subject: request.subject,
-      reply: "",
-      header: lines === "" ? null : latin1Bytes(headerBlock(lines)),
-      payload,
-      source: null,
-      queues: null,
-    });
+    const block = lines === "" ? null : latin1Bytes(headerBlock(lines));
+    const answer = { subject: request.subject, reply: "", header: block, payload };
+    // The answer carries the identity of the user whose permission it has passed.
+    const origin = request.delegator ?? (isChecked ? identityOf(source) : port.own(this.#account));
+    port.defer(() => port.publishPermitted(origin, port.frame(answer)));
+  }
+
+  #identityOf(link: Link): UserIdentity {
+    const identity = this.#identities.get(link) ?? identityOf(link);
+    this.#identities.set(link, identity);
+    return identity;
   }
 }

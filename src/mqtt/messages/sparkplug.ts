@@ -1,6 +1,5 @@
 /** The two duties of a Sparkplug B aware broker: birth certificates and the time of deaths. */
-import { isText } from "../../core/bytes/ascii.ts";
-import { latin1, latin1Bytes } from "../../core/index.ts";
+import { isText, latin1, latin1Bytes } from "../../core/index.ts";
 
 export const CERTIFICATES = "$sparkplug.certificates.";
 

@@ -3,11 +3,10 @@
  * `/`, and a dot is `//`. Frond adds `/%20` for a space, and `/%2A` and `/%3E` for a level that
  * NATS would read as a wildcard. No other topic converts to a `/` before `%`.
  */
-import { latin1, type Latin1, latin1Bytes } from "../../core/index.ts";
+import { latin1, type Latin1, latin1Bytes, putText } from "../../core/index.ts";
 import { MAX_STRING, violation } from "../packets/codes.ts";
 import { type Properties, PROPERTY } from "../packets/properties.ts";
 import { isMqttText } from "../packets/reader.ts";
-import { putText } from "../packets/writer.ts";
 
 const [SPACE, HASH, PERCENT, STAR, PLUS, DOT, SLASH, GREATER] = [32, 35, 37, 42, 43, 46, 47, 62];
 const ESCAPES: ReadonlyMap<number, string> = new Map([

@@ -1,5 +1,5 @@
 /** Encodes packet fields as strings of bytes, and appends control packets to a link's outbox. */
-import type { Engine, Link } from "../../core/index.ts";
+import { type Engine, type Link, putText } from "../../core/index.ts";
 import { PUBREL } from "./codes.ts";
 
 export const byte = (value: number): string => String.fromCharCode(value);
@@ -15,16 +15,11 @@ export function varint(value: number): string {
 export const varintSize = (value: number): number =>
   value < 0x80 ? 1 : value < 0x4000 ? 2 : value < 0x200000 ? 3 : 4;
 
-/** The `put` functions return the position after what they wrote. */
+/** Returns the position after the number. */
 export function putVarint(bytes: Uint8Array, at: number, value: number): number {
   for (; value > 127; value >>= 7) bytes[at++] = (value & 127) | 128;
   bytes[at] = value;
   return at + 1;
-}
-
-export function putText(bytes: Uint8Array, at: number, text: string): number {
-  for (let i = 0; i < text.length; i++) bytes[at + i] = text.charCodeAt(i);
-  return at + text.length;
 }
 
 export function sendPacket(engine: Engine, link: Link, type: number, body = ""): void {

@@ -54,7 +54,8 @@ export class Acks {
   /** Those that wait for a spool, which calls back in order. */
   readonly #spooled = new Fifo<Ack>();
   readonly #committed = (): void => this.#spooled.shift()?.done();
-  #isPaused = false;
+  /** Set while the client is paused. */
+  #resume: (() => void) | null = null;
 
   constructor(context: Context, client: AckClient) {
     this.#context = context;
@@ -64,10 +65,7 @@ export class Acks {
   add(type: number, id: number): Ack {
     const ack = new Ack(this, type, id);
     this.#owed.push(ack);
-    if (this.#owed.size >= MAX_OWED && !this.#isPaused) {
-      this.#isPaused = true;
-      this.#context.engine.scheduler.deferredInput.hold(this.client.link, this);
-    }
+    if (this.#owed.size >= MAX_OWED) this.#resume ??= this.#context.port.pause(this.client.link);
     return ack;
   }
 
@@ -86,8 +84,8 @@ export class Acks {
       const { type, id, reason } = owed.shift() as Ack;
       if (type !== 0 && link.state === "active") sendAck(engine, link, type, id, isV5 ? reason : 0);
     }
-    if (!this.#isPaused || owed.size > MAX_OWED / 2) return;
-    this.#isPaused = false;
-    engine.scheduler.deferredInput.release(link, this);
+    if (this.#resume === null || owed.size > MAX_OWED / 2) return;
+    this.#resume();
+    this.#resume = null;
   }
 }

@@ -2,9 +2,16 @@
  * HOT PATH (MQTT benchmarks). Turns messages into PUBLISH packets for one client. A message comes
  * live from the engine, from a consumer of `$MQTT_msgs`, or from the retained messages.
  */
-import { latin1, latin1Bytes, type Link, type Subscription } from "../../core/index.ts";
-import { IMPORTED_NOT, type Message, replyOf } from "../../core/model/message.ts";
-import { trackReply } from "../../core/routing/replies/reply-permissions.ts";
+import {
+  IMPORTED_NOT,
+  latin1,
+  latin1Bytes,
+  type Link,
+  type Message,
+  replyOf,
+  type Subscription,
+  trackReply,
+} from "../../core/index.ts";
 import type { Context } from "../host.ts";
 import { replyProperty } from "../messages/headers.ts";
 import { isResponseSubject } from "../messages/responses.ts";
@@ -100,7 +107,7 @@ export class Deliveries {
     if (facts.hasResponseTopic) this.#allowAnswer(m);
     if (qos === 0) encoder.send(client, retain, filter.id, more);
     else if (this.isOverfull)
-      this.#context.deferred.add(() => engine.close(client.link, "Slow Consumer (Pending Bytes)"));
+      this.#context.port.defer(() => engine.close(client.link, "Slow Consumer (Pending Bytes)"));
     else this.#addUnstored(filter, qos, retain, more);
     return 1;
   }

@@ -1,17 +1,15 @@
 /** One topic filter of a session, and the NATS subscriptions that stand for it. */
-import { refusalOf } from "../../core/links/client/subscribe-check.ts";
 import {
   type Engine,
+  isValidInterest,
   type Latin1,
   latin1Bytes,
   type Link,
   matchesBytes,
+  MAX_HASHED,
+  subscribeClient,
   type Subscription,
 } from "../../core/index.ts";
-import { addSubscription, newSubscription } from "../../core/registry/subscriptions.ts";
-import { MAX_HASHED } from "../../core/subject/long-text-map.ts";
-import { isValidInterest } from "../../core/subject/subject.ts";
-import { TextMap } from "../../core/subject/text-map.ts";
 import { type ParsedFilter, subjectsOf } from "../messages/topic.ts";
 import { REASON } from "../packets/codes.ts";
 import { MESSAGES } from "../store/store.ts";
@@ -64,13 +62,11 @@ export class Filter {
       if (!isPermitted && one !== subject) continue;
       const sid = `${queue === "" ? "" : `${queue} | `}${one}${one === subject ? "" : " fwc"}`;
       const names = { subject: one, queue, sid: sid as Latin1 };
-      if (refusalOf(engine, link, names) !== null) {
+      const sub = subscribeClient(engine, link, names);
+      if (sub === null) {
         this.unsubscribe(engine);
         return isPermitted ? REASON.quota : REASON.notAuthorized;
       }
-      const sub = newSubscription(engine, link, names);
-      (link.subs ??= new TextMap()).set(names.sid, sub);
-      addSubscription(engine, sub);
       // Unlike `push`, `concat` reserves no spare capacity.
       this.subs = this.subs.concat(sub);
     }

@@ -2,10 +2,15 @@
  * HOT PATH (MQTT benchmarks). Handles a client's PUBLISH and PUBREL packets. A message at QoS 2 is
  * held until its PUBREL: in memory, and for a persistent session also in the store.
  */
-import { copyOf } from "../../core/bytes/ascii.ts";
-import { isBeyond, type Latin1, latin1ToUtf8 } from "../../core/index.ts";
+import {
+  copyOf,
+  isBeyond,
+  type Latin1,
+  latin1ToUtf8,
+  type Procedure,
+  waitFor,
+} from "../../core/index.ts";
 import type { AccountBroker } from "../account-broker.ts";
-import { type Procedure, waitFor } from "../deferred.ts";
 import { Range } from "../messages/frames.ts";
 import { propertyLines } from "../messages/headers.ts";
 import { authorOf, type HeldMessage, type Publication } from "../messages/publisher.ts";
@@ -219,7 +224,7 @@ export class Incoming {
   }
 
   #finish(ack: Ack, procedure: Procedure<unknown>): void {
-    this.#account.context.deferred.start(procedure, (error) =>
+    this.#account.context.port.start(procedure, (error) =>
       error === null ? ack.done() : this.#client.storeFailed(error),
     );
   }

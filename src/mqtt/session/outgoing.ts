@@ -5,8 +5,7 @@
  * The identifier of a stored message is derived from its sequence. It is therefore the same after a
  * crash or on another server, without a write for each message.
  */
-import { type Latin1, latin1ToUtf8, type Millis, type Timer } from "../../core/index.ts";
-import { countOut } from "../../core/routing/deliver/deliver-one.ts";
+import { countOut, type Latin1, latin1ToUtf8, type Millis, type Timer } from "../../core/index.ts";
 import { Fifo } from "../fifo.ts";
 import type { Context } from "../host.ts";
 import type { KeptPacket, Recipient } from "../messages/publish-encoder.ts";

@@ -4,16 +4,17 @@
  * A session has at most one consumer, for all its filters at QoS 1 and 2. Only a persistent session
  * writes a record, and of a disconnected one only the consumer stays in memory.
  */
+import { StoreFull } from "../errors.ts";
 import {
   type Latin1,
   latin1ToUtf8,
+  type Message,
   type Millis,
+  type Procedure,
   utf8Bytes,
   utf8ToLatin1,
   withoutSubsets,
 } from "../../core/index.ts";
-import type { Message } from "../../core/model/message.ts";
-import { type Procedure, StoreFull } from "../deferred.ts";
 import { Range } from "../messages/frames.ts";
 import { parseFilter } from "../messages/topic.ts";
 import { MAX_PACKET_ID, REASON } from "../packets/codes.ts";
@@ -211,7 +212,7 @@ export class Session implements FeedReader {
     if (!this.isStored) return saved();
     if (this.#afterSave !== null) return void this.#afterSave.push(saved);
     const waiting = (this.#afterSave = [saved]);
-    this.#store.context.deferred.start(this.#saveBatch(), (error) => {
+    this.#store.context.port.start(this.#saveBatch(), (error) => {
       if (error === null) for (const next of waiting) next();
       else this.#client.storeFailed(error);
     });

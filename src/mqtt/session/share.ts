@@ -6,16 +6,15 @@ import {
   accountHash,
   collide,
   latin1,
-  latin1ToUtf8,
   type Latin1,
+  latin1ToUtf8,
   type Link,
+  type Message,
   type Millis,
+  type Procedure,
   type Subscription,
   utf8ToLatin1,
 } from "../../core/index.ts";
-import type { Message } from "../../core/model/message.ts";
-import { addSubscription } from "../../core/registry/subscriptions.ts";
-import type { Procedure } from "../deferred.ts";
 import { textRange } from "../messages/publisher.ts";
 import { deliveryInfo, type FeedReader, READ_AHEAD_SHARE, type Receipt } from "../store/feed.ts";
 import { CONSUMER_NOT_SAVED, MESSAGES, NANOS_PER_MILLI, type Store } from "../store/store.ts";
@@ -49,7 +48,7 @@ export class Share {
   /** Creates the group's consumer if necessary. A persistent member extends its lifetime. */
   *join(sessionLifetime: Millis): Procedure {
     const store = this.#store;
-    const { engine, host } = store.context;
+    const { port, host } = store.context;
     const { ackWait, maxAckPending, consumerInactiveThreshold } = host.settings;
     const subjects = this.#filter.subs.map(
       ({ subject }) => MESSAGES.prefix + latin1ToUtf8(subject),
@@ -75,17 +74,16 @@ export class Share {
     yield* store.call(action, request, CONSUMER_EXISTS, CONSUMER_NOT_SAVED);
     if (this.#sub !== null || this.#filter.isRemoved || !this.#reader.isReading) return;
     const receive = (source: Link | null, m: Message): number => this.#receive(source, m);
-    this.#sub = engine.internal.prepare(store.account, subject, QUEUE, { receive });
-    addSubscription(engine, this.#sub);
+    this.#sub = port.subscribe(store.account, subject, { receive }, QUEUE);
   }
 
   leave(): void {
-    const { engine, deferred } = this.#store.context;
-    if (this.#sub !== null) engine.removeSubscription(this.#sub);
+    const { port } = this.#store.context;
+    if (this.#sub !== null) port.unsubscribe(this.#sub);
     const open = [...this.#open.values(), ...this.#skipped.values()];
     this.#open.clear();
     this.#skipped.clear();
-    deferred.add(() => {
+    port.defer(() => {
       for (const subject of open) this.#store.send(subject, NAK);
     });
   }
@@ -111,7 +109,7 @@ export class Share {
   #requestSkipped(): void {
     for (const [seq, subject] of this.#skipped) {
       this.#skipped.delete(seq);
-      this.#store.context.deferred.add(() => this.#store.send(subject, NAK));
+      this.#store.context.port.defer(() => this.#store.send(subject, NAK));
       if (this.#open.size > 0) return;
     }
   }
@@ -133,7 +131,7 @@ export class Share {
       if (receipt.open > 0 || !this.#open.delete(seq)) return;
       this.#openBytes -= size;
       this.#requestSkipped();
-      this.#store.context.deferred.add(() => this.#store.send(subject, ACK));
+      this.#store.context.port.defer(() => this.#store.send(subject, ACK));
     };
     const receipt: Receipt = { seq, open: 1, size, isPassed: true, feed: { settled } };
     this.#reader.take(m, receipt);

@@ -5,10 +5,15 @@
  * flush. It passes each sequence on once. If a delivery is missing, as after a link failure, it
  * resets the consumer to the floor. It also does so after it has skipped messages to limit memory.
  */
-import { latin1, type Link, type Subscription } from "../../core/index.ts";
-import type { Message } from "../../core/model/message.ts";
-import { ACK_NUMBERS, storedSubjectAt } from "../../core/subject/jetstream-subjects.ts";
-import type { Procedure } from "../deferred.ts";
+import {
+  ACK_NUMBERS,
+  latin1,
+  type Link,
+  type Message,
+  type Procedure,
+  storedSubjectAt,
+  type Subscription,
+} from "../../core/index.ts";
 import { Range } from "../messages/frames.ts";
 import { Fifo } from "../fifo.ts";
 import { CONSUMER_NOT_SAVED, type Store, type StreamName } from "./store.ts";
@@ -151,7 +156,7 @@ export class Feed {
     this.#ackSoon();
     if (this.#fitted === 0 || receipts.size > 0) return;
     const store = this.#store;
-    store.context.deferred.start(this.#narrow(), (error) => {
+    store.context.port.start(this.#narrow(), (error) => {
       store.warn(error);
       this.#fitted = 0;
       if (!this.#isClosed) this.reset();
@@ -161,7 +166,7 @@ export class Feed {
   /** Stops reading. The consumer stays. */
   close(): void {
     this.#isClosed = true;
-    if (this.#sub !== null) this.#store.context.engine.removeSubscription(this.#sub);
+    if (this.#sub !== null) this.#store.context.port.unsubscribe(this.#sub);
   }
 
   /** Stops reading and deletes the consumer. */
@@ -211,7 +216,7 @@ export class Feed {
   #ackSoon(): void {
     if (this.#isAckDue) return;
     this.#isAckDue = true;
-    this.#store.context.deferred.add(() => {
+    this.#store.context.port.defer(() => {
       this.#isAckDue = false;
       // JetStream ignores the acknowledgement of a sequence that it has not delivered.
       const seq = Math.min(this.floor, this.#lastSeq);

@@ -1,6 +1,6 @@
 /** The stored form of a QoS 2 message between PUBREC and PUBREL. `docs/mqtt.md` describes it. */
+import { StoreError } from "../errors.ts";
 import type { Latin1 } from "../../core/index.ts";
-import { StoreError } from "../deferred.ts";
 import { headerBlock, headerValue, linesOf } from "../messages/headers.ts";
 import type { HeldMessage } from "../messages/publisher.ts";
 

@@ -11,9 +11,10 @@ import {
   latin1,
   type Latin1,
   type Link,
+  type Message,
+  parseRule,
+  type SubjectFilter,
 } from "../../core/index.ts";
-import { parseRule, type SubjectFilter } from "../../core/model/link/permissions.ts";
-import type { Message } from "../../core/model/message.ts";
 import type { Frames } from "../messages/frames.ts";
 import { headerValue } from "../messages/headers.ts";
 

@@ -2,18 +2,21 @@
  * An account's retained messages. They are stored in `$MQTT_rmsgs` in nats-server's format. Each
  * server follows that stream, and keeps an index and a limited cache of the messages in memory.
  */
-import { copyOf } from "../../core/bytes/ascii.ts";
+import { StoreError } from "../errors.ts";
 import {
+  copyOf,
   latin1,
   type Latin1,
   latin1ToUtf8,
   type Link,
+  type Message,
   type Millis,
+  type Origin,
+  type Procedure,
   type Timer,
   utf8ToLatin1,
+  waitFor,
 } from "../../core/index.ts";
-import type { Message } from "../../core/model/message.ts";
-import { type Procedure, StoreError, waitFor } from "../deferred.ts";
 import { Range } from "../messages/frames.ts";
 import { headerBlock, headerValue } from "../messages/headers.ts";
 import type { Publication } from "../messages/publisher.ts";
@@ -82,7 +85,7 @@ export class RetainedMessages implements FeedReader {
   /** Reads the whole stream, and then follows it. Entries that it no longer has are removed. */
   *follow(): Procedure {
     const { context } = this.#store;
-    if (this.#feed !== null) context.deferred.start(this.#feed.remove());
+    if (this.#feed !== null) context.port.start(this.#feed.remove());
     const generation = ++this.#generation;
     const feed = (this.#feed = new Feed(this.#store, RETAINED, context.randomName(), this));
     const waiting = yield* feed.configure({
@@ -131,7 +134,7 @@ export class RetainedMessages implements FeedReader {
 
   /** Retains a message on the subject in `context.frames`. An empty payload clears the topic. */
   save(
-    link: Link | null,
+    origin: Origin,
     { qos, author, lines }: Pick<Publication, "qos" | "author" | "lines">,
     payload: Range,
     expires: number,
@@ -153,7 +156,7 @@ export class RetainedMessages implements FeedReader {
       if (entry.cached === null && !entry.isCleared) this.#remove(entry);
       return;
     }
-    this.#store.saveShared(link, RETAINED, header, payload, expires, {
+    this.#store.saveShared(origin, RETAINED, header, payload, expires, {
       expect: () => waiter.expect(),
       answered: (error, text) => {
         entry.seq = error === null ? (answerOf(text).seq ?? 0) : 0;
@@ -168,7 +171,7 @@ export class RetainedMessages implements FeedReader {
     for (const { author, subject } of this.match(">")) {
       if (author === "" || mayPublish(author, subject)) continue;
       this.#store.context.frames.setSubject(subject);
-      this.save(null, { qos: 0, author: "", lines: "" }, new Range(), 0, waiter);
+      this.save(this.#store.origin, { qos: 0, author: "", lines: "" }, new Range(), 0, waiter);
     }
   }
 

@@ -1,6 +1,6 @@
 /** The stored form of a persistent session. `docs/mqtt.md` describes the format. */
+import { StoreError } from "../errors.ts";
 import { latin1 } from "../../core/index.ts";
-import { StoreError } from "../deferred.ts";
 import { objectOf } from "./json.ts";
 
 export const RECORD_VERSION = 1;

@@ -2,25 +2,27 @@
  * An account's connection to the JetStream that holds its MQTT state. It uses the ordinary API, so
  * that JetStream may be this server's, or a Frond's or nats-server's behind a link.
  */
-import { isText } from "../../core/bytes/ascii.ts";
-import { decodeSignature } from "../../core/bytes/base64.ts";
+import { StoreError, StoreFull } from "../errors.ts";
 import {
   type Account,
   accountHash,
+  decodeSignature,
+  isText,
   latin1,
   type Latin1,
   latin1ToUtf8,
   type Link,
+  MatchResult,
+  type Message,
   type Millis,
+  type Origin,
+  type Procedure,
   type Subscription,
   type Timer,
   utf8Bytes,
   utf8ToLatin1,
+  waitFor,
 } from "../../core/index.ts";
-import { MatchResult } from "../../core/model/account/match.ts";
-import type { Message } from "../../core/model/message.ts";
-import { deliver } from "../../core/routing/deliver/deliver.ts";
-import { type Procedure, StoreError, StoreFull, waitFor } from "../deferred.ts";
 import type { Context, StoreLocation } from "../host.ts";
 import { Range } from "../messages/frames.ts";
 import { objectOf } from "./json.ts";
@@ -104,6 +106,8 @@ const isRelay = ({ receiver }: Subscription): boolean => receiver?.isRelay === t
 export class Store {
   readonly context: Context;
   readonly account: Account;
+  /** The origin of the broker's own messages. */
+  readonly origin: Origin;
   readonly location: StoreLocation;
   readonly rules: LinkRules;
   /** Tells this store from others, and from an earlier one whose sequences no longer apply. */
@@ -127,6 +131,7 @@ export class Store {
     const { engine, host } = context;
     this.context = context;
     this.account = account;
+    this.origin = context.port.own(account);
     this.location = host.locate(account.name);
     this.rules = new LinkRules(engine, account);
     const { isLocal, domain } = this.location;
@@ -149,7 +154,7 @@ export class Store {
 
   /** Subscribes in the account. `receive` runs during routing, so it must not publish. */
   listen(subject: string, receive: (source: Link | null, m: Message) => number): Subscription {
-    return this.context.engine.internal.receive(this.account, subject as Latin1, { receive });
+    return this.context.port.subscribe(this.account, subject as Latin1, { receive });
   }
 
   /** Creates the streams that are missing, with the settings that nats-server uses. */
@@ -170,14 +175,14 @@ export class Store {
   /** Calls the API. Throws a `StoreError` for any error whose code is not in `expected`. */
   *call(action: string, body: object | null, ...expected: number[]): Procedure<Answer> {
     const payload = Range.of(utf8Bytes(body === null ? "" : JSON.stringify(body)));
-    const { engine, host, deferred } = this.context;
+    const { engine, host, port } = this.context;
     this.#checkSize(payload.length);
     const deadline = engine.now + host.settings.apiTimeout;
     const subject = (this.#api + action) as Latin1;
     while (!this.#hasReceivers(subject)) {
       if (engine.now >= deadline || this.context.isStopping)
         throw new StoreError(`${action}: no JetStream is reachable`);
-      yield* deferred.sleep(RETRY_INTERVAL);
+      yield* port.sleep(RETRY_INTERVAL);
     }
     const answer = yield* this.#ask(null, (reply) => this.send(subject, payload, reply));
     if (answer.error === undefined || expected.includes(answer.error.err_code ?? 0)) return answer;
@@ -190,15 +195,15 @@ export class Store {
   /** Calls the API without waiting. A failure is logged. */
   callLater(action: string, body: object | null, ...expected: number[]): void {
     const call = this.call(action, body, ...expected);
-    this.context.deferred.start(call, (error) => this.warn(error));
+    this.context.port.start(call, (error) => this.warn(error));
   }
 
   /** Waits until the linked stores send the messages that the consumers' filters match. */
   *awaitAnnouncement(): Procedure {
-    const { host, deferred } = this.context;
+    const { host, port } = this.context;
     const isDone = host.watchAnnouncement(this.account);
     for (let delay = 1; !isDone(); delay = Math.min(2 * delay, MAX_POLL_INTERVAL))
-      yield* deferred.sleep(delay);
+      yield* port.sleep(delay);
   }
 
   /** The last message on a subject, or null. */
@@ -217,7 +222,8 @@ export class Store {
     this.#checkSize(full.length + payload.length);
     const { seq = 0, error } = yield* this.#ask(SESSIONS, (reply) => {
       const m = this.context.frames.setSubject(subject).layOut("", reply, full, payload);
-      this.#route(m, this.location.isLocal ? this.#split(m).here : null);
+      const match = this.location.isLocal ? this.#split(m).here.shared : this.account.resolve(m);
+      this.context.port.publishPermitted(this.origin, m, match);
     });
     if (error === undefined) return seq;
     throw writeError(error.description ?? "", error.description);
@@ -229,40 +235,37 @@ export class Store {
    * reply subject, which a spool can take.
    */
   saveShared(
-    link: Link | null,
+    origin: Origin,
     stream: StreamName,
     header: string,
     payload: Range,
     expires: number,
     waiter: Waiter,
   ): void {
-    const { engine, frames } = this.context;
+    const { port, frames } = this.context;
     const id = this.#register(waiter, stream);
     if (!this.location.isLocal) {
       const request = frames.layOut(stream.prefix, this.#inbox, header, payload, id);
-      engine.output.announcer.announceNow();
-      this.#route(request, this.#withoutDenying(this.account.resolve(request).result));
+      const { shared } = this.#withoutDenying(this.account.resolve(request).result);
+      port.publishPermitted(this.origin, request, shared);
       return;
     }
     const withTtl = this.#withTtl(stream, header, expires);
     const m = frames.layOut(stream.prefix, this.#inbox, withTtl, payload, id);
     const { here, away } = this.#split(m);
-    this.#route(m, here);
+    port.publishPermitted(this.origin, m, here.shared);
     if (away.count === 0) return;
     const result = this.#withoutDenying(away);
     const copy = frames.layOut(stream.prefix, "", header, payload);
-    engine.output.announcer.announceNow();
-    deliver(engine, link, copy, result.shared);
-    copy.release();
+    port.publishPermitted(origin, copy, result.shared);
   }
 
   /** Publishes a message of the server's own, such as an acknowledgement. */
   send(subject: string, payload: Range, reply = ""): void {
     const m = this.#mapped(subject, payload, reply);
-    const { engine } = this.context;
-    engine.output.announcer.announceNow();
-    deliver(engine, engine.internal.of(this.account), m, this.account.resolve(m));
-    m.release();
+    const { engine, port } = this.context;
+    // JetStream's API takes requests only from links.
+    port.publishPermitted(engine.internal.of(this.account), m);
   }
 
   /** Logs the error that ended a procedure, if any. */
@@ -353,13 +356,6 @@ export class Store {
 
   readonly #isAllowed = ({ link: { leaf } }: Subscription): boolean =>
     leaf?.sendFilter?.denies(this.context.frames.subjectText, "") !== true;
-
-  #route(m: Message, result: MatchResult | null): void {
-    const { engine } = this.context;
-    if (result === null) engine.output.announcer.announceNow();
-    deliver(engine, null, m, result?.shared ?? this.account.resolve(m));
-    m.release();
-  }
 
   *#ask(stream: StreamName | null, send: (reply: string) => void): Procedure<Answer> {
     return yield* waitFor<Answer>((done) => {

@@ -4,10 +4,10 @@ import {
   KIND_CLIENT,
   latin1Bytes,
   type Link,
+  type Message,
   SERVED_IN_ACCOUNT,
   utf8Bytes,
 } from "../../core/index.ts";
-import type { Message } from "../../core/model/message.ts";
 import {
   type ApiRequest,
   headerOf,
@@ -48,7 +48,7 @@ export class ApiListener extends Listener {
  * `nats server watch api` sees it. No link gets the copy, because nats-server would execute it.
  */
 function showToSystemAccount({ account, context }: AccountBus, request: ApiRequest): void {
-  const { engine, sender, scheduler } = context;
+  const { engine, sender } = context;
   const system = engine.accounts.get(engine.options.systemAccount);
   if (system === undefined || system === account || system.clients.size === 0) return;
   const watchers = system.sublist
@@ -61,7 +61,6 @@ function showToSystemAccount({ account, context }: AccountBus, request: ApiReque
     .setHeader(utf8Bytes(`NATS/1.0\r\nNats-Request-Info: ${request.client()}\r\n\r\n`))
     .setBody(request.body);
   for (const watcher of watchers) sender.deliverTo(watcher, copy);
-  scheduler.needsFlush();
 }
 
 function hasPrefix({ bytes, subjectStart, subjectEnd }: Message, prefix: Uint8Array): boolean {
@@ -87,11 +86,8 @@ function requestOf(bus: AccountBus, message: Inbound, source: Link | null): ApiR
 }
 
 /** Advisories never show a user's token, and of another account's user only the account. */
-function requester({ account, context: { engine } }: AccountBus, source: Link | null): string {
-  if (source === null) {
-    const server = engine.options.serverName;
-    return JSON.stringify({ acc: account.name, server, kind: "JetStream" });
-  }
-  const full = source.account === account;
-  return clientInfoJson(engine, source, { through: "", full, server: true, hidesToken: true });
+function requester({ account, origin, context }: AccountBus, source: Link | null): string {
+  const sender = source ?? origin;
+  const detail = { through: "", full: sender.account === account, server: true, hidesToken: true };
+  return clientInfoJson(context.engine, sender, detail);
 }

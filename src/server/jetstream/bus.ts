@@ -2,6 +2,8 @@
 import {
   type Account,
   type Engine,
+  type FeatureIdentity,
+  type FeaturePort,
   hasWildcard,
   isOpen,
   isSubset,
@@ -10,22 +12,24 @@ import {
   type Latin1,
   latin1Bytes,
   type Link,
+  type Match,
+  type Message,
   type MessageTrace,
+  type Receiver,
+  type Route,
+  type Sender,
   type Subscription,
+  type Task,
 } from "../../core/index.ts";
-import type { Match } from "../../core/model/account/match.ts";
-import type { Receiver } from "../../core/model/link/link.ts";
-import type { Message } from "../../core/model/message.ts";
-import { addSubscription } from "../../core/registry/subscriptions.ts";
 import type { Bus, Closable, Handler, Inbound, Outbound, Target } from "../../jetstream/index.ts";
 import type { Congestion } from "./congestion.ts";
 import type { Recipient } from "./inbound-queue.ts";
 import type { Scheduler } from "./scheduler.ts";
-import type { Route, Sender } from "./sender.ts";
 
 /** What all buses of one engine share. */
 export interface BusContext {
   readonly engine: Engine;
+  readonly port: FeaturePort;
   readonly scheduler: Scheduler;
   readonly sender: Sender;
   readonly congestion: Congestion;
@@ -45,8 +49,7 @@ class Registration implements Closable {
 
   close(): void {
     this.#listener.isClosed = true;
-    this.#context.engine.removeSubscription(this.#sub);
-    this.#context.scheduler.needsFlush();
+    this.#context.port.unsubscribe(this.#sub);
   }
 }
 
@@ -75,6 +78,8 @@ function firstToken(subject: string): string {
 
 export class AccountBus implements Bus {
   readonly account: Account;
+  /** Streams and consumers belong to the account, not to the user who created them. */
+  readonly origin: FeatureIdentity;
   readonly context: BusContext;
   /** By first token and subject, so that a wildcard subscription is compared with few subjects. */
   readonly #watchers = new Map<string, Map<Latin1, Set<Watcher>>>();
@@ -84,6 +89,7 @@ export class AccountBus implements Bus {
   constructor(context: BusContext, account: Account) {
     this.context = context;
     this.account = account;
+    this.origin = context.port.own(account);
   }
 
   get accountName(): string {
@@ -100,16 +106,12 @@ export class AccountBus implements Bus {
 
   /** As `subscribe`, for a listener that selects its messages. */
   listen(subject: Latin1, queue: Latin1, listener: Listener): Closable {
-    const { engine, scheduler } = this.context;
-    const sub = engine.internal.prepare(this.account, subject, queue, listener);
-    addSubscription(engine, sub);
-    scheduler.needsFlush();
+    const sub = this.context.port.subscribe(this.account, subject, listener, queue);
     return new Registration(this.context, sub, listener);
   }
 
   publish(message: Outbound): void {
-    this.context.sender.publish(this.account, message);
-    this.context.scheduler.needsFlush();
+    this.context.sender.publish(this.origin, message);
   }
 
   hasInterest(subject: Latin1): boolean {
@@ -141,15 +143,12 @@ export class AccountBus implements Bus {
 
   /** Only clients are paused: a leaf link also carries the traffic of others. */
   pauseSender(): (() => void) | null {
-    const { engine, scheduler } = this.context;
-    const link = scheduler.sender;
-    if (link === null || link.kind !== KIND_CLIENT || !isOpen(link)) return null;
-    const holder = {};
-    engine.scheduler.deferredInput.hold(link, holder);
-    return () => {
-      engine.scheduler.deferredInput.release(link, holder);
-      scheduler.needsFlush();
-    };
+    const link = this.context.scheduler.sender;
+    return link?.kind === KIND_CLIENT && isOpen(link) ? this.context.port.pause(link) : null;
+  }
+
+  job(task: Task): void {
+    this.context.port.runJob(this.account, task);
   }
 
   isSenderLeaf(): boolean {
@@ -187,7 +186,7 @@ export class AccountBus implements Bus {
       const group = this.#watchers.get(first);
       if (group !== undefined) this.#markChanged(group, pattern);
     }
-    if (wasIdle && this.#changed.size > 0) this.context.scheduler.defer(this.#notify);
+    if (wasIdle && this.#changed.size > 0) this.context.port.defer(this.#notify);
   };
 
   #markChanged(group: ReadonlyMap<Latin1, unknown>, pattern: Latin1): void {
@@ -265,11 +264,10 @@ class BusTarget implements Target, Route {
   }
 
   deliver(message: Outbound): boolean {
-    const { account, context } = this.#bus;
+    const { origin, context } = this.#bus;
     // An import accepts and discards the responses to a requester that has left.
     if (this.#isImported && !this.#bus.hasInterest(this.subject)) return false;
-    context.scheduler.needsFlush();
-    return context.sender.deliver(account, this, message);
+    return context.sender.deliver(origin, this, message);
   }
 
   hasInterest(): boolean {

@@ -2,9 +2,14 @@
  * Backpressure for deliveries. A consumer stops while a receiver has too much pending output, so a
  * slow reader neither fills the server's memory nor pauses the stream's publishers.
  */
-import { KIND_INTERNAL, type Subscription } from "../../core/index.ts";
-import type { MatchResult } from "../../core/model/account/match.ts";
-import { pacedMark, waitingFor } from "../../core/runtime/output/leaf-backpressure.ts";
+import {
+  type FeaturePort,
+  KIND_INTERNAL,
+  type MatchResult,
+  pacedMark,
+  type Subscription,
+  waitingFor,
+} from "../../core/index.ts";
 import type { Timer } from "../../jetstream/index.ts";
 import type { Scheduler } from "./scheduler.ts";
 
@@ -21,6 +26,7 @@ interface Waiter {
 }
 
 export class Congestion {
+  readonly #port: FeaturePort;
   readonly #scheduler: Scheduler;
   readonly #maxPending: () => number;
   readonly #timer: Timer;
@@ -28,7 +34,8 @@ export class Congestion {
   #isDue = false;
 
   /** `maxPending`: the size at which the engine closes a client as a slow consumer. */
-  constructor(scheduler: Scheduler, maxPending: () => number) {
+  constructor(port: FeaturePort, scheduler: Scheduler, maxPending: () => number) {
+    this.#port = port;
     this.#scheduler = scheduler;
     this.#maxPending = maxPending;
     this.#timer = scheduler.timer(() => this.#check());
@@ -61,7 +68,7 @@ export class Congestion {
     this.#waiters = [];
     for (const waiter of waiters) {
       if (waiter.isCongested()) this.#waiters.push(waiter);
-      else this.#scheduler.defer(waiter.drained);
+      else this.#port.defer(waiter.drained);
     }
     if (this.#waiters.length > 0) this.#timer.set(POLL_INTERVAL);
   }

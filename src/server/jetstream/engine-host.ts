@@ -1,24 +1,33 @@
 /** JetStream's `Host` on a core engine. It uses no platform API, so any driver can run it. */
-import type { Account, Engine, LogLevel, Millis, WallTime } from "../../core/index.ts";
+import {
+  type Account,
+  type Engine,
+  FeaturePort,
+  type LogLevel,
+  type Millis,
+  Sender,
+  type WallTime,
+} from "../../core/index.ts";
 import type { Bus, Host, Timer } from "../../jetstream/index.ts";
 import type { StorageHost } from "../../storage/index.ts";
 import { AccountBus, type BusContext } from "./bus.ts";
 import { Congestion } from "./congestion.ts";
-import { Scheduler, type SchedulerDriver } from "./scheduler.ts";
-import { Sender } from "./sender.ts";
+import { Scheduler } from "./scheduler.ts";
 
 export class EngineHost implements Host, StorageHost, BusContext {
   readonly engine: Engine;
+  readonly port: FeaturePort;
   readonly scheduler: Scheduler;
   readonly sender: Sender;
   readonly congestion: Congestion;
   readonly #buses = new Map<Account, AccountBus>();
 
-  constructor(engine: Engine, driver: SchedulerDriver) {
+  constructor(engine: Engine, clock: () => Millis) {
     this.engine = engine;
-    this.scheduler = new Scheduler(engine, driver);
-    this.sender = new Sender(engine);
-    this.congestion = new Congestion(this.scheduler, () => engine.options.maxPending);
+    this.port = new FeaturePort(engine, "JetStream");
+    this.scheduler = new Scheduler(engine, this.port, clock);
+    this.sender = new Sender(engine, this.port);
+    this.congestion = new Congestion(this.port, this.scheduler, () => engine.options.maxPending);
   }
 
   get systemBus(): Bus | null {
@@ -57,7 +66,7 @@ export class EngineHost implements Host, StorageHost, BusContext {
   }
 
   defer(task: () => void): void {
-    this.scheduler.defer(task);
+    this.port.defer(task);
   }
 
   after(delay: Millis, task: () => void): () => void {

@@ -2,7 +2,7 @@
  * HOT PATH (mirrors and sources). Copies of messages that reached JetStream at a moment when its
  * code could not run. They share one buffer, which is reused once the queue is empty.
  */
-import type { Link } from "../../core/index.ts";
+import { type Link, putBytes } from "../../core/index.ts";
 import type { Inbound } from "../../jetstream/index.ts";
 
 /** Where a queued message goes. */
@@ -93,10 +93,6 @@ export class InboundQueue {
   }
 
   #append(from: Uint8Array, start: number, length: number): void {
-    const to = this.#buffer;
-    const at = this.#end;
-    if (length > 48) to.set(from.subarray(start, start + length), at);
-    else for (let i = 0; i < length; i++) to[at + i] = from[start + i] as number;
-    this.#end = at + length;
+    this.#end = putBytes(this.#buffer, this.#end, from, start, start + length);
   }
 }

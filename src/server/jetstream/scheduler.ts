@@ -1,24 +1,14 @@
-/**
- * Decides when JetStream's code runs inside an engine: in a message's delivery, in a timer, or just
- * before the engine flushes. Calls into JetStream never nest, and an error in one is only logged.
- */
-import {
-  type Engine,
-  type Link,
-  type Millis,
-  stackOf,
-  type Timer as EngineTimer,
-  type WallTime,
+/** JetStream's clock and timers, and the rule for when a received message is handled. */
+import type {
+  Engine,
+  FeaturePort,
+  Link,
+  Millis,
+  Timer as EngineTimer,
+  WallTime,
 } from "../../core/index.ts";
 import type { Inbound, Timer } from "../../jetstream/index.ts";
 import { InboundQueue, type Recipient } from "./inbound-queue.ts";
-
-/** What a driver of the engine provides. */
-export interface SchedulerDriver {
-  now(): Millis;
-  /** Calls `work` soon, outside any other call, through `engine.at`. */
-  soon(work: () => void): void;
-}
 
 /** The smallest step of a date; it keeps the messages of one batch in strict order. */
 const DATE_STEP = 2 ** -12;
@@ -54,28 +44,24 @@ export class Scheduler {
   sender: Link | null = null;
   readonly inbound = new InboundQueue();
   readonly #engine: Engine;
-  readonly #driver: SchedulerDriver;
-  readonly #nextTurn: Timer;
-  #tasks: (() => void)[] = [];
-  #spare: (() => void)[] = [];
-  #isRunning = false;
-  /** A timer or a task of the server is running, which may take long. */
-  #isTask = false;
-  #isAwake = false;
-  #isStopped = false;
+  readonly #port: FeaturePort;
+  readonly #clock: () => Millis;
+  /** The arguments of `#handleReceived`, which would otherwise need a closure per message. */
+  #recipient: Recipient | null = null;
+  #received: Inbound | null = null;
+  #isQueueDue = false;
   #datedAt: Millis = -1;
   #date = 0;
 
-  constructor(engine: Engine, driver: SchedulerDriver) {
+  constructor(engine: Engine, port: FeaturePort, clock: () => Millis) {
     this.#engine = engine;
-    this.#driver = driver;
-    // The flush after the timer does the work.
-    this.#nextTurn = this.timer(() => {});
+    this.#port = port;
+    this.#clock = clock;
   }
 
   /** A batch of input shares the engine's time, which saves a system call per message. */
   now(): Millis {
-    return this.#isRunning && !this.#isTask ? this.#engine.now : this.#driver.now();
+    return this.#port.isInBatch ? this.#engine.now : this.#clock();
   }
 
   date(): WallTime {
@@ -91,28 +77,11 @@ export class Scheduler {
 
   /** Sets an engine timer, which it creates if `timer` is null. */
   arm(timer: EngineTimer | null, delay: Millis, callback: () => void): EngineTimer | null {
-    if (this.#isStopped) return timer;
-    timer ??= this.#engine.scheduler.timers.create("JetStream", this.run.bind(this, callback));
+    if (this.#port.isStopped) return timer;
+    timer ??= this.#port.timer(callback);
     timer.set(this.now() + Math.max(delay, MIN_DELAY));
-    this.needsFlush();
+    this.#port.requestFlush();
     return timer;
-  }
-
-  defer(task: () => void): void {
-    this.#tasks.push(task);
-    this.needsFlush();
-  }
-
-  /** Runs JetStream's code now, or defers it if other code of JetStream is running. */
-  run(task: () => void): void {
-    if (this.#isRunning) {
-      this.#tasks.push(task);
-      return;
-    }
-    if (this.#isStopped) return;
-    this.#isRunning = this.#isTask = true;
-    this.#guarded(task);
-    this.#isRunning = this.#isTask = false;
   }
 
   /**
@@ -120,86 +89,36 @@ export class Scheduler {
    * or if it is in the middle of an import, which would drop an immediate answer as a loop.
    */
   receive(recipient: Recipient, m: Inbound, source: Link | null): void {
-    if (this.#isStopped) return;
-    if (this.#isRunning || this.inbound.length > 0 || this.#engine.router.rewriter.depth > 0) {
+    if (this.#port.isStopped) return;
+    if (this.#port.isRunning || this.inbound.length > 0 || this.#engine.router.rewriter.depth > 0) {
       this.inbound.add(recipient, m, source);
-      return;
+      return this.#handleQueueSoon();
     }
-    this.#isRunning = true;
-    try {
-      recipient.handle(m, source);
-    } catch (error) {
-      this.#failed(error);
-    }
-    this.sender = null;
-    this.#isRunning = false;
+    this.#recipient = recipient;
+    this.#received = m;
+    this.sender = source;
+    this.#port.run(this.#handleReceived);
+    this.sender = this.#recipient = null;
   }
 
-  /** Runs what waits, for one turn at most. The engine calls it before it flushes. */
-  flushing(): void {
-    if (this.#tasks.length === 0 && this.inbound.length === 0) return;
-    const engine = this.#engine;
-    if (this.#isRunning || engine.scheduler.current !== null || this.#isStopped) return;
-    this.#isRunning = true;
-    let hasMore = true;
-    for (let isOver = false; hasMore && !isOver;) {
-      this.#handleInbound();
-      this.#runTasks();
-      hasMore = this.#tasks.length > 0 || this.inbound.length > 0;
-      isOver = hasMore && this.#isTurnOver;
-    }
-    if (hasMore) this.#nextTurn.set(0);
-    this.#isRunning = false;
+  readonly #handleReceived = (): void =>
+    this.#recipient?.handle(this.#received as Inbound, this.sender);
+
+  #handleQueueSoon(): void {
+    if (this.#isQueueDue || this.inbound.length === 0) return;
+    this.#isQueueDue = true;
+    this.#port.defer(this.#handleQueue);
   }
 
-  /** Output, tasks or deadlines were added. Outside JetStream's own calls no flush may follow. */
-  needsFlush(): void {
-    if (this.#isRunning || this.#isAwake || this.#isStopped) return;
-    this.#isAwake = true;
-    this.#driver.soon(() => (this.#isAwake = false));
-  }
-
-  /** Nothing runs from now on. */
-  stop(): void {
-    this.#nextTurn.clear();
-    this.#isStopped = true;
-  }
-
-  get #isTurnOver(): boolean {
-    return this.#engine.world.isTurnOver?.(this.#engine.now) === true;
-  }
-
-  #handleInbound(): void {
+  readonly #handleQueue = (): void => {
     const { inbound } = this;
-    for (let left = inbound.length; left > 0; left--) {
-      try {
-        inbound.handleNext();
-      } catch (error) {
-        this.#failed(error);
-      }
-    }
-    this.sender = null;
-    inbound.compact();
-  }
-
-  #runTasks(): void {
-    const tasks = this.#tasks;
-    this.#tasks = this.#spare;
-    for (const task of tasks) this.#guarded(task);
-    tasks.length = 0;
-    this.#spare = tasks;
-  }
-
-  #guarded(task: () => void): void {
     try {
-      task();
-    } catch (error) {
-      this.#failed(error);
+      for (let left = inbound.length; left > 0; left--) inbound.handleNext();
+    } finally {
+      this.sender = null;
+      this.#isQueueDue = false;
+      inbound.compact();
+      this.#handleQueueSoon();
     }
-  }
-
-  #failed(error: unknown): void {
-    this.#engine.router.reset();
-    this.#engine.log("error", null, `Internal error in JetStream: ${stackOf(error)}`);
-  }
+  };
 }

@@ -9,7 +9,6 @@ import {
 } from "../../core/index.ts";
 import { API_LEVEL, type Closable, JetStream, type TieredLimits } from "../../jetstream/index.ts";
 import type { JetStreamView } from "../../monitoring/index.ts";
-import { queueMicrotask } from "../../transports/timers.ts";
 import { ApiListener } from "./api-listener.ts";
 import { EngineHost } from "./engine-host.ts";
 import { type Capacity, configuredLimits, jetStreamOptions } from "./settings.ts";
@@ -34,10 +33,7 @@ export class JetStreamService {
 
   constructor(server: JetStreamServer) {
     this.#server = server;
-    this.host = new EngineHost(server.engine, {
-      now: () => server.platform.clock.now(),
-      soon: (work) => queueMicrotask(() => server.drive(work)),
-    });
+    this.host = new EngineHost(server.engine, () => server.platform.clock.now());
   }
 
   /** What monitoring shows; null until recovery is complete. */
@@ -63,7 +59,7 @@ export class JetStreamService {
       this.#running = { js: new JetStream(host, storage, settings), folder, capacity };
       this.#running.js.watcher = this.#server.streamWatcher;
     } catch (error) {
-      host.scheduler.stop();
+      host.port.stop();
       folder.close();
       throw error;
     }
@@ -97,10 +93,8 @@ export class JetStreamService {
   /** The claims of an operator's account were loaded, replaced or deleted. */
   accountChanged(name: string, isDeleted = false): void {
     const account = this.#server.engine.account(name);
-    const { scheduler } = this.host;
     // At once: the login that loads an account may be followed by a request in the same read.
-    scheduler.run(() => this.#apply(account, isDeleted ? null : this.#claimed(name)));
-    scheduler.needsFlush();
+    this.host.port.run(() => this.#apply(account, isDeleted ? null : this.#claimed(name)));
   }
 
   /** The error that keeps a stream from writing, such as a full disk, or null. */
@@ -130,13 +124,13 @@ export class JetStreamService {
         running.js.stop(resolve);
       });
     });
-    host.scheduler.stop();
+    host.port.stop();
     running.folder.close();
     host.log("notice", "JetStream Shutdown");
   }
 
   #run(task: () => void): void {
-    this.#server.drive(() => this.host.scheduler.run(task));
+    this.#server.drive(() => this.host.port.run(task));
   }
 
   #applySettings({ js, capacity }: Running): void {

@@ -1,6 +1,6 @@
 /** JetStream as the monitoring endpoints read it. */
+import { any, readStruct } from "../../core/index.ts";
 import type { JetStreamOptions } from "../../config/index.ts";
-import { any, readStruct } from "../../core/bytes/json-struct.ts";
 import {
   API_LEVEL,
   type JetStream,

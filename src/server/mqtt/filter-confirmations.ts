@@ -5,10 +5,7 @@
  * first announces interest in `$MQTT.relaying.<its ID>.<number>`, and withdraws that when they have
  * confirmed. It does not delay the PONG, because that would close the link's send window.
  */
-import type { Engine, Latin1, Link, Millis } from "../../core/index.ts";
-import { mayAnnounceTo } from "../../core/model/link/leaf-state.ts";
-import { flushControlLines } from "../../core/runtime/output/flush.ts";
-import { send } from "../../core/runtime/output/send.ts";
+import type { Engine, FeaturePort, Latin1, Link, Millis } from "../../core/index.ts";
 
 /** The longest time that a SUBACK waits for the confirmations. */
 const CONFIRM_TIMEOUT: Millis = 2000;
@@ -26,6 +23,7 @@ interface Expected {
 
 export class FilterConfirmations {
   readonly #engine: Engine;
+  readonly #port: FeaturePort;
   /** For a link that has timed out, the number of its PONGs at that time. */
   readonly #timedOut = new WeakMap<Link, number>();
   /** The relay subjects that each peer announces now. */
@@ -34,20 +32,20 @@ export class FilterConfirmations {
   readonly #starting = new Set<Link>();
   #lastRelay = 0;
 
-  constructor(engine: Engine) {
+  constructor(engine: Engine, port: FeaturePort) {
     this.#engine = engine;
+    this.#port = port;
   }
 
   /** Returns a function that tells whether the links have confirmed, or the wait has timed out. */
   watch(links: Iterable<Link>): () => boolean {
     const engine = this.#engine;
-    engine.output.announcer.announceNow();
     const deadline = engine.now + CONFIRM_TIMEOUT;
     const waiting = new Map<Link, Expected>();
     for (const link of links) {
       if (link.paced === null) continue;
       // Otherwise a PONG overtakes the filter, and the peer's spool discards the copies for it.
-      flushControlLines(engine, link);
+      this.#port.sendInterest(link);
       const { answered, unanswered } = link.paced.window;
       waiting.set(link, { answer: answered + unanswered + 1, relays: null });
     }
@@ -63,21 +61,20 @@ export class FilterConfirmations {
 
   /** Tells `source`, which has announced a filter, when the `others` have confirmed it. */
   relay(source: Link, others: () => Iterable<Link>): void {
-    if (this.#starting.has(source) || source.leaf === null) return;
+    if (this.#starting.has(source)) return;
     const engine = this.#engine;
     const subject = `${relayPrefixOf(engine.options.serverId)}${++this.#lastRelay}` as Latin1;
-    if (!mayAnnounceTo(source.leaf, subject)) return;
+    if (!this.#port.announceMarker(source, subject, true)) return;
     this.#starting.add(source);
-    send(engine, source, `LS+ ${subject}\r\n`);
-    flushControlLines(engine, source);
+    this.#port.sendInterest(source);
     let isDone: (() => boolean) | null = null;
     let delay = 1;
     const timer = engine.scheduler.timers.create("MQTT filter relay", (now) => {
       if (isDone === null) this.#starting.delete(source);
       if (source.state !== "active") return;
       isDone ??= this.watch(others());
-      if (isDone()) return send(engine, source, `LS- ${subject}\r\n`);
-      timer.set(now + (delay = Math.min(2 * delay, MAX_POLL_INTERVAL)));
+      if (isDone()) this.#port.announceMarker(source, subject, false);
+      else timer.set(now + (delay = Math.min(2 * delay, MAX_POLL_INTERVAL)));
     });
     timer.set(engine.now + delay);
   }
@@ -102,8 +99,7 @@ export class FilterConfirmations {
     }
     // A link that has timed out is not waited for until it answers again.
     if (paced.window.unanswered > 0) return this.#timedOut.get(link) === paced.window.answered;
-    paced.pingWanted = true;
-    if (!link.dirty) this.#engine.output.markDirty(link);
+    this.#port.requestPong(link);
     return false;
   }
 }

@@ -35,9 +35,9 @@ export class MqttService implements MqttHost {
     this.engine = server.engine;
     this.settings = this.#settingsOf(options);
     this.broker = new Broker(this);
-    this.engine.observer.takesMessage = (link, m) => this.broker.takesMessage(link, m);
-    this.interest = new StoreInterest(this.engine);
-    this.engine.observer.leafInterest = (link, subject) => this.interest.peerChanged(link, subject);
+    this.engine.hooks.takesMessage = (link, m) => this.broker.takesMessage(link, m);
+    this.interest = new StoreInterest(this.engine, this.broker.port);
+    this.engine.hooks.leafInterest = (link, subject) => this.interest.peerChanged(link, subject);
   }
 
   get takesJwts(): boolean {

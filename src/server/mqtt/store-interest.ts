@@ -9,14 +9,14 @@
 import {
   type Account,
   type Engine,
+  type FeaturePort,
   isSubset,
   type Latin1,
   type LeafState,
   type Link,
+  mayAnnounceTo,
   utf8ToLatin1,
 } from "../../core/index.ts";
-import { mayAnnounceTo } from "../../core/model/link/leaf-state.ts";
-import { send } from "../../core/runtime/output/send.ts";
 import type { Stream, StreamWatcher } from "../../jetstream/index.ts";
 import { filteredSubjectOf, MESSAGES, SESSIONS, userSubjectOf } from "../../mqtt/index.ts";
 import { FilterConfirmations } from "./filter-confirmations.ts";
@@ -34,12 +34,14 @@ interface AccountStore {
 
 export class StoreInterest implements StreamWatcher {
   readonly #engine: Engine;
+  readonly #port: FeaturePort;
   readonly #stores = new Map<string, AccountStore>();
   readonly #confirmations: FilterConfirmations;
 
-  constructor(engine: Engine) {
+  constructor(engine: Engine, port: FeaturePort) {
     this.#engine = engine;
-    this.#confirmations = new FilterConfirmations(engine);
+    this.#port = port;
+    this.#confirmations = new FilterConfirmations(engine, port);
   }
 
   changed(stream: Stream): void {
@@ -105,7 +107,7 @@ export class StoreInterest implements StreamWatcher {
     const takesFilters =
       store.stream.offlineConsumers.size === 0 && this.#isIndependent(link, leaf);
     if (takesFilters === store.links.has(link)) return;
-    if (takesFilters) this.#announceFilters(store, link, leaf);
+    if (takesFilters) this.#announceFilters(store, link);
     else this.#announceAll(store, link);
   }
 
@@ -122,35 +124,27 @@ export class StoreInterest implements StreamWatcher {
   }
 
   /** The filters go first, so that the peer never lacks the interest of a session. */
-  #announceFilters(store: AccountStore, link: Link, leaf: LeafState): void {
-    const { announcer } = this.#engine.output;
+  #announceFilters(store: AccountStore, link: Link): void {
     if (!store.isCounted) this.#count(store, store.stream.consumerPatterns, 1);
     store.isCounted = true;
     store.links.add(link);
-    announcer.finish(link);
-    announcer.announceNow();
-    store.account.interest.withhold(leaf, ALL_COPIES, true);
-    announcer.changed(store.account);
-    this.#sendMark(link, "LS+");
+    this.#setFiltered(link, true);
   }
 
-  #announceAll({ account, links }: AccountStore, link: Link): void {
+  #announceAll({ links }: AccountStore, link: Link): void {
     links.delete(link);
-    if (link.leaf === null) return;
-    account.interest.withhold(link.leaf, ALL_COPIES, false);
-    this.#engine.output.announcer.changed(account);
-    this.#sendMark(link, "LS-");
+    this.#setFiltered(link, false);
   }
 
-  /** Tells the peer's spool whether it may discard the copies that match no filter. */
-  #sendMark(link: Link, verb: "LS+" | "LS-"): void {
-    const mark = filteredSubjectOf(this.#engine.options.serverId);
-    if (link.state === "active") send(this.#engine, link, `${verb} ${mark}\r\n`);
+  /** The marker tells the peer's spool that it may discard the copies that match no filter. */
+  #setFiltered(link: Link, isFiltered: boolean): void {
+    this.#port.withhold(link, ALL_COPIES, isFiltered);
+    this.#port.announceMarker(link, filteredSubjectOf(this.#engine.options.serverId), isFiltered);
   }
 
   #count({ account }: AccountStore, patterns: readonly Latin1[], delta: 1 | -1): void {
     for (const pattern of patterns)
       account.interest.addLocal(isSubset(pattern, ALL_COPIES) ? pattern : ALL_COPIES, "", delta);
-    this.#engine.output.announcer.changed(account);
+    this.#port.interestChanged(account);
   }
 }

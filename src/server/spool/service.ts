@@ -54,7 +54,8 @@ export class SpoolService {
     this.#server = server;
     this.#openDisk = openDisk;
     this.#host = new ServerSpoolHost(server);
-    server.engine.observer.holdsPong = (link, send) => this.whenCommitted(link, send);
+    this.#host.port.beforeFlush(this.#runAll);
+    server.engine.hooks.holdsPong = (link, send) => this.whenCommitted(link, send);
   }
 
   /** Finds or opens a spool for each wanted one. They take no messages before `commit`. */
@@ -163,11 +164,6 @@ export class SpoolService {
     if (linked === undefined) return;
     linked.disconnect(reason);
     this.#findLink(linked);
-  }
-
-  /** The engine is about to flush. */
-  flushing(): void {
-    if (this.#server.engine.scheduler.current === null) this.#host.run(this.#runAll);
   }
 
   readonly #runAll = (): void => {

@@ -191,7 +191,7 @@ export class ClientProtocol extends BaseProtocol implements Protocol {
     const answer = (): void => {
       if (link.connectionType !== "IN_PROCESS" || !engine.output.heldPongs.hold(link, pong)) pong();
     };
-    if (engine.observer.holdsPong?.(link, answer) !== true) answer();
+    if (engine.hooks.holdsPong?.(link, answer) !== true) answer();
   }
 
   #pong(link: Link): void {

@@ -254,7 +254,7 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
       this.#adaptCompression(link);
     } else if (verb === "PING") {
       link.lastActivity = engine.now;
-      if (engine.observer.holdsPong?.(link, () => this.#pong(link)) !== true) this.#pong(link);
+      if (engine.hooks.holdsPong?.(link, () => this.#pong(link)) !== true) this.#pong(link);
       if (engine.options.trace) traceOperation(engine, link, "->>", "PONG");
     } else if (verb === "+OK" && link.paced !== null) link.paced.heldUpAt = engine.now;
   }
@@ -405,7 +405,7 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
     }
     this.addPeerInterest(link, { subject, queue, sid: key }, weight);
     leaf.relay?.subscribed(subject);
-    engine.observer.leafInterest?.(link, subject);
+    engine.hooks.leafInterest?.(link, subject);
   }
 
   #unsubscribe(link: Link, key: Latin1): void {
@@ -421,7 +421,7 @@ export class LeafProtocol extends BaseProtocol implements Protocol {
     // Announce pending interest first, so that an LS+ and LS- in one read both reach other links.
     if (engine.output.announcer.isPending) engine.output.announcer.announceNow();
     removeSubscription(engine, sub);
-    engine.observer.leafInterest?.(link, sub.subject);
+    engine.hooks.leafInterest?.(link, sub.subject);
   }
 
   /**

@@ -9,6 +9,7 @@
  * not fully written is reused only after the transport has drained (`returned`).
  */
 
+import { copyBytes, type Source } from "../../bytes/put.ts";
 import { type BufferPool, SMALL, type Slab } from "../../bytes/buffer-pool.ts";
 import type { LinkId, Outlet } from "../../contract/contract.ts";
 import type { Cuts } from "./frame-walk.ts";
@@ -18,45 +19,6 @@ const MAX_PINNED = 4;
 /** The most slab memory that is tracked for reuse while the transport holds it. */
 const MAX_LENT_BYTES = 16 * 1024 * 1024;
 const NO_SLABS: (Slab | null)[] = [];
-/** Up to here copying by words beats `set(subarray())`, which allocates a view (bench/copy.mjs). */
-const MAX_WORD_COPY = 192;
-
-/** The source of a copy: a `Slab` or the incoming frame. */
-export interface Source {
-  readonly bytes: Uint8Array;
-  readonly view: DataView;
-}
-
-/** Copies `source[start, end)` to `target` at `at` and returns the next free index. */
-export function copyBytes(
-  target: Slab,
-  at: number,
-  source: Source,
-  start: number,
-  end: number,
-): number {
-  if (end - start > MAX_WORD_COPY) {
-    target.bytes.set(source.bytes.subarray(start, end), at);
-    return at + end - start;
-  }
-  const to = target.view;
-  const from = source.view;
-  let i = start;
-  for (const stop = end - 7; i < stop; i += 8) {
-    to.setInt32(at, from.getInt32(i, true), true);
-    to.setInt32(at + 4, from.getInt32(i + 4, true), true);
-    at += 8;
-  }
-  if (i < end - 3) {
-    to.setInt32(at, from.getInt32(i, true), true);
-    at += 4;
-    i += 4;
-  }
-  const out = target.bytes;
-  const bytes = source.bytes;
-  for (; i < end; i++) out[at++] = bytes[i] as number;
-  return at;
-}
 
 /** Bytes that several links share. `length` bytes are valid. */
 export class Batch {

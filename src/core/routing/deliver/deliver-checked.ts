@@ -3,6 +3,7 @@
  * receivers without header support, and the server's internal subscriptions.
  */
 import { isBrokerState, originalsOf } from "../../subject/mqtt-subjects.ts";
+import { copyBytes } from "../../bytes/put.ts";
 import { isSubset } from "../../subject/subject.ts";
 import { trackReply } from "../replies/reply-permissions.ts";
 import { copyOf, goQuote, latin1, type Latin1 } from "../../bytes/ascii.ts";
@@ -12,7 +13,6 @@ import type { Link, Subscription } from "../../model/link/link.ts";
 import type { Outbox } from "../../model/flow/outbox.ts";
 import { type Message, replyOf, subjectOf } from "../../model/message.ts";
 import { reconsider } from "../../registry/subscriptions.ts";
-import { copyBytes } from "../../model/flow/outbox.ts";
 
 /** Returns whether the receiver's permissions allow `m`. Tracks its reply for `allow_responses`. */
 export function deliverChecked(

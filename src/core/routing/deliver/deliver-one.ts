@@ -2,19 +2,19 @@
  * HOT PATH (all delivery benchmarks). Writes one frame for one subscription: `MSG subject sid `,
  * then the rest of the incoming frame unchanged. `deliver.ts` chooses the receivers.
  */
+import { MIN_SLICE_SIZE } from "../../protocol/frame-builder.ts";
+import { copyBytes } from "../../bytes/put.ts";
 import type { Latin1 } from "../../bytes/ascii.ts";
 import type { RoutingHost } from "../host.ts";
 import { KIND_INTERNAL } from "../../model/link/kinds.ts";
 import type { Link, Subscription } from "../../model/link/link.ts";
-import { copyBytes, type Outbox } from "../../model/flow/outbox.ts";
+import type { Outbox } from "../../model/flow/outbox.ts";
 import { traceDelivery } from "../../runtime/log/protocol-trace.ts";
 import type { Slab } from "../../bytes/buffer-pool.ts";
 import type { Message } from "../../model/message.ts";
 import { deliverChecked, deliverInternal, writeWithoutHeaders } from "./deliver-checked.ts";
 import { autoUnsubscribe } from "../../registry/subscriptions.ts";
 
-/** Payloads of at least this size are referenced by receivers instead of copied. */
-export const MIN_SLICE_SIZE = 32 * 1024;
 /**
  * An outbox with this many ranges joins no further shared batch. After a chunk with many subjects,
  * each batch would cost a buffer and a range for a few bytes.

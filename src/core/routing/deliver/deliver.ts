@@ -5,6 +5,8 @@
  * Plain subscribers come first, then one member of each queue group, then other servers
  * (`forward/forward.ts`), which get one copy however many subscriptions are behind them.
  */
+import { MIN_SLICE_SIZE } from "../../protocol/frame-builder.ts";
+import { copyBytes } from "../../bytes/put.ts";
 import {
   type Fan,
   MAX_FRAMES_AT_ONCE,
@@ -14,18 +16,10 @@ import {
 } from "../../model/account/match.ts";
 import type { RoutingHost } from "../host.ts";
 import type { Link, Subscription } from "../../model/link/link.ts";
-import { copyBytes } from "../../model/flow/outbox.ts";
 import { type Message, subjectOf } from "../../model/message.ts";
 import { effort } from "../../contract/effort.ts";
 import { sendDeferredCopies } from "./deferred-copies.ts";
-import {
-  deliverToSub,
-  LINE_ROOM,
-  MAX_RANGES,
-  MIN_SLICE_SIZE,
-  writeHead,
-  writeRest,
-} from "./deliver-one.ts";
+import { deliverToSub, LINE_ROOM, MAX_RANGES, writeHead, writeRest } from "./deliver-one.ts";
 import { deliverSinglesInSteps, deliverPlainTraced } from "./deliver-many.ts";
 import { chooseMember } from "./queue-group.ts";
 import { hasLongLine } from "../forward/server-frame.ts";

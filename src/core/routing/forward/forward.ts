@@ -4,12 +4,13 @@
  *
  *     forwardUnlessEcho > forwardIfLineFits > the `send` of the link's kind
  */
+import { MIN_SLICE_SIZE } from "../../protocol/frame-builder.ts";
 import type { Match, QueueGroup } from "../../model/account/match.ts";
 import type { Batch } from "../../model/flow/outbox.ts";
 import type { ServerKind } from "../../model/link/kinds.ts";
 import type { Link, Subscription } from "../../model/link/link.ts";
 import type { Message } from "../../model/message.ts";
-import { countOut, LINE_ROOM, MAX_RANGES, MIN_SLICE_SIZE } from "../deliver/deliver-one.ts";
+import { countOut, LINE_ROOM, MAX_RANGES } from "../deliver/deliver-one.ts";
 import type { ChosenGroups, Forwarder, ClusterRouting, RoutingHost } from "../host.ts";
 import { hasLongLine, USUAL_LINE } from "./server-frame.ts";
 import { canShareLeafFrame, TO_LEAF, writeLmsg } from "./to-leaf.ts";

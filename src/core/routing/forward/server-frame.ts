@@ -1,8 +1,8 @@
 /** HOT PATH (bench rows over links). The arguments that message frames between servers share. */
+import { copyBytes } from "../../bytes/put.ts";
 import type { Slab } from "../../bytes/buffer-pool.ts";
 import type { QueueGroup } from "../../model/account/match.ts";
 import type { Message } from "../../model/message.ts";
-import { copyBytes } from "../../model/flow/outbox.ts";
 import { writeRest, writeSizes } from "../deliver/deliver-one.ts";
 
 /**

@@ -5,6 +5,7 @@
  *     sendToLeaf (the remote's filter, or the requester's account name)
  *       > traceIfAsked > writeIfPermitted > writeLeafFrame
  */
+import { MIN_SLICE_SIZE } from "../../protocol/frame-builder.ts";
 import type { Slab } from "../../bytes/buffer-pool.ts";
 import type { Match } from "../../model/account/match.ts";
 import type { LeafState } from "../../model/link/leaf-state.ts";
@@ -19,7 +20,6 @@ import {
   LINE_ROOM,
   mayBeReserved,
   MSG_AND_BLANK,
-  MIN_SLICE_SIZE,
   UPPER_H,
 } from "../deliver/deliver-one.ts";
 import type { ChosenGroups, Forwarder, RoutingHost } from "../host.ts";

@@ -7,21 +7,16 @@
  *
  * A route that is dedicated to one account omits the account's name.
  */
+import { MIN_SLICE_SIZE } from "../../protocol/frame-builder.ts";
+import { copyBytes } from "../../bytes/put.ts";
 import { latin1, type Latin1, utf8ToLatin1 } from "../../bytes/ascii.ts";
 import type { ChosenGroups, Forwarder, RoutingHost } from "../host.ts";
 import type { Account } from "../../model/account/account.ts";
 import type { Link, Subscription } from "../../model/link/link.ts";
 import type { Match } from "../../model/account/match.ts";
 import { IMPORTED_AS_REQUEST, IMPORTED_NOT, type Message } from "../../model/message.ts";
-import { copyBytes } from "../../model/flow/outbox.ts";
 import { traceDelivery } from "../../runtime/log/protocol-trace.ts";
-import {
-  appendPayload,
-  countOut,
-  LINE_ROOM,
-  MSG_AND_BLANK,
-  MIN_SLICE_SIZE,
-} from "../deliver/deliver-one.ts";
+import { appendPayload, countOut, LINE_ROOM, MSG_AND_BLANK } from "../deliver/deliver-one.ts";
 import { writeArguments } from "./server-frame.ts";
 import { isExported } from "./export-permissions.ts";
 import { deliverTracedToServer } from "../trace/deliver-traced.ts";

@@ -5,18 +5,13 @@
  * Rewrites nest, since one import may lead to another, so there is a reused view and buffer for
  * each depth. A large payload gets its own buffer, which all receivers reference.
  */
+import { FrameBuilder } from "../../protocol/frame-builder.ts";
+import { copyBytes, putBytes } from "../../bytes/put.ts";
 import { copyOf } from "../../bytes/ascii.ts";
-import { type BufferPool, Slab } from "../../bytes/buffer-pool.ts";
+import type { BufferPool } from "../../bytes/buffer-pool.ts";
 import type { OutputHost } from "../../runtime/host.ts";
-import { copyBytes } from "../../model/flow/outbox.ts";
 import type { ServiceExportSpec } from "../../model/account/exports.ts";
 import { IMPORTED_AS_ANSWER, IMPORTED_AS_REQUEST, Message } from "../../model/message.ts";
-
-/** Receivers reference payloads of at least this size instead of copying them. */
-const MIN_SLICE_SIZE = 32 * 1024;
-const FIRST_SIZE = 4096;
-/** Blanks, CRLF and the digits of two lengths. */
-const LINE_ROOM = 32;
 
 /** A subject as wire bytes, with its hash. */
 export interface SubjectBytes {
@@ -34,17 +29,14 @@ export const KEEP_REPLY: Uint8Array = new Uint8Array(0);
 
 class View {
   readonly message = new Message();
-  slab = new Slab(new Uint8Array(FIRST_SIZE));
+  readonly builder: FrameBuilder<Message>;
   /** The service that the message came through, as a request or as an answer. */
   offer: ServiceExportSpec | null = null;
   /** The message that this one was rewritten from. */
   source = this.message;
 
-  room(length: number): Slab {
-    if (length > this.slab.bytes.length) {
-      this.slab = new Slab(new Uint8Array(Math.max(length, 2 * this.slab.bytes.length)));
-    }
-    return this.slab;
+  constructor(pool: BufferPool) {
+    this.builder = new FrameBuilder(pool, this.message);
   }
 }
 
@@ -76,10 +68,9 @@ export class Rewriter {
     if (this.isFull) return this.#refuse();
     if (this.depth === 0) this.#first = m;
     let view = this.#views[this.depth];
-    if (view === undefined) this.#views.push((view = new View()));
+    if (view === undefined) this.#views.push((view = new View(this.#pool)));
     this.depth++;
-    const out = view.message;
-    layOut(this.#pool, view, m, subject, reply, header);
+    const out = layOut(view.builder, m, subject, reply, header);
     view.offer = offer;
     view.source = m;
     out.imported = offer === null ? m.imported : IMPORTED_AS_REQUEST;
@@ -87,6 +78,8 @@ export class Rewriter {
     out.isMetric = m.isMetric;
     out.isOfHub = m.isOfHub;
     out.isRoutedAnswer = m.isRoutedAnswer;
+    out.queues = m.queues;
+    out.identity = m.identity;
     out.requester = m.requester;
     out.wire = out.sentTo = out.subjectText = null;
     return out;
@@ -164,88 +157,22 @@ export class Rewriter {
 }
 
 function layOut(
-  pool: BufferPool,
-  view: View,
+  builder: FrameBuilder<Message>,
   m: Message,
   subject: SubjectBytes,
   reply: Uint8Array | null,
   header: Uint8Array | null,
-): void {
-  const o = view.message;
-  const kept = reply === KEEP_REPLY;
-  const replyLength = kept ? m.replyEnd - m.replyStart : reply === null ? 0 : reply.length;
+): Message {
+  const isKept = reply === KEEP_REPLY;
+  const replyLength = isKept ? m.replyEnd - m.replyStart : (reply?.length ?? 0);
   const headerLength = header === null ? m.headerLength : header.length;
-  const bodyStart = header === null ? m.payloadStart : m.payloadStart + m.headerLength;
   const size = m.size - m.headerLength + headerLength;
-  const room = subject.bytes.length + replyLength + size + LINE_ROOM;
-  let target: Slab;
-  if (size >= MIN_SLICE_SIZE) {
-    target = pool.fit(room);
-    o.slab = target;
-    o.owned = true;
-  } else {
-    target = view.room(room);
-    o.owned = false;
-  }
-  const out = target.bytes;
-  let at = put(out, 0, subject.bytes);
-  o.subjectStart = 0;
-  o.subjectEnd = at;
-  o.hash = subject.hash;
-  o.matchedIn = null;
-  out[at++] = 32;
-  o.restStart = at;
-  if (replyLength === 0) o.replyStart = o.replyEnd = 0;
-  else {
-    o.replyStart = at;
-    at = kept
-      ? copyBytes(target, at, m, m.replyStart, m.replyEnd)
-      : put(out, at, reply as Uint8Array);
-    o.replyEnd = at;
-    out[at++] = 32;
-  }
-  if (headerLength === 0) o.headerStart = o.headerEnd = 0;
-  else {
-    o.headerStart = at;
-    at = putNumber(out, at, headerLength);
-    o.headerEnd = at;
-    out[at++] = 32;
-  }
-  o.headerLength = headerLength;
-  o.sizeStart = at;
-  at = putNumber(out, at, size);
-  o.sizeEnd = at;
-  o.size = size;
-  out[at++] = 13;
-  out[at++] = 10;
-  o.payloadStart = at;
-  if (header !== null) at = put(out, at, header);
-  // This includes the payload's CRLF.
-  at = copyBytes(target, at, m, bodyStart, m.frameEnd);
-  o.frameEnd = at;
-  o.bytes = out;
-  o.view = target.view;
-  o.queues = m.queues;
-}
-
-function put(out: Uint8Array, at: number, bytes: Uint8Array): number {
-  const length = bytes.length;
-  if (length > 96) {
-    out.set(bytes, at);
-    return at + length;
-  }
-  for (let i = 0; i < length; i++) out[at++] = bytes[i] as number;
-  return at;
-}
-
-function putNumber(out: Uint8Array, at: number, n: number): number {
-  let digits = 1;
-  for (let power = 10; n >= power; power *= 10) digits++;
-  let rest = n;
-  for (let i = at + digits - 1; i >= at; i--) {
-    const next = (rest / 10) | 0;
-    out[i] = 48 + rest - next * 10;
-    rest = next;
-  }
-  return at + digits;
+  const slab = builder.begin(subject.bytes.length + replyLength, headerLength, size);
+  let at = builder.endSubject(putBytes(slab.bytes, 0, subject.bytes), subject.hash);
+  if (isKept) at = copyBytes(slab, at, m, m.replyStart, m.replyEnd);
+  else if (reply !== null) at = putBytes(slab.bytes, at, reply);
+  at = builder.endLine(at);
+  if (header !== null) at = putBytes(slab.bytes, at, header);
+  const start = header === null ? m.payloadStart : m.payloadStart + m.headerLength;
+  return builder.end(copyBytes(slab, at, m, start, m.payloadStart + m.size));
 }

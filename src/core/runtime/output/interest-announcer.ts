@@ -3,6 +3,7 @@
  * at the end of the call. In accounts with many leaf links, changes from other leaves are briefly
  * delayed and batched, so that a reconnect storm does not hold up handshakes.
  */
+import { copyBytes } from "../../bytes/put.ts";
 import { latin1ToUtf8 } from "../../bytes/ascii.ts";
 import type { Account } from "../../model/account/account.ts";
 import type { Millis } from "../../contract/contract.ts";
@@ -10,7 +11,6 @@ import { effort } from "../../contract/effort.ts";
 import type { OutputHost } from "../host.ts";
 import { failed } from "../failure.ts";
 import type { Link } from "../../model/link/link.ts";
-import { copyBytes } from "../../model/flow/outbox.ts";
 import {
   announcementLine,
   announcementText,

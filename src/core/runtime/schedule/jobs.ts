@@ -37,6 +37,11 @@ export class Jobs {
     return this.#start(this.#job(account, task, null, []));
   }
 
+  /** Like `add`, but runs no step now. */
+  enqueue(account: Account, task: Task): void {
+    this.#runner.enqueue(this.#job(account, task, null, []));
+  }
+
   /** Adds a task that a link caused. The link's input is held until the task has finished. */
   addFor(link: Link, task: Task): void {
     this.addInOrder(link, task, []);
@@ -61,9 +66,17 @@ export class Jobs {
     return false;
   }
 
+  /** The slice also ends with the turn, because the steps of features vary in cost. */
   runSlice(): void {
     this.#renewBudget();
-    this.#runner.runSlice(this.#budget);
+    const { world, now } = this.#engine;
+    const steps = this.#budget;
+    this.#runner.runSlice({
+      get isSpent() {
+        return steps.isSpent || world.isTurnOver?.(now) === true;
+      },
+      countStep: () => steps.countStep(),
+    });
   }
 
   #start(job: Job<Account>): boolean {

@@ -1,4 +1,5 @@
-/** Everything that the engine does later: timers, long jobs and input that waits for its turn. */
+/** Everything that the engine does later: timers, jobs, features' tasks and deferred input. */
+import { WorkQueue } from "./work-queue.ts";
 import type { Millis } from "../../contract/contract.ts";
 import { TimerQueue } from "../../contract/timer-queue.ts";
 import type { Link } from "../../model/link/link.ts";
@@ -11,6 +12,7 @@ import { MemoryBudget } from "../../contract/memory-budget.ts";
 export class Scheduler {
   readonly timers: TimerQueue;
   readonly jobs: Jobs;
+  readonly work: WorkQueue;
   readonly deferredInput: DeferredInput;
   /** The link whose input is being parsed. */
   current: Link | null = null;
@@ -19,6 +21,10 @@ export class Scheduler {
   constructor(host: OutputHost) {
     this.timers = new TimerQueue((name, error) => failed(host, null, `${name} timer`, error));
     this.jobs = new Jobs(host);
+    this.work = new WorkQueue({
+      isParsing: () => this.current !== null,
+      isTurnOver: () => host.world.isTurnOver?.(host.now) === true,
+    });
     this.deferredInput = new DeferredInput(
       new MemoryBudget(
         () => host.options.maxClosingPending,
@@ -29,7 +35,8 @@ export class Scheduler {
 
   /** When there is something to do next; null if never. */
   nextDeadline(now: Millis): Millis | null {
-    return this.deferredInput.isEmpty && this.jobs.isEmpty ? this.timers.next : now;
+    const isIdle = this.deferredInput.isEmpty && this.jobs.isEmpty && this.work.length === 0;
+    return isIdle ? this.timers.next : now;
   }
 
   /** Alternates jobs and deferred input, one time slice each. */

@@ -1,0 +1,76 @@
+/** HOT PATH. Writes into a buffer that has enough room. Each function returns the next free index. */
+
+/** Up to here a loop over bytes beats `set`. */
+const MAX_LOOP_COPY = 48;
+/** Up to here copying by words beats `set(subarray())`, which allocates a view (bench/copy.mjs). */
+const MAX_WORD_COPY = 192;
+
+/** Bytes with a view of the same memory, such as a `Slab` or the incoming frame. */
+export interface Source {
+  readonly bytes: Uint8Array;
+  readonly view: DataView;
+}
+
+/** Copies `source[start, end)` to `target` at `at`, by words. */
+export function copyBytes(
+  target: Source,
+  at: number,
+  source: Source,
+  start: number,
+  end: number,
+): number {
+  if (end - start > MAX_WORD_COPY) {
+    target.bytes.set(source.bytes.subarray(start, end), at);
+    return at + end - start;
+  }
+  const to = target.view;
+  const from = source.view;
+  let i = start;
+  for (const stop = end - 7; i < stop; i += 8) {
+    to.setInt32(at, from.getInt32(i, true), true);
+    to.setInt32(at + 4, from.getInt32(i + 4, true), true);
+    at += 8;
+  }
+  if (i < end - 3) {
+    to.setInt32(at, from.getInt32(i, true), true);
+    at += 4;
+    i += 4;
+  }
+  const out = target.bytes;
+  const bytes = source.bytes;
+  for (; i < end; i++) out[at++] = bytes[i] as number;
+  return at;
+}
+
+/** Like `copyBytes`, for arrays that have no view. */
+export function putBytes(
+  to: Uint8Array,
+  at: number,
+  from: Uint8Array,
+  start = 0,
+  end = from.length,
+): number {
+  const length = end - start;
+  if (length > MAX_LOOP_COPY) to.set(length === from.length ? from : from.subarray(start, end), at);
+  else for (let i = start, j = at; i < end; i++, j++) to[j] = from[i] as number;
+  return at + length;
+}
+
+/** Writes one byte per character. */
+export function putText(bytes: Uint8Array, at: number, text: string): number {
+  for (let i = 0; i < text.length; i++) bytes[at + i] = text.charCodeAt(i);
+  return at + text.length;
+}
+
+/** Writes an integer from 0 to 2^31 - 1 in decimal, padded with zeros to `width`. */
+export function putNumber(bytes: Uint8Array, at: number, value: number, width = 1): number {
+  let digits = 1;
+  for (let power = 10; value >= power; power *= 10) digits++;
+  const end = at + Math.max(digits, width);
+  for (let i = end - 1, rest = value | 0; i >= at; i--) {
+    const next = (rest / 10) | 0;
+    bytes[i] = 48 + rest - next * 10;
+    rest = next;
+  }
+  return end;
+}

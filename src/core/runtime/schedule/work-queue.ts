@@ -1,0 +1,83 @@
+/**
+ * The work of features that runs after input has been routed and before output is flushed, so that
+ * one write carries the answers to a whole chunk.
+ */
+
+/** The feature that a task belongs to. `run` does not throw. */
+interface Owner {
+  run(task: () => void): void;
+}
+
+interface Work {
+  readonly owner: Owner;
+  readonly task: () => void;
+}
+
+interface QueueHost {
+  isParsing(): boolean;
+  isTurnOver(): boolean;
+}
+
+export class WorkQueue {
+  /** Set by the driver. It must flush the engine soon, after the current call has returned. */
+  wake = (): void => {};
+  /** Whether `wake` was called and no flush has followed. */
+  isFlushDue = false;
+  /** The number of features whose code is on the stack. Tasks wait until it is 0. */
+  running = 0;
+  isDraining = false;
+  readonly #host: QueueHost;
+  #queued: Work[] = [];
+  #recurring: readonly Work[] = [];
+
+  constructor(host: QueueHost) {
+    this.#host = host;
+  }
+
+  get length(): number {
+    return this.#queued.length;
+  }
+
+  add(owner: Owner, task: () => void): void {
+    this.#queued.push({ owner, task });
+    this.requestFlush();
+  }
+
+  /** Adds a task that runs before every flush, after the queued ones. */
+  addRecurring(owner: Owner, task: () => void): void {
+    this.#recurring = [...this.#recurring, { owner, task }];
+  }
+
+  removeRecurring(owner: Owner): void {
+    this.#recurring = this.#recurring.filter((work) => work.owner !== owner);
+  }
+
+  /** Makes sure that a flush follows, also outside an engine call, such as after a disk write. */
+  requestFlush(): void {
+    if (this.isFlushDue || this.isDraining || this.#host.isParsing()) return;
+    this.isFlushDue = true;
+    this.wake();
+  }
+
+  /** Runs the tasks and those that they add, for one turn at most. */
+  drain(): void {
+    if (this.running > 0) return;
+    this.isFlushDue = false;
+    if (this.#queued.length + this.#recurring.length === 0 || this.#host.isParsing()) return;
+    this.isDraining = true;
+    do {
+      while (this.#queued.length > 0) {
+        const batch = this.#queued;
+        this.#queued = [];
+        for (const { owner, task } of batch) owner.run(task);
+        if (!this.#mayContinue) break;
+      }
+      for (const { owner, task } of this.#recurring) owner.run(task);
+    } while (this.#mayContinue);
+    this.isDraining = false;
+  }
+
+  get #mayContinue(): boolean {
+    return this.#queued.length > 0 && !this.#host.isTurnOver();
+  }
+}
