@@ -28,8 +28,6 @@ import { RetainedMessages } from "./store/retained.ts";
 import { NO_PROGRESS, parseRecord, type SessionRecord } from "./store/session-record.ts";
 import { MESSAGES, SESSIONS, Store, type Waiter, writeError } from "./store/store.ts";
 
-/** After a takeover, another connection with the identifier is held this long and then closed. */
-export const TAKEOVER_PAUSE: Millis = 1000;
 const RESYNC_RETRY: Millis = 1000;
 /** The memory for one account's delayed wills. Above it, the oldest are published early. */
 const MAX_WILL_BYTES = 32 * 1024 * 1024;
@@ -39,7 +37,7 @@ const WILL_OVERHEAD = 512;
 export interface Holder {
   readonly link: Link;
   readonly session: Session | null;
-  /** Closes the connection without its will. `isRemote`: the session moved to another server. */
+  /** Closes the connection. `isRemote`: the session moved to another server. */
   takenOver(isRemote: boolean): void;
   storeFailed(error: unknown): void;
 }
@@ -65,7 +63,6 @@ export class AccountBroker implements Waiter {
   /** All by session key. */
   readonly holders = new Map<string, Holder>();
   readonly #turns = new Map<string, (() => void)[]>();
-  readonly #takeovers = new Map<string, Millis>();
   readonly #wills = new Map<string, Pending>();
   readonly #expiries = new Map<string, Timer>();
   /** Marks this server's takeover notices. */
@@ -129,19 +126,10 @@ export class AccountBroker implements Waiter {
     }
   }
 
-  /** Closes the connection that holds the identifier. Returns false if it was just taken over. */
-  claim(key: string, holder: Holder): boolean {
-    const { now } = this.context.engine;
-    for (const [oldest, at] of this.#takeovers) {
-      if (at + TAKEOVER_PAUSE > now) break;
-      this.#takeovers.delete(oldest);
-    }
-    if (this.#takeovers.has(key)) return false;
-    const old = this.holders.get(key);
-    if (old !== undefined) this.#takeovers.set(key, now);
-    old?.takenOver(false);
+  /** Gives the identifier to a connection, and closes the one that held it. */
+  claim(key: string, holder: Holder): void {
+    this.holders.get(key)?.takenOver(false);
     this.holders.set(key, holder);
-    return true;
   }
 
   /** Returns the session that a connection continues, or erases it and returns null. */

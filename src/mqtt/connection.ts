@@ -20,15 +20,17 @@ import {
   type Timer,
   traceOperation,
 } from "../core/index.ts";
-import { type AccountBroker, type Holder, keyOf, TAKEOVER_PAUSE } from "./account-broker.ts";
+import { type AccountBroker, type Holder, keyOf } from "./account-broker.ts";
 import type { Context } from "./host.ts";
 import { propertyLines } from "./messages/headers.ts";
 import { authorOf, type HeldMessage, PLAIN_HEADER_SIZE } from "./messages/publisher.ts";
+import { topicOfSubject } from "./messages/topic.ts";
 import * as codes from "./packets/codes.ts";
-import { CONNACK_311, PacketError, REASON, REASON_OF_STATE, violation } from "./packets/codes.ts";
-import { type Connect, readConnect, readVersion, type Will } from "./packets/connect.ts";
+import { CONNACK_311, malformed, PacketError, REASON, REASON_OF_STATE, violation } from "./packets/codes.ts";
+import { type Connect, type Level, readConnect, readVersion, type Will } from "./packets/connect.ts";
+import { OversizedPacket, quoted, tooLarge } from "./packets/oversized.ts";
 import { PROPERTY } from "./packets/properties.ts";
-import type { Reader } from "./packets/reader.ts";
+import type { PacketReader } from "./packets/reader.ts";
 import {
   checkFlags,
   PACKET_NAMES,
@@ -48,10 +50,12 @@ const MAX_CONNECT = 96 * 1024;
 /** A packet may exceed `max_payload` by a topic and a packet identifier. */
 const MAX_OVERHEAD = 2 + codes.MAX_STRING + 2;
 const KEEP_ALIVE_MILLIS = 1500;
+/** How long the close for an oversized PUBLISH waits for the topic, which the log names. */
+const TOPIC_TIMEOUT = 200;
 
 /** The maximum packet size for MQTT 5. The NATS header counts against `max_payload` too. */
 const maxPacketOf = ({ maxPayload }: Link): number =>
-  maxPayload > 0 ? Math.max(1, maxPayload - PLAIN_HEADER_SIZE) : Infinity;
+  maxPayload >= 0 ? Math.max(1, maxPayload - PLAIN_HEADER_SIZE) : Infinity;
 
 export interface ConnectionHost extends Context {
   readonly splitter: Splitter;
@@ -62,6 +66,7 @@ export class Connection implements LinkCodec, PacketHandler, Holder {
   readonly link: Link;
   clientId: Latin1 = "";
   isV5 = false;
+  isBridge = false;
   receiveMaximum: number = codes.MAX_PACKET_ID;
   maxPacketSize = Infinity;
   /** Null until CONNACK has been sent. */
@@ -71,9 +76,12 @@ export class Connection implements LinkCodec, PacketHandler, Holder {
   #connect: Connect | null = null;
   #account: AccountBroker | null = null;
   #key = "";
+  #level: Level = 4;
+  #oversized: OversizedPacket | null = null;
   #will: Will | null = null;
   #incoming: Incoming | null = null;
-  #keepAlive: Timer | null = null;
+  /** Closes the connection: for its keep-alive, or after an oversized packet. */
+  #timeout: Timer | null = null;
   /** Why the connection is closed, if the link's closed state does not say. */
   #error: PacketError | null = null;
   #hasMoved = false;
@@ -92,15 +100,21 @@ export class Connection implements LinkCodec, PacketHandler, Holder {
     return this.#host.host.settings.authTimeout;
   }
 
+  get isDiscarding(): boolean {
+    return this.#oversized !== null;
+  }
+
   parse(chunk: Uint8Array): number {
     try {
-      return this.#host.splitter.split(this, chunk);
+      const at = this.isDiscarding ? 0 : this.#host.splitter.split(this, chunk);
+      const oversized = this.#oversized;
+      if (oversized === null) return at;
+      if (oversized.read(chunk, at)) this.#fail(oversized.error(this.link.maxPayload));
     } catch (error) {
       if (!(error instanceof PacketError)) throw error;
-      const isTooLarge = error.reason === REASON.tooLarge;
-      this.#fail(error, isTooLarge ? "Maximum Message Payload Exceeded" : "Protocol Violation");
-      return chunk.length;
+      this.#fail(error);
     }
+    return chunk.length;
   }
 
   deliver(source: Link | null, m: Message, sub: Subscription): number {
@@ -110,14 +124,13 @@ export class Connection implements LinkCodec, PacketHandler, Holder {
   checkHeader(first: number, length: number): void {
     const { link } = this;
     if (this.session !== null) {
-      if (link.maxPayload >= 0 && length > link.maxPayload + MAX_OVERHEAD)
-        throw new PacketError(
-          REASON.tooLarge,
-          `maximum payload exceeded: ${length} vs ${link.maxPayload}`,
-        );
-      if (first >> 4 !== codes.PUBLISH) checkFlags(first);
-      else if (this.isV5 && 1 + varintSize(length) + length > maxPacketOf(link))
-        throw new PacketError(REASON.tooLarge, `packet exceeds ${maxPacketOf(link)} bytes`);
+      const type = first >> 4;
+      if (type !== codes.PUBLISH) checkFlags(first, this.#level);
+      const isOversized =
+        this.isV5 && type === codes.PUBLISH
+          ? 1 + varintSize(length) + length > maxPacketOf(link)
+          : link.maxPayload >= 0 && length > link.maxPayload + MAX_OVERHEAD;
+      if (isOversized) this.#discard(type, 1 + varintSize(length) + length + PLAIN_HEADER_SIZE);
       return;
     }
     if (first !== codes.CONNECT << 4) throw violation("the first packet should be a CONNECT");
@@ -127,12 +140,14 @@ export class Connection implements LinkCodec, PacketHandler, Holder {
     this.#host.engine.limits.preAuth.chargeLogin(link);
   }
 
-  packet(first: number, reader: Reader): void {
+  packet(first: number, reader: PacketReader): void {
     const { session, link } = this;
     const { engine } = this.#host;
     const type = first >> 4;
     if (engine.options.trace)
       traceOperation(engine, link, "<<-", `${PACKET_NAMES[type]} size=${reader.end - reader.at}`);
+    if (session === null) this.#readVersion(reader);
+    if (reader.isPadded && this.isV5) throw malformed("padded remaining length");
     if (session === null) this.#logIn(reader);
     else if (type === codes.PUBLISH) this.#incomingOf(session).publish(first & 15, reader);
     else if (type <= codes.PUBCOMP) this.#acknowledgement(session, type, reader);
@@ -150,7 +165,7 @@ export class Connection implements LinkCodec, PacketHandler, Holder {
 
   closing(state: ClosedState): void {
     this.#sendReason(state);
-    this.#keepAlive?.cancel();
+    this.#timeout?.cancel();
     this.#connect = this.#incoming = null;
     const { session } = this;
     const account = this.#account;
@@ -166,19 +181,19 @@ export class Connection implements LinkCodec, PacketHandler, Holder {
   }
 
   takenOver(isRemote: boolean): void {
-    // MQTT 5 treats a takeover like any other disconnect. The will delay covers a reconnect.
-    if (!this.isV5 || (isRemote && this.#will?.properties.numbers.has(PROPERTY.willDelay) === true))
-      this.#will = null;
+    // The will is due as at any other disconnect. Only the session's new server could cancel a
+    // delayed one, so it is cancelled here.
+    if (isRemote && this.#willDelay(this.session) > 0) this.#will = null;
     this.#hasMoved = isRemote;
     const { engine } = this.#host;
-    engine.log("warn", this.link, "Closing because a new connection has the same client ID");
+    engine.log("warn", this.link, `Closing because a new connection has the same client ID ${quoted(this.clientId)}`);
     engine.close(this.link, "Duplicate Client ID");
   }
 
   storeFailed(error: unknown): void {
     const reason = error instanceof StoreFull ? REASON.quota : REASON.unavailable;
     const failure = new PacketError(reason, `MQTT store: ${messageOf(error)}`);
-    this.#host.port.defer(() => this.#fail(failure, "Protocol Violation"));
+    this.#host.port.defer(() => this.#fail(failure));
   }
 
   /** Runs a procedure, and reads no further packet until it ends. */
@@ -195,10 +210,25 @@ export class Connection implements LinkCodec, PacketHandler, Holder {
     return (this.#incoming ??= new Incoming(this.#account as AccountBroker, this, session));
   }
 
-  #logIn(reader: Reader): void {
+  #discard(type: number, size: number): void {
+    const { scheduler, now } = this.#host.engine;
+    const packet = (this.#oversized = new OversizedPacket(type, size));
+    const fail = (): void => this.#fail(packet.error(this.link.maxPayload));
+    this.#timeout?.cancel();
+    this.#timeout = scheduler.timers.create("MQTT oversized packet", fail);
+    this.#timeout.set(now + TOPIC_TIMEOUT);
+  }
+
+  #readVersion(reader: PacketReader): void {
+    const { level, isBridge } = readVersion(reader);
+    this.#level = level;
+    this.isV5 = level === 5;
+    this.isBridge = isBridge;
+  }
+
+  #logIn(reader: PacketReader): void {
     const { engine, host } = this.#host;
-    this.isV5 = readVersion(reader);
-    const connect = (this.#connect = readConnect(reader, this.isV5));
+    const connect = (this.#connect = readConnect(reader, this.#level));
     if (connect.will?.qos === 2 && host.settings.rejectQos2Publish)
       throw new PacketError(REASON.unsupportedQos, "server does not accept QoS2 for Will messages");
     this.clientId = connect.clientId || (this.#host.randomName() as Latin1);
@@ -214,19 +244,12 @@ export class Connection implements LinkCodec, PacketHandler, Holder {
 
   *#start(account: AccountBroker, connect: Connect): Procedure {
     if (!isOpen(this.link)) return;
-    if (connect.will !== null && !this.#fits(account, connect.will)) {
-      const error = new PacketError(REASON.tooLarge, "the Will message exceeds max_payload");
-      return this.#fail(error, "Maximum Message Payload Exceeded");
-    }
-    if (account.claim(this.#key, this)) {
-      // The disconnect of the connection that was taken over gets its turn first.
-      yield (resume) => resume();
-      yield* account.inTurn(this.#key, this.#openSession(account, connect));
-      return;
-    }
-    yield* this.#host.port.sleep(TAKEOVER_PAUSE);
-    this.#error = new PacketError(REASON.unavailable, "the client ID was just taken over");
-    this.#host.engine.close(this.link, "Duplicate Client ID");
+    const error = connect.will === null ? null : this.#sizeError(account, connect.will);
+    if (error !== null) return this.#fail(error);
+    account.claim(this.#key, this);
+    // The disconnect of the connection that was taken over gets its turn first.
+    yield (resume) => resume();
+    yield* account.inTurn(this.#key, this.#openSession(account, connect));
   }
 
   *#openSession(account: AccountBroker, connect: Connect): Procedure {
@@ -254,7 +277,9 @@ export class Connection implements LinkCodec, PacketHandler, Holder {
     if (connect.clientId === "")
       properties += byte(PROPERTY.assignedClientId) + field(this.clientId);
     const rest = this.isV5 ? varint(properties.length) + properties : "";
-    sendPacket(engine, this.link, codes.CONNACK, byte(session.isPresent ? 1 : 0) + byte(0) + rest);
+    // MQTT 3.1 has no Session Present flag.
+    const flags = session.isPresent && this.#level > 3 ? 1 : 0;
+    sendPacket(engine, this.link, codes.CONNACK, byte(flags) + byte(0) + rest);
   }
 
   #watchKeepAlive(limit: number): void {
@@ -269,21 +294,23 @@ export class Connection implements LinkCodec, PacketHandler, Holder {
       engine.close(link, "Stale Connection");
     });
     timer.set(engine.now + limit);
-    this.#keepAlive = timer;
+    this.#timeout = timer;
   }
 
-  #acknowledgement(session: Session, type: number, reader: Reader): void {
+  #acknowledgement(session: Session, type: number, reader: PacketReader): void {
     const id = reader.packetId();
-    const isRefusal = readAck(reader, this.isV5) >= REASON.unspecified;
+    const isRefusal = readAck(reader, type, this.isV5) >= REASON.unspecified;
     if (type === codes.PUBREL) return this.#incomingOf(session).release(id);
     const { outgoing } = session.deliveries;
+    if (!outgoing.accepts(type, id))
+      throw violation(`${PACKET_NAMES[type]} is the wrong acknowledgement for packet ${id}`);
     if (type === codes.PUBACK) outgoing.acknowledged(id, 1);
     else if (type === codes.PUBREC && isRefusal) outgoing.acknowledged(id, 2);
     else if (type === codes.PUBREC) outgoing.received(id);
     else if (outgoing.completed(id)) session.saveSoon(() => {});
   }
 
-  #request(session: Session, type: number, reader: Reader): void {
+  #request(session: Session, type: number, reader: PacketReader): void {
     const { engine } = this.#host;
     const { link, isV5 } = this;
     link.lastActivity = engine.now;
@@ -335,12 +362,14 @@ export class Connection implements LinkCodec, PacketHandler, Holder {
     if (isOpen(this.link)) sendPacket(this.#host.engine, this.link, type, body);
   }
 
-  #fail(error: PacketError, state: ClosedState): void {
+  #fail(error: PacketError): void {
     const { engine } = this.#host;
     if (!isOpen(this.link)) return;
     this.#error = error;
-    engine.log("error", this.link, error.message);
-    engine.close(this.link, state);
+    const client = this.clientId === "" ? "" : ` (client ID ${quoted(this.clientId)})`;
+    engine.log("error", this.link, error.message + client);
+    const isTooLarge = error.reason === REASON.tooLarge;
+    engine.close(this.link, isTooLarge ? "Maximum Message Payload Exceeded" : "Protocol Violation");
   }
 
   /** Sends the CONNACK or DISCONNECT that tells the client why it is closed, if there is one. */
@@ -352,15 +381,20 @@ export class Connection implements LinkCodec, PacketHandler, Holder {
     if (this.session === null) {
       const isOfDisconnect = [REASON.shuttingDown, REASON.takenOver].some((one) => one === reason);
       const code5 = isOfDisconnect ? REASON.unavailable : reason;
-      const code = this.isV5 ? code5 : (this.#error?.code311 ?? CONNACK_311.get(reason));
+      const code = this.isV5 ? code5 : CONNACK_311.get(reason);
       if (code !== undefined)
         sendPacket(engine, this.link, codes.CONNACK, uint16(code) + (this.isV5 ? varint(0) : ""));
     } else if (this.isV5) {
       // Two codes are defined for CONNACK only.
       if (reason === REASON.badLogin) reason = REASON.notAuthorized;
       if (reason === REASON.unavailable) reason = REASON.implementationError;
-      sendPacket(engine, this.link, codes.DISCONNECT, byte(reason) + varint(0));
+      sendPacket(engine, this.link, codes.DISCONNECT, byte(reason));
     }
+  }
+
+  #willDelay(session: Session | null): number {
+    const seconds = this.#will?.properties.numbers.get(PROPERTY.willDelay) ?? 0;
+    return Math.min(seconds, session?.expiry ?? 0) * 1000;
   }
 
   #sendWill(account: AccountBroker, session: Session, will: Will): void {
@@ -369,10 +403,7 @@ export class Connection implements LinkCodec, PacketHandler, Holder {
     const subject = account.publisher.admit(link, will.subject);
     if (subject === null || subject === "") return;
     const author = authorOf(link);
-    const delay = Math.min(will.properties.numbers.get(PROPERTY.willDelay) ?? 0, session.expiry);
-    account.publishWill(session.key, delay * 1000, identityOf(link), () =>
-      this.#messageOf(will, subject, author),
-    );
+    account.publishWill(session.key, this.#willDelay(session), identityOf(link), () => this.#messageOf(will, subject, author));
   }
 
   #messageOf({ qos, retain, ...will }: Will, subject: Latin1, author: string): HeldMessage {
@@ -383,10 +414,13 @@ export class Connection implements LinkCodec, PacketHandler, Holder {
     return { subject, payload, qos, retain, author, lines, storeLines: "", reply: "" };
   }
 
-  #fits({ publisher }: AccountBroker, will: Will): boolean {
+  #sizeError({ publisher }: AccountBroker, will: Will): PacketError | null {
     const message = this.#messageOf(will, will.subject, authorOf(this.link));
     this.#host.frames.setSubject(will.subject);
-    return !isBeyond(this.link.maxPayload, publisher.sizeOf(message, message.payload.length));
+    const size = publisher.sizeOf(message, message.payload.length);
+    const { maxPayload } = this.link;
+    if (!isBeyond(maxPayload, size)) return null;
+    return tooLarge("the Will message", topicOfSubject(will.subject) ?? "", size, maxPayload);
   }
 
   /** Stores a persistent session after the disconnect, and erases any other. */

@@ -81,13 +81,10 @@ export const REASON_OF_STATE: Readonly<Partial<Record<ClosedState, number>>> = {
 /** A packet that ends the connection. The input loop catches it and sends `reason`. */
 export class PacketError extends Error {
   readonly reason: number;
-  /** Replaces the MQTT 3.1.1 code that `CONNACK_311` gives for the reason. */
-  readonly code311: number | undefined;
 
-  constructor(reason: number, text: string, code311?: number) {
+  constructor(reason: number, text: string) {
     super(text);
     this.reason = reason;
-    this.code311 = code311;
   }
 }
 

@@ -1,9 +1,9 @@
 /** Reads and checks a CONNECT packet. */
-import { goQuote, type Latin1, latin1Bytes } from "../../core/index.ts";
+import type { Latin1 } from "../../core/index.ts";
 import { responseSubjectOf, subjectOfTopic } from "../messages/topic.ts";
 import { malformed, MAX_PACKET_ID, PacketError, REASON, violation } from "./codes.ts";
 import { NO_PROPERTIES, type Properties, PROPERTY, readProperties } from "./properties.ts";
-import { isMqttText, type Reader } from "./reader.ts";
+import type { PacketReader } from "./reader.ts";
 
 /** The session expiry interval of a session that never expires. */
 export const NEVER = 0xffffffff;
@@ -14,7 +14,8 @@ const WILL = 4;
 const WILL_RETAIN = 32;
 const PASSWORD = 64;
 const USER = 128;
-const BAD_USER_311 = 4;
+/** A Mosquitto bridge sets this bit of the protocol level. */
+const BRIDGE = 128;
 
 export interface Will {
   readonly subject: Latin1;
@@ -38,19 +39,24 @@ export interface Connect {
   readonly password: Latin1;
 }
 
-/** Reads the protocol name and level. Returns whether the level is 5. */
-export function readVersion(reader: Reader): boolean {
+/** The protocol level: 3 is MQTT 3.1, and 4 is MQTT 3.1.1. */
+export type Level = 3 | 4 | 5;
+
+/** Reads the protocol name and level. */
+export function readVersion(reader: PacketReader): { level: Level; isBridge: boolean } {
   const name = reader.binary();
-  if (name === "MQIsdp") throw malformed(`older protocol "MQIsdp" not supported`);
-  if (name !== "MQTT") throw malformed(`expected connect packet with protocol name "MQTT"`);
-  const level = reader.byte();
-  if (level !== 4 && level !== 5)
-    throw new PacketError(REASON.unsupportedVersion, `unacceptable protocol version of ${level}`);
-  return level === 5;
+  if (name !== "MQTT" && name !== "MQIsdp")
+    throw malformed(`expected connect packet with protocol name "MQTT" or "MQIsdp"`);
+  const given = reader.byte();
+  const level = given & ~BRIDGE;
+  if ((level === 3 || level === 4 || level === 5) && (level === 3) === (name === "MQIsdp"))
+    return { level, isBridge: given !== level && level !== 5 };
+  throw new PacketError(REASON.unsupportedVersion, `unacceptable protocol version of ${given}`);
 }
 
 /** Reads what follows the protocol level. */
-export function readConnect(reader: Reader, isV5: boolean): Connect {
+export function readConnect(reader: PacketReader, level: Level): Connect {
+  const isV5 = level === 5;
   const flags = reader.byte();
   checkFlags(flags, isV5);
   const cleanStart = (flags & CLEAN) !== 0;
@@ -59,20 +65,18 @@ export function readConnect(reader: Reader, isV5: boolean): Connect {
   if (texts.has(PROPERTY.authMethod))
     throw new PacketError(REASON.badAuthMethod, "enhanced authentication is not supported");
   if (texts.has(PROPERTY.authData)) throw violation("authentication data without a method");
-  const clientId = reader.binary();
+  const clientId = reader.text("client ID");
+  if (clientId === "" && level === 3)
+    throw new PacketError(REASON.badClientId, "MQTT 3.1 requires a client ID");
   if (clientId === "" && !cleanStart && !isV5) {
     const text = "when client ID is empty, clean session flag must be set to 1";
     throw new PacketError(REASON.badClientId, text);
   }
-  if (!isText(clientId) || /[ \t\r\n\f.*>]/.test(clientId)) {
-    const shown = goQuote(clientId.slice(0, 64) as Latin1);
-    throw new PacketError(REASON.badClientId, `invalid character in client ID ${shown}`);
-  }
   const will = (flags & WILL) === 0 ? null : readWill(reader, flags, isV5);
-  const user = (flags & USER) === 0 ? "" : reader.binary();
-  if ((flags & USER) !== 0 && (user === "" || !isText(user)))
-    throw new PacketError(REASON.badLogin, "empty or invalid user name", BAD_USER_311);
-  const password = (flags & PASSWORD) === 0 ? "" : reader.binary();
+  // MQTT 3.1 lets the packet end before the fields that these flags announce.
+  const has = (flag: number): boolean => (flags & flag) !== 0 && (level > 3 || reader.hasMore);
+  const user = has(USER) ? reader.text("user name") : "";
+  const password = has(PASSWORD) ? reader.binary() : "";
   reader.expectEnd();
   return {
     clientId,
@@ -87,7 +91,6 @@ export function readConnect(reader: Reader, isV5: boolean): Connect {
   };
 }
 
-const isText = (text: Latin1): boolean => isMqttText(latin1Bytes(text), 0, text.length);
 const willQos = (flags: number): number => (flags >> 3) & 3;
 
 function checkFlags(flags: number, isV5: boolean): void {
@@ -99,7 +102,7 @@ function checkFlags(flags: number, isV5: boolean): void {
     throw malformed("password flag set but username flag is not");
 }
 
-function readWill(reader: Reader, flags: number, isV5: boolean): Will {
+function readWill(reader: PacketReader, flags: number, isV5: boolean): Will {
   const properties = isV5 ? readProperties(reader, "will") : NO_PROPERTIES;
   // Checks the response topic now, while the client can still be told.
   responseSubjectOf(properties);

@@ -1,7 +1,7 @@
 /** Reads the properties of MQTT 5 packets. */
 import type { Latin1 } from "../../core/index.ts";
 import { malformed, violation } from "./codes.ts";
-import type { Reader } from "./reader.ts";
+import type { PacketReader } from "./reader.ts";
 
 export const PROPERTY = {
   payloadFormat: 0x01,
@@ -67,7 +67,7 @@ export interface Properties {
 
 export const NO_PROPERTIES: Properties = { numbers: new Map(), texts: new Map(), user: [] };
 
-export function readProperties(reader: Reader, place: Place): Properties {
+export function readProperties(reader: PacketReader, place: Place): Properties {
   const length = reader.varint();
   if (length === 0) return NO_PROPERTIES;
   const packetEnd = reader.end;

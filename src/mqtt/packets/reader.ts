@@ -2,11 +2,13 @@
 import { latin1, type Latin1 } from "../../core/index.ts";
 import { malformed } from "./codes.ts";
 
-export class Reader {
+export class PacketReader {
   bytes: Uint8Array = new Uint8Array(0);
   view: DataView = new DataView(this.bytes.buffer);
   at = 0;
   end = 0;
+  /** Whether the packet's remaining length has more bytes than it needs, which MQTT 5 forbids. */
+  isPadded = false;
 
   use(bytes: Uint8Array): void {
     this.bytes = bytes;
@@ -44,6 +46,7 @@ export class Reader {
     for (let shift = 0; shift < 28; shift += 7) {
       const byte = this.byte();
       value |= (byte & 127) << shift;
+      if (byte === 0 && shift > 0) throw malformed("padded variable int");
       if (byte < 128) return value;
     }
     throw malformed("malformed variable int");

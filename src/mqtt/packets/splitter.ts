@@ -4,7 +4,7 @@
  */
 import type { Engine, Link } from "../../core/index.ts";
 import { malformed } from "./codes.ts";
-import { Reader } from "./reader.ts";
+import { PacketReader } from "./reader.ts";
 
 /** Packets between two checks of the time slice. */
 const CHECK_INTERVAL = 64;
@@ -12,20 +12,24 @@ const MAX_FIXED_HEADER = 5;
 
 export interface PacketHandler {
   readonly link: Link;
-  /** Checks a fixed header before the body is buffered. Throws a `PacketError` to refuse it. */
+  /**
+   * Checks a fixed header before the body is buffered. Throws a `PacketError` to refuse it. If it
+   * sets `isDiscarding` instead, the splitter stops at the start of the body.
+   */
   checkHeader(first: number, length: number): void;
-  packet(first: number, reader: Reader): void;
+  readonly isDiscarding: boolean;
+  packet(first: number, reader: PacketReader): void;
 }
 
 export class Splitter {
   readonly #engine: Engine;
-  readonly #reader = new Reader();
+  readonly #reader = new PacketReader();
 
   constructor(engine: Engine) {
     this.#engine = engine;
   }
 
-  /** Returns the bytes consumed. Some remain only if the link has closed or has to wait. */
+  /** Returns the bytes consumed. Some remain if the link has closed, waits or is discarding. */
   split(handler: PacketHandler, chunk: Uint8Array): number {
     const { link } = handler;
     const { parse } = link;
@@ -42,9 +46,9 @@ export class Splitter {
       parse.carry = null;
       parse.length = parse.need = 0;
     }
-    if (at === chunk.length || isStopped(link)) return at;
+    if (at === chunk.length || isStopped(link) || handler.isDiscarding) return at;
     at = this.#packets(handler, chunk, at, chunk.length);
-    if (at === chunk.length || isStopped(link)) return at;
+    if (at === chunk.length || isStopped(link) || handler.isDiscarding) return at;
     this.#keep(link, chunk, at, chunk.length);
     return chunk.length;
   }
@@ -65,10 +69,12 @@ export class Splitter {
       }
       const first = bytes[at] as number;
       handler.checkHeader(first, length);
+      if (handler.isDiscarding) return body;
       if (body + length > end) {
         link.parse.need = body + length - at;
         return at;
       }
+      reader.isPadded = body - at > 2 && bytes[body - 1] === 0;
       reader.at = body;
       reader.end = at = body + length;
       handler.packet(first, reader);

@@ -14,7 +14,7 @@ import type { AccountBroker } from "../account-broker.ts";
 import { Range } from "../messages/frames.ts";
 import { propertyLines } from "../messages/headers.ts";
 import { authorOf, type HeldMessage, type Publication } from "../messages/publisher.ts";
-import { responseSubjectOf } from "../messages/topic.ts";
+import { responseSubjectOf, topicOfSubject } from "../messages/topic.ts";
 import {
   DUP,
   malformed,
@@ -26,8 +26,9 @@ import {
   RETAIN,
   violation,
 } from "../packets/codes.ts";
+import { tooLarge } from "../packets/oversized.ts";
 import { NO_PROPERTIES, type Properties, PROPERTY, readProperties } from "../packets/properties.ts";
-import { isMqttText, type Reader } from "../packets/reader.ts";
+import { isMqttText, type PacketReader } from "../packets/reader.ts";
 import { heldHeader, heldMessageOf } from "../store/held-message.ts";
 import { SESSIONS, writeError } from "../store/store.ts";
 import { type Ack, type AckClient, Acks } from "./acks.ts";
@@ -71,7 +72,7 @@ export class Incoming {
     this.#acks = new Acks(account.context, client);
   }
 
-  publish(flags: number, reader: Reader): void {
+  publish(flags: number, reader: PacketReader): void {
     const { engine, host } = this.#account.context;
     const { link, isV5 } = this.#client;
     const qos = (flags >> 1) & 3;
@@ -87,11 +88,10 @@ export class Incoming {
     const message = this.#describe(qos, (flags & RETAIN) !== 0, properties);
     const { publisher } = this.#account;
     const size = publisher.sizeOf(message, payload.length);
-    if (isBeyond(link.maxPayload, size))
-      throw new PacketError(
-        REASON.tooLarge,
-        `maximum payload exceeded: ${size} vs ${link.maxPayload}`,
-      );
+    if (isBeyond(link.maxPayload, size)) {
+      const topic = topicOfSubject(this.#account.context.frames.subjectText) ?? "";
+      throw tooLarge("PUBLISH", topic, size, link.maxPayload);
+    }
     link.inMsgs++;
     link.inBytes += payload.length;
     link.lastActivity = engine.now;

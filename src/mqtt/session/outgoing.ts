@@ -9,7 +9,7 @@ import { countOut, type Latin1, latin1ToUtf8, type Millis, type Timer } from "..
 import { Fifo } from "../fifo.ts";
 import type { Context } from "../host.ts";
 import type { KeptPacket, Recipient } from "../messages/publish-encoder.ts";
-import { DUP, MAX_PACKET_ID, PUBREL, REASON } from "../packets/codes.ts";
+import { DUP, MAX_PACKET_ID, PUBACK, PUBCOMP, PUBREL, REASON } from "../packets/codes.ts";
 import { sendAck } from "../packets/writer.ts";
 import type { Receipt } from "../store/feed.ts";
 import type { Progress } from "../store/session-record.ts";
@@ -88,6 +88,13 @@ export class Outgoing {
     const delivery = new Delivery(null, 2, null);
     delivery.id = id;
     this.#transmit(delivery);
+  }
+
+  /** Whether an acknowledgement fits its delivery. One for an unknown identifier is harmless. */
+  accepts(type: number, id: number): boolean {
+    const delivery = this.#inFlight.get(id);
+    if (delivery === undefined) return true;
+    return type === PUBCOMP ? delivery.packet === null : (type === PUBACK) === (delivery.qos === 1);
   }
 
   /** Handles PUBACK, and a PUBREC that refuses the message. */

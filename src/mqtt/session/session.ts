@@ -24,7 +24,7 @@ import type { RetainedMessages } from "../store/retained.ts";
 import { RECORD_VERSION, type SessionRecord } from "../store/session-record.ts";
 import { MESSAGES, NANOS_PER_MILLI, type Store } from "../store/store.ts";
 import { Deliveries } from "./deliveries.ts";
-import { Filter, NO_LOCAL, retainHandling } from "./filter.ts";
+import { Filter, NO_LOCAL, RETAIN_AS_PUBLISHED, retainHandling } from "./filter.ts";
 import type { OutgoingClient } from "./outgoing.ts";
 import { Share } from "./share.ts";
 
@@ -35,6 +35,8 @@ const READ_AHEAD = 256;
 
 export interface SessionClient extends OutgoingClient {
   readonly clientId: Latin1;
+  /** A bridge does not get its own messages back, and gets the retain flag as it was published. */
+  readonly isBridge: boolean;
   /** Closes the connection because the store failed. */
   storeFailed(error: unknown): void;
 }
@@ -154,7 +156,8 @@ export class Session implements FeedReader {
       const filter = this.#filterFor(text);
       if (typeof filter === "number") return filter;
       const qos = Math.min(options & 3, downgradeQos2Subscribe || filter.queue !== "" ? 1 : 2);
-      const granted = (options & ~3) | qos;
+      const isBridged = this.#client.isBridge && filter.queue === "";
+      const granted = (isBridged ? NO_LOCAL | RETAIN_AS_PUBLISHED : options & ~3) | qos;
       wanted.set(filter, granted);
       isChanged ||= known !== filter || filter.options !== granted || filter.id !== id;
       const handling = filter.queue === "" ? retainHandling(options) : 2;

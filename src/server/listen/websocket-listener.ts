@@ -1,6 +1,6 @@
 /**
  * Turns a TCP connection on the `websocket {}` listener into a link: TLS, then the HTTP upgrade.
- * The request path decides whether the peer is a NATS client, an MQTT client or a leaf node.
+ * The request decides whether the peer is a NATS client, an MQTT client or a leaf node.
  */
 import type { WebSocketOptions } from "../../config/index.ts";
 import { type Cookies, detached, type Link, type LinkPlace, messageOf } from "../../core/index.ts";

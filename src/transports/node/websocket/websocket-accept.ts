@@ -49,7 +49,7 @@ export interface WebSocketSettings {
   /** 0 selects `HANDSHAKE_MS`. */
   readonly handshakeTimeout: number;
   readonly headers: Readonly<Record<string, string>>;
-  /** Whether a path that ends in `/mqtt` is served. */
+  /** Whether MQTT clients are served. */
   readonly acceptsMqtt?: boolean;
 }
 
@@ -227,7 +227,7 @@ function checkRequest(
   const bad = (text: string): WebSocketHandshakeError => new WebSocketHandshakeError(400, text);
   const { headers } = message;
   if (headers.host === undefined) return new WebSocketHandshakeError(400, "", false);
-  if (requestPath(message).endsWith("/mqtt") && settings.acceptsMqtt !== true) {
+  if (endpointOf(message) === "mqtt" && settings.acceptsMqtt !== true) {
     return new WebSocketHandshakeError(404, "mqtt websocket endpoint not enabled");
   }
   if (message.method !== "GET") {
@@ -252,6 +252,17 @@ function requestPath(message: IncomingMessage): string {
   const url = message.url ?? "/";
   const query = url.search(/[?#]/);
   return query < 0 ? url : url.slice(0, query);
+}
+
+/** The MQTT subprotocol that the client offers. MQTT 3.1 has a name of its own. */
+function mqttSubprotocol({ headers }: IncomingMessage): string | undefined {
+  return ["mqtt", "mqttv3.1"].find((name) => contains(headers["sec-websocket-protocol"], name));
+}
+
+function endpointOf(message: IncomingMessage): WebSocketRequest["endpoint"] {
+  const path = requestPath(message);
+  if (path.endsWith("/mqtt") || mqttSubprotocol(message) !== undefined) return "mqtt";
+  return path.endsWith("/leafnode") ? "leafnode" : "client";
 }
 
 function isKey(key: string): boolean {
@@ -307,12 +318,7 @@ function sameOrigin(a: Origin, b: Origin): boolean {
 
 function readRequest(message: IncomingMessage, settings: WebSocketSettings): WebSocketRequest {
   const { headers } = message;
-  const path = requestPath(message);
-  const endpoint = path.endsWith("/leafnode")
-    ? "leafnode"
-    : path.endsWith("/mqtt")
-      ? "mqtt"
-      : "client";
+  const endpoint = endpointOf(message);
   const offered = (headers["sec-websocket-extensions"] ?? "").split(",");
   const deflate = offered.some(
     (one) => one.split(";")[0]?.trim().toLowerCase() === "permessage-deflate",
@@ -359,7 +365,7 @@ function acceptance(
     `Sec-WebSocket-Accept: ${acceptKey(message.headers["sec-websocket-key"] ?? "")}`,
   ];
   if (request.compression) lines.push(`Sec-WebSocket-Extensions: ${DEFLATE_RESPONSE}`);
-  if (request.endpoint === "mqtt") lines.push("Sec-WebSocket-Protocol: mqtt");
+  if (request.endpoint === "mqtt") lines.push(`Sec-WebSocket-Protocol: ${mqttSubprotocol(message) ?? "mqtt"}`);
   if (request.noMasking) lines.push("Nats-No-Masking: true");
   for (const [name, value] of Object.entries(settings.headers)) lines.push(`${name}: ${value}`);
   return `${lines.join("\r\n")}\r\n\r\n`;
