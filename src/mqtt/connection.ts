@@ -26,8 +26,21 @@ import { propertyLines } from "./messages/headers.ts";
 import { authorOf, type HeldMessage, PLAIN_HEADER_SIZE } from "./messages/publisher.ts";
 import { topicOfSubject } from "./messages/topic.ts";
 import * as codes from "./packets/codes.ts";
-import { CONNACK_311, malformed, PacketError, REASON, REASON_OF_STATE, violation } from "./packets/codes.ts";
-import { type Connect, type Level, readConnect, readVersion, type Will } from "./packets/connect.ts";
+import {
+  CONNACK_311,
+  malformed,
+  PacketError,
+  REASON,
+  REASON_OF_STATE,
+  violation,
+} from "./packets/codes.ts";
+import {
+  type Connect,
+  type Level,
+  readConnect,
+  readVersion,
+  type Will,
+} from "./packets/connect.ts";
 import { OversizedPacket, quoted, tooLarge } from "./packets/oversized.ts";
 import { PROPERTY } from "./packets/properties.ts";
 import type { PacketReader } from "./packets/reader.ts";
@@ -186,7 +199,11 @@ export class Connection implements LinkCodec, PacketHandler, Holder {
     if (isRemote && this.#willDelay(this.session) > 0) this.#will = null;
     this.#hasMoved = isRemote;
     const { engine } = this.#host;
-    engine.log("warn", this.link, `Closing because a new connection has the same client ID ${quoted(this.clientId)}`);
+    engine.log(
+      "warn",
+      this.link,
+      `Closing because a new connection has the same client ID ${quoted(this.clientId)}`,
+    );
     engine.close(this.link, "Duplicate Client ID");
   }
 
@@ -403,7 +420,9 @@ export class Connection implements LinkCodec, PacketHandler, Holder {
     const subject = account.publisher.admit(link, will.subject);
     if (subject === null || subject === "") return;
     const author = authorOf(link);
-    account.publishWill(session.key, this.#willDelay(session), identityOf(link), () => this.#messageOf(will, subject, author));
+    account.publishWill(session.key, this.#willDelay(session), identityOf(link), () =>
+      this.#messageOf(will, subject, author),
+    );
   }
 
   #messageOf({ qos, retain, ...will }: Will, subject: Latin1, author: string): HeldMessage {

@@ -8,7 +8,7 @@ export interface MqttSettings {
   readonly authTimeout: Millis;
   readonly ackWait: Millis;
   readonly maxAckPending: number;
-  readonly apiTimeout: Millis;
+  readonly jsApiTimeout: Millis;
   readonly streamReplicas: number;
   readonly consumerMemoryStorage: boolean;
   /** 0 means never. */

@@ -198,3 +198,14 @@ slowTest(
     assert.throws(() => tlsWith("--tls=false"), /cannot be combined with 'verify_and_map'/);
   },
 );
+
+test("--mqtt listens on the clients' interface, and brings a store unless -js names one", () => {
+  const load = (...args: string[]): unknown[] => {
+    const source = new OptionsSource(null, overridesOf(parseFlags(args)), nodeHost());
+    const { mqtt, jetstream } = source.load().options;
+    return [mqtt?.host, mqtt?.port, jetstream.enabled, source.isStoreImplied];
+  };
+  assert.deepEqual(load("--mqtt", "-a", "127.0.0.1"), ["127.0.0.1", 1883, true, true]);
+  assert.deepEqual(load("--mqtt", "-js"), ["0.0.0.0", 1883, true, false]);
+  assert.deepEqual(load("--mqtt=false"), [undefined, undefined, false, false]);
+});

@@ -45,6 +45,7 @@ export function bannerLines(
   );
   warn(options.maxPayload > LARGE_PAYLOAD, LARGE_PAYLOAD_TEXT);
   warn(Object.keys(options.defaultJsDomain).length > 0, JS_DOMAIN_TEXT);
+  warn(options.mqtt?.port === 0 && !origin.explicit.has("mqtt.port"), MQTT_OFF_TEXT);
   return lines;
 }
 
@@ -80,6 +81,8 @@ function unixTime(seconds: number): string {
 const LARGE_PAYLOAD = 8 * 1024 * 1024;
 const LARGE_PAYLOAD_TEXT =
   "Maximum payloads over 8.00 MB are generally discouraged and could lead to poor performance";
+const MQTT_OFF_TEXT =
+  'MQTT is off: it needs mqtt { port: 1883 } and jetstream { store_dir: "<folder>" }, or --mqtt';
 const JS_DOMAIN_TEXT =
   "The option `default_js_domain` is a temporary backwards compatibility measure and will be removed";
 

@@ -5,6 +5,7 @@ export const SECTIONS = [
   "Server",
   "Logging",
   "JetStream",
+  "MQTT",
   "Authorization",
   "TLS",
   "Cluster",
@@ -165,6 +166,15 @@ export const FLAGS: readonly Flag[] = [
   ...table("JetStream", [
     row("js jetstream", "switch", "jetstream", "", "Enable JetStream"),
     row("sd store_dir", "text", "storeDir", "<dir>", "Directory for JetStream data"),
+  ]),
+  ...table("MQTT", [
+    row(
+      "mqtt",
+      "switch",
+      "mqtt",
+      "",
+      "Serve MQTT on port 1883; its state is kept in memory unless --store_dir is given",
+    ),
   ]),
   ...table("Authorization", [
     row("user", "text", "authorization.user", "<user>", "User name required to connect"),

@@ -8,14 +8,17 @@ import {
   type ConfigHost,
   type LoadedOptions,
   type PlainOptions,
-  applyOverrides,
+  applyMqttSwitch,
   defaultOptions,
+  lacksMqttStore,
   loadConfig,
 } from "../../config/index.ts";
 
 export class OptionsSource {
   /** As given with `-c`, or null. */
   readonly file: string | null;
+  /** Whether only `--mqtt` asked for JetStream at the last load. */
+  isStoreImplied = false;
   readonly #overrides: PlainOptions;
   readonly #host: ConfigHost;
 
@@ -28,12 +31,14 @@ export class OptionsSource {
   /** Reads the file again and applies the flags. Throws a `ConfigError`. */
   load(): LoadedOptions {
     const loaded = this.file === null ? defaultOptions() : loadConfig(this.#host, this.file);
+    const { mqtt, jetstream } = this.#overrides;
+    this.isStoreImplied = mqtt === true && jetstream === undefined && lacksMqttStore(loaded);
     const { port } = loaded.options;
     // In a file, too, port 0 is the default port.
     const overrides = port === 0 ? { port: null, ...this.#overrides } : this.#overrides;
     if (Object.keys(overrides).length === 0) return loaded;
     try {
-      const overridden = withTlsRules(applyOverrides(loaded, overrides, this.#host), loaded);
+      const overridden = withTlsRules(applyMqttSwitch(loaded, overrides, this.#host), loaded);
       return withRoutes(overridden, overrides);
     } catch (error) {
       if (!(error instanceof ConfigError)) throw error;

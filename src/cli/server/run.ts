@@ -93,7 +93,12 @@ class ServerProcess {
     const { options, origin } = this.#loaded;
     let server: FrondServer;
     try {
-      server = new FrondServer(options, { logger: this.#log, origin, commandLine: commandLine() });
+      server = new FrondServer(options, {
+        logger: this.#log,
+        origin,
+        commandLine: commandLine(),
+        defaultStore: this.#source.isStoreImplied ? "memory" : "temporary folder",
+      });
       await server.prepare();
     } catch (error) {
       return reportStartFailure(messageOf(error));

@@ -245,7 +245,8 @@ function mqttFault(options: Options, mqtt: MqttOptions): string | null {
   if (mqtt.jsApiTimeout < 0) return "JS API timeout must be a positive value";
   const isAlone = !isClustered && leafnodes.port === 0 && leafnodes.remotes.length === 0;
   return isAlone && !options.jetstream.enabled
-    ? "mqtt requires JetStream to be enabled if running in standalone mode"
+    ? "mqtt requires JetStream to be enabled if running in standalone mode: " +
+        'add jetstream { store_dir: "<folder>" } to the configuration, or start with --mqtt'
     : null;
 }
 

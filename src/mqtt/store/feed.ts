@@ -188,7 +188,7 @@ export class Feed {
     const { seq, consumerSeq } = info;
     if (consumerSeq !== 1 && consumerSeq !== this.#lastConsumerSeq + 1) {
       const { engine, host } = this.#store.context;
-      if (this.#lastConsumerSeq > 0 || engine.now - this.#resetAt > host.settings.apiTimeout)
+      if (this.#lastConsumerSeq > 0 || engine.now - this.#resetAt > host.settings.jsApiTimeout)
         this.reset();
       return 1;
     }

@@ -181,13 +181,13 @@ export class RetainedMessages implements FeedReader {
    */
   *#catchUp(): Procedure<boolean> {
     const { engine, host } = this.#store.context;
-    let deadline = engine.now + host.settings.apiTimeout;
+    let deadline = engine.now + host.settings.jsApiTimeout;
     const timer = engine.scheduler.timers.create("MQTT retained", () => this.#onProgress?.());
     for (let before = this.#taken; !this.#isCaughtUp; before = this.#taken) {
       timer.set(engine.now + DISK_CHECK_INTERVAL);
       yield* waitFor<void>((done) => (this.#onProgress = done));
       timer.cancel();
-      if (before !== this.#taken) deadline = engine.now + host.settings.apiTimeout;
+      if (before !== this.#taken) deadline = engine.now + host.settings.jsApiTimeout;
       else if (this.#store.writeFailure(RETAINED) !== null) return false;
       else if (engine.now >= deadline)
         throw new StoreError("timeout reading the retained messages");

@@ -177,7 +177,7 @@ export class Store {
     const payload = Range.of(utf8Bytes(body === null ? "" : JSON.stringify(body)));
     const { engine, host, port } = this.context;
     this.#checkSize(payload.length);
-    const deadline = engine.now + host.settings.apiTimeout;
+    const deadline = engine.now + host.settings.jsApiTimeout;
     const subject = (this.#api + action) as Latin1;
     while (!this.#hasReceivers(subject)) {
       if (engine.now >= deadline || this.context.isStopping)
@@ -368,7 +368,7 @@ export class Store {
   /** Returns the number of a new request, which is the last token of its reply subject. */
   #register(waiter: Waiter, stream: StreamName | null): number {
     const { engine, host } = this.context;
-    const deadline = engine.now + host.settings.apiTimeout;
+    const deadline = engine.now + host.settings.jsApiTimeout;
     const id = (this.#lastId = (this.#lastId % 0x3fffffff) + 1);
     this.#requests.set(id, { waiter, deadline, stream });
     if (this.#timer.at === 0) this.#timer.set(this.#nextCheck(deadline));

@@ -1,6 +1,6 @@
 /** MQTT in a running server: translates the options for the broker, and reloads and stops it. */
 import { collectUsers } from "../../auth/users/users.ts";
-import type { MqttOptions } from "../../config/index.ts";
+import { type MqttOptions, withMqttDefaults } from "../../config/index.ts";
 import type { Account, Engine, Link } from "../../core/index.ts";
 import {
   Broker,
@@ -16,9 +16,6 @@ import { StoreInterest } from "./store-interest.ts";
 
 export { COPY_POLICY };
 
-const ACK_WAIT = 30_000;
-const MAX_ACK_PENDING = 1024;
-const API_TIMEOUT = 5000;
 /** The time for CONNECT if no login is needed. Devices on slow networks need more than 2 s. */
 const CONNECT_TIMEOUT = 10_000;
 
@@ -96,7 +93,7 @@ export class MqttService implements MqttHost {
   async stop(): Promise<void> {
     let timer: Timer | undefined;
     await new Promise<void>((resolve) => {
-      timer = new Timer(resolve).after(this.settings.apiTimeout);
+      timer = new Timer(resolve).after(this.settings.jsApiTimeout);
       this.#server.drive(() => this.broker.stop(resolve));
     });
     timer?.cancel();
@@ -106,15 +103,8 @@ export class MqttService implements MqttHost {
     const { authenticator, options: own } = this.engine;
     const usualTimeout = authenticator.required("MQTT") ? own.authTimeout : CONNECT_TIMEOUT;
     return {
+      ...withMqttDefaults(options),
       authTimeout: options.authorization?.timeout || usualTimeout,
-      ackWait: options.ackWait || ACK_WAIT,
-      maxAckPending: options.maxAckPending || MAX_ACK_PENDING,
-      apiTimeout: options.jsApiTimeout || API_TIMEOUT,
-      streamReplicas: Math.max(1, options.streamReplicas),
-      consumerMemoryStorage: options.consumerMemoryStorage,
-      consumerInactiveThreshold: Math.max(0, options.consumerInactiveThreshold),
-      rejectQos2Publish: options.rejectQos2Publish,
-      downgradeQos2Subscribe: options.downgradeQos2Subscribe,
     };
   }
 }

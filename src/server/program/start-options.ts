@@ -3,8 +3,9 @@
  */
 import {
   applyChanges,
-  applyOverrides,
+  applyMqttSwitch,
   ConfigError,
+  lacksMqttStore,
   loadConfig,
   optionsFromObject,
   validateOptions,
@@ -20,9 +21,11 @@ import { StartError } from "../start-error.ts";
 
 export type LogSink = (level: LogLevel, text: string) => void;
 
-export interface StartOptions extends Omit<OptionsInput, "port"> {
+export interface StartOptions extends Omit<OptionsInput, "port" | "mqtt"> {
   /** The client port. By default a free port is chosen; `null` opens none. */
   readonly port?: number | null | undefined;
+  /** The listener for MQTT clients. `true` picks a free port, or 1883 with a `configFile`. */
+  readonly mqtt?: OptionsInput["mqtt"] | boolean;
   /** Read this configuration file first; the other options override it. */
   readonly configFile?: string | undefined;
   /**
@@ -62,11 +65,12 @@ export function checkStart(input: StartOptions, host: ConfigHost): CheckedStart 
   expectType("configFile", configFile, "string");
   expectType("log", log, "function");
   expectType("authenticate", authenticate, "function");
-  const options: OptionsInput = port === null ? rest : { ...rest, port };
+  const options = port === null ? rest : { ...rest, port };
+  const mqtt = rest.mqtt === true ? { port: -1 } : rest.mqtt === false ? null : rest.mqtt;
   const loaded =
     configFile === undefined
-      ? locally(optionsFromObject(options, host))
-      : applyOverrides(loadConfig(host, configFile), options, host);
+      ? locally(optionsFromObject({ ...options, mqtt }, host))
+      : applyMqttSwitch(loadConfig(host, configFile), options as PlainOptions, host);
   const faults = validateOptions(loaded.options);
   if (faults.length > 0) throw new StartError("BAD_OPTIONS", faults.join("\n"));
   return {
@@ -121,15 +125,7 @@ function locally(loaded: LoadedOptions): LoadedOptions {
   const { explicit } = loaded.origin;
   const { port, leafnodes, websocket, cluster, gateway, mqtt, jetstream } = loaded.options;
   // MQTT needs a JetStream. Unless one is named, it gets its own, by default in memory.
-  // A server with routes or gateways cannot have one, and uses that of another server.
-  const needsStore =
-    (cluster?.port ?? 0) === 0 &&
-    (gateway?.port ?? 0) === 0 &&
-    mqtt !== null &&
-    mqtt.port !== 0 &&
-    mqtt.jsDomain === "" &&
-    Object.keys(loaded.options.defaultJsDomain).length === 0 &&
-    !explicit.has("jetstream");
+  const needsStore = mqtt !== null && mqtt.port !== 0 && lacksMqttStore(loaded);
   const hostOf = (path: string, host: string): string => (explicit.has(path) ? host : LOOPBACK);
   const options: Options = {
     ...loaded.options,

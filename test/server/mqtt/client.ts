@@ -23,6 +23,8 @@ export const userProperty = (name: string, value: string): string =>
 export interface Login {
   readonly id?: string;
   readonly v5?: boolean;
+  /** The protocol level, if it is neither 4 nor 5. */
+  readonly level?: number;
   readonly resume?: boolean;
   readonly properties?: string;
   readonly user?: string;
@@ -32,11 +34,18 @@ export interface Login {
 
 export function connectPacket(login: Login): string {
   const { id = "", v5, resume, properties = "", user, password = "pw", will } = login;
+  const { level = v5 ? 5 : 4 } = login;
+  const credentials = user === undefined ? "" : field(user) + field(password);
   const list = (text = ""): string => (v5 ? sized(text) : "");
-  const flags = (resume ? 0 : 2) | (will ? 4 | ((will.qos ?? 0) << 3) : 0) | (user ? 192 : 0);
+  const flags =
+    (resume ? 0 : 2) | (will ? 4 | ((will.qos ?? 0) << 3) : 0) | (credentials ? 192 : 0);
   const lastWill = will ? list(will.properties) + field(will.topic) + field(will.payload) : "";
-  const head = field("MQTT") + bytes(v5 ? 5 : 4, flags) + u16(0) + list(properties);
-  return packet(0x10, head + field(id) + lastWill + (user ? field(user) + field(password) : ""));
+  const head =
+    field((level & 127) === 3 ? "MQIsdp" : "MQTT") +
+    bytes(level, flags) +
+    u16(0) +
+    list(properties);
+  return packet(0x10, head + field(id) + lastWill + credentials);
 }
 
 export interface Received {

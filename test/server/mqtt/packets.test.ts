@@ -91,6 +91,11 @@ const publish = (topic: string, properties = ""): string =>
 
 const BAD: readonly (readonly [string, string, number])[] = [
   ["a length of five bytes", bytes(0x30, 128, 128, 128, 128, 1), 0x81],
+  ["a padded remaining length", bytes(0xc0, 128, 0), 0x81],
+  ["a padded property length", packet(0x30, field("a") + bytes(128, 0)), 0x81],
+  ["an unlisted reason in PUBACK", packet(0x40, u16(1) + bytes(0x92)), 0x82],
+  ["an unlisted reason in PUBREL", packet(0x62, u16(1) + bytes(0x10)), 0x82],
+  ["an unlisted reason in DISCONNECT", packet(0xe0, bytes(1)), 0x82],
   ["QoS 3", packet(0x36, field("a") + u16(1) + sized("")), 0x81],
   ["packet identifier 0", packet(0x32, field("a") + u16(0) + sized("")), 0x81],
   ["a topic that is not UTF-8", publish("\xc0\x80"), 0x81],

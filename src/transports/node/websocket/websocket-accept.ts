@@ -365,7 +365,8 @@ function acceptance(
     `Sec-WebSocket-Accept: ${acceptKey(message.headers["sec-websocket-key"] ?? "")}`,
   ];
   if (request.compression) lines.push(`Sec-WebSocket-Extensions: ${DEFLATE_RESPONSE}`);
-  if (request.endpoint === "mqtt") lines.push(`Sec-WebSocket-Protocol: ${mqttSubprotocol(message) ?? "mqtt"}`);
+  if (request.endpoint === "mqtt")
+    lines.push(`Sec-WebSocket-Protocol: ${mqttSubprotocol(message) ?? "mqtt"}`);
   if (request.noMasking) lines.push("Nats-No-Masking: true");
   for (const [name, value] of Object.entries(settings.headers)) lines.push(`${name}: ${value}`);
   return `${lines.join("\r\n")}\r\n\r\n`;
