@@ -1,5 +1,5 @@
 /** The `STREAM.*` requests, except snapshot and restore. */
-import { encodeBase64, type Latin1, latin1ToUtf8, textsCollide, utf8ToLatin1 } from "../../core/index.ts";
+import { encodeBase64, finish, type Latin1, latin1ToUtf8, textsCollide, utf8ToLatin1 } from "../../core/index.ts";
 import type { Completion } from "../../storage/index.ts";
 import { LIST_PAGE_SIZE, NAMES_PAGE_SIZE } from "../constants.ts";
 import { apiError, type ApiErrorName } from "../errors.ts";
@@ -129,7 +129,7 @@ function info(call: ApiCall): JsonObject {
     ...(counts.length === 0 ? EMPTY_PAGE : { ...paging, offset: Math.max(request.offset, 0) }),
     ...stream.info({
       subjects: new Map(items.map(([subject, count]) => [latin1ToUtf8(subject), count])),
-      deleted: request.deleted_details ? stream.store.deleted(MAX_DELETED_DETAILS) : undefined,
+      deleted: request.deleted_details ? finish(stream.store.deleted(MAX_DELETED_DETAILS)) : undefined,
       cluster: { name: omitEmpty(clusterName), leader: serverName },
     }),
   };
@@ -137,9 +137,9 @@ function info(call: ApiCall): JsonObject {
 
 function subjectCounts({ store }: Stream, filter: string): (readonly [Latin1, number])[] {
   const counts: (readonly [Latin1, number])[] = [];
-  store.eachSubject(store.filter([utf8ToLatin1(filter)]), (subject, count) => {
+  finish(store.eachSubject(store.filter([utf8ToLatin1(filter)]), (subject, count) => {
     counts.push([subject, count]);
-  });
+  }));
   return counts.sort(([a], [b]) => (a < b ? -1 : 1));
 }
 

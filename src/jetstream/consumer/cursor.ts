@@ -1,6 +1,6 @@
 /** A consumer's position in its stream: the next new message, and how many follow. */
-import type { Latin1 } from "../../core/index.ts";
-import type { MessageStore, MessageView, StoreFilter } from "../store/index.ts";
+import { finish, type Latin1 } from "../../core/index.ts";
+import type { MatchCount, MessageStore, MessageView, StoreFilter } from "../store/index.ts";
 import { parseTime } from "../time.ts";
 import type { ConsumerConfig } from "./config.ts";
 
@@ -16,11 +16,10 @@ export class Cursor {
   filter: StoreFilter | null;
   readonly #store: MessageStore;
   /**
-   * The number of messages to deliver up to `#countedThrough`. Later ones are counted on demand,
-   * so a publish costs nothing for a consumer that nobody reads.
+   * The messages to deliver. New ones are counted on demand, so a publish costs nothing for a
+   * consumer that nobody reads.
    */
-  #count = 0;
-  #countedThrough = 0;
+  #pending: MatchCount;
   /** `last_per_subject`: the sequences to deliver up to `#initialEnd`, ascending. */
   #initial: readonly number[] = [];
   #initialIndex = 0;
@@ -29,17 +28,17 @@ export class Cursor {
   constructor(store: MessageStore, filters: readonly Latin1[]) {
     this.#store = store;
     this.filter = store.filter(filters);
+    this.#pending = store.countFrom(this.filter, this.next);
   }
 
   /** Continues at `next`. Up to `initialEnd`, only the last message of each subject counts. */
   seek(next: number, initialEnd: number): void {
-    const lasts = next <= initialEnd ? this.#store.lastPerSubject(this.filter, initialEnd) : [];
-    this.#initial = lasts.filter((sequence) => sequence >= next);
-    this.#initialIndex = 0;
+    const lasts =
+      next <= initialEnd ? finish(this.#store.lastPerSubject(this.filter, initialEnd)) : [];
+    this.#initial = lasts;
     this.#initialEnd = initialEnd;
     this.next = next;
-    this.#count = this.#initial.length;
-    this.#countedThrough = Math.max(next - 1, initialEnd);
+    this.recount(next);
   }
 
   /** Moves to where the deliver policy starts. */
@@ -56,18 +55,14 @@ export class Cursor {
       sequence >= this.next && this.#store.has(sequence);
     this.#initial = this.#initial.filter(isLeft);
     this.#initialIndex = 0;
-    this.#count = this.#initial.length;
-    this.#countedThrough = Math.max(this.next - 1, this.#initialEnd);
+    this.#pending = this.#store.countFrom(this.filter, Math.max(this.next, this.#initialEnd + 1));
+    this.#pending.count = this.#initial.length;
   }
 
   /** The number of matching messages that were not delivered yet. */
   numPending(): number {
-    const { lastSeq } = this.#store;
-    if (this.#countedThrough < lastSeq) {
-      this.#count += this.#store.numPending(this.filter, this.#countedThrough + 1);
-      this.#countedThrough = lastSeq;
-    }
-    return this.#count;
+    while (!this.#pending.advance(this.#store.lastSeq));
+    return this.#pending.count;
   }
 
   /** HOT PATH. Loads the next new message without moving past it. */
@@ -90,7 +85,7 @@ export class Cursor {
   advance(sequence: number): void {
     if (sequence <= this.#initialEnd) this.#initialIndex++;
     this.next = sequence + 1;
-    this.#count--;
+    this.#pending.count--;
   }
 
   matches(subject: Latin1): boolean {
@@ -99,10 +94,8 @@ export class Cursor {
 
   /** A message at or after `next` was removed from the stream. */
   removed(sequence: number, subject: Latin1): void {
-    if (sequence > this.#countedThrough) return;
-    if (sequence > this.#initialEnd ? this.matches(subject) : this.#isInitial(sequence)) {
-      this.#count--;
-    }
+    if (sequence > this.#initialEnd) this.#pending.removed(sequence, subject);
+    else if (this.#isInitial(sequence)) this.#pending.count--;
   }
 
   #isInitial(sequence: number): boolean {

@@ -1,5 +1,5 @@
 /** HOT PATH. The message store: one log per stream, on a disk or in memory. */
-import { wallTime, type Latin1, type WallTime } from "../../core/index.ts";
+import { effort, type Latin1, type Task, wallTime, type WallTime } from "../../core/index.ts";
 import {
   ByteReader,
   ByteWriter,
@@ -11,13 +11,14 @@ import {
 } from "../../storage/index.ts";
 import type { Completion, LogIndex, LogOptions, LogOwner, Steps } from "../../storage/index.ts";
 import { ConsumerJournal, volatileConsumer } from "./consumer-journal.ts";
-import { COLUMNS, MessageIndex, SUBJECT } from "./message-index.ts";
+import { MatchCounter } from "./match-counter.ts";
+import { COLUMNS, MessageIndex, STEP_EFFORT, SUBJECT } from "./message-index.ts";
 import * as record from "./message-record.ts";
 import type * as api from "./message-store.ts";
 import { MessageView } from "./message-view.ts";
 import { DRAFT_FILE, recoverAssets, StoredAsset, vacateFolder } from "./stored-asset.ts";
 import type { Place, StoreContext } from "./stored-asset.ts";
-import { SubjectSet } from "./subject-set.ts";
+import { PatternSet } from "./pattern-set.ts";
 import { SubjectTable } from "./subject-table.ts";
 
 /** Smaller than on a disk, because removed messages stay in memory until their segment goes. */
@@ -26,8 +27,8 @@ const MEMORY_SEGMENT_BYTES = 2 * 1024 * 1024;
 const LAST_TIME_NOTE = "last-time";
 const USER_NOTE_PREFIX = "x:";
 
-const setOf = (filter: api.StoreFilter | null | undefined): SubjectSet | null =>
-  filter instanceof SubjectSet ? filter : filter ? new SubjectSet(filter.patterns) : null;
+/** Every filter comes from `LogMessageStore.filter`. */
+const setOf = (filter: api.StoreFilter | null = null) => filter as PatternSet | null;
 
 export class LogMessageStore extends StoredAsset implements api.MessageStore {
   readonly kind: api.StorageKind;
@@ -39,6 +40,7 @@ export class LogMessageStore extends StoredAsset implements api.MessageStore {
   #rows: LogIndex;
   #subjects: SubjectTable;
   #index: MessageIndex;
+  readonly #currentIndex = (): MessageIndex => this.#index;
   readonly #consumers = new Map<string, ConsumerJournal>();
   readonly #record = new RecordView();
   readonly #scratch = new MessageView();
@@ -88,6 +90,10 @@ export class LogMessageStore extends StoredAsset implements api.MessageStore {
     return this.#subjects.size;
   }
 
+  get subjectBytes(): number {
+    return this.#subjects.bytes;
+  }
+
   get numDeleted(): number {
     return this.#first === 0 ? 0 : this.lastSeq - this.#first + 1 - this.messages;
   }
@@ -124,10 +130,18 @@ export class LogMessageStore extends StoredAsset implements api.MessageStore {
     return { time: wallTime(this.#lastTime), nanos: this.#lastNanos };
   }
 
-  deleted(limit: number): number[] {
+  *deleted(limit: number): Task<number[]> {
     const gaps: number[] = [];
-    const count = Math.min(limit, this.numDeleted);
-    for (let seq = this.#first; gaps.length < count; seq++) if (!this.has(seq)) gaps.push(seq);
+    const { lastSeq } = this;
+    for (
+      let seq = this.#first;
+      seq <= lastSeq && gaps.length < Math.min(limit, this.numDeleted);
+      seq++
+    ) {
+      if (!this.has(seq)) gaps.push(seq);
+      effort.steps++;
+      if (seq % STEP_EFFORT === 0) yield;
+    }
     return gaps;
   }
 
@@ -242,7 +256,7 @@ export class LogMessageStore extends StoredAsset implements api.MessageStore {
     for (let kept = 0; kept < keep && end > 0; kept++) end = this.#index.previous(set, end - 1);
     const isPrefix = set === null && each === undefined;
     // The oldest message goes first, so the search can always start where the filter's matches do.
-    const restarts = set?.literals?.length === 1;
+    const restarts = set?.isLiteral === true && set.patterns.length === 1;
     let count = 0;
     for (let seq = this.#index.next(set, 0); seq !== 0 && seq < end; count++) {
       this.#rows.seek(seq);
@@ -296,7 +310,7 @@ export class LogMessageStore extends StoredAsset implements api.MessageStore {
 
   filter(patterns: readonly Latin1[]): api.StoreFilter | null {
     const matchesAll = patterns.length === 0 || patterns.some((pattern) => pattern === ">");
-    return matchesAll ? null : new SubjectSet(patterns);
+    return matchesAll ? null : new PatternSet(this.context.hashKey, patterns);
   }
 
   has(seq: number): boolean {
@@ -311,6 +325,12 @@ export class LogMessageStore extends StoredAsset implements api.MessageStore {
     return this.#rows.seek(seq) ? this.#currentSize() : 0;
   }
 
+  hasHeaders(seq: number): boolean {
+    return (
+      this.#rows.seek(seq) && ((this.#rows.table[this.#rows.at + SUBJECT] as number) & 1) === 1
+    );
+  }
+
   nextSeq(filter: api.StoreFilter | null, from: number): number {
     return this.#index.next(setOf(filter), from);
   }
@@ -319,18 +339,28 @@ export class LogMessageStore extends StoredAsset implements api.MessageStore {
     return this.#index.previous(setOf(filter), from);
   }
 
-  numPending(filter: api.StoreFilter | null, from: number): number {
-    return this.#index.countFrom(setOf(filter), from);
+  search(filter: api.StoreFilter | null, from: number, direction: 1 | -1): number {
+    return this.#index.search(setOf(filter), from, direction);
   }
 
-  lastPerSubject(filter: api.StoreFilter | null, upTo = Infinity): number[] {
-    return this.#index.lastPerSubject(setOf(filter), upTo);
+  countFrom(filter: api.StoreFilter | null, from: number): api.MatchCount {
+    return new MatchCounter(this.#currentIndex, setOf(filter), Math.max(from, 1));
   }
 
-  eachSubject(filter: api.StoreFilter | null, visit: (subject: Latin1, n: number) => void): void {
-    this.#index.eachId(setOf(filter), (id) =>
-      visit(this.#subjects.nameOf(id), this.subjectCount(id)),
-    );
+  lastPerSubject(
+    filter: api.StoreFilter | null,
+    upTo = this.lastSeq,
+    max = Infinity,
+  ): Task<number[]> {
+    return this.#index.lastPerSubject(setOf(filter), upTo, max);
+  }
+
+  *eachSubject(filter: api.StoreFilter | null, visit: (subject: Latin1, n: number) => void): Task {
+    const visitId = (id: number): void => visit(this.#subjects.nameOf(id), this.subjectCount(id));
+    for (let next = 1; next !== 0;) {
+      if (next > 1) yield;
+      next = this.#subjects.visit(setOf(filter), next, effort.steps + STEP_EFFORT, visitId);
+    }
   }
 
   findSubject(bytes: Uint8Array, start: number, end: number): number {

@@ -2,9 +2,9 @@
  * HOT PATH. Answers questions about a stream's subjects from memory. Each row of the log's index
  * holds the message's subject and links to the neighbouring messages with the same subject.
  */
-import type { Latin1 } from "../../core/index.ts";
+import { effort, sorted, type Task } from "../../core/index.ts";
 import { OWNER_COLUMN, type LogIndex } from "../../storage/index.ts";
-import type { SubjectSet } from "./subject-set.ts";
+import type { PatternSet } from "./pattern-set.ts";
 import type { SubjectTable } from "./subject-table.ts";
 
 /** Twice the subject's id, plus 1 if the message has headers. */
@@ -15,42 +15,47 @@ const NEXT = OWNER_COLUMN + 2;
 export const COLUMNS = 3;
 
 const FAR = 0x7fffffff;
-/** With more literal subjects than this, a scan is cheaper than looking up each one. */
-const MAX_LOOKUPS = 16;
+/** The effort of one step of a query: about as many messages or subjects are examined. */
+export const STEP_EFFORT = 32_768;
+const FIRST_ROUND_EFFORT = 32;
 
 const distance = (from: number, to: number): number =>
   from === 0 || to === 0 ? 0 : Math.min(to - from, FAR);
 
 export class MessageIndex {
-  readonly #rows: LogIndex;
-  readonly #subjects: SubjectTable;
+  readonly rows: LogIndex;
+  readonly subjects: SubjectTable;
+  /** The state of `#searchSubjects`, which is kept here to save a closure per message. */
+  #from = 0;
+  #until = 0;
+  #best = 0;
 
   constructor(rows: LogIndex, subjects: SubjectTable) {
-    this.#rows = rows;
-    this.#subjects = subjects;
+    this.rows = rows;
+    this.subjects = subjects;
   }
 
   /** The subject of the message at the log's cursor. */
   get currentId(): number {
-    return (this.#rows.table[this.#rows.at + SUBJECT] as number) >> 1;
+    return (this.rows.table[this.rows.at + SUBJECT] as number) >> 1;
   }
 
   /** Appends the message at the cursor to its subject's list. Moves the cursor. */
   link(seq: number): void {
-    const rows = this.#rows;
+    const rows = this.rows;
     const id = this.currentId;
-    const previous = this.#subjects.lasts[id] as number;
+    const previous = this.subjects.lasts[id] as number;
     const gap = distance(previous, seq);
     rows.table[rows.at + PREVIOUS] = gap;
     rows.table[rows.at + NEXT] = 0;
     if (gap === 1 && rows.row > 0) rows.table[rows.at - rows.segment.stride + NEXT] = 1;
     else if (gap > 0 && rows.seek(previous)) rows.table[rows.at + NEXT] = gap;
-    this.#subjects.added(id, seq);
+    this.subjects.added(id, seq);
   }
 
   /** Takes the message at the cursor out of its subject's list. Moves the cursor. */
   unlink(seq: number): void {
-    const rows = this.#rows;
+    const rows = this.rows;
     const { table, at } = rows;
     const id = this.currentId;
     const previous = this.#before(id, seq, table[at + PREVIOUS] as number);
@@ -58,125 +63,164 @@ export class MessageIndex {
     const gap = distance(previous, next);
     if (previous !== 0 && rows.seek(previous)) rows.table[rows.at + NEXT] = gap;
     if (next !== 0 && rows.seek(next)) rows.table[rows.at + PREVIOUS] = gap;
-    this.#subjects.removed(id, previous, next);
+    this.subjects.removed(id, previous, next);
   }
 
-  next(filter: SubjectSet | null, from: number): number {
-    if (filter === null) return this.#rows.next(from);
-    if (filter.literals !== null && filter.literals.length <= MAX_LOOKUPS) {
-      const found = this.#nextOfLiterals(filter.literals, from);
-      if (found >= 0) return found;
-    }
-    let seq = this.#rows.next(from);
-    while (seq !== 0 && !this.#isMatch(filter)) seq = this.#rows.next(seq + 1);
+  next(filter: PatternSet | null, from: number): number {
+    let seq = this.search(filter, from, 1);
+    while (seq < 0) seq = this.search(filter, -seq, 1);
     return seq;
   }
 
-  previous(filter: SubjectSet | null, from: number): number {
-    if (filter?.literals != null && filter.literals.length <= MAX_LOOKUPS) {
-      let best = 0;
-      for (const subject of filter.literals) {
-        best = Math.max(best, this.#lastUpTo(this.#subjects.findText(subject), from));
-      }
-      return best;
-    }
-    let seq = this.#rows.previous(from);
-    if (filter === null) return seq;
-    while (seq !== 0 && !this.#isMatch(filter)) seq = this.#rows.previous(seq - 1);
+  previous(filter: PatternSet | null, from: number): number {
+    let seq = this.search(filter, from, -1);
+    while (seq < 0) seq = this.search(filter, -seq, -1);
     return seq;
   }
 
-  countFrom(filter: SubjectSet | null, from: number): number {
-    const rows = this.#rows;
-    const candidates = rows.countFrom(from);
-    if (filter === null) return candidates;
-    const { counts, firsts, lasts, size } = this.#subjects;
-    let total = 0;
-    if (candidates < (filter.literals?.length ?? size)) {
-      for (let seq = rows.next(from); seq !== 0; seq = rows.next(seq + 1)) {
-        if (this.#isMatch(filter)) total++;
+  /**
+   * See `MessageStore.search`. Examining the messages in order is fast if matches are frequent, and
+   * asking each matching subject is fast if there are few. The search alternates between the two with
+   * a growing budget, so it costs a small multiple of the better one.
+   */
+  search(filter: PatternSet | null, from: number, direction: 1 | -1): number {
+    const rows = this.rows;
+    if (filter === null) return direction > 0 ? rows.next(from) : rows.previous(from);
+    const stop = effort.steps + STEP_EFFORT;
+    let seq = from;
+    for (let budget = FIRST_ROUND_EFFORT; effort.steps < stop; budget *= 2) {
+      if (filter.patterns.length <= budget && (filter.isLiteral || seq !== from)) {
+        const found = this.#searchSubjects(filter, from, direction, effort.steps + budget);
+        if (!Number.isNaN(found)) return found;
       }
-      return total;
+      for (const until = effort.steps + budget; effort.steps < until; seq += direction) {
+        seq = direction > 0 ? rows.next(seq) : rows.previous(seq);
+        if (seq === 0 || this.isMatch(filter)) return seq;
+      }
     }
-    this.eachId(filter, (id) => {
-      if ((firsts[id] as number) >= from) total += counts[id] as number;
-      else for (let seq = lasts[id] as number; seq >= from; seq = this.#older(id, seq)) total++;
-    });
-    return total;
+    return 0 - seq;
   }
 
-  lastPerSubject(filter: SubjectSet | null, upTo: number): number[] {
+  /** The number of a subject's messages in `[from, to]`. NaN if the effort reaches `until` first. */
+  countOf(id: number, from: number, to: number, until: number): number {
+    const { counts, firsts, lasts } = this.subjects;
+    const isWhole = (firsts[id] as number) >= from;
+    let count = isWhole ? (counts[id] as number) : 0;
+    for (
+      let seq = lasts[id] as number;
+      isWhole ? seq > to : seq >= from;
+      seq = this.#older(id, seq)
+    ) {
+      if (effort.steps >= until) return Number.NaN;
+      if (isWhole) count--;
+      else if (seq <= to) count++;
+    }
+    return count;
+  }
+
+  *lastPerSubject(filter: PatternSet | null, upTo: number, max: number): Task<number[]> {
     const seqs: number[] = [];
-    this.eachId(filter, (id) => {
-      const seq = this.#lastUpTo(id, upTo);
+    /** Subjects with too many later messages to pass in one step. */
+    const busy: number[] = [];
+    for (let next = 1; next !== 0 && seqs.length <= max;) {
+      if (next > 1) yield;
+      const until = effort.steps + STEP_EFFORT;
+      next = this.subjects.visit(filter, next, until, (id) => {
+        const seq = this.#lastUpTo(id, upTo, until);
+        if (Number.isNaN(seq)) busy.push(id);
+        else if (seq !== 0) seqs.push(seq);
+      });
+    }
+    for (const id of busy) {
+      const seq = yield* this.#walkBack(id, upTo);
       if (seq !== 0) seqs.push(seq);
-    });
-    return Array.from(Float64Array.from(seqs).sort());
+    }
+    effort.steps += Math.min(seqs.length, STEP_EFFORT);
+    if (seqs.length <= STEP_EFFORT) return Array.from(Float64Array.from(seqs).sort());
+    return yield* sorted(seqs, (a, b) => a - b);
   }
 
-  /** Visits the matching subjects that have messages. */
-  eachId(filter: SubjectSet | null, visit: (id: number) => void): void {
-    const subjects = this.#subjects;
-    if (filter?.literals != null) {
-      for (const subject of filter.literals) {
-        const id = subjects.findText(subject);
-        if (subjects.counts[id] !== 0) visit(id);
-      }
-      return;
-    }
-    for (let id = 1; id < subjects.names.length; id++) {
-      if (subjects.counts[id] !== 0 && (filter?.matches(subjects.nameOf(id)) ?? true)) visit(id);
-    }
-  }
-
-  #isMatch(filter: SubjectSet): boolean {
+  /** Whether the message at the cursor matches. */
+  isMatch(filter: PatternSet): boolean {
     const id = this.currentId;
-    return filter.matchesId(id, this.#subjects.nameOf(id));
+    effort.steps++;
+    return filter.matchesId(id, this.subjects.nameOf(id));
   }
 
-  /** Returns -1 if only a scan can tell. */
-  #nextOfLiterals(literals: readonly Latin1[], from: number): number {
-    const { firsts, lasts } = this.#subjects;
-    const rows = this.#rows;
-    let best = 0;
-    for (const subject of literals) {
-      const id = this.#subjects.findText(subject);
-      let seq = firsts[id] as number;
-      if (seq === 0 || (lasts[id] as number) < from) continue;
-      if (seq < from) {
-        // A consumer usually continues right after a message of its subject.
-        if (!rows.seek(from - 1) || this.currentId !== id) return -1;
-        seq = this.#after(id, from - 1, rows.table[rows.at + NEXT] as number);
-      }
-      if (best === 0 || seq < best) best = seq;
+  /** NaN if the effort reaches `until` first. */
+  #searchSubjects(filter: PatternSet, from: number, direction: 1 | -1, until: number): number {
+    this.#from = from;
+    this.#until = until;
+    this.#best = direction > 0 ? Infinity : 0;
+    const consider = direction > 0 ? this.#considerNext : this.#considerPrevious;
+    if (this.subjects.visit(filter, 1, until, consider) !== 0) return Number.NaN;
+    return this.#best === Infinity ? 0 : this.#best;
+  }
+
+  readonly #considerNext = (id: number): void => {
+    this.#best = Math.min(this.#best, this.#firstFrom(id, this.#from, this.#until));
+  };
+
+  readonly #considerPrevious = (id: number): void => {
+    this.#best = Math.max(this.#best, this.#lastUpTo(id, this.#from, this.#until));
+  };
+
+  /** Infinity if there is no such message, and NaN if the effort reaches `until` first. */
+  #firstFrom(id: number, from: number, until: number): number {
+    const { rows, subjects } = this;
+    let seq = subjects.lasts[id] as number;
+    if (seq < from) return Infinity;
+    if ((subjects.firsts[id] as number) >= from) return subjects.firsts[id] as number;
+    // A consumer usually continues right after a message of its subject.
+    if (rows.seek(from - 1) && this.currentId === id) {
+      return this.#after(id, from - 1, rows.table[rows.at + NEXT] as number);
     }
-    return best;
+    for (let older = seq; older >= from; older = this.#older(id, seq)) {
+      if (effort.steps >= until) return Number.NaN;
+      seq = older;
+    }
+    return seq;
   }
 
-  #lastUpTo(id: number, upTo: number): number {
-    if ((this.#subjects.firsts[id] as number) > upTo) return 0;
-    let seq = this.#subjects.lasts[id] as number;
-    while (seq > upTo) seq = this.#older(id, seq);
+  /** 0 if there is no such message, and NaN if the effort reaches `until` first. */
+  #lastUpTo(id: number, upTo: number, until: number): number {
+    if ((this.subjects.firsts[id] as number) > upTo) return 0;
+    let seq = this.subjects.lasts[id] as number;
+    if (seq > upTo && this.rows.seek(upTo + 1) && this.currentId === id) seq = upTo + 1;
+    while (seq > upTo) seq = effort.steps < until ? this.#older(id, seq) : Number.NaN;
+    return seq;
+  }
+
+  /** `#lastUpTo` as a task. It starts again if the message at which it paused is removed. */
+  *#walkBack(id: number, upTo: number): Task<number> {
+    let seq = 0;
+    do {
+      yield;
+      if (!this.rows.seek(seq)) seq = this.subjects.lasts[id] as number;
+      const until = effort.steps + STEP_EFFORT;
+      while (seq > upTo && effort.steps < until) seq = this.#older(id, seq);
+    } while (seq > upTo);
     return seq;
   }
 
   /** The previous message with the same subject, or 0. */
   #older(id: number, seq: number): number {
-    const rows = this.#rows;
+    const rows = this.rows;
+    effort.steps++;
     return rows.seek(seq) ? this.#before(id, seq, rows.table[rows.at + PREVIOUS] as number) : 0;
   }
 
   #before(id: number, seq: number, gap: number): number {
     if (gap !== FAR) return gap === 0 ? 0 : seq - gap;
-    let found = this.#rows.previous(seq - FAR);
-    while (found !== 0 && this.currentId !== id) found = this.#rows.previous(found - 1);
+    let found = this.rows.previous(seq - FAR);
+    while (found !== 0 && this.currentId !== id) found = this.rows.previous(found - 1);
     return found;
   }
 
   #after(id: number, seq: number, gap: number): number {
     if (gap !== FAR) return gap === 0 ? 0 : seq + gap;
-    let found = this.#rows.next(seq + FAR);
-    while (found !== 0 && this.currentId !== id) found = this.#rows.next(found + 1);
+    let found = this.rows.next(seq + FAR);
+    while (found !== 0 && this.currentId !== id) found = this.rows.next(found + 1);
     return found;
   }
 }

@@ -5,7 +5,7 @@
  * Every change is visible to reads at once and reaches the disk with the next flush. Callbacks run
  * inside `flush()` or in a task of the `StorageHost`, never inside a call that changes the store.
  */
-import type { Latin1, WallTime } from "../../core/index.ts";
+import type { Latin1, Task, WallTime } from "../../core/index.ts";
 import type { Completion, StorageError } from "../../storage/index.ts";
 import type { MessageView } from "./message-view.ts";
 
@@ -21,6 +21,16 @@ export interface Timestamp {
 export interface StoreFilter {
   readonly patterns: readonly Latin1[];
   matches(subject: Latin1): boolean;
+}
+
+/** A running count of the messages that match a filter. */
+export interface MatchCount {
+  /** The matches found so far. The owner may subtract those that it has consumed. */
+  count: number;
+  /** Counts for one bounded step. True once it has reached `lastSeq`, the store's last sequence. */
+  advance(lastSeq: number): boolean;
+  /** Keeps the count exact. Call it right after the removal of a message that was not consumed. */
+  removed(seq: number, subject: Latin1): void;
 }
 
 /** Write batching and durability, shared by streams and consumers. */
@@ -69,6 +79,8 @@ export interface MessageStore extends Durable {
   readonly firstSeq: number;
   readonly lastSeq: number;
   readonly numSubjects: number;
+  /** The memory that the index of subjects takes. */
+  readonly subjectBytes: number;
   /** The number of gaps between `firstSeq` and `lastSeq`. */
   readonly numDeleted: number;
   /** Messages that were lost to damage on the disk. */
@@ -78,7 +90,7 @@ export interface MessageStore extends Durable {
   /** The time of the last message ever stored, or null. */
   lastTime(): Timestamp | null;
   /** The gaps between `firstSeq` and `lastSeq` in order, at most `limit` of them. */
-  deleted(limit: number): number[];
+  deleted(limit: number): Task<number[]>;
 
   /** The size that nats-server counts for a message in this kind of storage. */
   sizeOf(subjectLength: number, headerLength: number, payloadLength: number): number;
@@ -136,16 +148,25 @@ export interface MessageStore extends Durable {
   /** Does not allocate: subjects are interned. */
   subjectAt(seq: number): Latin1 | null;
   sizeAt(seq: number): number;
+  hasHeaders(seq: number): boolean;
   /** The first match at or after `from`. After a 0, continue from `lastSeq + 1` next time. */
   nextSeq(filter: StoreFilter | null, from: number): number;
   /** The last match at or before `from`. */
   previousSeq(filter: StoreFilter | null, from: number): number;
-  /** The number of matches at or after `from`. Callers keep a running count between calls. */
-  numPending(filter: StoreFilter | null, from: number): number;
-  /** The last sequence of each matching subject, at or before `upTo`, in ascending order. */
-  lastPerSubject(filter: StoreFilter | null, upTo?: number): number[];
+  /**
+   * One bounded step of `nextSeq` (direction 1) or `previousSeq` (-1). After a negative result, the
+   * caller continues at its absolute value.
+   */
+  search(filter: StoreFilter | null, from: number, direction: 1 | -1): number;
+  /** Starts a count of the matches at or after `from`. */
+  countFrom(filter: StoreFilter | null, from: number): MatchCount;
+  /**
+   * The last sequence of each matching subject, at or before `upTo`, in ascending order. The task may
+   * stop once it has more than `max`. Messages that are removed while it runs may be listed.
+   */
+  lastPerSubject(filter: StoreFilter | null, upTo?: number, max?: number): Task<number[]>;
   /** Visits each matching subject that has messages, in no particular order. */
-  eachSubject(filter: StoreFilter | null, visit: (subject: Latin1, count: number) => void): void;
+  eachSubject(filter: StoreFilter | null, visit: (subject: Latin1, count: number) => void): Task;
   /** A handle for the three calls below, valid until the next change. 0 if it has no messages. */
   findSubject(bytes: Uint8Array, start: number, end: number): number;
   subjectCount(handle: number): number;

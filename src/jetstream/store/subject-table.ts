@@ -1,9 +1,15 @@
 /** HOT PATH. Interns the subjects of a stream, and keeps each one's count and sequence range. */
-import { hashBytes, hashStep, latin1, latin1Bytes } from "../../core/index.ts";
+import { effort, hashBytes, hashStep, latin1, latin1Bytes } from "../../core/index.ts";
 import type { HashKey, Latin1 } from "../../core/index.ts";
 import type { ByteReader, ByteWriter } from "../../storage/index.ts";
+import type { PatternSet } from "./pattern-set.ts";
+import { PAGE_SIZE, TokenIndex } from "./token-index.ts";
 
 const INITIAL_CAPACITY = 8;
+/** The memory of a subject besides its text: the string's header and its row in the tables. */
+export const SUBJECT_OVERHEAD = 64;
+/** With more patterns or candidates than this, comparing all subjects of a page is cheaper. */
+const MAX_LOOKUPS = PAGE_SIZE / 4;
 
 function isNamed(name: string, bytes: Uint8Array, start: number, end: number): boolean {
   if (name.length !== end - start) return false;
@@ -22,6 +28,8 @@ function grown<T extends Int32Array | Float64Array>(from: T, into: T): T {
 export class SubjectTable {
   /** The number of subjects that have messages. */
   size = 0;
+  /** The memory that the interned subjects take. */
+  bytes = 0;
   readonly names: Latin1[] = [""];
   counts = new Int32Array(INITIAL_CAPACITY);
   firsts = new Float64Array(INITIAL_CAPACITY);
@@ -36,6 +44,8 @@ export class SubjectTable {
   #recent = 0;
   /** The subject that became empty last. It stays interned, because a queue refills it soon. */
   #idle = 0;
+  /** Null while the ids fit into one page. */
+  #tokens: TokenIndex | null = null;
 
   constructor(key: HashKey) {
     this.#key = key;
@@ -58,6 +68,7 @@ export class SubjectTable {
   }
 
   findText(subject: Latin1): number {
+    effort.steps += 1 + (subject.length >> 4);
     let hash = this.#key[0] as number;
     for (let i = 0; i < subject.length; i++)
       hash = hashStep(this.#key, hash, subject.charCodeAt(i));
@@ -77,6 +88,44 @@ export class SubjectTable {
 
   nameOf(id: number): Latin1 {
     return this.names[id] as Latin1;
+  }
+
+  /**
+   * Visits the matching subjects that have messages, from the id `from` upwards, until the effort
+   * counter reaches `until`. Returns the id to continue at, or 0 at the end. The subjects of a filter
+   * without wildcards are all visited in one call.
+   */
+  visit(
+    filter: PatternSet | null,
+    from: number,
+    until: number,
+    visit: (id: number) => void,
+  ): number {
+    if (filter?.isLiteral === true) {
+      for (const subject of filter.patterns) {
+        const id = this.findText(subject);
+        if (this.counts[id] !== 0) visit(id);
+      }
+      return 0;
+    }
+    const max = Math.min(MAX_LOOKUPS, until - effort.steps);
+    let next = from;
+    while (next < this.names.length) {
+      const page = Math.floor(next / PAGE_SIZE);
+      const end = Math.min((page + 1) * PAGE_SIZE, this.names.length);
+      const isNarrow = filter !== null && filter.patterns.length <= max;
+      const ids = (isNarrow ? this.#tokens?.candidates(page, filter.hashes, max) : null) ?? null;
+      for (let i = 0; ids === null ? next < end : i < ids.length; i++) {
+        const id = ids?.[i] ?? next;
+        if (id < next) continue;
+        if (this.counts[id] !== 0 && (filter?.matches(this.nameOf(id)) ?? true)) visit(id);
+        next = id + 1;
+        if (++effort.steps >= until) return next;
+      }
+      next = end;
+      if (effort.steps >= until) return next;
+    }
+    return 0;
   }
 
   /** Counts a message, which must be the subject's newest. */
@@ -144,6 +193,14 @@ export class SubjectTable {
     this.names[id] = latin1(bytes, start, end);
     this.#hashes[id] = hashBytes(this.#key, bytes, start, end);
     this.#link(id);
+    this.bytes += SUBJECT_OVERHEAD + end - start;
+    if (this.#tokens !== null) this.#tokens.add(id, this.nameOf(id));
+    else if (id >= PAGE_SIZE) this.#indexTokens();
+  }
+
+  #indexTokens(): void {
+    this.#tokens = new TokenIndex(this.#key);
+    for (const [id, name] of this.names.entries()) if (name !== "") this.#tokens.add(id, name);
   }
 
   #link(id: number): void {
@@ -161,6 +218,8 @@ export class SubjectTable {
       while (this.#chain[before] !== id) before = this.#chain[before] as number;
       this.#chain[before] = after;
     }
+    this.#tokens?.delete(id, this.nameOf(id));
+    this.bytes -= SUBJECT_OVERHEAD + this.nameOf(id).length;
     this.names[id] = "";
     this.#chain[id] = this.#free;
     this.#free = id;

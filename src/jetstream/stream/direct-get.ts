@@ -1,5 +1,12 @@
 /** Serves `$JS.API.DIRECT.GET`: stored messages sent back as plain messages with headers. */
-import { hasWildcard, latin1, latin1Bytes, type Latin1, utf8ToLatin1 } from "../../core/index.ts";
+import {
+  finish,
+  hasWildcard,
+  latin1,
+  type Latin1,
+  latin1Bytes,
+  utf8ToLatin1,
+} from "../../core/index.ts";
 import { decode } from "../api/codec.ts";
 import { API_PREFIX } from "../constants.ts";
 import { ApiError } from "../errors.ts";
@@ -146,7 +153,9 @@ export class DirectGet {
     const view = this.#view;
     const filter = filterOf(store, request);
     const start = startSeqOf(store, request);
-    let pending = store.numPending(filter, start);
+    const matches = store.countFrom(filter, start);
+    while (!matches.advance(store.lastSeq));
+    let pending = matches.count;
     let room = this.#maxBytes(request);
     let last = 0;
     for (let count = 0; count < request.batch; count++) {
@@ -174,7 +183,9 @@ export class DirectGet {
     if (patterns.filter(hasWildcard).length > MAX_MULTI_LAST_WILDCARDS) {
       return this.#sendStatus(TOO_MANY_RESULTS);
     }
-    const seqs = store.lastPerSubject(store.filter(patterns), upTo);
+    const seqs = finish(
+      store.lastPerSubject(store.filter(patterns), upTo, MAX_MULTI_LAST_SUBJECTS),
+    );
     if (seqs.length === 0) return this.#sendStatus(NO_RESULTS);
     if (seqs.length > MAX_MULTI_LAST_SUBJECTS) return this.#sendStatus(TOO_MANY_RESULTS);
     const wanted = seqs.filter((seq) => seq >= request.seq);

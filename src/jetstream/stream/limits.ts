@@ -1,5 +1,5 @@
 /** The limits on a stream's message count, size and history per subject. */
-import { type Latin1, latin1Bytes } from "../../core/index.ts";
+import { finish, type Latin1, latin1Bytes } from "../../core/index.ts";
 import type { RemovalReason } from "./attachments.ts";
 import type { Stream } from "./stream.ts";
 
@@ -37,9 +37,11 @@ export function enforceAllLimits(stream: Stream): void {
   const history = stream.config.max_msgs_per_subject;
   if (history > 0 && stream.store.messages > stream.store.numSubjects) {
     const overfull: Latin1[] = [];
-    stream.store.eachSubject(null, (subject, count) => {
-      if (count > history) overfull.push(subject);
-    });
+    finish(
+      stream.store.eachSubject(null, (subject, count) => {
+        if (count > history) overfull.push(subject);
+      }),
+    );
     for (const subject of overfull) trimSubject(stream, latin1Bytes(subject), history, "limits");
   }
   enforceTotals(stream);

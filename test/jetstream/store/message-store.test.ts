@@ -1,7 +1,7 @@
 /** The message store's queries against a plain model, and its behaviour across restarts. */
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { test } from "node:test";
-import { isSubset, latin1Bytes, wallTime, type Latin1 } from "../../../src/core/index.ts";
+import { finish, isSubset, type Latin1, latin1Bytes, wallTime } from "../../../src/core/index.ts";
 import { openStorage } from "../../../src/jetstream/open-storage.ts";
 import { MessageView, StreamCatalog } from "../../../src/jetstream/store/index.ts";
 import type { MessageStore, StreamStorage } from "../../../src/jetstream/store/index.ts";
@@ -55,10 +55,12 @@ function compare(store: MessageStore, model: Map<number, Plain>, random: Random)
   deepEqual(get(store, at), model.get(at) ?? null);
   equal(store.nextSeq(filter, at), matches.find((seq) => seq >= at) ?? 0);
   equal(store.previousSeq(filter, at), matches.findLast((seq) => seq <= at) ?? 0);
-  equal(store.numPending(filter, at), matches.filter((seq) => seq >= at).length);
+  const pending = store.countFrom(filter, at);
+  ok(pending.advance(store.lastSeq));
+  equal(pending.count, matches.filter((seq) => seq >= at).length);
   const lasts = new Map(matches.filter((seq) => seq <= at).map((seq) => [subjectOf(seq), seq]));
   deepEqual(
-    store.lastPerSubject(filter, at),
+    finish(store.lastPerSubject(filter, at)),
     [...lasts.values()].sort((a, b) => a - b),
   );
   const time = model.get(at)?.time ?? random.below(600);

@@ -1,5 +1,5 @@
 /** Fires the schedules of a stream. The last message on a subject is that subject's schedule. */
-import { latin1Bytes, type Millis, rfc3339, wallTime } from "../../../core/index.ts";
+import { finish, latin1Bytes, type Millis, rfc3339, wallTime } from "../../../core/index.ts";
 import { ApiError } from "../../errors.ts";
 import { appendHeader, getHeader, removeHeadersWithPrefix } from "../../headers.ts";
 import type { Timer } from "../../host.ts";
@@ -40,7 +40,7 @@ export class Scheduler {
     if (!config.allow_msg_schedules) return;
     const firedUntil = Number(store.getNote(FIRED_NOTE) ?? 0);
     const view = new MessageView();
-    for (const seq of store.lastPerSubject(null)) {
+    for (const seq of finish(store.lastPerSubject(null))) {
       if (store.load(seq, view) && readHeaders(view).schedule !== "") this.add(view, firedUntil);
     }
   }
