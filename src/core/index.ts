@@ -117,7 +117,15 @@ export {
   utf8ToLatin1,
 } from "./bytes/ascii.ts";
 export { errorOf, messageOf, stackOf } from "./bytes/error-text.ts";
-export { goJson, parseJson } from "./bytes/json.ts";
+export {
+  goJson,
+  type Json,
+  type JsonObject,
+  omitEmpty,
+  parseJson,
+  RawJson,
+  writeJson,
+} from "./bytes/json.ts";
 export { JsonFault, JsonCursor } from "./bytes/json-cursor.ts";
 export { loggable, loggableLines, printable, redactedUrl } from "./bytes/redaction.ts";
 export {
@@ -146,7 +154,7 @@ export { withoutSubsets } from "./subject/subsets.ts";
 export { crc32c, maskedCrc } from "./bytes/crc32c.ts";
 export { S2Decoder } from "./bytes/s2-decode.ts";
 export { roomFor } from "./links/input.ts";
-export { ByteAccumulator } from "./bytes/byte-accumulator.ts";
+export { ByteWriter } from "./bytes/byte-writer.ts";
 export { S2Encoder } from "./bytes/s2-encode.ts";
 export { S2Workspace } from "./bytes/s2-compress-block.ts";
 export {
@@ -188,5 +196,14 @@ export { isLeafEcho } from "./routing/forward/to-leaf.ts";
 export { hasGatewayPrefix } from "./subject/gateway-reply.ts";
 export { MAX_HASHED } from "./subject/long-text-map.ts";
 export { Slab } from "./bytes/buffer-pool.ts";
-export { copyBytes, putBytes, putNumber, putText, type Source } from "./bytes/put.ts";
-export { any, readStruct } from "./bytes/json-struct.ts";
+export { copyBytes, putBytes, putLineEnd, putNumber, putText, type Source } from "./bytes/put.ts";
+export * as json from "./bytes/json-struct.ts";
+export {
+  appendHeader,
+  getHeader,
+  removeHeader,
+  removeHeadersWithPrefix,
+  setHeader,
+  statusHeader,
+  VERSION_LINE,
+} from "./protocol/header-block.ts";

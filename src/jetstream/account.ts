@@ -1,7 +1,6 @@
 /** JetStream of one account: its streams, limits and usage. */
-import { formatDuration, messageOf, rfc3339 } from "../core/index.ts";
+import { formatDuration, type JsonObject, messageOf, omitEmpty, rfc3339 } from "../core/index.ts";
 import { advise } from "./advisories.ts";
-import { type JsonObject, omitEmpty } from "./api/json-write.ts";
 import { apiError } from "./errors.ts";
 import type { Bus, Closable, Host } from "./host.ts";
 import type { JetStream } from "./jetstream.ts";

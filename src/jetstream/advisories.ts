@@ -1,6 +1,12 @@
 /** Publishes advisories on `$JS.EVENT.ADVISORY.>`. */
-import { nuidOf, rfc3339, utf8ToLatin1 } from "../core/index.ts";
-import { type JsonObject, omitEmpty, writeJson } from "./api/json-write.ts";
+import {
+  type JsonObject,
+  nuidOf,
+  omitEmpty,
+  rfc3339,
+  utf8ToLatin1,
+  writeJson,
+} from "../core/index.ts";
 import { ADVISORY_PREFIX } from "./constants.ts";
 import type { Bus, Host } from "./host.ts";
 import type { JetStreamOptions } from "./options.ts";

@@ -12,7 +12,6 @@ export { DEFAULT_OPTIONS, NO_ACCOUNT_LIMITS } from "./options.ts";
 export type { AccountLimits, JetStreamOptions, TieredLimits } from "./options.ts";
 export type { StreamWatcher } from "./stream/attachments.ts";
 export type { Stream } from "./stream/stream.ts";
-export { type Json, writeJson } from "./api/json-write.ts";
 export { headerOf } from "./headers.ts";
 export { replyOf, send, subjectOf } from "./messaging.ts";
 export type { StreamStorage } from "./store/index.ts";

@@ -1,5 +1,7 @@
 /** Byte helpers for stored formats: views, copies, and variable-length integers. */
-import { latin1, latin1ToUtf8 } from "../core/index.ts";
+import { ByteWriter, latin1, latin1ToUtf8 } from "../core/index.ts";
+
+export { ByteWriter };
 
 export const NO_BYTES: Uint8Array = new Uint8Array(0);
 
@@ -61,64 +63,6 @@ export class Copier {
     this.#source = from;
     this.#view = viewOf(from);
     return true;
-  }
-}
-
-/** A byte array that grows as it is written. */
-export class ByteWriter {
-  bytes = NO_BYTES;
-  view = NO_VIEW;
-  length = 0;
-
-  /** Adds `count` bytes with undefined content and returns where they start. */
-  extend(count: number): number {
-    const start = this.length;
-    if (start + count > this.bytes.length) {
-      const larger = new Uint8Array(Math.max(256, start + count, 2 * this.bytes.length));
-      larger.set(this.bytes.subarray(0, start));
-      this.bytes = larger;
-      this.view = viewOf(larger);
-    }
-    this.length = start + count;
-    return start;
-  }
-
-  put(bytes: Uint8Array, start = 0, end = bytes.length): this {
-    const at = this.extend(end - start);
-    copyBytes(bytes, start, end, this.bytes, at);
-    return this;
-  }
-
-  /** Writes an unsigned LEB128 integer of at most 53 bits. */
-  varint(value: number): this {
-    for (let rest = value; ; rest = Math.floor(rest / 128)) {
-      const at = this.extend(1);
-      this.bytes[at] = rest < 128 ? rest : (rest % 128) + 128;
-      if (rest < 128) return this;
-    }
-  }
-
-  /** The bytes written so far, as a view. */
-  written(): Uint8Array {
-    return this.bytes.subarray(0, this.length);
-  }
-
-  /** Exchanges memory and content with another writer. */
-  swap(other: ByteWriter): void {
-    const { bytes, view, length } = other;
-    other.bytes = this.bytes;
-    other.view = this.view;
-    other.length = this.length;
-    this.bytes = bytes;
-    this.view = view;
-    this.length = length;
-  }
-
-  /** Empties the writer and gives up its memory, so that views of it stay valid. */
-  release(): void {
-    this.view = NO_VIEW;
-    this.bytes = NO_BYTES;
-    this.length = 0;
   }
 }
 

@@ -26,6 +26,8 @@ export type JsonKind = "null" | "bool" | "number" | "string" | "array" | "object
 export class JsonCursor {
   /** Whether structs keep undeclared members. */
   readonly rest: boolean;
+  /** Called for each undeclared member of a struct. A strict reader throws a `JsonFault`. */
+  unknownMember: ((name: string) => void) | null = null;
   readonly #text: string;
   readonly #levels: number;
   /** The member path of the current value, and its innermost struct, for error messages. */

@@ -1,5 +1,5 @@
 /**
- * Decodes untrusted JSON by the rules of Go's encoding/json, as nats-server does:
+ * Decodes untrusted JSON, and encodes it again, by the rules of Go's encoding/json, as nats-server does:
  * - Member names match in any letter case.
  * - A repeated member is decoded over the earlier value.
  * - null leaves numbers, strings and booleans unchanged.
@@ -8,10 +8,10 @@
  * A restriction that one server reads and the other ignores would fail open. Callers therefore
  * declare a struct, and get each member under its declared name.
  */
-import { INVALID_JSON, parseJson } from "./json.ts";
+import { INVALID_JSON, type Json, type JsonObject, parseJson } from "./json.ts";
 import { JsonFault, JsonCursor } from "./json-cursor.ts";
 
-/** A decoder for one Go type. */
+/** The codec of one Go type. */
 export interface JsonType<T> {
   /** The Go type name, for error messages. */
   readonly name: string;
@@ -19,6 +19,10 @@ export interface JsonType<T> {
   zero(): T;
   /** Decodes the next value over `before`, which it may mutate. `undefined` means unset. */
   read(json: JsonCursor, before: T | undefined): T | undefined;
+  /** Without this method, a value is its own JSON. */
+  write?(value: T): Json;
+  /** Whether a record leaves the value out when it is written. */
+  isOmitted?(value: T): boolean;
 }
 
 export type ValueOf<Type> = Type extends JsonType<infer T> ? T : never;
@@ -63,8 +67,12 @@ export function readParsed<T>(
   }
 }
 
+export function toJson<T>(type: JsonType<T>, value: T): Json {
+  return type.write === undefined ? (value as Json) : type.write(value);
+}
+
 /** Defines a scalar type, for which null keeps the earlier value. */
-function scalar<T>(name: string, zero: T, take: (json: JsonCursor) => T): JsonType<T> {
+export function scalar<T>(name: string, zero: T, take: (json: JsonCursor) => T): JsonType<T> {
   return {
     name,
     zero: () => zero,
@@ -82,8 +90,9 @@ export const bool = scalar("bool", false, (json) => {
   return json.literal() === "true";
 });
 
-function integer(name: string, min: bigint, max: bigint): JsonType<number> {
-  return scalar(name, 0, (json) => {
+/** Beyond 2^53 a value is rounded, but it is written within its range. */
+export function integer(name: string, min: bigint, max: bigint): JsonType<number> {
+  const type = scalar(name, 0, (json) => {
     if (json.kind() !== "number") throw json.fault(name);
     const text = json.literal();
     // A 64-bit integer has at most 20 characters.
@@ -91,8 +100,10 @@ function integer(name: string, min: bigint, max: bigint): JsonType<number> {
     if (!isWhole || BigInt(text) < min || BigInt(text) > max) {
       throw json.fault(name, `number ${text.slice(0, 32)}`);
     }
-    return Number(text);
+    return Number(text) + 0;
   });
+  const [lowest, highest] = [Number(min), Number(max)];
+  return { ...type, write: (value) => (value >= highest ? max : value <= lowest ? min : value) };
 }
 
 export const int = integer("int", -(2n ** 63n), 2n ** 63n - 1n);
@@ -113,8 +124,7 @@ export const any: JsonType<unknown> = {
 const backingArrays = new WeakMap<readonly unknown[], unknown[]>();
 
 /** A Go slice. null unsets it, and a repeated list is decoded over the earlier items. */
-export function listOf<T>(item: JsonType<T>): JsonType<readonly T[]> {
-  const name = `[]${item.name}`;
+export function listOf<T>(item: JsonType<T>, name = `[]${item.name}`): JsonType<readonly T[]> {
   return {
     name,
     zero: () => [],
@@ -131,6 +141,7 @@ export function listOf<T>(item: JsonType<T>): JsonType<readonly T[]> {
       if (count > 0) backingArrays.set(items, slots);
       return items;
     },
+    write: (items) => items.map((value) => toJson(item, value)),
   };
 }
 
@@ -149,6 +160,25 @@ export function mapOf<T>(item: JsonType<T>): JsonType<Readonly<Record<string, T>
         set(before, json.name(), item.read(json, undefined) ?? item.zero());
       }
       return before;
+    },
+  };
+}
+
+/** Like `mapOf`, as a `Map`, which keeps numeric keys in the sorted order that Go writes. */
+export function sortedMapOf<T>(item: JsonType<T>): JsonType<ReadonlyMap<string, T>> {
+  return {
+    name: "map",
+    zero: () => new Map(),
+    read(json, before = new Map()) {
+      if (json.passNull()) return undefined;
+      if (json.kind() !== "object") throw json.fault("map");
+      for (json.open(); json.more();)
+        (before as Map<string, T>).set(json.name(), item.read(json, undefined) ?? item.zero());
+      return before;
+    },
+    write(map) {
+      const sorted = [...map].sort(([a], [b]) => (a < b ? -1 : 1));
+      return new Map(sorted.map(([key, value]) => [key, toJson(item, value)]));
     },
   };
 }
@@ -180,6 +210,7 @@ export function struct<const M extends Members>(name: string, members: M): JsonS
         const key = json.name();
         const entry = exact.get(key) ?? folded.get(fold(key));
         if (entry === undefined) {
+          json.unknownMember?.(key);
           const rest = json.any();
           if (json.rest) set(values, key, JSON.parse(rest));
           continue;
@@ -191,6 +222,62 @@ export function struct<const M extends Members>(name: string, members: M): JsonS
       }
       return before;
     },
+  };
+}
+
+type RecordOf<M extends Members> = { -readonly [Name in keyof M]: ValueOf<M[Name]> };
+
+export interface JsonRecord<M extends Members> extends JsonType<RecordOf<M>> {
+  readonly members: M;
+  write(value: RecordOf<M>): JsonObject;
+}
+
+/** A struct whose missing members have their zero values. It is written in the order of `members`. */
+export function record<const M extends Members>(name: string, members: M): JsonRecord<M> {
+  const table = Object.entries(members);
+  const sparse = struct(name, members);
+  const filled = (values: Record<string, unknown>): RecordOf<M> => {
+    for (const [member, type] of table) values[member] ??= type.zero();
+    return values as RecordOf<M>;
+  };
+  // Copies of one template share a hidden class, so reading a config's members stays fast.
+  const template = Object.fromEntries(table.map(([member]) => [member, undefined]));
+  return {
+    name,
+    members,
+    zero: () => filled({ ...template }),
+    read: (json, before) =>
+      filled(sparse.read(json, (before ?? { ...template }) as StructOf<M>) ?? {}),
+    write(value) {
+      const written: Record<string, Json> = {};
+      for (const [member, type] of table) {
+        const item = (value as Record<string, unknown>)[member];
+        if (type.isOmitted?.(item) !== true) written[member] = toJson(type, item);
+      }
+      return written;
+    },
+  };
+}
+
+/** A Go pointer in a record: `undefined` when absent or null, and then not written. */
+export function optional<T>(type: JsonType<T>): JsonType<T | undefined> {
+  return {
+    ...nullable(type),
+    zero: () => undefined,
+    write: (value) => (value === undefined ? null : toJson(type, value)),
+    isOmitted: (value) => value === undefined,
+  };
+}
+
+/** Go's `omitempty`: the zero value, an empty list and an empty map are left out. */
+export function omit<T>(type: JsonType<T>): JsonType<T> {
+  const zero = type.zero();
+  return {
+    ...type,
+    isOmitted: (value) =>
+      value === zero ||
+      (Array.isArray(value) && value.length === 0) ||
+      (value instanceof Map && value.size === 0),
   };
 }
 

@@ -20,3 +20,48 @@ export function goJson(value: unknown, indent = 0): string {
     (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`,
   );
 }
+
+/** Members that are `undefined` are left out. A map is written in the order of its entries. */
+export type Json =
+  | string
+  | number
+  | bigint
+  | boolean
+  | null
+  | RawJson
+  | readonly Json[]
+  | ReadonlyMap<string, Json>
+  | JsonObject;
+
+export interface JsonObject {
+  readonly [member: string]: Json | undefined;
+}
+
+/** Text that is JSON already. */
+export class RawJson {
+  readonly text: string;
+
+  constructor(text: string) {
+    this.text = text;
+  }
+}
+
+/** Like `goJson`, for values with maps, 64-bit integers or raw text. */
+export function writeJson(value: Json): string {
+  if (typeof value === "string") return goJson(value);
+  if (typeof value !== "object" || value === null) return String(value);
+  if (value instanceof RawJson) return value.text;
+  if (Array.isArray(value)) return `[${value.map(writeJson).join(",")}]`;
+  const entries: Iterable<readonly [string, Json | undefined]> =
+    value instanceof Map ? value : Object.entries(value);
+  const members: string[] = [];
+  for (const [name, member] of entries) {
+    if (member !== undefined) members.push(`${goJson(name)}:${writeJson(member)}`);
+  }
+  return `{${members.join(",")}}`;
+}
+
+/** For a member that is left out when it is zero, empty or false. */
+export function omitEmpty<T extends string | number | boolean>(value: T): T | undefined {
+  return value === 0 || value === "" || value === false ? undefined : value;
+}

@@ -1,5 +1,6 @@
 /** HOT PATH. Writes into a buffer that has enough room. Each function returns the next free index. */
 
+const [LF, CR] = [10, 13];
 /** Up to here a loop over bytes beats `set`. */
 const MAX_LOOP_COPY = 48;
 /** Up to here copying by words beats `set(subarray())`, which allocates a view (bench/copy.mjs). */
@@ -73,4 +74,10 @@ export function putNumber(bytes: Uint8Array, at: number, value: number, width = 
     rest = next;
   }
   return end;
+}
+
+export function putLineEnd(bytes: Uint8Array, at: number): number {
+  bytes[at] = CR;
+  bytes[at + 1] = LF;
+  return at + 2;
 }

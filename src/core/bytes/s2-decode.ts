@@ -7,7 +7,7 @@
  * incomplete chunk between calls.
  */
 import { type Crc32c, crc32c, maskedCrc } from "./crc32c.ts";
-import { ByteAccumulator } from "./byte-accumulator.ts";
+import { ByteWriter } from "./byte-writer.ts";
 import { Spare, takeBuffer } from "./spare.ts";
 import {
   CHECKSUM_BYTES,
@@ -46,7 +46,7 @@ export interface S2Sink {
 const MIN_SPARE_BYTES = 8 * 1024;
 /** The least size of the output buffer, so that it does not grow in small steps. */
 const MIN_OUTPUT_BYTES = 64 * 1024;
-const spareBody = new Spare<ByteAccumulator>();
+const spareBody = new Spare<ByteWriter>();
 const spareOutput = new Spare<Uint8Array>();
 
 export class S2Decoder {
@@ -56,7 +56,7 @@ export class S2Decoder {
   #bodyLeft = 0;
   #bodyLength = 0;
   /** The start of a chunk body that spans several reads. */
-  #held: ByteAccumulator | null = null;
+  #held: ByteWriter | null = null;
   #maxBlockBytes = 0;
   #error: S2Error | null = null;
   /** Bytes consumed by the last `read`. Fewer than it was given if the sink was full. */
@@ -114,14 +114,14 @@ export class S2Decoder {
 
   #hold(piece: Uint8Array): void {
     if (this.#bodyLength >= MIN_SPARE_BYTES) this.#held ??= spareBody.take() ?? null;
-    (this.#held ??= new ByteAccumulator()).add(piece);
+    (this.#held ??= new ByteWriter()).put(piece);
   }
 
   #endHeld(sink: S2Sink): S2Error | null {
     const held = this.#held;
     if (held === null) return null;
     this.#held = null;
-    const error = this.#endChunk(held.bytes, 0, held.length, sink);
+    const error = this.#endChunk(held.written(), 0, held.length, sink);
     held.length = 0;
     if (held.memory >= MIN_SPARE_BYTES) spareBody.give(held);
     return error;

@@ -3,8 +3,7 @@
  * for a single client is written straight into that client's outbox; any other is first laid out
  * as a frame, as if a connection had sent it.
  */
-import { copyBytes, putBytes, putNumber } from "../bytes/put.ts";
-import { putLineEnd } from "../protocol/frame-builder.ts";
+import { copyBytes, putBytes, putLineEnd, putNumber } from "../bytes/put.ts";
 import type { Account } from "../model/account/account.ts";
 import { isAckSubject } from "../subject/jetstream-subjects.ts";
 import { KIND_CLIENT } from "../model/link/kinds.ts";

@@ -7,7 +7,7 @@
  * The frame is reused, so release it before the next `begin`.
  */
 import { type BufferPool, Slab } from "../bytes/buffer-pool.ts";
-import { putBytes, putNumber, putText } from "../bytes/put.ts";
+import { putBytes, putLineEnd, putNumber, putText } from "../bytes/put.ts";
 import { hashBytes, type HashKey } from "../subject/hash.ts";
 import type { Frame } from "./message.ts";
 
@@ -16,7 +16,7 @@ export const MIN_SLICE_SIZE = 32 * 1024;
 const FIRST_SIZE = 4096;
 /** Blanks, line ends and the digits of two lengths. */
 const LINE_ROOM = 32;
-const [LF, CR, BLANK] = [10, 13, 32];
+const BLANK = 32;
 
 export interface FrameParts {
   /** The subject and the reply have one byte per character. "" means no reply. */
@@ -104,10 +104,4 @@ export class FrameBuilder<F extends Frame> {
     if (header !== null) at = putBytes(bytes, at, header);
     return this.end(putBytes(bytes, at, payload));
   }
-}
-
-export function putLineEnd(bytes: Uint8Array, at: number): number {
-  bytes[at] = CR;
-  bytes[at + 1] = LF;
-  return at + 2;
 }

@@ -1,9 +1,53 @@
-/** Reads and edits header blocks (latin1 strings), as leniently as nats-server does. */
+/**
+ * Reads and edits header blocks as Latin-1 text. A name is matched in one of two ways:
+ * - Exactly, as nats-server reads the headers that it acts on. The first of two equal names counts.
+ * - Leniently (`lenientLines`, `setLenient`), to remove a header that a sender must not set.
+ */
 import type { Latin1 } from "../bytes/ascii.ts";
 
 const [LF, CR] = [10, 13];
 
 export const VERSION_LINE = "NATS/1.0\r\n";
+
+/** The value of the header with exactly this name. */
+export function getHeader(block: string, name: string): Latin1 | undefined {
+  const line = block.indexOf(`\r\n${name}:`);
+  if (line < 0) return undefined;
+  let start = line + name.length + 3;
+  while (block[start] === " ") start++;
+  const end = block.indexOf("\r\n", start);
+  return block.slice(start, end < 0 ? undefined : end) as Latin1;
+}
+
+/** Adds a header at the end. An empty block gets its version line. */
+export function appendHeader(block: string, name: string, value: string): Latin1 {
+  return `${block.length > 2 ? block.slice(0, -2) : VERSION_LINE}${name}: ${value}\r\n\r\n` as Latin1;
+}
+
+/** Changes the value of a header in its place, or appends the header. */
+export function setHeader(block: string, name: string, value: string): Latin1 {
+  const line = block.indexOf(`\r\n${name}:`);
+  const end = line < 0 ? -1 : block.indexOf("\r\n", line + 2);
+  if (end < 0) return appendHeader(block, name, value);
+  return `${block.slice(0, line)}\r\n${name}: ${value}${block.slice(end)}` as Latin1;
+}
+
+export function removeHeader(block: string, name: string): Latin1 {
+  return removeHeadersWithPrefix(block, `${name}:`);
+}
+
+/** The result is empty if the last header was removed. */
+export function removeHeadersWithPrefix(block: string, prefix: string): Latin1 {
+  if (!block.includes(`\r\n${prefix}`)) return block as Latin1;
+  const lines = block.split("\r\n").filter((line, i) => i === 0 || !line.startsWith(prefix));
+  const kept = lines.join("\r\n");
+  return (kept === `${VERSION_LINE}\r\n` ? "" : kept) as Latin1;
+}
+
+/** The block of a status message, such as `statusHeader("404 No Messages")`. */
+export function statusHeader(status: string): Latin1 {
+  return `NATS/1.0 ${status}\r\n\r\n` as Latin1;
+}
 
 /**
  * Returns the headers in order, or null if the version line is missing. A name runs to the next
@@ -36,7 +80,7 @@ export function headerEntries(
  * any client library would read as that header: any letter case, blanks around the name, and a lone
  * CR or LF as the line end.
  */
-export function linesOf(name: string): RegExp {
+export function lenientLines(name: string): RegExp {
   return new RegExp(`(?<=^|[\\r\\n])[ \\t]*${name}[ \\t]*:([^\\r\\n]*)(?:\\r\\n|\\r|\\n|$)`, "gi");
 }
 
@@ -71,8 +115,8 @@ function copyLines(text: string, bytes: Uint8Array): number {
   return length;
 }
 
-export function withHeader(block: Latin1, name: string, value: string): Uint8Array {
-  return replaceLines(block, linesOf(name), `${name}: ${value}\r\n`);
+export function setLenient(block: Latin1, name: string, value: string): Uint8Array {
+  return replaceLines(block, lenientLines(name), `${name}: ${value}\r\n`);
 }
 
 function cut(block: Latin1, start: number, end: number): Latin1 {

@@ -7,13 +7,13 @@ import { clientTypeOf } from "../contract/contract.ts";
 import { latin1, type Latin1, latin1ToUtf8, utf8Bytes } from "../bytes/ascii.ts";
 import { rfc3339 } from "../bytes/time.ts";
 import type { SharingHost } from "./host.ts";
-import { linesOf, replaceLines, VERSION_LINE } from "../protocol/header-block.ts";
+import { lenientLines, replaceLines, VERSION_LINE } from "../protocol/header-block.ts";
 import { KIND_LEAF } from "../model/link/kinds.ts";
 import { requesterOf, Link } from "../model/link/link.ts";
 import type { Message } from "../model/message.ts";
 
 const HEADER = "Nats-Request-Info";
-const LINES = linesOf(HEADER);
+const LINES = lenientLines(HEADER);
 const FAST_BATCH = ".$FI";
 const DOLLAR = 36;
 

@@ -5,7 +5,7 @@
  */
 import { latin1, type Latin1, latin1Bytes, latin1ToUtf8 } from "../bytes/ascii.ts";
 import { int, listOf, mapOf, readStruct, string, struct } from "../bytes/json-struct.ts";
-import { withHeader } from "../protocol/header-block.ts";
+import { setLenient } from "../protocol/header-block.ts";
 import type { Message } from "../model/message.ts";
 import {
   type MessageTrace,
@@ -76,7 +76,7 @@ export class TraceCrossing {
       block === null
         ? latin1(m.bytes, m.payloadStart, m.payloadStart + m.headerLength)
         : latin1(block, 0, block.length);
-    return withHeader(text, TRACE_DEST, this.#isAllowed ? this.#trace.via : TRACE_DISABLED);
+    return setLenient(text, TRACE_DEST, this.#isAllowed ? this.#trace.via : TRACE_DISABLED);
   }
 
   leave(): void {

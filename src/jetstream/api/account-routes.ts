@@ -1,11 +1,11 @@
 /** API requests about a whole account, and those that only a cluster could serve. */
+import { type JsonObject, omitEmpty } from "../../core/index.ts";
 import type { JetStreamAccount } from "../account.ts";
 import { API_LEVEL } from "../constants.ts";
 import { apiError } from "../errors.ts";
 import { hasPathSeparator } from "../names.ts";
 import type { AccountLimits } from "../options.ts";
 import type { ApiCall, ApiRoute } from "./call.ts";
-import { type JsonObject, omitEmpty } from "./json-write.ts";
 
 const ZERO_LIMITS: AccountLimits = {
   maxMemory: 0,

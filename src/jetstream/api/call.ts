@@ -1,5 +1,5 @@
 /** One API request as its handler sees it, and the rows of the API's table. */
-import { latin1, type Latin1, latin1ToUtf8 } from "../../core/index.ts";
+import { type JsonObject, latin1, type Latin1, latin1ToUtf8, omitEmpty, RawJson, writeJson } from "../../core/index.ts";
 import type { JetStreamAccount } from "../account.ts";
 import { advise } from "../advisories.ts";
 import { type ApiError, apiError } from "../errors.ts";
@@ -8,7 +8,6 @@ import type { Bus } from "../host.ts";
 import type { JetStream } from "../jetstream.ts";
 import type { Stream } from "../stream/stream.ts";
 import { type Codec, decodeSequence, refuseUnknown } from "./codec.ts";
-import { type JsonObject, omitEmpty, RawJson, writeJson } from "./json-write.ts";
 
 /** A request on `$JS.API.>` as the server hands it over. Its bytes are not borrowed. */
 export interface ApiRequest {

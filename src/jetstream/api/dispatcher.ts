@@ -1,12 +1,11 @@
 /** Queues API requests, finds their route, runs the common checks and sends the response. */
-import { latin1ToUtf8, stackOf } from "../../core/index.ts";
+import { latin1ToUtf8, omitEmpty, stackOf, writeJson } from "../../core/index.ts";
 import { advise } from "../advisories.ts";
 import { API_PREFIX } from "../constants.ts";
 import { ApiError, apiError } from "../errors.ts";
 import type { Timer } from "../host.ts";
 import type { JetStream } from "../jetstream.ts";
 import { ApiCall, type ApiRequest, type ApiRoute } from "./call.ts";
-import { omitEmpty, writeJson } from "./json-write.ts";
 
 /** Requests that run before the network gets a turn. */
 const MAX_CALLS_PER_TURN = 64;

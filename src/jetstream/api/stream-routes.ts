@@ -1,5 +1,5 @@
 /** The `STREAM.*` requests, except snapshot and restore. */
-import { encodeBase64, finish, type Latin1, latin1ToUtf8, textsCollide, utf8ToLatin1 } from "../../core/index.ts";
+import { encodeBase64, finish, type JsonObject, type Latin1, latin1ToUtf8, omitEmpty, textsCollide, utf8ToLatin1 } from "../../core/index.ts";
 import type { Completion } from "../../storage/index.ts";
 import { LIST_PAGE_SIZE, NAMES_PAGE_SIZE } from "../constants.ts";
 import { apiError, type ApiErrorName } from "../errors.ts";
@@ -14,7 +14,6 @@ import type { Stream } from "../stream/stream.ts";
 import { formatTimestamp } from "../time.ts";
 import { type ApiCall, type ApiRoute, EMPTY_PAGE, page } from "./call.ts";
 import { bool, int64, record, text, uint64 } from "./codec.ts";
-import { type JsonObject, omitEmpty } from "./json-write.ts";
 
 const SUBJECTS_PAGE_SIZE = 100_000;
 /** `deleted_details` lists no more sequences than this. */

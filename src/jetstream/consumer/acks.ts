@@ -2,13 +2,14 @@
 import {
   type Latin1,
   type Millis,
+  omitEmpty,
   parseDuration,
   rfc3339,
   utf8ToLatin1,
+  writeJson,
 } from "../../core/index.ts";
 import { newNuid } from "../advisories.ts";
 import { decode, duration, record } from "../api/codec.ts";
-import { omitEmpty, writeJson } from "../api/json-write.ts";
 import { NANOS_PER_MILLI } from "../constants.ts";
 import { ApiError } from "../errors.ts";
 import type { Closable, Inbound } from "../host.ts";

@@ -1,5 +1,5 @@
 /** The members of a consumer's configuration, in the order of the wire. */
-import { type Latin1, utf8ToLatin1 } from "../../core/index.ts";
+import { type Latin1, utf8ToLatin1, writeJson } from "../../core/index.ts";
 import {
   bool,
   type Decoded,
@@ -15,7 +15,6 @@ import {
   time,
   uint64,
 } from "../api/codec.ts";
-import { writeJson } from "../api/json-write.ts";
 import { NANOS_PER_MILLI } from "../constants.ts";
 import { storedMetadata } from "../names.ts";
 import { parseTime, ZERO_TIME } from "../time.ts";

@@ -3,13 +3,14 @@ import {
   accountHash,
   collide,
   isSubset,
+  type JsonObject,
   type Latin1,
+  omitEmpty,
   rfc3339,
   utf8ToLatin1,
   type WallTime,
 } from "../../core/index.ts";
 import type { Completion } from "../../storage/index.ts";
-import { type JsonObject, omitEmpty } from "../api/json-write.ts";
 import { API_PREFIX, NANOS_PER_MILLI } from "../constants.ts";
 import { headerOf, needsHigherLevel } from "../headers.ts";
 import type { Closable, Inbound, Target } from "../host.ts";

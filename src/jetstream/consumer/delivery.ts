@@ -4,8 +4,7 @@
  * Everything that may allow a delivery calls `wake`. The loop then runs once, after the current
  * batch of input, until a message or a receiver is missing.
  */
-import type { Latin1, Millis } from "../../core/index.ts";
-import { ByteWriter } from "../byte-writer.ts";
+import { ByteWriter, type Latin1, type Millis } from "../../core/index.ts";
 import { Outbound } from "../host.ts";
 import { MessageView } from "../store/index.ts";
 import type { Stream } from "../stream/stream.ts";

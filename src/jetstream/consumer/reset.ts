@@ -1,8 +1,8 @@
 /** Serves `CONSUMER.RESET`, which a consumer subscribes to in its own account. */
+import { appendHeader, getHeader, type JsonObject, writeJson } from "../../core/index.ts";
 import { decode, record, uint64 } from "../api/codec.ts";
-import { type JsonObject, writeJson } from "../api/json-write.ts";
 import { ApiError, apiError } from "../errors.ts";
-import { appendHeader, getHeader, headerOf, needsHigherLevel } from "../headers.ts";
+import { headerOf, needsHigherLevel } from "../headers.ts";
 import type { Inbound } from "../host.ts";
 import { bodyTextOf, replyOf, send } from "../messaging.ts";
 import type { Consumer } from "./consumer.ts";

@@ -1,13 +1,17 @@
 /** The rows of the API's table for `$JS.API.CONSUMER.>`. */
-import { accountHash } from "../../core/index.ts";
+import {
+  accountHash,
+  appendHeader,
+  getHeader,
+  type JsonObject,
+  omitEmpty,
+} from "../../core/index.ts";
 import type { Completion } from "../../storage/index.ts";
 import { newNuid } from "../advisories.ts";
 import { type ApiCall, type ApiRoute, EMPTY_PAGE, page } from "../api/call.ts";
 import { bool, decode, int64, oneOf, record, text, time } from "../api/codec.ts";
-import { type JsonObject, omitEmpty } from "../api/json-write.ts";
 import { LIST_PAGE_SIZE, NAMES_PAGE_SIZE, NANOS_PER_MILLI } from "../constants.ts";
 import { apiError } from "../errors.ts";
-import { appendHeader, getHeader } from "../headers.ts";
 import { compareNames, hasPathSeparator } from "../names.ts";
 import type { Stream } from "../stream/stream.ts";
 import { formatTimestamp, parseTime, ZERO_TIME } from "../time.ts";

@@ -1,12 +1,18 @@
 /** `STREAM.RESTORE`: receives a backup in chunks. The stream appears only once it is complete. */
-import { formatDuration, friendlyBytes, messageOf, rfc3339 } from "../../core/index.ts";
+import {
+  formatDuration,
+  friendlyBytes,
+  type JsonObject,
+  messageOf,
+  rfc3339,
+  writeJson,
+} from "../../core/index.ts";
 import { S2Decoder, utf8ToLatin1, type Latin1, type Millis } from "../../core/index.ts";
 import { MalformedError, StorageError } from "../../storage/index.ts";
 import type { JetStreamAccount } from "../account.ts";
 import { newNuid } from "../advisories.ts";
 import type { ApiCall } from "../api/call.ts";
 import { int64, listOf, mapOf, optional, record, time, uint64 } from "../api/codec.ts";
-import { writeJson, type JsonObject } from "../api/json-write.ts";
 import { restoreConsumer } from "../consumer/index.ts";
 import { ApiError, apiError } from "../errors.ts";
 import type { Closable, Inbound, Timer } from "../host.ts";

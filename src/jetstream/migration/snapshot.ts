@@ -1,15 +1,22 @@
 /** `STREAM.SNAPSHOT`: sends a stream as a compressed archive, in chunks with flow control. */
-import { formatDuration, friendlyBytes, isValidLiteral, rfc3339 } from "../../core/index.ts";
+import {
+  formatDuration,
+  friendlyBytes,
+  isValidLiteral,
+  type JsonObject,
+  omitEmpty,
+  rfc3339,
+  statusHeader,
+  writeJson,
+} from "../../core/index.ts";
 import { S2Encoder, S2Workspace, utf8ToLatin1 } from "../../core/index.ts";
 import type { Latin1, Millis } from "../../core/index.ts";
 import { ByteWriter } from "../../storage/index.ts";
 import { newNuid } from "../advisories.ts";
 import type { ApiCall } from "../api/call.ts";
 import { bool, int64, record, text, type Decoded } from "../api/codec.ts";
-import { omitEmpty, writeJson, type JsonObject } from "../api/json-write.ts";
 import { exportConsumers } from "../consumer/index.ts";
 import { apiError } from "../errors.ts";
-import { statusHeader } from "../headers.ts";
 import type { Closable, Timer } from "../host.ts";
 import { send, subjectOf } from "../messaging.ts";
 import { isReservedDestination } from "../names.ts";

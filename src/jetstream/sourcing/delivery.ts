@@ -1,15 +1,17 @@
 /** HOT PATH. Turns a consumer's delivery into the message that a mirror or source stores. */
 import {
+  ByteWriter,
   isAckSubject,
   latin1,
   type Latin1,
   latin1Bytes,
+  removeHeader,
+  removeHeadersWithPrefix,
   storedSubjectAt,
   utf8Bytes,
+  VERSION_LINE,
   wallTime,
 } from "../../core/index.ts";
-import { ByteWriter } from "../byte-writer.ts";
-import { removeHeader, removeHeadersWithPrefix, VERSION_LINE } from "../headers.ts";
 import type { Inbound } from "../host.ts";
 import { MessageView } from "../store/index.ts";
 import type { Origin } from "./origin.ts";
@@ -123,9 +125,9 @@ export class Delivery {
   #addSourceHeader(view: MessageView): void {
     const header = this.#header.reset();
     if (view.headerEnd - view.headerStart < VERSION_LINE.length + 2) header.text(VERSION_LINE);
-    else header.range(view.headerBytes, view.headerStart, view.headerEnd - 2);
-    header.range(this.#head).decimal(this.streamSeq).range(this.#middle);
-    header.range(view.subjectBytes, view.subjectStart, view.subjectEnd).range(this.#tail);
+    else header.put(view.headerBytes, view.headerStart, view.headerEnd - 2);
+    header.put(this.#head).decimal(this.streamSeq).put(this.#middle);
+    header.put(view.subjectBytes, view.subjectStart, view.subjectEnd).put(this.#tail);
     view.headerBytes = header.bytes;
     view.headerStart = 0;
     view.headerEnd = header.length;

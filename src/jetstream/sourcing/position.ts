@@ -6,9 +6,8 @@
  * A power failure can lose copies although later writes survive. The note therefore also has the
  * last position that was synced, and copying goes back to the first loss after it.
  */
-import { latin1, latin1ToUtf8 } from "../../core/index.ts";
+import { getHeader, latin1, latin1ToUtf8 } from "../../core/index.ts";
 import { int, readStruct, string, struct, uint64 } from "../../core/bytes/json-struct.ts";
-import { getHeader } from "../headers.ts";
 import { type MessageStore, MessageView } from "../store/index.ts";
 import type { Origin } from "./origin.ts";
 import type { SourcingTarget } from "./target.ts";

@@ -1,9 +1,17 @@
 /** The request that creates or resets a consumer at the origin, and its response. */
-import { accountHash, isValidLiteral, type Latin1, utf8ToLatin1 } from "../../core/index.ts";
+import {
+  accountHash,
+  appendHeader,
+  getHeader,
+  isValidLiteral,
+  type Latin1,
+  omitEmpty,
+  utf8ToLatin1,
+  writeJson,
+} from "../../core/index.ts";
 import { int, readStruct, string, struct, uint64 } from "../../core/bytes/json-struct.ts";
-import { omitEmpty, writeJson } from "../api/json-write.ts";
 import { ApiError, apiError } from "../errors.ts";
-import { appendHeader, getHeader, headerOf, REQUIRED_API_LEVEL } from "../headers.ts";
+import { headerOf, REQUIRED_API_LEVEL } from "../headers.ts";
 import type { Inbound } from "../host.ts";
 import { bodyTextOf } from "../messaging.ts";
 import type { Origin } from "./origin.ts";

@@ -1,7 +1,7 @@
 /** The deliveries of one consumer at the origin: their order, their storage and flow control. */
-import type { Latin1 } from "../../core/index.ts";
+import { appendHeader, getHeader, type Latin1 } from "../../core/index.ts";
 import type { ApiError } from "../errors.ts";
-import { appendHeader, getHeader, headerOf } from "../headers.ts";
+import { headerOf } from "../headers.ts";
 import type { Closable, Inbound } from "../host.ts";
 import { replyOf, send } from "../messaging.ts";
 import type { MessageView } from "../store/index.ts";

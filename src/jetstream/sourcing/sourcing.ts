@@ -1,6 +1,5 @@
 /** The mirror or the sources of one stream: one follower for each, kept in step with the config. */
-import type { Millis, WallTime } from "../../core/index.ts";
-import { type JsonObject, omitEmpty } from "../api/json-write.ts";
+import { type JsonObject, type Millis, omitEmpty, type WallTime } from "../../core/index.ts";
 import { formatTimestamp, parseTime } from "../time.ts";
 import { Follower, type FollowerState } from "./follower.ts";
 import { Origin, type SourcingKind } from "./origin.ts";

@@ -1,6 +1,5 @@
 /** What a stream knows of its consumers and of its mirror or sources. */
-import type { Latin1 } from "../../core/index.ts";
-import type { JsonObject } from "../api/json-write.ts";
+import type { JsonObject, Latin1 } from "../../core/index.ts";
 import type { SourcingStatus } from "../sourcing/sourcing.ts";
 import type { Stream } from "./stream.ts";
 

@@ -1,5 +1,5 @@
 /** The rules for changing the configuration of an existing stream. */
-import { writeJson } from "../api/json-write.ts";
+import { writeJson } from "../../core/index.ts";
 import { apiError } from "../errors.ts";
 import { compareNames } from "../names.ts";
 import { originFilterFault } from "./config-origins.ts";

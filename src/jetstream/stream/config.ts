@@ -1,4 +1,5 @@
 /** The members of a stream's configuration, in the order of the wire. */
+import { writeJson } from "../../core/index.ts";
 import {
   bool,
   type Decoded,
@@ -15,7 +16,6 @@ import {
   time,
   uint64,
 } from "../api/codec.ts";
-import { writeJson } from "../api/json-write.ts";
 import { apiError } from "../errors.ts";
 import type { StoreSettings } from "../store/index.ts";
 

@@ -1,16 +1,18 @@
 /** Serves `$JS.API.DIRECT.GET`: stored messages sent back as plain messages with headers. */
 import {
+  appendHeader,
   finish,
   hasWildcard,
   latin1,
   type Latin1,
   latin1Bytes,
+  statusHeader,
   utf8ToLatin1,
 } from "../../core/index.ts";
 import { decode } from "../api/codec.ts";
 import { API_PREFIX } from "../constants.ts";
 import { ApiError } from "../errors.ts";
-import { appendHeader, headerOf, needsHigherLevel, statusHeader } from "../headers.ts";
+import { headerOf, needsHigherLevel } from "../headers.ts";
 import { type Closable, type Inbound, Outbound } from "../host.ts";
 import { bodyTextOf } from "../messaging.ts";
 import { MessageView } from "../store/index.ts";

@@ -1,7 +1,13 @@
 /** Removes messages by `max_age` and by their own TTL, and writes subject delete markers. */
-import { formatDuration, latin1Bytes, type Millis, wallTime } from "../../core/index.ts";
+import {
+  formatDuration,
+  getHeader,
+  latin1Bytes,
+  type Millis,
+  VERSION_LINE,
+  wallTime,
+} from "../../core/index.ts";
 import { NANOS_PER_MILLI } from "../constants.ts";
-import { getHeader, VERSION_LINE } from "../headers.ts";
 import type { Timer } from "../host.ts";
 import { MessageView } from "../store/index.ts";
 import { DeadlineHeap } from "./deadline-heap.ts";

@@ -1,7 +1,5 @@
 /** The headers that tell where a message is stored, for direct gets and republished messages. */
-import { utf8Bytes } from "../../core/index.ts";
-import { ByteWriter } from "../byte-writer.ts";
-import { VERSION_LINE } from "../headers.ts";
+import { ByteWriter, utf8Bytes, VERSION_LINE } from "../../core/index.ts";
 import type { Outbound } from "../host.ts";
 import type { MessageView } from "../store/index.ts";
 import { formatSecond, nanosInSecond } from "../time.ts";
@@ -22,8 +20,8 @@ export class OriginHeaders {
   begin(view: MessageView): this {
     const writer = this.#writer.reset();
     if (view.headerEnd - view.headerStart <= 2) writer.text(VERSION_LINE);
-    else writer.range(view.headerBytes, view.headerStart, view.headerEnd - 2);
-    writer.range(this.#streamLine).range(view.subjectBytes, view.subjectStart, view.subjectEnd);
+    else writer.put(view.headerBytes, view.headerStart, view.headerEnd - 2);
+    writer.put(this.#streamLine).put(view.subjectBytes, view.subjectStart, view.subjectEnd);
     writer.text("\r\nNats-Sequence: ").decimal(view.seq);
     writer.text("\r\nNats-Time-Stamp: ").text(formatSecond(Math.floor(view.time / 1000)));
     const nanos = nanosInSecond(view);

@@ -1,6 +1,6 @@
 /** The stored metadata of a stream: `{"version":1,"created":"<RFC 3339>","config":{...}}`. */
+import { writeJson } from "../../core/index.ts";
 import { decode, int32, record, time } from "../api/codec.ts";
-import { writeJson } from "../api/json-write.ts";
 import { API_LEVEL } from "../constants.ts";
 import { requiredLevelOf } from "../names.ts";
 import { STREAM_CONFIG, type StreamConfig } from "./config.ts";

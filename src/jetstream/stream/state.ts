@@ -1,5 +1,5 @@
 /** The `state` of a stream as the API and the monitoring endpoints show it. */
-import { type JsonObject, omitEmpty } from "../api/json-write.ts";
+import { type JsonObject, omitEmpty } from "../../core/index.ts";
 import type { MessageStore, Timestamp } from "../store/index.ts";
 import { formatTimestamp, ZERO_TIME } from "../time.ts";
 

@@ -1,8 +1,7 @@
 /** One stream: its configuration, its store, its consumers, and every way a message leaves it. */
-import { type Latin1, latin1Bytes, rfc3339 } from "../../core/index.ts";
+import { type JsonObject, type Latin1, latin1Bytes, omitEmpty, rfc3339 } from "../../core/index.ts";
 import type { Completion } from "../../storage/index.ts";
 import type { JetStreamAccount } from "../account.ts";
-import { type JsonObject, omitEmpty } from "../api/json-write.ts";
 import { MAX_FIRST_SEQ } from "../constants.ts";
 import type { Bus, Host } from "../host.ts";
 import type { JetStream } from "../jetstream.ts";

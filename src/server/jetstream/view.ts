@@ -1,13 +1,11 @@
 /** JetStream as the monitoring endpoints read it. */
-import { any, readStruct } from "../../core/index.ts";
+import { json, type Json as ApiJson, writeJson } from "../../core/index.ts";
 import type { JetStreamOptions } from "../../config/index.ts";
 import {
   API_LEVEL,
   type JetStream,
   type JetStreamAccount,
-  type Json as ApiJson,
   type Stream,
-  writeJson,
 } from "../../jetstream/index.ts";
 import {
   type JetStreamAccountView,
@@ -106,6 +104,6 @@ function streamView(stream: Stream): StreamView {
 
 /** JetStream's JSON may hold maps, big integers and raw text. */
 function plain(value: ApiJson): JsonObject {
-  const parsed = readStruct(writeJson(value), any);
+  const parsed = json.readStruct(writeJson(value), json.any);
   return parsed.ok ? (parsed.value as JsonObject) : {};
 }

@@ -11,7 +11,7 @@ import type { HttpLimits } from "../options.ts";
 import { originOf } from "./client-address.ts";
 import { Refusal } from "../refusal.ts";
 import { guardTls } from "../../transports/node/tls/tls-guard.ts";
-import { plainAddress, ByteAccumulator, stackOf } from "../../core/index.ts";
+import { plainAddress, ByteWriter, stackOf } from "../../core/index.ts";
 import { HardenedHttpServer } from "../../transports/node/http/hardened-server.ts";
 
 export interface HttpRequest {
@@ -253,12 +253,12 @@ async function readBody(
   maxBytes: number,
 ): Promise<string | HttpAnswer> {
   if (Number(request.headers["content-length"] ?? 0) > maxBytes) return tooLarge(maxBytes);
-  const body = new ByteAccumulator();
+  const body = new ByteWriter();
   try {
     return await new Promise((resolve, reject) => {
       const take = (chunk: Buffer): void => {
         all.memory -= body.memory;
-        body.add(chunk);
+        body.put(chunk);
         all.memory += body.memory;
         if (
           body.length <=
@@ -269,7 +269,7 @@ async function readBody(
         resolve(body.length > maxBytes ? tooLarge(maxBytes) : BUSY);
       };
       request.on("data", take);
-      request.once("end", () => resolve(Buffer.from(body.bytes).toString()));
+      request.once("end", () => resolve(Buffer.from(body.written()).toString()));
       request.once("error", reject);
     });
   } finally {

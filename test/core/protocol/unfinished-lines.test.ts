@@ -1,7 +1,7 @@
 /** Work and memory for a line that comes in small pieces grow with its length, not with its square. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ByteAccumulator } from "../../../src/core/bytes/byte-accumulator.ts";
+import { ByteWriter } from "../../../src/core/bytes/byte-writer.ts";
 import { PLACE, Rig } from "../rig.ts";
 
 test("a line that comes byte by byte is looked at a fixed number of times", () => {
@@ -39,8 +39,8 @@ test("a line without an end is refused at its limit, however it is cut", () => {
 });
 
 test("pieces of one byte take as much memory as one piece", () => {
-  const gathered = new ByteAccumulator();
-  for (let i = 0; i < 10_000; i++) gathered.add(Uint8Array.of(i & 255));
+  const gathered = new ByteWriter();
+  for (let i = 0; i < 10_000; i++) gathered.put(Uint8Array.of(i & 255));
   assert.ok(gathered.memory < 20_000);
   assert.equal(gathered.take().length, 10_000);
   assert.equal(gathered.memory, 0);

@@ -11,7 +11,7 @@ import {
   utf8Bytes,
   utf8ToLatin1,
 } from "../../../src/core/index.ts";
-import { headerEntries, withHeader } from "../../../src/core/protocol/header-block.ts";
+import { headerEntries, setLenient } from "../../../src/core/protocol/header-block.ts";
 import {
   linkPair,
   type SimClient,
@@ -462,7 +462,7 @@ test("header blocks are read as far as they are whole", () => {
 
 test("a header that is set stands last, once", () => {
   const set = (text: string): string =>
-    Buffer.from(withHeader(utf8ToLatin1(text), "K", "new")).toString();
+    Buffer.from(setLenient(utf8ToLatin1(text), "K", "new")).toString();
   assert.equal(set(""), "NATS/1.0\r\nK: new\r\n\r\n");
   assert.equal(set(block("K: old", "L: 1", "K: older")), block("L: 1", "K: new"));
   assert.equal(set("NATS/1.0 503\r\n\r\n"), "NATS/1.0 503\r\nK: new\r\n\r\n");

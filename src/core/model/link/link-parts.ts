@@ -1,5 +1,5 @@
 /** The parts of a link that no message touches: its login, its deadlines and its shutdown. */
-import type { ByteAccumulator } from "../../bytes/byte-accumulator.ts";
+import type { ByteWriter } from "../../bytes/byte-writer.ts";
 import type { ClosedState } from "../../contract/closed-state.ts";
 import type { Credentials, Millis } from "../../contract/contract.ts";
 import { nextState } from "../../contract/state-table.ts";
@@ -34,7 +34,7 @@ export class Login {
   firstPongSent = false;
   sentConnectInfo = false;
   /** Input buffered while authentication is pending. */
-  bufferedInput: ByteAccumulator | null = null;
+  bufferedInput: ByteWriter | null = null;
   /** The length of the peer's longest CONNECT or INFO. */
   longestLine = 0;
   /** The size of the cookies, HTTP headers and certificates that the link keeps. */

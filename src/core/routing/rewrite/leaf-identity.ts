@@ -7,7 +7,7 @@ import { any, readStruct } from "../../bytes/json-struct.ts";
 import type { RoutingHost } from "../host.ts";
 import type { Link } from "../../model/link/link.ts";
 import type { Message } from "../../model/message.ts";
-import { linesOf } from "../../protocol/header-block.ts";
+import { lenientLines } from "../../protocol/header-block.ts";
 import { KEEP_REPLY, sameSubject } from "./rewrite.ts";
 
 const INFO = /^(Nats-Request-Info:.*?"acc":")([^"\\]*)"/m;
@@ -21,7 +21,7 @@ export function enterForPeer(engine: RoutingHost, m: Message): Message | null {
 
 const HEADER = "Nats-Request-Info";
 const NAME = HEADER.toLowerCase();
-const LINES = linesOf(HEADER);
+const LINES = lenientLines(HEADER);
 /**
  * Servers write one such header, with at most a user JWT. More or longer ones are removed unread.
  */

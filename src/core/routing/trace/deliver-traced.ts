@@ -6,7 +6,7 @@ import { latin1, type Latin1 } from "../../bytes/ascii.ts";
 import type { RoutingHost } from "../host.ts";
 import { KIND_INTERNAL } from "../../model/link/kinds.ts";
 import { isOpen, type Link, type Subscription } from "../../model/link/link.ts";
-import { withHeader } from "../../protocol/header-block.ts";
+import { setLenient } from "../../protocol/header-block.ts";
 import type { Message } from "../../model/message.ts";
 import { isDeliveryDenied } from "../deliver/deliver-checked.ts";
 import { deliverToSub } from "../deliver/deliver-one.ts";
@@ -74,7 +74,7 @@ export function deliverTracedToServer(
     return 0;
   }
   const block = latin1(m.bytes, m.payloadStart, m.payloadStart + m.headerLength);
-  const header = withHeader(block, TRACE_HOP, to.hop);
+  const header = setLenient(block, TRACE_HOP, to.hop);
   const droppedMsgs = link.paced?.droppedMsgs ?? 0;
   const view = engine.router.rewriter.enter(m, sameSubject(m), KEEP_REPLY, header);
   if (view === null) return 0;

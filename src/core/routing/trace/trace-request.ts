@@ -6,7 +6,7 @@ import { goQuote, latin1, type Latin1, latin1Bytes, utf8ToLatin1 } from "../../b
 import type { RoutingHost } from "../host.ts";
 import { KIND_CLIENT } from "../../model/link/kinds.ts";
 import type { Link } from "../../model/link/link.ts";
-import { headerEntries, VERSION_LINE, withHeader } from "../../protocol/header-block.ts";
+import { headerEntries, VERSION_LINE, setLenient } from "../../protocol/header-block.ts";
 import type { Message } from "../../model/message.ts";
 import { isValidLiteral } from "../../subject/subject.ts";
 import { MessageTrace, TRACE_DEST, TRACE_DISABLED, TRACE_HOP } from "../../model/message-trace.ts";
@@ -82,7 +82,7 @@ export function acceptTraced(
     return;
   }
   if (decision === "disable") {
-    const header = withHeader(block, TRACE_DEST, TRACE_DISABLED);
+    const header = setLenient(block, TRACE_DEST, TRACE_DISABLED);
     const marked = engine.router.rewriter.enter(m, sameSubject(m), KEEP_REPLY, header);
     if (marked === null) return;
     accept(link, marked);

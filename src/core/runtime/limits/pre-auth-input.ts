@@ -2,7 +2,7 @@
  * Enforces `max_unauthenticated_pending`: the memory that links take before they are accepted, for
  * large logins and for input buffered while authentication is pending.
  */
-import { ByteAccumulator } from "../../bytes/byte-accumulator.ts";
+import { ByteWriter } from "../../bytes/byte-writer.ts";
 import { MemoryBudget } from "../../contract/memory-budget.ts";
 import { heapBytes } from "../../model/heap-bytes.ts";
 import { isOpen, type Link, USUAL_KEPT, USUAL_LOGIN } from "../../model/link/link.ts";
@@ -60,7 +60,7 @@ export class PreAuthMemory {
 
   /** Keeps a copy of `input`, or closes a link that sends too much. */
   buffer(link: Link, input: Uint8Array): void {
-    const buffered = (link.login.bufferedInput ??= new ByteAccumulator());
+    const buffered = (link.login.bufferedInput ??= new ByteWriter());
     if (!this.#append(buffered, input)) this.#refuse(link);
     // Reading goes on as long as possible, because only then is a disconnect noticed.
     else if (buffered.length > PAUSE_ABOVE) this.#host.outlet.pause(link.id);
@@ -76,11 +76,11 @@ export class PreAuthMemory {
     return buffered.take();
   }
 
-  #append(buffered: ByteAccumulator, input: Uint8Array): boolean {
+  #append(buffered: ByteWriter, input: Uint8Array): boolean {
     const budget = this.#budget;
     if (buffered.length + input.length > budget.limit / SHARES) return false;
     const before = buffered.memory;
-    buffered.add(input);
+    buffered.put(input);
     budget.charge(buffered.memory - before);
     return budget.fits();
   }

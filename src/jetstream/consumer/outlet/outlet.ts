@@ -1,7 +1,11 @@
 /** Where a consumer's messages go, and the status messages that pull and push consumers share. */
-import { type Latin1, latin1Bytes, type Millis } from "../../../core/index.ts";
-import type { ByteWriter } from "../../byte-writer.ts";
-import { VERSION_LINE } from "../../headers.ts";
+import {
+  type ByteWriter,
+  type Latin1,
+  latin1Bytes,
+  type Millis,
+  VERSION_LINE,
+} from "../../../core/index.ts";
 import { Outbound, type Target } from "../../host.ts";
 
 /** The waiting requests of a pull consumer, or the deliver subject of a push consumer. */
@@ -46,7 +50,7 @@ export const LAST_STREAM = "Nats-Last-Stream";
 export function beginExtraHeader(out: ByteWriter, message: Outbound, name: string): ByteWriter {
   const { header, headerStart, headerEnd } = message;
   out.reset();
-  if (headerEnd - headerStart > 2) out.range(header, headerStart, headerEnd - 2);
+  if (headerEnd - headerStart > 2) out.put(header, headerStart, headerEnd - 2);
   else out.text(VERSION_LINE);
   return out.text(name).text(": ");
 }

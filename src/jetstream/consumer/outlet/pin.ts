@@ -1,8 +1,6 @@
 /** The pin of the priority policy `pinned_client`: which client gets the messages. */
-import { rfc3339 } from "../../../core/index.ts";
+import { ByteWriter, type JsonObject, omitEmpty, rfc3339 } from "../../../core/index.ts";
 import { newNuid } from "../../advisories.ts";
-import { type JsonObject, omitEmpty } from "../../api/json-write.ts";
-import { ByteWriter } from "../../byte-writer.ts";
 import { NANOS_PER_MILLI } from "../../constants.ts";
 import type { Outbound, Timer } from "../../host.ts";
 import { ZERO_TIME } from "../../time.ts";

@@ -1,8 +1,8 @@
 /** The outlet of a push consumer: interest in the deliver subject, heartbeats and flow control. */
-import { type Latin1, type Millis, utf8ToLatin1 } from "../../../core/index.ts";
+import { getHeader, type Latin1, type Millis, utf8ToLatin1 } from "../../../core/index.ts";
 import { newNuid } from "../../advisories.ts";
 import { NANOS_PER_MILLI } from "../../constants.ts";
-import { getHeader, headerOf } from "../../headers.ts";
+import { headerOf } from "../../headers.ts";
 import type { Closable, Inbound, Outbound, Target } from "../../host.ts";
 import { subjectOf } from "../../messaging.ts";
 import { prefixesOf } from "../ack-subject.ts";

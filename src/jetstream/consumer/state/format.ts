@@ -7,9 +7,8 @@
  * delivery follows (0 for a message that reached `max_deliver`) and the start of the ack wait in
  * milliseconds since 1970. The first record is a snapshot, and each later one overrides it.
  */
+import { ByteWriter, writeJson } from "../../../core/index.ts";
 import { decode, int64, record, text } from "../../api/codec.ts";
-import { writeJson } from "../../api/json-write.ts";
-import { ByteWriter } from "../../byte-writer.ts";
 import { CONSUMER_CONFIG, type ConsumerConfig } from "../config.ts";
 
 const FORMAT_VERSION = 1;

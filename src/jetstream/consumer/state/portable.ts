@@ -1,6 +1,6 @@
 /** A consumer as the entry `consumers/<name>` of a backup, in the JSON of nats-server. */
+import { type JsonObject, writeJson } from "../../../core/index.ts";
 import { decode, type Decoded, int64, mapOf, record, uint64 } from "../../api/codec.ts";
-import { type JsonObject, writeJson } from "../../api/json-write.ts";
 import { NANOS_PER_MILLI } from "../../constants.ts";
 import { CONSUMER_CONFIG, type ConsumerConfig } from "../config.ts";
 import type { SavedEntry, SavedState } from "./format.ts";

@@ -1,9 +1,14 @@
 /** Atomic batches (ADR-50): members wait in memory, and the commit stores all of them or none. */
-import { type Latin1, latin1ToUtf8 } from "../../../core/index.ts";
+import {
+  appendHeader,
+  getHeader,
+  type JsonObject,
+  type Latin1,
+  latin1ToUtf8,
+  omitEmpty,
+} from "../../../core/index.ts";
 import { advise } from "../../advisories.ts";
-import { type JsonObject, omitEmpty } from "../../api/json-write.ts";
 import { type ApiError, apiError } from "../../errors.ts";
-import { appendHeader, getHeader } from "../../headers.ts";
 import type { Inbound } from "../../host.ts";
 import type { Stream } from "../stream.ts";
 import { checkAccountLimit, checkBatchArrival, checkBatchMember, Staged } from "./checks.ts";

@@ -1,15 +1,17 @@
 /** Turns an increment into the message that a counter stream stores (ADR-49). */
 import {
+  getHeader,
+  json,
   type Latin1,
   latin1,
   latin1Bytes,
   latin1ToUtf8,
+  setHeader,
   utf8ToLatin1,
+  writeJson,
 } from "../../../core/index.ts";
 import { decode, mapOf, record, text } from "../../api/codec.ts";
-import { writeJson } from "../../api/json-write.ts";
 import { ApiError, apiError } from "../../errors.ts";
-import { getHeader, setHeader } from "../../headers.ts";
 import type { MessageView } from "../../store/index.ts";
 import { headerText, type Publication } from "./publication.ts";
 
@@ -40,8 +42,8 @@ export function applyIncrement(pub: Publication, previous: MessageView | null): 
     pub.counter = String((previous === null ? 0n : totalOf(previous)) + increment);
     pub.setPayload(latin1Bytes(`{"val":"${pub.counter}"}`));
     if (sources.size > 0) {
-      const json: Latin1 = utf8ToLatin1(writeJson(SOURCES.write(sources)));
-      pub.editHeader((block) => setHeader(block, SOURCES_HEADER, json));
+      const value: Latin1 = utf8ToLatin1(writeJson(json.toJson(SOURCES, sources)));
+      pub.editHeader((block) => setHeader(block, SOURCES_HEADER, value));
     }
     return null;
   } catch (cause) {

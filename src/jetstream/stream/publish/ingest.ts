@@ -1,8 +1,16 @@
 /** Subscribes to a stream's subjects, and takes each published message to its writer or batch. */
-import { type Latin1, TRACE_DEST, TRACE_DISABLED, utf8ToLatin1 } from "../../../core/index.ts";
-import { writeJson } from "../../api/json-write.ts";
+import {
+  type Latin1,
+  removeHeader,
+  setHeader,
+  statusHeader,
+  TRACE_DEST,
+  TRACE_DISABLED,
+  utf8ToLatin1,
+  VERSION_LINE,
+  writeJson,
+} from "../../../core/index.ts";
 import { type ApiError, apiError } from "../../errors.ts";
-import { removeHeader, setHeader, statusHeader, VERSION_LINE } from "../../headers.ts";
 import type { Closable, Inbound, Traced } from "../../host.ts";
 import { replyOf, send } from "../../messaging.ts";
 import type { Stream } from "../stream.ts";

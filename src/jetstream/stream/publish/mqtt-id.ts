@@ -1,6 +1,6 @@
 /** Keeps the QoS 2 messages of different nats-server MQTT brokers from passing as duplicates. */
+import { setHeader } from "../../../core/index.ts";
 import type { Inbound } from "../../host.ts";
-import { setHeader } from "../../headers.ts";
 import { replyOf } from "../../messaging.ts";
 import type { Publication } from "./publication.ts";
 

@@ -1,7 +1,12 @@
 /** The open batches of one stream and one kind, with their limits and their idle timeout. */
-import { type Latin1, latin1ToUtf8, utf8ToLatin1 } from "../../../core/index.ts";
-import { quoteJson } from "../../api/json-write.ts";
-import { needsHigherLevel, removeHeader, REQUIRED_API_LEVEL } from "../../headers.ts";
+import {
+  goJson,
+  type Latin1,
+  latin1ToUtf8,
+  removeHeader,
+  utf8ToLatin1,
+} from "../../../core/index.ts";
+import { needsHigherLevel, REQUIRED_API_LEVEL } from "../../headers.ts";
 import type { Timer } from "../../host.ts";
 import type { Stream } from "../stream.ts";
 import { headerText, type Publication } from "./publication.ts";
@@ -84,5 +89,5 @@ export function meetsRequiredLevel(pub: Publication): boolean {
 
 /** The members that the acknowledgement of a batch adds. */
 export function batchAckMembers(id: Latin1, count: number): string {
-  return `,"batch":${utf8ToLatin1(quoteJson(latin1ToUtf8(id)))},"count":${count}`;
+  return `,"batch":${utf8ToLatin1(goJson(latin1ToUtf8(id)))},"count":${count}`;
 }

@@ -3,10 +3,15 @@
  * them, so that one write or fsync serves a whole batch of input.
  */
 import { adviseOutOfSpace } from "../../advisories.ts";
-import { utf8Bytes, utf8ToLatin1 } from "../../../core/index.ts";
+import {
+  ByteWriter,
+  type JsonObject,
+  omitEmpty,
+  utf8Bytes,
+  utf8ToLatin1,
+  writeJson,
+} from "../../../core/index.ts";
 import type { Completion } from "../../../storage/index.ts";
-import { type JsonObject, omitEmpty, writeJson } from "../../api/json-write.ts";
-import { ByteWriter } from "../../byte-writer.ts";
 import type { ApiError } from "../../errors.ts";
 import { type Inbound, Outbound } from "../../host.ts";
 import type { Stream } from "../stream.ts";
@@ -48,7 +53,7 @@ export class Responses {
   ack(request: Inbound, seq: number, rest = ""): void {
     const buffer = this.#begin(request);
     if (buffer === null) return;
-    buffer.range(this.#ackPrefix).decimal(seq).text(rest).byte(125);
+    buffer.put(this.#ackPrefix).decimal(seq).text(rest).byte(125);
     this.#end();
   }
 
@@ -117,7 +122,7 @@ export class Responses {
   #begin({ bytes, replyStart, replyEnd }: Inbound): ByteWriter | null {
     if (replyStart === replyEnd || this.#stream.config.no_ack) return null;
     const batch = this.#open;
-    batch.ends[batch.length] = batch.buffer.range(bytes, replyStart, replyEnd).length;
+    batch.ends[batch.length] = batch.buffer.put(bytes, replyStart, replyEnd).length;
     return batch.buffer;
   }
 

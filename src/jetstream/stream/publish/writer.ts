@@ -1,8 +1,13 @@
 /** Checks and stores one message, and does everything that follows from storing it. */
-import { hasWildcard, latin1Bytes, wallTime } from "../../../core/index.ts";
+import {
+  appendHeader,
+  hasWildcard,
+  latin1Bytes,
+  removeHeader,
+  wallTime,
+} from "../../../core/index.ts";
 import { NANOS_PER_SECOND } from "../../constants.ts";
 import { type ApiError, apiError } from "../../errors.ts";
-import { appendHeader, removeHeader } from "../../headers.ts";
 import type { MessageView } from "../../store/index.ts";
 import { enforceTotals, trimSubject } from "../limits.ts";
 import { Scheduler } from "../schedule/scheduler.ts";

@@ -1,7 +1,13 @@
 /** Checks the headers of a message that sets a schedule. */
-import { collide, isValidLiteral, type Latin1, utf8ToLatin1 } from "../../../core/index.ts";
+import {
+  appendHeader,
+  collide,
+  getHeader,
+  isValidLiteral,
+  type Latin1,
+  utf8ToLatin1,
+} from "../../../core/index.ts";
 import { ApiError, apiError } from "../../errors.ts";
-import { appendHeader, getHeader } from "../../headers.ts";
 import { headerText, parseTtl, type Publication, TTL_INVALID } from "../publish/publication.ts";
 import type { Stream } from "../stream.ts";
 import { readSchedule } from "./pattern.ts";

@@ -1,7 +1,6 @@
 /** The values of `Nats-Schedule` (ADR-51). Times are milliseconds since 1970. */
-import { parseDuration } from "../../../core/index.ts";
+import { getHeader, parseDuration } from "../../../core/index.ts";
 import { type ApiError, apiError } from "../../errors.ts";
-import { getHeader } from "../../headers.ts";
 import { parseTime } from "../../time.ts";
 import { findZone, nextMatch, parseCron, type Zone } from "./cron.ts";
 

@@ -1,7 +1,15 @@
 /** Fires the schedules of a stream. The last message on a subject is that subject's schedule. */
-import { finish, latin1Bytes, type Millis, rfc3339, wallTime } from "../../../core/index.ts";
+import {
+  appendHeader,
+  finish,
+  getHeader,
+  latin1Bytes,
+  type Millis,
+  removeHeadersWithPrefix,
+  rfc3339,
+  wallTime,
+} from "../../../core/index.ts";
 import { ApiError } from "../../errors.ts";
-import { appendHeader, getHeader, removeHeadersWithPrefix } from "../../headers.ts";
 import type { Timer } from "../../host.ts";
 import { MessageView } from "../../store/index.ts";
 import { DeadlineHeap } from "../deadline-heap.ts";

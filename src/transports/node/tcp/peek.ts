@@ -2,7 +2,7 @@
  * Reads the first bytes of a wire that has not started, and puts them back. This detects TLS or a
  * PROXY header before a protocol is chosen.
  */
-import { ByteAccumulator } from "../../../core/bytes/byte-accumulator.ts";
+import { ByteWriter } from "../../../core/bytes/byte-writer.ts";
 import type { SocketWire } from "./socket-wire.ts";
 import { clearTimeout, setTimeout } from "../../timers.ts";
 
@@ -27,14 +27,14 @@ export function peek<T>(
 ): Promise<T | "timeout" | "closed"> {
   const socket = wire.lend();
   return new Promise((resolve) => {
-    const seen = new ByteAccumulator();
+    const seen = new ByteWriter();
     const finish = (answer: T | "timeout" | "closed", skip: number): void => {
       clearTimeout(timer);
       socket.removeListener("readable", onReadable);
       socket.removeListener("end", onClosed);
       socket.removeListener("close", onClosed);
       if (seen.length > skip && !socket.destroyed && !socket.readableEnded) {
-        socket.unshift(seen.bytes.subarray(skip));
+        socket.unshift(seen.written().subarray(skip));
       }
       wire.giveBack(socket);
       resolve(answer);
@@ -44,8 +44,8 @@ export function peek<T>(
       const read: unknown = socket.read();
       if (!(read instanceof Uint8Array)) return;
       if (wire.isEnding) return finish("closed", 0);
-      seen.add(read);
-      const result = decide(seen.bytes, seen.length - read.length);
+      seen.put(read);
+      const result = decide(seen.written(), seen.length - read.length);
       if (result !== null) finish(result.answer, result.skip);
       else if (seen.length > MAX_PEEK_BYTES) finish("closed", 0);
     };

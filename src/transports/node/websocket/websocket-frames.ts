@@ -9,7 +9,7 @@
  * the engine flushes once per read, as it does for TCP.
  */
 import { constants, deflateRawSync } from "node:zlib";
-import { ByteAccumulator } from "../../../core/bytes/byte-accumulator.ts";
+import { ByteWriter } from "../../../core/bytes/byte-writer.ts";
 import { type Inflated, inflateHere, shouldInflateInPool } from "./inflate.ts";
 
 export const OP_CONTINUATION = 0;
@@ -89,11 +89,11 @@ export class FrameReader {
   #inMessage = false;
   #compressed = false;
   /** The parts of the current compressed message. */
-  readonly #collected = new ByteAccumulator();
+  readonly #collected = new ByteWriter();
   /**
    * A separate buffer, because a control frame may arrive in the middle of a compressed message.
    */
-  readonly #control = new ByteAccumulator();
+  readonly #control = new ByteWriter();
   /**
    * The bytes consumed from the last chunk. It is less than the chunk if the sink ran out of room.
    */
@@ -250,14 +250,14 @@ export class FrameReader {
     const limit = Math.min(this.maxInflated, sink.room(), MAX_COMPRESSED_BYTES);
     const maxCompressed = Math.min(COMPRESSED_FACTOR * limit, MAX_COMPRESSED_BYTES);
     if (this.#collected.length + piece.length > maxCompressed) return TOO_LARGE;
-    this.#collected.add(piece);
+    this.#collected.put(piece);
     if (ends && this.#final) return this.#inflate(sink, limit);
     sink.worked(0);
     return null;
   }
 
   #controlPiece(piece: Uint8Array, ends: boolean, sink: FrameSink): FrameError | null {
-    if (piece.length > 0) this.#control.add(piece);
+    if (piece.length > 0) this.#control.put(piece);
     if (!ends) return null;
     const body = this.#control.length === 0 ? NOTHING : this.#control.take();
     if (this.#opcode === OP_CLOSE) {
@@ -269,7 +269,7 @@ export class FrameReader {
   }
 
   #inflate(sink: FrameSink, limit: number): FrameError | null {
-    this.#collected.add(DEFLATE_TAIL);
+    this.#collected.put(DEFLATE_TAIL);
     const input = this.#collected.take();
     if (sink.inflateLater !== undefined && shouldInflateInPool(input)) {
       sink.inflateLater(input, limit);
