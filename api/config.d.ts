@@ -511,6 +511,13 @@ interface AccountJetStreamOptions {
     readonly clusterTraffic: string;
 }
 
+/** Returns a current token, password or `.creds` text. It is called before each connection attempt. */
+type SecretFunction = () => string | Promise<string>;
+type SecretName = "token" | "password" | "credentials";
+type SecretFunctions = {
+    readonly [Name in SecretName]?: SecretFunction;
+};
+
 /** Message headers. Names are case-sensitive, and a list gives a header several values. */
 type HeadersInput = Readonly<Record<string, string | readonly string[]>>;
 type Headers = ReadonlyMap<string, readonly string[]>;
@@ -807,6 +814,8 @@ interface LeafRemoteOptions {
     readonly urls: readonly ServerUrl[];
     readonly account: string;
     readonly credentials: string | null;
+    /** The functions that a program gave for `token`, `password` and `credentials`. */
+    readonly secrets?: SecretFunctions;
     /** A user seed, `SU…`. */
     readonly nkey: string | null;
     readonly tls: TlsOptions | null;
@@ -1119,11 +1128,12 @@ interface OptionsDiff {
     /** The reasons why the reload is refused, the most relevant first. Empty if it is allowed. */
     readonly refusals: readonly string[];
 }
-/** Whether a remote must reconnect to apply its new options. */
-declare function needsNewLink$1(old: LeafRemoteOptions, next: LeafRemoteOptions): boolean;
 
 /** Compares all options of two configurations. */
 declare function diffOptions$1(old: Options, next: Options): OptionsDiff;
+
+/** Whether a remote must reconnect to apply its new options. */
+declare function needsNewLink$1(old: LeafRemoteOptions, next: LeafRemoteOptions): boolean;
 
 /** A key that identifies a remote by its URLs, account and credentials. */
 declare function remoteIdentity(remote: LeafRemoteOptions): string;

@@ -101,6 +101,9 @@ interface Explanation {
     readonly notes: readonly string[];
 }
 
+/** Returns a current token, password or `.creds` text. It is called before each connection attempt. */
+type SecretFunction = () => string | Promise<string>;
+
 /** Message headers. Names are case-sensitive, and a list gives a header several values. */
 type HeadersInput = Readonly<Record<string, string | readonly string[]>>;
 type Headers = ReadonlyMap<string, readonly string[]>;
@@ -685,14 +688,29 @@ interface LeafnodesAuthorizationInput {
     readonly proxyRequired?: boolean | undefined;
 }
 interface RemoteOptionsInput {
+    /**
+     * The token, or a function that returns it before each connection attempt. Not available in
+     * configuration files.
+     */
+    readonly token?: string | SecretFunction | undefined;
+    /** The user name. Requires `password`. Not available in configuration files. */
+    readonly user?: string | undefined;
+    /**
+     * The password, or a function that returns it before each connection attempt. Not available in
+     * configuration files.
+     */
+    readonly password?: string | SecretFunction | undefined;
     /** The remote's `nats-leaf`, `tls`, `ws` or `wss` URLs, which are tried in random order. */
     readonly urls?: string | ServerAddress | readonly (string | ServerAddress)[] | undefined;
     /** The remote's `nats-leaf`, `tls`, `ws` or `wss` URLs, which are tried in random order. */
     readonly url?: string | ServerAddress | readonly (string | ServerAddress)[] | undefined;
     /** The local account that the link binds to. Default: `$G`. */
     readonly account?: string | undefined;
-    /** The path of a `.creds` file. `~` and `$NAME` are expanded. */
-    readonly credentials?: string | null | undefined;
+    /**
+     * The path of a `.creds` file. `~` and `$NAME` are expanded. A program may give a function that
+     * returns the file's text or path.
+     */
+    readonly credentials?: string | SecretFunction | null | undefined;
     /** The seed of a user nkey. Excludes `credentials`. */
     readonly nkey?: string | null | undefined;
     /** TLS settings for the connection to the remote. */
@@ -1386,14 +1404,14 @@ type ServerEvent = At & ({
 
 /** The credentials for the hub: a credentials file, an nkey seed (`SU…`), a user, or a token. */
 type RemoteCredentials = {
-    readonly credentials: string;
+    readonly credentials: string | SecretFunction;
 } | {
     readonly nkey: string;
 } | {
     readonly user: string;
-    readonly password: string;
+    readonly password: string | SecretFunction;
 } | {
-    readonly token: string;
+    readonly token: string | SecretFunction;
 };
 /** The state of a remote at one moment. `link` is null while it is not connected. */
 interface RemoteSnapshot {
@@ -1845,6 +1863,7 @@ export type {
   ResolverInput,
   ResponsesInput,
   RoutePermissionsInput,
+  SecretFunction,
   ServerAddress,
   ServerEvent,
   SpoolEvent,

@@ -69,7 +69,8 @@ function memberTable(name) {
     const parameters = ts.isMethodDeclaration(member)
       ? `(${member.parameters.map((p) => `${p.name.getText()}${p.questionToken ? "?" : ""}`).join(", ")})`
       : "";
-    return [[`\`${member.name?.getText()}${parameters}\``, ts.getTextOfJSDocComment(doc) ?? ""]];
+    const text = (ts.getTextOfJSDocComment(doc) ?? "").replaceAll(/\{@link (\S+?) ?\}/g, "`$1`");
+    return [[`\`${member.name?.getText()}${parameters}\``, text]];
   });
   return table(["Name", "Description"], rows);
 }

@@ -91,6 +91,7 @@ const isOfCluster = (block) => /^export interface \w*(Cluster|Gateway)/.test(blo
 
 const OWN = {
   LinkFilter: "link-filter.ts",
+  SecretFunction: "remote-login.ts",
   ServerAddress: "server-address.ts",
 };
 

@@ -1,5 +1,6 @@
 /** The types of the options of `startLeaf`. Names and units are those of `startServer`. */
 import type { RemoteOptionsInput } from "../config/index.ts";
+import type { SecretFunction } from "../config/remote-login.ts";
 import type { LogLevel } from "../core/index.ts";
 
 export interface LeafOptions {
@@ -46,9 +47,10 @@ export interface LeafRemoteInput extends Pick<
   readonly url?: string | readonly string[] | undefined;
   /** The same as `url`. */
   readonly urls?: string | readonly string[] | undefined;
-  readonly token?: string | undefined;
+  /** The token, or a function that returns it before each connection attempt. */
+  readonly token?: string | SecretFunction | undefined;
   readonly user?: string | undefined;
-  readonly password?: string | undefined;
-  /** The text of a `.creds` file, not its path. */
-  readonly credentials?: string | null | undefined;
+  readonly password?: string | SecretFunction | undefined;
+  /** The text of a `.creds` file (not its path), or a function that returns it. */
+  readonly credentials?: string | SecretFunction | null | undefined;
 }

@@ -178,7 +178,7 @@ export class LeafNode implements RemoteHost {
   }
 
   async #loadSigner(remotes: NodeOptions["leafnodes"]["remotes"]): Promise<void> {
-    if (remotes.some((one) => (one.credentials ?? one.nkey) !== null))
+    if (remotes.some((one) => (one.secrets?.credentials ?? one.credentials ?? one.nkey) !== null))
       await this.platform.loadSigner();
   }
 

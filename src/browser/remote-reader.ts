@@ -4,7 +4,14 @@ import { isUserSeed } from "../config/checks/nkey-format.ts";
 import type { LeafRemoteOptions, LinkFilter, ServerUrl, SpoolOptions } from "../config/index.ts";
 import { spoolExportFault } from "../config/remote-options.ts";
 import { parseServerUrl } from "../config/tables/server-url.ts";
-import { type RemoteCredentials, type RemoteReader, withUser } from "../server/remotes/remotes.ts";
+import {
+  loginFault,
+  type RemoteLogin,
+  type SecretFunction,
+  secretFunctions,
+  withLogin,
+} from "../config/remote-login.ts";
+import type { RemoteCredentials, RemoteReader } from "../server/remotes/remotes.ts";
 import {
   callback,
   COUNT,
@@ -51,6 +58,8 @@ const SEED: Kind<string> = {
   read: (value) => (typeof value === "string" && isUserSeed(value) ? value : undefined),
 };
 
+const SECRET = either(TEXT, callback<SecretFunction>());
+
 type Keys = Pick<LeafRemoteOptions, "credentials" | "nkey">;
 
 export class BrowserRemoteReader implements RemoteReader<LeafRemoteInput> {
@@ -66,7 +75,8 @@ export class BrowserRemoteReader implements RemoteReader<LeafRemoteInput> {
     const login = readLogin(fields);
     const spool = fields.get("spool", OBJECT);
     const remote: LeafRemoteOptions = {
-      urls: urls.map((url) => (login === null ? url : withUser(url, login))),
+      urls: urls.map((url) => ((login.token ?? login.user) === null ? url : withLogin(url, login))),
+      secrets: secretFunctions(login),
       ...this.#keys(fields),
       denyImports: fields.get("denyImports", RULES) ?? [],
       denyExports: fields.get("denyExports", RULES) ?? [],
@@ -111,9 +121,10 @@ export class BrowserRemoteReader implements RemoteReader<LeafRemoteInput> {
   }
 
   #keys(fields: Fields): Keys {
-    const [text, nkey] = [fields.get("credentials", TEXT), fields.get("nkey", SEED)];
+    const [text, nkey] = [fields.get("credentials", SECRET), fields.get("nkey", SEED)];
     if (text === null) return { credentials: null, nkey };
     if (nkey !== null) fields.fail("nkey", "a remote cannot have both credentials and nkey");
+    if (typeof text === "function") return { credentials: null, nkey };
     const parsed = parseCredentials(text);
     if (typeof parsed === "string") {
       return fields.fail("credentials", `expected the text of a .creds file, but it ${parsed}`);
@@ -125,13 +136,15 @@ export class BrowserRemoteReader implements RemoteReader<LeafRemoteInput> {
   }
 }
 
-function readLogin(fields: Fields): RemoteCredentials | null {
-  const token = fields.get("token", TEXT);
-  const [user, password] = [fields.get("user", TEXT), fields.get("password", TEXT)];
-  if (user === null && password === null) return token === null ? null : { token };
-  if (token !== null) return fields.fail("token", "a remote cannot have both a token and a user");
-  if (user !== null && password !== null) return { user, password };
-  return fields.fail(user === null ? "user" : "password", "user and password are needed together");
+function readLogin(fields: Fields): Required<RemoteLogin> {
+  const login = {
+    token: fields.get("token", SECRET),
+    user: fields.get("user", TEXT),
+    password: fields.get("password", SECRET),
+    credentials: fields.get("credentials", SECRET),
+  };
+  const fault = loginFault(login);
+  return fault === null ? login : fields.fail(...fault);
 }
 
 function readSpool(fields: Fields): SpoolOptions {

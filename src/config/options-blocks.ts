@@ -17,6 +17,9 @@ import type {
   LinkFilter,
 } from "./link-filter.ts";
 import type {
+  SecretFunction,
+} from "./remote-login.ts";
+import type {
   ServerAddress,
 } from "./server-address.ts";
 
@@ -381,14 +384,29 @@ export interface LeafnodesAuthorizationInput {
 }
 
 export interface RemoteOptionsInput {
+  /**
+   * The token, or a function that returns it before each connection attempt. Not available in
+   * configuration files.
+   */
+  readonly token?: string | SecretFunction | undefined;
+  /** The user name. Requires `password`. Not available in configuration files. */
+  readonly user?: string | undefined;
+  /**
+   * The password, or a function that returns it before each connection attempt. Not available in
+   * configuration files.
+   */
+  readonly password?: string | SecretFunction | undefined;
   /** The remote's `nats-leaf`, `tls`, `ws` or `wss` URLs, which are tried in random order. */
   readonly urls?: string | ServerAddress | readonly (string | ServerAddress)[] | undefined;
   /** The remote's `nats-leaf`, `tls`, `ws` or `wss` URLs, which are tried in random order. */
   readonly url?: string | ServerAddress | readonly (string | ServerAddress)[] | undefined;
   /** The local account that the link binds to. Default: `$G`. */
   readonly account?: string | undefined;
-  /** The path of a `.creds` file. `~` and `$NAME` are expanded. */
-  readonly credentials?: string | null | undefined;
+  /**
+   * The path of a `.creds` file. `~` and `$NAME` are expanded. A program may give a function that
+   * returns the file's text or path.
+   */
+  readonly credentials?: string | SecretFunction | null | undefined;
   /** The seed of a user nkey. Excludes `credentials`. */
   readonly nkey?: string | null | undefined;
   /** TLS settings for the connection to the remote. */

@@ -15,6 +15,7 @@ import type {
 } from "../core/index.ts";
 import type { Limits } from "../core/contract/limits.ts";
 import type { AccountJetStreamOptions, JetStreamOptions } from "./jetstream-options.ts";
+import type { SecretFunctions } from "./remote-login.ts";
 import type { LinkFilter } from "./link-filter.ts";
 import type { LeafSpoolOptions, SpoolOptions } from "./spool-options.ts";
 
@@ -293,6 +294,8 @@ export interface LeafRemoteOptions {
   readonly urls: readonly ServerUrl[];
   readonly account: string;
   readonly credentials: string | null;
+  /** The functions that a program gave for `token`, `password` and `credentials`. */
+  readonly secrets?: SecretFunctions;
   /** A user seed, `SU…`. */
   readonly nkey: string | null;
   readonly tls: TlsOptions | null;

@@ -26,7 +26,10 @@ test("a remote means the same as in Node, apart from the documented defaults", (
       spool: { ...input.spool, dir: "spool", maxBytes: 2 ** 26 },
     };
     const { options } = optionsFromObject({ leafnodes: { remotes: [remote] } });
-    deepEqual(new BrowserRemoteReader().remote(input), options.leafnodes.remotes[0]);
+    deepEqual(new BrowserRemoteReader().remote(input), {
+      ...options.leafnodes.remotes[0],
+      secrets: {},
+    });
   }
 });
 

@@ -3,6 +3,7 @@
  * everything an app can see is compared.
  */
 import { deepEqual, equal, match } from "node:assert/strict";
+import { createRequire } from "node:module";
 import { test, type TestContext } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { jetstreamManager } from "@nats-io/jetstream";
@@ -330,3 +331,9 @@ compare(
   },
   [/\["far","page"\]/],
 );
+
+test("require loads the same module as import", async () => {
+  const { startLeaf } = createRequire(import.meta.url)("frond/browser") as Frond;
+  const url = new URL("../../esm/browser/index.js", import.meta.url);
+  equal(startLeaf, ((await import(url.href)) as Frond).startLeaf);
+});

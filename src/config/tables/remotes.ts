@@ -8,7 +8,17 @@ import type { LinkFilter } from "../link-filter.ts";
 import { isUserSeed } from "../checks/nkey-format.ts";
 import type { HttpProxyOptions, LeafRemoteOptions, PendingPolicy, ServerUrl } from "../options.ts";
 import { subjectList } from "./permissions.ts";
-import { type Kind, block, defineSchema, readBlock, snakeCase } from "./rows.ts";
+import { loginFault, type RemoteLogin, secretFunctions, withLogin } from "../remote-login.ts";
+import {
+  type Directive,
+  type Draft,
+  type Kind,
+  type Reading,
+  block,
+  defineSchema,
+  readBlock,
+  snakeCase,
+} from "./rows.ts";
 import { GLOBAL_ACCOUNT } from "./authorization.ts";
 import { TLS, tlsBlock, tlsRow } from "./tls.ts";
 import { parseServerUrl } from "./server-url.ts";
@@ -34,8 +44,10 @@ const PROXY_TLS_OPTIONS = new Set([
 ]);
 
 const credentials: Kind<string> = {
-  label: "file",
+  label: "file or function",
   read(node, reading, key) {
+    // `readLogin` takes a function.
+    if (node.value.kind === "foreign") return undefined;
     const path = text.read(node, reading, key);
     if (path === undefined) return undefined;
     const home = reading.host?.env("HOME");
@@ -178,9 +190,50 @@ export const pendingPolicy: Kind<PendingPolicy> = oneOf(
   "pending_policy must be 'drop', 'pause' or 'close'",
 );
 
-export const REMOTE = defineSchema<LeafRemoteOptions>({
+/** An option for `readLogin`. A file has the login in the URL, as nats-server requires. */
+const loginOption = (label: string, doc: string): Directive<LeafRemoteOptions> => ({
+  aliases: [],
+  label,
+  reload: "hot",
+  doc: `${doc} Not available in configuration files.`,
+  apply(_draft, node, reading, key) {
+    if (node.path === null) reading.unknown(node, key, []);
+  },
+});
+
+function readLogin(draft: Draft<LeafRemoteOptions>, node: ConfigNode, reading: Reading): void {
+  const valueOf = (...names: string[]): unknown => {
+    const { value } = lastNamed(node, names);
+    return value.kind === "string" ? value.text : value.kind === "foreign" ? value.value : null;
+  };
+  const login = {
+    token: valueOf("token"),
+    user: valueOf("user"),
+    password: valueOf("password"),
+    credentials: valueOf("credentials", "creds"),
+  } as Required<RemoteLogin>;
+  const fault = loginFault(login);
+  if (fault !== null) return reading.error(lastNamed(node, [fault[0]]), fault[1]);
+  const secrets = secretFunctions(login);
+  if (Object.keys(secrets).length > 0) draft.secrets = secrets;
+  if ((login.token ?? login.user) !== null)
+    draft.urls = draft.urls.map((url) => withLogin(url, login));
+}
+
+export const REMOTE = defineSchema<LeafRemoteOptions, "secrets">({
   name: "leafnodes.remotes",
   computed: {},
+  directives: {
+    token: loginOption(
+      "text or function",
+      "The token, or a function that returns it before each connection attempt.",
+    ),
+    user: loginOption("text", "The user name. Requires `password`."),
+    password: loginOption(
+      "text or function",
+      "The password, or a function that returns it before each connection attempt.",
+    ),
+  },
   rows: {
     urls: {
       aliases: ["url"],
@@ -205,7 +258,7 @@ export const REMOTE = defineSchema<LeafRemoteOptions>({
       kind: credentials,
       fallback: null,
       reload: "hot",
-      doc: "The path of a `.creds` file. `~` and `$NAME` are expanded.",
+      doc: "The path of a `.creds` file. `~` and `$NAME` are expanded. A program may give a function that returns the file's text or path.",
     },
     nkey: {
       aliases: ["seed"],
@@ -389,7 +442,8 @@ export const REMOTE = defineSchema<LeafRemoteOptions>({
     if (node.path !== null && urls === node) reading.error(node, "a remote needs a URL");
     const urlFault = node.path === null ? null : programUrlFault(draft.urls);
     if (urlFault !== null) reading.error(urls, urlFault);
-    if (draft.credentials !== null && draft.nkey !== null) {
+    if (node.path !== null && reading.errors.length === 0) readLogin(draft, node, reading);
+    if ((draft.secrets?.credentials ?? draft.credentials) !== null && draft.nkey !== null) {
       const place = lastNamed(node, ["nkey", "seed", "creds", "credentials"]);
       reading.error(place, "Remote leafnode can not have both creds and nkey defined");
     }

@@ -10,7 +10,7 @@ export type Shape =
   | { readonly is: "number" | "boolean" | "block" }
   /** `type` names another TypeScript type that is accepted and converted to a string. */
   | { readonly is: "text"; readonly type?: string }
-  /** `type` names a function type in `link-filter.ts`. */
+  /** `type` names a function type of the API. */
   | { readonly is: "function"; readonly type: string }
   | { readonly is: "integer"; readonly from: number; readonly to: number }
   | { readonly is: "word"; readonly words: readonly string[] }
@@ -39,6 +39,7 @@ const fields = (name: string, members: Readonly<Record<string, Shape>>): Shape =
 const either = (...shapes: readonly Shape[]): Shape => ({ is: "either", shapes });
 const words = (...all: readonly string[]): Shape => ({ is: "word", words: all });
 
+const secret = either(text, { is: "function", type: "SecretFunction" });
 const texts = either(text, list(text));
 const url: Shape = { is: "text", type: "ServerAddress" };
 const duration = either({ is: "number" }, text);
@@ -62,6 +63,8 @@ export const SHAPES: Readonly<Record<string, Shape>> = {
   "function of a program": { is: "function", type: "LinkFilter" },
   text,
   file: text,
+  "text or function": secret,
+  "file or function": secret,
   version: text,
   "public nkey": text,
   "public account nkey": text,

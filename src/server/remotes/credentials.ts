@@ -1,11 +1,60 @@
 /**
  * The credentials that a leaf remote sends to its hub: a credentials file (read at each attempt),
- * an nkey seed, and the user, password or token in its URL.
+ * an nkey seed, the user, password or token in its URL, and what a program's functions return.
  */
 import { parseCredentials, publicKeyOfSeed, signNonce } from "../../auth/index.ts";
 import type { LeafRemoteOptions, ServerUrl } from "../../config/index.ts";
 import { type Credentials, messageOf } from "../../core/index.ts";
 import type { LeafPlatform } from "../platform.ts";
+import type { SecretFunctions, SecretName } from "../../config/remote-login.ts";
+import { Timer } from "../timer.ts";
+
+/** What a remote's functions returned for one attempt. `credentials` is the text of a file. */
+export type Secrets = { [Name in SecretName]?: string };
+
+const SECRET_TIMEOUT = 30_000;
+
+/** Calls a remote's functions. Rejects with an error for the log, which never repeats a result. */
+export async function fetchSecrets(
+  functions: SecretFunctions,
+  { clock, files }: LeafPlatform,
+  signal: AbortSignal,
+): Promise<Secrets> {
+  const secrets: Secrets = {};
+  for (const [name, fetchOne] of Object.entries(functions)) {
+    let giveUp = (): void => {};
+    const timeout = new Promise<never>((_, reject) => {
+      giveUp = () => reject(new Error(`no result after ${SECRET_TIMEOUT / 1000}s`));
+    });
+    const timer = new Timer(giveUp, { clock }).after(SECRET_TIMEOUT);
+    signal.addEventListener("abort", giveUp);
+    try {
+      const value: unknown = await Promise.race([fetchOne(), timeout]);
+      if (typeof value !== "string") throw new Error("it did not return a string");
+      secrets[name as SecretName] = name === "credentials" ? credentialsText(value, files) : value;
+    } catch (cause) {
+      throw new Error(`The ${name} function failed: ${messageOf(cause)}`, { cause });
+    } finally {
+      timer.cancel();
+      signal.removeEventListener("abort", giveUp);
+    }
+  }
+  return secrets;
+}
+
+function credentialsText(textOrPath: string, files: LeafPlatform["files"]): string {
+  let text = textOrPath;
+  try {
+    if (!text.includes("\n")) text = files.readCredentials(textOrPath);
+  } catch {
+    // The error would name the path, which may be a secret that was returned by mistake.
+    throw new Error("it returned neither the text of a .creds file nor a readable path");
+  }
+  const parsed = parseCredentials(text);
+  if (typeof parsed === "string")
+    throw new Error(`expected a .creds file, but the result ${parsed}`);
+  return text;
+}
 
 /** The credentials for one CONNECT. Throws an error whose message is fit for the log. */
 export function remoteCredentials(
@@ -13,12 +62,22 @@ export function remoteCredentials(
   url: ServerUrl,
   nonce: string,
   { crypto, files }: LeafPlatform,
+  fetched: Secrets,
 ): Partial<Credentials> {
+  // `rotate` may have replaced a function since it was called.
+  const current = (name: SecretName): string | undefined => remote.secrets?.[name] && fetched[name];
+  const [token, pass] = [current("token"), current("password")];
   const path = remote.credentials;
-  const signing = path === null ? {} : fromFile(path, files.readCredentials(path), nonce, crypto);
+  const text = path === null ? current("credentials") : files.readCredentials(path);
+  const signing = text === undefined ? {} : fromFile(path ?? "", text, nonce, crypto);
   const proof =
     remote.nkey === null ? signing : { ...signing, ...fromSeed(remote.nkey, nonce, crypto) };
-  return { ...credentialsInUrl(remote, url), ...proof };
+  return {
+    ...credentialsInUrl(remote, url),
+    ...(token !== undefined && { user: token, authToken: token }),
+    ...(pass !== undefined && { pass }),
+    ...proof,
+  };
 }
 
 /** The user and password, or the token, of this URL or else of another URL of the remote. */

@@ -32,7 +32,7 @@ export function remoteReader(server: {
       const nkey = "nkey" in given ? given.nkey : null;
       // The option parser validates the seed and the file name.
       parse({ url: "nats://hub", credentials, nkey });
-      return { credentials, nkey };
+      return { credentials: typeof credentials === "string" ? credentials : null, nkey };
     },
   };
 }

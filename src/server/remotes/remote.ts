@@ -27,7 +27,7 @@ import { Connection, type ConnectionHub } from "../connection.ts";
 import { DialLoop } from "../dial-loop.ts";
 import type { Connector, Outgoing, LeafPlatform } from "../platform.ts";
 import { crossingFilter } from "../program/link-filter.ts";
-import { remoteCredentials } from "./credentials.ts";
+import { fetchSecrets, remoteCredentials, type Secrets } from "./credentials.ts";
 import { Handshake, type HandshakeHost, isWebSocketUrl, wantsTls } from "./handshake.ts";
 
 /** The server's options that apply to all its remotes. */
@@ -65,6 +65,7 @@ export class Remote {
   readonly #loop: DialLoop<ServerUrl>;
   readonly #linkOpened: (link: Link) => void;
   #connector: Connector;
+  #secrets: Secrets = {};
   #handshake: Handshake | null = null;
   /** Messages dropped on this remote's earlier links. */
   #droppedBefore = 0;
@@ -166,10 +167,11 @@ export class Remote {
   }
 
   get credentials(): "creds" | "nkey" | "user" | "token" | "none" {
-    if (this.options.credentials !== null) return "creds";
+    const { credentials, secrets } = this.options;
+    if ((secrets?.credentials ?? credentials) !== null) return "creds";
     if (this.options.nkey !== null) return "nkey";
     const url = this.options.urls.find((one) => one.user !== null);
-    if (url === undefined) return "none";
+    if (url === undefined) return secrets?.token === undefined ? "none" : "token";
     return url.password === null ? "token" : "user";
   }
 
@@ -295,8 +297,7 @@ export class Remote {
     const host = this.#host;
     const where = joinHostPort(url.host, url.port);
     host.log("debug", "", `Trying to connect as leafnode to remote server on "${where}"`);
-    const timeoutMs = this.options.dialTimeout ?? host.options.leafnodes.dialTimeout;
-    const opening = this.#connector.connect(url, { signal, timeoutMs });
+    const opening = this.#dial(url, signal);
     const outgoing = await this.#loop.connect(opening, (error) => this.#logFailure(where, error));
     if (outgoing === null) return;
     let fault: string | null;
@@ -315,6 +316,16 @@ export class Remote {
       outgoing.wire.destroy();
       this.#loop.down(fault);
     }
+  }
+
+  /** Fetches the secrets first, because the hub's timeout for the login starts when it accepts. */
+  async #dial(url: ServerUrl, signal: AbortSignal): Promise<Outgoing | null> {
+    const { secrets, dialTimeout } = this.options;
+    const { platform, options } = this.#host;
+    if (secrets !== undefined) this.#secrets = await fetchSecrets(secrets, platform, signal);
+    signal.throwIfAborted();
+    const timeoutMs = dialTimeout ?? options.leafnodes.dialTimeout;
+    return this.#connector.connect(url, { signal, timeoutMs });
   }
 
   #logFailure(where: string, error: string): void {
@@ -378,7 +389,8 @@ export class Remote {
       tls: wantsTls(this),
       websocket: isWebSocketUrl(url),
       // Read when CONNECT is sent, because the credentials may have been rotated by then.
-      credentials: (nonce) => remoteCredentials(this.options, url, nonce, this.#host.platform),
+      credentials: (nonce) =>
+        remoteCredentials(this.options, url, nonce, this.#host.platform, this.#secrets),
     };
   }
 }

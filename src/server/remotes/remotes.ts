@@ -2,7 +2,14 @@
  * Implements `server.remotes`: the state and history of each outgoing leaf link, and changes to one
  * link that leave the others alone. A reload keeps the remotes that a program added.
  */
-import type { LeafRemoteOptions, RemoteOptionsInput, ServerUrl } from "../../config/index.ts";
+import type { LeafRemoteOptions, RemoteOptionsInput } from "../../config/index.ts";
+import {
+  type RemoteLogin,
+  type SecretFunction,
+  secretFunctions,
+  withLogin,
+} from "../../config/remote-login.ts";
+import { joinHostPort } from "../../transports/address-format.ts";
 import type { DialState, Millis } from "../../core/index.ts";
 import { roundTripStats, type CredentialsKind } from "../../monitoring/index.ts";
 import type { SpoolState } from "../../spool/types.ts";
@@ -13,10 +20,10 @@ import { StartError } from "../start-error.ts";
 
 /** The credentials for the hub: a credentials file, an nkey seed (`SU…`), a user, or a token. */
 export type RemoteCredentials =
-  | { readonly credentials: string }
+  | { readonly credentials: string | SecretFunction }
   | { readonly nkey: string }
-  | { readonly user: string; readonly password: string }
-  | { readonly token: string };
+  | { readonly user: string; readonly password: string | SecretFunction }
+  | { readonly token: string | SecretFunction };
 
 /** The state of a remote at one moment. `link` is null while it is not connected. */
 export interface RemoteSnapshot {
@@ -126,7 +133,8 @@ export class Remotes<Input = RemoteOptionsInput> implements Iterable<RemoteSnaps
     remote.rotate((before) => ({
       ...before,
       ...keys,
-      urls: before.urls.map((url) => withUser(url, credentials)),
+      secrets: secretFunctions(credentials),
+      urls: before.urls.map((url) => withLogin(url, credentials as RemoteLogin)),
     }));
     remote.redial();
   }
@@ -158,25 +166,6 @@ export class Remotes<Input = RemoteOptionsInput> implements Iterable<RemoteSnaps
   }
 }
 
-/** A URL with the user or token of `given`, or with none. */
-export function withUser(url: ServerUrl, given: RemoteCredentials): ServerUrl {
-  const [user, password] =
-    "user" in given
-      ? [given.user, given.password]
-      : "token" in given
-        ? [given.token, null]
-        : [null, null];
-  const parts = [user, password].filter((part) => part !== null).map(encodeURIComponent);
-  const userinfo = parts.length === 0 ? "" : `${parts.join(":")}@`;
-  const address = addressOf(url.scheme, userinfo + bracketed(url.host), url.port);
-  return { ...url, user, password, text: `${address}${url.path}` };
-}
-
-const bracketed = (host: string): string => (host.includes(":") ? `[${host}]` : host);
-
-const addressOf = (scheme: string, host: string, port: number): string =>
-  `${scheme}://${host.includes(":") && !/[@\]]/.test(host) ? `[${host}]` : host}:${port}`;
-
 function snapshot(remote: Remote): Omit<RemoteSnapshot, "spool"> {
   const { link, currentUrl } = remote;
   const { leaf = null, tls = null } = link ?? {};
@@ -186,7 +175,7 @@ function snapshot(remote: Remote): Omit<RemoteSnapshot, "spool"> {
     state: remote.state,
     since: remote.since,
     required: remote.required,
-    url: addressOf(currentUrl.scheme, bracketed(currentUrl.host), currentUrl.port),
+    url: `${currentUrl.scheme}://${joinHostPort(currentUrl.host, currentUrl.port)}`,
     urls: remote.urls,
     credentials: remote.credentials,
     lastError: remote.lastError,

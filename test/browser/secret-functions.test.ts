@@ -1,0 +1,98 @@
+/** A remote's `token`, `password` and `credentials` as functions, in Node and in `frond/browser`. */
+import { deepEqual, doesNotMatch, equal, match, rejects } from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { test, type TestContext } from "node:test";
+import { WebSocket } from "ws";
+import { type LeafRemoteInput, startLeaf } from "../../src/browser/index.ts";
+import { type StartOptions, startServer } from "../../src/server/index.ts";
+import type { LeafPlatform } from "../../src/server/platform.ts";
+import { fetchSecrets } from "../../src/server/remotes/credentials.ts";
+import { credsFile, Operator } from "../server/operators.ts";
+import { until } from "../server/peers.ts";
+
+Object.assign(globalThis, { WebSocket });
+
+const LINKED = { links: true, timeout: 120_000 };
+const PLATFORMS = {
+  Node: (remote: LeafRemoteInput) =>
+    startServer({ leafnodes: { reconnect: 5, remotes: [remote] } }),
+  browser: (remote: LeafRemoteInput) => startLeaf({ reconnect: 5, remotes: [remote] }),
+};
+
+async function hubUrl(t: TestContext, options: StartOptions): Promise<string> {
+  const hub = await startServer({
+    leafnodes: { port: -1 },
+    websocket: { port: -1, noTls: true },
+    ...options,
+  });
+  t.after(() => hub.stop());
+  return hub.websocketUrl;
+}
+
+for (const [platform, startOne] of Object.entries(PLATFORMS)) {
+  const start = async (t: TestContext, remote: LeafRemoteInput) => {
+    const leaf = await startOne(remote);
+    t.after(() => leaf.stop());
+    return leaf;
+  };
+
+  test(`${platform}: the token function is called before each attempt`, async (t) => {
+    const url = await hubUrl(t, { authorization: { token: "fresh" } });
+    const tokens = ["expired", "fresh", "fresh"];
+    const leaf = await start(t, { url, token: async () => tokens.shift() ?? "" });
+    await leaf.ready(LINKED);
+    deepEqual([tokens.length, leaf.remotes.get(1)?.credentials], [1, "token"]);
+    leaf.remotes.disable(1);
+    leaf.remotes.enable(1);
+    await leaf.ready(LINKED);
+    equal(tokens.length, 0);
+  });
+
+  test(`${platform}: a function that fails is reported, and rotate replaces it`, async (t) => {
+    const url = await hubUrl(t, { authorization: { user: "a", password: "p@ss" } });
+    const password = () => Promise.reject(new Error("signed out"));
+    const leaf = await start(t, { url, user: "a", password });
+    await until("two attempts", () => (leaf.remotes.get(1)?.attempts ?? 0) > 1);
+    equal(leaf.remotes.get(1)?.lastError, "The password function failed: signed out");
+    leaf.remotes.rotate(1, { user: "a", password: async () => "p@ss" });
+    await leaf.ready(LINKED);
+    await (await start(t, { url, user: "a", password: "p@ss" })).ready(LINKED);
+  });
+
+  test(`${platform}: credentials come from a function, and a bad result is not logged`, async (t) => {
+    const operator = new Operator();
+    const { path } = credsFile(operator.account());
+    const url = await hubUrl(t, {
+      operator: operator.jwt,
+      resolver: "MEMORY",
+      resolverPreload: Object.fromEntries(operator.preload),
+    });
+    const results = ["s3cret", readFileSync(path, "utf8")];
+    const leaf = await start(t, { url, credentials: async () => results.shift() ?? "" });
+    await leaf.ready(LINKED);
+    const { lastError = "" } = leaf.remotes.get(1) ?? {};
+    match(lastError, /^The credentials function failed: .*\.creds file/);
+    doesNotMatch(lastError, /s3cret/);
+    if (platform === "Node") await (await start(t, { url, credentials: () => path })).ready(LINKED);
+  });
+
+  test(`${platform}: logins that conflict are refused`, async () => {
+    const [url, secret] = ["ws://127.0.0.1:1", () => ""];
+    await rejects(startOne({ url, password: secret }), /user and password are needed together/);
+    await rejects(startOne({ url, token: secret, user: "a" }), /both a token and a user/);
+  });
+}
+
+test("a function that never returns fails its attempt at the timeout", async () => {
+  const clock = {
+    now: () => 0,
+    at: (_: number, fire: () => void) => (queueMicrotask(fire), () => {}),
+  };
+  const token = () => new Promise<string>(() => {});
+  const fetching = fetchSecrets(
+    { token },
+    { clock } as unknown as LeafPlatform,
+    new AbortController().signal,
+  );
+  await rejects(fetching, /The token function failed: no result after 30s/);
+});
