@@ -14,7 +14,9 @@ export function blackBoxRun(defaultJobs) {
   });
   const built = fileURLToPath(new URL("../dist/bin/frond-server.js", import.meta.url));
   // An executable gets an empty PATH, which shows that it needs no Node.
-  const server = values.executable ? ["env", "PATH=", resolve(values.executable)] : [process.execPath, built];
+  const server = values.executable
+    ? ["env", "PATH=", resolve(values.executable)]
+    : [process.execPath, built];
   // Some cases call `nats` by its name.
   const path = `${dirname(String(referenceCli({ install: true })))}${delimiter}${process.env["PATH"]}`;
   return {

@@ -8,21 +8,14 @@
  * - `dist/bin`, which starts the commands with Node's compile cache, where there is one, and the server with the code of
  *   its last start (`src/cli/warm-code.ts`).
  */
-import {
-  chmodSync,
-  copyFileSync,
-  mkdirSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  writeFileSync,
-} from "node:fs";
+import { chmodSync, copyFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { rolldown } from "rolldown";
 import { parseAst } from "rolldown/parseAst";
 import { buildDashboard } from "./dashboard.mjs";
+import { licences } from "./licences.mjs";
+import { COMMANDS, launcher } from "./launchers.mjs";
 
-const COMMANDS = ["frond", "frond-server"];
 const LIBRARY = {
   frond: "server/index",
   config: "compat/config",
@@ -210,43 +203,10 @@ const started = ["base", "run"].map((name) => {
   if (chunk === undefined) throw new Error(`there is no chunk "${name}"`);
   return `require.resolve("../cjs/${chunk.fileName}")`;
 });
-/** Until the server listens itself, these would end the process or open Node's debugger. They come again until it does. */
-const HOLD_SIGNALS = `for (const signal of ["SIGHUP", "SIGUSR1"])
-  process.on(signal, () => process.listenerCount(signal) > 1 || setTimeout(() => process.emit(signal), 20).unref());
-`;
-const IS_SERVICE = `process.argv[2] === "service" && process.argv[3] === "start"`;
 for (const name of COMMANDS) {
-  const load = `${HOLD_SIGNALS}require("../cjs/warm-code.js").loadWarm([${started.join(", ")}]);\n`;
-  const launcher = `#!/usr/bin/env node
-require("node:module").enableCompileCache?.();
-${name === "frond-server" ? load : `if (${IS_SERVICE}) ${HOLD_SIGNALS}`}require("../cjs/${name}-command.js");
-`;
-  writeFileSync(`${root}/dist/bin/${name}.js`, launcher);
+  const preload = ['require("node:module").enableCompileCache?.();'];
+  if (name === "frond-server")
+    preload.push(`require("../cjs/warm-code.js").loadWarm([${started.join(", ")}]);`);
+  writeFileSync(`${root}/dist/bin/${name}.js`, `#!/usr/bin/env node\n${launcher(name, preload)}`);
   chmodSync(`${root}/dist/bin/${name}.js`, 0o755);
-}
-
-/** What the authors of bundled packages ask to stand beside their code. @param {string[]} paths */
-function licences(paths) {
-  const folders = paths.flatMap(
-    (path) => path.match(/^.*node_modules\/(@[^/]+\/)?[^/]+/)?.[0] ?? [],
-  );
-  // Most share the words of the MIT licence, which then stand once, under all their copyright notices.
-  /** @type {Map<string, { notices: string[], terms: string }>} */
-  const byTerms = new Map();
-  for (const folder of [...new Set(folders)].toSorted()) {
-    const { name, version } = JSON.parse(readFileSync(`${folder}/package.json`, "utf8"));
-    const file = readdirSync(folder).find((entry) => /^licen[cs]e/i.test(entry));
-    if (file === undefined) throw new Error(`${name} has no licence file`);
-    const text = readFileSync(`${folder}/${file}`, "utf8").trim();
-    const at = Math.max(0, text.indexOf("Permission is hereby granted"));
-    const terms = text.slice(at);
-    const words = terms.replace(/\s+/g, " ");
-    const { notices = [] } = byTerms.get(words) ?? {};
-    byTerms.set(words, {
-      notices: [...notices, `${name} ${version}\n\n${text.slice(0, at)}`],
-      terms,
-    });
-  }
-  const texts = [...byTerms.values()].map(({ notices, terms }) => `${notices.join("")}${terms}\n`);
-  return texts.join(`\n${"-".repeat(80)}\n\n`);
 }

@@ -1,5 +1,5 @@
 /**
- * The newest Node, for the benchmarks: npm ships Node itself, so `.reference/node26` is filled by npm and
+ * The newest Node, for the benchmarks and the executables: npm ships Node itself, so `.reference/node26` is filled by npm and
  * nothing touches the system. As a script it installs if needed and prints the path of the binary.
  */
 import { spawnSync } from "node:child_process";
@@ -7,17 +7,42 @@ import { existsSync } from "node:fs";
 import { resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 
-const VERSION = "26.10.0";
-const root = fileURLToPath(new URL("../.reference/node26", import.meta.url));
-const platform = process.platform === "win32" ? "win" : process.platform;
-const packageName = `node-${platform}-${process.arch}`;
-const binary = resolve(
-  root,
-  "node_modules",
-  packageName,
-  "bin",
-  platform === "win" ? "node.exe" : "node",
-);
+export const NODE_VERSION = "26.10.0";
+const PLATFORM = process.platform === "win32" ? "win" : process.platform;
+export const OWN_TARGET = `${PLATFORM}-${process.arch}`;
+
+/** @param {string} target such as `linux-arm64` */
+function placeOf(target) {
+  const name = target === OWN_TARGET ? "node26" : `node26-${target}`;
+  const prefix = fileURLToPath(new URL(`../.reference/${name}`, import.meta.url));
+  const program = target.startsWith("win") ? "node.exe" : "node";
+  const packageName = `node-${target === "darwin-arm64" ? "bin-" : ""}${target}`;
+  return {
+    prefix,
+    packageName,
+    binary: resolve(prefix, "node_modules", packageName, "bin", program),
+  };
+}
+
+/**
+ * The path of the binary of `NODE_VERSION` for a platform. It is installed if it is missing.
+ * @param {string} target such as `linux-arm64`
+ */
+export function pinnedNode(target) {
+  const { prefix, packageName, binary } = placeOf(target);
+  if (existsSync(binary)) return binary;
+  const args = ["install", "--no-save", "--no-audit", "--no-fund", "--prefix", prefix];
+  // npm installs a package for another platform only with --force.
+  if (target !== OWN_TARGET) args.push("--force", "--loglevel=error");
+  const npm = spawnSync("npm", [...args, `${packageName}@${NODE_VERSION}`], {
+    stdio: ["ignore", "inherit", "inherit"],
+    shell: PLATFORM === "win",
+  });
+  if (npm.status !== 0 || !existsSync(binary)) {
+    throw new Error(`npm could not install ${packageName}@${NODE_VERSION} into ${prefix}`);
+  }
+  return binary;
+}
 
 /**
  * The path of the newest Node's binary; with `install` it is fetched when missing.
@@ -26,17 +51,7 @@ const binary = resolve(
  */
 export function newestNode({ install }) {
   if (Number(process.versions.node.split(".")[0]) >= 26) return process.execPath;
-  if (existsSync(binary)) return binary;
-  if (!install) return null;
-  const args = ["install", "--no-save", "--no-audit", "--no-fund", "--prefix", root];
-  const npm = spawnSync("npm", [...args, `${packageName}@${VERSION}`], {
-    stdio: ["ignore", "inherit", "inherit"],
-    shell: platform === "win",
-  });
-  if (npm.status !== 0 || !existsSync(binary)) {
-    throw new Error(`npm could not install ${packageName}@${VERSION} into ${root}`);
-  }
-  return binary;
+  return install || existsSync(placeOf(OWN_TARGET).binary) ? pinnedNode(OWN_TARGET) : null;
 }
 
 if (process.argv[1] === fileURLToPath(import.meta.url)) {

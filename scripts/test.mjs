@@ -6,7 +6,7 @@
  *     node scripts/test.mjs --all     both
  *     node scripts/test.mjs WORD…     every test in the files whose path contains a word, listed
  *
- * Tests that need other programs (nats-server, nsc, Chromium) run only when a word names them.
+ * Tests that need other programs (nats-server, nsc, browsers, the executables) run only when a word names them.
  * Other flags are passed on to `node --test`.
  */
 import { spawnSync } from "node:child_process";
@@ -14,7 +14,7 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync
 import { availableParallelism } from "node:os";
 import { fileURLToPath } from "node:url";
 
-const WITH_OTHERS = ["interop", "reference", "walk-through", "chromium/"];
+const WITH_OTHERS = ["executables", "interop", "reference", "walk-through", "chromium/"];
 /** These start no programs and keep no global state, so many files share one warmed-up process. */
 const SHARING = /^(auth|config|core|jetstream|monitoring|server|sim|spool|storage|wire)\//;
 /** These depend on real time, so they run after all others. */

@@ -1,6 +1,7 @@
 /**
  * Follows pages of the manual as a new user would, each in an empty folder beside the clone:
- * `node scripts/try-docs.mjs [PAGE…]`. The ports that the pages name must be free.
+ * `node scripts/try-docs.mjs [--executables FOLDER] [PAGE…]`. The ports that the pages name must be
+ * free. With `--executables`, the commands are those of `npm run package`, and Node is not on the PATH.
  *
  * - A block whose first line is `# name.conf` is saved under that name.
  * - A `js` block is run as a program, and an `sh` block by bash. Both must exit with 0.
@@ -9,12 +10,22 @@
  * - A `text` block lists lines that the block before it must print.
  */
 import { spawn } from "node:child_process";
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import {
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
-import { delimiter, dirname, join } from "node:path";
+import { delimiter, dirname, join, resolve as absolute } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
+import { parseArgs } from "node:util";
 import { referenceCli } from "./reference.mjs";
+import { COMMANDS } from "./launchers.mjs";
 
 /** @typedef {{ kind: string, text: string }} Block */
 
@@ -32,6 +43,17 @@ const TIMEOUT_MS = 180_000;
 const PAUSE_MS = 1000;
 
 const root = fileURLToPath(new URL("..", import.meta.url));
+const {
+  values: { executables },
+  positionals: pages,
+} = parseArgs({ allowPositionals: true, options: { executables: { type: "string" } } });
+
+/** Links the executables and the system's programs except Node into a folder. @param {string} bin */
+function linkExecutables(bin) {
+  for (const name of COMMANDS) symlinkSync(absolute(String(executables), name), join(bin, name));
+  const others = readdirSync("/usr/bin").filter((name) => !/^(node|np[mx]|frond)/.test(name));
+  for (const name of others) symlinkSync(join("/usr/bin", name), join(bin, name));
+}
 
 /**
  * A new user's folder and environment. Pages that do not install Frond themselves get links to it.
@@ -43,15 +65,19 @@ function newUser(home, blocks) {
   mkdirSync(join(cwd, "node_modules"), { recursive: true });
   symlinkSync(root, join(home, "frond"));
   mkdirSync(join(home, "global", "bin"), { recursive: true });
-  if (!blocks.some(({ text }) => text.startsWith("npm install"))) {
+  if (executables) {
+    linkExecutables(join(home, "global", "bin"));
+  } else if (!blocks.some(({ text }) => text.startsWith("npm install"))) {
     symlinkSync(root, join(cwd, "node_modules", "frond"));
-    for (const name of ["frond", "frond-server"])
+    for (const name of COMMANDS)
       symlinkSync(join(root, "dist", "bin", `${name}.js`), join(home, "global", "bin", name));
   }
   const tools = dirname(String(referenceCli({ install: true })));
   const env = {
     ...process.env,
-    PATH: [join(home, "global", "bin"), tools, process.env["PATH"]].join(delimiter),
+    PATH: [join(home, "global", "bin"), tools, ...(executables ? [] : [process.env["PATH"]])].join(
+      delimiter,
+    ),
     XDG_CONFIG_HOME: join(home, "config"),
     XDG_DATA_HOME: join(home, "data"),
     npm_config_prefix: join(home, "global"),
@@ -100,7 +126,7 @@ async function follow(page, wanted) {
   const markdown = readFileSync(join(root, page), "utf8");
   const blocks = [...markdown.matchAll(/^```(.*)\n([\s\S]*?)^```$/gm)]
     .map(([, kind = "", text = ""]) => ({ kind, text }))
-    .filter(wanted);
+    .filter((block) => wanted(block) && !(executables && block.text.startsWith("npm ")));
   const home = mkdtempSync(join(tmpdir(), "frond-docs-"));
   /** @type {number[]} */
   const groups = [];
@@ -126,9 +152,7 @@ async function follow(page, wanted) {
   }
 }
 
-const chosen = Object.entries(PAGES).filter(
-  ([page]) => process.argv.length === 2 || process.argv.includes(page),
-);
+const chosen = Object.entries(PAGES).filter(([page]) => pages.length === 0 || pages.includes(page));
 let failed = 0;
 for (const [page, wanted] of chosen) {
   await follow(page, wanted).catch((error) => {

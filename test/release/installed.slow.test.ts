@@ -12,9 +12,12 @@ import { directory } from "../../src/testing/servers/directory.ts";
 import { ROOT } from "./releases.ts";
 
 const CLIENT = "@nats-io/transport-node";
-const RANGE: string = JSON.parse(readFileSync(join(ROOT, "package.json"), "utf8")).dependencies[
-  CLIENT
-];
+const MANIFEST = JSON.parse(readFileSync(join(ROOT, "package.json"), "utf8"));
+/**
+ * The clients that Frond shares with a program. `dependencies` leaves out 3.4, which npm would
+ * choose on Node 20 although its `@nats-io/nuid` asks for Node 22.
+ */
+const RANGE: string = MANIFEST.acceptDependencies[CLIENT];
 const timeout = 900_000;
 
 const PROGRAM = `
@@ -96,8 +99,15 @@ async function tarball(): Promise<string> {
   return join(dir, readdirSync(dir)[0] ?? "");
 }
 
-test("the tarball works when the oldest client is added after it", { timeout }, async () => {
-  await installAndRun([await tarball()], [`${CLIENT}@${RANGE.slice(1)}`, "nodemailer@6"]);
+test("the tarball shares a client 3.4 that the program has chosen", { timeout }, async () => {
+  await installAndRun([await tarball()], [`${CLIENT}@3.4`]);
+});
+
+test("the tarball suits this Node, and works with the oldest client", { timeout }, async () => {
+  await installAndRun(
+    ["--engine-strict", await tarball()],
+    [`${CLIENT}@${RANGE.slice(1)}`, "nodemailer@6"],
+  );
 });
 
 test("the tarball works when it is added after the newest client", { timeout }, async () => {

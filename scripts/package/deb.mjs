@@ -1,0 +1,110 @@
+/** Writes a Debian package: an `ar` archive of a version, a control archive and a data archive. */
+import { createHash } from "node:crypto";
+import { readFileSync, writeFileSync } from "node:fs";
+import { join, posix } from "node:path";
+import { gzipSync } from "node:zlib";
+import { packTar } from "modern-tar";
+
+/** @typedef {{ path: string, body?: Buffer, mode?: number, linkname?: string }} Entry */
+
+/** @type {Record<string, string>} */
+export const DEBIAN_ARCHITECTURES = { x64: "amd64", arm64: "arm64" };
+const CONFIG = "etc/frond/server.conf";
+
+const read = (/** @type {string} */ path) => readFileSync(new URL(path, import.meta.url));
+
+/**
+ * Returns the path of the package.
+ * @param {string} arch
+ * @param {string} from the folder of the executables
+ * @param {string} into
+ */
+export async function writeDeb(arch, from, into) {
+  const { version, description } = JSON.parse(String(read("../../package.json")));
+  const unit = String(read("../../examples/deploy/frond.service"));
+  const files = [
+    { path: "usr/bin/frond-server", body: readFileSync(join(from, "frond-server")), mode: 0o755 },
+    { path: "usr/share/doc/frond/copyright", body: readFileSync(join(from, "LICENSES.txt")) },
+    {
+      path: "usr/lib/systemd/system/frond.service",
+      body: Buffer.from(unit.replace(/# `env`.*\n(ExecStart=\/usr\/bin\/)env /, "$1")),
+    },
+    { path: CONFIG, body: read("debian/server.conf"), mode: 0o640 },
+  ];
+  const control = `Package: frond
+Version: ${version}
+Architecture: ${DEBIAN_ARCHITECTURES[arch]}
+Maintainer: The Frond project
+Installed-Size: ${Math.ceil(files.reduce((sum, { body }) => sum + body.length, 0) / 1024)}
+Depends: libc6 (>= 2.28), libstdc++6, libatomic1, passwd
+Recommends: ca-certificates
+Section: net
+Priority: optional
+Description: ${description}
+ This package has the server, its systemd unit and the command line client.
+`;
+  const sums = files.map(
+    ({ path, body }) => `${createHash("md5").update(body).digest("hex")}  ${path}\n`,
+  );
+  const scripts = ["postinst", "prerm", "postrm"].map((path) => ({
+    path,
+    body: read(`debian/${path}`),
+    mode: 0o755,
+  }));
+  const members = {
+    "debian-binary": Buffer.from("2.0\n"),
+    "control.tar.gz": await tarGz([
+      { path: "control", body: Buffer.from(control) },
+      { path: "conffiles", body: Buffer.from(`/${CONFIG}\n`) },
+      { path: "md5sums", body: Buffer.from(sums.join("")) },
+      ...scripts,
+    ]),
+    "data.tar.gz": await tarGz([
+      ...files,
+      { path: "usr/bin/frond", linkname: "frond-server", mode: 0o777 },
+    ]),
+  };
+  const path = join(into, `frond_${version}_${DEBIAN_ARCHITECTURES[arch]}.deb`);
+  writeFileSync(path, ar(members));
+  return path;
+}
+
+/** dpkg needs an entry for each folder before its files. @param {Entry[]} entries */
+async function tarGz(entries) {
+  /** @type {Set<string>} */
+  const folders = new Set();
+  for (const { path } of entries) {
+    for (let at = posix.dirname(path); at !== "."; at = posix.dirname(at)) folders.add(at);
+  }
+  const owner = { uname: "root", gname: "root" };
+  /** @type {import("modern-tar").TarEntry[]} */
+  const all = [...folders].toSorted().map((path) => ({
+    header: { ...owner, name: `./${path}/`, type: "directory", size: 0, mode: 0o755 },
+  }));
+  for (const { path, body, linkname, mode = 0o644 } of entries) {
+    const header = { ...owner, name: `./${path}`, size: body?.length ?? 0, mode };
+    all.push(linkname ? { header: { ...header, type: "symlink", linkname } } : { header, body });
+  }
+  return gzipSync(await packTar(all));
+}
+
+/** @param {Record<string, Buffer>} members */
+function ar(members) {
+  const parts = Object.entries(members).flatMap(([name, body]) => {
+    // Name, time, user, group, mode and size, in columns of fixed width.
+    const columns = [
+      name.padEnd(16),
+      "0".padEnd(12),
+      "0     ",
+      "0     ",
+      "100644  ",
+      `${body.length}`.padEnd(10),
+    ];
+    return [
+      Buffer.from(`${columns.join("")}\`\n`),
+      body,
+      Buffer.from("\n".repeat(body.length % 2)),
+    ];
+  });
+  return Buffer.concat([Buffer.from("!<arch>\n"), ...parts]);
+}

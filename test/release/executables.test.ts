@@ -1,0 +1,111 @@
+/**
+ * The files of `npm run package` work without Node: the arm64 ones under Debian's `qemu-user`. The
+ * tests run on Linux x64, after that command.
+ */
+import { equal, match, ok } from "node:assert/strict";
+import { execFile, spawn } from "node:child_process";
+import { once } from "node:events";
+import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { test, type TestContext } from "node:test";
+import { promisify } from "node:util";
+import { hashSync } from "bcryptjs";
+import { connectAsync } from "mqtt";
+import { startServer } from "../../src/server/index.ts";
+import { freePorts } from "../../src/server/node/free-ports.ts";
+import { directory } from "../../src/testing/servers/directory.ts";
+import { until } from "../cli/server-process.ts";
+import { ROOT } from "./releases.ts";
+
+const BUILD = join(ROOT, "build");
+const LIMIT = { timeout: 400_000 };
+const TARGETS = [
+  { arch: "x64", debian: "amd64", emulator: [] },
+  {
+    arch: "arm64",
+    debian: "arm64",
+    emulator: ["/usr/bin/qemu-aarch64", "-L", "/usr/aarch64-linux-gnu"],
+  },
+];
+
+const exec = promisify(execFile);
+const withoutPath = (words: string[]) => ["PATH=", ...words];
+const output = async (words: string[]) => (await exec("env", withoutPath(words))).stdout;
+
+async function started(t: TestContext, words: string[], cwd: string) {
+  const child = spawn("env", withoutPath(words), { cwd });
+  t.after(() => child.kill("SIGKILL"));
+  let log = "";
+  child.stderr.on("data", (chunk) => (log += chunk));
+  await until("the start", () => log.includes("Server is ready") || child.exitCode !== null);
+  equal(child.exitCode, null, log);
+  return { child, log: () => log };
+}
+
+for (const { arch, debian, emulator } of TARGETS) {
+  const command = (name: string) => [...emulator, join(BUILD, `linux-${arch}`, name)];
+
+  test(
+    `${arch}: bcrypt logins, MQTT, a compressed link, a spool and the dashboard work`,
+    LIMIT,
+    async (t) => {
+      const hub = await startServer({
+        leafnodes: { port: -1, authorization: { timeout: 60_000 } },
+      });
+      t.after(() => hub.stop());
+      const got: string[] = [];
+      hub.subscribe("telemetry.>", (message) => void got.push(message.string()));
+      const [port, http, mqtt] = await freePorts(3);
+      const dir = directory();
+      writeFileSync(
+        join(dir, "leaf.conf"),
+        `listen: "127.0.0.1:${port}", http: "127.0.0.1:${http}", server_name: edge
+       authorization { user: ann, password: "${hashSync("secret", 4)}", timeout: 120 }
+       jetstream { store_dir: "store", domain: edge }
+       mqtt { listen: "127.0.0.1:${mqtt}", js_api_timeout: "2m" }
+       leafnodes { remotes: [{ url: "${hub.leafUrl}", compression: s2_fast, spool { subjects: ["telemetry.>"] } }] }`,
+      );
+      const leaf = await started(t, [...command("frond-server"), "-c", "leaf.conf"], dir);
+      const device = await connectAsync(`mqtt://ann:secret@127.0.0.1:${mqtt}`, {
+        connectTimeout: 120_000,
+      });
+      t.after(() => device.end(true));
+      // The checksum of a long S2 chunk is computed in WebAssembly.
+      const long = "reading ".repeat(20_000);
+      await device.publishAsync("telemetry/long", long, { qos: 1 });
+      const url = `nats://ann:secret@127.0.0.1:${port}`;
+      await output([
+        ...command("frond"),
+        "-s",
+        url,
+        "--timeout",
+        "2m",
+        "publish",
+        "telemetry.short",
+        "7",
+      ]);
+      await until("both messages at the hub", () => got.includes(long) && got.includes("7"));
+      match(await (await fetch(`http://127.0.0.1:${http}/ui/`)).text(), /<script/);
+      leaf.child.kill("SIGTERM");
+      equal((await once(leaf.child, "exit"))[0], 0);
+      ok(!/worker/i.test(leaf.log()), leaf.log());
+    },
+  );
+
+  test(
+    `${arch}: the Debian package has both commands, a unit and a valid configuration`,
+    LIMIT,
+    async () => {
+      const file = readdirSync(BUILD).find((name) => name.endsWith(`_${debian}.deb`));
+      const root = directory();
+      await exec("dpkg-deb", ["--extract", join(BUILD, String(file)), root]);
+      const unit = readFileSync(join(root, "usr/lib/systemd/system/frond.service"), "utf8");
+      const [, program = "", config = ""] = /^ExecStart=(\S+) --config (\S+)$/m.exec(unit) ?? [];
+      await output([...emulator, join(root, program), "-t", "--config", join(root, config)]);
+      match(
+        await output([...emulator, join(root, "usr/bin/frond"), "links", "--help"]),
+        /frond links/,
+      );
+    },
+  );
+}
